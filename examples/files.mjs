@@ -19,8 +19,8 @@ await Promise.all([alice.awaitRumors({ bob: 1 }), bob.awaitRumors({ alice: 1 })]
 await alice.files.shareBytes('song.txt', Buffer.from('la '.repeat(100_000)));
 for await (const { fileName, metahash, node } of bob.search(['song'], { budget: 2 })) {
   console.log(`${node} has ${fileName}`);
-  for await (const { chunksHeld, chunkCount } of bob.files.download(metahash, { as: fileName, from: node }))
-    if (chunksHeld === chunkCount) console.log(`bob has ${chunksHeld} chunks`);
+  for await (const { storedChunkCount, chunkCount } of bob.files.download(metahash, { as: fileName, from: node }))
+    if (storedChunkCount === chunkCount) console.log(`bob has ${storedChunkCount} chunks`);
   break;
 }
 for (const { name, size } of bob.files.list()) console.log(`${name}: ${size} bytes`);

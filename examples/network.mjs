@@ -6,7 +6,7 @@ const network = await Network.create({ shape: { $case: 'topology', value: { name
 const cut = await network.partition(['n1..n3']);
 await network.node('n1').send('hello');
 await network.advance(2_000); // virtual ms: no time passes for you
-console.log((await network.explain({ origin: 'n1', id: 1, node: 'n6' })).text);
+console.log((await network.explain({ origin: 'n1', id: 1, node: 'n6' })).description);
 
 await network.heal([cut]);
 await network.awaitConverged();

@@ -16,7 +16,7 @@ export interface Calls {
   /** Over HTTP with JSON in place of gRPC. */
   readonly http?: boolean;
   /** How many nodes are to hold each text before it is answered. */
-  readonly copies?: number;
+  readonly minReplicas?: number;
 }
 
 /** What a server has done for its client so far, for one kind of calls. */

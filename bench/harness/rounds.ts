@@ -1,4 +1,4 @@
-import { receiveBufferErrors } from '../../src/node/udp/udp-socket.js';
+import { receiveBufferErrorCount } from '../../src/node/udp/udp-socket.js';
 import type { Figures, Job, Measurement, Round } from './measurement.js';
 
 /** Runs of one job before its figures are reported as void. */
@@ -34,9 +34,9 @@ export async function runRounds(
 /** A run during which RcvbufErrors moved measured the kernel's buffers: it is void and repeated. */
 async function runJob(job: Job, log: (line: string) => void): Promise<{ figures: Figures; lost: boolean }> {
   for (let tries = 1; ; tries++) {
-    const before = receiveBufferErrors() ?? 0;
+    const before = receiveBufferErrorCount() ?? 0;
     const figures = await job.run();
-    const lost = (receiveBufferErrors() ?? 0) - before;
+    const lost = (receiveBufferErrorCount() ?? 0) - before;
     if (lost === 0 || job.hasNoDatagrams) return { figures, lost: false };
     log(`  ${job.name}: void, RcvbufErrors moved by ${lost}${tries < MAX_TRIES ? '; repeated' : ''}`);
     if (tries === MAX_TRIES) return { figures, lost: true };

@@ -25,7 +25,7 @@ function callForCopies(): Promise<Figures> {
     const tallies = { plain: new CallTally(), copied: new CallTally() };
     for (let turn = 0; turn < TURNS; turn++) {
       await server.slice({ inFlight: IN_FLIGHT, ms: SLICE_MS }, tallies.plain);
-      await server.slice({ inFlight: IN_FLIGHT, ms: SLICE_MS, copies: 2 }, tallies.copied);
+      await server.slice({ inFlight: IN_FLIGHT, ms: SLICE_MS, minReplicas: 2 }, tallies.copied);
     }
     return Object.fromEntries(Object.entries(tallies).map(([name, { calls, seconds }]) => [name, calls / seconds]));
   });
@@ -69,7 +69,7 @@ export const saved: Measurement = {
     figureRow('saved.send.rate', 'the same on disk: calls', '/s', ['calls', 'disk']),
     {
       id: 'saved.copies.ratio',
-      about: `SendMessage at the first of three nodes, ${IN_FLIGHT} in flight: calls/s with copies: 2 ÷ without`,
+      about: `SendMessage at the first of three nodes, ${IN_FLIGHT} in flight: calls/s with minReplicas: 2 ÷ without`,
       unit: '×',
       value: (round) => figure(round, 'copies', 'copied') / figure(round, 'copies', 'plain'),
     },

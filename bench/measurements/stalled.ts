@@ -8,7 +8,7 @@ const [STEPS, STEP] = [10, 10_000];
 function job(name: string, watchers: number): Job {
   const run = async (server: Worker, client: Worker): Promise<Figures> => {
     await connect(server, client, 'node', LONE_NODE);
-    await client.ask('watch', { name: SERVER, watchers, beginning: false });
+    await client.ask('watch', { name: SERVER, watchers, fromBeginning: false });
     const memory = await pass(server);
     const { missing } = await client.ask<{ missing: number }>('read', { messages: STEPS * STEP });
     return { ...memory, missing };

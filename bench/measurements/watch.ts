@@ -15,7 +15,7 @@ const bare =
   (watchers: number, messages: number): Ends =>
   async (server, client) => {
     await connect(server, client, 'bare');
-    await client.ask('watch', { name: SERVER, watchers, beginning: false });
+    await client.ask('watch', { name: SERVER, watchers, fromBeginning: false });
     const read = client.ask<Figures>('read', { messages });
     await server.ask('begin', { messages });
     return read;
@@ -25,7 +25,7 @@ const live =
   (watchers: number, messages: number, ahead: number): Ends =>
   async (server, client) => {
     await connect(server, client, 'node', LONE_NODE);
-    await client.ask('watch', { name: SERVER, watchers, beginning: false });
+    await client.ask('watch', { name: SERVER, watchers, fromBeginning: false });
     const read = client.ask<Figures>('read', { messages });
     await server.ask('follow', { messages, ahead });
     return read;
@@ -34,7 +34,7 @@ const live =
 const catchUp: Ends = async (server, client) => {
   await connect(server, client, 'node', LONE_NODE);
   await server.ask('feed', { messages: BACKLOG, each: 1_000 });
-  await client.ask('watch', { name: SERVER, watchers: 1, beginning: true });
+  await client.ask('watch', { name: SERVER, watchers: 1, fromBeginning: true });
   return client.ask<Figures>('read', { messages: BACKLOG });
 };
 

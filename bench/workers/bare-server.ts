@@ -20,9 +20,9 @@ export async function serveBare(): Promise<BareServer> {
   const begun = new Promise<number>((resolve) => (begin = resolve));
   const server = createServer();
   server.add(definition, {
-    sendMessage: async () => ({ origin: 'node-0', id: 1, next: next(1) }),
+    sendMessage: async () => ({ origin: 'node-0', id: 1, resumeToken: next(1) }),
     async *watchRumors() {
-      yield { event: { $case: 'subscribed' as const, value: {} }, next: next(0) };
+      yield { event: { $case: 'subscribed' as const, value: {} }, resumeToken: next(0) };
       const messages = await begun;
       for (let number = 0; number < messages; number++) yield response(number);
     },
@@ -39,10 +39,10 @@ function response(number: number): WatchRumorsResponse {
     text: textOf(number),
     receivedFrom: '',
     acceptTime: { seconds: 1_800_000_000n, nanos: number },
-    number: BigInt(number + 1),
+    offset: BigInt(number + 1),
     destination: '',
-    next: next(number + 1),
+    resumeToken: next(number + 1),
     node: '',
   };
-  return { event: { $case: 'messages', value: { messages: [message] } }, next: next(number + 1) };
+  return { event: { $case: 'batch', value: { messages: [message] } }, resumeToken: next(number + 1) };
 }

@@ -23,11 +23,11 @@ answer({
   },
 
   /** SendMessage with so many calls in flight for `ms`. */
-  async send({ name, inFlight, ms, http = false, copies = 0 }: Calls & { readonly name: string }) {
+  async send({ name, inFlight, ms, http = false, minReplicas = 0 }: Calls & { readonly name: string }) {
     const client = clientOf(name);
     const send = http
       ? (text: string) => sendByHttp(addresses.get(name) as string, text)
-      : (text: string) => client.sendMessage({ text, copies });
+      : (text: string) => client.sendMessage({ text, minReplicas });
     const start = performance.now();
     let calls = 0;
     const one = async (): Promise<void> => {
@@ -40,9 +40,9 @@ answer({
   },
 
   /** Opens watches; resolves once every subscription stands. */
-  async watch({ name, watchers, beginning }: { name: string; watchers: number; beginning: boolean }) {
+  async watch({ name, watchers, fromBeginning }: { name: string; watchers: number; fromBeginning: boolean }) {
     const client = clientOf(name);
-    streams = Array.from({ length: watchers }, () => client.watchRumors({ beginning })[Symbol.asyncIterator]());
+    streams = Array.from({ length: watchers }, () => client.watchRumors({ fromBeginning })[Symbol.asyncIterator]());
     await Promise.all(streams.map((stream) => stream.next()));
   },
 
@@ -90,12 +90,12 @@ async function count(
     const { value, done } = await stream.next();
     if (done === true) break;
     const { event } = value;
-    if (event?.$case !== 'messages') continue;
+    if (event?.$case !== 'batch') continue;
     responses++;
-    for (const { number } of event.value.messages) {
+    for (const { offset } of event.value.messages) {
       seen++;
-      if (number === expected || expected < 0n) inOrder++;
-      expected = number + 1n;
+      if (offset === expected || expected < 0n) inOrder++;
+      expected = offset + 1n;
     }
   }
   return { responses, inOrder };

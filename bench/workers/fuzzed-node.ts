@@ -18,7 +18,7 @@ answer({
     const { user, system } = process.cpuUsage();
     if (collects) (globalThis as unknown as { gc: () => void }).gc();
     const { heapUsed, external } = process.memoryUsage();
-    return { cpu: user + system, memory: heapUsed + external, lost: node.receiveBufferErrors() ?? 0 };
+    return { cpu: user + system, memory: heapUsed + external, lost: node.receiveBufferErrorCount() ?? 0 };
   },
   /** Returns the ms until the node holds so many texts of each of these. */
   holds({ names, texts }: { readonly names: readonly string[]; readonly texts: number }): Promise<number> {

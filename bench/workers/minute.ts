@@ -21,17 +21,17 @@ async function play({
   await networks.createNetwork({
     shape: { $case: 'topology', value: { name: 'ring', nodes } },
     seed: 1n,
-    keepLines: 30,
+    maxOutputLines: 30,
   });
   const names = Array.from({ length: nodes }, (_, at) => `n${at + 1}`);
   for (const name of names)
     await node.sendMessage({ text: `from ${name}` }, { metadata: Metadata({ 'peerster-node': name }) });
   await networks.advance({ duration: { seconds: BigInt(60 * minutes), nanos: 0 } });
-  const { totalMissing } = await networks.explain({});
+  const { missingCount } = await networks.explain({});
   const seconds = (performance.now() - began) / 1_000;
   channel.close();
   await server.close();
-  return { seconds, missing: Number(totalMissing) };
+  return { seconds, missing: Number(missingCount) };
 }
 
 answer({ run: play });

@@ -23,9 +23,9 @@ type Error struct {
 	Reason string
 	// Message says what is wrong and what to do about it.
 	Message string
-	// Facts are what a program may want to know, such as "missing" of TIMED_OUT.
-	Facts map[string]string
-	cause error
+	// Metadata are what a program may want to know, such as "missing" of TIMED_OUT.
+	Metadata map[string]string
+	cause    error
 }
 
 func (e *Error) Error() string {
@@ -71,7 +71,7 @@ func ReasonOf(err error) string {
 // BlamesNodes reports whether a node did not do what it should, as against a call that was wrong or nobody there to answer it.
 func (e *Error) BlamesNodes() bool {
 	switch e.Reason {
-	case "TIMED_OUT", "PROGRAM_FAILED", "CLOSED", "NO_ROUTE", "NO_SOURCE", "SOURCES_SILENT", "CORRUPT_FILE":
+	case "TIMED_OUT", "PROGRAM_FAILED", "CLOSED", "NO_ROUTE", "NO_SOURCE", "SOURCES_UNRESPONSIVE", "CORRUPT_FILE":
 		return true
 	}
 	return false
@@ -107,7 +107,7 @@ func toError(err error) *Error {
 	e := &Error{Code: s.Code(), Message: s.Message(), cause: err}
 	for _, detail := range s.Details() {
 		if info, ok := detail.(*errdetails.ErrorInfo); ok && info.Domain == "peerster" {
-			e.Reason, e.Facts = info.Reason, info.Metadata
+			e.Reason, e.Metadata = info.Reason, info.Metadata
 		}
 	}
 	return e
@@ -139,7 +139,7 @@ func mayStillHappen(method string) string {
 	switch method {
 	case "SendMessage":
 		advice = "a repeat publishes the text again, unless both have the same request id"
-	case "CreateNetwork", "AddNodes", "AddFaults", "PlayTimeline", "Advance", "RunUntil":
+	case "CreateNetwork", "AddNodes", "AddFaults", "RunTimeline", "Advance", "RunUntil":
 		advice = "see first whether it was, for a repeat does it again"
 	}
 	return "; it may still be carried out: " + advice

@@ -87,7 +87,7 @@ func ExampleNode_Watch() {
 	// Output: hello
 }
 
-// An error has the canonical code of gRPC, a reason to decide by, and facts.
+// An error has the canonical code of gRPC, a reason to decide by, and metadata.
 func ExampleError() {
 	ctx := context.Background()
 	node, err := peerster.StartNode(ctx, "alice")
@@ -98,7 +98,7 @@ func ExampleError() {
 	_, err = node.Send(ctx, strings.Repeat("x", 9_000))
 	var refused *peerster.Error
 	if errors.As(err, &refused) {
-		fmt.Println(refused.Code, refused.Reason, refused.Facts["limit"])
+		fmt.Println(refused.Code, refused.Reason, refused.Metadata["limit"])
 	}
 	// Output: InvalidArgument TEXT_TOO_LONG 8192
 }

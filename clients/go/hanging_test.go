@@ -19,7 +19,7 @@ import (
 // hanging begins streams, and answers nothing else.
 type hanging struct{ pb.NodeServiceClient }
 
-func (hanging) GetStatus(ctx context.Context, _ *pb.GetStatusRequest, _ ...grpc.CallOption) (*pb.GetStatusResponse, error) {
+func (hanging) GetVersionVector(ctx context.Context, _ *pb.GetVersionVectorRequest, _ ...grpc.CallOption) (*pb.GetVersionVectorResponse, error) {
 	<-ctx.Done()
 	return nil, ctx.Err()
 }
@@ -38,7 +38,7 @@ type begun struct {
 }
 
 func (begun) Recv() (*pb.WatchRumorsResponse, error) {
-	return &pb.WatchRumorsResponse{Event: &pb.WatchRumorsResponse_Subscribed{Subscribed: &pb.Subscribed{}}, Next: "1"}, nil
+	return &pb.WatchRumorsResponse{Event: &pb.WatchRumorsResponse_Subscribed{Subscribed: &pb.Subscribed{}}, ResumeToken: "1"}, nil
 }
 
 func TestAWatchEndsWhereItsServerHangs(t *testing.T) {

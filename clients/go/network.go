@@ -93,7 +93,7 @@ func (n *Network) Node(name string) *Node {
 	return &Node{RPC: n.nodes, address: n.address, name: name, network: n.name, connection: n.connection}
 }
 
-// Watch has what every node accepts, in one stream, as Node.Watch: each message has its Node, and comes once from each. After(message.Next) goes on after
+// Watch has what every node accepts, in one stream, as Node.Watch: each message has its Node, and comes once from each. After(message.ResumeToken) goes on after
 // a message, at every node: so a program survives its own restart, and that of the server.
 func (n *Network) Watch(ctx context.Context, options ...WatchOption) (*Watch, error) {
 	return n.Node("*").Watch(ctx, options...)
@@ -213,9 +213,9 @@ func (n *Network) Advance(ctx context.Context, duration time.Duration) (time.Dur
 }
 
 // RunUntilHeld lets time pass until these nodes hold at least a vector, and reports whether they did within the limit.
-func (n *Network) RunUntilHeld(ctx context.Context, vector Vector, limit time.Duration, names ...string) (bool, error) {
-	condition := &npb.VectorCondition{Nodes: Named(names...), Origins: fromVector(vector)}
-	request := &npb.RunUntilRequest{Network: n.name, Condition: &npb.RunUntilRequest_Vector{Vector: condition}, Limit: durationpb.New(limit)}
+func (n *Network) RunUntilHeld(ctx context.Context, vector Vector, timeout time.Duration, names ...string) (bool, error) {
+	condition := &npb.DeliveredCondition{Nodes: Named(names...), VersionVector: fromVector(vector)}
+	request := &npb.RunUntilRequest{Network: n.name, Condition: &npb.RunUntilRequest_Delivered{Delivered: condition}, Timeout: durationpb.New(timeout)}
 	ran, err := n.RPC.RunUntil(ctx, request)
 	return ran.GetConditionMet(), wrap(err)
 }
@@ -239,9 +239,9 @@ func (n *Network) ExplainRumor(ctx context.Context, rumor *npb.RumorAtNode) (*np
 }
 
 // Lines are the last lines that a node has printed, or would print as a process; so many of them, or with limit 0 all that are kept. The
-// error WRONG_STATE says that the network was created without KeepLines.
+// error INVALID_STATE says that the network was created without MaxOutputLines.
 func (n *Network) Lines(ctx context.Context, node string, limit uint32) ([]string, error) {
-	list, err := n.RPC.ListLines(ctx, &npb.ListLinesRequest{Network: n.name, Node: node, Limit: limit})
+	list, err := n.RPC.ListOutputLines(ctx, &npb.ListOutputLinesRequest{Network: n.name, Node: node, Limit: limit})
 	return list.GetLines(), wrap(err)
 }
 

@@ -77,8 +77,8 @@ func (n *Node) SendPrivate(ctx context.Context, destination, text string) (*pb.S
 	return n.SendMessage(ctx, &pb.SendMessageRequest{Text: text, Destination: destination})
 }
 
-// SendMessage publishes a text, or with a destination sends it to that node alone. With a request id it may be repeated safely. With copies it returns
-// once so many nodes hold the text, this one and neighbors; the error TIMED_OUT has in Facts["copies"] how many do.
+// SendMessage publishes a text, or with a destination sends it to that node alone. With a request id it may be repeated safely. With MinReplicas it returns
+// once so many nodes hold the text, this one and neighbors; the error TIMED_OUT has in Metadata["replicaCount"] how many do.
 func (n *Node) SendMessage(ctx context.Context, request *pb.SendMessageRequest) (*pb.SendMessageResponse, error) {
 	sent, err := n.RPC.SendMessage(n.Context(ctx), request)
 	return sent, wrap(err)
@@ -128,14 +128,14 @@ type Vector map[string]uint32
 
 // Status is the node's vector.
 func (n *Node) Status(ctx context.Context) (Vector, error) {
-	status, err := n.RPC.GetStatus(n.Context(ctx), &pb.GetStatusRequest{})
-	return toVector(status.GetOrigins()), wrap(err)
+	status, err := n.RPC.GetVersionVector(n.Context(ctx), &pb.GetVersionVectorRequest{})
+	return toVector(status.GetVersionVector()), wrap(err)
 }
 
 // AwaitRumors returns once the node holds at least a vector. The error TIMED_OUT says which origins and ids are missing. On an emulated
 // network the timeout is virtual, and time passes while this waits.
 func (n *Node) AwaitRumors(ctx context.Context, vector Vector, timeout time.Duration) error {
-	request := &pb.AwaitRumorsRequest{Origins: fromVector(vector), Timeout: durationpb.New(timeout)}
+	request := &pb.AwaitRumorsRequest{VersionVector: fromVector(vector), Timeout: durationpb.New(timeout)}
 	_, err := n.RPC.AwaitRumors(n.Context(ctx), request)
 	return wrap(err)
 }
@@ -151,7 +151,7 @@ func (n *Node) Shutdown(ctx context.Context) error {
 	return wrap(err)
 }
 
-func toVector(origins []*pb.OriginStatus) Vector {
+func toVector(origins []*pb.VersionVectorEntry) Vector {
 	vector := make(Vector, len(origins))
 	for _, each := range origins {
 		vector[each.Origin] = each.LastId
@@ -159,10 +159,10 @@ func toVector(origins []*pb.OriginStatus) Vector {
 	return vector
 }
 
-func fromVector(vector Vector) []*pb.OriginStatus {
-	origins := make([]*pb.OriginStatus, 0, len(vector))
+func fromVector(vector Vector) []*pb.VersionVectorEntry {
+	origins := make([]*pb.VersionVectorEntry, 0, len(vector))
 	for origin, lastID := range vector {
-		origins = append(origins, &pb.OriginStatus{Origin: origin, LastId: lastID})
+		origins = append(origins, &pb.VersionVectorEntry{Origin: origin, LastId: lastID})
 	}
 	return origins
 }

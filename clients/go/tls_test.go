@@ -117,7 +117,7 @@ func refuseByScope(t *testing.T, s servers) {
 	files := peerster.WithTLS(certificatesFor(t, s.directory, "--scope", "read"))
 	must(connect(t, s.alice.Address(), files).Info(soon(t)))(t)
 	refused := expectRefusal(t, s.alice.Address(), "MISSING_SCOPE", "", files)
-	if refused.Code != codes.PermissionDenied || refused.Facts["needed"] != "write" || refused.Facts["scope"] != "read" {
+	if refused.Code != codes.PermissionDenied || refused.Metadata["requiredScope"] != "write" || refused.Metadata["scope"] != "read" {
 		t.Fatalf("got %#v", refused)
 	}
 }

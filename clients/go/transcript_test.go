@@ -45,7 +45,7 @@ func TestTheTranscript(t *testing.T) {
 		t.Run(strings.ToLower(strings.TrimPrefix(engine.String(), "NETWORK_ENGINE_")), func(t *testing.T) {
 			t.Parallel()
 			request, seed := peerstertest.Topology("line", 5), uint64(7)
-			request.Engine, request.Seed, request.KeepLines = engine, &seed, 2_000
+			request.Engine, request.Seed, request.MaxOutputLines = engine, &seed, 2_000
 			request.Settings = map[string]float64{"antiEntropy": 1_000, "searchTimeout": 300}
 			session := transcript{T: t, ctx: soon(t), network: peerstertest.StartNetwork(t, request)}
 			session.step1Create()
@@ -111,7 +111,7 @@ func (t transcript) steps5And6Await() {
 	t.converge(peerster.Vector{"n1": 2, "n5": 1})
 	t.equal(must(t.node("n1").Status(t.ctx))(t.T), peerster.Vector{"n1": 2, "n5": 1})
 	late := t.refused(t.node("n1").AwaitRumors(t.ctx, peerster.Vector{"n9": 1}, 100*time.Millisecond), "TIMED_OUT")
-	t.equal(late.Facts["missingOrigins"], "1")
+	t.equal(late.Metadata["missingOriginCount"], "1")
 }
 
 func (t transcript) steps7To9PrivateMessage() {
@@ -130,7 +130,7 @@ func (t transcript) steps7To9PrivateMessage() {
 
 func (t transcript) step10Share() {
 	file := must(t.node("n5").Share(t.ctx, "notes.txt", bytes.NewReader(content())))(t.T)
-	t.equal([]any{file.Name, file.SizeBytes, file.ChunkCount, file.ChunksHeld}, []any{"notes.txt", 20_000, 3, 3})
+	t.equal([]any{file.Name, file.SizeBytes, file.ChunkCount, file.StoredChunkCount}, []any{"notes.txt", 20_000, 3, 3})
 	t.equal(file.Metahash, metahash)
 	files := must(t.node("n5").Files(t.ctx))(t.T)
 	t.equal([]any{len(files), files[0].Metahash}, []any{1, metahash})
@@ -144,13 +144,13 @@ func (t transcript) step11Search() {
 		matches = append(matches, fmt.Sprint(match.FileName, " ", match.Node, " ", match.Metahash, " ", match.Chunks, " of ", match.ChunkCount))
 	}
 	t.equal(matches, []string{"notes.txt n5 " + metahash + " [1 2 3] of 3"})
-	t.equal([]any{search.Ended().Reason, search.Ended().FullMatches}, []any{pb.SearchEndReason_SEARCH_END_REASON_EXHAUSTED, 1})
+	t.equal([]any{search.Ended().Reason, search.Ended().FullMatchCount}, []any{pb.SearchEndReason_SEARCH_END_REASON_EXHAUSTED, 1})
 }
 
 func (t transcript) step12Download() {
 	download := must(t.node("n1").Download(t.ctx, metahash, "copy.txt"))(t.T)
 	file := must(download.Wait())(t.T)
-	t.equal([]any{file.Name, file.SizeBytes, file.ChunksHeld}, []any{"copy.txt", 20_000, 3})
+	t.equal([]any{file.Name, file.SizeBytes, file.StoredChunkCount}, []any{"copy.txt", 20_000, 3})
 	var read bytes.Buffer
 	check(t.T, t.node("n1").ReadFile(t.ctx, metahash, &read))
 	t.equal(bytes.Equal(read.Bytes(), content()), true)
@@ -175,14 +175,14 @@ func (t transcript) steps15And16Explain(cut string) {
 	rumor := must(t.network.ExplainRumor(t.ctx, &npb.RumorAtNode{Origin: "n1", Id: 3, Node: "n5"}))(t.T)
 	t.equal([]any{rumor.Converged, len(rumor.Missing)}, []any{false, 1})
 	lack := rumor.Missing[0]
-	slices.Sort(lack.Holders)
-	t.equal([]any{lack.Node, lack.Origin, lack.First, lack.Last, lack.Holders}, []any{"n5", "n1", 3, 3, []string{"n1", "n2"}})
+	slices.Sort(lack.Replicas)
+	t.equal([]any{lack.Node, lack.Origin, lack.FirstId, lack.LastId, lack.Replicas}, []any{"n5", "n1", 3, 3, []string{"n1", "n2"}})
 	isCut := func(each *npb.Obstacle) bool {
-		return each.Kind == npb.ObstacleKind_OBSTACLE_KIND_CUT && each.Fault == cut
+		return each.Kind == npb.ObstacleKind_OBSTACLE_KIND_LINK_FAILURE && each.FaultId == cut
 	}
 	t.equal(slices.ContainsFunc(lack.Obstacles, isCut), true)
 	whole := must(t.network.Explain(t.ctx))(t.T)
-	t.equal([]any{whole.Converged, whole.TotalMissing}, []any{false, 5})
+	t.equal([]any{whole.Converged, whole.MissingCount}, []any{false, 5})
 }
 
 func (t transcript) step17Heal(cut string) {
@@ -226,12 +226,12 @@ func (t transcript) step22Errors() {
 	_, err := t.node("n9").Info(t.ctx)
 	t.refused(err, "UNKNOWN_NODE")
 	_, err = t.node("n1").Send(t.ctx, strings.Repeat("x", 8_193))
-	t.equal(t.refused(err, "TEXT_TOO_LONG").Facts["limit"], "8192")
+	t.equal(t.refused(err, "TEXT_TOO_LONG").Metadata["limit"], "8192")
 }
 
 func (t transcript) step23Report(engine npb.NetworkEngine) {
 	report := must(t.network.Report(t.ctx))(t.T).Report
-	t.equal([]any{report.Rumors, report.Nodes, report.Engine, report.Seed}, []any{6, 5, engine, 7})
+	t.equal([]any{report.RumorCount, report.UpNodeCount, report.Engine, report.Seed}, []any{6, 5, engine, 7})
 }
 
 func (t transcript) step24Delete() {

@@ -23,16 +23,16 @@ const (
 
 // Watch follows a node's messages across cuts and restarts of the node, each exactly once and in the order of its log.
 type Watch struct {
-	node   *Node
-	ctx    context.Context
-	cancel context.CancelFunc
-	next   *pb.WatchRumorsRequest
-	stream pb.NodeService_WatchRumorsClient
-	calls  context.Context // of the stream, and of what is asked beside it
-	end    context.CancelFunc
-	seen   *seen
-	unread []*pb.NodeMessage // of the last response: whoever leaves the loop may go on in another one
-	pause  time.Duration
+	node    *Node
+	ctx     context.Context
+	cancel  context.CancelFunc
+	request *pb.WatchRumorsRequest
+	stream  pb.NodeService_WatchRumorsClient
+	calls   context.Context // of the stream, and of what is asked beside it
+	end     context.CancelFunc
+	seen    *seen
+	unread  []*pb.NodeMessage // of the last response: whoever leaves the loop may go on in another one
+	pause   time.Duration
 	// timeout is that of each message; 0: none.
 	timeout time.Duration
 	// looksOn: an emulated network does not run for this watch.
@@ -48,17 +48,17 @@ const patience = time.Minute
 
 // FromBeginning begins with the oldest message that the node keeps. Without it a watch begins with what comes after it.
 func FromBeginning() WatchOption {
-	return func(w *Watch) { w.next.Next, w.next.Beginning = "", true }
+	return func(w *Watch) { w.request.ResumeToken, w.request.FromBeginning = "", true }
 }
 
 // After begins after a message, by the Next of a SendMessageResponse or of any other response.
-func After(next string) WatchOption {
-	return func(w *Watch) { w.next.Next, w.next.Beginning = next, false }
+func After(resumeToken string) WatchOption {
+	return func(w *Watch) { w.request.ResumeToken, w.request.FromBeginning = resumeToken, false }
 }
 
 // Filtered leaves out what the filter does not let pass.
 func Filtered(filter *pb.MessageFilter) WatchOption {
-	return func(w *Watch) { w.next.Filter = filter }
+	return func(w *Watch) { w.request.Filter = filter }
 }
 
 // Within is how long to wait for each message, of the network's time; then All yields the reason TIMED_OUT, and may be asked again. Without it an
@@ -76,11 +76,11 @@ func LookingOn() WatchOption {
 // Watch subscribes. The subscription stands when this returns: whatever is accepted from then on will come. It ends with its context.
 func (n *Node) Watch(ctx context.Context, options ...WatchOption) (*Watch, error) {
 	ctx, cancel := context.WithCancel(ctx)
-	watch := &Watch{node: n, ctx: ctx, cancel: cancel, next: &pb.WatchRumorsRequest{}, seen: newSeen(), pause: firstPause}
+	watch := &Watch{node: n, ctx: ctx, cancel: cancel, request: &pb.WatchRumorsRequest{}, seen: newSeen(), pause: firstPause}
 	for _, option := range options {
 		option(watch)
 	}
-	if err := watch.subscribe(!watch.next.Beginning && watch.next.Next == ""); err != nil {
+	if err := watch.subscribe(!watch.request.FromBeginning && watch.request.ResumeToken == ""); err != nil {
 		cancel()
 		return nil, err
 	}
@@ -153,9 +153,9 @@ func (w *Watch) awaitMessage() error {
 	if limit == 0 {
 		limit = patience
 	}
-	request := &pb.ListMessagesRequest{PageToken: w.next.Next, PageSize: 1, Filter: w.next.Filter, Wait: durationpb.New(limit)}
+	request := &pb.ListMessagesRequest{PageToken: w.request.ResumeToken, PageSize: 1, Filter: w.request.Filter, WaitTimeout: durationpb.New(limit)}
 	page, err := w.node.RPC.ListMessages(w.calls, request)
-	if ReasonOf(wrap(err)) == "POSITION_GONE" {
+	if ReasonOf(wrap(err)) == "RESUME_TOKEN_EXPIRED" {
 		return nil // a restarted node has another log: the stream shows it
 	}
 	if err != nil || len(page.Messages) > 0 || page.NextPageToken != "" {
@@ -190,7 +190,7 @@ func (w *Watch) subscribe(late bool) error {
 
 // begin returns the first response of a new stream. Whoever begins now has "seen" what the node held before: a restarted node will tell it all again.
 func (w *Watch) begin(late bool) (*pb.WatchRumorsResponse, error) {
-	stream, err := w.node.RPC.WatchRumors(w.calls, w.next)
+	stream, err := w.node.RPC.WatchRumors(w.calls, w.request)
 	if err != nil {
 		return nil, err
 	}
@@ -198,15 +198,15 @@ func (w *Watch) begin(late bool) (*pb.WatchRumorsResponse, error) {
 	if err != nil {
 		return nil, err
 	}
-	if first.GetSubscribed().GetRestarted() {
+	if first.GetSubscribed().GetLogReset() {
 		w.seen.restart()
 	}
 	if late {
-		held, err := w.node.RPC.GetStatus(w.calls, &pb.GetStatusRequest{})
+		held, err := w.node.RPC.GetVersionVector(w.calls, &pb.GetVersionVectorRequest{})
 		if err != nil {
 			return nil, err
 		}
-		w.seen.before(held.Origins)
+		w.seen.before(held.VersionVector)
 	}
 	w.stream = stream
 	return first, nil
@@ -215,12 +215,12 @@ func (w *Watch) begin(late bool) (*pb.WatchRumorsResponse, error) {
 // read returns the messages of a response that are new, after having noted where to resume.
 func (w *Watch) read(response *pb.WatchRumorsResponse) []*pb.NodeMessage {
 	var fresh []*pb.NodeMessage
-	for _, message := range response.GetMessages().GetMessages() {
+	for _, message := range response.GetBatch().GetMessages() {
 		if w.seen.add(message) {
 			fresh = append(fresh, message)
 		}
 	}
-	w.next.Next = response.Next
+	w.request.ResumeToken = response.ResumeToken
 	if len(fresh) > 0 {
 		w.pause = firstPause
 	}
@@ -257,17 +257,17 @@ func (w *Watch) resume(cause error) error {
 type seen struct {
 	highest, earlier map[vectorKey]uint32
 	first            map[vectorKey]*pb.NodeMessage
-	numberings       map[string]uint32 // of each origin when the watch began: those before it are old
+	epochs           map[string]uint32 // of each origin when the watch began: those before it are old
 }
 
-// vectorKey is a node, and a numbering of an origin: in the stream of all nodes each of them has a vector of its own, and so has each numbering.
+// vectorKey is a node, and an epoch of an origin: in the stream of all nodes each of them has a vector of its own, and so has each epoch.
 type vectorKey struct {
 	node, origin string
-	numbering    uint32
+	epoch        uint32
 }
 
 func newSeen() *seen {
-	return &seen{highest: map[vectorKey]uint32{}, first: map[vectorKey]*pb.NodeMessage{}, numberings: map[string]uint32{}}
+	return &seen{highest: map[vectorKey]uint32{}, first: map[vectorKey]*pb.NodeMessage{}, epochs: map[string]uint32{}}
 }
 
 // restart says that another log begins.
@@ -279,10 +279,10 @@ func (s *seen) restart() {
 }
 
 // before counts as seen whatever a vector holds.
-func (s *seen) before(origins []*pb.OriginStatus) {
+func (s *seen) before(origins []*pb.VersionVectorEntry) {
 	for _, each := range origins {
-		s.numberings[each.Origin] = each.GetNumbering()
-		s.note(vectorKey{origin: each.Origin, numbering: each.GetNumbering()}, each.LastId)
+		s.epochs[each.Origin] = each.GetEpoch()
+		s.note(vectorKey{origin: each.Origin, epoch: each.GetEpoch()}, each.LastId)
 	}
 }
 
@@ -291,13 +291,13 @@ func (s *seen) add(message *pb.NodeMessage) bool {
 	if message.Kind != pb.MessageKind_MESSAGE_KIND_RUMOR {
 		return true
 	}
-	key := vectorKey{message.Node, message.Origin, message.GetNumbering()}
+	key := vectorKey{message.Node, message.Origin, message.GetEpoch()}
 	// What was published on the node itself after its restart is new, even where it could not know that the id was taken.
 	isOwn := message.ReceivedFrom == ""
 	if !isOwn {
 		s.noteFirst(key, message)
 	}
-	isOld := message.GetNumbering() < s.numberings[message.Origin]
+	isOld := message.GetEpoch() < s.epochs[message.Origin]
 	isNew := isOwn || !isOld && message.Id > s.earlier[key]
 	s.note(key, message.Id)
 	return isNew

@@ -89,7 +89,7 @@ func TestAWatchBeginsAfterAMessage(t *testing.T) {
 	ctx, node := soon(t), peerstertest.StartNode(t, "alice")
 	sent := must(node.Send(ctx, "before"))(t)
 	must(node.Send(ctx, "after"))(t)
-	watch := must(node.Watch(ctx, peerster.After(sent.Next)))(t)
+	watch := must(node.Watch(ctx, peerster.After(sent.ResumeToken)))(t)
 	defer watch.Close()
 	for message, err := range watch.All() {
 		if err != nil || message.Text != "after" {
@@ -227,8 +227,8 @@ type silent struct {
 	streams atomic.Int32
 }
 
-func (*silent) GetStatus(context.Context, *pb.GetStatusRequest) (*pb.GetStatusResponse, error) {
-	return &pb.GetStatusResponse{}, nil
+func (*silent) GetVersionVector(context.Context, *pb.GetVersionVectorRequest) (*pb.GetVersionVectorResponse, error) {
+	return &pb.GetVersionVectorResponse{}, nil
 }
 
 func (*silent) ListMessages(context.Context, *pb.ListMessagesRequest) (*pb.ListMessagesResponse, error) {
@@ -241,7 +241,7 @@ func (s *silent) WatchRumors(_ *pb.WatchRumorsRequest, stream grpc.ServerStreami
 		return nil
 	}
 	subscribed := &pb.WatchRumorsResponse_Subscribed{Subscribed: &pb.Subscribed{}}
-	if err := stream.Send(&pb.WatchRumorsResponse{Event: subscribed, Next: "1"}); err != nil {
+	if err := stream.Send(&pb.WatchRumorsResponse{Event: subscribed, ResumeToken: "1"}); err != nil {
 		return err
 	}
 	return status.Error(codes.Unavailable, "the server ends")

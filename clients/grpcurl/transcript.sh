@@ -66,7 +66,7 @@ told() {
 }
 
 step_1_create() {
-  network CreateNetwork '{"engine": "'"$ENGINE"'", "seed": 7, "topology": {"name": "line", "nodes": 5}, "keepLines": 2000,
+  network CreateNetwork '{"engine": "'"$ENGINE"'", "seed": 7, "topology": {"name": "line", "nodes": 5}, "maxOutputLines": 2000,
     "settings": {"antiEntropy": 1000, "searchTimeout": 300}}' >/dev/null
   answer=$(network GetNetwork)
   for name in n1 n2 n3 n4 n5; do holds 1 "$answer" "\"name\":\"$name\",\"state\":\"NODE_STATE_UP\""; done
@@ -84,14 +84,14 @@ step_2_add_a_peer() {
 steps_3_and_4_send_watch_resume() {
   watch first n5
   holds 3 "$(node n1 SendMessage '{"text": "hello"}')" '"origin":"n1","id":1,'
-  node n5 AwaitRumors '{"origins": [{"origin": "n1", "lastId": 1}]}' >/dev/null
+  node n5 AwaitRumors '{"versionVector": [{"origin": "n1", "lastId": 1}]}' >/dev/null
   told first '"text": "hello"'
   kill $!
   # The last `next` that came is where to go on from.
-  next=$(field next "$(one_line <"$DIR/first")")
+  next=$(field resumeToken "$(one_line <"$DIR/first")")
   holds 4 "$(node n1 SendMessage '{"text": "while cut"}')" '"id":2,'
-  node n5 AwaitRumors '{"origins": [{"origin": "n1", "lastId": 2}]}' >/dev/null
-  watch second n5 '{"next": "'"$next"'"}'
+  node n5 AwaitRumors '{"versionVector": [{"origin": "n1", "lastId": 2}]}' >/dev/null
+  watch second n5 '{"resumeToken": "'"$next"'"}'
   told second '"text": "while cut"'
   is 4 "$(grep -c '"text"' "$DIR/second")" 1
 }
@@ -99,9 +99,9 @@ steps_3_and_4_send_watch_resume() {
 steps_5_and_6_await() {
   holds 5 "$(node n5 SendMessage '{"text": "hello back"}')" '"id":1,'
   converged 5 2 1
-  is 5 "$(vector "$(node n1 GetStatus)")" 'n1 2 n5 1'
-  holds 6 "$(node n1 AwaitRumors '{"origins": [{"origin": "n9", "lastId": 1}], "timeout": "0.1s"}')" \
-    'Code: DeadlineExceeded' '"reason":"TIMED_OUT"' '"missingOrigins":"1"'
+  is 5 "$(vector "$(node n1 GetVersionVector)")" 'n1 2 n5 1'
+  holds 6 "$(node n1 AwaitRumors '{"versionVector": [{"origin": "n9", "lastId": 1}], "timeout": "0.1s"}')" \
+    'Code: DeadlineExceeded' '"reason":"TIMED_OUT"' '"missingOriginCount":"1"'
 }
 
 # converged STEP N1 N5: all agree on these last ids.
@@ -134,7 +134,7 @@ step_10_share() {
   done | head -c 20000 >"$DIR/notes.txt"
   answer=$({ echo '{"name": "notes.txt"}'; echo '{"data": "'"$(base64 <"$DIR/notes.txt" | tr -d '\n')"'"}'; } |
     grpc -H 'peerster-node: n5' -d @ "$ADDRESS" peerster.v1.NodeService/ShareFile 2>&1 | one_line)
-  file='"name":"notes.txt","metahash":"'$METAHASH'","sizeBytes":"20000","chunkCount":"3","chunksHeld":"3"'
+  file='"name":"notes.txt","metahash":"'$METAHASH'","sizeBytes":"20000","chunkCount":"3","storedChunkCount":"3"'
   holds 10 "$answer" "$file"
   holds 10 "$(node n5 ListFiles)" "\"files\":\[{$file}\]"
 }
@@ -142,13 +142,13 @@ step_10_share() {
 step_11_search() {
   answer=$(node n1 SearchFiles '{"keywords": ["notes"], "budget": 16}')
   holds 11 "$answer" "\"fileName\":\"notes.txt\",\"metahash\":\"$METAHASH\",\"node\":\"n5\",\"chunks\":\[1,2,3\],\"chunkCount\":\"3\"" \
-    '"ended":{"reason":"SEARCH_END_REASON_EXHAUSTED","fullMatches":1}'
+    '"ended":{"reason":"SEARCH_END_REASON_EXHAUSTED","fullMatchCount":1}'
   is 11 "$(count '"found"' "$answer")" 1
 }
 
 step_12_download() {
   holds 12 "$(node n1 DownloadFile '{"metahash": "'$METAHASH'", "name": "copy.txt"}')" \
-    '^{"started"' '"file":{"name":"copy.txt",.*"sizeBytes":"20000","chunkCount":"3","chunksHeld":"3"}'
+    '^{"started"' '"file":{"name":"copy.txt",.*"sizeBytes":"20000","chunkCount":"3","storedChunkCount":"3"}'
   node n1 ReadFile '{"metahash": "'$METAHASH'"}' | grep -o '"data":"[^"]*"' | cut -d '"' -f 4 |
     while read -r piece; do echo "$piece" | base64 -d; done | cmp - "$DIR/notes.txt" || exit 1
   answer=$(node n1 ListFiles)
@@ -166,19 +166,19 @@ steps_13_and_14_partition() {
   run_until_held '["n1..n2"]' '{"origin": "n1", "lastId": 3}'
   run_until_held '["n3..n5"]' '{"origin": "n5", "lastId": 2}'
   network Advance '{"duration": "0.5s"}' >/dev/null
-  is 14 "$(vector "$(node n3 GetStatus)")" 'n1 2 n5 2'
+  is 14 "$(vector "$(node n3 GetVersionVector)")" 'n1 2 n5 2'
 }
 
 run_until_held() {
-  holds 14 "$(network RunUntil '{"vector": {"nodes": {"names": '"$1"'}, "origins": ['"$2"']}, "limit": "60s"}')" '"conditionMet":true'
+  holds 14 "$(network RunUntil '{"delivered": {"nodes": {"names": '"$1"'}, "versionVector": ['"$2"']}, "timeout": "60s"}')" '"conditionMet":true'
 }
 
 steps_15_and_16_explain() {
   answer=$(network Explain '{"rumor": {"origin": "n1", "id": 3, "node": "n5"}}')
-  holds 15 "$answer" '"node":"n5","origin":"n1","first":3,"last":3,"holders":\["n[12]","n[12]"\]' '"kind":"OBSTACLE_KIND_CUT"' '"fault":"cut"'
-  is 15 "$(count '"converged"' "$answer") $(count '"holders"' "$answer")" '0 1'
+  holds 15 "$answer" '"node":"n5","origin":"n1","firstId":3,"lastId":3,"replicas":\["n[12]","n[12]"\]' '"kind":"OBSTACLE_KIND_LINK_FAILURE"' '"faultId":"cut"'
+  is 15 "$(count '"converged"' "$answer") $(count '"replicas"' "$answer")" '0 1'
   answer=$(network Explain)
-  holds 16 "$answer" '"totalMissing":"5"'
+  holds 16 "$answer" '"missingCount":"5"'
   is 16 "$(count '"converged"' "$answer")" 0
 }
 
@@ -190,19 +190,19 @@ step_17_heal() {
 }
 
 steps_18_to_20_crash_and_restart() {
-  watch beginning n4 '{"beginning": true}'
+  watch beginning n4 '{"fromBeginning": true}'
   for text in hello 'while cut' 'hello back' left right; do told beginning "\"text\": \"$text\""; done
-  next=$(field next "$(one_line <"$DIR/beginning")")
+  next=$(field resumeToken "$(one_line <"$DIR/beginning")")
   network CrashNodes '{"nodes": {"names": ["n4"]}}' >/dev/null
   holds 19 "$(node n4 GetNode)" 'Code: Unavailable' '"reason":"CLOSED"'
   holds 19 "$(network ListNodes)" '"name":"n4","state":"NODE_STATE_DOWN"'
   holds 19 "$(node n1 SendMessage '{"text": "without n4"}')" '"id":4,'
-  node n5 AwaitRumors '{"origins": [{"origin": "n1", "lastId": 4}]}' >/dev/null
+  node n5 AwaitRumors '{"versionVector": [{"origin": "n1", "lastId": 4}]}' >/dev/null
   network RestartNodes '{"nodes": {"names": ["n4"]}, "memory": "NODE_MEMORY_LOST"}' >/dev/null
-  node n4 AwaitRumors '{"origins": [{"origin": "n1", "lastId": 4}, {"origin": "n5", "lastId": 2}]}' >/dev/null
+  node n4 AwaitRumors '{"versionVector": [{"origin": "n1", "lastId": 4}, {"origin": "n5", "lastId": 2}]}' >/dev/null
   # Its log is another one, which is read from its beginning. What was told before has ids up to 3 of n1 and 2 of n5: a client drops it.
-  watch again n4 '{"next": "'"$next"'"}'
-  told again '"restarted": true'
+  watch again n4 '{"resumeToken": "'"$next"'"}'
+  told again '"logReset": true'
   told again '"text": "without n4"'
   is 20 "$(one_line <"$DIR/again" | grep -o '"origin":"n1","id":[4-9]\|"origin":"n5","id":[3-9]')" '"origin":"n1","id":4'
   is 20 "$(count '"text"' "$(node n4 ListMessages '{"filter": {"kind": "MESSAGE_KIND_RUMOR"}}')")" 6
@@ -210,8 +210,8 @@ steps_18_to_20_crash_and_restart() {
 }
 
 step_21_lines() {
-  holds 21 "$(network ListLines '{"node": "n5"}')" '"CLIENT MESSAGE hello back"' '"PRIVATE origin n1 hop-limit [0-9]* contents for you alone"'
-  is 21 "$(network ListLines '{"node": "n5", "limit": 2}' | grep -o '","' | wc -l | tr -d ' ')" 1
+  holds 21 "$(network ListOutputLines '{"node": "n5"}')" '"CLIENT MESSAGE hello back"' '"PRIVATE origin n1 hop-limit [0-9]* contents for you alone"'
+  is 21 "$(network ListOutputLines '{"node": "n5", "limit": 2}' | grep -o '","' | wc -l | tr -d ' ')" 1
 }
 
 step_22_errors() {
@@ -220,7 +220,7 @@ step_22_errors() {
   holds 22 "$(node n1 SendMessage '{"text": "'"$long"'"}')" 'Code: InvalidArgument' '"reason":"TEXT_TOO_LONG"' '"limit":"8192"'
 }
 
-step_23_report() { holds 23 "$(network GetReport)" "\"seed\":\"7\",\"engine\":\"$ENGINE\"" '"nodes":5,"rumors":"6"'; }
+step_23_report() { holds 23 "$(network GetReport)" "\"seed\":\"7\",\"engine\":\"$ENGINE\"" '"upNodeCount":5,"rumorCount":"6"'; }
 
 step_24_delete() {
   network DeleteNetwork >/dev/null

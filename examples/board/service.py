@@ -36,7 +36,7 @@ def main(address: str, path: str) -> None:
     for message in open_board(address).watch(saved[0] if saved else "beginning"):
         with database:
             database.execute("INSERT INTO deliveries VALUES (?, ?)", (message.text, message.node))
-            database.execute("INSERT OR REPLACE INTO progress VALUES (1, ?)", (message.next,))
+            database.execute("INSERT OR REPLACE INTO progress VALUES (1, ?)", (message.resume_token,))
 
 
 if __name__ == "__main__":

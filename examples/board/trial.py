@@ -64,7 +64,7 @@ class Trial:
                 command()
                 return
             except peerster.PeersterError as error:
-                if not error.is_cut and error.reason not in ("TIMED_OUT", "WRONG_STATE"):
+                if not error.is_cut and error.reason not in ("TIMED_OUT", "INVALID_STATE"):
                     raise
                 time.sleep(0.1)
         raise TimeoutError("the server did not come back")

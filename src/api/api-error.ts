@@ -11,22 +11,22 @@ const COMMANDS = {
   RemoveLinks: 'peerster call RemoveLinks',
   'say which': 'say which with --network',
   'add the metadata "peerster-node: NAME" to it': 'add --node NAME',
-  'next and beginning,': '--from-start',
+  'resume_token and from_beginning,': '--from-beginning',
   aggregate_interval: '--aggregate',
   'with memory lost': 'with --memory lost',
   request_id: '--request-id',
-  copies: '--copies',
+  min_replicas: '--min-replicas',
 } as const;
 
 /** A sentence in which `say` names parts of the API as the reader knows them. */
 export type ApiSentence = (say: (part: keyof typeof COMMANDS) => string) => string;
 
-/** An error that names parts of the API. Its fact `commandLine` is the sentence for somebody who typed a command and knows neither methods nor fields. */
+/** An error that names parts of the API. Its metadata key `commandLine` is the sentence for somebody who typed a command and knows neither methods nor fields. */
 export function apiError(
   code: ErrorCode,
   sentence: ApiSentence,
-  facts: Readonly<Record<string, string>> = {},
+  metadata: Readonly<Record<string, string>> = {},
 ): PeersterError {
   const message = sentence((part) => part);
-  return new PeersterError(code, message, { ...facts, commandLine: sentence((part) => COMMANDS[part]) });
+  return new PeersterError(code, message, { ...metadata, commandLine: sentence((part) => COMMANDS[part]) });
 }

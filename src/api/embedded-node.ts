@@ -74,7 +74,7 @@ export class EmbeddedNode implements AsyncDisposable {
 
   /**
    * Publishes a text, or sends it to one node; resolves once this node has accepted it, and saved it where there is a data directory. Throws
-   * INVALID_TEXT, TEXT_TOO_LONG, IDS_EXHAUSTED, NO_ROUTE, CLOSED, SAVE_FAILED.
+   * INVALID_TEXT, TEXT_TOO_LONG, IDS_EXHAUSTED, NO_ROUTE, CLOSED, WRITE_FAILED.
    */
   async send(text: string, { to }: SendOptions = {}): Promise<Message> {
     await this.udp.ready();
@@ -85,7 +85,7 @@ export class EmbeddedNode implements AsyncDisposable {
     return messageOf(entry, position, (at) => this.udp.wallTime(at));
   }
 
-  /** The messages from an offset on, by default all that are kept, oldest first. Throws POSITION_GONE. */
+  /** The messages from an offset on, by default all that are kept, oldest first. Throws RESUME_TOKEN_EXPIRED. */
   messages(from?: number): Message[] {
     const log = this.udp.query((node) => node.log);
     const start = from === undefined ? log.oldest : from - 1;
@@ -108,7 +108,7 @@ export class EmbeddedNode implements AsyncDisposable {
 
   /**
    * Searches for files of other nodes by keywords in their names: each match as it comes, and again where its chunks changed. Whoever stops
-   * reading ends the search. Throws INVALID_REQUEST, TOO_MANY_SEARCHES, WRONG_STATE (simple mode), CLOSED.
+   * reading ends the search. Throws INVALID_REQUEST, TOO_MANY_SEARCHES, INVALID_STATE (simple mode), CLOSED.
    */
   async *search(keywords: readonly string[], { budget = 0, signal }: SearchOptions = {}): AsyncGenerator<Match, void> {
     const search = this.udp.command(({ services }) => services.searches.start(keywords, budget));
@@ -187,7 +187,7 @@ export class EmbeddedNode implements AsyncDisposable {
     await this.udp.storage?.saved();
   }
 
-  /** It holds nothing but its position, so a slow reader lags; one that lags behind what the log keeps gets POSITION_GONE. */
+  /** It holds nothing but its position, so a slow reader lags; one that lags behind what the log keeps gets RESUME_TOKEN_EXPIRED. */
   private async *follow(log: Log, start: number, signal: AbortSignal | undefined): AsyncGenerator<Message, void> {
     const waiter = this.notifier.register(signal);
     try {
@@ -280,7 +280,7 @@ export interface FileSummary {
   /** Bytes; of an unfinished download up to 2 MiB undefined. */
   readonly size: number | undefined;
   readonly chunkCount: number;
-  readonly chunksHeld: number;
+  readonly storedChunkCount: number;
 }
 
 export class NodeFiles {
@@ -310,7 +310,7 @@ export class NodeFiles {
   /**
    * Gets a file by its metahash and saves it in the directory of downloads. Tells four times a second how far it is, and in the end returns the
    * file. Whoever stops reading leaves the download running: `cancel` ends it. The same download again is the one that runs, or goes on
-   * from the chunks that are there. Throws why it fails, and INVALID_REQUEST, INVALID_FILE, NO_SOURCE, WRONG_STATE, TOO_MANY_FILES, CLOSED.
+   * from the chunks that are there. Throws why it fails, and INVALID_REQUEST, INVALID_FILE, NO_SOURCE, INVALID_STATE, TOO_MANY_FILES, CLOSED.
    */
   async *download(
     metahash: string,
@@ -331,14 +331,14 @@ export class NodeFiles {
     cancelDownload(this.control, metahash);
   }
 
-  /** The bytes of a file that is complete, in pieces of up to 64 KiB. Throws UNKNOWN_FILE, WRONG_STATE, DISK_FAILED. */
+  /** The bytes of a file that is complete, in pieces of up to 64 KiB. Throws UNKNOWN_FILE, INVALID_STATE, DISK_FAILED. */
   read(metahash: string): AsyncIterable<Uint8Array> {
     return this.control.files.content(metahash.toLowerCase());
   }
 }
 
-function summaryOf({ name, metahash, size, chunkCount, chunksHeld }: OwnFile): FileSummary {
-  return { name, metahash, size, chunkCount, chunksHeld };
+function summaryOf({ name, metahash, size, chunkCount, storedChunkCount }: OwnFile): FileSummary {
+  return { name, metahash, size, chunkCount, storedChunkCount };
 }
 
 async function* singlePiece(data: Uint8Array): AsyncGenerator<Uint8Array> {

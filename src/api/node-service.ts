@@ -12,7 +12,7 @@ import { cancelDownload } from '../node/control/follow-files.js';
 import type { MessageRequest, NodeControl } from '../node/control/node-control.js';
 import { type ApiSentence, apiError } from './api-error.js';
 import type { Handlers } from './method.js';
-import { describeNode, getStatus } from './methods/describe-node.js';
+import { describeNode, getVersionVector } from './methods/describe-node.js';
 import { cancelSearch, downloadFile, listFiles, readFile, searchFiles, shareFile } from './methods/files.js';
 import { awaitRumors, listMessages, waitOf, watchRumors } from './methods/messages.js';
 import { addPeer, announceRoute, listPeers, listRoutes, removePeer } from './methods/peers.js';
@@ -51,7 +51,7 @@ export function nodeService(
       cancelDownload(context.control, metahash);
       return {};
     },
-    getStatus: () => getStatus(context),
+    getVersionVector: () => getVersionVector(context),
     awaitRumors: (request, call) => awaitRumors(context, request, call),
     watchEvents: (request, call) => watchEvents(context, request, call),
     shutdown: () => shutdown(context),
@@ -79,41 +79,53 @@ class MessageSender {
     for (const { requestId, fingerprint: request, id, position } of context.control.storage?.answers() ?? []) {
       // Read where it is asked for: there may be thousands, on a disk.
       this.answers.restore(requestId, request, () =>
-        Promise.resolve({ origin, id, next: nextAfter(context, id, position) }),
+        Promise.resolve({ origin, id, resumeToken: resumeTokenAfter(context, id, position) }),
       );
     }
   }
 
-  /** Throws NO_ROUTE, INVALID_TEXT, TEXT_TOO_LONG, IDS_EXHAUSTED, INVALID_REQUEST, REQUEST_ID_REUSED, DISK_FAILED, SAVE_FAILED and CLOSED; with copies TOO_FEW_PEERS and TIMED_OUT. */
+  /** Throws NO_ROUTE, INVALID_TEXT, TEXT_TOO_LONG, IDS_EXHAUSTED, INVALID_REQUEST, REQUEST_ID_REUSED, DISK_FAILED, WRITE_FAILED and CLOSED; with `min_replicas` TOO_FEW_PEERS and TIMED_OUT. */
   send(request: SendMessageRequest, call: CallContext): Promise<SendMessageResponse> {
-    return request.copies > 1 ? this.sendCopies(request, call) : this.publishOnce(request, call.signal);
+    return request.minReplicas > 1 ? this.sendReplicated(request, call) : this.publishOnce(request, call.signal);
   }
 
   /** Publishes a text, and waits until so many nodes hold it. That of a repeat may be published already. */
-  private async sendCopies(request: SendMessageRequest, call: CallContext): Promise<SendMessageResponse> {
-    const { copies, requestId } = request;
+  private async sendReplicated(request: SendMessageRequest, call: CallContext): Promise<SendMessageResponse> {
+    const { minReplicas, requestId } = request;
     const wait = waitOf(request, call);
-    checkCopies(this.context.control, request);
+    checkMinReplicas(this.context.control, request);
     if (!this.answers.has(requestId)) {
       // Neighbors may hold another text under an id that this node has forgotten: that would pass for a copy.
-      await this.awaitCopies(0, copies, ({ areIdsFinal }) => areIdsFinal, wait);
+      await this.awaitReplicas(0, minReplicas, ({ areIdsFinal }) => areIdsFinal, wait);
     }
     const response = await this.publishOnce(request, call.signal);
-    await this.awaitCopies(response.id, copies, (node) => node.copies.holdersOf(response.id) >= copies - 1, wait);
+    await this.awaitReplicas(
+      response.id,
+      minReplicas,
+      (node) => node.replication.holdersOf(response.id) >= minReplicas - 1,
+      wait,
+    );
     return response;
   }
 
   /** Sees to it that neighbors get the own rumor of an id, or for 0 say which they hold, until `holds`. Throws TIMED_OUT. */
-  private async awaitCopies(id: number, copies: number, holds: (node: Node) => boolean, wait: Wait): Promise<void> {
+  private async awaitReplicas(
+    id: number,
+    minReplicas: number,
+    holds: (node: Node) => boolean,
+    wait: Wait,
+  ): Promise<void> {
     const { control, notifier } = this.context;
-    const callOff = control.command((node) => node.copies.demand(id, id === 0 ? Number.POSITIVE_INFINITY : copies - 1));
+    const callOff = control.command((node) =>
+      node.replication.demand(id, id === 0 ? Number.POSITIVE_INFINITY : minReplicas - 1),
+    );
     if (await awaitChange(control, notifier, () => control.query(holds), wait).finally(callOff)) return;
-    const held = id === 0 ? 0 : 1 + control.query((node) => node.copies.holdersOf(id));
+    const held = id === 0 ? 0 : 1 + control.query((node) => node.replication.holdersOf(id));
     const sentence: ApiSentence = (say) =>
       id === 0
         ? `the text is not published: too few neighbors have answered; a repeat with the same ${say('request_id')} is safe`
-        : `${held} of ${copies} nodes hold the text so far; a repeat with the same ${say('request_id')} goes on waiting`;
-    throw apiError('TIMED_OUT', sentence, { copies: String(held), id: String(id) });
+        : `${held} of ${minReplicas} nodes hold the text so far; a repeat with the same ${say('request_id')} goes on waiting`;
+    throw apiError('TIMED_OUT', sentence, { replicaCount: String(held), id: String(id) });
   }
 
   private publishOnce(message: SendMessageRequest, signal: AbortSignal): Promise<SendMessageResponse> {
@@ -132,7 +144,7 @@ class MessageSender {
     request?: MessageRequest,
   ): Promise<SendMessageResponse> {
     const { text, destination } = message;
-    const { control, nextOf } = this.context;
+    const { control, resumeTokenAt } = this.context;
     const { storage } = control;
     await control.ready(signal);
     const { entry, position } = control.command((node) => {
@@ -141,7 +153,7 @@ class MessageSender {
       return storage === undefined || request === undefined ? publish() : storage.withRequest(request, publish);
     });
     this.onPublish(message);
-    const response = { origin: entry.origin, id: entry.id, next: nextOf(position + 1) };
+    const response = { origin: entry.origin, id: entry.id, resumeToken: resumeTokenAt(position + 1) };
     if (storage === undefined) return response;
     const answerOnceSaved = (): Promise<SendMessageResponse> => storage.saved().then(() => response);
     return answerOnceSaved().catch((error: unknown) => {
@@ -153,22 +165,22 @@ class MessageSender {
 }
 
 /** Throws TOO_FEW_PEERS, and INVALID_REQUEST for a text that no neighbor acknowledges. */
-function checkCopies(control: NodeControl, { copies, destination }: SendMessageRequest): void {
+function checkMinReplicas(control: NodeControl, { minReplicas, destination }: SendMessageRequest): void {
   const { simple, neighbors } = control.query((node) => node);
   if (simple || destination !== '')
     throw apiError(
       'INVALID_REQUEST',
-      (say) => `no neighbor keeps a ${simple ? 'simple' : 'private'} message: leave ${say('copies')} out`,
+      (say) => `no neighbor keeps a ${simple ? 'simple' : 'private'} message: leave ${say('min_replicas')} out`,
     );
   const peers = neighbors.length;
-  if (copies <= peers + 1) return;
+  if (minReplicas <= peers + 1) return;
   const sentence: ApiSentence = (say) =>
-    `${say('copies')} is ${copies}, but this node and its neighbors are only ${peers + 1}: ask for fewer, or add peers`;
-  throw apiError('TOO_FEW_PEERS', sentence, { peers: String(peers) });
+    `${say('min_replicas')} is ${minReplicas}, but this node and its neighbors are only ${peers + 1}: ask for fewer, or add peers`;
+  throw apiError('TOO_FEW_PEERS', sentence, { peerCount: String(peers) });
 }
 
-/** `next` after a message of an earlier run. A log that was salvaged counts anew: what stands there now may be another one, and readers begin with the oldest. */
-function nextAfter({ log, nextOf }: ServiceContext, id: number, position: number): string {
+/** `resume_token` after a message of an earlier run. A log that was salvaged counts anew: what stands there now may be another one, and readers begin with the oldest. */
+function resumeTokenAfter({ log, resumeTokenAt }: ServiceContext, id: number, position: number): string {
   const isMoved = position >= log.next || (position >= log.oldest && log.at(position).id !== id);
-  return nextOf(isMoved ? log.oldest : position + 1);
+  return resumeTokenAt(isMoved ? log.oldest : position + 1);
 }

@@ -3,7 +3,7 @@ import { type NodeMessage, type NodeServiceDefinition, WatchRumorsResponse } fro
 import { ChangeNotifier } from '../node/control/change-notifier.js';
 import type { NodeControl, ReadonlyNodeControl } from '../node/control/node-control.js';
 import { toMessage } from './messages/log-messages.js';
-import { writeNext } from './messages/next.js';
+import { encodeResumeToken } from './messages/resume-token.js';
 import type { Handlers } from './method.js';
 
 /** One for methods that only read. */
@@ -24,12 +24,12 @@ export class ServiceContext<Control extends ReadonlyNodeControl = NodeControl> {
   private readonly cache: CachedResponse[] = [];
   readonly wallTime = (at: number): number => this.control.wallTime(at);
 
-  /** `ending`: aborted when the node or this server begins to close. `numberingOf`: see NodeMessage; undefined where nobody knows. */
+  /** `ending`: aborted when the node or this server begins to close. `epochOf`: see NodeMessage; undefined where nobody knows. */
   constructor(
     readonly control: Control,
     readonly version: string,
     readonly ending: AbortSignal,
-    readonly numberingOf?: (origin: string, id: number) => number,
+    readonly epochOf?: (origin: string, id: number) => number,
   ) {
     this.log = control.query((node) => node.log);
     this.notifier = new ChangeNotifier(control, ending);
@@ -40,14 +40,14 @@ export class ServiceContext<Control extends ReadonlyNodeControl = NodeControl> {
     return this.control.info.incarnation;
   }
 
-  /** The API's `next` for a reader that has read all below a position of the log. */
-  readonly nextOf = (position: number): string => writeNext(this.log, this.incarnation, position);
+  /** The API's `resume_token` for a reader that has read all below a position of the log. */
+  readonly resumeTokenAt = (position: number): string => encodeResumeToken(this.log, this.incarnation, position);
 
   /** The API's message for an entry of the log. */
   readonly messageAt = (position: number): NodeMessage => {
     const entry = this.log.at(position);
-    const numbering = entry.kind === 'rumor' ? this.numberingOf?.(entry.origin, entry.id) : undefined;
-    return toMessage(entry, position, this.wallTime, this.nextOf(position + 1), numbering);
+    const epoch = entry.kind === 'rumor' ? this.epochOf?.(entry.origin, entry.id) : undefined;
+    return toMessage(entry, position, this.wallTime, this.resumeTokenAt(position + 1), epoch);
   };
 
   /** The response of WatchRumors with the message at a position alone: the same for every watcher, so it is encoded once for all of them. */
@@ -56,14 +56,14 @@ export class ServiceContext<Control extends ReadonlyNodeControl = NodeControl> {
     const cached = this.cache[position % CACHE_SIZE];
     if (cached?.position === position && cached.incarnation === incarnation) return cached.bytes;
     const message = this.messageAt(position);
-    const bytes = WatchRumorsResponse.encode(responseWith([message], message.next)).finish();
+    const bytes = WatchRumorsResponse.encode(responseWith([message], message.resumeToken)).finish();
     this.cache[position % CACHE_SIZE] = { position, incarnation, bytes };
     return bytes;
   }
 }
 
-export function responseWith(messages: NodeMessage[], next: string): WatchRumorsResponse {
-  return { event: { $case: 'messages', value: { messages } }, next };
+export function responseWith(messages: NodeMessage[], resumeToken: string): WatchRumorsResponse {
+  return { event: { $case: 'batch', value: { messages } }, resumeToken };
 }
 
 /** Encoded responses kept: over the lag with which a watcher still gets messages one by one. */

@@ -1,5 +1,5 @@
 // What callers of the API get where a method throws: a gRPC status, whose details have the reason for programs, one ErrorInfo with the error's code and its
-// facts.
+// metadata.
 import { BinaryWriter } from '@bufbuild/protobuf/wire';
 import { type CallContext, ServerError, Status } from 'nice-grpc-common';
 import { ErrorInfo } from 'nice-grpc-error-details';
@@ -20,26 +20,26 @@ export const STATUS: Readonly<Record<ErrorCode, Status>> = {
   TOO_MANY_PEERS: Status.RESOURCE_EXHAUSTED,
   TOO_FEW_PEERS: Status.FAILED_PRECONDITION,
   IDS_EXHAUSTED: Status.RESOURCE_EXHAUSTED,
-  POSITION_GONE: Status.OUT_OF_RANGE,
-  POSITION_AHEAD: Status.OUT_OF_RANGE,
+  RESUME_TOKEN_EXPIRED: Status.OUT_OF_RANGE,
+  OFFSET_OUT_OF_RANGE: Status.OUT_OF_RANGE,
   UNKNOWN_FILE: Status.NOT_FOUND,
   NO_SOURCE: Status.NOT_FOUND,
   INVALID_FILE: Status.INVALID_ARGUMENT,
   UNREADABLE_FILE: Status.FAILED_PRECONDITION,
   DISK_FAILED: Status.FAILED_PRECONDITION,
-  SAVE_FAILED: Status.UNKNOWN,
+  WRITE_FAILED: Status.UNKNOWN,
   FILE_CHANGED: Status.ABORTED,
   DOWNLOAD_CANCELED: Status.ABORTED,
   CORRUPT_FILE: Status.DATA_LOSS,
   TOO_MANY_FILES: Status.RESOURCE_EXHAUSTED,
-  SOURCES_SILENT: Status.DEADLINE_EXCEEDED,
+  SOURCES_UNRESPONSIVE: Status.DEADLINE_EXCEEDED,
   TIMED_OUT: Status.DEADLINE_EXCEEDED,
   UNSUPPORTED: Status.UNIMPLEMENTED,
   UNKNOWN_NETWORK: Status.NOT_FOUND,
   UNKNOWN_NODE: Status.NOT_FOUND,
   UNKNOWN_FAULT: Status.NOT_FOUND,
-  NAME_TAKEN: Status.ALREADY_EXISTS,
-  WRONG_STATE: Status.FAILED_PRECONDITION,
+  NAME_IN_USE: Status.ALREADY_EXISTS,
+  INVALID_STATE: Status.FAILED_PRECONDITION,
   PROGRAM_FAILED: Status.FAILED_PRECONDITION,
   UNAUTHENTICATED: Status.UNAUTHENTICATED,
   MISSING_SCOPE: Status.PERMISSION_DENIED,
@@ -76,8 +76,8 @@ export function answerError(
   return status.error;
 }
 
-export function toStatus({ code, message, facts }: PeersterError): DetailedStatus {
-  return detailed(STATUS[code], code, message, facts);
+export function toStatus({ code, message, metadata }: PeersterError): DetailedStatus {
+  return detailed(STATUS[code], code, message, metadata);
 }
 
 /** The status for a fault of this program. The cause goes to the log, not to the caller. */
@@ -96,13 +96,13 @@ function detailed(
   code: Status,
   reason: string,
   text: string,
-  facts: Readonly<Record<string, string>> = {},
+  metadata: Readonly<Record<string, string>> = {},
 ): DetailedStatus {
-  const metadata = Object.fromEntries(
-    Object.entries(facts).map(([name, value]) => [name, truncate(value, LONGEST.fact)]),
+  const truncated = Object.fromEntries(
+    Object.entries(metadata).map(([name, value]) => [name, truncate(value, LONGEST.fact)]),
   );
   const message = truncate(text, LONGEST.message);
-  const info = ErrorInfo.encode({ $type: ErrorInfo.$type, reason, domain: 'peerster', metadata }).finish();
+  const info = ErrorInfo.encode({ $type: ErrorInfo.$type, reason, domain: 'peerster', metadata: truncated }).finish();
   return { error: new ServerError(code, message), details: encodeStatus(code, message, info) };
 }
 

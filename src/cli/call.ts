@@ -21,7 +21,7 @@ interface CallFlags extends NodeClientFlags {
 const EXAMPLES = [
   'peerster call',
   `peerster call SendMessage '{"text": "hello"}'`,
-  `peerster call WatchRumors '{"beginning": true}'`,
+  `peerster call WatchRumors '{"fromBeginning": true}'`,
   'peerster call grpc.health.v1.Health/Check',
   `peerster call --address 10100 CreateNetwork '{"topology": {"name": "ring", "nodes": 5}}'`,
   `peerster call --address 10100 --node n3 SendMessage '{"text": "hello"}'`,

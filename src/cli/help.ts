@@ -41,7 +41,7 @@ ${COMMANDS.map(([name, about]) => `  ${name.padEnd(12)}${about}`).join('\n')}
 Examples:
   peerster node -name=alice -UIPort=10000 -gossipAddr=127.0.0.1:5000
   peerster node -name=bob -UIPort=10001 -gossipAddr=127.0.0.1:5001 -peers=127.0.0.1:5000
-  peerster send "hello" && peerster watch --address 127.0.0.1:10001 --from-start
+  peerster send "hello" && peerster watch --address 127.0.0.1:10001 --from-beginning
   peerster network up
 
 peerster help COMMAND explains a command with its options and examples.

@@ -1,7 +1,7 @@
 import { AntiEntropy, Reconciliation } from './dissemination/anti-entropy.js';
 import { BUILT_IN_STRATEGIES, type DisseminationFactory } from './dissemination/built-in-strategies.js';
-import { Copies } from './dissemination/copies.js';
 import type { Dissemination, Parts } from './dissemination/dissemination.js';
+import { Replication } from './dissemination/replication.js';
 import { SimpleMode } from './dissemination/simple-mode.js';
 import type { FileHost } from './files/file-host.js';
 import type { Files } from './files/files.js';
@@ -52,7 +52,7 @@ export class Node {
   dissemination: Dissemination | undefined = undefined;
   /** Made when a vector is too large to be sent again and again. */
   private vectorReconciliation: Reconciliation | undefined = undefined;
-  private knownCopies: Copies | undefined = undefined;
+  private knownReplication: Replication | undefined = undefined;
   private readonly simpleMode: SimpleMode | undefined;
   private rumorReceiver: RumorReceiver | undefined = undefined;
   private unicastServices: UnicastServices | undefined = undefined;
@@ -112,19 +112,20 @@ export class Node {
   /** Whether own ids that are issued now are free for certain: all neighbors have said which they know, or had the time for it. */
   get areIdsFinal(): boolean {
     return (
-      this.isSettled && (this.sequenceRecovery?.isFinal !== false || this.copies.holdersOf(0) >= this.neighbors.length)
+      this.isSettled &&
+      (this.sequenceRecovery?.isFinal !== false || this.replication.holdersOf(0) >= this.neighbors.length)
     );
   }
 
   /** Which neighbors hold own rumors; noted from the first call on. */
-  get copies(): Copies {
-    this.knownCopies ??= new Copies(this.parts, this);
-    return this.knownCopies;
+  get replication(): Replication {
+    this.knownReplication ??= new Replication(this.parts, this);
+    return this.knownReplication;
   }
 
   /** Changes whenever more or fewer neighbors are known to hold own rumors. */
-  get copiesVersion(): number {
-    return this.knownCopies?.version ?? 0;
+  get replicationVersion(): number {
+    return this.knownReplication?.version ?? 0;
   }
 
   /** Whose texts peers are asked for because the log has lost them. */
@@ -321,7 +322,7 @@ export class Node {
   /** A peer was removed, or had to make room for another. */
   onRemoved(peer: Peer): void {
     this.dissemination?.onRemoved(peer);
-    this.knownCopies?.forget(peer);
+    this.knownReplication?.forget(peer);
   }
 
   /** How rumors spread. */
@@ -386,7 +387,7 @@ export class Node {
     if (outbox.wants('status')) outbox.emit({ kind: 'status', status, from });
     if (status.challenge !== undefined || (status.response !== undefined && status.want.length === 0)) return; // it speaks of no origin
     if (!status.route) this.sequenceRecovery?.onStatus(status, this.parts.peers.isNamed(from));
-    if (!status.route) this.knownCopies?.onStatus(status, from);
+    if (!status.route) this.knownReplication?.onStatus(status, from);
     if (this.sequenceRecovery?.isDone) this.sequenceRecovery = undefined;
     if (this.differs(status, from)) return;
     if (status.want.length === 0 && this.parts.rumors.version === 0) this.emitInSync(from);

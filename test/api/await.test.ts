@@ -9,17 +9,17 @@ const NOW = { seconds: 0n, nanos: 0 };
 test('AwaitRumors returns at once what is there already', async () => {
   const { client, control } = await startTestServer();
   for (let i = 0; i < 3; i++) control.accept('bob', 'x');
-  expect(await client.awaitRumors({ origins: [{ origin: 'bob', lastId: 1 }] })).toEqual({
-    origins: [{ origin: 'bob', lastId: 3 }],
+  expect(await client.awaitRumors({ versionVector: [{ origin: 'bob', lastId: 1 }] })).toEqual({
+    versionVector: [{ origin: 'bob', lastId: 3 }],
   });
-  expect(await client.awaitRumors({})).toEqual({ origins: [] });
+  expect(await client.awaitRumors({})).toEqual({ versionVector: [] });
 });
 
 test('AwaitRumors returns once all of the vector is there, and not before', async () => {
   const { client, control } = await startTestServer();
   let returned = false;
   const call = client.awaitRumors({
-    origins: [
+    versionVector: [
       { origin: 'bob', lastId: 2 },
       { origin: 'cid', lastId: 1 },
     ],
@@ -32,12 +32,12 @@ test('AwaitRumors returns once all of the vector is there, and not before', asyn
   expect(returned).toBe(false);
   control.accept('bob', 'x');
   control.endTurn();
-  expect((await call).origins).toHaveLength(2);
+  expect((await call).versionVector).toHaveLength(2);
   expect(control.listeners).toBe(0);
 });
 
 test.each<[string, (client: NodeClient) => Promise<unknown>]>([
-  ['AwaitRumors', (client) => client.awaitRumors({ origins: [{ origin: 'bob', lastId: 1 }] })],
+  ['AwaitRumors', (client) => client.awaitRumors({ versionVector: [{ origin: 'bob', lastId: 1 }] })],
   ['SendMessage', (client) => client.sendMessage({ text: 'x' })],
 ])('%s answers only once the node has saved what it holds', async (_, call) => {
   let save = (): void => {};
@@ -64,33 +64,33 @@ test('after its timeout AwaitRumors says which origins and ids are missing', asy
   const { client, control } = await startTestServer();
   control.accept('bob', 'x');
   control.accept('dan', 'x');
-  const origins = [
+  const versionVector = [
     { origin: 'bob', lastId: 4 },
     { origin: 'dan', lastId: 1 },
     { origin: 'cid', lastId: 1 },
   ];
-  const { code, reason, message, facts } = await callError(client.awaitRumors({ origins, timeout: NOW }));
+  const { code, reason, message, metadata } = await callError(client.awaitRumors({ versionVector, timeout: NOW }));
   expect({ code, reason }).toEqual({ code: Status.DEADLINE_EXCEEDED, reason: 'TIMED_OUT' });
   expect(message).toBe('still missing: ids 2 to 4 of bob, id 1 of cid');
-  expect(JSON.parse(facts['missing'] as string)).toEqual([
-    { origin: 'bob', first: 2, last: 4 },
-    { origin: 'cid', first: 1, last: 1 },
+  expect(JSON.parse(metadata['missing'] as string)).toEqual([
+    { origin: 'bob', firstId: 2, lastId: 4 },
+    { origin: 'cid', firstId: 1, lastId: 1 },
   ]);
-  expect(facts['missingOrigins']).toBe('2');
+  expect(metadata['missingOriginCount']).toBe('2');
 });
 
 test('the error stays small enough for every client when very much is missing', async () => {
   const { client } = await startTestServer();
-  const origins = Array.from({ length: 5_000 }, (_, i) => ({ origin: `${'語'.repeat(80)}${i}`, lastId: 1 }));
-  const { message, facts } = await callError(client.awaitRumors({ origins, timeout: NOW }));
-  expect(facts['missingOrigins']).toBe('5000');
+  const versionVector = Array.from({ length: 5_000 }, (_, i) => ({ origin: `${'語'.repeat(80)}${i}`, lastId: 1 }));
+  const { message, metadata } = await callError(client.awaitRumors({ versionVector, timeout: NOW }));
+  expect(metadata['missingOriginCount']).toBe('5000');
   expect(message).toMatch(/^still missing: id 1 of .*and of 4999 more origins$/s);
 });
 
 test.each([
-  ['an entry without an origin', { origins: [{ origin: '', lastId: 1 }] }],
-  ['a last_id of 0', { origins: [{ origin: 'bob', lastId: 0 }] }],
-  ['a name that no node can have', { origins: [{ origin: 'b'.repeat(256), lastId: 0 }] }],
+  ['an entry without an origin', { versionVector: [{ origin: '', lastId: 1 }] }],
+  ['a last_id of 0', { versionVector: [{ origin: 'bob', lastId: 0 }] }],
+  ['a name that no node can have', { versionVector: [{ origin: 'b'.repeat(256), lastId: 0 }] }],
   ['a negative timeout', { timeout: { seconds: -1n, nanos: 0 } }],
   ['a timeout with nonsensical nanos', { timeout: { seconds: 0n, nanos: 2_000_000_000 } }],
 ])('AwaitRumors refuses %s', async (_what, request) => {
@@ -104,19 +104,19 @@ test.each([
 test('the longest timeout there is waits', async () => {
   const { client, control } = await startTestServer();
   const call = client.awaitRumors({
-    origins: [{ origin: 'bob', lastId: 1 }],
+    versionVector: [{ origin: 'bob', lastId: 1 }],
     timeout: { seconds: 315_576_000_000n, nanos: 0 },
   });
   await expect.poll(() => control.listeners).toBe(1);
   control.accept('bob', 'x');
   control.endTurn();
-  expect((await call).origins).toEqual([{ origin: 'bob', lastId: 1 }]);
+  expect((await call).versionVector).toEqual([{ origin: 'bob', lastId: 1 }]);
 });
 
 test('a canceled call waits no longer', async () => {
   const { client, control } = await startTestServer();
   const caller = new AbortController();
-  const call = client.awaitRumors({ origins: [{ origin: 'bob', lastId: 1 }] }, { signal: caller.signal });
+  const call = client.awaitRumors({ versionVector: [{ origin: 'bob', lastId: 1 }] }, { signal: caller.signal });
   await expect.poll(() => control.listeners).toBe(1);
   caller.abort();
   await expect(call).rejects.toMatchObject({ name: 'AbortError' });

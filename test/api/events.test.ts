@@ -12,8 +12,8 @@ const address = '127.0.0.1:5001';
 const word = rumor('bob', 7, 'hi');
 const told = { origin: 'bob', id: 7, text: 'hi' };
 
-function kindOf({ item }: WatchEventsResponse): EventKind | undefined {
-  return item?.$case === 'event' ? item.value.kind : undefined;
+function kindOf({ payload }: WatchEventsResponse): EventKind | undefined {
+  return payload?.$case === 'event' ? payload.value.kind : undefined;
 }
 
 test('every kind of event has a number of its own, and every number a kind', () => {
@@ -44,7 +44,7 @@ const CASES: readonly [NodeEvent, Partial<TraceEvent>][] = [
   ],
   [
     { kind: 'status', status: status([want('bob', 8)]), from: peer },
-    { kind: EventKind.EVENT_KIND_STATUS, peer: address, status: [{ origin: 'bob', lastId: 7 }] },
+    { kind: EventKind.EVENT_KIND_STATUS, peer: address, versionVector: [{ origin: 'bob', lastId: 7 }] },
   ],
   [
     { kind: 'mongering', rumor: word, to: peer },
@@ -80,18 +80,18 @@ const CASES: readonly [NodeEvent, Partial<TraceEvent>][] = [
   ],
   [
     { kind: 'dropped', reason: 'malformed', from: peer, bytes: 12 },
-    { kind: EventKind.EVENT_KIND_DROPPED, peer: address, reason: 'malformed', bytes: 12 },
+    { kind: EventKind.EVENT_KIND_DROPPED, peer: address, reason: 'malformed', sizeBytes: 12 },
   ],
 ];
 
 test('WatchEvents tells everything that a node does, in order', async () => {
   const { client, control } = await startTestServer();
   const watch = stepReader(client.watchEvents({}));
-  expect((await watch.next()).item?.$case).toBe('subscribed');
+  expect((await watch.next()).payload?.$case).toBe('subscribed');
   for (const [event] of CASES) control.emit(event);
   for (const [, expected] of CASES) {
-    const { item } = await watch.next();
-    expect(item).toMatchObject({ $case: 'event', value: expected });
+    const { payload } = await watch.next();
+    expect(payload).toMatchObject({ $case: 'event', value: expected });
   }
 });
 
@@ -119,8 +119,8 @@ test('what a slow watcher misses is counted', async () => {
   await watch.next();
   for (let i = 0; i < 1_500; i++) control.emit({ kind: 'in-sync', with: peer });
   const items = [];
-  do items.push((await watch.next()).item);
-  while (items.at(-1)?.$case !== 'missed');
+  do items.push((await watch.next()).payload);
+  while (items.at(-1)?.$case !== 'missedEventCount');
   expect(items).toHaveLength(1_025);
   expect(items.at(-1)?.value).toBe(1_500n - 1_024n);
 });

@@ -28,7 +28,7 @@ export class FakeControl implements NodeControl {
     shareBytes: rejectUnsupported,
     content: () => unsupported(),
   };
-  sendErrors = 0;
+  sendErrorCount = 0;
   readonly log: Log;
   private readonly nextIds = new Map<string, number>();
   private readonly peers = new Map<string, PeerInfo>();
@@ -82,7 +82,7 @@ export class FakeControl implements NodeControl {
     for (const { kinds, listener } of this.eventListeners) if (kinds.has(event.kind)) listener(event);
   }
 
-  receiveBufferErrors(): number | undefined {
+  receiveBufferErrorCount(): number | undefined {
     return 3;
   }
 

@@ -39,7 +39,7 @@ async function pair(): Promise<[ann: TestServer<UdpNode>, bob: TestServer<UdpNod
     [ann, 'bob'],
     [bob, 'ann'],
   ] as const)
-    await here.client.awaitRumors({ origins: [{ origin: there, lastId: 1 }] });
+    await here.client.awaitRumors({ versionVector: [{ origin: there, lastId: 1 }] });
   return [ann, bob];
 }
 
@@ -69,8 +69,8 @@ describe('files over gRPC', () => {
     rmSync(join(directory, '_Downloads'), { recursive: true });
     ann.control.close();
     const cid = await start('cid', [bob.control.info.gossipAddress]);
-    await cid.client.awaitRumors({ origins: [{ origin: 'bob', lastId: 1 }] });
-    await bob.client.awaitRumors({ origins: [{ origin: 'cid', lastId: 1 }] });
+    await cid.client.awaitRumors({ versionVector: [{ origin: 'bob', lastId: 1 }] });
+    await bob.client.awaitRumors({ versionVector: [{ origin: 'cid', lastId: 1 }] });
     expect(resultOf(await all(cid.client.downloadFile({ metahash, name: 'again', sources: ['bob'] })))?.$case).toBe(
       'file',
     );
@@ -140,7 +140,7 @@ describe('files over gRPC', () => {
     });
     expect(await callError(all(client.downloadFile({ metahash, name: 'x', sources: ['bob'] })))).toMatchObject({
       code: Status.DEADLINE_EXCEEDED,
-      reason: 'SOURCES_SILENT',
+      reason: 'SOURCES_UNRESPONSIVE',
       message: expect.stringContaining('there is no route to bob'),
     });
     expect(await callError(client.cancelDownload({ metahash }))).toMatchObject({ code: Status.NOT_FOUND });
@@ -153,7 +153,7 @@ describe('files over gRPC', () => {
     for await (const { event } of client.downloadFile(order)) if (event?.$case === 'started') break;
     const second = client.downloadFile(order)[Symbol.asyncIterator]();
     expect((await second.next()).value).toEqual({ event: { $case: 'started', value: { name: 'x' } } });
-    expect((await callError(all(client.downloadFile({ ...order, name: 'y' })))).reason).toBe('WRONG_STATE');
+    expect((await callError(all(client.downloadFile({ ...order, name: 'y' })))).reason).toBe('INVALID_STATE');
     await client.cancelDownload({ metahash: order.metahash.toUpperCase() });
     const rest = all({ [Symbol.asyncIterator]: () => second });
     expect(await callError(rest)).toMatchObject({ code: Status.ABORTED, reason: 'DOWNLOAD_CANCELED' });

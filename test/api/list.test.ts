@@ -31,7 +31,7 @@ test('ListMessages tells everything about a message', async () => {
   control.accept('bob', 'from afar', { host: '::1', port: 5001 });
   control.accept('ann', 'own');
   control.accept('cid', 'plain', { host: '10.0.0.1', port: 80 }, 'simple');
-  const { messages, nextPageToken, next } = await client.listMessages({});
+  const { messages, nextPageToken, resumeToken } = await client.listMessages({});
   expect(messages[0]).toEqual({
     kind: MessageKind.MESSAGE_KIND_RUMOR,
     origin: 'bob',
@@ -39,15 +39,17 @@ test('ListMessages tells everything about a message', async () => {
     text: 'from afar',
     receivedFrom: '[::1]:5001',
     acceptTime: { seconds: 1_700_000_000n, nanos: 251_000_000 },
-    number: 1n,
+    offset: 1n,
     destination: '',
-    next: expect.any(String),
+    resumeToken: expect.any(String),
     node: '',
   });
-  expect((await client.listMessages({ pageToken: messages[0]?.next ?? '' })).messages).toEqual(messages.slice(1));
-  expect(messages[1]).toMatchObject({ origin: 'ann', receivedFrom: '', number: 2n });
+  expect((await client.listMessages({ pageToken: messages[0]?.resumeToken ?? '' })).messages).toEqual(
+    messages.slice(1),
+  );
+  expect(messages[1]).toMatchObject({ origin: 'ann', receivedFrom: '', offset: 2n });
   expect(messages[2]).toMatchObject({ kind: MessageKind.MESSAGE_KIND_SIMPLE, receivedFrom: '10.0.0.1:80' });
-  expect([nextPageToken, Number.parseInt(next)]).toEqual(['', 3]);
+  expect([nextPageToken, Number.parseInt(resumeToken)]).toEqual(['', 3]);
 });
 
 test('pages follow one another without a gap and without a repeat', async () => {
@@ -60,17 +62,19 @@ test('pages follow one another without a gap and without a repeat', async () => 
 test('with wait, a page after the last message comes once there is one, or empty in the end', async () => {
   const control = filled(2);
   const { client } = await startTestServer(control);
-  const { next } = await client.listMessages({});
-  expect(await client.listMessages({ pageToken: next, wait: { seconds: 0n, nanos: 20e6 } })).toMatchObject({
+  const { resumeToken } = await client.listMessages({});
+  expect(
+    await client.listMessages({ pageToken: resumeToken, waitTimeout: { seconds: 0n, nanos: 20e6 } }),
+  ).toMatchObject({
     messages: [],
-    next,
+    resumeToken,
   });
   const filter = { origin: 'ann' };
-  const page = client.listMessages({ pageToken: next, filter, wait: { seconds: 60n, nanos: 0 } });
+  const page = client.listMessages({ pageToken: resumeToken, filter, waitTimeout: { seconds: 60n, nanos: 0 } });
   control.accept('bob', 'of another one');
   control.accept('ann', 'awaited');
   expect(await page).toMatchObject({ messages: [{ text: 'awaited' }] });
-  const backward = client.listMessages({ newestFirst: true, wait: { seconds: 1n, nanos: 0 } });
+  const backward = client.listMessages({ newestFirst: true, waitTimeout: { seconds: 1n, nanos: 0 } });
   expect(await callError(backward)).toMatchObject({
     reason: 'INVALID_REQUEST',
     message: expect.stringMatching(/leave newest_first out/),
@@ -87,9 +91,9 @@ test('newest_first reads the log backward, without a gap and without a repeat', 
 test('what comes after the first page of newest_first is read from next on, and is in no later page', async () => {
   const control = filled(5);
   const { client } = await startTestServer(control);
-  const { nextPageToken: pageToken, next } = await client.listMessages({ pageSize: 3, newestFirst: true });
+  const { nextPageToken: pageToken, resumeToken } = await client.listMessages({ pageSize: 3, newestFirst: true });
   control.accept('bob', 'later');
-  expect((await client.listMessages({ pageToken: next })).messages.map(({ text }) => text)).toEqual(['later']);
+  expect((await client.listMessages({ pageToken: resumeToken })).messages.map(({ text }) => text)).toEqual(['later']);
   const { messages, nextPageToken } = await client.listMessages({ pageToken, newestFirst: true });
   expect(messages.map(({ text }) => text)).toEqual(['text 1', 'text 0']);
   expect(nextPageToken).toBe('');
@@ -180,8 +184,8 @@ test('a page that is no longer kept is OUT_OF_RANGE and the error has the oldest
   for (let i = 0; i < 8; i++) control.accept('bob', 'more');
   expect(await callError(client.listMessages({ pageToken }))).toMatchObject({
     code: Status.OUT_OF_RANGE,
-    reason: 'POSITION_GONE',
-    facts: { oldest: '9' },
+    reason: 'RESUME_TOKEN_EXPIRED',
+    metadata: { oldestOffset: '9' },
   });
 });
 
@@ -191,13 +195,13 @@ test('a page_token of an earlier run of the node is OUT_OF_RANGE', async () => {
   const { client: after } = await startTestServer(filled(5, { incarnation: 'second-run' }));
   expect(await callError(after.listMessages({ pageToken }))).toMatchObject({
     code: Status.OUT_OF_RANGE,
-    reason: 'POSITION_GONE',
+    reason: 'RESUME_TOKEN_EXPIRED',
   });
 });
 
 test('a page goes on after the message of its token, in either direction and with any filter', async () => {
   const { client, control } = await startTestServer(filled(3));
-  const { next: pageToken } = await client.sendMessage({ text: 'mine' });
+  const { resumeToken: pageToken } = await client.sendMessage({ text: 'mine' });
   control.accept('bob', 'last');
   const after = async (more: Partial<ListMessagesRequest>) =>
     (await client.listMessages({ pageToken, ...more })).messages.map(({ text }) => text);

@@ -11,7 +11,7 @@ test('GetNode tells who the node is and what it has counted', async () => {
   control.counters.countIn('rumor', 118);
   control.counters.countOut('status', 40);
   control.counters.countDrop('malformed');
-  control.sendErrors = 2;
+  control.sendErrorCount = 2;
   const { node } = await client.getNode({});
   expect(node).toMatchObject({
     name: 'ann',
@@ -21,7 +21,7 @@ test('GetNode tells who the node is and what it has counted', async () => {
     version: '1.2.3',
     strategy: 'mongering',
     startTime: { seconds: 1_700_000_000n, nanos: 250_000_000 },
-    oldestNumber: 1n,
+    oldestOffset: 1n,
   });
   expect(node?.counters).toEqual({
     packets: [
@@ -29,8 +29,8 @@ test('GetNode tells who the node is and what it has counted', async () => {
       { kind: 'status', packetsIn: 0n, bytesIn: 0n, packetsOut: 1n, bytesOut: 40n },
     ],
     drops: [{ reason: 'malformed', count: 1n }],
-    sendErrors: 2n,
-    receiveBufferErrors: 3n,
+    sendErrorCount: 2n,
+    receiveBufferErrorCount: 3n,
   });
 });
 

@@ -33,8 +33,8 @@ const started = (searchId: number) => ({ event: { $case: 'started', value: { sea
 const match = (node: string, ...chunks: readonly number[]) => ({
   event: { $case: 'found', value: { fileName: 'a file', metahash: METAHASH, node, chunks, chunkCount: 2n } },
 });
-const ended = (reason: SearchEndReason, fullMatches: number) => ({
-  event: { $case: 'ended', value: { reason, fullMatches } },
+const ended = (reason: SearchEndReason, fullMatchCount: number) => ({
+  event: { $case: 'ended', value: { reason, fullMatchCount } },
 });
 
 test('SearchFiles tells its id, every match as it comes, and why it ended at last', async () => {
@@ -98,11 +98,11 @@ test('the trace tells what was found and how searches end', async () => {
   await answer(ann, 'cid', 1, 2);
   const events = [await trace.next(), await trace.next(), await trace.next(), await trace.next()];
   expect(events).toMatchObject([
-    { item: { value: { kind: EVENT_KIND_FOUND, origin: 'bob', found: { chunks: [1, 2] } } } },
-    { item: { value: { kind: EVENT_KIND_FOUND, origin: 'cid' } } },
-    { item: { value: { kind: EVENT_KIND_SEARCH_FINISHED, searchId: 1 } } },
+    { payload: { value: { kind: EVENT_KIND_FOUND, origin: 'bob', found: { chunks: [1, 2] } } } },
+    { payload: { value: { kind: EVENT_KIND_FOUND, origin: 'cid' } } },
+    { payload: { value: { kind: EVENT_KIND_SEARCH_FINISHED, searchId: 1 } } },
     {
-      item: {
+      payload: {
         value: { kind: EVENT_KIND_SEARCH_ENDED, searchId: 1, searchEndReason: SearchEndReason.SEARCH_END_REASON_FOUND },
       },
     },
@@ -123,7 +123,7 @@ test('a node in simple mode does not search', async () => {
   const ann = await start({ strategy: 'simple' });
   expect(await callError(stepReader(ann.client.searchFiles({ keywords: ['f'] })).next())).toMatchObject({
     code: Status.FAILED_PRECONDITION,
-    reason: 'WRONG_STATE',
+    reason: 'INVALID_STATE',
   });
 });
 

@@ -148,7 +148,7 @@ test('when the node closes, every open call ends with UNAVAILABLE', async () => 
   const { client, control, server } = await startTestServer();
   const watches = [stepReader(client.watchRumors({})), stepReader(client.watchEvents({}))];
   for (const watch of watches) await watch.next();
-  const call = client.awaitRumors({ origins: [{ origin: 'bob', lastId: 1 }] });
+  const call = client.awaitRumors({ versionVector: [{ origin: 'bob', lastId: 1 }] });
   await expect.poll(() => control.listeners).toBe(2);
   control.close();
   const ends = [...watches.map((watch) => watch.next()), call];
@@ -179,7 +179,7 @@ test('a text that waits for the node to settle is refused when the node closes',
 test('the server closes although a watcher does not read', async () => {
   const { client, server, control } = await startTestServer();
   for (let i = 0; i < 30_000; i++) control.accept('bob', 'x'.repeat(100));
-  await stepReader(client.watchRumors({ beginning: true })).next();
+  await stepReader(client.watchRumors({ fromBeginning: true })).next();
   control.close();
   await server.close();
   await expect(client.getNode({})).rejects.toMatchObject({ code: Status.UNAVAILABLE });

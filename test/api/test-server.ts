@@ -46,7 +46,7 @@ export interface CallError {
   readonly code: Status;
   readonly message: string;
   readonly reason: string | undefined;
-  readonly facts: Record<string, string>;
+  readonly metadata: Record<string, string>;
 }
 
 /** The error that a call ends with. Throws unless it has exactly one ErrorInfo, of the domain "peerster". */
@@ -62,7 +62,7 @@ export async function callError(call: Promise<unknown>): Promise<CallError> {
     throw new Error(`${error.message} has ${infos.length} details`);
   const { reason, domain, metadata } = info;
   if (domain !== 'peerster') throw new Error(`the domain is ${domain}`);
-  return { code: error.code, message: error.details, reason, facts: metadata };
+  return { code: error.code, message: error.details, reason, metadata };
 }
 
 /** A stream that is read step by step. */
@@ -85,7 +85,7 @@ export function stepReader<Response>(stream: AsyncIterable<Response>): {
 }
 
 export function messagesOf(response: WatchRumorsResponse): NodeMessage[] {
-  return response.event?.$case === 'messages' ? response.event.value.messages : [];
+  return response.event?.$case === 'batch' ? response.event.value.messages : [];
 }
 
 /** Reads messages until there are so many. */

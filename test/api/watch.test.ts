@@ -1,21 +1,21 @@
 import * as fc from 'fast-check';
 import { Status } from 'nice-grpc';
 import { expect, test } from 'vitest';
-import { positionOf } from '../../src/api/messages/next.js';
+import { positionOf } from '../../src/api/messages/resume-token.js';
 import { Log } from '../../src/core/rumors/log.js';
 import { MessageKind, type Node } from '../../src/gen/peerster/v1/node.js';
 import { FakeControl } from './fake-control.js';
 import { callError, collect, messagesOf, startTestServer, stepReader } from './test-server.js';
 
-const BEGINNING = { beginning: true } as const;
+const BEGINNING = { fromBeginning: true } as const;
 
 test('the first response says that the subscription stands, and from where', async () => {
   const { client, control } = await startTestServer();
   control.accept('bob', 'before');
   const watch = stepReader(client.watchRumors({}));
-  const { event, next } = await watch.next();
-  expect(event).toEqual({ $case: 'subscribed', value: { restarted: false, virtualTime: false } });
-  expect(positionOf(next)).toBe(1);
+  const { event, resumeToken } = await watch.next();
+  expect(event).toEqual({ $case: 'subscribed', value: { logReset: false, virtualTime: false } });
+  expect(positionOf(resumeToken)).toBe(1);
 });
 
 test('live, each message comes in a response of its own with where to resume', async () => {
@@ -26,7 +26,7 @@ test('live, each message comes in a response of its own with where to resume', a
   control.endTurn();
   const responses = [await watch.next(), await watch.next(), await watch.next()];
   expect(responses.map((response) => messagesOf(response).map(({ text }) => text))).toEqual([['a'], ['b'], ['c']]);
-  expect(responses.map(({ next }) => positionOf(next))).toEqual([1, 2, 3]);
+  expect(responses.map(({ resumeToken }) => positionOf(resumeToken))).toEqual([1, 2, 3]);
 });
 
 test('catching up, many messages come in one response, all of them in order', async () => {
@@ -37,7 +37,7 @@ test('catching up, many messages come in one response, all of them in order', as
   const response = await watch.next();
   const first = messagesOf(response);
   expect(first.length).toBeGreaterThan(50);
-  expect(positionOf(response.next)).toBe(first.length);
+  expect(positionOf(response.resumeToken)).toBe(first.length);
   const all = [...first, ...(await collect(watch, 1_000 - first.length))];
   expect(all.map(({ text }) => text)).toEqual(Array.from({ length: 1_000 }, (_, i) => String(i)));
 });
@@ -53,14 +53,14 @@ test('a watch that is cut and resumed where it was loses and repeats nothing', a
   const { client, control } = await startTestServer();
   await fc.assert(
     fc.asyncProperty(bursts, async (steps) => {
-      let { next = '' } = (await client.getNode({})).node ?? {};
+      let { resumeToken = '' } = (await client.getNode({})).node ?? {};
       const seen: number[] = [];
       const first = control.log.end;
       const take = async (responses: number): Promise<void> => {
-        for await (const response of client.watchRumors({ next })) {
-          seen.push(...messagesOf(response).map(({ number }) => Number(number)));
-          next = response.next;
-          if (responses-- === 0 || positionOf(next) === control.log.end) break;
+        for await (const response of client.watchRumors({ resumeToken })) {
+          seen.push(...messagesOf(response).map(({ offset }) => Number(offset)));
+          resumeToken = response.resumeToken;
+          if (responses-- === 0 || positionOf(resumeToken) === control.log.end) break;
         }
       };
       for (const { accepted, read } of steps) {
@@ -85,7 +85,7 @@ test('a filter gives what matches, live and catching up, and goes on after what 
   control.endTurn();
   const response = await watch.next();
   expect(messagesOf(response).map(({ text }) => text)).toEqual(['yes']);
-  expect(positionOf(response.next)).toBe(502);
+  expect(positionOf(response.resumeToken)).toBe(502);
 });
 
 test('a filter that matches nothing in a long log still leaves others their turn and marks progress', async () => {
@@ -95,7 +95,7 @@ test('a filter that matches nothing in a long log still leaves others their turn
   const watch = stepReader(client.watchRumors({ ...BEGINNING, filter: { origin: 'bob' }, progressInterval }));
   await watch.next();
   let response = await watch.next();
-  while (positionOf(response.next) !== 30_000) response = await watch.next();
+  while (positionOf(response.resumeToken) !== 30_000) response = await watch.next();
   expect(response.event).toEqual({ $case: 'progress', value: {} });
 });
 
@@ -106,34 +106,34 @@ test('an idle watch marks its progress', async () => {
   for (let i = 0; i < 2; i++) expect((await watch.next()).event).toEqual({ $case: 'progress', value: {} });
 });
 
-/** `next` after so many messages of a node. */
-async function nextOf(texts: readonly string[], incarnation = 'first-run'): Promise<string> {
+/** `resume_token` after so many messages of a node. */
+async function resumeTokenAt(texts: readonly string[], incarnation = 'first-run'): Promise<string> {
   const control = new FakeControl({ incarnation });
   for (const text of texts) control.accept('bob', text);
-  return (await (await startTestServer(control)).client.getNode({})).node?.next ?? '';
+  return (await (await startTestServer(control)).client.getNode({})).node?.resumeToken ?? '';
 }
 
 test.each([
-  ['an earlier run', () => nextOf(['old'], 'zeroth-run')],
-  ['a log that was longer before it was restored from a backup', () => nextOf(['new', 'and lost'])],
-  ['a log that has gone on in another way since then', () => nextOf(['lost'])],
+  ['an earlier run', () => resumeTokenAt(['old'], 'zeroth-run')],
+  ['a log that was longer before it was restored from a backup', () => resumeTokenAt(['new', 'and lost'])],
+  ['a log that has gone on in another way since then', () => resumeTokenAt(['lost'])],
 ])('who was reading %s is served from the beginning of this log, and hears so', async (_what, next) => {
   const { client, control } = await startTestServer();
   control.accept('bob', 'new');
-  const watch = stepReader(client.watchRumors({ next: await next() }));
-  expect((await watch.next()).event).toEqual({ $case: 'subscribed', value: { restarted: true, virtualTime: false } });
+  const watch = stepReader(client.watchRumors({ resumeToken: await next() }));
+  expect((await watch.next()).event).toEqual({ $case: 'subscribed', value: { logReset: true, virtualTime: false } });
   expect((await collect(watch, 1)).map(({ text }) => text)).toEqual(['new']);
 });
 
 test('where what follows is no longer kept, it is OUT_OF_RANGE and the error has the number of the oldest message', async () => {
   const control = new FakeControl({ log: new Log(10) });
   const { client } = await startTestServer(control);
-  const { next } = (await client.getNode({})).node as Node;
+  const { resumeToken } = (await client.getNode({})).node as Node;
   for (let i = 0; i < 40; i++) control.accept('bob', 'x');
-  expect(await callError(stepReader(client.watchRumors({ next })).next())).toMatchObject({
+  expect(await callError(stepReader(client.watchRumors({ resumeToken })).next())).toMatchObject({
     code: Status.OUT_OF_RANGE,
-    reason: 'POSITION_GONE',
-    facts: { oldest: String(control.log.oldest + 1) },
+    reason: 'RESUME_TOKEN_EXPIRED',
+    metadata: { oldestOffset: String(control.log.oldest + 1) },
   });
 });
 
@@ -145,11 +145,11 @@ test('a watcher that falls behind what is kept is told so', async () => {
   await client.getNode({});
   for (let i = 0; i < 5_000; i++) control.accept('bob', 'x');
   control.endTurn();
-  expect(await callError(watch.rest())).toMatchObject({ code: Status.OUT_OF_RANGE, reason: 'POSITION_GONE' });
+  expect(await callError(watch.rest())).toMatchObject({ code: Status.OUT_OF_RANGE, reason: 'RESUME_TOKEN_EXPIRED' });
 });
 
 test.each([
-  ['a next that nobody returned', { next: '17' }, Status.INVALID_ARGUMENT, 'INVALID_REQUEST'],
+  ['a next that nobody returned', { resumeToken: '17' }, Status.INVALID_ARGUMENT, 'INVALID_REQUEST'],
   [
     'a progress_interval under 100 ms',
     { progressInterval: { seconds: 0n, nanos: 99_000_000 } },
@@ -179,7 +179,7 @@ test('the longest progress_interval there is does not wake the watch all the tim
   await watch.next();
   control.accept('bob', 'first thing to come');
   control.endTurn();
-  expect((await watch.next()).event?.$case).toBe('messages');
+  expect((await watch.next()).event?.$case).toBe('batch');
 });
 
 test('a watcher that does not read lags, holds nothing, and then gets everything', async () => {
@@ -199,7 +199,7 @@ test('a watcher that does not read lags, holds nothing, and then gets everything
   }
   expect(furthest).toBeLessThan(2_500);
   const all = await collect(watch, 5_000);
-  expect(all.every(({ number }, index) => Number(number) === index + 1)).toBe(true);
+  expect(all.every(({ offset }, index) => Number(offset) === index + 1)).toBe(true);
 });
 
 test('nothing listens any longer once the watchers have gone', async () => {

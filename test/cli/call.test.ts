@@ -10,8 +10,8 @@ describe('a request in JSON', () => {
     ['GetNode', '{"x": 1}', 'GetNodeRequest has no field "x"; it has none'],
     [
       'AwaitRumors',
-      '{"origins": [{}, {"id": 1}]}',
-      'origins[1]: OriginStatus has no field "id"; it has origin, lastId',
+      '{"versionVector": [{}, {"id": 1}]}',
+      'versionVector[1]: VersionVectorEntry has no field "id"; it has origin, lastId',
     ],
     [
       'ListMessages',
@@ -29,7 +29,7 @@ describe('a request in JSON', () => {
     ['SendMessage', '{"text": 1}', 'text: 1 is not right here; it must be a text in quotes'],
     ['SendMessage', '{"text": "\\ud800"}', 'text: '],
     ['SendMessage', `{"text": ${JSON.stringify(Array(100).fill(1))}}`, '… is not right'],
-    ['WatchRumors', '{"beginning": "true"}', 'beginning: "true" is not right here; it must be true or false'],
+    ['WatchRumors', '{"fromBeginning": "true"}', 'fromBeginning: "true" is not right here; it must be true or false'],
     ['ShareFile', '{"path": "a", "name": "b"}', '"path" and "name" exclude each other'],
     ['SendMessage', '{"requestId": "a", "request_id": "b"}', '"requestId" and "request_id" exclude each other'],
     [
@@ -43,10 +43,10 @@ describe('a request in JSON', () => {
     ['SearchFiles', '{"budget": -1}', 'budget: '],
     [
       'AwaitRumors',
-      '{"origins": {"origin": "bob"}}',
-      'origins: {"origin":"bob"} is not right here; it must be a list in square brackets',
+      '{"versionVector": {"origin": "bob"}}',
+      'versionVector: {"origin":"bob"} is not right here; it must be a list in square brackets',
     ],
-    ['AwaitRumors', '{"origins": [null]}', 'origins[0]: null is not right'],
+    ['AwaitRumors', '{"versionVector": [null]}', 'versionVector[0]: null is not right'],
     ['SendMessage', '[]', '[] is not right here; it must be a SendMessageRequest'],
     ['SendMessage', 'hello', 'this is no SendMessageRequest in JSON: '],
     ['SendMessage', '', 'this is no SendMessageRequest in JSON: '],

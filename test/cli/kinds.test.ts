@@ -127,7 +127,7 @@ beforeAll(async () => {
 /** What comes of a run over the API, with the faults that are in force at its end besides those of `NETWORK`. `act` may do something at `AT`. */
 async function play(text: string, act: (network: string) => Promise<unknown> = async () => {}) {
   const { networks } = server;
-  const { network } = await networks.createNetwork({ shape: { $case: 'file', value: text }, digest: true });
+  const { network } = await networks.createNetwork({ shape: { $case: 'networkFile', value: text }, digest: true });
   const name = network?.name as string;
   await networks.advance({ network: name, duration: toDuration(AT) });
   await act(name);
@@ -193,7 +193,7 @@ const MESSAGES: { readonly [U in keyof UnitValues]?: (value: UnitValues[U]) => u
 function toCommand({
   do: kind,
   ...fields
-}: Exclude<TimelineAction, { do: 'fault' }>): DeepPartial<EntryMessage>['command'] {
+}: Exclude<TimelineAction, { do: 'fault' }>): DeepPartial<EntryMessage>['action'] {
   const definitions: KindFields = ACTION_KINDS[kind].fields;
   const values = Object.entries(fields).map(([name, value]) => {
     const { unit } = definitions[name] as KindFields[string];
@@ -230,7 +230,7 @@ test.each(Object.keys(ACTION_KINDS) as (keyof typeof ACTION_KINDS)[])(
     const { digest } = await play(text);
     expect(digest).not.toBe(usualRun);
     const overApi = (network: string) =>
-      server.networks.playTimeline({ network, entries: [{ command: toCommand(action) }] });
+      server.networks.runTimeline({ network, entries: [{ action: toCommand(action) }] });
     expect((await play(NETWORK, overApi)).digest).toBe(digest);
     const { io } = await run(
       'network',

@@ -78,9 +78,9 @@ describe('peerster log', () => {
     const messages = out
       .trimEnd()
       .split('\n')
-      .map((line) => JSON.parse(line) as { readonly number: string });
+      .map((line) => JSON.parse(line) as { readonly offset: string });
     expect(messages).toHaveLength(3);
-    expect(messages.map((message) => message.number)).toEqual(['1', '2', '3']);
+    expect(messages.map((message) => message.offset)).toEqual(['1', '2', '3']);
     expect(messages[1]).toEqual({
       kind: 'MESSAGE_KIND_RUMOR',
       origin: 'Ann',
@@ -88,7 +88,7 @@ describe('peerster log', () => {
       text: 'text 2',
       receivedFrom: '127.0.0.1:5001',
       acceptTime: '2023-11-14T22:13:20.002Z',
-      number: '2',
+      offset: '2',
     });
     expect((await run('export', data, '--metadata')).out).toContain('{"key":"name","value":"Ann"}\n');
   });
@@ -118,8 +118,8 @@ describe('peerster log', () => {
       settings: { idRecoveryTimeout: 100 },
     });
     const { client } = await startTestServer(node);
-    const { id, next } = await client.sendMessage({ text: 'text 3', requestId: 'r3' });
-    expect([id, (await client.listMessages({ pageToken: next })).messages.map(({ text }) => text)]).toEqual([
+    const { id, resumeToken } = await client.sendMessage({ text: 'text 3', requestId: 'r3' });
+    expect([id, (await client.listMessages({ pageToken: resumeToken })).messages.map(({ text }) => text)]).toEqual([
       3,
       ['text 2', 'text 3'],
     ]);

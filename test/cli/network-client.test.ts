@@ -188,7 +188,8 @@ describe('the verbs of a server of networks', () => {
       await run('share', write('film', Buffer.from(seededBytes(409_600)).toString('hex')), '--node', 'n1')
     ).printed.split('\n');
     await using node = Node.connect(server.address, { node: 'n2' });
-    for await (const { chunksHeld } of node.download(metahash, 'film', { sources: ['n1'] })) if (chunksHeld > 0) break;
+    for await (const { storedChunkCount } of node.download(metahash, 'film', { sources: ['n1'] }))
+      if (storedChunkCount > 0) break;
     expect((await run('files', '--node', 'n2')).printed).toMatch(/^film .* \d+ of 100 /m);
   });
 

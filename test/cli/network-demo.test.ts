@@ -105,7 +105,7 @@ describe('the commands at the end', () => {
 test('a private message is no row of the board: it would never reach all nodes', async () => {
   const { node, address } = await startTestNetwork('line', 2);
   await node('n2').sendMessage({ text: 'here I am' });
-  await node('n1').awaitRumors({ origins: [{ origin: 'n2', lastId: 1 }], timeout: toDuration(20_000) });
+  await node('n1').awaitRumors({ versionVector: [{ origin: 'n2', lastId: 1 }], timeout: toDuration(20_000) });
   await node('n1').sendMessage({ text: 'for you alone', destination: 'n2' });
   await node('n1').sendMessage({ text: 'for all' });
   const nodes = Node.connect(address, { node: '*' });

@@ -28,14 +28,14 @@ test('a link has the file with those that it names, the seed, and the end with i
   const { scenario, run } = await play();
   const link = await linkToReplay(PAGE, scenario, FILES, run);
   expect(link).toMatch(/^file:\/\/\/playground\.html#[\w=-]+$/);
-  const { network, end, digest } = Replay.decode(await decodeReplay(new URL(link ?? '').hash));
+  const { network, endTime, digest } = Replay.decode(await decodeReplay(new URL(link ?? '').hash));
   expect(network).toMatchObject({
     engine: 1,
     seed: 5n,
-    shape: { $case: 'file', value: 'topology: {file: pair.txt}\nworkload: {from: a, once: 0}\nend: 3 s\n' },
+    shape: { $case: 'networkFile', value: 'topology: {file: pair.txt}\nworkload: {from: a, once: 0}\nend: 3 s\n' },
   });
   expect(network?.files).toEqual({ 'pair.txt': new TextEncoder().encode('a b\n') });
-  expect([end?.seconds, digest]).toEqual([4n, run.digest]); // the warm-up takes a second
+  expect([endTime?.seconds, digest]).toEqual([4n, run.digest]); // the warm-up takes a second
 });
 
 test.each<[string, Partial<Scenario>]>([

@@ -45,7 +45,7 @@ test('whoever waits while a client is closed gets an error, and so does whoever 
 test('a call to a port at which nobody listens is unanswered', async () => {
   const [port] = await freePorts(1);
   const connection = connect(`127.0.0.1:${port}`);
-  const error = await connection.node.getStatus({}).catch((failure: CallError) => failure);
+  const error = await connection.node.getVersionVector({}).catch((failure: CallError) => failure);
   connection.close();
   expect(isUnanswered(error as CallError)).toBe(true);
 });
@@ -113,7 +113,7 @@ describe('a network and its nodes', () => {
     await network.crash(['n2']);
     await expect(ofCrashed.next()).rejects.toMatchObject({ reason: 'TIMED_OUT' });
     await network.restart(['n2'], { memory: 'kept' });
-    const onlooker = await network.node('n2').subscribe({ runNetwork: false });
+    const onlooker = await network.node('n2').subscribe({ advanceTime: false });
     await network.node('n1').send('hello');
     const next = onlooker.next();
     await network.advance(1_000);
@@ -207,7 +207,7 @@ test('a failed test is told what happened at each node, what is missing, and how
   const network = await openNetwork({
     shape: { $case: 'topology', value: { name: 'line', nodes: 3 } },
     seed: 7n,
-    keepLines: 5,
+    maxOutputLines: 5,
   });
   await network.partition(['n3']);
   await network.node('n1').send('hello');
@@ -229,23 +229,23 @@ function message(origin: string, id: number, position: number, receivedFrom = RE
     origin,
     id,
     text: `${origin} ${id}`,
-    receivedFrom: receivedFrom,
-    number: BigInt(position + 1),
+    receivedFrom,
+    offset: BigInt(position + 1),
   });
 }
 
 const next = (incarnation: string, position: number): string => `${position} of log ${incarnation}`;
 
-const subscribed = (incarnation: string, number: number, restarted = false) =>
+const subscribed = (incarnation: string, number: number, logReset = false) =>
   WatchRumorsResponse.fromPartial({
-    event: { $case: 'subscribed', value: { restarted } },
-    next: next(incarnation, number),
+    event: { $case: 'subscribed', value: { logReset } },
+    resumeToken: next(incarnation, number),
   });
 
 const live = (incarnation: string, number: number, ...messages: NodeMessage[]) =>
   WatchRumorsResponse.fromPartial({
-    event: { $case: 'messages', value: { messages } },
-    next: next(incarnation, number),
+    event: { $case: 'batch', value: { messages } },
+    resumeToken: next(incarnation, number),
   });
 
 const cut = (code = Status.UNAVAILABLE) => new ClientError('/watch', code, 'cut');
@@ -262,12 +262,12 @@ function scripted(
   scripts: readonly (readonly (WatchRumorsResponse | Error | typeof SILENCE)[])[],
   held: readonly [string, number][] = [],
 ) {
-  const requests: Pick<WatchRumorsRequest, 'next' | 'beginning'>[] = [];
+  const requests: Pick<WatchRumorsRequest, 'resumeToken' | 'fromBeginning'>[] = [];
   async function* watchRumors(
     start: WatchRumorsRequest,
     { signal }: { signal: AbortSignal },
   ): AsyncGenerator<WatchRumorsResponse> {
-    requests.push({ next: start.next, beginning: start.beginning });
+    requests.push({ resumeToken: start.resumeToken, fromBeginning: start.fromBeginning });
     for (const step of scripts[requests.length - 1] ?? [cut(Status.OUT_OF_RANGE)]) {
       if (step instanceof Error) throw step;
       if (step === SILENCE) await silence(signal);
@@ -275,10 +275,10 @@ function scripted(
       yield step;
     }
   }
-  const getStatus = async () => ({ origins: held.map(([origin, lastId]) => ({ origin, lastId })) });
+  const getVersionVector = async () => ({ versionVector: held.map(([origin, lastId]) => ({ origin, lastId })) });
   return {
     requests,
-    connection: { address: 'x', node: { watchRumors, getStatus }, close: () => {} } as unknown as Connection,
+    connection: { address: 'x', node: { watchRumors, getVersionVector }, close: () => {} } as unknown as Connection,
   };
 }
 
@@ -302,10 +302,10 @@ describe('watching a node', () => {
     const told: boolean[] = [];
     expect(await texts(connection, { onSubscribed: (again) => told.push(again) })).toEqual(['a 1', 'a 2', 'b 1']);
     expect(requests).toEqual([
-      { next: '', beginning: false },
-      { next: next('one', 6), beginning: false },
-      { next: next('one', 6), beginning: false },
-      { next: next('one', 8), beginning: false },
+      { resumeToken: '', fromBeginning: false },
+      { resumeToken: next('one', 6), fromBeginning: false },
+      { resumeToken: next('one', 6), fromBeginning: false },
+      { resumeToken: next('one', 8), fromBeginning: false },
     ]);
     expect(told).toEqual([false, true, true]);
   });
@@ -341,7 +341,7 @@ describe('watching a node', () => {
       ],
     );
     expect(await texts(connection, { from: 'beginning' })).toEqual(['a 1', 'b 1']);
-    expect(requests[0]).toEqual({ next: '', beginning: true });
+    expect(requests[0]).toEqual({ resumeToken: '', fromBeginning: true });
   });
 
   test('fails at once when the first subscription does', async () => {
@@ -365,7 +365,7 @@ describe('watching a node', () => {
   });
 
   test.each([
-    ['getStatus', 'UNAVAILABLE: no answer came within 10000 ms'],
+    ['getVersionVector', 'UNAVAILABLE: no answer came within 10000 ms'],
     ['listMessages', 'DEADLINE_EXCEEDED: nothing came within 50 ms'],
   ])('ends where the server hangs in %s', async (method, said) => {
     vi.useFakeTimers();
@@ -417,11 +417,11 @@ describe('what was seen', () => {
     expect(['n2', 'n3'].map((node) => seen.add({ ...message('a', 1, 0), node }))).toEqual([false, true]);
   });
 
-  test('leaves out what is older than the numbering with which the watch began', () => {
+  test('leaves out what is older than the epoch with which the watch began', () => {
     const seen = new Seen();
-    seen.before([{ origin: 'a', numbering: 2, lastId: 2 }]);
+    seen.before([{ origin: 'a', epoch: 2, lastId: 2 }]);
     seen.restart();
-    expect([1, 2, 3].map((numbering) => seen.add({ ...message('a', 1, 0), numbering }))).toEqual([false, false, true]);
+    expect([1, 2, 3].map((epoch) => seen.add({ ...message('a', 1, 0), epoch }))).toEqual([false, false, true]);
   });
 
   test('does not hold back what has no id', () => {

@@ -31,7 +31,7 @@ test.each([
 ])('the transcript of the clients, %s', async (_, engine, open) => {
   const shape = { $case: 'topology', value: { name: 'line', nodes: 5 } } as const;
   const settings = { antiEntropy: 1_000, searchTimeout: 3_000 };
-  const network = await open({ engine, seed: 7n, shape, settings, keepLines: 2_000 });
+  const network = await open({ engine, seed: 7n, shape, settings, maxOutputLines: 2_000 });
   try {
     await step1Create(network);
     await step2AddAPeer(network);
@@ -92,7 +92,7 @@ async function steps5And6Await(network: Network): Promise<void> {
   expect(await network.awaitConverged()).toEqual({ n1: 2, n5: 1 });
   expect(await network.node('n1').status()).toEqual({ n1: 2, n5: 1 });
   const late = await refusal(network.node('n1').awaitRumors({ n9: 1 }, { timeout: 100 }));
-  expect([late.reason, late.facts['missingOrigins']]).toEqual(['TIMED_OUT', '1']);
+  expect([late.reason, late.metadata['missingOriginCount']]).toEqual(['TIMED_OUT', '1']);
 }
 
 async function steps7To9PrivateMessage(network: Network): Promise<void> {
@@ -112,7 +112,7 @@ async function steps7To9PrivateMessage(network: Network): Promise<void> {
 }
 
 async function step10Share(node: Node): Promise<void> {
-  const file = { name: 'notes.txt', sizeBytes: 20_000n, chunkCount: 3n, chunksHeld: 3n, metahash: METAHASH };
+  const file = { name: 'notes.txt', sizeBytes: 20_000n, chunkCount: 3n, storedChunkCount: 3n, metahash: METAHASH };
   expect(await node.share('notes.txt', [CONTENT])).toEqual(file);
   expect(await node.files()).toEqual([file]);
 }
@@ -124,14 +124,14 @@ async function step11Search(node: Node): Promise<void> {
   expect(matches).toEqual([
     { fileName: 'notes.txt', node: 'n5', metahash: METAHASH, chunks: [1, 2, 3], chunkCount: 3n },
   ]);
-  expect(search.ended).toEqual({ reason: SearchEndReason.SEARCH_END_REASON_EXHAUSTED, fullMatches: 1 });
+  expect(search.ended).toEqual({ reason: SearchEndReason.SEARCH_END_REASON_EXHAUSTED, fullMatchCount: 1 });
 }
 
 async function step12Download(node: Node): Promise<void> {
   expect(await node.download(METAHASH, 'copy.txt').file()).toMatchObject({
     name: 'copy.txt',
     sizeBytes: 20_000n,
-    chunksHeld: 3n,
+    storedChunkCount: 3n,
   });
   const read: Uint8Array[] = [];
   for await (const bytes of node.readFile(METAHASH)) read.push(bytes);
@@ -154,12 +154,12 @@ async function steps13And14Partition(network: Network): Promise<string> {
 async function steps15And16Explain(network: Network, cut: string): Promise<void> {
   const { converged, missing: lacks } = await network.explain({ origin: 'n1', id: 3, node: 'n5' });
   expect([converged, lacks.length]).toEqual([false, 1]);
-  expect(lacks[0]).toMatchObject({ node: 'n5', origin: 'n1', first: 3, last: 3 });
-  expect(lacks[0]?.holders.toSorted()).toEqual(['n1', 'n2']);
+  expect(lacks[0]).toMatchObject({ node: 'n5', origin: 'n1', firstId: 3, lastId: 3 });
+  expect(lacks[0]?.replicas.toSorted()).toEqual(['n1', 'n2']);
   expect(lacks[0]?.obstacles).toContainEqual(
-    expect.objectContaining({ kind: ObstacleKind.OBSTACLE_KIND_CUT, fault: cut }),
+    expect.objectContaining({ kind: ObstacleKind.OBSTACLE_KIND_LINK_FAILURE, faultId: cut }),
   );
-  expect(await network.explain()).toMatchObject({ converged: false, totalMissing: 5n });
+  expect(await network.explain()).toMatchObject({ converged: false, missingCount: 5n });
 }
 
 async function step17Heal(network: Network, cut: string): Promise<void> {
@@ -199,12 +199,12 @@ async function step22Errors(network: Network): Promise<void> {
   expect(await refusal(network.node('n9').info())).toMatchObject({ reason: 'UNKNOWN_NODE' });
   expect(await refusal(network.node('n1').send('x'.repeat(8_193)))).toMatchObject({
     reason: 'TEXT_TOO_LONG',
-    facts: { limit: '8192' },
+    metadata: { limit: '8192' },
   });
 }
 
 async function step23Report(network: Network, engine: number): Promise<void> {
-  expect((await network.report()).report).toMatchObject({ rumors: 6n, nodes: 5, engine, seed: 7n });
+  expect((await network.report()).report).toMatchObject({ rumorCount: 6n, upNodeCount: 5, engine, seed: 7n });
 }
 
 async function step24Delete(network: Network): Promise<void> {

@@ -50,8 +50,12 @@ describe('the log', () => {
   test('says what is gone and what is not there yet, each with where to go on', () => {
     const log = new Log(2);
     for (let id = 0; id < 5; id++) log.append(rumorEntry('Ann', id, 'x'));
-    expect(() => log.at(2)).toThrow(expect.objectContaining({ code: 'POSITION_GONE', facts: { oldest: '4' } }));
-    expect(() => log.at(5)).toThrow(expect.objectContaining({ code: 'POSITION_AHEAD', facts: { end: '5' } }));
+    expect(() => log.at(2)).toThrow(
+      expect.objectContaining({ code: 'RESUME_TOKEN_EXPIRED', metadata: { oldestOffset: '4' } }),
+    );
+    expect(() => log.at(5)).toThrow(
+      expect.objectContaining({ code: 'OFFSET_OUT_OF_RANGE', metadata: { endOffset: '5' } }),
+    );
   });
 });
 

@@ -298,11 +298,11 @@ describe('strangers', () => {
 
 test('copies are held by neighbors: neither by an address that has acknowledged nothing nor by a peer that was removed', () => {
   const node = new NodeHarness({ peers: [a], settings: { amplificationLimit: 3 } }).publish('x');
-  const { copies } = node.node;
+  const { replication } = node.node;
   node.receive(b, vector('Me', 2));
-  expect(copies.holdersOf(1)).toBe(0);
+  expect(replication.holdersOf(1)).toBe(0);
   node.receive(a, vector('Me', 2));
-  expect(copies.holdersOf(1)).toBe(1);
+  expect(replication.holdersOf(1)).toBe(1);
   node.run((core) => core.removePeer(a));
-  expect(copies.holdersOf(1)).toBe(0);
+  expect(replication.holdersOf(1)).toBe(0);
 });

@@ -48,7 +48,7 @@ describe('a private message of a client', () => {
     (to) => {
       const node = knowing();
       const before = node.node.log.end;
-      const refused = expect.objectContaining({ code: 'NO_ROUTE', facts: { destination: to } });
+      const refused = expect.objectContaining({ code: 'NO_ROUTE', metadata: { destination: to } });
       expect(() => node.run((core) => core.services.sendPrivate('hi', to))).toThrow(refused);
       expect(node.takeSent()).toEqual([]);
       expect(node.node.log.end).toBe(before);

@@ -91,7 +91,7 @@ describe('a full match', () => {
   const fulls = (...replies: readonly ReturnType<typeof reply>[]) => {
     const { node, one } = searching();
     node.receive(a, ...replies);
-    return one.fullMatches;
+    return one.fullMatchCount;
   };
 
   test('is a file at a node that has all its chunks, counted once whatever names it has there', () => {
@@ -225,7 +225,7 @@ describe('a search is refused', () => {
 
   test('in simple mode', () => {
     expect(() => search(new NodeHarness({ simple: true }), ['f'])).toThrow(
-      expect.objectContaining({ code: 'WRONG_STATE' }),
+      expect.objectContaining({ code: 'INVALID_STATE' }),
     );
   });
 

@@ -92,7 +92,7 @@ async function using(connection: Connection, act: (connection: Connection) => Pr
 }
 
 async function expectUntouched({ node }: Connection): Promise<void> {
-  await expect.poll(async () => (await node.getStatus({})).origins).toEqual([]);
+  await expect.poll(async () => (await node.getVersionVector({})).versionVector).toEqual([]);
   expect((await node.listPeers({})).peers).toEqual([]);
 }
 
@@ -101,12 +101,13 @@ test('a node that hears nothing of its run any more leaves it by itself, and has
   const own = connect(place.api);
   await own.node.sendMessage({ text: 'mine' });
   const { client, close } = connectToService(AttachmentServiceDefinition, place.api, {});
-  await client.attach({ run: 'r', lease: { seconds: 2n, nanos: 0 }, strategy: 'tree', seed: 1n });
-  const originsOf = async () => (await own.node.getStatus({}).catch(() => ({ origins: [] }))).origins;
+  await client.attach({ runId: 'r', leaseDuration: { seconds: 2n, nanos: 0 }, strategy: 'tree', seed: 1n });
+  const originsOf = async () =>
+    (await own.node.getVersionVector({}).catch(() => ({ versionVector: [] }))).versionVector;
   await expect
     .poll(
       () =>
-        client.updateAttachment({ run: 'r' }).then(
+        client.updateAttachment({ runId: 'r' }).then(
           ({ instance }) => instance,
           () => 'begins',
         ),
@@ -115,7 +116,7 @@ test('a node that hears nothing of its run any more leaves it by itself, and has
     .toBe(1);
   expect(await originsOf()).toEqual([]);
   await expect.poll(originsOf).toEqual([{ origin: 'n1', lastId: 1 }]);
-  await expect(client.updateAttachment({ run: 'r' })).rejects.toThrow('n1 takes no part in this run any more');
+  await expect(client.updateAttachment({ runId: 'r' })).rejects.toThrow('n1 takes no part in this run any more');
   own.close();
   close();
 });
@@ -125,7 +126,8 @@ test('what nodes say among themselves stays out of a run, and the run out of tha
   const [first, ...others] = nodes.map(({ api }) => connect(api)) as [Connection, ...Connection[]];
   for (const { gossip } of nodes.slice(1)) await first.node.addPeer({ address: gossip });
   await first.node.sendMessage({ text: 'mine' });
-  const originsOf = async ({ node }: Connection) => (await node.getStatus({}).catch(() => ({ origins: [] }))).origins;
+  const originsOf = async ({ node }: Connection) =>
+    (await node.getVersionVector({}).catch(() => ({ versionVector: [] }))).versionVector;
   const own = [{ origin: 'n1', lastId: 1 }];
   for (const each of [first, ...others]) await expect.poll(() => originsOf(each)).toEqual(own);
   const { status, complaints } = await runCommand('network', 'run', writeFile(STORM), '--attach', writeList(nodes));

@@ -98,15 +98,22 @@ describe('a network of external nodes, through NetworkService and NodeService', 
     const text = '$HOME `id` "quoted" \'and\' {name} \\ -dest=n2';
     expect(await node('n1').sendMessage({ text })).toMatchObject({ origin: 'n1', id: 1 });
     expect(await node('n3').sendMessage({ text: 'back' })).toMatchObject({ origin: 'n3', id: 1 });
-    await node('n3').awaitRumors({ origins: [{ origin: 'n1', lastId: 1 }], timeout: seconds(20) });
+    await node('n3').awaitRumors({ versionVector: [{ origin: 'n1', lastId: 1 }], timeout: seconds(20) });
     await networks.awaitConverged({ timeout: seconds(20) });
-    expect((await node('n2').getStatus({})).origins.toSorted((a, b) => (a.origin < b.origin ? -1 : 1))).toMatchObject([
+    expect(
+      (await node('n2').getVersionVector({})).versionVector.toSorted((a, b) => (a.origin < b.origin ? -1 : 1)),
+    ).toMatchObject([
       { origin: 'n1', lastId: 1 },
       { origin: 'n3', lastId: 1 },
     ]);
     expect(await textsAt('n3')).toEqual([`n1: ${text}`, 'n3: back']);
-    expect((await networks.getReport({})).report).toMatchObject({ nodes: 3, rumors: 2n, deliveries: 4n, residue: 0 });
-    expect((await networks.explain({})).text).toBe('every node holds every rumor');
+    expect((await networks.getReport({})).report).toMatchObject({
+      upNodeCount: 3,
+      rumorCount: 2n,
+      deliveryCount: 4n,
+      residue: 0,
+    });
+    expect((await networks.explain({})).description).toBe('every node holds every rumor');
 
     const selection = { senders: { names: ['n1'] }, receivers: { names: ['n2', 'n3'] } };
     await networks.addFaults({ faults: [{ id: 'cut', selection, kind: { $case: 'linkFailure', value: {} } }] });
@@ -114,7 +121,7 @@ describe('a network of external nodes, through NetworkService and NodeService', 
     await node('n1').sendMessage({ text: 'left' });
     const why = await callRefusal(networks.awaitConverged({ timeout: seconds(1) }));
     expect(why.message).toMatch(/n2 lacks rumor 2 of n1: nothing gets from n1 to n2 \(fault cut\)/);
-    expect((await callRefusal(node('n3').getStatus({}))).message).toMatch(/^n3 is down/);
+    expect((await callRefusal(node('n3').getVersionVector({}))).message).toMatch(/^n3 is down/);
     await networks.healFaults({});
     await networks.restartNodes({ nodes: { names: ['n3'] }, memory: NodeMemory.NODE_MEMORY_LOST });
     await networks.awaitConverged({ timeout: seconds(30) });
@@ -163,7 +170,7 @@ describe('a line of three external nodes with routes', () => {
       ['n1', 'n3'],
       ['n3', 'n1'],
     ] as const)
-      await node(at).awaitRumors({ origins: [{ origin, lastId: 1 }], timeout: seconds(20) });
+      await node(at).awaitRumors({ versionVector: [{ origin, lastId: 1 }], timeout: seconds(20) });
   });
   afterAll(() => {
     server.channel.close();
@@ -423,7 +430,7 @@ describe('external programs that fail', () => {
       networkRequest('line', 3, { engine, program } as never),
     );
     const started = descendantsOf(server.child.pid as number);
-    const { lines } = await createClient(NetworkServiceDefinition, channel).listLines({ node: 'n3' });
+    const { lines } = await createClient(NetworkServiceDefinition, channel).listOutputLines({ node: 'n3' });
     expect(existsSync(lines[0] as string)).toBe(true);
     process.kill(server.child.pid as number, 'SIGKILL');
     await expect.poll(() => running(started)).toEqual([]);

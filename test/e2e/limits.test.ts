@@ -7,7 +7,7 @@ import { text } from 'node:stream/consumers';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { type Connection, connect } from '../../clients/typescript/src/connect.js';
 import { freePorts } from '../../scripts/lib/free-ports.mjs';
-import { positionOf } from '../../src/api/messages/next.js';
+import { positionOf } from '../../src/api/messages/resume-token.js';
 import { rumor } from '../../src/core/protocol/packet.js';
 import type { SendMessageResponse } from '../../src/gen/peerster/v1/node.js';
 import { decode, encode } from '../../src/wire/codec.js';
@@ -106,9 +106,9 @@ thoroughly(() =>
       await Promise.race([flood(socket, gossip), ended]);
       const { status, lines } = await runCommand('call', 'GetNode', '--address', `127.0.0.1:${ui}`);
       expect(status).toBe(0);
-      const { next, oldestNumber } = JSON.parse(lines[0] as string).node as Record<'next' | 'oldestNumber', string>;
+      const { next, oldestOffset } = JSON.parse(lines[0] as string).node as Record<'next' | 'oldestOffset', string>;
       expect(positionOf(next)).toBe(RUMORS);
-      expect(Number(oldestNumber)).toBeGreaterThan(1);
+      expect(Number(oldestOffset)).toBeGreaterThan(1);
       ended.catch(() => {});
     } finally {
       node.kill('SIGTERM');

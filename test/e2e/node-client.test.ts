@@ -124,13 +124,13 @@ describe('the friendly verbs', () => {
     const keeper = await programs.localNode('-name=keeper');
     const peers = `-peers=${keeper.is.gossipAddress}`;
     const first = await programs.node('-name=watched', peers);
-    const watcher = programs.start(['watch', '--json', '--from-start', '--address', first.is.uiAddress]);
+    const watcher = programs.start(['watch', '--json', '--from-beginning', '--address', first.is.uiAddress]);
     const texts = () => watcher.lines.map((line) => (JSON.parse(line) as { text: string }).text);
     await runCommand('send', 'one', '-a', first.is.uiAddress);
     await runCommand('send', 'two', '-a', keeper.is.uiAddress);
     await watcher.until(() => texts().length === 2);
-    const { next } = JSON.parse(watcher.lines[0] as string) as { next: string };
-    const later = programs.start(['watch', '--json', '--after', next, '--address', first.is.uiAddress]);
+    const { resumeToken } = JSON.parse(watcher.lines[0] as string) as { resumeToken: string };
+    const later = programs.start(['watch', '--json', '--resume-token', resumeToken, '--address', first.is.uiAddress]);
     await later.until(() => later.lines.length > 0);
     expect(later.lines).toEqual([watcher.lines[1]]);
     await keeper.until(({ stdout }) => stdout.includes('contents one'));
@@ -155,12 +155,12 @@ describe('the friendly verbs', () => {
     const watching = programs.start([
       'call',
       'NodeService/WatchRumors',
-      '{"beginning": true, "progressInterval": "0.1s"}',
+      '{"fromBeginning": true, "progressInterval": "0.1s"}',
       ...at,
     ]);
     await watching.until(({ stdout }) => stdout.includes('"progress":{}'));
     expect(JSON.parse(watching.lines[1] as string)).toMatchObject({
-      messages: { messages: [{ text: 'hi', acceptTime: expect.stringMatching(/Z$/) }] },
+      batch: { messages: [{ text: 'hi', acceptTime: expect.stringMatching(/Z$/) }] },
     });
     expect(await watching.stop('SIGINT')).toBe(0);
     expect(await runCommand('call', 'grpc.health.v1.Health/Check', ...at)).toMatchObject({
@@ -190,7 +190,7 @@ describe('the friendly verbs', () => {
     const late = await runCommand(
       'call',
       'AwaitRumors',
-      '{"origins": [{"origin": "bob", "lastId":1}]}',
+      '{"versionVector": [{"origin": "bob", "lastId":1}]}',
       '--timeout',
       '0.2',
       ...at,

@@ -71,7 +71,7 @@ const SENDS_AND_WATCHES = `
     console.log(origin, message.id, message.text, message.kind === MessageKind.MESSAGE_KIND_RUMOR);
     break;
   }
-  await node.send('x'.repeat(9_000)).catch((error) => console.log(error instanceof CallError && error.reason, error.facts));
+  await node.send('x'.repeat(9_000)).catch((error) => console.log(error instanceof CallError && error.reason, error.metadata));
   await node.close();
 `;
 
@@ -151,7 +151,7 @@ test('client, helpers and library come with their types, and the examples of str
     const sent: Message = await node.send('hello');
     for await (const { text } of node.watch({ from: sent.offset })) text.toUpperCase();
     const { metahash, size } = await node.files.shareBytes('film', new Uint8Array(5));
-    for await (const { chunksHeld, sources } of node.files.download(metahash, { from: 'B' })) [chunksHeld, size, sources[0]?.name];
+    for await (const { storedChunkCount, sources } of node.files.download(metahash, { from: 'B' })) [storedChunkCount, size, sources[0]?.name];
     await using network: Network = await Network.create({ shape: { $case: 'topology', value: { name: 'ring', nodes: 5 } } });
     const vector: Readonly<Record<string, number>> = await network.awaitConverged();
     export const code = (error: unknown) => (error instanceof PeersterError ? error.code : undefined);

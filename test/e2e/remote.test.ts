@@ -30,8 +30,8 @@ describe('with the three files that a node names, from another directory', () =>
       lines: ['published as rumor 1 of alice'],
       complaints: [],
     });
-    expect((await runCommand('call', 'GetStatus', ...at)).lines).toEqual([
-      '{"origins":[{"origin":"alice","lastId":1}]}',
+    expect((await runCommand('call', 'GetVersionVector', ...at)).lines).toEqual([
+      '{"versionVector":[{"origin":"alice","lastId":1}]}',
     ]);
     const [, port] = node.is.uiAddress.split(':');
     const client = await runCommandWith(

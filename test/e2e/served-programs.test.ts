@@ -58,7 +58,7 @@ test('in a sandbox it sees its own directory and no network', requires('sandbox'
   ] as const) {
     const name = `sandboxed-${sandboxed}`;
     await networks.createNetwork(lineOf({ ...spy, sandboxed }, { name }));
-    const { lines: printed } = await networks.listLines({ network: name, node: 'n1' });
+    const { lines: printed } = await networks.listOutputLines({ network: name, node: 'n1' });
     expect(printed).toEqual([expect.stringMatching(seen)]);
   }
 });

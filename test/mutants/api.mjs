@@ -27,8 +27,8 @@ export const API = [
   [
     'resumed-watch-repeats-a-message',
     'service-context.ts',
-    'responseWith([message], message.next)',
-    'responseWith([message], this.nextOf(position))',
+    'responseWith([message], message.resumeToken)',
+    'responseWith([message], this.resumeTokenAt(position))',
   ],
   [
     'taken-back-token-keeps-its-watch',

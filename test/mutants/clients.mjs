@@ -9,7 +9,7 @@ export const CLIENTS = [
   [
     'typescript-watch-begins-anew-after-a-cut',
     'typescript/src/watch.ts',
-    'this.start = { next: response.next, beginning: false };',
+    'this.start = { resumeToken: response.resumeToken, fromBeginning: false };',
     '',
   ],
   ['typescript-watch-tells-rumors-again', 'typescript/src/watch.ts', 'if (restarted) state.seen.restart();', ''],
@@ -71,7 +71,7 @@ export const CLIENTS = [
   [
     'python-watch-begins-anew-after-a-cut',
     'python/src/peerster/_resume.py',
-    'self.request.next = response.next',
+    'self.request.resume_token = response.resume_token',
     'pass',
   ],
   ['python-watch-tells-rumors-again', 'python/src/peerster/_resume.py', 'self._earlier = dict(self._highest)', 'pass'],
@@ -99,7 +99,12 @@ export const CLIENTS = [
     'line.partition("#")[0].split()',
     'line.split()',
   ],
-  ['go-watch-begins-anew-after-a-cut', 'go/watch.go', 'w.next.Next = response.Next', 'w.next.Next = ""'],
+  [
+    'go-watch-begins-anew-after-a-cut',
+    'go/watch.go',
+    'w.request.ResumeToken = response.ResumeToken',
+    'w.request.ResumeToken = ""',
+  ],
   ['go-watch-tells-rumors-again', 'go/watch.go', 's.earlier[key] = id', 's.earlier[key] = id - id'],
   [
     'go-wait-in-vain-ends-as-if-a-message-had-come',

@@ -345,8 +345,8 @@ export const CORE = [
   [
     'search-ends-at-one-match',
     'search/searches.ts',
-    'search.fullMatches < this.settings.searchMatchThreshold',
-    'search.fullMatches < 1',
+    'search.fullMatchCount < this.settings.searchMatchThreshold',
+    'search.fullMatchCount < 1',
   ],
   [
     'search-does-not-end-when-found',
@@ -458,7 +458,7 @@ export const CORE = [
     ' && this.series.length < LONGEST_SERIES',
     '',
   ],
-  ['silent-sources-have-a-corrupt-file', 'files/download.ts', "fail('SOURCES_SILENT',", "fail('CORRUPT_FILE',"],
+  ['silent-sources-have-a-corrupt-file', 'files/download.ts', "fail('SOURCES_UNRESPONSIVE',", "fail('CORRUPT_FILE',"],
   [
     'slow-download-is-given-up',
     'files/download.ts',
@@ -520,10 +520,10 @@ export const CORE = [
     'peers.isStranger(peer)',
     'false',
   ],
-  ['stranger-counts-as-holder', 'dissemination/copies.ts', ' || peers.isStranger(from)) return;', ') return;'],
+  ['stranger-counts-as-holder', 'dissemination/replication.ts', ' || peers.isStranger(from)) return;', ') return;'],
   [
     'removed-peer-counts-as-holder',
-    'dissemination/copies.ts',
+    'dissemination/replication.ts',
     'forget(peer: Peer): void {\n    this.nextIds.delete(peer);',
     'forget(_peer: Peer): void {',
   ],

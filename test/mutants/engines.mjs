@@ -77,8 +77,8 @@ export const ENGINES = [
   [
     'wrong-address-in-the-list-of-nodes-is-waited-for',
     'attached/attached-network.ts',
-    "if (heardName !== '')\n",
-    "if (isLastTry && heardName !== '')\n",
+    "if (reportedName !== '')\n",
+    "if (isLastTry && reportedName !== '')\n",
   ],
   [
     'fault-begins-anew-whenever-the-network-changes',

@@ -87,7 +87,7 @@ export const TESTBED = [
   [
     'node-without-memory-is-held-to-its-former-life',
     'checker/traffic/traffic-checker.ts',
-    "if (change === 'reborn') this.state.forget(node);",
+    "if (change === 'restarted-without-state') this.state.forget(node);",
     '',
   ],
   [
@@ -176,8 +176,8 @@ export const TESTBED = [
   [
     'message-of-a-node-that-has-just-crashed-ends-the-run',
     'runner/timeline-player.ts',
-    "(error.code === 'WRONG_STATE' || error.code === 'CLOSED')",
-    "error.code === 'WRONG_STATE'",
+    "(error.code === 'INVALID_STATE' || error.code === 'CLOSED')",
+    "error.code === 'INVALID_STATE'",
   ],
   [
     'planned-text-makes-time-pass',
@@ -237,7 +237,7 @@ export const TESTBED = [
   [
     'slow-reader-is-not-told-what-it-missed',
     'server/watch-network.ts',
-    "yield response({ $case: 'missed', value: BigInt(missed) });",
+    "yield response({ $case: 'missedEventCount', value: BigInt(missed) });",
     '',
   ],
   [

@@ -12,13 +12,18 @@ export const WEB = [
     '(isSeen ? undefined : connection.abort(HIDDEN))',
     'void isSeen',
   ],
-  ['lost-connection-shows-the-past-twice', 'network/model/follow-network.ts', 'this.next = response.next;', ''],
+  [
+    'lost-connection-shows-the-past-twice',
+    'network/model/follow-network.ts',
+    'this.resumeToken = response.resumeToken;',
+    '',
+  ],
   ['replaced-network-is-followed-on', 'network/model/follow-network.ts', "|| this.state.value.kind === 'replaced'", ''],
   ['silent-server-counts-as-live', 'network/model/follow-network.ts', 'this.connection.abort(error);', 'void error;'],
   [
     'reborn-node-keeps-its-rumors',
     'network/model/network-model.ts',
-    "if (change === 'reborn') this.rumors.forget(node, at);",
+    "if (change === 'restarted-without-state') this.rumors.forget(node, at);",
     '',
   ],
   [
@@ -61,7 +66,7 @@ export const WEB = [
   [
     'command-goes-to-nodes-that-refuse-it',
     'network/commands.ts',
-    "nodes.filter((node) => from.includes(model.changes.states[node] ?? 'gone'))",
+    "nodes.filter((node) => from.includes(model.changes.states[node] ?? 'removed'))",
     'nodes.filter(() => from.length > 0)',
   ],
   [
@@ -100,7 +105,7 @@ export const WEB = [
   [
     'message-is-shown-twice',
     'node/messages.ts',
-    'messages.filter(({ number }) => !known.has(number))',
+    'messages.filter(({ offset }) => !known.has(offset))',
     'messages.filter(() => known.size >= 0)',
   ],
   ['stream-is-not-given-back', 'node/messages.ts', 'release?.();', ''],
@@ -108,8 +113,8 @@ export const WEB = [
   [
     'restarted-node-is-read-from-the-old-place',
     'node/messages.ts',
-    "this.next = isOtherLog ? '' : next;",
-    'this.next = next;',
+    "this.resumeToken = isOtherLog ? '' : resumeToken;",
+    'this.resumeToken = resumeToken;',
   ],
   [
     'upload-replaces-a-file-unasked',

@@ -146,7 +146,7 @@ describe('two sides of a network', () => {
   });
 
   test('leave out nodes that are gone', () => {
-    const network = knownNetwork({ links: ['B-C', 'C-D', 'D-E'], states: { A: 'gone' } });
+    const network = knownNetwork({ links: ['B-C', 'C-D', 'D-E'], states: { A: 'removed' } });
     expect(findHalves(network)).toEqual([
       [1, 2],
       [3, 4],

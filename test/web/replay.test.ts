@@ -48,7 +48,7 @@ async function play(
 ) {
   const { address } = await startTestServer({ programs: { allowsPrograms: true } });
   const api = new Api(createGrpcTransport({ baseUrl: `http://${address}` }), undefined);
-  const replay = create(ReplaySchema, { network, end: toDuration(1_000) });
+  const replay = create(ReplaySchema, { network, endTime: toDuration(1_000) });
   return { api, played: playReplay(api, replay, stop.signal, onProgress) };
 }
 
@@ -56,7 +56,10 @@ describe('the replay of a link', () => {
   test.each<[string, MessageInitShape<typeof CreateNetworkRequestSchema>]>([
     ['for all nodes', { shape: PAIR, program: PROGRAM }],
     ['for a node', { shape: PAIR, nodes: [{ name: 'n1', program: PROGRAM }] }],
-    ['in a file', { shape: { case: 'file', value: `nodes: 2\ntopology: line\nprograms: {node: "${PROGRAM.node}"}` } }],
+    [
+      'in a file',
+      { shape: { case: 'networkFile', value: `nodes: 2\ntopology: line\nprograms: {node: "${PROGRAM.node}"}` } },
+    ],
   ])('starts no program %s, though its server may', async (_, network) => {
     const { api, played } = await play({ ...network, engine: NetworkEngine.PROCESSES });
     await expect(played).rejects.toThrow('external programs run as processes');

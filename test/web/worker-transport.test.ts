@@ -30,7 +30,7 @@ describe('the API of the emulator behind messages', () => {
   test('networks are created and listed, and their nodes called by name', async () => {
     const api = openApi();
     await api.networks.createNetwork(FOUR_NODES);
-    expect((await api.networks.listNetworks({})).networks.map(({ name, nodes }) => [name, nodes])).toEqual([
+    expect((await api.networks.listNetworks({})).networks.map(({ name, nodeCount }) => [name, nodeCount])).toEqual([
       ['four', 4],
     ]);
     await api.node({ network: 'four', node: 'n2' }).sendMessage({ text: 'hello' });
@@ -163,14 +163,14 @@ describe('streams behind messages', () => {
 
   test('a call that is not answered in time fails, and its method ends', async () => {
     let signal: AbortSignal | undefined;
-    const never = method('GetStatus', {
+    const never = method('GetVersionVector', {
       call: async function* (_, call) {
         signal = call.signal;
         yield await new Promise<never>(() => {});
       },
     });
     const client = clientOf(never);
-    await expect(client.getStatus({}, { timeoutMs: 50 })).rejects.toMatchObject({ code: Code.DeadlineExceeded });
+    await expect(client.getVersionVector({}, { timeoutMs: 50 })).rejects.toMatchObject({ code: Code.DeadlineExceeded });
     await expect.poll(() => signal?.aborted).toBe(true);
   });
 
@@ -180,9 +180,12 @@ describe('streams behind messages', () => {
       NodeService,
       connect(() => {}, broken.signal),
     );
-    const [waiting, reason] = [client.getStatus({}), new ConnectError('the emulator has stopped', Code.Internal)];
+    const [waiting, reason] = [
+      client.getVersionVector({}),
+      new ConnectError('the emulator has stopped', Code.Internal),
+    ];
     broken.abort(reason);
     await expect(waiting).rejects.toBe(reason);
-    await expect(client.getStatus({})).rejects.toBe(reason);
+    await expect(client.getVersionVector({})).rejects.toBe(reason);
   });
 });

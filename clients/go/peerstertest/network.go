@@ -46,7 +46,7 @@ func File(t testing.TB, path string, named ...string) *pb.CreateNetworkRequest {
 	for _, name := range named {
 		files[name] = read(t, filepath.Join(filepath.Dir(path), name))
 	}
-	return &pb.CreateNetworkRequest{Shape: &pb.CreateNetworkRequest_File{File: string(read(t, path))}, Files: files}
+	return &pb.CreateNetworkRequest{Shape: &pb.CreateNetworkRequest_NetworkFile{NetworkFile: string(read(t, path))}, Files: files}
 }
 
 func read(t testing.TB, path string) []byte {
@@ -88,8 +88,8 @@ func complete(t testing.TB, request *pb.CreateNetworkRequest) {
 		}
 		request.Engine = engine
 	}
-	if request.KeepLines == 0 {
-		request.KeepLines = toldLines
+	if request.MaxOutputLines == 0 {
+		request.MaxOutputLines = toldLines
 	}
 	if request.Seed == nil {
 		request.Seed = seedFor(request)
@@ -100,7 +100,7 @@ func complete(t testing.TB, request *pb.CreateNetworkRequest) {
 func seedFor(request *pb.CreateNetworkRequest) *uint64 {
 	seed := *seedFlag
 	if seed == 0 {
-		if _, isFile := request.Shape.(*pb.CreateNetworkRequest_File); isFile {
+		if _, isFile := request.Shape.(*pb.CreateNetworkRequest_NetworkFile); isFile {
 			return nil
 		}
 		seed = newSeed()
@@ -114,7 +114,7 @@ func report(t testing.TB, network *peerster.Network) {
 	defer cancel()
 	reportLines(ctx, t, network)
 	if explanation, err := network.Explain(ctx); err == nil && !explanation.Converged {
-		t.Logf("what is missing:\n%s", explanation.Text)
+		t.Logf("what is missing:\n%s", explanation.Description)
 	}
 	if said := network.Said(); said != "" {
 		t.Logf("the server said last:\n%s", said)
@@ -139,8 +139,8 @@ func reportLines(ctx context.Context, t testing.TB, network *peerster.Network) {
 		if shown++; err != nil || shown > toldNodes {
 			return
 		}
-		request := &pb.ListLinesRequest{Network: network.Name(), Node: node.Name, Limit: toldLines, Notable: true}
-		if list, err := network.RPC.ListLines(ctx, request); err == nil && len(list.Lines) > 0 {
+		request := &pb.ListOutputLinesRequest{Network: network.Name(), Node: node.Name, Limit: toldLines, Notable: true}
+		if list, err := network.RPC.ListOutputLines(ctx, request); err == nil && len(list.Lines) > 0 {
 			t.Logf("%s printed last:\n%s", node.Name, strings.Join(list.Lines, "\n"))
 		}
 	}

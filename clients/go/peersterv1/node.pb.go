@@ -5,20 +5,20 @@
 //
 // - INVALID_ARGUMENT: INVALID_TEXT, TEXT_TOO_LONG, INVALID_ADDRESS, INVALID_REQUEST, REQUEST_ID_REUSED, INVALID_FILE
 // - NOT_FOUND: NO_ROUTE (metadata: destination), UNKNOWN_FILE, NO_SOURCE, UNKNOWN_SEARCH
-// - OUT_OF_RANGE: POSITION_GONE (metadata: oldest)
+// - OUT_OF_RANGE: RESUME_TOKEN_EXPIRED (metadata: oldestOffset)
 // - RESOURCE_EXHAUSTED: TOO_MANY_PEERS, IDS_EXHAUSTED, TOO_MANY_FILES, TOO_MANY_SEARCHES
-// - FAILED_PRECONDITION: UNREADABLE_FILE, WRONG_STATE, TOO_FEW_PEERS (metadata: peers), DISK_FAILED, PROGRAM_FAILED (the node is an external program)
+// - FAILED_PRECONDITION: UNREADABLE_FILE, INVALID_STATE, TOO_FEW_PEERS (metadata: peerCount), DISK_FAILED, PROGRAM_FAILED (the node is an external program)
 // - ABORTED: FILE_CHANGED, DOWNLOAD_CANCELED
 // - DATA_LOSS: CORRUPT_FILE
-// - DEADLINE_EXCEEDED: TIMED_OUT (metadata: missing, missingOrigins; of SendMessage: copies, id), SOURCES_SILENT
+// - DEADLINE_EXCEEDED: TIMED_OUT (metadata: missing, missingOriginCount; of SendMessage: replicaCount, id), SOURCES_UNRESPONSIVE
 // - UNIMPLEMENTED: UNSUPPORTED
 // - UNAVAILABLE: CLOSED
-// - UNAUTHENTICATED: UNAUTHENTICATED, and PERMISSION_DENIED: MISSING_SCOPE (metadata: needed, scope), where the node asks for certificates or tokens
-// - UNKNOWN: SAVE_FAILED (the disk of the node's log fails, and the node stops; or it is full, and this is saved once there is room)
+// - UNAUTHENTICATED: UNAUTHENTICATED, and PERMISSION_DENIED: MISSING_SCOPE (metadata: requiredScope, scope), where the node asks for certificates or tokens
+// - UNKNOWN: WRITE_FAILED (the disk of the node's log fails, and the node stops; or it is full, and this is saved once there is room)
 // - INTERNAL: INTERNAL, a fault of the node
 //
-// With all of these but INTERNAL, SAVE_FAILED and PROGRAM_FAILED the operation certainly did not happen. One exception: where SendMessage has waited in
-// vain for copies, its text is published unless `copies` is 0. Where no answer came, give SendMessage a request_id and repeat it.
+// With all of these but INTERNAL, WRITE_FAILED and PROGRAM_FAILED the operation certainly did not happen. One exception: where SendMessage has waited in
+// vain for copies, its text is published unless `min_replicas` is 0. Where no answer came, give SendMessage a request_id and repeat it.
 //
 // The value UNSPECIFIED of an enumeration means that the field is unset, and nothing else. What is then so, the field says.
 
@@ -420,16 +420,16 @@ type NodeMessage struct {
 	// When this node accepted it.
 	AcceptTime *timestamppb.Timestamp `protobuf:"bytes,6,opt,name=accept_time,json=acceptTime,proto3" json:"accept_time,omitempty"`
 	// Its place in this node's log, from 1.
-	Number uint64 `protobuf:"varint,7,opt,name=number,proto3" json:"number,omitempty"`
+	Offset uint64 `protobuf:"varint,7,opt,name=offset,proto3" json:"offset,omitempty"`
 	// For a private message: whom it is for.
 	Destination string `protobuf:"bytes,8,opt,name=destination,proto3" json:"destination,omitempty"`
-	// For whoever goes on after this message: `next` of WatchRumors, and `page_token` of ListMessages.
-	Next string `protobuf:"bytes,9,opt,name=next,proto3" json:"next,omitempty"`
+	// For whoever goes on after this message: `resume_token` of WatchRumors, and `page_token` of ListMessages.
+	ResumeToken string `protobuf:"bytes,9,opt,name=resume_token,json=resumeToken,proto3" json:"resume_token,omitempty"`
 	// Which node has accepted it, where the call is about all nodes of a network; else empty.
 	Node string `protobuf:"bytes,10,opt,name=node,proto3" json:"node,omitempty"`
-	// In networks of a server: another number where the origin gives out ids again, because no node has kept the earlier texts. Origin, numbering and id are
+	// In networks of a server: another number where the origin gives out ids again, because no node has kept the earlier texts. Origin, epoch and id are
 	// those of one text. Not set by a node that is called without a server.
-	Numbering     *uint32 `protobuf:"varint,11,opt,name=numbering,proto3,oneof" json:"numbering,omitempty"`
+	Epoch         *uint32 `protobuf:"varint,11,opt,name=epoch,proto3,oneof" json:"epoch,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -506,9 +506,9 @@ func (x *NodeMessage) GetAcceptTime() *timestamppb.Timestamp {
 	return nil
 }
 
-func (x *NodeMessage) GetNumber() uint64 {
+func (x *NodeMessage) GetOffset() uint64 {
 	if x != nil {
-		return x.Number
+		return x.Offset
 	}
 	return 0
 }
@@ -520,9 +520,9 @@ func (x *NodeMessage) GetDestination() string {
 	return ""
 }
 
-func (x *NodeMessage) GetNext() string {
+func (x *NodeMessage) GetResumeToken() string {
 	if x != nil {
-		return x.Next
+		return x.ResumeToken
 	}
 	return ""
 }
@@ -534,40 +534,40 @@ func (x *NodeMessage) GetNode() string {
 	return ""
 }
 
-func (x *NodeMessage) GetNumbering() uint32 {
-	if x != nil && x.Numbering != nil {
-		return *x.Numbering
+func (x *NodeMessage) GetEpoch() uint32 {
+	if x != nil && x.Epoch != nil {
+		return *x.Epoch
 	}
 	return 0
 }
 
 // One entry of a vector.
-type OriginStatus struct {
+type VersionVectorEntry struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Name of the node that publishes.
 	Origin string `protobuf:"bytes,1,opt,name=origin,proto3" json:"origin,omitempty"`
 	// All its rumors up to this id are held; 0: not the first one.
 	LastId uint32 `protobuf:"varint,2,opt,name=last_id,json=lastId,proto3" json:"last_id,omitempty"`
-	// That of the last id, as in NodeMessage. Only GetStatus returns it.
-	Numbering     *uint32 `protobuf:"varint,3,opt,name=numbering,proto3,oneof" json:"numbering,omitempty"`
+	// That of the last id, as in NodeMessage. Only GetVersionVector returns it.
+	Epoch         *uint32 `protobuf:"varint,3,opt,name=epoch,proto3,oneof" json:"epoch,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *OriginStatus) Reset() {
-	*x = OriginStatus{}
+func (x *VersionVectorEntry) Reset() {
+	*x = VersionVectorEntry{}
 	mi := &file_peerster_v1_node_proto_msgTypes[1]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *OriginStatus) String() string {
+func (x *VersionVectorEntry) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*OriginStatus) ProtoMessage() {}
+func (*VersionVectorEntry) ProtoMessage() {}
 
-func (x *OriginStatus) ProtoReflect() protoreflect.Message {
+func (x *VersionVectorEntry) ProtoReflect() protoreflect.Message {
 	mi := &file_peerster_v1_node_proto_msgTypes[1]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -579,28 +579,28 @@ func (x *OriginStatus) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use OriginStatus.ProtoReflect.Descriptor instead.
-func (*OriginStatus) Descriptor() ([]byte, []int) {
+// Deprecated: Use VersionVectorEntry.ProtoReflect.Descriptor instead.
+func (*VersionVectorEntry) Descriptor() ([]byte, []int) {
 	return file_peerster_v1_node_proto_rawDescGZIP(), []int{1}
 }
 
-func (x *OriginStatus) GetOrigin() string {
+func (x *VersionVectorEntry) GetOrigin() string {
 	if x != nil {
 		return x.Origin
 	}
 	return ""
 }
 
-func (x *OriginStatus) GetLastId() uint32 {
+func (x *VersionVectorEntry) GetLastId() uint32 {
 	if x != nil {
 		return x.LastId
 	}
 	return 0
 }
 
-func (x *OriginStatus) GetNumbering() uint32 {
-	if x != nil && x.Numbering != nil {
-		return *x.Numbering
+func (x *VersionVectorEntry) GetEpoch() uint32 {
+	if x != nil && x.Epoch != nil {
+		return *x.Epoch
 	}
 	return 0
 }
@@ -750,12 +750,12 @@ type Counters struct {
 	// By reason, only reasons that occurred.
 	Drops []*DropCount `protobuf:"bytes,2,rep,name=drops,proto3" json:"drops,omitempty"`
 	// Datagrams the socket could not send.
-	SendErrors uint64 `protobuf:"varint,3,opt,name=send_errors,json=sendErrors,proto3" json:"send_errors,omitempty"`
+	SendErrorCount uint64 `protobuf:"varint,3,opt,name=send_error_count,json=sendErrorCount,proto3" json:"send_error_count,omitempty"`
 	// Datagrams lost in this machine's UDP receive buffers since the node started, over all its processes; absent where the system
 	// does not report them.
-	ReceiveBufferErrors *uint64 `protobuf:"varint,4,opt,name=receive_buffer_errors,json=receiveBufferErrors,proto3,oneof" json:"receive_buffer_errors,omitempty"`
-	unknownFields       protoimpl.UnknownFields
-	sizeCache           protoimpl.SizeCache
+	ReceiveBufferErrorCount *uint64 `protobuf:"varint,4,opt,name=receive_buffer_error_count,json=receiveBufferErrorCount,proto3,oneof" json:"receive_buffer_error_count,omitempty"`
+	unknownFields           protoimpl.UnknownFields
+	sizeCache               protoimpl.SizeCache
 }
 
 func (x *Counters) Reset() {
@@ -802,16 +802,16 @@ func (x *Counters) GetDrops() []*DropCount {
 	return nil
 }
 
-func (x *Counters) GetSendErrors() uint64 {
+func (x *Counters) GetSendErrorCount() uint64 {
 	if x != nil {
-		return x.SendErrors
+		return x.SendErrorCount
 	}
 	return 0
 }
 
-func (x *Counters) GetReceiveBufferErrors() uint64 {
-	if x != nil && x.ReceiveBufferErrors != nil {
-		return *x.ReceiveBufferErrors
+func (x *Counters) GetReceiveBufferErrorCount() uint64 {
+	if x != nil && x.ReceiveBufferErrorCount != nil {
+		return *x.ReceiveBufferErrorCount
 	}
 	return 0
 }
@@ -985,9 +985,9 @@ type Node struct {
 	// What it has counted.
 	Counters *Counters `protobuf:"bytes,9,opt,name=counters,proto3" json:"counters,omitempty"`
 	// After the last message of its log: WatchRumors goes on from here.
-	Next string `protobuf:"bytes,10,opt,name=next,proto3" json:"next,omitempty"`
+	ResumeToken string `protobuf:"bytes,10,opt,name=resume_token,json=resumeToken,proto3" json:"resume_token,omitempty"`
 	// Number of the oldest message that its log still has, or will have.
-	OldestNumber uint64 `protobuf:"varint,11,opt,name=oldest_number,json=oldestNumber,proto3" json:"oldest_number,omitempty"`
+	OldestOffset uint64 `protobuf:"varint,11,opt,name=oldest_offset,json=oldestOffset,proto3" json:"oldest_offset,omitempty"`
 	// Its log on disk; not set where its messages end with it.
 	Storage *NodeStorage `protobuf:"bytes,12,opt,name=storage,proto3" json:"storage,omitempty"`
 	// How it signs its messages; unset: it does not (setting `signatures`).
@@ -1089,16 +1089,16 @@ func (x *Node) GetCounters() *Counters {
 	return nil
 }
 
-func (x *Node) GetNext() string {
+func (x *Node) GetResumeToken() string {
 	if x != nil {
-		return x.Next
+		return x.ResumeToken
 	}
 	return ""
 }
 
-func (x *Node) GetOldestNumber() uint64 {
+func (x *Node) GetOldestOffset() uint64 {
 	if x != nil {
-		return x.OldestNumber
+		return x.OldestOffset
 	}
 	return 0
 }
@@ -1121,7 +1121,7 @@ func (x *Node) GetSigning() *Signing {
 type Signing struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Its public key (Ed25519, 32 bytes) in hex. With a blank and the name behind it, it is a line of the list of keys of other nodes.
-	Key string `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	PublicKey string `protobuf:"bytes,1,opt,name=public_key,json=publicKey,proto3" json:"public_key,omitempty"`
 	// Names of the origins that have signed two messages where there can only be one.
 	ForkedOrigins []string `protobuf:"bytes,2,rep,name=forked_origins,json=forkedOrigins,proto3" json:"forked_origins,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1158,9 +1158,9 @@ func (*Signing) Descriptor() ([]byte, []int) {
 	return file_peerster_v1_node_proto_rawDescGZIP(), []int{9}
 }
 
-func (x *Signing) GetKey() string {
+func (x *Signing) GetPublicKey() string {
 	if x != nil {
-		return x.Key
+		return x.PublicKey
 	}
 	return ""
 }
@@ -1178,7 +1178,7 @@ type NodeStorage struct {
 	// The node's data directory.
 	DataDirectory string `protobuf:"bytes,1,opt,name=data_directory,json=dataDirectory,proto3" json:"data_directory,omitempty"`
 	// When SendMessage is answered, and when readers see a message.
-	Sync          SyncMode `protobuf:"varint,2,opt,name=sync,proto3,enum=peerster.v1.SyncMode" json:"sync,omitempty"`
+	SyncMode      SyncMode `protobuf:"varint,2,opt,name=sync_mode,json=syncMode,proto3,enum=peerster.v1.SyncMode" json:"sync_mode,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1220,9 +1220,9 @@ func (x *NodeStorage) GetDataDirectory() string {
 	return ""
 }
 
-func (x *NodeStorage) GetSync() SyncMode {
+func (x *NodeStorage) GetSyncMode() SyncMode {
 	if x != nil {
-		return x.Sync
+		return x.SyncMode
 	}
 	return SyncMode_SYNC_MODE_UNSPECIFIED
 }
@@ -1238,7 +1238,7 @@ type SendMessageRequest struct {
 	// 4,096 ids are remembered, after a restart too where the node has a log on disk.
 	RequestId string `protobuf:"bytes,3,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
 	// How many nodes are to hold the text before the call returns: this one, and neighbors. 0 and 1: this one alone. Only for rumors.
-	Copies uint32 `protobuf:"varint,4,opt,name=copies,proto3" json:"copies,omitempty"`
+	MinReplicas uint32 `protobuf:"varint,4,opt,name=min_replicas,json=minReplicas,proto3" json:"min_replicas,omitempty"`
 	// How long to wait for the copies; unset: the call's own deadline.
 	Timeout       *durationpb.Duration `protobuf:"bytes,5,opt,name=timeout,proto3" json:"timeout,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -1296,9 +1296,9 @@ func (x *SendMessageRequest) GetRequestId() string {
 	return ""
 }
 
-func (x *SendMessageRequest) GetCopies() uint32 {
+func (x *SendMessageRequest) GetMinReplicas() uint32 {
 	if x != nil {
-		return x.Copies
+		return x.MinReplicas
 	}
 	return 0
 }
@@ -1318,7 +1318,7 @@ type SendMessageResponse struct {
 	// The id it was given; 0 in simple mode and for a private message.
 	Id uint32 `protobuf:"varint,2,opt,name=id,proto3" json:"id,omitempty"`
 	// Give it to WatchRumors to go on after this message.
-	Next          string `protobuf:"bytes,3,opt,name=next,proto3" json:"next,omitempty"`
+	ResumeToken   string `protobuf:"bytes,3,opt,name=resume_token,json=resumeToken,proto3" json:"resume_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1367,9 +1367,9 @@ func (x *SendMessageResponse) GetId() uint32 {
 	return 0
 }
 
-func (x *SendMessageResponse) GetNext() string {
+func (x *SendMessageResponse) GetResumeToken() string {
 	if x != nil {
-		return x.Next
+		return x.ResumeToken
 	}
 	return ""
 }
@@ -1443,7 +1443,7 @@ type ListMessagesRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Messages at the most: 1 to 1,000; 0 means 100. A page is also cut at about 1 MiB.
 	PageSize int32 `protobuf:"varint,1,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`
-	// `next_page_token` of the last response, or any `next`: the page goes on after that message. Empty for the first page.
+	// `next_page_token` of the last response, or any `resume_token`: the page goes on after that message. Empty for the first page.
 	PageToken string `protobuf:"bytes,2,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
 	// Which messages.
 	Filter *MessageFilter `protobuf:"bytes,3,opt,name=filter,proto3" json:"filter,omitempty"`
@@ -1451,7 +1451,7 @@ type ListMessagesRequest struct {
 	NewestFirst bool `protobuf:"varint,4,opt,name=newest_first,json=newestFirst,proto3" json:"newest_first,omitempty"`
 	// Where nothing follows yet, returns once something does, or empty after this time. It is that of the network: an emulated one runs
 	// meanwhile, and no further. Unset: returns at once.
-	Wait          *durationpb.Duration `protobuf:"bytes,5,opt,name=wait,proto3" json:"wait,omitempty"`
+	WaitTimeout   *durationpb.Duration `protobuf:"bytes,5,opt,name=wait_timeout,json=waitTimeout,proto3" json:"wait_timeout,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1514,9 +1514,9 @@ func (x *ListMessagesRequest) GetNewestFirst() bool {
 	return false
 }
 
-func (x *ListMessagesRequest) GetWait() *durationpb.Duration {
+func (x *ListMessagesRequest) GetWaitTimeout() *durationpb.Duration {
 	if x != nil {
-		return x.Wait
+		return x.WaitTimeout
 	}
 	return nil
 }
@@ -1529,7 +1529,7 @@ type ListMessagesResponse struct {
 	// For the next page; empty after the last.
 	NextPageToken string `protobuf:"bytes,2,opt,name=next_page_token,json=nextPageToken,proto3" json:"next_page_token,omitempty"`
 	// Give it to WatchRumors to go on after what has been read; with `newest_first` after the first message of this page.
-	Next          string `protobuf:"bytes,3,opt,name=next,proto3" json:"next,omitempty"`
+	ResumeToken   string `protobuf:"bytes,3,opt,name=resume_token,json=resumeToken,proto3" json:"resume_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1578,9 +1578,9 @@ func (x *ListMessagesResponse) GetNextPageToken() string {
 	return ""
 }
 
-func (x *ListMessagesResponse) GetNext() string {
+func (x *ListMessagesResponse) GetResumeToken() string {
 	if x != nil {
-		return x.Next
+		return x.ResumeToken
 	}
 	return ""
 }
@@ -1588,17 +1588,17 @@ func (x *ListMessagesResponse) GetNext() string {
 // A subscription.
 type WatchRumorsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// Begins after this message: `next` of any earlier response. Empty: with the first message accepted after the subscription.
-	Next string `protobuf:"bytes,1,opt,name=next,proto3" json:"next,omitempty"`
-	// Without `next`: begins with the oldest message kept.
-	Beginning bool `protobuf:"varint,2,opt,name=beginning,proto3" json:"beginning,omitempty"`
+	// Begins after this message: `resume_token` of any earlier response. Empty: with the first message accepted after the subscription.
+	ResumeToken string `protobuf:"bytes,1,opt,name=resume_token,json=resumeToken,proto3" json:"resume_token,omitempty"`
+	// Without `resume_token`: begins with the oldest message kept.
+	FromBeginning bool `protobuf:"varint,2,opt,name=from_beginning,json=fromBeginning,proto3" json:"from_beginning,omitempty"`
 	// Which messages.
 	Filter *MessageFilter `protobuf:"bytes,3,opt,name=filter,proto3" json:"filter,omitempty"`
 	// How often to mark progress while nothing comes; unset: 10 s; at least 100 ms.
 	ProgressInterval *durationpb.Duration `protobuf:"bytes,4,opt,name=progress_interval,json=progressInterval,proto3" json:"progress_interval,omitempty"`
 	// Lets the time of an emulated network pass while this watch has nothing to return, a minute at the most after its last message. Without it such a
 	// network stands still between calls.
-	RunNetwork    bool `protobuf:"varint,5,opt,name=run_network,json=runNetwork,proto3" json:"run_network,omitempty"`
+	AdvanceTime   bool `protobuf:"varint,5,opt,name=advance_time,json=advanceTime,proto3" json:"advance_time,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1633,16 +1633,16 @@ func (*WatchRumorsRequest) Descriptor() ([]byte, []int) {
 	return file_peerster_v1_node_proto_rawDescGZIP(), []int{16}
 }
 
-func (x *WatchRumorsRequest) GetNext() string {
+func (x *WatchRumorsRequest) GetResumeToken() string {
 	if x != nil {
-		return x.Next
+		return x.ResumeToken
 	}
 	return ""
 }
 
-func (x *WatchRumorsRequest) GetBeginning() bool {
+func (x *WatchRumorsRequest) GetFromBeginning() bool {
 	if x != nil {
-		return x.Beginning
+		return x.FromBeginning
 	}
 	return false
 }
@@ -1661,9 +1661,9 @@ func (x *WatchRumorsRequest) GetProgressInterval() *durationpb.Duration {
 	return nil
 }
 
-func (x *WatchRumorsRequest) GetRunNetwork() bool {
+func (x *WatchRumorsRequest) GetAdvanceTime() bool {
 	if x != nil {
-		return x.RunNetwork
+		return x.AdvanceTime
 	}
 	return false
 }
@@ -1676,11 +1676,11 @@ type WatchRumorsResponse struct {
 	// Types that are valid to be assigned to Event:
 	//
 	//	*WatchRumorsResponse_Subscribed
-	//	*WatchRumorsResponse_Messages
+	//	*WatchRumorsResponse_Batch
 	//	*WatchRumorsResponse_Progress
 	Event isWatchRumorsResponse_Event `protobuf_oneof:"event"`
 	// Give it back to go on after this response.
-	Next          string `protobuf:"bytes,4,opt,name=next,proto3" json:"next,omitempty"`
+	ResumeToken   string `protobuf:"bytes,4,opt,name=resume_token,json=resumeToken,proto3" json:"resume_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1731,10 +1731,10 @@ func (x *WatchRumorsResponse) GetSubscribed() *Subscribed {
 	return nil
 }
 
-func (x *WatchRumorsResponse) GetMessages() *NodeMessages {
+func (x *WatchRumorsResponse) GetBatch() *MessageBatch {
 	if x != nil {
-		if x, ok := x.Event.(*WatchRumorsResponse_Messages); ok {
-			return x.Messages
+		if x, ok := x.Event.(*WatchRumorsResponse_Batch); ok {
+			return x.Batch
 		}
 	}
 	return nil
@@ -1749,9 +1749,9 @@ func (x *WatchRumorsResponse) GetProgress() *WatchProgress {
 	return nil
 }
 
-func (x *WatchRumorsResponse) GetNext() string {
+func (x *WatchRumorsResponse) GetResumeToken() string {
 	if x != nil {
-		return x.Next
+		return x.ResumeToken
 	}
 	return ""
 }
@@ -1765,29 +1765,29 @@ type WatchRumorsResponse_Subscribed struct {
 	Subscribed *Subscribed `protobuf:"bytes,1,opt,name=subscribed,proto3,oneof"`
 }
 
-type WatchRumorsResponse_Messages struct {
+type WatchRumorsResponse_Batch struct {
 	// Messages in log order: one when live, several when catching up.
-	Messages *NodeMessages `protobuf:"bytes,2,opt,name=messages,proto3,oneof"`
+	Batch *MessageBatch `protobuf:"bytes,2,opt,name=batch,proto3,oneof"`
 }
 
 type WatchRumorsResponse_Progress struct {
-	// Nothing new for this subscription up to `next`.
+	// Nothing new for this subscription up to `resume_token`.
 	Progress *WatchProgress `protobuf:"bytes,3,opt,name=progress,proto3,oneof"`
 }
 
 func (*WatchRumorsResponse_Subscribed) isWatchRumorsResponse_Event() {}
 
-func (*WatchRumorsResponse_Messages) isWatchRumorsResponse_Event() {}
+func (*WatchRumorsResponse_Batch) isWatchRumorsResponse_Event() {}
 
 func (*WatchRumorsResponse_Progress) isWatchRumorsResponse_Event() {}
 
 // The first response of a watch.
 type Subscribed struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The log is another one than that of `next`, as after a restart without it or from a backup: it is read from its beginning.
-	Restarted bool `protobuf:"varint,1,opt,name=restarted,proto3" json:"restarted,omitempty"`
-	// The node is emulated, and its time passes only during calls that wait for something, as ListMessages with `wait`, AwaitRumors, or
-	// WatchRumors with `run_network`.
+	// The log is another one than that of `resume_token`, as after a restart without it or from a backup: it is read from its beginning.
+	LogReset bool `protobuf:"varint,1,opt,name=log_reset,json=logReset,proto3" json:"log_reset,omitempty"`
+	// The node is emulated, and its time passes only during calls that wait for something, as ListMessages with `wait_timeout`, AwaitRumors, or
+	// WatchRumors with `advance_time`.
 	VirtualTime   bool `protobuf:"varint,2,opt,name=virtual_time,json=virtualTime,proto3" json:"virtual_time,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1823,9 +1823,9 @@ func (*Subscribed) Descriptor() ([]byte, []int) {
 	return file_peerster_v1_node_proto_rawDescGZIP(), []int{18}
 }
 
-func (x *Subscribed) GetRestarted() bool {
+func (x *Subscribed) GetLogReset() bool {
 	if x != nil {
-		return x.Restarted
+		return x.LogReset
 	}
 	return false
 }
@@ -1838,7 +1838,7 @@ func (x *Subscribed) GetVirtualTime() bool {
 }
 
 // Some messages.
-type NodeMessages struct {
+type MessageBatch struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// In log order.
 	Messages      []*NodeMessage `protobuf:"bytes,1,rep,name=messages,proto3" json:"messages,omitempty"`
@@ -1846,20 +1846,20 @@ type NodeMessages struct {
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *NodeMessages) Reset() {
-	*x = NodeMessages{}
+func (x *MessageBatch) Reset() {
+	*x = MessageBatch{}
 	mi := &file_peerster_v1_node_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *NodeMessages) String() string {
+func (x *MessageBatch) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*NodeMessages) ProtoMessage() {}
+func (*MessageBatch) ProtoMessage() {}
 
-func (x *NodeMessages) ProtoReflect() protoreflect.Message {
+func (x *MessageBatch) ProtoReflect() protoreflect.Message {
 	mi := &file_peerster_v1_node_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -1871,12 +1871,12 @@ func (x *NodeMessages) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use NodeMessages.ProtoReflect.Descriptor instead.
-func (*NodeMessages) Descriptor() ([]byte, []int) {
+// Deprecated: Use MessageBatch.ProtoReflect.Descriptor instead.
+func (*MessageBatch) Descriptor() ([]byte, []int) {
 	return file_peerster_v1_node_proto_rawDescGZIP(), []int{19}
 }
 
-func (x *NodeMessages) GetMessages() []*NodeMessage {
+func (x *MessageBatch) GetMessages() []*NodeMessage {
 	if x != nil {
 		return x.Messages
 	}
@@ -2580,9 +2580,9 @@ type SearchEnded struct {
 	// Why it ended.
 	Reason SearchEndReason `protobuf:"varint,1,opt,name=reason,proto3,enum=peerster.v1.SearchEndReason" json:"reason,omitempty"`
 	// Pairs of a file and a node that has all of it; a file that is complete only over several nodes counts as one.
-	FullMatches   uint32 `protobuf:"varint,2,opt,name=full_matches,json=fullMatches,proto3" json:"full_matches,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	FullMatchCount uint32 `protobuf:"varint,2,opt,name=full_match_count,json=fullMatchCount,proto3" json:"full_match_count,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *SearchEnded) Reset() {
@@ -2622,9 +2622,9 @@ func (x *SearchEnded) GetReason() SearchEndReason {
 	return SearchEndReason_SEARCH_END_REASON_UNSPECIFIED
 }
 
-func (x *SearchEnded) GetFullMatches() uint32 {
+func (x *SearchEnded) GetFullMatchCount() uint32 {
 	if x != nil {
-		return x.FullMatches
+		return x.FullMatchCount
 	}
 	return 0
 }
@@ -2904,7 +2904,7 @@ type Route struct {
 	// host:port of the neighbor that delivered its newest rumor or, while there is none, other packets of it.
 	NextHop string `protobuf:"bytes,2,opt,name=next_hop,json=nextHop,proto3" json:"next_hop,omitempty"`
 	// Of that rumor; 0 while there is none.
-	Id            uint32 `protobuf:"varint,3,opt,name=id,proto3" json:"id,omitempty"`
+	RumorId       uint32 `protobuf:"varint,3,opt,name=rumor_id,json=rumorId,proto3" json:"rumor_id,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2953,9 +2953,9 @@ func (x *Route) GetNextHop() string {
 	return ""
 }
 
-func (x *Route) GetId() uint32 {
+func (x *Route) GetRumorId() uint32 {
 	if x != nil {
-		return x.Id
+		return x.RumorId
 	}
 	return 0
 }
@@ -3122,9 +3122,9 @@ type NodeFile struct {
 	// Of 8,192 bytes each, but for the last one.
 	ChunkCount uint64 `protobuf:"varint,4,opt,name=chunk_count,json=chunkCount,proto3" json:"chunk_count,omitempty"`
 	// Chunks that the node holds and serves.
-	ChunksHeld    uint64 `protobuf:"varint,5,opt,name=chunks_held,json=chunksHeld,proto3" json:"chunks_held,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	StoredChunkCount uint64 `protobuf:"varint,5,opt,name=stored_chunk_count,json=storedChunkCount,proto3" json:"stored_chunk_count,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *NodeFile) Reset() {
@@ -3185,9 +3185,9 @@ func (x *NodeFile) GetChunkCount() uint64 {
 	return 0
 }
 
-func (x *NodeFile) GetChunksHeld() uint64 {
+func (x *NodeFile) GetStoredChunkCount() uint64 {
 	if x != nil {
-		return x.ChunksHeld
+		return x.StoredChunkCount
 	}
 	return 0
 }
@@ -3520,11 +3520,11 @@ func (x *DownloadStarted) GetName() string {
 type DownloadProgress struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Chunks received.
-	ChunksHeld uint64 `protobuf:"varint,1,opt,name=chunks_held,json=chunksHeld,proto3" json:"chunks_held,omitempty"`
+	StoredChunkCount uint64 `protobuf:"varint,1,opt,name=stored_chunk_count,json=storedChunkCount,proto3" json:"stored_chunk_count,omitempty"`
 	// Chunks of the file; 0 until the metafile has arrived.
 	ChunkCount uint64 `protobuf:"varint,2,opt,name=chunk_count,json=chunkCount,proto3" json:"chunk_count,omitempty"`
 	// Bytes received.
-	BytesHeld uint64 `protobuf:"varint,3,opt,name=bytes_held,json=bytesHeld,proto3" json:"bytes_held,omitempty"`
+	ReceivedBytes uint64 `protobuf:"varint,3,opt,name=received_bytes,json=receivedBytes,proto3" json:"received_bytes,omitempty"`
 	// Since the last response.
 	BytesPerSecond float64 `protobuf:"fixed64,4,opt,name=bytes_per_second,json=bytesPerSecond,proto3" json:"bytes_per_second,omitempty"`
 	// Who is asked.
@@ -3563,9 +3563,9 @@ func (*DownloadProgress) Descriptor() ([]byte, []int) {
 	return file_peerster_v1_node_proto_rawDescGZIP(), []int{48}
 }
 
-func (x *DownloadProgress) GetChunksHeld() uint64 {
+func (x *DownloadProgress) GetStoredChunkCount() uint64 {
 	if x != nil {
-		return x.ChunksHeld
+		return x.StoredChunkCount
 	}
 	return 0
 }
@@ -3577,9 +3577,9 @@ func (x *DownloadProgress) GetChunkCount() uint64 {
 	return 0
 }
 
-func (x *DownloadProgress) GetBytesHeld() uint64 {
+func (x *DownloadProgress) GetReceivedBytes() uint64 {
 	if x != nil {
-		return x.BytesHeld
+		return x.ReceivedBytes
 	}
 	return 0
 }
@@ -3604,9 +3604,9 @@ type DownloadSource struct {
 	// Its name.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// Blocks that came from it: chunks, metafiles.
-	Blocks uint64 `protobuf:"varint,2,opt,name=blocks,proto3" json:"blocks,omitempty"`
+	BlockCount uint64 `protobuf:"varint,2,opt,name=block_count,json=blockCount,proto3" json:"block_count,omitempty"`
 	// It has not answered for a while.
-	Silent        bool `protobuf:"varint,3,opt,name=silent,proto3" json:"silent,omitempty"`
+	Unresponsive  bool `protobuf:"varint,3,opt,name=unresponsive,proto3" json:"unresponsive,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3648,16 +3648,16 @@ func (x *DownloadSource) GetName() string {
 	return ""
 }
 
-func (x *DownloadSource) GetBlocks() uint64 {
+func (x *DownloadSource) GetBlockCount() uint64 {
 	if x != nil {
-		return x.Blocks
+		return x.BlockCount
 	}
 	return 0
 }
 
-func (x *DownloadSource) GetSilent() bool {
+func (x *DownloadSource) GetUnresponsive() bool {
 	if x != nil {
-		return x.Silent
+		return x.Unresponsive
 	}
 	return false
 }
@@ -3838,26 +3838,26 @@ func (*CancelDownloadResponse) Descriptor() ([]byte, []int) {
 }
 
 // Asks for the vector.
-type GetStatusRequest struct {
+type GetVersionVectorRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *GetStatusRequest) Reset() {
-	*x = GetStatusRequest{}
+func (x *GetVersionVectorRequest) Reset() {
+	*x = GetVersionVectorRequest{}
 	mi := &file_peerster_v1_node_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *GetStatusRequest) String() string {
+func (x *GetVersionVectorRequest) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*GetStatusRequest) ProtoMessage() {}
+func (*GetVersionVectorRequest) ProtoMessage() {}
 
-func (x *GetStatusRequest) ProtoReflect() protoreflect.Message {
+func (x *GetVersionVectorRequest) ProtoReflect() protoreflect.Message {
 	mi := &file_peerster_v1_node_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -3869,34 +3869,34 @@ func (x *GetStatusRequest) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use GetStatusRequest.ProtoReflect.Descriptor instead.
-func (*GetStatusRequest) Descriptor() ([]byte, []int) {
+// Deprecated: Use GetVersionVectorRequest.ProtoReflect.Descriptor instead.
+func (*GetVersionVectorRequest) Descriptor() ([]byte, []int) {
 	return file_peerster_v1_node_proto_rawDescGZIP(), []int{54}
 }
 
 // The vector.
-type GetStatusResponse struct {
+type GetVersionVectorResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// In order of first appearance.
-	Origins       []*OriginStatus `protobuf:"bytes,1,rep,name=origins,proto3" json:"origins,omitempty"`
+	VersionVector []*VersionVectorEntry `protobuf:"bytes,1,rep,name=version_vector,json=versionVector,proto3" json:"version_vector,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *GetStatusResponse) Reset() {
-	*x = GetStatusResponse{}
+func (x *GetVersionVectorResponse) Reset() {
+	*x = GetVersionVectorResponse{}
 	mi := &file_peerster_v1_node_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *GetStatusResponse) String() string {
+func (x *GetVersionVectorResponse) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*GetStatusResponse) ProtoMessage() {}
+func (*GetVersionVectorResponse) ProtoMessage() {}
 
-func (x *GetStatusResponse) ProtoReflect() protoreflect.Message {
+func (x *GetVersionVectorResponse) ProtoReflect() protoreflect.Message {
 	mi := &file_peerster_v1_node_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -3908,14 +3908,14 @@ func (x *GetStatusResponse) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use GetStatusResponse.ProtoReflect.Descriptor instead.
-func (*GetStatusResponse) Descriptor() ([]byte, []int) {
+// Deprecated: Use GetVersionVectorResponse.ProtoReflect.Descriptor instead.
+func (*GetVersionVectorResponse) Descriptor() ([]byte, []int) {
 	return file_peerster_v1_node_proto_rawDescGZIP(), []int{55}
 }
 
-func (x *GetStatusResponse) GetOrigins() []*OriginStatus {
+func (x *GetVersionVectorResponse) GetVersionVector() []*VersionVectorEntry {
 	if x != nil {
-		return x.Origins
+		return x.VersionVector
 	}
 	return nil
 }
@@ -3924,7 +3924,7 @@ func (x *GetStatusResponse) GetOrigins() []*OriginStatus {
 type AwaitRumorsRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The node must hold at least these: of a message that SendMessage returned, its origin and its id.
-	Origins []*OriginStatus `protobuf:"bytes,1,rep,name=origins,proto3" json:"origins,omitempty"`
+	VersionVector []*VersionVectorEntry `protobuf:"bytes,1,rep,name=version_vector,json=versionVector,proto3" json:"version_vector,omitempty"`
 	// How long to wait; unset: the call's own deadline.
 	Timeout       *durationpb.Duration `protobuf:"bytes,2,opt,name=timeout,proto3" json:"timeout,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -3961,9 +3961,9 @@ func (*AwaitRumorsRequest) Descriptor() ([]byte, []int) {
 	return file_peerster_v1_node_proto_rawDescGZIP(), []int{56}
 }
 
-func (x *AwaitRumorsRequest) GetOrigins() []*OriginStatus {
+func (x *AwaitRumorsRequest) GetVersionVector() []*VersionVectorEntry {
 	if x != nil {
-		return x.Origins
+		return x.VersionVector
 	}
 	return nil
 }
@@ -3979,7 +3979,7 @@ func (x *AwaitRumorsRequest) GetTimeout() *durationpb.Duration {
 type AwaitRumorsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// What the node holds of the origins asked for.
-	Origins       []*OriginStatus `protobuf:"bytes,1,rep,name=origins,proto3" json:"origins,omitempty"`
+	VersionVector []*VersionVectorEntry `protobuf:"bytes,1,rep,name=version_vector,json=versionVector,proto3" json:"version_vector,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4014,9 +4014,9 @@ func (*AwaitRumorsResponse) Descriptor() ([]byte, []int) {
 	return file_peerster_v1_node_proto_rawDescGZIP(), []int{57}
 }
 
-func (x *AwaitRumorsResponse) GetOrigins() []*OriginStatus {
+func (x *AwaitRumorsResponse) GetVersionVector() []*VersionVectorEntry {
 	if x != nil {
-		return x.Origins
+		return x.VersionVector
 	}
 	return nil
 }
@@ -4072,12 +4072,12 @@ type WatchEventsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// What this response is.
 	//
-	// Types that are valid to be assigned to Item:
+	// Types that are valid to be assigned to Payload:
 	//
 	//	*WatchEventsResponse_Subscribed
 	//	*WatchEventsResponse_Event
-	//	*WatchEventsResponse_Missed
-	Item          isWatchEventsResponse_Item `protobuf_oneof:"item"`
+	//	*WatchEventsResponse_MissedEventCount
+	Payload       isWatchEventsResponse_Payload `protobuf_oneof:"payload"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4112,16 +4112,16 @@ func (*WatchEventsResponse) Descriptor() ([]byte, []int) {
 	return file_peerster_v1_node_proto_rawDescGZIP(), []int{59}
 }
 
-func (x *WatchEventsResponse) GetItem() isWatchEventsResponse_Item {
+func (x *WatchEventsResponse) GetPayload() isWatchEventsResponse_Payload {
 	if x != nil {
-		return x.Item
+		return x.Payload
 	}
 	return nil
 }
 
 func (x *WatchEventsResponse) GetSubscribed() *Subscribed {
 	if x != nil {
-		if x, ok := x.Item.(*WatchEventsResponse_Subscribed); ok {
+		if x, ok := x.Payload.(*WatchEventsResponse_Subscribed); ok {
 			return x.Subscribed
 		}
 	}
@@ -4130,24 +4130,24 @@ func (x *WatchEventsResponse) GetSubscribed() *Subscribed {
 
 func (x *WatchEventsResponse) GetEvent() *TraceEvent {
 	if x != nil {
-		if x, ok := x.Item.(*WatchEventsResponse_Event); ok {
+		if x, ok := x.Payload.(*WatchEventsResponse_Event); ok {
 			return x.Event
 		}
 	}
 	return nil
 }
 
-func (x *WatchEventsResponse) GetMissed() uint64 {
+func (x *WatchEventsResponse) GetMissedEventCount() uint64 {
 	if x != nil {
-		if x, ok := x.Item.(*WatchEventsResponse_Missed); ok {
-			return x.Missed
+		if x, ok := x.Payload.(*WatchEventsResponse_MissedEventCount); ok {
+			return x.MissedEventCount
 		}
 	}
 	return 0
 }
 
-type isWatchEventsResponse_Item interface {
-	isWatchEventsResponse_Item()
+type isWatchEventsResponse_Payload interface {
+	isWatchEventsResponse_Payload()
 }
 
 type WatchEventsResponse_Subscribed struct {
@@ -4160,16 +4160,16 @@ type WatchEventsResponse_Event struct {
 	Event *TraceEvent `protobuf:"bytes,2,opt,name=event,proto3,oneof"`
 }
 
-type WatchEventsResponse_Missed struct {
+type WatchEventsResponse_MissedEventCount struct {
 	// So many events were left out here because the watcher was slow.
-	Missed uint64 `protobuf:"varint,3,opt,name=missed,proto3,oneof"`
+	MissedEventCount uint64 `protobuf:"varint,3,opt,name=missed_event_count,json=missedEventCount,proto3,oneof"`
 }
 
-func (*WatchEventsResponse_Subscribed) isWatchEventsResponse_Item() {}
+func (*WatchEventsResponse_Subscribed) isWatchEventsResponse_Payload() {}
 
-func (*WatchEventsResponse_Event) isWatchEventsResponse_Item() {}
+func (*WatchEventsResponse_Event) isWatchEventsResponse_Payload() {}
 
-func (*WatchEventsResponse_Missed) isWatchEventsResponse_Item() {}
+func (*WatchEventsResponse_MissedEventCount) isWatchEventsResponse_Payload() {}
 
 // One thing that a node did or saw.
 type TraceEvent struct {
@@ -4191,11 +4191,11 @@ type TraceEvent struct {
 	// EVENT_KIND_COIN: mongering goes on.
 	Heads bool `protobuf:"varint,8,opt,name=heads,proto3" json:"heads,omitempty"`
 	// EVENT_KIND_STATUS: the vector that came.
-	Status []*OriginStatus `protobuf:"bytes,9,rep,name=status,proto3" json:"status,omitempty"`
+	VersionVector []*VersionVectorEntry `protobuf:"bytes,9,rep,name=version_vector,json=versionVector,proto3" json:"version_vector,omitempty"`
 	// EVENT_KIND_DROPPED: why.
 	Reason string `protobuf:"bytes,10,opt,name=reason,proto3" json:"reason,omitempty"`
 	// EVENT_KIND_DROPPED: of the datagram.
-	Bytes uint32 `protobuf:"varint,11,opt,name=bytes,proto3" json:"bytes,omitempty"`
+	SizeBytes uint32 `protobuf:"varint,11,opt,name=size_bytes,json=sizeBytes,proto3" json:"size_bytes,omitempty"`
 	// EVENT_KIND_CLIENT: whom the text is for; empty for everybody.
 	Destination string `protobuf:"bytes,12,opt,name=destination,proto3" json:"destination,omitempty"`
 	// EVENT_KIND_PRIVATE: hops that were left.
@@ -4302,9 +4302,9 @@ func (x *TraceEvent) GetHeads() bool {
 	return false
 }
 
-func (x *TraceEvent) GetStatus() []*OriginStatus {
+func (x *TraceEvent) GetVersionVector() []*VersionVectorEntry {
 	if x != nil {
-		return x.Status
+		return x.VersionVector
 	}
 	return nil
 }
@@ -4316,9 +4316,9 @@ func (x *TraceEvent) GetReason() string {
 	return ""
 }
 
-func (x *TraceEvent) GetBytes() uint32 {
+func (x *TraceEvent) GetSizeBytes() uint32 {
 	if x != nil {
-		return x.Bytes
+		return x.SizeBytes
 	}
 	return 0
 }
@@ -4457,7 +4457,7 @@ var File_peerster_v1_node_proto protoreflect.FileDescriptor
 
 const file_peerster_v1_node_proto_rawDesc = "" +
 	"\n" +
-	"\x16peerster/v1/node.proto\x12\vpeerster.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xec\x02\n" +
+	"\x16peerster/v1/node.proto\x12\vpeerster.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xef\x02\n" +
 	"\vNodeMessage\x12,\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x18.peerster.v1.MessageKindR\x04kind\x12\x16\n" +
 	"\x06origin\x18\x02 \x01(\tR\x06origin\x12\x0e\n" +
@@ -4466,20 +4466,18 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\rreceived_from\x18\x05 \x01(\tR\freceivedFrom\x12;\n" +
 	"\vaccept_time\x18\x06 \x01(\v2\x1a.google.protobuf.TimestampR\n" +
 	"acceptTime\x12\x16\n" +
-	"\x06number\x18\a \x01(\x04R\x06number\x12 \n" +
-	"\vdestination\x18\b \x01(\tR\vdestination\x12\x12\n" +
-	"\x04next\x18\t \x01(\tR\x04next\x12\x12\n" +
+	"\x06offset\x18\a \x01(\x04R\x06offset\x12 \n" +
+	"\vdestination\x18\b \x01(\tR\vdestination\x12!\n" +
+	"\fresume_token\x18\t \x01(\tR\vresumeToken\x12\x12\n" +
 	"\x04node\x18\n" +
-	" \x01(\tR\x04node\x12!\n" +
-	"\tnumbering\x18\v \x01(\rH\x00R\tnumbering\x88\x01\x01B\f\n" +
-	"\n" +
-	"_numbering\"p\n" +
-	"\fOriginStatus\x12\x16\n" +
+	" \x01(\tR\x04node\x12\x19\n" +
+	"\x05epoch\x18\v \x01(\rH\x00R\x05epoch\x88\x01\x01B\b\n" +
+	"\x06_epoch\"j\n" +
+	"\x12VersionVectorEntry\x12\x16\n" +
 	"\x06origin\x18\x01 \x01(\tR\x06origin\x12\x17\n" +
-	"\alast_id\x18\x02 \x01(\rR\x06lastId\x12!\n" +
-	"\tnumbering\x18\x03 \x01(\rH\x00R\tnumbering\x88\x01\x01B\f\n" +
-	"\n" +
-	"_numbering\"\x99\x01\n" +
+	"\alast_id\x18\x02 \x01(\rR\x06lastId\x12\x19\n" +
+	"\x05epoch\x18\x03 \x01(\rH\x00R\x05epoch\x88\x01\x01B\b\n" +
+	"\x06_epoch\"\x99\x01\n" +
 	"\vPacketCount\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x1d\n" +
 	"\n" +
@@ -4490,21 +4488,20 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\tbytes_out\x18\x05 \x01(\x04R\bbytesOut\"9\n" +
 	"\tDropCount\x12\x16\n" +
 	"\x06reason\x18\x01 \x01(\tR\x06reason\x12\x14\n" +
-	"\x05count\x18\x02 \x01(\x04R\x05count\"\xe0\x01\n" +
+	"\x05count\x18\x02 \x01(\x04R\x05count\"\xf7\x01\n" +
 	"\bCounters\x122\n" +
 	"\apackets\x18\x01 \x03(\v2\x18.peerster.v1.PacketCountR\apackets\x12,\n" +
-	"\x05drops\x18\x02 \x03(\v2\x16.peerster.v1.DropCountR\x05drops\x12\x1f\n" +
-	"\vsend_errors\x18\x03 \x01(\x04R\n" +
-	"sendErrors\x127\n" +
-	"\x15receive_buffer_errors\x18\x04 \x01(\x04H\x00R\x13receiveBufferErrors\x88\x01\x01B\x18\n" +
-	"\x16_receive_buffer_errors\"G\n" +
+	"\x05drops\x18\x02 \x03(\v2\x16.peerster.v1.DropCountR\x05drops\x12(\n" +
+	"\x10send_error_count\x18\x03 \x01(\x04R\x0esendErrorCount\x12@\n" +
+	"\x1areceive_buffer_error_count\x18\x04 \x01(\x04H\x00R\x17receiveBufferErrorCount\x88\x01\x01B\x1d\n" +
+	"\x1b_receive_buffer_error_count\"G\n" +
 	"\aSetting\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x01R\x05value\x12\x12\n" +
 	"\x04unit\x18\x03 \x01(\tR\x04unit\"\x10\n" +
 	"\x0eGetNodeRequest\"8\n" +
 	"\x0fGetNodeResponse\x12%\n" +
-	"\x04node\x18\x01 \x01(\v2\x11.peerster.v1.NodeR\x04node\"\xf5\x03\n" +
+	"\x04node\x18\x01 \x01(\v2\x11.peerster.v1.NodeR\x04node\"\x84\x04\n" +
 	"\x04Node\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\tR\vincarnation\x12%\n" +
@@ -4516,64 +4513,64 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\bsettings\x18\a \x03(\v2\x14.peerster.v1.SettingR\bsettings\x129\n" +
 	"\n" +
 	"start_time\x18\b \x01(\v2\x1a.google.protobuf.TimestampR\tstartTime\x121\n" +
-	"\bcounters\x18\t \x01(\v2\x15.peerster.v1.CountersR\bcounters\x12\x12\n" +
-	"\x04next\x18\n" +
-	" \x01(\tR\x04next\x12#\n" +
-	"\roldest_number\x18\v \x01(\x04R\foldestNumber\x122\n" +
+	"\bcounters\x18\t \x01(\v2\x15.peerster.v1.CountersR\bcounters\x12!\n" +
+	"\fresume_token\x18\n" +
+	" \x01(\tR\vresumeToken\x12#\n" +
+	"\roldest_offset\x18\v \x01(\x04R\foldestOffset\x122\n" +
 	"\astorage\x18\f \x01(\v2\x18.peerster.v1.NodeStorageR\astorage\x12.\n" +
-	"\asigning\x18\r \x01(\v2\x14.peerster.v1.SigningR\asigning\"B\n" +
-	"\aSigning\x12\x10\n" +
-	"\x03key\x18\x01 \x01(\tR\x03key\x12%\n" +
-	"\x0eforked_origins\x18\x02 \x03(\tR\rforkedOrigins\"_\n" +
+	"\asigning\x18\r \x01(\v2\x14.peerster.v1.SigningR\asigning\"O\n" +
+	"\aSigning\x12\x1d\n" +
+	"\n" +
+	"public_key\x18\x01 \x01(\tR\tpublicKey\x12%\n" +
+	"\x0eforked_origins\x18\x02 \x03(\tR\rforkedOrigins\"h\n" +
 	"\vNodeStorage\x12%\n" +
-	"\x0edata_directory\x18\x01 \x01(\tR\rdataDirectory\x12)\n" +
-	"\x04sync\x18\x02 \x01(\x0e2\x15.peerster.v1.SyncModeR\x04sync\"\xb6\x01\n" +
+	"\x0edata_directory\x18\x01 \x01(\tR\rdataDirectory\x122\n" +
+	"\tsync_mode\x18\x02 \x01(\x0e2\x15.peerster.v1.SyncModeR\bsyncMode\"\xc1\x01\n" +
 	"\x12SendMessageRequest\x12\x12\n" +
 	"\x04text\x18\x01 \x01(\tR\x04text\x12 \n" +
 	"\vdestination\x18\x02 \x01(\tR\vdestination\x12\x1d\n" +
 	"\n" +
-	"request_id\x18\x03 \x01(\tR\trequestId\x12\x16\n" +
-	"\x06copies\x18\x04 \x01(\rR\x06copies\x123\n" +
-	"\atimeout\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\atimeout\"Q\n" +
+	"request_id\x18\x03 \x01(\tR\trequestId\x12!\n" +
+	"\fmin_replicas\x18\x04 \x01(\rR\vminReplicas\x123\n" +
+	"\atimeout\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\atimeout\"`\n" +
 	"\x13SendMessageResponse\x12\x16\n" +
 	"\x06origin\x18\x01 \x01(\tR\x06origin\x12\x0e\n" +
-	"\x02id\x18\x02 \x01(\rR\x02id\x12\x12\n" +
-	"\x04next\x18\x03 \x01(\tR\x04next\"y\n" +
+	"\x02id\x18\x02 \x01(\rR\x02id\x12!\n" +
+	"\fresume_token\x18\x03 \x01(\tR\vresumeToken\"y\n" +
 	"\rMessageFilter\x12\x16\n" +
 	"\x06origin\x18\x01 \x01(\tR\x06origin\x12,\n" +
 	"\x04kind\x18\x02 \x01(\x0e2\x18.peerster.v1.MessageKindR\x04kind\x12\"\n" +
-	"\fconversation\x18\x03 \x01(\tR\fconversation\"\xd7\x01\n" +
+	"\fconversation\x18\x03 \x01(\tR\fconversation\"\xe6\x01\n" +
 	"\x13ListMessagesRequest\x12\x1b\n" +
 	"\tpage_size\x18\x01 \x01(\x05R\bpageSize\x12\x1d\n" +
 	"\n" +
 	"page_token\x18\x02 \x01(\tR\tpageToken\x122\n" +
 	"\x06filter\x18\x03 \x01(\v2\x1a.peerster.v1.MessageFilterR\x06filter\x12!\n" +
-	"\fnewest_first\x18\x04 \x01(\bR\vnewestFirst\x12-\n" +
-	"\x04wait\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\x04wait\"\x88\x01\n" +
+	"\fnewest_first\x18\x04 \x01(\bR\vnewestFirst\x12<\n" +
+	"\fwait_timeout\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\vwaitTimeout\"\x97\x01\n" +
 	"\x14ListMessagesResponse\x124\n" +
 	"\bmessages\x18\x01 \x03(\v2\x18.peerster.v1.NodeMessageR\bmessages\x12&\n" +
-	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12\x12\n" +
-	"\x04next\x18\x03 \x01(\tR\x04next\"\xe3\x01\n" +
-	"\x12WatchRumorsRequest\x12\x12\n" +
-	"\x04next\x18\x01 \x01(\tR\x04next\x12\x1c\n" +
-	"\tbeginning\x18\x02 \x01(\bR\tbeginning\x122\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\x12!\n" +
+	"\fresume_token\x18\x03 \x01(\tR\vresumeToken\"\xfd\x01\n" +
+	"\x12WatchRumorsRequest\x12!\n" +
+	"\fresume_token\x18\x01 \x01(\tR\vresumeToken\x12%\n" +
+	"\x0efrom_beginning\x18\x02 \x01(\bR\rfromBeginning\x122\n" +
 	"\x06filter\x18\x03 \x01(\v2\x1a.peerster.v1.MessageFilterR\x06filter\x12F\n" +
-	"\x11progress_interval\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x10progressInterval\x12\x1f\n" +
-	"\vrun_network\x18\x05 \x01(\bR\n" +
-	"runNetwork\"\xe0\x01\n" +
+	"\x11progress_interval\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x10progressInterval\x12!\n" +
+	"\fadvance_time\x18\x05 \x01(\bR\vadvanceTime\"\xe9\x01\n" +
 	"\x13WatchRumorsResponse\x129\n" +
 	"\n" +
 	"subscribed\x18\x01 \x01(\v2\x17.peerster.v1.SubscribedH\x00R\n" +
-	"subscribed\x127\n" +
-	"\bmessages\x18\x02 \x01(\v2\x19.peerster.v1.NodeMessagesH\x00R\bmessages\x128\n" +
-	"\bprogress\x18\x03 \x01(\v2\x1a.peerster.v1.WatchProgressH\x00R\bprogress\x12\x12\n" +
-	"\x04next\x18\x04 \x01(\tR\x04nextB\a\n" +
-	"\x05event\"M\n" +
+	"subscribed\x121\n" +
+	"\x05batch\x18\x02 \x01(\v2\x19.peerster.v1.MessageBatchH\x00R\x05batch\x128\n" +
+	"\bprogress\x18\x03 \x01(\v2\x1a.peerster.v1.WatchProgressH\x00R\bprogress\x12!\n" +
+	"\fresume_token\x18\x04 \x01(\tR\vresumeTokenB\a\n" +
+	"\x05event\"L\n" +
 	"\n" +
-	"Subscribed\x12\x1c\n" +
-	"\trestarted\x18\x01 \x01(\bR\trestarted\x12!\n" +
+	"Subscribed\x12\x1b\n" +
+	"\tlog_reset\x18\x01 \x01(\bR\blogReset\x12!\n" +
 	"\fvirtual_time\x18\x02 \x01(\bR\vvirtualTime\"D\n" +
-	"\fNodeMessages\x124\n" +
+	"\fMessageBatch\x124\n" +
 	"\bmessages\x18\x01 \x03(\v2\x18.peerster.v1.NodeMessageR\bmessages\"\x0f\n" +
 	"\rWatchProgress\"*\n" +
 	"\x0eAddPeerRequest\x12\x18\n" +
@@ -4614,10 +4611,10 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\x04node\x18\x03 \x01(\tR\x04node\x12\x16\n" +
 	"\x06chunks\x18\x04 \x03(\rR\x06chunks\x12\x1f\n" +
 	"\vchunk_count\x18\x05 \x01(\x04R\n" +
-	"chunkCount\"f\n" +
+	"chunkCount\"m\n" +
 	"\vSearchEnded\x124\n" +
-	"\x06reason\x18\x01 \x01(\x0e2\x1c.peerster.v1.SearchEndReasonR\x06reason\x12!\n" +
-	"\ffull_matches\x18\x02 \x01(\rR\vfullMatches\"2\n" +
+	"\x06reason\x18\x01 \x01(\x0e2\x1c.peerster.v1.SearchEndReasonR\x06reason\x12(\n" +
+	"\x10full_match_count\x18\x02 \x01(\rR\x0efullMatchCount\"2\n" +
 	"\x13CancelSearchRequest\x12\x1b\n" +
 	"\tsearch_id\x18\x01 \x01(\rR\bsearchId\"\x16\n" +
 	"\x14CancelSearchResponse\"O\n" +
@@ -4629,27 +4626,26 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\x06routes\x18\x01 \x03(\v2\x12.peerster.v1.RouteR\x06routes\x12&\n" +
 	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\x16\n" +
 	"\x14AnnounceRouteRequest\"\x17\n" +
-	"\x15AnnounceRouteResponse\"T\n" +
+	"\x15AnnounceRouteResponse\"_\n" +
 	"\x05Route\x12 \n" +
 	"\vdestination\x18\x01 \x01(\tR\vdestination\x12\x19\n" +
-	"\bnext_hop\x18\x02 \x01(\tR\anextHop\x12\x0e\n" +
-	"\x02id\x18\x03 \x01(\rR\x02id\"_\n" +
+	"\bnext_hop\x18\x02 \x01(\tR\anextHop\x12\x19\n" +
+	"\brumor_id\x18\x03 \x01(\rR\arumorId\"_\n" +
 	"\x10ShareFileRequest\x12\x14\n" +
 	"\x04path\x18\x01 \x01(\tH\x00R\x04path\x12\x14\n" +
 	"\x04name\x18\x02 \x01(\tH\x00R\x04name\x12\x14\n" +
 	"\x04data\x18\x03 \x01(\fH\x00R\x04dataB\t\n" +
 	"\acontent\">\n" +
 	"\x11ShareFileResponse\x12)\n" +
-	"\x04file\x18\x01 \x01(\v2\x15.peerster.v1.NodeFileR\x04file\"\x9b\x01\n" +
+	"\x04file\x18\x01 \x01(\v2\x15.peerster.v1.NodeFileR\x04file\"\xa8\x01\n" +
 	"\bNodeFile\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
 	"\bmetahash\x18\x02 \x01(\tR\bmetahash\x12\x1d\n" +
 	"\n" +
 	"size_bytes\x18\x03 \x01(\x04R\tsizeBytes\x12\x1f\n" +
 	"\vchunk_count\x18\x04 \x01(\x04R\n" +
-	"chunkCount\x12\x1f\n" +
-	"\vchunks_held\x18\x05 \x01(\x04R\n" +
-	"chunksHeld\"N\n" +
+	"chunkCount\x12,\n" +
+	"\x12stored_chunk_count\x18\x05 \x01(\x04R\x10storedChunkCount\"N\n" +
 	"\x10ListFilesRequest\x12\x1b\n" +
 	"\tpage_size\x18\x01 \x01(\x05R\bpageSize\x12\x1d\n" +
 	"\n" +
@@ -4667,44 +4663,43 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\x04file\x18\x03 \x01(\v2\x15.peerster.v1.NodeFileH\x00R\x04fileB\a\n" +
 	"\x05event\"%\n" +
 	"\x0fDownloadStarted\x12\x12\n" +
-	"\x04name\x18\x01 \x01(\tR\x04name\"\xd4\x01\n" +
-	"\x10DownloadProgress\x12\x1f\n" +
-	"\vchunks_held\x18\x01 \x01(\x04R\n" +
-	"chunksHeld\x12\x1f\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\"\xe9\x01\n" +
+	"\x10DownloadProgress\x12,\n" +
+	"\x12stored_chunk_count\x18\x01 \x01(\x04R\x10storedChunkCount\x12\x1f\n" +
 	"\vchunk_count\x18\x02 \x01(\x04R\n" +
-	"chunkCount\x12\x1d\n" +
-	"\n" +
-	"bytes_held\x18\x03 \x01(\x04R\tbytesHeld\x12(\n" +
+	"chunkCount\x12%\n" +
+	"\x0ereceived_bytes\x18\x03 \x01(\x04R\rreceivedBytes\x12(\n" +
 	"\x10bytes_per_second\x18\x04 \x01(\x01R\x0ebytesPerSecond\x125\n" +
-	"\asources\x18\x05 \x03(\v2\x1b.peerster.v1.DownloadSourceR\asources\"T\n" +
+	"\asources\x18\x05 \x03(\v2\x1b.peerster.v1.DownloadSourceR\asources\"i\n" +
 	"\x0eDownloadSource\x12\x12\n" +
-	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
-	"\x06blocks\x18\x02 \x01(\x04R\x06blocks\x12\x16\n" +
-	"\x06silent\x18\x03 \x01(\bR\x06silent\"-\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1f\n" +
+	"\vblock_count\x18\x02 \x01(\x04R\n" +
+	"blockCount\x12\"\n" +
+	"\funresponsive\x18\x03 \x01(\bR\funresponsive\"-\n" +
 	"\x0fReadFileRequest\x12\x1a\n" +
 	"\bmetahash\x18\x01 \x01(\tR\bmetahash\"&\n" +
 	"\x10ReadFileResponse\x12\x12\n" +
 	"\x04data\x18\x01 \x01(\fR\x04data\"3\n" +
 	"\x15CancelDownloadRequest\x12\x1a\n" +
 	"\bmetahash\x18\x01 \x01(\tR\bmetahash\"\x18\n" +
-	"\x16CancelDownloadResponse\"\x12\n" +
-	"\x10GetStatusRequest\"H\n" +
-	"\x11GetStatusResponse\x123\n" +
-	"\aorigins\x18\x01 \x03(\v2\x19.peerster.v1.OriginStatusR\aorigins\"~\n" +
-	"\x12AwaitRumorsRequest\x123\n" +
-	"\aorigins\x18\x01 \x03(\v2\x19.peerster.v1.OriginStatusR\aorigins\x123\n" +
-	"\atimeout\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\atimeout\"J\n" +
-	"\x13AwaitRumorsResponse\x123\n" +
-	"\aorigins\x18\x01 \x03(\v2\x19.peerster.v1.OriginStatusR\aorigins\"B\n" +
+	"\x16CancelDownloadResponse\"\x19\n" +
+	"\x17GetVersionVectorRequest\"b\n" +
+	"\x18GetVersionVectorResponse\x12F\n" +
+	"\x0eversion_vector\x18\x01 \x03(\v2\x1f.peerster.v1.VersionVectorEntryR\rversionVector\"\x91\x01\n" +
+	"\x12AwaitRumorsRequest\x12F\n" +
+	"\x0eversion_vector\x18\x01 \x03(\v2\x1f.peerster.v1.VersionVectorEntryR\rversionVector\x123\n" +
+	"\atimeout\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\atimeout\"]\n" +
+	"\x13AwaitRumorsResponse\x12F\n" +
+	"\x0eversion_vector\x18\x01 \x03(\v2\x1f.peerster.v1.VersionVectorEntryR\rversionVector\"B\n" +
 	"\x12WatchEventsRequest\x12,\n" +
-	"\x05kinds\x18\x01 \x03(\x0e2\x16.peerster.v1.EventKindR\x05kinds\"\xa3\x01\n" +
+	"\x05kinds\x18\x01 \x03(\x0e2\x16.peerster.v1.EventKindR\x05kinds\"\xbc\x01\n" +
 	"\x13WatchEventsResponse\x129\n" +
 	"\n" +
 	"subscribed\x18\x01 \x01(\v2\x17.peerster.v1.SubscribedH\x00R\n" +
 	"subscribed\x12/\n" +
-	"\x05event\x18\x02 \x01(\v2\x17.peerster.v1.TraceEventH\x00R\x05event\x12\x18\n" +
-	"\x06missed\x18\x03 \x01(\x04H\x00R\x06missedB\x06\n" +
-	"\x04item\"\xf0\x04\n" +
+	"\x05event\x18\x02 \x01(\v2\x17.peerster.v1.TraceEventH\x00R\x05event\x12.\n" +
+	"\x12missed_event_count\x18\x03 \x01(\x04H\x00R\x10missedEventCountB\t\n" +
+	"\apayload\"\x8e\x05\n" +
 	"\n" +
 	"TraceEvent\x12*\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x16.peerster.v1.EventKindR\x04kind\x12.\n" +
@@ -4714,11 +4709,12 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\x02id\x18\x05 \x01(\rR\x02id\x12\x12\n" +
 	"\x04text\x18\x06 \x01(\tR\x04text\x12\x1a\n" +
 	"\baccepted\x18\a \x01(\bR\baccepted\x12\x14\n" +
-	"\x05heads\x18\b \x01(\bR\x05heads\x121\n" +
-	"\x06status\x18\t \x03(\v2\x19.peerster.v1.OriginStatusR\x06status\x12\x16\n" +
+	"\x05heads\x18\b \x01(\bR\x05heads\x12F\n" +
+	"\x0eversion_vector\x18\t \x03(\v2\x1f.peerster.v1.VersionVectorEntryR\rversionVector\x12\x16\n" +
 	"\x06reason\x18\n" +
-	" \x01(\tR\x06reason\x12\x14\n" +
-	"\x05bytes\x18\v \x01(\rR\x05bytes\x12 \n" +
+	" \x01(\tR\x06reason\x12\x1d\n" +
+	"\n" +
+	"size_bytes\x18\v \x01(\rR\tsizeBytes\x12 \n" +
 	"\vdestination\x18\f \x01(\tR\vdestination\x12\x1b\n" +
 	"\thop_limit\x18\r \x01(\rR\bhopLimit\x12\x1b\n" +
 	"\tfile_name\x18\x0e \x01(\tR\bfileName\x12\x1a\n" +
@@ -4772,7 +4768,7 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\x1aEVENT_KIND_SEARCH_FINISHED\x10\x13\x12\x1b\n" +
 	"\x17EVENT_KIND_SEARCH_ENDED\x10\x14\x12\x1c\n" +
 	"\x18EVENT_KIND_NAME_CONFLICT\x10\x15\x12\x15\n" +
-	"\x11EVENT_KIND_FORKED\x10\x162\xd1\f\n" +
+	"\x11EVENT_KIND_FORKED\x10\x162\xe6\f\n" +
 	"\vNodeService\x12D\n" +
 	"\aGetNode\x12\x1b.peerster.v1.GetNodeRequest\x1a\x1c.peerster.v1.GetNodeResponse\x12P\n" +
 	"\vSendMessage\x12\x1f.peerster.v1.SendMessageRequest\x1a .peerster.v1.SendMessageResponse\x12S\n" +
@@ -4791,8 +4787,8 @@ const file_peerster_v1_node_proto_rawDesc = "" +
 	"\tListFiles\x12\x1d.peerster.v1.ListFilesRequest\x1a\x1e.peerster.v1.ListFilesResponse\x12U\n" +
 	"\fDownloadFile\x12 .peerster.v1.DownloadFileRequest\x1a!.peerster.v1.DownloadFileResponse0\x01\x12I\n" +
 	"\bReadFile\x12\x1c.peerster.v1.ReadFileRequest\x1a\x1d.peerster.v1.ReadFileResponse0\x01\x12Y\n" +
-	"\x0eCancelDownload\x12\".peerster.v1.CancelDownloadRequest\x1a#.peerster.v1.CancelDownloadResponse\x12J\n" +
-	"\tGetStatus\x12\x1d.peerster.v1.GetStatusRequest\x1a\x1e.peerster.v1.GetStatusResponse\x12P\n" +
+	"\x0eCancelDownload\x12\".peerster.v1.CancelDownloadRequest\x1a#.peerster.v1.CancelDownloadResponse\x12_\n" +
+	"\x10GetVersionVector\x12$.peerster.v1.GetVersionVectorRequest\x1a%.peerster.v1.GetVersionVectorResponse\x12P\n" +
 	"\vAwaitRumors\x12\x1f.peerster.v1.AwaitRumorsRequest\x1a .peerster.v1.AwaitRumorsResponse\x12R\n" +
 	"\vWatchEvents\x12\x1f.peerster.v1.WatchEventsRequest\x1a .peerster.v1.WatchEventsResponse0\x01\x12G\n" +
 	"\bShutdown\x12\x1c.peerster.v1.ShutdownRequest\x1a\x1d.peerster.v1.ShutdownResponseBR\n" +
@@ -4813,76 +4809,76 @@ func file_peerster_v1_node_proto_rawDescGZIP() []byte {
 var file_peerster_v1_node_proto_enumTypes = make([]protoimpl.EnumInfo, 5)
 var file_peerster_v1_node_proto_msgTypes = make([]protoimpl.MessageInfo, 63)
 var file_peerster_v1_node_proto_goTypes = []any{
-	(MessageKind)(0),               // 0: peerster.v1.MessageKind
-	(SyncMode)(0),                  // 1: peerster.v1.SyncMode
-	(PeerDialect)(0),               // 2: peerster.v1.PeerDialect
-	(SearchEndReason)(0),           // 3: peerster.v1.SearchEndReason
-	(EventKind)(0),                 // 4: peerster.v1.EventKind
-	(*NodeMessage)(nil),            // 5: peerster.v1.NodeMessage
-	(*OriginStatus)(nil),           // 6: peerster.v1.OriginStatus
-	(*PacketCount)(nil),            // 7: peerster.v1.PacketCount
-	(*DropCount)(nil),              // 8: peerster.v1.DropCount
-	(*Counters)(nil),               // 9: peerster.v1.Counters
-	(*Setting)(nil),                // 10: peerster.v1.Setting
-	(*GetNodeRequest)(nil),         // 11: peerster.v1.GetNodeRequest
-	(*GetNodeResponse)(nil),        // 12: peerster.v1.GetNodeResponse
-	(*Node)(nil),                   // 13: peerster.v1.Node
-	(*Signing)(nil),                // 14: peerster.v1.Signing
-	(*NodeStorage)(nil),            // 15: peerster.v1.NodeStorage
-	(*SendMessageRequest)(nil),     // 16: peerster.v1.SendMessageRequest
-	(*SendMessageResponse)(nil),    // 17: peerster.v1.SendMessageResponse
-	(*MessageFilter)(nil),          // 18: peerster.v1.MessageFilter
-	(*ListMessagesRequest)(nil),    // 19: peerster.v1.ListMessagesRequest
-	(*ListMessagesResponse)(nil),   // 20: peerster.v1.ListMessagesResponse
-	(*WatchRumorsRequest)(nil),     // 21: peerster.v1.WatchRumorsRequest
-	(*WatchRumorsResponse)(nil),    // 22: peerster.v1.WatchRumorsResponse
-	(*Subscribed)(nil),             // 23: peerster.v1.Subscribed
-	(*NodeMessages)(nil),           // 24: peerster.v1.NodeMessages
-	(*WatchProgress)(nil),          // 25: peerster.v1.WatchProgress
-	(*AddPeerRequest)(nil),         // 26: peerster.v1.AddPeerRequest
-	(*AddPeerResponse)(nil),        // 27: peerster.v1.AddPeerResponse
-	(*RemovePeerRequest)(nil),      // 28: peerster.v1.RemovePeerRequest
-	(*RemovePeerResponse)(nil),     // 29: peerster.v1.RemovePeerResponse
-	(*ListPeersRequest)(nil),       // 30: peerster.v1.ListPeersRequest
-	(*ListPeersResponse)(nil),      // 31: peerster.v1.ListPeersResponse
-	(*Peer)(nil),                   // 32: peerster.v1.Peer
-	(*SearchFilesRequest)(nil),     // 33: peerster.v1.SearchFilesRequest
-	(*SearchFilesResponse)(nil),    // 34: peerster.v1.SearchFilesResponse
-	(*SearchStarted)(nil),          // 35: peerster.v1.SearchStarted
-	(*SearchMatch)(nil),            // 36: peerster.v1.SearchMatch
-	(*SearchEnded)(nil),            // 37: peerster.v1.SearchEnded
-	(*CancelSearchRequest)(nil),    // 38: peerster.v1.CancelSearchRequest
-	(*CancelSearchResponse)(nil),   // 39: peerster.v1.CancelSearchResponse
-	(*ListRoutesRequest)(nil),      // 40: peerster.v1.ListRoutesRequest
-	(*ListRoutesResponse)(nil),     // 41: peerster.v1.ListRoutesResponse
-	(*AnnounceRouteRequest)(nil),   // 42: peerster.v1.AnnounceRouteRequest
-	(*AnnounceRouteResponse)(nil),  // 43: peerster.v1.AnnounceRouteResponse
-	(*Route)(nil),                  // 44: peerster.v1.Route
-	(*ShareFileRequest)(nil),       // 45: peerster.v1.ShareFileRequest
-	(*ShareFileResponse)(nil),      // 46: peerster.v1.ShareFileResponse
-	(*NodeFile)(nil),               // 47: peerster.v1.NodeFile
-	(*ListFilesRequest)(nil),       // 48: peerster.v1.ListFilesRequest
-	(*ListFilesResponse)(nil),      // 49: peerster.v1.ListFilesResponse
-	(*DownloadFileRequest)(nil),    // 50: peerster.v1.DownloadFileRequest
-	(*DownloadFileResponse)(nil),   // 51: peerster.v1.DownloadFileResponse
-	(*DownloadStarted)(nil),        // 52: peerster.v1.DownloadStarted
-	(*DownloadProgress)(nil),       // 53: peerster.v1.DownloadProgress
-	(*DownloadSource)(nil),         // 54: peerster.v1.DownloadSource
-	(*ReadFileRequest)(nil),        // 55: peerster.v1.ReadFileRequest
-	(*ReadFileResponse)(nil),       // 56: peerster.v1.ReadFileResponse
-	(*CancelDownloadRequest)(nil),  // 57: peerster.v1.CancelDownloadRequest
-	(*CancelDownloadResponse)(nil), // 58: peerster.v1.CancelDownloadResponse
-	(*GetStatusRequest)(nil),       // 59: peerster.v1.GetStatusRequest
-	(*GetStatusResponse)(nil),      // 60: peerster.v1.GetStatusResponse
-	(*AwaitRumorsRequest)(nil),     // 61: peerster.v1.AwaitRumorsRequest
-	(*AwaitRumorsResponse)(nil),    // 62: peerster.v1.AwaitRumorsResponse
-	(*WatchEventsRequest)(nil),     // 63: peerster.v1.WatchEventsRequest
-	(*WatchEventsResponse)(nil),    // 64: peerster.v1.WatchEventsResponse
-	(*TraceEvent)(nil),             // 65: peerster.v1.TraceEvent
-	(*ShutdownRequest)(nil),        // 66: peerster.v1.ShutdownRequest
-	(*ShutdownResponse)(nil),       // 67: peerster.v1.ShutdownResponse
-	(*timestamppb.Timestamp)(nil),  // 68: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),    // 69: google.protobuf.Duration
+	(MessageKind)(0),                 // 0: peerster.v1.MessageKind
+	(SyncMode)(0),                    // 1: peerster.v1.SyncMode
+	(PeerDialect)(0),                 // 2: peerster.v1.PeerDialect
+	(SearchEndReason)(0),             // 3: peerster.v1.SearchEndReason
+	(EventKind)(0),                   // 4: peerster.v1.EventKind
+	(*NodeMessage)(nil),              // 5: peerster.v1.NodeMessage
+	(*VersionVectorEntry)(nil),       // 6: peerster.v1.VersionVectorEntry
+	(*PacketCount)(nil),              // 7: peerster.v1.PacketCount
+	(*DropCount)(nil),                // 8: peerster.v1.DropCount
+	(*Counters)(nil),                 // 9: peerster.v1.Counters
+	(*Setting)(nil),                  // 10: peerster.v1.Setting
+	(*GetNodeRequest)(nil),           // 11: peerster.v1.GetNodeRequest
+	(*GetNodeResponse)(nil),          // 12: peerster.v1.GetNodeResponse
+	(*Node)(nil),                     // 13: peerster.v1.Node
+	(*Signing)(nil),                  // 14: peerster.v1.Signing
+	(*NodeStorage)(nil),              // 15: peerster.v1.NodeStorage
+	(*SendMessageRequest)(nil),       // 16: peerster.v1.SendMessageRequest
+	(*SendMessageResponse)(nil),      // 17: peerster.v1.SendMessageResponse
+	(*MessageFilter)(nil),            // 18: peerster.v1.MessageFilter
+	(*ListMessagesRequest)(nil),      // 19: peerster.v1.ListMessagesRequest
+	(*ListMessagesResponse)(nil),     // 20: peerster.v1.ListMessagesResponse
+	(*WatchRumorsRequest)(nil),       // 21: peerster.v1.WatchRumorsRequest
+	(*WatchRumorsResponse)(nil),      // 22: peerster.v1.WatchRumorsResponse
+	(*Subscribed)(nil),               // 23: peerster.v1.Subscribed
+	(*MessageBatch)(nil),             // 24: peerster.v1.MessageBatch
+	(*WatchProgress)(nil),            // 25: peerster.v1.WatchProgress
+	(*AddPeerRequest)(nil),           // 26: peerster.v1.AddPeerRequest
+	(*AddPeerResponse)(nil),          // 27: peerster.v1.AddPeerResponse
+	(*RemovePeerRequest)(nil),        // 28: peerster.v1.RemovePeerRequest
+	(*RemovePeerResponse)(nil),       // 29: peerster.v1.RemovePeerResponse
+	(*ListPeersRequest)(nil),         // 30: peerster.v1.ListPeersRequest
+	(*ListPeersResponse)(nil),        // 31: peerster.v1.ListPeersResponse
+	(*Peer)(nil),                     // 32: peerster.v1.Peer
+	(*SearchFilesRequest)(nil),       // 33: peerster.v1.SearchFilesRequest
+	(*SearchFilesResponse)(nil),      // 34: peerster.v1.SearchFilesResponse
+	(*SearchStarted)(nil),            // 35: peerster.v1.SearchStarted
+	(*SearchMatch)(nil),              // 36: peerster.v1.SearchMatch
+	(*SearchEnded)(nil),              // 37: peerster.v1.SearchEnded
+	(*CancelSearchRequest)(nil),      // 38: peerster.v1.CancelSearchRequest
+	(*CancelSearchResponse)(nil),     // 39: peerster.v1.CancelSearchResponse
+	(*ListRoutesRequest)(nil),        // 40: peerster.v1.ListRoutesRequest
+	(*ListRoutesResponse)(nil),       // 41: peerster.v1.ListRoutesResponse
+	(*AnnounceRouteRequest)(nil),     // 42: peerster.v1.AnnounceRouteRequest
+	(*AnnounceRouteResponse)(nil),    // 43: peerster.v1.AnnounceRouteResponse
+	(*Route)(nil),                    // 44: peerster.v1.Route
+	(*ShareFileRequest)(nil),         // 45: peerster.v1.ShareFileRequest
+	(*ShareFileResponse)(nil),        // 46: peerster.v1.ShareFileResponse
+	(*NodeFile)(nil),                 // 47: peerster.v1.NodeFile
+	(*ListFilesRequest)(nil),         // 48: peerster.v1.ListFilesRequest
+	(*ListFilesResponse)(nil),        // 49: peerster.v1.ListFilesResponse
+	(*DownloadFileRequest)(nil),      // 50: peerster.v1.DownloadFileRequest
+	(*DownloadFileResponse)(nil),     // 51: peerster.v1.DownloadFileResponse
+	(*DownloadStarted)(nil),          // 52: peerster.v1.DownloadStarted
+	(*DownloadProgress)(nil),         // 53: peerster.v1.DownloadProgress
+	(*DownloadSource)(nil),           // 54: peerster.v1.DownloadSource
+	(*ReadFileRequest)(nil),          // 55: peerster.v1.ReadFileRequest
+	(*ReadFileResponse)(nil),         // 56: peerster.v1.ReadFileResponse
+	(*CancelDownloadRequest)(nil),    // 57: peerster.v1.CancelDownloadRequest
+	(*CancelDownloadResponse)(nil),   // 58: peerster.v1.CancelDownloadResponse
+	(*GetVersionVectorRequest)(nil),  // 59: peerster.v1.GetVersionVectorRequest
+	(*GetVersionVectorResponse)(nil), // 60: peerster.v1.GetVersionVectorResponse
+	(*AwaitRumorsRequest)(nil),       // 61: peerster.v1.AwaitRumorsRequest
+	(*AwaitRumorsResponse)(nil),      // 62: peerster.v1.AwaitRumorsResponse
+	(*WatchEventsRequest)(nil),       // 63: peerster.v1.WatchEventsRequest
+	(*WatchEventsResponse)(nil),      // 64: peerster.v1.WatchEventsResponse
+	(*TraceEvent)(nil),               // 65: peerster.v1.TraceEvent
+	(*ShutdownRequest)(nil),          // 66: peerster.v1.ShutdownRequest
+	(*ShutdownResponse)(nil),         // 67: peerster.v1.ShutdownResponse
+	(*timestamppb.Timestamp)(nil),    // 68: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),      // 69: google.protobuf.Duration
 }
 var file_peerster_v1_node_proto_depIdxs = []int32{
 	0,  // 0: peerster.v1.NodeMessage.kind:type_name -> peerster.v1.MessageKind
@@ -4895,18 +4891,18 @@ var file_peerster_v1_node_proto_depIdxs = []int32{
 	9,  // 7: peerster.v1.Node.counters:type_name -> peerster.v1.Counters
 	15, // 8: peerster.v1.Node.storage:type_name -> peerster.v1.NodeStorage
 	14, // 9: peerster.v1.Node.signing:type_name -> peerster.v1.Signing
-	1,  // 10: peerster.v1.NodeStorage.sync:type_name -> peerster.v1.SyncMode
+	1,  // 10: peerster.v1.NodeStorage.sync_mode:type_name -> peerster.v1.SyncMode
 	69, // 11: peerster.v1.SendMessageRequest.timeout:type_name -> google.protobuf.Duration
 	0,  // 12: peerster.v1.MessageFilter.kind:type_name -> peerster.v1.MessageKind
 	18, // 13: peerster.v1.ListMessagesRequest.filter:type_name -> peerster.v1.MessageFilter
-	69, // 14: peerster.v1.ListMessagesRequest.wait:type_name -> google.protobuf.Duration
+	69, // 14: peerster.v1.ListMessagesRequest.wait_timeout:type_name -> google.protobuf.Duration
 	5,  // 15: peerster.v1.ListMessagesResponse.messages:type_name -> peerster.v1.NodeMessage
 	18, // 16: peerster.v1.WatchRumorsRequest.filter:type_name -> peerster.v1.MessageFilter
 	69, // 17: peerster.v1.WatchRumorsRequest.progress_interval:type_name -> google.protobuf.Duration
 	23, // 18: peerster.v1.WatchRumorsResponse.subscribed:type_name -> peerster.v1.Subscribed
-	24, // 19: peerster.v1.WatchRumorsResponse.messages:type_name -> peerster.v1.NodeMessages
+	24, // 19: peerster.v1.WatchRumorsResponse.batch:type_name -> peerster.v1.MessageBatch
 	25, // 20: peerster.v1.WatchRumorsResponse.progress:type_name -> peerster.v1.WatchProgress
-	5,  // 21: peerster.v1.NodeMessages.messages:type_name -> peerster.v1.NodeMessage
+	5,  // 21: peerster.v1.MessageBatch.messages:type_name -> peerster.v1.NodeMessage
 	32, // 22: peerster.v1.AddPeerResponse.peer:type_name -> peerster.v1.Peer
 	32, // 23: peerster.v1.ListPeersResponse.peers:type_name -> peerster.v1.Peer
 	68, // 24: peerster.v1.Peer.last_heard_time:type_name -> google.protobuf.Timestamp
@@ -4922,16 +4918,16 @@ var file_peerster_v1_node_proto_depIdxs = []int32{
 	53, // 34: peerster.v1.DownloadFileResponse.progress:type_name -> peerster.v1.DownloadProgress
 	47, // 35: peerster.v1.DownloadFileResponse.file:type_name -> peerster.v1.NodeFile
 	54, // 36: peerster.v1.DownloadProgress.sources:type_name -> peerster.v1.DownloadSource
-	6,  // 37: peerster.v1.GetStatusResponse.origins:type_name -> peerster.v1.OriginStatus
-	6,  // 38: peerster.v1.AwaitRumorsRequest.origins:type_name -> peerster.v1.OriginStatus
+	6,  // 37: peerster.v1.GetVersionVectorResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
+	6,  // 38: peerster.v1.AwaitRumorsRequest.version_vector:type_name -> peerster.v1.VersionVectorEntry
 	69, // 39: peerster.v1.AwaitRumorsRequest.timeout:type_name -> google.protobuf.Duration
-	6,  // 40: peerster.v1.AwaitRumorsResponse.origins:type_name -> peerster.v1.OriginStatus
+	6,  // 40: peerster.v1.AwaitRumorsResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
 	4,  // 41: peerster.v1.WatchEventsRequest.kinds:type_name -> peerster.v1.EventKind
 	23, // 42: peerster.v1.WatchEventsResponse.subscribed:type_name -> peerster.v1.Subscribed
 	65, // 43: peerster.v1.WatchEventsResponse.event:type_name -> peerster.v1.TraceEvent
 	4,  // 44: peerster.v1.TraceEvent.kind:type_name -> peerster.v1.EventKind
 	68, // 45: peerster.v1.TraceEvent.time:type_name -> google.protobuf.Timestamp
-	6,  // 46: peerster.v1.TraceEvent.status:type_name -> peerster.v1.OriginStatus
+	6,  // 46: peerster.v1.TraceEvent.version_vector:type_name -> peerster.v1.VersionVectorEntry
 	36, // 47: peerster.v1.TraceEvent.found:type_name -> peerster.v1.SearchMatch
 	3,  // 48: peerster.v1.TraceEvent.search_end_reason:type_name -> peerster.v1.SearchEndReason
 	11, // 49: peerster.v1.NodeService.GetNode:input_type -> peerster.v1.GetNodeRequest
@@ -4950,7 +4946,7 @@ var file_peerster_v1_node_proto_depIdxs = []int32{
 	50, // 62: peerster.v1.NodeService.DownloadFile:input_type -> peerster.v1.DownloadFileRequest
 	55, // 63: peerster.v1.NodeService.ReadFile:input_type -> peerster.v1.ReadFileRequest
 	57, // 64: peerster.v1.NodeService.CancelDownload:input_type -> peerster.v1.CancelDownloadRequest
-	59, // 65: peerster.v1.NodeService.GetStatus:input_type -> peerster.v1.GetStatusRequest
+	59, // 65: peerster.v1.NodeService.GetVersionVector:input_type -> peerster.v1.GetVersionVectorRequest
 	61, // 66: peerster.v1.NodeService.AwaitRumors:input_type -> peerster.v1.AwaitRumorsRequest
 	63, // 67: peerster.v1.NodeService.WatchEvents:input_type -> peerster.v1.WatchEventsRequest
 	66, // 68: peerster.v1.NodeService.Shutdown:input_type -> peerster.v1.ShutdownRequest
@@ -4970,7 +4966,7 @@ var file_peerster_v1_node_proto_depIdxs = []int32{
 	51, // 82: peerster.v1.NodeService.DownloadFile:output_type -> peerster.v1.DownloadFileResponse
 	56, // 83: peerster.v1.NodeService.ReadFile:output_type -> peerster.v1.ReadFileResponse
 	58, // 84: peerster.v1.NodeService.CancelDownload:output_type -> peerster.v1.CancelDownloadResponse
-	60, // 85: peerster.v1.NodeService.GetStatus:output_type -> peerster.v1.GetStatusResponse
+	60, // 85: peerster.v1.NodeService.GetVersionVector:output_type -> peerster.v1.GetVersionVectorResponse
 	62, // 86: peerster.v1.NodeService.AwaitRumors:output_type -> peerster.v1.AwaitRumorsResponse
 	64, // 87: peerster.v1.NodeService.WatchEvents:output_type -> peerster.v1.WatchEventsResponse
 	67, // 88: peerster.v1.NodeService.Shutdown:output_type -> peerster.v1.ShutdownResponse
@@ -4991,7 +4987,7 @@ func file_peerster_v1_node_proto_init() {
 	file_peerster_v1_node_proto_msgTypes[4].OneofWrappers = []any{}
 	file_peerster_v1_node_proto_msgTypes[17].OneofWrappers = []any{
 		(*WatchRumorsResponse_Subscribed)(nil),
-		(*WatchRumorsResponse_Messages)(nil),
+		(*WatchRumorsResponse_Batch)(nil),
 		(*WatchRumorsResponse_Progress)(nil),
 	}
 	file_peerster_v1_node_proto_msgTypes[29].OneofWrappers = []any{
@@ -5012,7 +5008,7 @@ func file_peerster_v1_node_proto_init() {
 	file_peerster_v1_node_proto_msgTypes[59].OneofWrappers = []any{
 		(*WatchEventsResponse_Subscribed)(nil),
 		(*WatchEventsResponse_Event)(nil),
-		(*WatchEventsResponse_Missed)(nil),
+		(*WatchEventsResponse_MissedEventCount)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{

@@ -5,20 +5,20 @@
 //
 // - INVALID_ARGUMENT: INVALID_TEXT, TEXT_TOO_LONG, INVALID_ADDRESS, INVALID_REQUEST, REQUEST_ID_REUSED, INVALID_FILE
 // - NOT_FOUND: NO_ROUTE (metadata: destination), UNKNOWN_FILE, NO_SOURCE, UNKNOWN_SEARCH
-// - OUT_OF_RANGE: POSITION_GONE (metadata: oldest)
+// - OUT_OF_RANGE: RESUME_TOKEN_EXPIRED (metadata: oldestOffset)
 // - RESOURCE_EXHAUSTED: TOO_MANY_PEERS, IDS_EXHAUSTED, TOO_MANY_FILES, TOO_MANY_SEARCHES
-// - FAILED_PRECONDITION: UNREADABLE_FILE, WRONG_STATE, TOO_FEW_PEERS (metadata: peers), DISK_FAILED, PROGRAM_FAILED (the node is an external program)
+// - FAILED_PRECONDITION: UNREADABLE_FILE, INVALID_STATE, TOO_FEW_PEERS (metadata: peerCount), DISK_FAILED, PROGRAM_FAILED (the node is an external program)
 // - ABORTED: FILE_CHANGED, DOWNLOAD_CANCELED
 // - DATA_LOSS: CORRUPT_FILE
-// - DEADLINE_EXCEEDED: TIMED_OUT (metadata: missing, missingOrigins; of SendMessage: copies, id), SOURCES_SILENT
+// - DEADLINE_EXCEEDED: TIMED_OUT (metadata: missing, missingOriginCount; of SendMessage: replicaCount, id), SOURCES_UNRESPONSIVE
 // - UNIMPLEMENTED: UNSUPPORTED
 // - UNAVAILABLE: CLOSED
-// - UNAUTHENTICATED: UNAUTHENTICATED, and PERMISSION_DENIED: MISSING_SCOPE (metadata: needed, scope), where the node asks for certificates or tokens
-// - UNKNOWN: SAVE_FAILED (the disk of the node's log fails, and the node stops; or it is full, and this is saved once there is room)
+// - UNAUTHENTICATED: UNAUTHENTICATED, and PERMISSION_DENIED: MISSING_SCOPE (metadata: requiredScope, scope), where the node asks for certificates or tokens
+// - UNKNOWN: WRITE_FAILED (the disk of the node's log fails, and the node stops; or it is full, and this is saved once there is room)
 // - INTERNAL: INTERNAL, a fault of the node
 //
-// With all of these but INTERNAL, SAVE_FAILED and PROGRAM_FAILED the operation certainly did not happen. One exception: where SendMessage has waited in
-// vain for copies, its text is published unless `copies` is 0. Where no answer came, give SendMessage a request_id and repeat it.
+// With all of these but INTERNAL, WRITE_FAILED and PROGRAM_FAILED the operation certainly did not happen. One exception: where SendMessage has waited in
+// vain for copies, its text is published unless `min_replicas` is 0. Where no answer came, give SendMessage a request_id and repeat it.
 //
 // The value UNSPECIFIED of an enumeration means that the field is unset, and nothing else. What is then so, the field says.
 
@@ -43,26 +43,26 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	NodeService_GetNode_FullMethodName        = "/peerster.v1.NodeService/GetNode"
-	NodeService_SendMessage_FullMethodName    = "/peerster.v1.NodeService/SendMessage"
-	NodeService_ListMessages_FullMethodName   = "/peerster.v1.NodeService/ListMessages"
-	NodeService_WatchRumors_FullMethodName    = "/peerster.v1.NodeService/WatchRumors"
-	NodeService_AddPeer_FullMethodName        = "/peerster.v1.NodeService/AddPeer"
-	NodeService_RemovePeer_FullMethodName     = "/peerster.v1.NodeService/RemovePeer"
-	NodeService_ListPeers_FullMethodName      = "/peerster.v1.NodeService/ListPeers"
-	NodeService_SearchFiles_FullMethodName    = "/peerster.v1.NodeService/SearchFiles"
-	NodeService_CancelSearch_FullMethodName   = "/peerster.v1.NodeService/CancelSearch"
-	NodeService_ListRoutes_FullMethodName     = "/peerster.v1.NodeService/ListRoutes"
-	NodeService_AnnounceRoute_FullMethodName  = "/peerster.v1.NodeService/AnnounceRoute"
-	NodeService_ShareFile_FullMethodName      = "/peerster.v1.NodeService/ShareFile"
-	NodeService_ListFiles_FullMethodName      = "/peerster.v1.NodeService/ListFiles"
-	NodeService_DownloadFile_FullMethodName   = "/peerster.v1.NodeService/DownloadFile"
-	NodeService_ReadFile_FullMethodName       = "/peerster.v1.NodeService/ReadFile"
-	NodeService_CancelDownload_FullMethodName = "/peerster.v1.NodeService/CancelDownload"
-	NodeService_GetStatus_FullMethodName      = "/peerster.v1.NodeService/GetStatus"
-	NodeService_AwaitRumors_FullMethodName    = "/peerster.v1.NodeService/AwaitRumors"
-	NodeService_WatchEvents_FullMethodName    = "/peerster.v1.NodeService/WatchEvents"
-	NodeService_Shutdown_FullMethodName       = "/peerster.v1.NodeService/Shutdown"
+	NodeService_GetNode_FullMethodName          = "/peerster.v1.NodeService/GetNode"
+	NodeService_SendMessage_FullMethodName      = "/peerster.v1.NodeService/SendMessage"
+	NodeService_ListMessages_FullMethodName     = "/peerster.v1.NodeService/ListMessages"
+	NodeService_WatchRumors_FullMethodName      = "/peerster.v1.NodeService/WatchRumors"
+	NodeService_AddPeer_FullMethodName          = "/peerster.v1.NodeService/AddPeer"
+	NodeService_RemovePeer_FullMethodName       = "/peerster.v1.NodeService/RemovePeer"
+	NodeService_ListPeers_FullMethodName        = "/peerster.v1.NodeService/ListPeers"
+	NodeService_SearchFiles_FullMethodName      = "/peerster.v1.NodeService/SearchFiles"
+	NodeService_CancelSearch_FullMethodName     = "/peerster.v1.NodeService/CancelSearch"
+	NodeService_ListRoutes_FullMethodName       = "/peerster.v1.NodeService/ListRoutes"
+	NodeService_AnnounceRoute_FullMethodName    = "/peerster.v1.NodeService/AnnounceRoute"
+	NodeService_ShareFile_FullMethodName        = "/peerster.v1.NodeService/ShareFile"
+	NodeService_ListFiles_FullMethodName        = "/peerster.v1.NodeService/ListFiles"
+	NodeService_DownloadFile_FullMethodName     = "/peerster.v1.NodeService/DownloadFile"
+	NodeService_ReadFile_FullMethodName         = "/peerster.v1.NodeService/ReadFile"
+	NodeService_CancelDownload_FullMethodName   = "/peerster.v1.NodeService/CancelDownload"
+	NodeService_GetVersionVector_FullMethodName = "/peerster.v1.NodeService/GetVersionVector"
+	NodeService_AwaitRumors_FullMethodName      = "/peerster.v1.NodeService/AwaitRumors"
+	NodeService_WatchEvents_FullMethodName      = "/peerster.v1.NodeService/WatchEvents"
+	NodeService_Shutdown_FullMethodName         = "/peerster.v1.NodeService/Shutdown"
 )
 
 // NodeServiceClient is the client API for NodeService service.
@@ -77,7 +77,7 @@ type NodeServiceClient interface {
 	// it, and saved it where it has a log on disk (Node.storage): synced, or with SYNC_MODE_INTERVAL only written, so that a
 	// crash of the machine may take the texts of the last 100 ms. INVALID_ARGUMENT: empty or too long (bytes over 8,192). NOT_FOUND: no route to the destination, nothing was sent; between
 	// nodes of one network it waits for a route until the call's deadline. A private message that was sent may still be lost on its way: nothing acknowledges it.
-	// With `copies` it returns once so many nodes hold the text. FAILED_PRECONDITION: there are not so many. DEADLINE_EXCEEDED: there was no time for it; the
+	// With `min_replicas` it returns once so many nodes hold the text. FAILED_PRECONDITION: there are not so many. DEADLINE_EXCEEDED: there was no time for it; the
 	// error says how many hold the text, and a repeat with the same request_id goes on waiting.
 	SendMessage(ctx context.Context, in *SendMessageRequest, opts ...grpc.CallOption) (*SendMessageResponse, error)
 	// A page of the log, from its beginning or its end. OUT_OF_RANGE: what follows the page token is no longer kept, or it is of another log.
@@ -91,7 +91,7 @@ type NodeServiceClient interface {
 	// Forgets a peer, if it is one; it is learned again if it is heard from.
 	RemovePeer(ctx context.Context, in *RemovePeerRequest, opts ...grpc.CallOption) (*RemovePeerResponse, error)
 	// A page of the peers, configured ones first. INVALID_ARGUMENT here and in other lists: the page token is of another list or filter
-	// (ListMessages takes any `next`).
+	// (ListMessages takes any `resume_token`).
 	ListPeers(ctx context.Context, in *ListPeersRequest, opts ...grpc.CallOption) (*ListPeersResponse, error)
 	// Searches for files of other nodes by keywords in their names. The first response is `started`; then every match, and again where its
 	// chunks have changed; `ended` with the reason at last. The search is the node's: it goes on when this call ends, and a call with its
@@ -121,7 +121,7 @@ type NodeServiceClient interface {
 	// Ends a download; chunks that came are kept. NOT_FOUND: there is none.
 	CancelDownload(ctx context.Context, in *CancelDownloadRequest, opts ...grpc.CallOption) (*CancelDownloadResponse, error)
 	// The vector: for each origin the last id up to which all its rumors are held.
-	GetStatus(ctx context.Context, in *GetStatusRequest, opts ...grpc.CallOption) (*GetStatusResponse, error)
+	GetVersionVector(ctx context.Context, in *GetVersionVectorRequest, opts ...grpc.CallOption) (*GetVersionVectorResponse, error)
 	// Returns once the node holds at least the vector asked for. DEADLINE_EXCEEDED says in words and as ErrorInfo which origins
 	// and ids are missing.
 	AwaitRumors(ctx context.Context, in *AwaitRumorsRequest, opts ...grpc.CallOption) (*AwaitRumorsResponse, error)
@@ -338,10 +338,10 @@ func (c *nodeServiceClient) CancelDownload(ctx context.Context, in *CancelDownlo
 	return out, nil
 }
 
-func (c *nodeServiceClient) GetStatus(ctx context.Context, in *GetStatusRequest, opts ...grpc.CallOption) (*GetStatusResponse, error) {
+func (c *nodeServiceClient) GetVersionVector(ctx context.Context, in *GetVersionVectorRequest, opts ...grpc.CallOption) (*GetVersionVectorResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(GetStatusResponse)
-	err := c.cc.Invoke(ctx, NodeService_GetStatus_FullMethodName, in, out, cOpts...)
+	out := new(GetVersionVectorResponse)
+	err := c.cc.Invoke(ctx, NodeService_GetVersionVector_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -399,7 +399,7 @@ type NodeServiceServer interface {
 	// it, and saved it where it has a log on disk (Node.storage): synced, or with SYNC_MODE_INTERVAL only written, so that a
 	// crash of the machine may take the texts of the last 100 ms. INVALID_ARGUMENT: empty or too long (bytes over 8,192). NOT_FOUND: no route to the destination, nothing was sent; between
 	// nodes of one network it waits for a route until the call's deadline. A private message that was sent may still be lost on its way: nothing acknowledges it.
-	// With `copies` it returns once so many nodes hold the text. FAILED_PRECONDITION: there are not so many. DEADLINE_EXCEEDED: there was no time for it; the
+	// With `min_replicas` it returns once so many nodes hold the text. FAILED_PRECONDITION: there are not so many. DEADLINE_EXCEEDED: there was no time for it; the
 	// error says how many hold the text, and a repeat with the same request_id goes on waiting.
 	SendMessage(context.Context, *SendMessageRequest) (*SendMessageResponse, error)
 	// A page of the log, from its beginning or its end. OUT_OF_RANGE: what follows the page token is no longer kept, or it is of another log.
@@ -413,7 +413,7 @@ type NodeServiceServer interface {
 	// Forgets a peer, if it is one; it is learned again if it is heard from.
 	RemovePeer(context.Context, *RemovePeerRequest) (*RemovePeerResponse, error)
 	// A page of the peers, configured ones first. INVALID_ARGUMENT here and in other lists: the page token is of another list or filter
-	// (ListMessages takes any `next`).
+	// (ListMessages takes any `resume_token`).
 	ListPeers(context.Context, *ListPeersRequest) (*ListPeersResponse, error)
 	// Searches for files of other nodes by keywords in their names. The first response is `started`; then every match, and again where its
 	// chunks have changed; `ended` with the reason at last. The search is the node's: it goes on when this call ends, and a call with its
@@ -443,7 +443,7 @@ type NodeServiceServer interface {
 	// Ends a download; chunks that came are kept. NOT_FOUND: there is none.
 	CancelDownload(context.Context, *CancelDownloadRequest) (*CancelDownloadResponse, error)
 	// The vector: for each origin the last id up to which all its rumors are held.
-	GetStatus(context.Context, *GetStatusRequest) (*GetStatusResponse, error)
+	GetVersionVector(context.Context, *GetVersionVectorRequest) (*GetVersionVectorResponse, error)
 	// Returns once the node holds at least the vector asked for. DEADLINE_EXCEEDED says in words and as ErrorInfo which origins
 	// and ids are missing.
 	AwaitRumors(context.Context, *AwaitRumorsRequest) (*AwaitRumorsResponse, error)
@@ -509,8 +509,8 @@ func (UnimplementedNodeServiceServer) ReadFile(*ReadFileRequest, grpc.ServerStre
 func (UnimplementedNodeServiceServer) CancelDownload(context.Context, *CancelDownloadRequest) (*CancelDownloadResponse, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method CancelDownload not implemented")
 }
-func (UnimplementedNodeServiceServer) GetStatus(context.Context, *GetStatusRequest) (*GetStatusResponse, error) {
-	return nil, status.Errorf(codes.Unimplemented, "method GetStatus not implemented")
+func (UnimplementedNodeServiceServer) GetVersionVector(context.Context, *GetVersionVectorRequest) (*GetVersionVectorResponse, error) {
+	return nil, status.Errorf(codes.Unimplemented, "method GetVersionVector not implemented")
 }
 func (UnimplementedNodeServiceServer) AwaitRumors(context.Context, *AwaitRumorsRequest) (*AwaitRumorsResponse, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method AwaitRumors not implemented")
@@ -791,20 +791,20 @@ func _NodeService_CancelDownload_Handler(srv interface{}, ctx context.Context, d
 	return interceptor(ctx, in, info, handler)
 }
 
-func _NodeService_GetStatus_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(GetStatusRequest)
+func _NodeService_GetVersionVector_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(GetVersionVectorRequest)
 	if err := dec(in); err != nil {
 		return nil, err
 	}
 	if interceptor == nil {
-		return srv.(NodeServiceServer).GetStatus(ctx, in)
+		return srv.(NodeServiceServer).GetVersionVector(ctx, in)
 	}
 	info := &grpc.UnaryServerInfo{
 		Server:     srv,
-		FullMethod: NodeService_GetStatus_FullMethodName,
+		FullMethod: NodeService_GetVersionVector_FullMethodName,
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(NodeServiceServer).GetStatus(ctx, req.(*GetStatusRequest))
+		return srv.(NodeServiceServer).GetVersionVector(ctx, req.(*GetVersionVectorRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -908,8 +908,8 @@ var NodeService_ServiceDesc = grpc.ServiceDesc{
 			Handler:    _NodeService_CancelDownload_Handler,
 		},
 		{
-			MethodName: "GetStatus",
-			Handler:    _NodeService_GetStatus_Handler,
+			MethodName: "GetVersionVector",
+			Handler:    _NodeService_GetVersionVector_Handler,
 		},
 		{
 			MethodName: "AwaitRumors",

@@ -16,9 +16,9 @@
 //
 // - INVALID_ARGUMENT: INVALID_REQUEST, INVALID_SETTING, INVALID_NAME, INVALID_TEXT, TEXT_TOO_LONG
 // - NOT_FOUND: UNKNOWN_NETWORK, UNKNOWN_NODE, UNKNOWN_FAULT
-// - ALREADY_EXISTS: NAME_TAKEN
-// - FAILED_PRECONDITION: WRONG_STATE, PROGRAM_FAILED (an external program did not build, start or do what it was told)
-// - OUT_OF_RANGE: POSITION_GONE (metadata: oldest)
+// - ALREADY_EXISTS: NAME_IN_USE
+// - FAILED_PRECONDITION: INVALID_STATE, PROGRAM_FAILED (an external program did not build, start or do what it was told)
+// - OUT_OF_RANGE: RESUME_TOKEN_EXPIRED (metadata: oldestOffset)
 // - DEADLINE_EXCEEDED: TIMED_OUT
 // - UNIMPLEMENTED: UNSUPPORTED, what this engine or version cannot do
 // - UNAVAILABLE: CLOSED, the network or its server is closing, or a node is down
@@ -127,7 +127,7 @@ const (
 	// It has crashed and may be restarted.
 	NodeState_NODE_STATE_DOWN NodeState = 3
 	// It has been removed.
-	NodeState_NODE_STATE_GONE NodeState = 4
+	NodeState_NODE_STATE_REMOVED NodeState = 4
 )
 
 // Enum value maps for NodeState.
@@ -137,14 +137,14 @@ var (
 		1: "NODE_STATE_UP",
 		2: "NODE_STATE_PAUSED",
 		3: "NODE_STATE_DOWN",
-		4: "NODE_STATE_GONE",
+		4: "NODE_STATE_REMOVED",
 	}
 	NodeState_value = map[string]int32{
 		"NODE_STATE_UNSPECIFIED": 0,
 		"NODE_STATE_UP":          1,
 		"NODE_STATE_PAUSED":      2,
 		"NODE_STATE_DOWN":        3,
-		"NODE_STATE_GONE":        4,
+		"NODE_STATE_REMOVED":     4,
 	}
 )
 
@@ -247,7 +247,7 @@ const (
 	// It is gone.
 	NodeChange_NODE_CHANGE_REMOVED NodeChange = 6
 	// It is there again, as a new node under its old name.
-	NodeChange_NODE_CHANGE_REBORN NodeChange = 7
+	NodeChange_NODE_CHANGE_RESTARTED_WITHOUT_STATE NodeChange = 7
 )
 
 // Enum value maps for NodeChange.
@@ -260,17 +260,17 @@ var (
 		4: "NODE_CHANGE_PAUSED",
 		5: "NODE_CHANGE_RESUMED",
 		6: "NODE_CHANGE_REMOVED",
-		7: "NODE_CHANGE_REBORN",
+		7: "NODE_CHANGE_RESTARTED_WITHOUT_STATE",
 	}
 	NodeChange_value = map[string]int32{
-		"NODE_CHANGE_UNSPECIFIED": 0,
-		"NODE_CHANGE_ADDED":       1,
-		"NODE_CHANGE_CRASHED":     2,
-		"NODE_CHANGE_RESTARTED":   3,
-		"NODE_CHANGE_PAUSED":      4,
-		"NODE_CHANGE_RESUMED":     5,
-		"NODE_CHANGE_REMOVED":     6,
-		"NODE_CHANGE_REBORN":      7,
+		"NODE_CHANGE_UNSPECIFIED":             0,
+		"NODE_CHANGE_ADDED":                   1,
+		"NODE_CHANGE_CRASHED":                 2,
+		"NODE_CHANGE_RESTARTED":               3,
+		"NODE_CHANGE_PAUSED":                  4,
+		"NODE_CHANGE_RESUMED":                 5,
+		"NODE_CHANGE_REMOVED":                 6,
+		"NODE_CHANGE_RESTARTED_WITHOUT_STATE": 7,
 	}
 )
 
@@ -438,17 +438,17 @@ const (
 	// The node that does not hold it is paused.
 	ObstacleKind_OBSTACLE_KIND_NODE_PAUSED ObstacleKind = 2
 	// No node that is up holds it.
-	ObstacleKind_OBSTACLE_KIND_NO_HOLDER ObstacleKind = 3
+	ObstacleKind_OBSTACLE_KIND_NO_REPLICA ObstacleKind = 3
 	// No path of links and running nodes leads from a holder to the node.
 	ObstacleKind_OBSTACLE_KIND_NO_PATH ObstacleKind = 4
 	// A fault drops everything on a link over which it could come.
-	ObstacleKind_OBSTACLE_KIND_CUT ObstacleKind = 5
+	ObstacleKind_OBSTACLE_KIND_LINK_FAILURE ObstacleKind = 5
 	// A fault drops a part of what travels on a link over which it could come.
-	ObstacleKind_OBSTACLE_KIND_LOSSY ObstacleKind = 6
+	ObstacleKind_OBSTACLE_KIND_PACKET_LOSS ObstacleKind = 6
 	// A neighbor holds it: it comes with that one's next anti-entropy at the latest.
 	ObstacleKind_OBSTACLE_KIND_WAITING ObstacleKind = 7
 	// It is on its way: nodes between the node and the holders are still to get it.
-	ObstacleKind_OBSTACLE_KIND_ON_ITS_WAY ObstacleKind = 8
+	ObstacleKind_OBSTACLE_KIND_IN_FLIGHT ObstacleKind = 8
 )
 
 // Enum value maps for ObstacleKind.
@@ -457,23 +457,23 @@ var (
 		0: "OBSTACLE_KIND_UNSPECIFIED",
 		1: "OBSTACLE_KIND_NODE_DOWN",
 		2: "OBSTACLE_KIND_NODE_PAUSED",
-		3: "OBSTACLE_KIND_NO_HOLDER",
+		3: "OBSTACLE_KIND_NO_REPLICA",
 		4: "OBSTACLE_KIND_NO_PATH",
-		5: "OBSTACLE_KIND_CUT",
-		6: "OBSTACLE_KIND_LOSSY",
+		5: "OBSTACLE_KIND_LINK_FAILURE",
+		6: "OBSTACLE_KIND_PACKET_LOSS",
 		7: "OBSTACLE_KIND_WAITING",
-		8: "OBSTACLE_KIND_ON_ITS_WAY",
+		8: "OBSTACLE_KIND_IN_FLIGHT",
 	}
 	ObstacleKind_value = map[string]int32{
-		"OBSTACLE_KIND_UNSPECIFIED": 0,
-		"OBSTACLE_KIND_NODE_DOWN":   1,
-		"OBSTACLE_KIND_NODE_PAUSED": 2,
-		"OBSTACLE_KIND_NO_HOLDER":   3,
-		"OBSTACLE_KIND_NO_PATH":     4,
-		"OBSTACLE_KIND_CUT":         5,
-		"OBSTACLE_KIND_LOSSY":       6,
-		"OBSTACLE_KIND_WAITING":     7,
-		"OBSTACLE_KIND_ON_ITS_WAY":  8,
+		"OBSTACLE_KIND_UNSPECIFIED":  0,
+		"OBSTACLE_KIND_NODE_DOWN":    1,
+		"OBSTACLE_KIND_NODE_PAUSED":  2,
+		"OBSTACLE_KIND_NO_REPLICA":   3,
+		"OBSTACLE_KIND_NO_PATH":      4,
+		"OBSTACLE_KIND_LINK_FAILURE": 5,
+		"OBSTACLE_KIND_PACKET_LOSS":  6,
+		"OBSTACLE_KIND_WAITING":      7,
+		"OBSTACLE_KIND_IN_FLIGHT":    8,
 	}
 )
 
@@ -575,15 +575,15 @@ type Network struct {
 	// When it was created, on the machine's clock.
 	CreateTime *timestamppb.Timestamp `protobuf:"bytes,5,opt,name=create_time,json=createTime,proto3" json:"create_time,omitempty"`
 	// Nodes that are not gone.
-	Nodes uint32 `protobuf:"varint,6,opt,name=nodes,proto3" json:"nodes,omitempty"`
+	NodeCount uint32 `protobuf:"varint,6,opt,name=node_count,json=nodeCount,proto3" json:"node_count,omitempty"`
 	// Nodes that are up.
-	NodesUp uint32 `protobuf:"varint,7,opt,name=nodes_up,json=nodesUp,proto3" json:"nodes_up,omitempty"`
+	UpNodeCount uint32 `protobuf:"varint,7,opt,name=up_node_count,json=upNodeCount,proto3" json:"up_node_count,omitempty"`
 	// Links.
-	Links uint64 `protobuf:"varint,8,opt,name=links,proto3" json:"links,omitempty"`
+	LinkCount uint64 `protobuf:"varint,8,opt,name=link_count,json=linkCount,proto3" json:"link_count,omitempty"`
 	// Faults in force.
-	Faults uint32 `protobuf:"varint,9,opt,name=faults,proto3" json:"faults,omitempty"`
+	ActiveFaultCount uint32 `protobuf:"varint,9,opt,name=active_fault_count,json=activeFaultCount,proto3" json:"active_fault_count,omitempty"`
 	// Commands of timelines that are still to come.
-	Planned uint32 `protobuf:"varint,10,opt,name=planned,proto3" json:"planned,omitempty"`
+	ScheduledActionCount uint32 `protobuf:"varint,10,opt,name=scheduled_action_count,json=scheduledActionCount,proto3" json:"scheduled_action_count,omitempty"`
 	// How many times as fast as real time its virtual time passes; 0: as fast as it can, while a call waits. 1 for real time.
 	Speed float64 `protobuf:"fixed64,11,opt,name=speed,proto3" json:"speed,omitempty"`
 	// In words: the first thing planned, by a timeline or a file, that could not be done; empty: all could.
@@ -659,37 +659,37 @@ func (x *Network) GetCreateTime() *timestamppb.Timestamp {
 	return nil
 }
 
-func (x *Network) GetNodes() uint32 {
+func (x *Network) GetNodeCount() uint32 {
 	if x != nil {
-		return x.Nodes
+		return x.NodeCount
 	}
 	return 0
 }
 
-func (x *Network) GetNodesUp() uint32 {
+func (x *Network) GetUpNodeCount() uint32 {
 	if x != nil {
-		return x.NodesUp
+		return x.UpNodeCount
 	}
 	return 0
 }
 
-func (x *Network) GetLinks() uint64 {
+func (x *Network) GetLinkCount() uint64 {
 	if x != nil {
-		return x.Links
+		return x.LinkCount
 	}
 	return 0
 }
 
-func (x *Network) GetFaults() uint32 {
+func (x *Network) GetActiveFaultCount() uint32 {
 	if x != nil {
-		return x.Faults
+		return x.ActiveFaultCount
 	}
 	return 0
 }
 
-func (x *Network) GetPlanned() uint32 {
+func (x *Network) GetScheduledActionCount() uint32 {
 	if x != nil {
-		return x.Planned
+		return x.ScheduledActionCount
 	}
 	return 0
 }
@@ -727,7 +727,7 @@ type NetworkNode struct {
 	// ip:port of its own UIPort; empty where it has none.
 	UiAddress string `protobuf:"bytes,4,opt,name=ui_address,json=uiAddress,proto3" json:"ui_address,omitempty"`
 	// How many links it has.
-	Links         uint32 `protobuf:"varint,5,opt,name=links,proto3" json:"links,omitempty"`
+	LinkCount     uint32 `protobuf:"varint,5,opt,name=link_count,json=linkCount,proto3" json:"link_count,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -790,9 +790,9 @@ func (x *NetworkNode) GetUiAddress() string {
 	return ""
 }
 
-func (x *NetworkNode) GetLinks() uint32 {
+func (x *NetworkNode) GetLinkCount() uint32 {
 	if x != nil {
-		return x.Links
+		return x.LinkCount
 	}
 	return 0
 }
@@ -1527,7 +1527,7 @@ type Fault struct {
 	// Heals by itself after this time; unset: only when healed.
 	Duration *durationpb.Duration `protobuf:"bytes,11,opt,name=duration,proto3" json:"duration,omitempty"`
 	// In an answer: what it does and where, in words, as "loss of 20% on all links".
-	Text          string `protobuf:"bytes,12,opt,name=text,proto3" json:"text,omitempty"`
+	Description   string `protobuf:"bytes,12,opt,name=description,proto3" json:"description,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1662,9 +1662,9 @@ func (x *Fault) GetDuration() *durationpb.Duration {
 	return nil
 }
 
-func (x *Fault) GetText() string {
+func (x *Fault) GetDescription() string {
 	if x != nil {
-		return x.Text
+		return x.Description
 	}
 	return ""
 }
@@ -2224,7 +2224,7 @@ type CreateNetworkRequest struct {
 	//	*CreateNetworkRequest_Topology
 	//	*CreateNetworkRequest_Edges
 	//	*CreateNetworkRequest_Graphml
-	//	*CreateNetworkRequest_File
+	//	*CreateNetworkRequest_NetworkFile
 	Shape isCreateNetworkRequest_Shape `protobuf_oneof:"shape"`
 	// Names for the nodes of `topology`, in order; n1, n2, … for the rest.
 	Names []string `protobuf:"bytes,8,rep,name=names,proto3" json:"names,omitempty"`
@@ -2239,12 +2239,12 @@ type CreateNetworkRequest struct {
 	Strategy string `protobuf:"bytes,11,opt,name=strategy,proto3" json:"strategy,omitempty"`
 	// What the links do.
 	Links *LinkSettings `protobuf:"bytes,12,opt,name=links,proto3" json:"links,omitempty"`
-	// So many of the last lines of each node are kept for ListLines, from the beginning on; fewer where that would be more than 100,000 over
+	// So many of the last lines of each node are kept for ListOutputLines, from the beginning on; fewer where that would be more than 100,000 over
 	// all nodes. Processes keep the last 16 KiB of what they print whether asked to or not. Goes with a file too.
-	KeepLines uint32 `protobuf:"varint,13,opt,name=keep_lines,json=keepLines,proto3" json:"keep_lines,omitempty"`
+	MaxOutputLines uint32 `protobuf:"varint,13,opt,name=max_output_lines,json=maxOutputLines,proto3" json:"max_output_lines,omitempty"`
 	// An external program for all nodes that have none of their own; see NewNode.program.
 	Program *ExternalProgram `protobuf:"bytes,14,opt,name=program,proto3" json:"program,omitempty"`
-	// With `file`: the content of the files that it names, by their paths there.
+	// With `network_file`: the content of the files that it names, by their paths there.
 	Files map[string][]byte `protobuf:"bytes,15,rep,name=files,proto3" json:"files,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// Whether GetReport shows a digest of the run. It costs speed. Outside virtual time there is none.
 	Digest bool `protobuf:"varint,16,opt,name=digest,proto3" json:"digest,omitempty"`
@@ -2349,10 +2349,10 @@ func (x *CreateNetworkRequest) GetGraphml() string {
 	return ""
 }
 
-func (x *CreateNetworkRequest) GetFile() string {
+func (x *CreateNetworkRequest) GetNetworkFile() string {
 	if x != nil {
-		if x, ok := x.Shape.(*CreateNetworkRequest_File); ok {
-			return x.File
+		if x, ok := x.Shape.(*CreateNetworkRequest_NetworkFile); ok {
+			return x.NetworkFile
 		}
 	}
 	return ""
@@ -2393,9 +2393,9 @@ func (x *CreateNetworkRequest) GetLinks() *LinkSettings {
 	return nil
 }
 
-func (x *CreateNetworkRequest) GetKeepLines() uint32 {
+func (x *CreateNetworkRequest) GetMaxOutputLines() uint32 {
 	if x != nil {
-		return x.KeepLines
+		return x.MaxOutputLines
 	}
 	return 0
 }
@@ -2468,10 +2468,10 @@ type CreateNetworkRequest_Graphml struct {
 	Graphml string `protobuf:"bytes,6,opt,name=graphml,proto3,oneof"`
 }
 
-type CreateNetworkRequest_File struct {
+type CreateNetworkRequest_NetworkFile struct {
 	// The text of a network file, in place of everything but name, engine, seed and strategy, which outrank it. What it plans begins after
 	// its warm-up, as time passes. UNIMPLEMENTED: it has a strategy of its own, and the server was not told to run such code (`--allow-strategies`).
-	File string `protobuf:"bytes,7,opt,name=file,proto3,oneof"`
+	NetworkFile string `protobuf:"bytes,7,opt,name=network_file,json=networkFile,proto3,oneof"`
 }
 
 func (*CreateNetworkRequest_Topology) isCreateNetworkRequest_Shape() {}
@@ -2480,7 +2480,7 @@ func (*CreateNetworkRequest_Edges) isCreateNetworkRequest_Shape() {}
 
 func (*CreateNetworkRequest_Graphml) isCreateNetworkRequest_Shape() {}
 
-func (*CreateNetworkRequest_File) isCreateNetworkRequest_Shape() {}
+func (*CreateNetworkRequest_NetworkFile) isCreateNetworkRequest_Shape() {}
 
 // Where a node is that runs already.
 type AttachedNode struct {
@@ -4479,7 +4479,7 @@ type TimelineEntry struct {
 	At *durationpb.Duration `protobuf:"bytes,1,opt,name=at,proto3" json:"at,omitempty"`
 	// What is done then.
 	//
-	// Types that are valid to be assigned to Command:
+	// Types that are valid to be assigned to Action:
 	//
 	//	*TimelineEntry_Fault
 	//	*TimelineEntry_Heal
@@ -4493,7 +4493,7 @@ type TimelineEntry struct {
 	//	*TimelineEntry_Unlink
 	//	*TimelineEntry_Publish
 	//	*TimelineEntry_Settle
-	Command       isTimelineEntry_Command `protobuf_oneof:"command"`
+	Action        isTimelineEntry_Action `protobuf_oneof:"action"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4535,16 +4535,16 @@ func (x *TimelineEntry) GetAt() *durationpb.Duration {
 	return nil
 }
 
-func (x *TimelineEntry) GetCommand() isTimelineEntry_Command {
+func (x *TimelineEntry) GetAction() isTimelineEntry_Action {
 	if x != nil {
-		return x.Command
+		return x.Action
 	}
 	return nil
 }
 
 func (x *TimelineEntry) GetFault() *Fault {
 	if x != nil {
-		if x, ok := x.Command.(*TimelineEntry_Fault); ok {
+		if x, ok := x.Action.(*TimelineEntry_Fault); ok {
 			return x.Fault
 		}
 	}
@@ -4553,7 +4553,7 @@ func (x *TimelineEntry) GetFault() *Fault {
 
 func (x *TimelineEntry) GetHeal() *HealAction {
 	if x != nil {
-		if x, ok := x.Command.(*TimelineEntry_Heal); ok {
+		if x, ok := x.Action.(*TimelineEntry_Heal); ok {
 			return x.Heal
 		}
 	}
@@ -4562,7 +4562,7 @@ func (x *TimelineEntry) GetHeal() *HealAction {
 
 func (x *TimelineEntry) GetCrash() *NodeSelection {
 	if x != nil {
-		if x, ok := x.Command.(*TimelineEntry_Crash); ok {
+		if x, ok := x.Action.(*TimelineEntry_Crash); ok {
 			return x.Crash
 		}
 	}
@@ -4571,7 +4571,7 @@ func (x *TimelineEntry) GetCrash() *NodeSelection {
 
 func (x *TimelineEntry) GetRestart() *RestartAction {
 	if x != nil {
-		if x, ok := x.Command.(*TimelineEntry_Restart); ok {
+		if x, ok := x.Action.(*TimelineEntry_Restart); ok {
 			return x.Restart
 		}
 	}
@@ -4580,7 +4580,7 @@ func (x *TimelineEntry) GetRestart() *RestartAction {
 
 func (x *TimelineEntry) GetPause() *NodeSelection {
 	if x != nil {
-		if x, ok := x.Command.(*TimelineEntry_Pause); ok {
+		if x, ok := x.Action.(*TimelineEntry_Pause); ok {
 			return x.Pause
 		}
 	}
@@ -4589,7 +4589,7 @@ func (x *TimelineEntry) GetPause() *NodeSelection {
 
 func (x *TimelineEntry) GetResume() *NodeSelection {
 	if x != nil {
-		if x, ok := x.Command.(*TimelineEntry_Resume); ok {
+		if x, ok := x.Action.(*TimelineEntry_Resume); ok {
 			return x.Resume
 		}
 	}
@@ -4598,7 +4598,7 @@ func (x *TimelineEntry) GetResume() *NodeSelection {
 
 func (x *TimelineEntry) GetAdd() *NewNode {
 	if x != nil {
-		if x, ok := x.Command.(*TimelineEntry_Add); ok {
+		if x, ok := x.Action.(*TimelineEntry_Add); ok {
 			return x.Add
 		}
 	}
@@ -4607,7 +4607,7 @@ func (x *TimelineEntry) GetAdd() *NewNode {
 
 func (x *TimelineEntry) GetRemove() *NodeSelection {
 	if x != nil {
-		if x, ok := x.Command.(*TimelineEntry_Remove); ok {
+		if x, ok := x.Action.(*TimelineEntry_Remove); ok {
 			return x.Remove
 		}
 	}
@@ -4616,7 +4616,7 @@ func (x *TimelineEntry) GetRemove() *NodeSelection {
 
 func (x *TimelineEntry) GetLink() *NetworkLink {
 	if x != nil {
-		if x, ok := x.Command.(*TimelineEntry_Link); ok {
+		if x, ok := x.Action.(*TimelineEntry_Link); ok {
 			return x.Link
 		}
 	}
@@ -4625,7 +4625,7 @@ func (x *TimelineEntry) GetLink() *NetworkLink {
 
 func (x *TimelineEntry) GetUnlink() *NetworkLink {
 	if x != nil {
-		if x, ok := x.Command.(*TimelineEntry_Unlink); ok {
+		if x, ok := x.Action.(*TimelineEntry_Unlink); ok {
 			return x.Unlink
 		}
 	}
@@ -4634,7 +4634,7 @@ func (x *TimelineEntry) GetUnlink() *NetworkLink {
 
 func (x *TimelineEntry) GetPublish() *PublishAction {
 	if x != nil {
-		if x, ok := x.Command.(*TimelineEntry_Publish); ok {
+		if x, ok := x.Action.(*TimelineEntry_Publish); ok {
 			return x.Publish
 		}
 	}
@@ -4643,15 +4643,15 @@ func (x *TimelineEntry) GetPublish() *PublishAction {
 
 func (x *TimelineEntry) GetSettle() bool {
 	if x != nil {
-		if x, ok := x.Command.(*TimelineEntry_Settle); ok {
+		if x, ok := x.Action.(*TimelineEntry_Settle); ok {
 			return x.Settle
 		}
 	}
 	return false
 }
 
-type isTimelineEntry_Command interface {
-	isTimelineEntry_Command()
+type isTimelineEntry_Action interface {
+	isTimelineEntry_Action()
 }
 
 type TimelineEntry_Fault struct {
@@ -4711,62 +4711,62 @@ type TimelineEntry_Publish struct {
 
 type TimelineEntry_Settle struct {
 	// Nothing more: the entries after it wait until all that was caused at this very time has happened. In a replay it stands between commands of one
-	// time, and only PlayTimeline with `check_when_due` takes it.
+	// time, and only RunTimeline with `defer_validation` takes it.
 	Settle bool `protobuf:"varint,13,opt,name=settle,proto3,oneof"`
 }
 
-func (*TimelineEntry_Fault) isTimelineEntry_Command() {}
+func (*TimelineEntry_Fault) isTimelineEntry_Action() {}
 
-func (*TimelineEntry_Heal) isTimelineEntry_Command() {}
+func (*TimelineEntry_Heal) isTimelineEntry_Action() {}
 
-func (*TimelineEntry_Crash) isTimelineEntry_Command() {}
+func (*TimelineEntry_Crash) isTimelineEntry_Action() {}
 
-func (*TimelineEntry_Restart) isTimelineEntry_Command() {}
+func (*TimelineEntry_Restart) isTimelineEntry_Action() {}
 
-func (*TimelineEntry_Pause) isTimelineEntry_Command() {}
+func (*TimelineEntry_Pause) isTimelineEntry_Action() {}
 
-func (*TimelineEntry_Resume) isTimelineEntry_Command() {}
+func (*TimelineEntry_Resume) isTimelineEntry_Action() {}
 
-func (*TimelineEntry_Add) isTimelineEntry_Command() {}
+func (*TimelineEntry_Add) isTimelineEntry_Action() {}
 
-func (*TimelineEntry_Remove) isTimelineEntry_Command() {}
+func (*TimelineEntry_Remove) isTimelineEntry_Action() {}
 
-func (*TimelineEntry_Link) isTimelineEntry_Command() {}
+func (*TimelineEntry_Link) isTimelineEntry_Action() {}
 
-func (*TimelineEntry_Unlink) isTimelineEntry_Command() {}
+func (*TimelineEntry_Unlink) isTimelineEntry_Action() {}
 
-func (*TimelineEntry_Publish) isTimelineEntry_Command() {}
+func (*TimelineEntry_Publish) isTimelineEntry_Action() {}
 
-func (*TimelineEntry_Settle) isTimelineEntry_Command() {}
+func (*TimelineEntry_Settle) isTimelineEntry_Action() {}
 
 // Commands for later.
-type PlayTimelineRequest struct {
+type RunTimelineRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// For which network.
 	Network string `protobuf:"bytes,1,opt,name=network,proto3" json:"network,omitempty"`
-	// In any order; with `check_when_due` those of one time are done in this one.
+	// In any order; with `defer_validation` those of one time are done in this one.
 	Entries []*TimelineEntry `protobuf:"bytes,2,rep,name=entries,proto3" json:"entries,omitempty"`
 	// Entries are not checked now, but only when they are due: other plans may have changed the network by then. That is what a replay needs. `failure`
 	// of the network has the first one that could not be done.
-	CheckWhenDue  bool `protobuf:"varint,3,opt,name=check_when_due,json=checkWhenDue,proto3" json:"check_when_due,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	DeferValidation bool `protobuf:"varint,3,opt,name=defer_validation,json=deferValidation,proto3" json:"defer_validation,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
-func (x *PlayTimelineRequest) Reset() {
-	*x = PlayTimelineRequest{}
+func (x *RunTimelineRequest) Reset() {
+	*x = RunTimelineRequest{}
 	mi := &file_peerster_v1alpha_network_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *PlayTimelineRequest) String() string {
+func (x *RunTimelineRequest) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*PlayTimelineRequest) ProtoMessage() {}
+func (*RunTimelineRequest) ProtoMessage() {}
 
-func (x *PlayTimelineRequest) ProtoReflect() protoreflect.Message {
+func (x *RunTimelineRequest) ProtoReflect() protoreflect.Message {
 	mi := &file_peerster_v1alpha_network_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -4778,55 +4778,55 @@ func (x *PlayTimelineRequest) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use PlayTimelineRequest.ProtoReflect.Descriptor instead.
-func (*PlayTimelineRequest) Descriptor() ([]byte, []int) {
+// Deprecated: Use RunTimelineRequest.ProtoReflect.Descriptor instead.
+func (*RunTimelineRequest) Descriptor() ([]byte, []int) {
 	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{59}
 }
 
-func (x *PlayTimelineRequest) GetNetwork() string {
+func (x *RunTimelineRequest) GetNetwork() string {
 	if x != nil {
 		return x.Network
 	}
 	return ""
 }
 
-func (x *PlayTimelineRequest) GetEntries() []*TimelineEntry {
+func (x *RunTimelineRequest) GetEntries() []*TimelineEntry {
 	if x != nil {
 		return x.Entries
 	}
 	return nil
 }
 
-func (x *PlayTimelineRequest) GetCheckWhenDue() bool {
+func (x *RunTimelineRequest) GetDeferValidation() bool {
 	if x != nil {
-		return x.CheckWhenDue
+		return x.DeferValidation
 	}
 	return false
 }
 
 // They are planned.
-type PlayTimelineResponse struct {
+type RunTimelineResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// When the last one is due, in the network's time.
-	End           *durationpb.Duration `protobuf:"bytes,1,opt,name=end,proto3" json:"end,omitempty"`
+	EndTime       *durationpb.Duration `protobuf:"bytes,1,opt,name=end_time,json=endTime,proto3" json:"end_time,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *PlayTimelineResponse) Reset() {
-	*x = PlayTimelineResponse{}
+func (x *RunTimelineResponse) Reset() {
+	*x = RunTimelineResponse{}
 	mi := &file_peerster_v1alpha_network_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *PlayTimelineResponse) String() string {
+func (x *RunTimelineResponse) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*PlayTimelineResponse) ProtoMessage() {}
+func (*RunTimelineResponse) ProtoMessage() {}
 
-func (x *PlayTimelineResponse) ProtoReflect() protoreflect.Message {
+func (x *RunTimelineResponse) ProtoReflect() protoreflect.Message {
 	mi := &file_peerster_v1alpha_network_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -4838,14 +4838,14 @@ func (x *PlayTimelineResponse) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use PlayTimelineResponse.ProtoReflect.Descriptor instead.
-func (*PlayTimelineResponse) Descriptor() ([]byte, []int) {
+// Deprecated: Use RunTimelineResponse.ProtoReflect.Descriptor instead.
+func (*RunTimelineResponse) Descriptor() ([]byte, []int) {
 	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{60}
 }
 
-func (x *PlayTimelineResponse) GetEnd() *durationpb.Duration {
+func (x *RunTimelineResponse) GetEndTime() *durationpb.Duration {
 	if x != nil {
-		return x.End
+		return x.EndTime
 	}
 	return nil
 }
@@ -4989,30 +4989,30 @@ func (*ConvergedCondition) Descriptor() ([]byte, []int) {
 }
 
 // Nodes that hold something.
-type VectorCondition struct {
+type DeliveredCondition struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Which; unset: all that are up.
 	Nodes *NodeSelection `protobuf:"bytes,1,opt,name=nodes,proto3" json:"nodes,omitempty"`
 	// What each of them must hold at least.
-	Origins       []*peersterv1.OriginStatus `protobuf:"bytes,2,rep,name=origins,proto3" json:"origins,omitempty"`
+	VersionVector []*peersterv1.VersionVectorEntry `protobuf:"bytes,2,rep,name=version_vector,json=versionVector,proto3" json:"version_vector,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *VectorCondition) Reset() {
-	*x = VectorCondition{}
+func (x *DeliveredCondition) Reset() {
+	*x = DeliveredCondition{}
 	mi := &file_peerster_v1alpha_network_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *VectorCondition) String() string {
+func (x *DeliveredCondition) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*VectorCondition) ProtoMessage() {}
+func (*DeliveredCondition) ProtoMessage() {}
 
-func (x *VectorCondition) ProtoReflect() protoreflect.Message {
+func (x *DeliveredCondition) ProtoReflect() protoreflect.Message {
 	mi := &file_peerster_v1alpha_network_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -5024,21 +5024,21 @@ func (x *VectorCondition) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use VectorCondition.ProtoReflect.Descriptor instead.
-func (*VectorCondition) Descriptor() ([]byte, []int) {
+// Deprecated: Use DeliveredCondition.ProtoReflect.Descriptor instead.
+func (*DeliveredCondition) Descriptor() ([]byte, []int) {
 	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{64}
 }
 
-func (x *VectorCondition) GetNodes() *NodeSelection {
+func (x *DeliveredCondition) GetNodes() *NodeSelection {
 	if x != nil {
 		return x.Nodes
 	}
 	return nil
 }
 
-func (x *VectorCondition) GetOrigins() []*peersterv1.OriginStatus {
+func (x *DeliveredCondition) GetVersionVector() []*peersterv1.VersionVectorEntry {
 	if x != nil {
-		return x.Origins
+		return x.VersionVector
 	}
 	return nil
 }
@@ -5049,7 +5049,7 @@ type EventCondition struct {
 	// What.
 	Filter *NetworkEventFilter `protobuf:"bytes,1,opt,name=filter,proto3" json:"filter,omitempty"`
 	// How many times; 0 means once.
-	Times         uint32 `protobuf:"varint,2,opt,name=times,proto3" json:"times,omitempty"`
+	Count         uint32 `protobuf:"varint,2,opt,name=count,proto3" json:"count,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5091,9 +5091,9 @@ func (x *EventCondition) GetFilter() *NetworkEventFilter {
 	return nil
 }
 
-func (x *EventCondition) GetTimes() uint32 {
+func (x *EventCondition) GetCount() uint32 {
 	if x != nil {
-		return x.Times
+		return x.Count
 	}
 	return 0
 }
@@ -5108,11 +5108,11 @@ type RunUntilRequest struct {
 	// Types that are valid to be assigned to Condition:
 	//
 	//	*RunUntilRequest_Converged
-	//	*RunUntilRequest_Vector
+	//	*RunUntilRequest_Delivered
 	//	*RunUntilRequest_Event
 	Condition isRunUntilRequest_Condition `protobuf_oneof:"condition"`
 	// How much time may pass; unset: an hour.
-	Limit         *durationpb.Duration `protobuf:"bytes,5,opt,name=limit,proto3" json:"limit,omitempty"`
+	Timeout       *durationpb.Duration `protobuf:"bytes,5,opt,name=timeout,proto3" json:"timeout,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5170,10 +5170,10 @@ func (x *RunUntilRequest) GetConverged() *ConvergedCondition {
 	return nil
 }
 
-func (x *RunUntilRequest) GetVector() *VectorCondition {
+func (x *RunUntilRequest) GetDelivered() *DeliveredCondition {
 	if x != nil {
-		if x, ok := x.Condition.(*RunUntilRequest_Vector); ok {
-			return x.Vector
+		if x, ok := x.Condition.(*RunUntilRequest_Delivered); ok {
+			return x.Delivered
 		}
 	}
 	return nil
@@ -5188,9 +5188,9 @@ func (x *RunUntilRequest) GetEvent() *EventCondition {
 	return nil
 }
 
-func (x *RunUntilRequest) GetLimit() *durationpb.Duration {
+func (x *RunUntilRequest) GetTimeout() *durationpb.Duration {
 	if x != nil {
-		return x.Limit
+		return x.Timeout
 	}
 	return nil
 }
@@ -5204,9 +5204,9 @@ type RunUntilRequest_Converged struct {
 	Converged *ConvergedCondition `protobuf:"bytes,2,opt,name=converged,proto3,oneof"`
 }
 
-type RunUntilRequest_Vector struct {
+type RunUntilRequest_Delivered struct {
 	// Nodes hold a vector.
-	Vector *VectorCondition `protobuf:"bytes,3,opt,name=vector,proto3,oneof"`
+	Delivered *DeliveredCondition `protobuf:"bytes,3,opt,name=delivered,proto3,oneof"`
 }
 
 type RunUntilRequest_Event struct {
@@ -5216,7 +5216,7 @@ type RunUntilRequest_Event struct {
 
 func (*RunUntilRequest_Converged) isRunUntilRequest_Condition() {}
 
-func (*RunUntilRequest_Vector) isRunUntilRequest_Condition() {}
+func (*RunUntilRequest_Delivered) isRunUntilRequest_Condition() {}
 
 func (*RunUntilRequest_Event) isRunUntilRequest_Condition() {}
 
@@ -5428,7 +5428,7 @@ type AwaitConvergedResponse struct {
 	// The network's time now.
 	Time *durationpb.Duration `protobuf:"bytes,1,opt,name=time,proto3" json:"time,omitempty"`
 	// What every such node holds, up to the last rumor with a text of each origin.
-	Origins       []*peersterv1.OriginStatus `protobuf:"bytes,2,rep,name=origins,proto3" json:"origins,omitempty"`
+	VersionVector []*peersterv1.VersionVectorEntry `protobuf:"bytes,2,rep,name=version_vector,json=versionVector,proto3" json:"version_vector,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5470,9 +5470,9 @@ func (x *AwaitConvergedResponse) GetTime() *durationpb.Duration {
 	return nil
 }
 
-func (x *AwaitConvergedResponse) GetOrigins() []*peersterv1.OriginStatus {
+func (x *AwaitConvergedResponse) GetVersionVector() []*peersterv1.VersionVectorEntry {
 	if x != nil {
-		return x.Origins
+		return x.VersionVector
 	}
 	return nil
 }
@@ -5555,10 +5555,10 @@ type WatchNetworkRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// To which network.
 	Network string `protobuf:"bytes,1,opt,name=network,proto3" json:"network,omitempty"`
-	// Begins after this event: `next` of an earlier response. Empty: with what happens after the subscription.
-	Next string `protobuf:"bytes,2,opt,name=next,proto3" json:"next,omitempty"`
-	// Without `next`: begins with the oldest event kept. After those of the past comes a response without events.
-	Beginning bool `protobuf:"varint,3,opt,name=beginning,proto3" json:"beginning,omitempty"`
+	// Begins after this event: `resume_token` of an earlier response. Empty: with what happens after the subscription.
+	ResumeToken string `protobuf:"bytes,2,opt,name=resume_token,json=resumeToken,proto3" json:"resume_token,omitempty"`
+	// Without `resume_token`: begins with the oldest event kept. After those of the past comes a response without events.
+	FromBeginning bool `protobuf:"varint,3,opt,name=from_beginning,json=fromBeginning,proto3" json:"from_beginning,omitempty"`
 	// Which events.
 	Filter *NetworkEventFilter `protobuf:"bytes,4,opt,name=filter,proto3" json:"filter,omitempty"`
 	// Sums in place of events, one per interval of the network's time; at least 1 ms. They begin now.
@@ -5604,16 +5604,16 @@ func (x *WatchNetworkRequest) GetNetwork() string {
 	return ""
 }
 
-func (x *WatchNetworkRequest) GetNext() string {
+func (x *WatchNetworkRequest) GetResumeToken() string {
 	if x != nil {
-		return x.Next
+		return x.ResumeToken
 	}
 	return ""
 }
 
-func (x *WatchNetworkRequest) GetBeginning() bool {
+func (x *WatchNetworkRequest) GetFromBeginning() bool {
 	if x != nil {
-		return x.Beginning
+		return x.FromBeginning
 	}
 	return false
 }
@@ -5637,15 +5637,15 @@ type WatchNetworkResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// What this response is.
 	//
-	// Types that are valid to be assigned to Item:
+	// Types that are valid to be assigned to Event:
 	//
 	//	*WatchNetworkResponse_Subscribed
-	//	*WatchNetworkResponse_Events
-	//	*WatchNetworkResponse_Missed
+	//	*WatchNetworkResponse_Batch
+	//	*WatchNetworkResponse_MissedEventCount
 	//	*WatchNetworkResponse_Aggregate
-	Item isWatchNetworkResponse_Item `protobuf_oneof:"item"`
+	Event isWatchNetworkResponse_Event `protobuf_oneof:"event"`
 	// Give it back to go on after this response.
-	Next          string `protobuf:"bytes,5,opt,name=next,proto3" json:"next,omitempty"`
+	ResumeToken   string `protobuf:"bytes,5,opt,name=resume_token,json=resumeToken,proto3" json:"resume_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5680,35 +5680,35 @@ func (*WatchNetworkResponse) Descriptor() ([]byte, []int) {
 	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{74}
 }
 
-func (x *WatchNetworkResponse) GetItem() isWatchNetworkResponse_Item {
+func (x *WatchNetworkResponse) GetEvent() isWatchNetworkResponse_Event {
 	if x != nil {
-		return x.Item
+		return x.Event
 	}
 	return nil
 }
 
 func (x *WatchNetworkResponse) GetSubscribed() *peersterv1.Subscribed {
 	if x != nil {
-		if x, ok := x.Item.(*WatchNetworkResponse_Subscribed); ok {
+		if x, ok := x.Event.(*WatchNetworkResponse_Subscribed); ok {
 			return x.Subscribed
 		}
 	}
 	return nil
 }
 
-func (x *WatchNetworkResponse) GetEvents() *NetworkEvents {
+func (x *WatchNetworkResponse) GetBatch() *NetworkEventBatch {
 	if x != nil {
-		if x, ok := x.Item.(*WatchNetworkResponse_Events); ok {
-			return x.Events
+		if x, ok := x.Event.(*WatchNetworkResponse_Batch); ok {
+			return x.Batch
 		}
 	}
 	return nil
 }
 
-func (x *WatchNetworkResponse) GetMissed() uint64 {
+func (x *WatchNetworkResponse) GetMissedEventCount() uint64 {
 	if x != nil {
-		if x, ok := x.Item.(*WatchNetworkResponse_Missed); ok {
-			return x.Missed
+		if x, ok := x.Event.(*WatchNetworkResponse_MissedEventCount); ok {
+			return x.MissedEventCount
 		}
 	}
 	return 0
@@ -5716,22 +5716,22 @@ func (x *WatchNetworkResponse) GetMissed() uint64 {
 
 func (x *WatchNetworkResponse) GetAggregate() *NetworkAggregate {
 	if x != nil {
-		if x, ok := x.Item.(*WatchNetworkResponse_Aggregate); ok {
+		if x, ok := x.Event.(*WatchNetworkResponse_Aggregate); ok {
 			return x.Aggregate
 		}
 	}
 	return nil
 }
 
-func (x *WatchNetworkResponse) GetNext() string {
+func (x *WatchNetworkResponse) GetResumeToken() string {
 	if x != nil {
-		return x.Next
+		return x.ResumeToken
 	}
 	return ""
 }
 
-type isWatchNetworkResponse_Item interface {
-	isWatchNetworkResponse_Item()
+type isWatchNetworkResponse_Event interface {
+	isWatchNetworkResponse_Event()
 }
 
 type WatchNetworkResponse_Subscribed struct {
@@ -5739,14 +5739,14 @@ type WatchNetworkResponse_Subscribed struct {
 	Subscribed *peersterv1.Subscribed `protobuf:"bytes,1,opt,name=subscribed,proto3,oneof"`
 }
 
-type WatchNetworkResponse_Events struct {
+type WatchNetworkResponse_Batch struct {
 	// Some events, in order.
-	Events *NetworkEvents `protobuf:"bytes,2,opt,name=events,proto3,oneof"`
+	Batch *NetworkEventBatch `protobuf:"bytes,2,opt,name=batch,proto3,oneof"`
 }
 
-type WatchNetworkResponse_Missed struct {
+type WatchNetworkResponse_MissedEventCount struct {
 	// So many events came too fast for this watcher; it goes on after them.
-	Missed uint64 `protobuf:"varint,3,opt,name=missed,proto3,oneof"`
+	MissedEventCount uint64 `protobuf:"varint,3,opt,name=missed_event_count,json=missedEventCount,proto3,oneof"`
 }
 
 type WatchNetworkResponse_Aggregate struct {
@@ -5754,16 +5754,16 @@ type WatchNetworkResponse_Aggregate struct {
 	Aggregate *NetworkAggregate `protobuf:"bytes,4,opt,name=aggregate,proto3,oneof"`
 }
 
-func (*WatchNetworkResponse_Subscribed) isWatchNetworkResponse_Item() {}
+func (*WatchNetworkResponse_Subscribed) isWatchNetworkResponse_Event() {}
 
-func (*WatchNetworkResponse_Events) isWatchNetworkResponse_Item() {}
+func (*WatchNetworkResponse_Batch) isWatchNetworkResponse_Event() {}
 
-func (*WatchNetworkResponse_Missed) isWatchNetworkResponse_Item() {}
+func (*WatchNetworkResponse_MissedEventCount) isWatchNetworkResponse_Event() {}
 
-func (*WatchNetworkResponse_Aggregate) isWatchNetworkResponse_Item() {}
+func (*WatchNetworkResponse_Aggregate) isWatchNetworkResponse_Event() {}
 
 // Some events.
-type NetworkEvents struct {
+type NetworkEventBatch struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// In order.
 	Events        []*NetworkEvent `protobuf:"bytes,1,rep,name=events,proto3" json:"events,omitempty"`
@@ -5771,20 +5771,20 @@ type NetworkEvents struct {
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *NetworkEvents) Reset() {
-	*x = NetworkEvents{}
+func (x *NetworkEventBatch) Reset() {
+	*x = NetworkEventBatch{}
 	mi := &file_peerster_v1alpha_network_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *NetworkEvents) String() string {
+func (x *NetworkEventBatch) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*NetworkEvents) ProtoMessage() {}
+func (*NetworkEventBatch) ProtoMessage() {}
 
-func (x *NetworkEvents) ProtoReflect() protoreflect.Message {
+func (x *NetworkEventBatch) ProtoReflect() protoreflect.Message {
 	mi := &file_peerster_v1alpha_network_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -5796,12 +5796,12 @@ func (x *NetworkEvents) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use NetworkEvents.ProtoReflect.Descriptor instead.
-func (*NetworkEvents) Descriptor() ([]byte, []int) {
+// Deprecated: Use NetworkEventBatch.ProtoReflect.Descriptor instead.
+func (*NetworkEventBatch) Descriptor() ([]byte, []int) {
 	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{75}
 }
 
-func (x *NetworkEvents) GetEvents() []*NetworkEvent {
+func (x *NetworkEventBatch) GetEvents() []*NetworkEvent {
 	if x != nil {
 		return x.Events
 	}
@@ -5812,14 +5812,14 @@ func (x *NetworkEvents) GetEvents() []*NetworkEvent {
 type NetworkEvent struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Its place among the network's events, from 1.
-	Number uint64 `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"`
+	Offset uint64 `protobuf:"varint,1,opt,name=offset,proto3" json:"offset,omitempty"`
 	// When, in the network's time.
 	Time *durationpb.Duration `protobuf:"bytes,2,opt,name=time,proto3" json:"time,omitempty"`
 	// Name of the node where: the sender of a datagram, one end of a link; empty for a fault.
 	Node string `protobuf:"bytes,3,opt,name=node,proto3" json:"node,omitempty"`
 	// What.
 	//
-	// Types that are valid to be assigned to What:
+	// Types that are valid to be assigned to Payload:
 	//
 	//	*NetworkEvent_Packet
 	//	*NetworkEvent_Accepted
@@ -5827,7 +5827,7 @@ type NetworkEvent struct {
 	//	*NetworkEvent_Link
 	//	*NetworkEvent_Fault
 	//	*NetworkEvent_Trace
-	What          isNetworkEvent_What `protobuf_oneof:"what"`
+	Payload       isNetworkEvent_Payload `protobuf_oneof:"payload"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5862,9 +5862,9 @@ func (*NetworkEvent) Descriptor() ([]byte, []int) {
 	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{76}
 }
 
-func (x *NetworkEvent) GetNumber() uint64 {
+func (x *NetworkEvent) GetOffset() uint64 {
 	if x != nil {
-		return x.Number
+		return x.Offset
 	}
 	return 0
 }
@@ -5883,16 +5883,16 @@ func (x *NetworkEvent) GetNode() string {
 	return ""
 }
 
-func (x *NetworkEvent) GetWhat() isNetworkEvent_What {
+func (x *NetworkEvent) GetPayload() isNetworkEvent_Payload {
 	if x != nil {
-		return x.What
+		return x.Payload
 	}
 	return nil
 }
 
 func (x *NetworkEvent) GetPacket() *PacketEvent {
 	if x != nil {
-		if x, ok := x.What.(*NetworkEvent_Packet); ok {
+		if x, ok := x.Payload.(*NetworkEvent_Packet); ok {
 			return x.Packet
 		}
 	}
@@ -5901,7 +5901,7 @@ func (x *NetworkEvent) GetPacket() *PacketEvent {
 
 func (x *NetworkEvent) GetAccepted() *AcceptedEvent {
 	if x != nil {
-		if x, ok := x.What.(*NetworkEvent_Accepted); ok {
+		if x, ok := x.Payload.(*NetworkEvent_Accepted); ok {
 			return x.Accepted
 		}
 	}
@@ -5910,7 +5910,7 @@ func (x *NetworkEvent) GetAccepted() *AcceptedEvent {
 
 func (x *NetworkEvent) GetChange() NodeChange {
 	if x != nil {
-		if x, ok := x.What.(*NetworkEvent_Change); ok {
+		if x, ok := x.Payload.(*NetworkEvent_Change); ok {
 			return x.Change
 		}
 	}
@@ -5919,7 +5919,7 @@ func (x *NetworkEvent) GetChange() NodeChange {
 
 func (x *NetworkEvent) GetLink() *LinkEvent {
 	if x != nil {
-		if x, ok := x.What.(*NetworkEvent_Link); ok {
+		if x, ok := x.Payload.(*NetworkEvent_Link); ok {
 			return x.Link
 		}
 	}
@@ -5928,7 +5928,7 @@ func (x *NetworkEvent) GetLink() *LinkEvent {
 
 func (x *NetworkEvent) GetFault() *FaultEvent {
 	if x != nil {
-		if x, ok := x.What.(*NetworkEvent_Fault); ok {
+		if x, ok := x.Payload.(*NetworkEvent_Fault); ok {
 			return x.Fault
 		}
 	}
@@ -5937,15 +5937,15 @@ func (x *NetworkEvent) GetFault() *FaultEvent {
 
 func (x *NetworkEvent) GetTrace() *peersterv1.TraceEvent {
 	if x != nil {
-		if x, ok := x.What.(*NetworkEvent_Trace); ok {
+		if x, ok := x.Payload.(*NetworkEvent_Trace); ok {
 			return x.Trace
 		}
 	}
 	return nil
 }
 
-type isNetworkEvent_What interface {
-	isNetworkEvent_What()
+type isNetworkEvent_Payload interface {
+	isNetworkEvent_Payload()
 }
 
 type NetworkEvent_Packet struct {
@@ -5978,17 +5978,17 @@ type NetworkEvent_Trace struct {
 	Trace *peersterv1.TraceEvent `protobuf:"bytes,9,opt,name=trace,proto3,oneof"`
 }
 
-func (*NetworkEvent_Packet) isNetworkEvent_What() {}
+func (*NetworkEvent_Packet) isNetworkEvent_Payload() {}
 
-func (*NetworkEvent_Accepted) isNetworkEvent_What() {}
+func (*NetworkEvent_Accepted) isNetworkEvent_Payload() {}
 
-func (*NetworkEvent_Change) isNetworkEvent_What() {}
+func (*NetworkEvent_Change) isNetworkEvent_Payload() {}
 
-func (*NetworkEvent_Link) isNetworkEvent_What() {}
+func (*NetworkEvent_Link) isNetworkEvent_Payload() {}
 
-func (*NetworkEvent_Fault) isNetworkEvent_What() {}
+func (*NetworkEvent_Fault) isNetworkEvent_Payload() {}
 
-func (*NetworkEvent_Trace) isNetworkEvent_What() {}
+func (*NetworkEvent_Trace) isNetworkEvent_Payload() {}
 
 // A datagram that left a node.
 type PacketEvent struct {
@@ -5998,7 +5998,7 @@ type PacketEvent struct {
 	// As in PacketCount.
 	Kind string `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"`
 	// Without headers.
-	Bytes uint32 `protobuf:"varint,3,opt,name=bytes,proto3" json:"bytes,omitempty"`
+	SizeBytes uint32 `protobuf:"varint,3,opt,name=size_bytes,json=sizeBytes,proto3" json:"size_bytes,omitempty"`
 	// The link drops it.
 	Lost bool `protobuf:"varint,4,opt,name=lost,proto3" json:"lost,omitempty"`
 	// How long it takes, where it is not lost; 0 where that is not known.
@@ -6051,9 +6051,9 @@ func (x *PacketEvent) GetKind() string {
 	return ""
 }
 
-func (x *PacketEvent) GetBytes() uint32 {
+func (x *PacketEvent) GetSizeBytes() uint32 {
 	if x != nil {
-		return x.Bytes
+		return x.SizeBytes
 	}
 	return 0
 }
@@ -6140,7 +6140,7 @@ func (x *AcceptedEvent) GetSender() string {
 type LinkEvent struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Name of the other end.
-	Other string `protobuf:"bytes,1,opt,name=other,proto3" json:"other,omitempty"`
+	Peer string `protobuf:"bytes,1,opt,name=peer,proto3" json:"peer,omitempty"`
 	// Whether it is there now.
 	Up            bool `protobuf:"varint,2,opt,name=up,proto3" json:"up,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -6177,9 +6177,9 @@ func (*LinkEvent) Descriptor() ([]byte, []int) {
 	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{79}
 }
 
-func (x *LinkEvent) GetOther() string {
+func (x *LinkEvent) GetPeer() string {
 	if x != nil {
-		return x.Other
+		return x.Peer
 	}
 	return ""
 }
@@ -6197,7 +6197,7 @@ type FaultEvent struct {
 	// Its id.
 	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	// Whether it is in force now.
-	InForce       bool `protobuf:"varint,2,opt,name=in_force,json=inForce,proto3" json:"in_force,omitempty"`
+	Active        bool `protobuf:"varint,2,opt,name=active,proto3" json:"active,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6239,9 +6239,9 @@ func (x *FaultEvent) GetId() string {
 	return ""
 }
 
-func (x *FaultEvent) GetInForce() bool {
+func (x *FaultEvent) GetActive() bool {
 	if x != nil {
-		return x.InForce
+		return x.Active
 	}
 	return false
 }
@@ -6252,9 +6252,9 @@ type PacketTotal struct {
 	// As in PacketCount.
 	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
 	// Datagrams sent.
-	Packets uint64 `protobuf:"varint,2,opt,name=packets,proto3" json:"packets,omitempty"`
+	PacketCount uint64 `protobuf:"varint,2,opt,name=packet_count,json=packetCount,proto3" json:"packet_count,omitempty"`
 	// Their bytes, without headers.
-	Bytes         uint64 `protobuf:"varint,3,opt,name=bytes,proto3" json:"bytes,omitempty"`
+	TotalBytes    uint64 `protobuf:"varint,3,opt,name=total_bytes,json=totalBytes,proto3" json:"total_bytes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6296,16 +6296,16 @@ func (x *PacketTotal) GetKind() string {
 	return ""
 }
 
-func (x *PacketTotal) GetPackets() uint64 {
+func (x *PacketTotal) GetPacketCount() uint64 {
 	if x != nil {
-		return x.Packets
+		return x.PacketCount
 	}
 	return 0
 }
 
-func (x *PacketTotal) GetBytes() uint64 {
+func (x *PacketTotal) GetTotalBytes() uint64 {
 	if x != nil {
-		return x.Bytes
+		return x.TotalBytes
 	}
 	return 0
 }
@@ -6314,23 +6314,23 @@ func (x *PacketTotal) GetBytes() uint64 {
 type NetworkAggregate struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The interval's beginning, in the network's time.
-	Begin *durationpb.Duration `protobuf:"bytes,1,opt,name=begin,proto3" json:"begin,omitempty"`
+	StartTime *durationpb.Duration `protobuf:"bytes,1,opt,name=start_time,json=startTime,proto3" json:"start_time,omitempty"`
 	// Its end.
-	End *durationpb.Duration `protobuf:"bytes,2,opt,name=end,proto3" json:"end,omitempty"`
+	EndTime *durationpb.Duration `protobuf:"bytes,2,opt,name=end_time,json=endTime,proto3" json:"end_time,omitempty"`
 	// By kind, only kinds that were seen.
 	Packets []*PacketTotal `protobuf:"bytes,3,rep,name=packets,proto3" json:"packets,omitempty"`
 	// Rumors published.
-	Published uint64 `protobuf:"varint,4,opt,name=published,proto3" json:"published,omitempty"`
+	PublishedCount uint64 `protobuf:"varint,4,opt,name=published_count,json=publishedCount,proto3" json:"published_count,omitempty"`
 	// Rumors that nodes accepted from others.
-	Deliveries uint64 `protobuf:"varint,5,opt,name=deliveries,proto3" json:"deliveries,omitempty"`
+	DeliveryCount uint64 `protobuf:"varint,5,opt,name=delivery_count,json=deliveryCount,proto3" json:"delivery_count,omitempty"`
 	// Changes of nodes, of links and of faults.
-	Changes uint64 `protobuf:"varint,6,opt,name=changes,proto3" json:"changes,omitempty"`
+	ChangeCount uint64 `protobuf:"varint,6,opt,name=change_count,json=changeCount,proto3" json:"change_count,omitempty"`
 	// Nodes up at its end.
-	NodesUp uint32 `protobuf:"varint,7,opt,name=nodes_up,json=nodesUp,proto3" json:"nodes_up,omitempty"`
+	UpNodeCount uint32 `protobuf:"varint,7,opt,name=up_node_count,json=upNodeCount,proto3" json:"up_node_count,omitempty"`
 	// Datagrams that the links dropped.
-	Lost          uint64 `protobuf:"varint,8,opt,name=lost,proto3" json:"lost,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	LostPacketCount uint64 `protobuf:"varint,8,opt,name=lost_packet_count,json=lostPacketCount,proto3" json:"lost_packet_count,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *NetworkAggregate) Reset() {
@@ -6363,16 +6363,16 @@ func (*NetworkAggregate) Descriptor() ([]byte, []int) {
 	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{82}
 }
 
-func (x *NetworkAggregate) GetBegin() *durationpb.Duration {
+func (x *NetworkAggregate) GetStartTime() *durationpb.Duration {
 	if x != nil {
-		return x.Begin
+		return x.StartTime
 	}
 	return nil
 }
 
-func (x *NetworkAggregate) GetEnd() *durationpb.Duration {
+func (x *NetworkAggregate) GetEndTime() *durationpb.Duration {
 	if x != nil {
-		return x.End
+		return x.EndTime
 	}
 	return nil
 }
@@ -6384,37 +6384,37 @@ func (x *NetworkAggregate) GetPackets() []*PacketTotal {
 	return nil
 }
 
-func (x *NetworkAggregate) GetPublished() uint64 {
+func (x *NetworkAggregate) GetPublishedCount() uint64 {
 	if x != nil {
-		return x.Published
+		return x.PublishedCount
 	}
 	return 0
 }
 
-func (x *NetworkAggregate) GetDeliveries() uint64 {
+func (x *NetworkAggregate) GetDeliveryCount() uint64 {
 	if x != nil {
-		return x.Deliveries
+		return x.DeliveryCount
 	}
 	return 0
 }
 
-func (x *NetworkAggregate) GetChanges() uint64 {
+func (x *NetworkAggregate) GetChangeCount() uint64 {
 	if x != nil {
-		return x.Changes
+		return x.ChangeCount
 	}
 	return 0
 }
 
-func (x *NetworkAggregate) GetNodesUp() uint32 {
+func (x *NetworkAggregate) GetUpNodeCount() uint32 {
 	if x != nil {
-		return x.NodesUp
+		return x.UpNodeCount
 	}
 	return 0
 }
 
-func (x *NetworkAggregate) GetLost() uint64 {
+func (x *NetworkAggregate) GetLostPacketCount() uint64 {
 	if x != nil {
-		return x.Lost
+		return x.LostPacketCount
 	}
 	return 0
 }
@@ -6544,11 +6544,11 @@ type ExplainResponse struct {
 	// No rumor is missing.
 	Converged bool `protobuf:"varint,1,opt,name=converged,proto3" json:"converged,omitempty"`
 	// In words: a line for each range of missing rumors and its obstacles.
-	Text string `protobuf:"bytes,2,opt,name=text,proto3" json:"text,omitempty"`
+	Description string `protobuf:"bytes,2,opt,name=description,proto3" json:"description,omitempty"`
 	// As data; of many the first 100.
 	Missing []*MissingRumors `protobuf:"bytes,3,rep,name=missing,proto3" json:"missing,omitempty"`
 	// How many there are.
-	TotalMissing  uint64 `protobuf:"varint,4,opt,name=total_missing,json=totalMissing,proto3" json:"total_missing,omitempty"`
+	MissingCount  uint64 `protobuf:"varint,4,opt,name=missing_count,json=missingCount,proto3" json:"missing_count,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6590,9 +6590,9 @@ func (x *ExplainResponse) GetConverged() bool {
 	return false
 }
 
-func (x *ExplainResponse) GetText() string {
+func (x *ExplainResponse) GetDescription() string {
 	if x != nil {
-		return x.Text
+		return x.Description
 	}
 	return ""
 }
@@ -6604,9 +6604,9 @@ func (x *ExplainResponse) GetMissing() []*MissingRumors {
 	return nil
 }
 
-func (x *ExplainResponse) GetTotalMissing() uint64 {
+func (x *ExplainResponse) GetMissingCount() uint64 {
 	if x != nil {
-		return x.TotalMissing
+		return x.MissingCount
 	}
 	return 0
 }
@@ -6619,13 +6619,13 @@ type MissingRumors struct {
 	// Name of the origin.
 	Origin string `protobuf:"bytes,2,opt,name=origin,proto3" json:"origin,omitempty"`
 	// The first missing id.
-	First uint32 `protobuf:"varint,3,opt,name=first,proto3" json:"first,omitempty"`
+	FirstId uint32 `protobuf:"varint,3,opt,name=first_id,json=firstId,proto3" json:"first_id,omitempty"`
 	// The last missing id.
-	Last uint32 `protobuf:"varint,4,opt,name=last,proto3" json:"last,omitempty"`
+	LastId uint32 `protobuf:"varint,4,opt,name=last_id,json=lastId,proto3" json:"last_id,omitempty"`
 	// Names of nodes that are up and hold the first one; of many the first 10.
-	Holders []string `protobuf:"bytes,5,rep,name=holders,proto3" json:"holders,omitempty"`
+	Replicas []string `protobuf:"bytes,5,rep,name=replicas,proto3" json:"replicas,omitempty"`
 	// How many nodes that are up hold it.
-	TotalHolders uint32 `protobuf:"varint,6,opt,name=total_holders,json=totalHolders,proto3" json:"total_holders,omitempty"`
+	ReplicaCount uint32 `protobuf:"varint,6,opt,name=replica_count,json=replicaCount,proto3" json:"replica_count,omitempty"`
 	// Why they are missing; of many the first 10.
 	Obstacles     []*Obstacle `protobuf:"bytes,7,rep,name=obstacles,proto3" json:"obstacles,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -6676,30 +6676,30 @@ func (x *MissingRumors) GetOrigin() string {
 	return ""
 }
 
-func (x *MissingRumors) GetFirst() uint32 {
+func (x *MissingRumors) GetFirstId() uint32 {
 	if x != nil {
-		return x.First
+		return x.FirstId
 	}
 	return 0
 }
 
-func (x *MissingRumors) GetLast() uint32 {
+func (x *MissingRumors) GetLastId() uint32 {
 	if x != nil {
-		return x.Last
+		return x.LastId
 	}
 	return 0
 }
 
-func (x *MissingRumors) GetHolders() []string {
+func (x *MissingRumors) GetReplicas() []string {
 	if x != nil {
-		return x.Holders
+		return x.Replicas
 	}
 	return nil
 }
 
-func (x *MissingRumors) GetTotalHolders() uint32 {
+func (x *MissingRumors) GetReplicaCount() uint32 {
 	if x != nil {
-		return x.TotalHolders
+		return x.ReplicaCount
 	}
 	return 0
 }
@@ -6717,12 +6717,12 @@ type Obstacle struct {
 	// Which reason.
 	Kind ObstacleKind `protobuf:"varint,1,opt,name=kind,proto3,enum=peerster.v1alpha.ObstacleKind" json:"kind,omitempty"`
 	// In words.
-	Text string `protobuf:"bytes,2,opt,name=text,proto3" json:"text,omitempty"`
+	Description string `protobuf:"bytes,2,opt,name=description,proto3" json:"description,omitempty"`
 	// The link that it is about, from the holder's side to the other.
 	Link *NetworkLink `protobuf:"bytes,3,opt,name=link,proto3" json:"link,omitempty"`
 	// The fault that it comes from.
-	Fault string `protobuf:"bytes,4,opt,name=fault,proto3" json:"fault,omitempty"`
-	// OBSTACLE_KIND_LOSSY: the share that is lost.
+	FaultId string `protobuf:"bytes,4,opt,name=fault_id,json=faultId,proto3" json:"fault_id,omitempty"`
+	// OBSTACLE_KIND_PACKET_LOSS: the share that is lost.
 	Loss float64 `protobuf:"fixed64,5,opt,name=loss,proto3" json:"loss,omitempty"`
 	// When anti-entropy is due at the end of the link that holds it, from now on; unset where it is not known.
 	NextAntiEntropy *durationpb.Duration `protobuf:"bytes,6,opt,name=next_anti_entropy,json=nextAntiEntropy,proto3" json:"next_anti_entropy,omitempty"`
@@ -6767,9 +6767,9 @@ func (x *Obstacle) GetKind() ObstacleKind {
 	return ObstacleKind_OBSTACLE_KIND_UNSPECIFIED
 }
 
-func (x *Obstacle) GetText() string {
+func (x *Obstacle) GetDescription() string {
 	if x != nil {
-		return x.Text
+		return x.Description
 	}
 	return ""
 }
@@ -6781,9 +6781,9 @@ func (x *Obstacle) GetLink() *NetworkLink {
 	return nil
 }
 
-func (x *Obstacle) GetFault() string {
+func (x *Obstacle) GetFaultId() string {
 	if x != nil {
-		return x.Fault
+		return x.FaultId
 	}
 	return ""
 }
@@ -6816,7 +6816,7 @@ type NetworkRumor struct {
 	// When, in the network's time; unset: that was not seen.
 	PublishTime *durationpb.Duration `protobuf:"bytes,5,opt,name=publish_time,json=publishTime,proto3" json:"publish_time,omitempty"`
 	// Nodes that are up and hold it.
-	Holders       uint32 `protobuf:"varint,6,opt,name=holders,proto3" json:"holders,omitempty"`
+	ReplicaCount  uint32 `protobuf:"varint,6,opt,name=replica_count,json=replicaCount,proto3" json:"replica_count,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6886,9 +6886,9 @@ func (x *NetworkRumor) GetPublishTime() *durationpb.Duration {
 	return nil
 }
 
-func (x *NetworkRumor) GetHolders() uint32 {
+func (x *NetworkRumor) GetReplicaCount() uint32 {
 	if x != nil {
-		return x.Holders
+		return x.ReplicaCount
 	}
 	return 0
 }
@@ -7168,7 +7168,7 @@ type RumorArrival struct {
 	// When, in the network's time; unset: it has not arrived.
 	Time *durationpb.Duration `protobuf:"bytes,3,opt,name=time,proto3" json:"time,omitempty"`
 	// Links on its way from the source; 0 also where that is not known.
-	Hops uint32 `protobuf:"varint,4,opt,name=hops,proto3" json:"hops,omitempty"`
+	HopCount uint32 `protobuf:"varint,4,opt,name=hop_count,json=hopCount,proto3" json:"hop_count,omitempty"`
 	// Lower bound of the time of arrival, by the links as they came and went; unset: there is no way.
 	EarliestTime  *durationpb.Duration `protobuf:"bytes,5,opt,name=earliest_time,json=earliestTime,proto3" json:"earliest_time,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -7226,9 +7226,9 @@ func (x *RumorArrival) GetTime() *durationpb.Duration {
 	return nil
 }
 
-func (x *RumorArrival) GetHops() uint32 {
+func (x *RumorArrival) GetHopCount() uint32 {
 	if x != nil {
-		return x.Hops
+		return x.HopCount
 	}
 	return 0
 }
@@ -7241,7 +7241,7 @@ func (x *RumorArrival) GetEarliestTime() *durationpb.Duration {
 }
 
 // Whose lines, and how many.
-type ListLinesRequest struct {
+type ListOutputLinesRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// In which network.
 	Network string `protobuf:"bytes,1,opt,name=network,proto3" json:"network,omitempty"`
@@ -7256,20 +7256,20 @@ type ListLinesRequest struct {
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *ListLinesRequest) Reset() {
-	*x = ListLinesRequest{}
+func (x *ListOutputLinesRequest) Reset() {
+	*x = ListOutputLinesRequest{}
 	mi := &file_peerster_v1alpha_network_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *ListLinesRequest) String() string {
+func (x *ListOutputLinesRequest) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*ListLinesRequest) ProtoMessage() {}
+func (*ListOutputLinesRequest) ProtoMessage() {}
 
-func (x *ListLinesRequest) ProtoReflect() protoreflect.Message {
+func (x *ListOutputLinesRequest) ProtoReflect() protoreflect.Message {
 	mi := &file_peerster_v1alpha_network_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -7281,33 +7281,33 @@ func (x *ListLinesRequest) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use ListLinesRequest.ProtoReflect.Descriptor instead.
-func (*ListLinesRequest) Descriptor() ([]byte, []int) {
+// Deprecated: Use ListOutputLinesRequest.ProtoReflect.Descriptor instead.
+func (*ListOutputLinesRequest) Descriptor() ([]byte, []int) {
 	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{94}
 }
 
-func (x *ListLinesRequest) GetNetwork() string {
+func (x *ListOutputLinesRequest) GetNetwork() string {
 	if x != nil {
 		return x.Network
 	}
 	return ""
 }
 
-func (x *ListLinesRequest) GetNode() string {
+func (x *ListOutputLinesRequest) GetNode() string {
 	if x != nil {
 		return x.Node
 	}
 	return ""
 }
 
-func (x *ListLinesRequest) GetLimit() uint32 {
+func (x *ListOutputLinesRequest) GetLimit() uint32 {
 	if x != nil {
 		return x.Limit
 	}
 	return 0
 }
 
-func (x *ListLinesRequest) GetNotable() bool {
+func (x *ListOutputLinesRequest) GetNotable() bool {
 	if x != nil {
 		return x.Notable
 	}
@@ -7315,7 +7315,7 @@ func (x *ListLinesRequest) GetNotable() bool {
 }
 
 // What a node has printed.
-type ListLinesResponse struct {
+type ListOutputLinesResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Oldest first, without line breaks. Of a process that was restarted: those since the restart.
 	Lines         []string `protobuf:"bytes,1,rep,name=lines,proto3" json:"lines,omitempty"`
@@ -7323,20 +7323,20 @@ type ListLinesResponse struct {
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *ListLinesResponse) Reset() {
-	*x = ListLinesResponse{}
+func (x *ListOutputLinesResponse) Reset() {
+	*x = ListOutputLinesResponse{}
 	mi := &file_peerster_v1alpha_network_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *ListLinesResponse) String() string {
+func (x *ListOutputLinesResponse) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*ListLinesResponse) ProtoMessage() {}
+func (*ListOutputLinesResponse) ProtoMessage() {}
 
-func (x *ListLinesResponse) ProtoReflect() protoreflect.Message {
+func (x *ListOutputLinesResponse) ProtoReflect() protoreflect.Message {
 	mi := &file_peerster_v1alpha_network_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -7348,12 +7348,12 @@ func (x *ListLinesResponse) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use ListLinesResponse.ProtoReflect.Descriptor instead.
-func (*ListLinesResponse) Descriptor() ([]byte, []int) {
+// Deprecated: Use ListOutputLinesResponse.ProtoReflect.Descriptor instead.
+func (*ListOutputLinesResponse) Descriptor() ([]byte, []int) {
 	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{95}
 }
 
-func (x *ListLinesResponse) GetLines() []string {
+func (x *ListOutputLinesResponse) GetLines() []string {
 	if x != nil {
 		return x.Lines
 	}
@@ -7499,7 +7499,7 @@ type RunResult struct {
 	// Requirements that nodes broke. Empty in virtual time, where no traffic is checked.
 	Violations []*Violation `protobuf:"bytes,3,rep,name=violations,proto3" json:"violations,omitempty"`
 	// For each requirement, how often it could have been broken and was not.
-	Checked map[string]uint64 `protobuf:"bytes,4,rep,name=checked,proto3" json:"checked,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
+	CheckCounts map[string]uint64 `protobuf:"bytes,4,rep,name=check_counts,json=checkCounts,proto3" json:"check_counts,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"varint,2,opt,name=value"`
 	// Why the machine was not fit to decide, in words. Empty: it was fit; it always is in virtual time.
 	MachineProblems []string `protobuf:"bytes,5,rep,name=machine_problems,json=machineProblems,proto3" json:"machine_problems,omitempty"`
 	unknownFields   protoimpl.UnknownFields
@@ -7557,9 +7557,9 @@ func (x *RunResult) GetViolations() []*Violation {
 	return nil
 }
 
-func (x *RunResult) GetChecked() map[string]uint64 {
+func (x *RunResult) GetCheckCounts() map[string]uint64 {
 	if x != nil {
-		return x.Checked
+		return x.CheckCounts
 	}
 	return nil
 }
@@ -7590,7 +7590,7 @@ type Violation struct {
 	Evidence []*Evidence `protobuf:"bytes,7,rep,name=evidence,proto3" json:"evidence,omitempty"`
 	// A few lines that the node printed around the last of these, oldest first; of a node in the server's process those that it would have
 	// printed.
-	Printed       []*PrintedLine `protobuf:"bytes,8,rep,name=printed,proto3" json:"printed,omitempty"`
+	OutputLines   []*OutputLine `protobuf:"bytes,8,rep,name=output_lines,json=outputLines,proto3" json:"output_lines,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7674,15 +7674,15 @@ func (x *Violation) GetEvidence() []*Evidence {
 	return nil
 }
 
-func (x *Violation) GetPrinted() []*PrintedLine {
+func (x *Violation) GetOutputLines() []*OutputLine {
 	if x != nil {
-		return x.Printed
+		return x.OutputLines
 	}
 	return nil
 }
 
 // A line that a node has printed.
-type PrintedLine struct {
+type OutputLine struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// When, in the network's time.
 	Time *durationpb.Duration `protobuf:"bytes,1,opt,name=time,proto3" json:"time,omitempty"`
@@ -7692,20 +7692,20 @@ type PrintedLine struct {
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *PrintedLine) Reset() {
-	*x = PrintedLine{}
+func (x *OutputLine) Reset() {
+	*x = OutputLine{}
 	mi := &file_peerster_v1alpha_network_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *PrintedLine) String() string {
+func (x *OutputLine) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*PrintedLine) ProtoMessage() {}
+func (*OutputLine) ProtoMessage() {}
 
-func (x *PrintedLine) ProtoReflect() protoreflect.Message {
+func (x *OutputLine) ProtoReflect() protoreflect.Message {
 	mi := &file_peerster_v1alpha_network_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -7717,19 +7717,19 @@ func (x *PrintedLine) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use PrintedLine.ProtoReflect.Descriptor instead.
-func (*PrintedLine) Descriptor() ([]byte, []int) {
+// Deprecated: Use OutputLine.ProtoReflect.Descriptor instead.
+func (*OutputLine) Descriptor() ([]byte, []int) {
 	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{100}
 }
 
-func (x *PrintedLine) GetTime() *durationpb.Duration {
+func (x *OutputLine) GetTime() *durationpb.Duration {
 	if x != nil {
 		return x.Time
 	}
 	return nil
 }
 
-func (x *PrintedLine) GetText() string {
+func (x *OutputLine) GetText() string {
 	if x != nil {
 		return x.Text
 	}
@@ -7748,7 +7748,7 @@ type Evidence struct {
 	// Its content in words.
 	Summary string `protobuf:"bytes,4,opt,name=summary,proto3" json:"summary,omitempty"`
 	// In hex, the first bytes of a long one.
-	Bytes         string `protobuf:"bytes,5,opt,name=bytes,proto3" json:"bytes,omitempty"`
+	PayloadHex    string `protobuf:"bytes,5,opt,name=payload_hex,json=payloadHex,proto3" json:"payload_hex,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7811,9 +7811,9 @@ func (x *Evidence) GetSummary() string {
 	return ""
 }
 
-func (x *Evidence) GetBytes() string {
+func (x *Evidence) GetPayloadHex() string {
 	if x != nil {
-		return x.Bytes
+		return x.PayloadHex
 	}
 	return ""
 }
@@ -7830,11 +7830,11 @@ type NetworkReport struct {
 	// Since then.
 	Time *durationpb.Duration `protobuf:"bytes,4,opt,name=time,proto3" json:"time,omitempty"`
 	// Nodes that are up.
-	Nodes uint32 `protobuf:"varint,5,opt,name=nodes,proto3" json:"nodes,omitempty"`
+	UpNodeCount uint32 `protobuf:"varint,5,opt,name=up_node_count,json=upNodeCount,proto3" json:"up_node_count,omitempty"`
 	// Rumors published.
-	Rumors uint64 `protobuf:"varint,6,opt,name=rumors,proto3" json:"rumors,omitempty"`
+	RumorCount uint64 `protobuf:"varint,6,opt,name=rumor_count,json=rumorCount,proto3" json:"rumor_count,omitempty"`
 	// Rumors that nodes accepted from others.
-	Deliveries uint64 `protobuf:"varint,7,opt,name=deliveries,proto3" json:"deliveries,omitempty"`
+	DeliveryCount uint64 `protobuf:"varint,7,opt,name=delivery_count,json=deliveryCount,proto3" json:"delivery_count,omitempty"`
 	// When shares of all pairs of a rumor and a running node were delivered, each measured from its rumor's publication.
 	Coverage []*CoverageTime `protobuf:"bytes,8,rep,name=coverage,proto3" json:"coverage,omitempty"`
 	// The share of these pairs that is missing.
@@ -7842,7 +7842,7 @@ type NetworkReport struct {
 	// Datagrams sent, by kind.
 	Packets []*PacketTotal `protobuf:"bytes,10,rep,name=packets,proto3" json:"packets,omitempty"`
 	// Datagrams that the links dropped.
-	Lost uint64 `protobuf:"varint,11,opt,name=lost,proto3" json:"lost,omitempty"`
+	LostPacketCount uint64 `protobuf:"varint,11,opt,name=lost_packet_count,json=lostPacketCount,proto3" json:"lost_packet_count,omitempty"`
 	// Datagrams per delivery. Without a delivery, this and whatever else is per delivery is infinite.
 	PacketsPerDelivery float64 `protobuf:"fixed64,12,opt,name=packets_per_delivery,json=packetsPerDelivery,proto3" json:"packets_per_delivery,omitempty"`
 	// Bytes per delivery, without headers.
@@ -7862,9 +7862,9 @@ type NetworkReport struct {
 	// Rumors sent per delivery. One datagram may have several.
 	RumorsPerDelivery float64 `protobuf:"fixed64,20,opt,name=rumors_per_delivery,json=rumorsPerDelivery,proto3" json:"rumors_per_delivery,omitempty"`
 	// Datagrams sent by the node that sent the most.
-	MostPacketsOfANode uint64 `protobuf:"varint,21,opt,name=most_packets_of_a_node,json=mostPacketsOfANode,proto3" json:"most_packets_of_a_node,omitempty"`
-	unknownFields      protoimpl.UnknownFields
-	sizeCache          protoimpl.SizeCache
+	MaxPacketsPerNode uint64 `protobuf:"varint,21,opt,name=max_packets_per_node,json=maxPacketsPerNode,proto3" json:"max_packets_per_node,omitempty"`
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *NetworkReport) Reset() {
@@ -7925,23 +7925,23 @@ func (x *NetworkReport) GetTime() *durationpb.Duration {
 	return nil
 }
 
-func (x *NetworkReport) GetNodes() uint32 {
+func (x *NetworkReport) GetUpNodeCount() uint32 {
 	if x != nil {
-		return x.Nodes
+		return x.UpNodeCount
 	}
 	return 0
 }
 
-func (x *NetworkReport) GetRumors() uint64 {
+func (x *NetworkReport) GetRumorCount() uint64 {
 	if x != nil {
-		return x.Rumors
+		return x.RumorCount
 	}
 	return 0
 }
 
-func (x *NetworkReport) GetDeliveries() uint64 {
+func (x *NetworkReport) GetDeliveryCount() uint64 {
 	if x != nil {
-		return x.Deliveries
+		return x.DeliveryCount
 	}
 	return 0
 }
@@ -7967,9 +7967,9 @@ func (x *NetworkReport) GetPackets() []*PacketTotal {
 	return nil
 }
 
-func (x *NetworkReport) GetLost() uint64 {
+func (x *NetworkReport) GetLostPacketCount() uint64 {
 	if x != nil {
-		return x.Lost
+		return x.LostPacketCount
 	}
 	return 0
 }
@@ -8037,9 +8037,9 @@ func (x *NetworkReport) GetRumorsPerDelivery() float64 {
 	return 0
 }
 
-func (x *NetworkReport) GetMostPacketsOfANode() uint64 {
+func (x *NetworkReport) GetMaxPacketsPerNode() uint64 {
 	if x != nil {
-		return x.MostPacketsOfANode
+		return x.MaxPacketsPerNode
 	}
 	return 0
 }
@@ -8048,7 +8048,7 @@ func (x *NetworkReport) GetMostPacketsOfANode() uint64 {
 type CoverageTime struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// 0 to 1.
-	Share float64 `protobuf:"fixed64,1,opt,name=share,proto3" json:"share,omitempty"`
+	Fraction float64 `protobuf:"fixed64,1,opt,name=fraction,proto3" json:"fraction,omitempty"`
 	// Unset: not yet.
 	Time          *durationpb.Duration `protobuf:"bytes,2,opt,name=time,proto3" json:"time,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -8085,9 +8085,9 @@ func (*CoverageTime) Descriptor() ([]byte, []int) {
 	return file_peerster_v1alpha_network_proto_rawDescGZIP(), []int{103}
 }
 
-func (x *CoverageTime) GetShare() float64 {
+func (x *CoverageTime) GetFraction() float64 {
 	if x != nil {
-		return x.Share
+		return x.Fraction
 	}
 	return 0
 }
@@ -8200,16 +8200,16 @@ func (x *GetReplayResponse) GetOmitted() []string {
 	return nil
 }
 
-// What makes a run in virtual time: CreateNetwork with `network`, then PlayTimeline with `commands` and `check_when_due`, and Advance to `end` give the
+// What makes a run in virtual time: CreateNetwork with `network`, then RunTimeline with `actions` and `defer_validation`, and Advance to `end_time` give the
 // same run.
 type Replay struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The network as it was asked for, with its seed.
 	Network *CreateNetworkRequest `protobuf:"bytes,1,opt,name=network,proto3" json:"network,omitempty"`
 	// What was done to it since, by time from its creation.
-	Commands []*TimelineEntry `protobuf:"bytes,2,rep,name=commands,proto3" json:"commands,omitempty"`
+	Actions []*TimelineEntry `protobuf:"bytes,2,rep,name=actions,proto3" json:"actions,omitempty"`
 	// How far it went, in the network's time.
-	End *durationpb.Duration `protobuf:"bytes,3,opt,name=end,proto3" json:"end,omitempty"`
+	EndTime *durationpb.Duration `protobuf:"bytes,3,opt,name=end_time,json=endTime,proto3" json:"end_time,omitempty"`
 	// Of the run up to then; empty: none was made.
 	Digest        string `protobuf:"bytes,4,opt,name=digest,proto3" json:"digest,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -8253,16 +8253,16 @@ func (x *Replay) GetNetwork() *CreateNetworkRequest {
 	return nil
 }
 
-func (x *Replay) GetCommands() []*TimelineEntry {
+func (x *Replay) GetActions() []*TimelineEntry {
 	if x != nil {
-		return x.Commands
+		return x.Actions
 	}
 	return nil
 }
 
-func (x *Replay) GetEnd() *durationpb.Duration {
+func (x *Replay) GetEndTime() *durationpb.Duration {
 	if x != nil {
-		return x.End
+		return x.EndTime
 	}
 	return nil
 }
@@ -8278,30 +8278,33 @@ var File_peerster_v1alpha_network_proto protoreflect.FileDescriptor
 
 const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\n" +
-	"\x1epeerster/v1alpha/network.proto\x12\x10peerster.v1alpha\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x16peerster/v1/node.proto\"\x9b\x03\n" +
+	"\x1epeerster/v1alpha/network.proto\x12\x10peerster.v1alpha\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\x1a\x16peerster/v1/node.proto\"\xe8\x03\n" +
 	"\aNetwork\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x127\n" +
 	"\x06engine\x18\x02 \x01(\x0e2\x1f.peerster.v1alpha.NetworkEngineR\x06engine\x12\x12\n" +
 	"\x04seed\x18\x03 \x01(\x04R\x04seed\x12-\n" +
 	"\x04time\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x04time\x12;\n" +
 	"\vcreate_time\x18\x05 \x01(\v2\x1a.google.protobuf.TimestampR\n" +
-	"createTime\x12\x14\n" +
-	"\x05nodes\x18\x06 \x01(\rR\x05nodes\x12\x19\n" +
-	"\bnodes_up\x18\a \x01(\rR\anodesUp\x12\x14\n" +
-	"\x05links\x18\b \x01(\x04R\x05links\x12\x16\n" +
-	"\x06faults\x18\t \x01(\rR\x06faults\x12\x18\n" +
-	"\aplanned\x18\n" +
-	" \x01(\rR\aplanned\x12\x14\n" +
+	"createTime\x12\x1d\n" +
+	"\n" +
+	"node_count\x18\x06 \x01(\rR\tnodeCount\x12\"\n" +
+	"\rup_node_count\x18\a \x01(\rR\vupNodeCount\x12\x1d\n" +
+	"\n" +
+	"link_count\x18\b \x01(\x04R\tlinkCount\x12,\n" +
+	"\x12active_fault_count\x18\t \x01(\rR\x10activeFaultCount\x124\n" +
+	"\x16scheduled_action_count\x18\n" +
+	" \x01(\rR\x14scheduledActionCount\x12\x14\n" +
 	"\x05speed\x18\v \x01(\x01R\x05speed\x12\x18\n" +
 	"\afailure\x18\f \x01(\tR\afailure\x12\x1a\n" +
-	"\bstrategy\x18\r \x01(\tR\bstrategy\"\xb0\x01\n" +
+	"\bstrategy\x18\r \x01(\tR\bstrategy\"\xb9\x01\n" +
 	"\vNetworkNode\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x121\n" +
 	"\x05state\x18\x02 \x01(\x0e2\x1b.peerster.v1alpha.NodeStateR\x05state\x12%\n" +
 	"\x0egossip_address\x18\x03 \x01(\tR\rgossipAddress\x12\x1d\n" +
 	"\n" +
-	"ui_address\x18\x04 \x01(\tR\tuiAddress\x12\x14\n" +
-	"\x05links\x18\x05 \x01(\rR\x05links\")\n" +
+	"ui_address\x18\x04 \x01(\tR\tuiAddress\x12\x1d\n" +
+	"\n" +
+	"link_count\x18\x05 \x01(\rR\tlinkCount\")\n" +
 	"\vNetworkLink\x12\f\n" +
 	"\x01a\x18\x01 \x01(\tR\x01a\x12\f\n" +
 	"\x01b\x18\x02 \x01(\tR\x01b\"M\n" +
@@ -8349,7 +8352,7 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\x05delay\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\x05delay\x12,\n" +
 	"\x12packets_per_second\x18\x02 \x01(\rR\x10packetsPerSecond\x12(\n" +
 	"\rqueue_packets\x18\x03 \x01(\rH\x00R\fqueuePackets\x88\x01\x01B\x10\n" +
-	"\x0e_queue_packets\"\xbc\x04\n" +
+	"\x0e_queue_packets\"\xca\x04\n" +
 	"\x05Fault\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12=\n" +
 	"\tselection\x18\x02 \x01(\v2\x1f.peerster.v1alpha.LinkSelectionR\tselection\x12\x14\n" +
@@ -8365,8 +8368,8 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\flink_failure\x18\t \x01(\v2\".peerster.v1alpha.LinkFailureFaultH\x00R\vlinkFailure\x121\n" +
 	"\x04slow\x18\n" +
 	" \x01(\v2\x1b.peerster.v1alpha.SlowFaultH\x00R\x04slow\x125\n" +
-	"\bduration\x18\v \x01(\v2\x19.google.protobuf.DurationR\bduration\x12\x12\n" +
-	"\x04text\x18\f \x01(\tR\x04textB\x06\n" +
+	"\bduration\x18\v \x01(\v2\x19.google.protobuf.DurationR\bduration\x12 \n" +
+	"\vdescription\x18\f \x01(\tR\vdescriptionB\x06\n" +
 	"\x04kind\"\xc6\x02\n" +
 	"\rProgramLimits\x12/\n" +
 	"\x05build\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\x05build\x12/\n" +
@@ -8407,23 +8410,22 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\x05links\x18\x01 \x03(\v2\x1d.peerster.v1alpha.NetworkLinkR\x05links\"V\n" +
 	"\fLinkSettings\x122\n" +
 	"\x05delay\x18\x01 \x01(\v2\x1c.peerster.v1alpha.DelayFaultR\x05delay\x12\x12\n" +
-	"\x04loss\x18\x02 \x01(\x01R\x04loss\"\xe6\a\n" +
+	"\x04loss\x18\x02 \x01(\x01R\x04loss\"\x80\b\n" +
 	"\x14CreateNetworkRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x127\n" +
 	"\x06engine\x18\x02 \x01(\x0e2\x1f.peerster.v1alpha.NetworkEngineR\x06engine\x12\x17\n" +
 	"\x04seed\x18\x03 \x01(\x04H\x01R\x04seed\x88\x01\x01\x128\n" +
 	"\btopology\x18\x04 \x01(\v2\x1a.peerster.v1alpha.TopologyH\x00R\btopology\x122\n" +
 	"\x05edges\x18\x05 \x01(\v2\x1a.peerster.v1alpha.EdgeListH\x00R\x05edges\x12\x1a\n" +
-	"\agraphml\x18\x06 \x01(\tH\x00R\agraphml\x12\x14\n" +
-	"\x04file\x18\a \x01(\tH\x00R\x04file\x12\x14\n" +
+	"\agraphml\x18\x06 \x01(\tH\x00R\agraphml\x12#\n" +
+	"\fnetwork_file\x18\a \x01(\tH\x00R\vnetworkFile\x12\x14\n" +
 	"\x05names\x18\b \x03(\tR\x05names\x12/\n" +
 	"\x05nodes\x18\t \x03(\v2\x19.peerster.v1alpha.NewNodeR\x05nodes\x12P\n" +
 	"\bsettings\x18\n" +
 	" \x03(\v24.peerster.v1alpha.CreateNetworkRequest.SettingsEntryR\bsettings\x12\x1a\n" +
 	"\bstrategy\x18\v \x01(\tR\bstrategy\x124\n" +
-	"\x05links\x18\f \x01(\v2\x1e.peerster.v1alpha.LinkSettingsR\x05links\x12\x1d\n" +
-	"\n" +
-	"keep_lines\x18\r \x01(\rR\tkeepLines\x12;\n" +
+	"\x05links\x18\f \x01(\v2\x1e.peerster.v1alpha.LinkSettingsR\x05links\x12(\n" +
+	"\x10max_output_lines\x18\r \x01(\rR\x0emaxOutputLines\x12;\n" +
 	"\aprogram\x18\x0e \x01(\v2!.peerster.v1alpha.ExternalProgramR\aprogram\x12G\n" +
 	"\x05files\x18\x0f \x03(\v21.peerster.v1alpha.CreateNetworkRequest.FilesEntryR\x05files\x12\x16\n" +
 	"\x06digest\x18\x10 \x01(\bR\x06digest\x12\x18\n" +
@@ -8552,7 +8554,7 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\x03ids\x18\x01 \x03(\tR\x03ids\"|\n" +
 	"\rRestartAction\x125\n" +
 	"\x05nodes\x18\x01 \x01(\v2\x1f.peerster.v1alpha.NodeSelectionR\x05nodes\x124\n" +
-	"\x06memory\x18\x02 \x01(\x0e2\x1c.peerster.v1alpha.NodeMemoryR\x06memory\"\xc3\x05\n" +
+	"\x06memory\x18\x02 \x01(\x0e2\x1c.peerster.v1alpha.NodeMemoryR\x06memory\"\xc2\x05\n" +
 	"\rTimelineEntry\x12)\n" +
 	"\x02at\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\x02at\x12/\n" +
 	"\x05fault\x18\x02 \x01(\v2\x17.peerster.v1alpha.FaultH\x00R\x05fault\x122\n" +
@@ -8567,32 +8569,32 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	" \x01(\v2\x1d.peerster.v1alpha.NetworkLinkH\x00R\x04link\x127\n" +
 	"\x06unlink\x18\v \x01(\v2\x1d.peerster.v1alpha.NetworkLinkH\x00R\x06unlink\x12;\n" +
 	"\apublish\x18\f \x01(\v2\x1f.peerster.v1alpha.PublishActionH\x00R\apublish\x12\x18\n" +
-	"\x06settle\x18\r \x01(\bH\x00R\x06settleB\t\n" +
-	"\acommand\"\x90\x01\n" +
-	"\x13PlayTimelineRequest\x12\x18\n" +
+	"\x06settle\x18\r \x01(\bH\x00R\x06settleB\b\n" +
+	"\x06action\"\x94\x01\n" +
+	"\x12RunTimelineRequest\x12\x18\n" +
 	"\anetwork\x18\x01 \x01(\tR\anetwork\x129\n" +
-	"\aentries\x18\x02 \x03(\v2\x1f.peerster.v1alpha.TimelineEntryR\aentries\x12$\n" +
-	"\x0echeck_when_due\x18\x03 \x01(\bR\fcheckWhenDue\"C\n" +
-	"\x14PlayTimelineResponse\x12+\n" +
-	"\x03end\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\x03end\"a\n" +
+	"\aentries\x18\x02 \x03(\v2\x1f.peerster.v1alpha.TimelineEntryR\aentries\x12)\n" +
+	"\x10defer_validation\x18\x03 \x01(\bR\x0fdeferValidation\"K\n" +
+	"\x13RunTimelineResponse\x124\n" +
+	"\bend_time\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\aendTime\"a\n" +
 	"\x0eAdvanceRequest\x12\x18\n" +
 	"\anetwork\x18\x01 \x01(\tR\anetwork\x125\n" +
 	"\bduration\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\bduration\"@\n" +
 	"\x0fAdvanceResponse\x12-\n" +
 	"\x04time\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\x04time\"\x14\n" +
-	"\x12ConvergedCondition\"}\n" +
-	"\x0fVectorCondition\x125\n" +
-	"\x05nodes\x18\x01 \x01(\v2\x1f.peerster.v1alpha.NodeSelectionR\x05nodes\x123\n" +
-	"\aorigins\x18\x02 \x03(\v2\x19.peerster.v1.OriginStatusR\aorigins\"d\n" +
+	"\x12ConvergedCondition\"\x93\x01\n" +
+	"\x12DeliveredCondition\x125\n" +
+	"\x05nodes\x18\x01 \x01(\v2\x1f.peerster.v1alpha.NodeSelectionR\x05nodes\x12F\n" +
+	"\x0eversion_vector\x18\x02 \x03(\v2\x1f.peerster.v1.VersionVectorEntryR\rversionVector\"d\n" +
 	"\x0eEventCondition\x12<\n" +
 	"\x06filter\x18\x01 \x01(\v2$.peerster.v1alpha.NetworkEventFilterR\x06filter\x12\x14\n" +
-	"\x05times\x18\x02 \x01(\rR\x05times\"\xa6\x02\n" +
+	"\x05count\x18\x02 \x01(\rR\x05count\"\xb3\x02\n" +
 	"\x0fRunUntilRequest\x12\x18\n" +
 	"\anetwork\x18\x01 \x01(\tR\anetwork\x12D\n" +
-	"\tconverged\x18\x02 \x01(\v2$.peerster.v1alpha.ConvergedConditionH\x00R\tconverged\x12;\n" +
-	"\x06vector\x18\x03 \x01(\v2!.peerster.v1alpha.VectorConditionH\x00R\x06vector\x128\n" +
-	"\x05event\x18\x04 \x01(\v2 .peerster.v1alpha.EventConditionH\x00R\x05event\x12/\n" +
-	"\x05limit\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\x05limitB\v\n" +
+	"\tconverged\x18\x02 \x01(\v2$.peerster.v1alpha.ConvergedConditionH\x00R\tconverged\x12D\n" +
+	"\tdelivered\x18\x03 \x01(\v2$.peerster.v1alpha.DeliveredConditionH\x00R\tdelivered\x128\n" +
+	"\x05event\x18\x04 \x01(\v2 .peerster.v1alpha.EventConditionH\x00R\x05event\x123\n" +
+	"\atimeout\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\atimeoutB\v\n" +
 	"\tcondition\"f\n" +
 	"\x10RunUntilResponse\x12#\n" +
 	"\rcondition_met\x18\x01 \x01(\bR\fconditionMet\x12-\n" +
@@ -8603,35 +8605,35 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\x10SetSpeedResponse\"f\n" +
 	"\x15AwaitConvergedRequest\x12\x18\n" +
 	"\anetwork\x18\x01 \x01(\tR\anetwork\x123\n" +
-	"\atimeout\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\atimeout\"|\n" +
+	"\atimeout\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\atimeout\"\x8f\x01\n" +
 	"\x16AwaitConvergedResponse\x12-\n" +
-	"\x04time\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\x04time\x123\n" +
-	"\aorigins\x18\x02 \x03(\v2\x19.peerster.v1.OriginStatusR\aorigins\"\xb5\x01\n" +
+	"\x04time\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\x04time\x12F\n" +
+	"\x0eversion_vector\x18\x02 \x03(\v2\x1f.peerster.v1.VersionVectorEntryR\rversionVector\"\xb5\x01\n" +
 	"\x12NetworkEventFilter\x12\x14\n" +
 	"\x05nodes\x18\x01 \x03(\tR\x05nodes\x128\n" +
 	"\x05kinds\x18\x02 \x03(\x0e2\".peerster.v1alpha.NetworkEventKindR\x05kinds\x127\n" +
 	"\vtrace_kinds\x18\x03 \x03(\x0e2\x16.peerster.v1.EventKindR\n" +
 	"traceKinds\x12\x16\n" +
-	"\x06origin\x18\x04 \x01(\tR\x06origin\"\xe9\x01\n" +
+	"\x06origin\x18\x04 \x01(\tR\x06origin\"\x81\x02\n" +
 	"\x13WatchNetworkRequest\x12\x18\n" +
-	"\anetwork\x18\x01 \x01(\tR\anetwork\x12\x12\n" +
-	"\x04next\x18\x02 \x01(\tR\x04next\x12\x1c\n" +
-	"\tbeginning\x18\x03 \x01(\bR\tbeginning\x12<\n" +
+	"\anetwork\x18\x01 \x01(\tR\anetwork\x12!\n" +
+	"\fresume_token\x18\x02 \x01(\tR\vresumeToken\x12%\n" +
+	"\x0efrom_beginning\x18\x03 \x01(\bR\rfromBeginning\x12<\n" +
 	"\x06filter\x18\x04 \x01(\v2$.peerster.v1alpha.NetworkEventFilterR\x06filter\x12H\n" +
-	"\x12aggregate_interval\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\x11aggregateInterval\"\x86\x02\n" +
+	"\x12aggregate_interval\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\x11aggregateInterval\"\xae\x02\n" +
 	"\x14WatchNetworkResponse\x129\n" +
 	"\n" +
 	"subscribed\x18\x01 \x01(\v2\x17.peerster.v1.SubscribedH\x00R\n" +
-	"subscribed\x129\n" +
-	"\x06events\x18\x02 \x01(\v2\x1f.peerster.v1alpha.NetworkEventsH\x00R\x06events\x12\x18\n" +
-	"\x06missed\x18\x03 \x01(\x04H\x00R\x06missed\x12B\n" +
-	"\taggregate\x18\x04 \x01(\v2\".peerster.v1alpha.NetworkAggregateH\x00R\taggregate\x12\x12\n" +
-	"\x04next\x18\x05 \x01(\tR\x04nextB\x06\n" +
-	"\x04item\"G\n" +
-	"\rNetworkEvents\x126\n" +
-	"\x06events\x18\x01 \x03(\v2\x1e.peerster.v1alpha.NetworkEventR\x06events\"\xbb\x03\n" +
+	"subscribed\x12;\n" +
+	"\x05batch\x18\x02 \x01(\v2#.peerster.v1alpha.NetworkEventBatchH\x00R\x05batch\x12.\n" +
+	"\x12missed_event_count\x18\x03 \x01(\x04H\x00R\x10missedEventCount\x12B\n" +
+	"\taggregate\x18\x04 \x01(\v2\".peerster.v1alpha.NetworkAggregateH\x00R\taggregate\x12!\n" +
+	"\fresume_token\x18\x05 \x01(\tR\vresumeTokenB\a\n" +
+	"\x05event\"K\n" +
+	"\x11NetworkEventBatch\x126\n" +
+	"\x06events\x18\x01 \x03(\v2\x1e.peerster.v1alpha.NetworkEventR\x06events\"\xbe\x03\n" +
 	"\fNetworkEvent\x12\x16\n" +
-	"\x06number\x18\x01 \x01(\x04R\x06number\x12-\n" +
+	"\x06offset\x18\x01 \x01(\x04R\x06offset\x12-\n" +
 	"\x04time\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x04time\x12\x12\n" +
 	"\x04node\x18\x03 \x01(\tR\x04node\x127\n" +
 	"\x06packet\x18\x04 \x01(\v2\x1d.peerster.v1alpha.PacketEventH\x00R\x06packet\x12=\n" +
@@ -8639,74 +8641,75 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\x06change\x18\x06 \x01(\x0e2\x1c.peerster.v1alpha.NodeChangeH\x00R\x06change\x121\n" +
 	"\x04link\x18\a \x01(\v2\x1b.peerster.v1alpha.LinkEventH\x00R\x04link\x124\n" +
 	"\x05fault\x18\b \x01(\v2\x1c.peerster.v1alpha.FaultEventH\x00R\x05fault\x12/\n" +
-	"\x05trace\x18\t \x01(\v2\x17.peerster.v1.TraceEventH\x00R\x05traceB\x06\n" +
-	"\x04what\"\x98\x01\n" +
+	"\x05trace\x18\t \x01(\v2\x17.peerster.v1.TraceEventH\x00R\x05traceB\t\n" +
+	"\apayload\"\xa1\x01\n" +
 	"\vPacketEvent\x12\x1a\n" +
 	"\breceiver\x18\x01 \x01(\tR\breceiver\x12\x12\n" +
-	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x14\n" +
-	"\x05bytes\x18\x03 \x01(\rR\x05bytes\x12\x12\n" +
+	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x1d\n" +
+	"\n" +
+	"size_bytes\x18\x03 \x01(\rR\tsizeBytes\x12\x12\n" +
 	"\x04lost\x18\x04 \x01(\bR\x04lost\x12/\n" +
 	"\x05delay\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\x05delay\"O\n" +
 	"\rAcceptedEvent\x12\x16\n" +
 	"\x06origin\x18\x01 \x01(\tR\x06origin\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\rR\x02id\x12\x16\n" +
-	"\x06sender\x18\x03 \x01(\tR\x06sender\"1\n" +
-	"\tLinkEvent\x12\x14\n" +
-	"\x05other\x18\x01 \x01(\tR\x05other\x12\x0e\n" +
-	"\x02up\x18\x02 \x01(\bR\x02up\"7\n" +
+	"\x06sender\x18\x03 \x01(\tR\x06sender\"/\n" +
+	"\tLinkEvent\x12\x12\n" +
+	"\x04peer\x18\x01 \x01(\tR\x04peer\x12\x0e\n" +
+	"\x02up\x18\x02 \x01(\bR\x02up\"4\n" +
 	"\n" +
 	"FaultEvent\x12\x0e\n" +
-	"\x02id\x18\x01 \x01(\tR\x02id\x12\x19\n" +
-	"\bin_force\x18\x02 \x01(\bR\ainForce\"Q\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
+	"\x06active\x18\x02 \x01(\bR\x06active\"e\n" +
 	"\vPacketTotal\x12\x12\n" +
-	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x18\n" +
-	"\apackets\x18\x02 \x01(\x04R\apackets\x12\x14\n" +
-	"\x05bytes\x18\x03 \x01(\x04R\x05bytes\"\xb0\x02\n" +
-	"\x10NetworkAggregate\x12/\n" +
-	"\x05begin\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\x05begin\x12+\n" +
-	"\x03end\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x03end\x127\n" +
-	"\apackets\x18\x03 \x03(\v2\x1d.peerster.v1alpha.PacketTotalR\apackets\x12\x1c\n" +
-	"\tpublished\x18\x04 \x01(\x04R\tpublished\x12\x1e\n" +
+	"\x04kind\x18\x01 \x01(\tR\x04kind\x12!\n" +
+	"\fpacket_count\x18\x02 \x01(\x04R\vpacketCount\x12\x1f\n" +
+	"\vtotal_bytes\x18\x03 \x01(\x04R\n" +
+	"totalBytes\"\xfe\x02\n" +
+	"\x10NetworkAggregate\x128\n" +
 	"\n" +
-	"deliveries\x18\x05 \x01(\x04R\n" +
-	"deliveries\x12\x18\n" +
-	"\achanges\x18\x06 \x01(\x04R\achanges\x12\x19\n" +
-	"\bnodes_up\x18\a \x01(\rR\anodesUp\x12\x12\n" +
-	"\x04lost\x18\b \x01(\x04R\x04lost\"I\n" +
+	"start_time\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\tstartTime\x124\n" +
+	"\bend_time\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\aendTime\x127\n" +
+	"\apackets\x18\x03 \x03(\v2\x1d.peerster.v1alpha.PacketTotalR\apackets\x12'\n" +
+	"\x0fpublished_count\x18\x04 \x01(\x04R\x0epublishedCount\x12%\n" +
+	"\x0edelivery_count\x18\x05 \x01(\x04R\rdeliveryCount\x12!\n" +
+	"\fchange_count\x18\x06 \x01(\x04R\vchangeCount\x12\"\n" +
+	"\rup_node_count\x18\a \x01(\rR\vupNodeCount\x12*\n" +
+	"\x11lost_packet_count\x18\b \x01(\x04R\x0flostPacketCount\"I\n" +
 	"\vRumorAtNode\x12\x16\n" +
 	"\x06origin\x18\x01 \x01(\tR\x06origin\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\rR\x02id\x12\x12\n" +
 	"\x04node\x18\x03 \x01(\tR\x04node\"_\n" +
 	"\x0eExplainRequest\x12\x18\n" +
 	"\anetwork\x18\x01 \x01(\tR\anetwork\x123\n" +
-	"\x05rumor\x18\x02 \x01(\v2\x1d.peerster.v1alpha.RumorAtNodeR\x05rumor\"\xa3\x01\n" +
+	"\x05rumor\x18\x02 \x01(\v2\x1d.peerster.v1alpha.RumorAtNodeR\x05rumor\"\xb1\x01\n" +
 	"\x0fExplainResponse\x12\x1c\n" +
-	"\tconverged\x18\x01 \x01(\bR\tconverged\x12\x12\n" +
-	"\x04text\x18\x02 \x01(\tR\x04text\x129\n" +
+	"\tconverged\x18\x01 \x01(\bR\tconverged\x12 \n" +
+	"\vdescription\x18\x02 \x01(\tR\vdescription\x129\n" +
 	"\amissing\x18\x03 \x03(\v2\x1f.peerster.v1alpha.MissingRumorsR\amissing\x12#\n" +
-	"\rtotal_missing\x18\x04 \x01(\x04R\ftotalMissing\"\xde\x01\n" +
+	"\rmissing_count\x18\x04 \x01(\x04R\fmissingCount\"\xea\x01\n" +
 	"\rMissingRumors\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x16\n" +
-	"\x06origin\x18\x02 \x01(\tR\x06origin\x12\x14\n" +
-	"\x05first\x18\x03 \x01(\rR\x05first\x12\x12\n" +
-	"\x04last\x18\x04 \x01(\rR\x04last\x12\x18\n" +
-	"\aholders\x18\x05 \x03(\tR\aholders\x12#\n" +
-	"\rtotal_holders\x18\x06 \x01(\rR\ftotalHolders\x128\n" +
-	"\tobstacles\x18\a \x03(\v2\x1a.peerster.v1alpha.ObstacleR\tobstacles\"\xf6\x01\n" +
+	"\x06origin\x18\x02 \x01(\tR\x06origin\x12\x19\n" +
+	"\bfirst_id\x18\x03 \x01(\rR\afirstId\x12\x17\n" +
+	"\alast_id\x18\x04 \x01(\rR\x06lastId\x12\x1a\n" +
+	"\breplicas\x18\x05 \x03(\tR\breplicas\x12#\n" +
+	"\rreplica_count\x18\x06 \x01(\rR\freplicaCount\x128\n" +
+	"\tobstacles\x18\a \x03(\v2\x1a.peerster.v1alpha.ObstacleR\tobstacles\"\x89\x02\n" +
 	"\bObstacle\x122\n" +
-	"\x04kind\x18\x01 \x01(\x0e2\x1e.peerster.v1alpha.ObstacleKindR\x04kind\x12\x12\n" +
-	"\x04text\x18\x02 \x01(\tR\x04text\x121\n" +
-	"\x04link\x18\x03 \x01(\v2\x1d.peerster.v1alpha.NetworkLinkR\x04link\x12\x14\n" +
-	"\x05fault\x18\x04 \x01(\tR\x05fault\x12\x12\n" +
+	"\x04kind\x18\x01 \x01(\x0e2\x1e.peerster.v1alpha.ObstacleKindR\x04kind\x12 \n" +
+	"\vdescription\x18\x02 \x01(\tR\vdescription\x121\n" +
+	"\x04link\x18\x03 \x01(\v2\x1d.peerster.v1alpha.NetworkLinkR\x04link\x12\x19\n" +
+	"\bfault_id\x18\x04 \x01(\tR\afaultId\x12\x12\n" +
 	"\x04loss\x18\x05 \x01(\x01R\x04loss\x12E\n" +
-	"\x11next_anti_entropy\x18\x06 \x01(\v2\x19.google.protobuf.DurationR\x0fnextAntiEntropy\"\xb6\x01\n" +
+	"\x11next_anti_entropy\x18\x06 \x01(\v2\x19.google.protobuf.DurationR\x0fnextAntiEntropy\"\xc1\x01\n" +
 	"\fNetworkRumor\x12\x16\n" +
 	"\x06origin\x18\x01 \x01(\tR\x06origin\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\rR\x02id\x12\x12\n" +
 	"\x04node\x18\x03 \x01(\tR\x04node\x12\x12\n" +
 	"\x04text\x18\x04 \x01(\tR\x04text\x12<\n" +
-	"\fpublish_time\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\vpublishTime\x12\x18\n" +
-	"\aholders\x18\x06 \x01(\rR\aholders\"i\n" +
+	"\fpublish_time\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\vpublishTime\x12#\n" +
+	"\rreplica_count\x18\x06 \x01(\rR\freplicaCount\"i\n" +
 	"\x11ListRumorsRequest\x12\x18\n" +
 	"\anetwork\x18\x01 \x01(\tR\anetwork\x12\x1b\n" +
 	"\tpage_size\x18\x02 \x01(\x05R\bpageSize\x12\x1d\n" +
@@ -8725,19 +8728,19 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\x10GetRumorResponse\x124\n" +
 	"\x05rumor\x18\x01 \x01(\v2\x1e.peerster.v1alpha.NetworkRumorR\x05rumor\x12:\n" +
 	"\barrivals\x18\x02 \x03(\v2\x1e.peerster.v1alpha.RumorArrivalR\barrivals\x12&\n" +
-	"\x0fnext_page_token\x18\x03 \x01(\tR\rnextPageToken\"\xbd\x01\n" +
+	"\x0fnext_page_token\x18\x03 \x01(\tR\rnextPageToken\"\xc6\x01\n" +
 	"\fRumorArrival\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x16\n" +
 	"\x06sender\x18\x02 \x01(\tR\x06sender\x12-\n" +
-	"\x04time\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x04time\x12\x12\n" +
-	"\x04hops\x18\x04 \x01(\rR\x04hops\x12>\n" +
-	"\rearliest_time\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\fearliestTime\"p\n" +
-	"\x10ListLinesRequest\x12\x18\n" +
+	"\x04time\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x04time\x12\x1b\n" +
+	"\thop_count\x18\x04 \x01(\rR\bhopCount\x12>\n" +
+	"\rearliest_time\x18\x05 \x01(\v2\x19.google.protobuf.DurationR\fearliestTime\"v\n" +
+	"\x16ListOutputLinesRequest\x12\x18\n" +
 	"\anetwork\x18\x01 \x01(\tR\anetwork\x12\x12\n" +
 	"\x04node\x18\x02 \x01(\tR\x04node\x12\x14\n" +
 	"\x05limit\x18\x03 \x01(\rR\x05limit\x12\x18\n" +
-	"\anotable\x18\x04 \x01(\bR\anotable\")\n" +
-	"\x11ListLinesResponse\x12\x14\n" +
+	"\anotable\x18\x04 \x01(\bR\anotable\"/\n" +
+	"\x17ListOutputLinesResponse\x12\x14\n" +
 	"\x05lines\x18\x01 \x03(\tR\x05lines\"H\n" +
 	"\x10GetReportRequest\x12\x18\n" +
 	"\anetwork\x18\x01 \x01(\tR\anetwork\x12\x1a\n" +
@@ -8746,18 +8749,18 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\x06report\x18\x01 \x01(\v2\x1f.peerster.v1alpha.NetworkReportR\x06report\x12\x12\n" +
 	"\x04json\x18\x02 \x01(\tR\x04json\x123\n" +
 	"\x06result\x18\x03 \x01(\v2\x1b.peerster.v1alpha.RunResultR\x06result\x12\x16\n" +
-	"\x06digest\x18\x04 \x01(\tR\x06digest\"\xc2\x02\n" +
+	"\x06digest\x18\x04 \x01(\tR\x06digest\"\xd3\x02\n" +
 	"\tRunResult\x123\n" +
 	"\aoutcome\x18\x01 \x01(\x0e2\x19.peerster.v1alpha.OutcomeR\aoutcome\x12\x18\n" +
 	"\areasons\x18\x02 \x03(\tR\areasons\x12;\n" +
 	"\n" +
 	"violations\x18\x03 \x03(\v2\x1b.peerster.v1alpha.ViolationR\n" +
-	"violations\x12B\n" +
-	"\achecked\x18\x04 \x03(\v2(.peerster.v1alpha.RunResult.CheckedEntryR\achecked\x12)\n" +
-	"\x10machine_problems\x18\x05 \x03(\tR\x0fmachineProblems\x1a:\n" +
-	"\fCheckedEntry\x12\x10\n" +
+	"violations\x12O\n" +
+	"\fcheck_counts\x18\x04 \x03(\v2,.peerster.v1alpha.RunResult.CheckCountsEntryR\vcheckCounts\x12)\n" +
+	"\x10machine_problems\x18\x05 \x03(\tR\x0fmachineProblems\x1a>\n" +
+	"\x10CheckCountsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01\"\xb7\x02\n" +
+	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01\"\xbf\x02\n" +
 	"\tViolation\x12 \n" +
 	"\vrequirement\x18\x01 \x01(\tR\vrequirement\x12\x1c\n" +
 	"\tstatement\x18\x02 \x01(\tR\tstatement\x12\x12\n" +
@@ -8765,32 +8768,33 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\x04time\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x04time\x12 \n" +
 	"\vdescription\x18\x05 \x01(\tR\vdescription\x12\x14\n" +
 	"\x05count\x18\x06 \x01(\rR\x05count\x126\n" +
-	"\bevidence\x18\a \x03(\v2\x1a.peerster.v1alpha.EvidenceR\bevidence\x127\n" +
-	"\aprinted\x18\b \x03(\v2\x1d.peerster.v1alpha.PrintedLineR\aprinted\"P\n" +
-	"\vPrintedLine\x12-\n" +
+	"\bevidence\x18\a \x03(\v2\x1a.peerster.v1alpha.EvidenceR\bevidence\x12?\n" +
+	"\foutput_lines\x18\b \x03(\v2\x1c.peerster.v1alpha.OutputLineR\voutputLines\"O\n" +
+	"\n" +
+	"OutputLine\x12-\n" +
 	"\x04time\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\x04time\x12\x12\n" +
-	"\x04text\x18\x02 \x01(\tR\x04text\"\x9d\x01\n" +
+	"\x04text\x18\x02 \x01(\tR\x04text\"\xa8\x01\n" +
 	"\bEvidence\x12-\n" +
 	"\x04time\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\x04time\x12\x16\n" +
 	"\x06sender\x18\x02 \x01(\tR\x06sender\x12\x1a\n" +
 	"\breceiver\x18\x03 \x01(\tR\breceiver\x12\x18\n" +
-	"\asummary\x18\x04 \x01(\tR\asummary\x12\x14\n" +
-	"\x05bytes\x18\x05 \x01(\tR\x05bytes\"\xfc\x06\n" +
+	"\asummary\x18\x04 \x01(\tR\asummary\x12\x1f\n" +
+	"\vpayload_hex\x18\x05 \x01(\tR\n" +
+	"payloadHex\"\xaf\a\n" +
 	"\rNetworkReport\x12\x18\n" +
 	"\aversion\x18\x01 \x01(\tR\aversion\x12\x12\n" +
 	"\x04seed\x18\x02 \x01(\x04R\x04seed\x127\n" +
 	"\x06engine\x18\x03 \x01(\x0e2\x1f.peerster.v1alpha.NetworkEngineR\x06engine\x12-\n" +
-	"\x04time\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x04time\x12\x14\n" +
-	"\x05nodes\x18\x05 \x01(\rR\x05nodes\x12\x16\n" +
-	"\x06rumors\x18\x06 \x01(\x04R\x06rumors\x12\x1e\n" +
-	"\n" +
-	"deliveries\x18\a \x01(\x04R\n" +
-	"deliveries\x12:\n" +
+	"\x04time\x18\x04 \x01(\v2\x19.google.protobuf.DurationR\x04time\x12\"\n" +
+	"\rup_node_count\x18\x05 \x01(\rR\vupNodeCount\x12\x1f\n" +
+	"\vrumor_count\x18\x06 \x01(\x04R\n" +
+	"rumorCount\x12%\n" +
+	"\x0edelivery_count\x18\a \x01(\x04R\rdeliveryCount\x12:\n" +
 	"\bcoverage\x18\b \x03(\v2\x1e.peerster.v1alpha.CoverageTimeR\bcoverage\x12\x18\n" +
 	"\aresidue\x18\t \x01(\x01R\aresidue\x127\n" +
 	"\apackets\x18\n" +
-	" \x03(\v2\x1d.peerster.v1alpha.PacketTotalR\apackets\x12\x12\n" +
-	"\x04lost\x18\v \x01(\x04R\x04lost\x120\n" +
+	" \x03(\v2\x1d.peerster.v1alpha.PacketTotalR\apackets\x12*\n" +
+	"\x11lost_packet_count\x18\v \x01(\x04R\x0flostPacketCount\x120\n" +
 	"\x14packets_per_delivery\x18\f \x01(\x01R\x12packetsPerDelivery\x12,\n" +
 	"\x12bytes_per_delivery\x18\r \x01(\x01R\x10bytesPerDelivery\x12D\n" +
 	"\x1fbytes_with_headers_per_delivery\x18\x0e \x01(\x01R\x1bbytesWithHeadersPerDelivery\x12\x1e\n" +
@@ -8801,38 +8805,38 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\x14lower_bound_payloads\x18\x11 \x01(\x04R\x12lowerBoundPayloads\x12(\n" +
 	"\x10lower_bound_hops\x18\x12 \x01(\rR\x0elowerBoundHops\x12C\n" +
 	"\x10lower_bound_time\x18\x13 \x01(\v2\x19.google.protobuf.DurationR\x0elowerBoundTime\x12.\n" +
-	"\x13rumors_per_delivery\x18\x14 \x01(\x01R\x11rumorsPerDelivery\x122\n" +
-	"\x16most_packets_of_a_node\x18\x15 \x01(\x04R\x12mostPacketsOfANode\"S\n" +
-	"\fCoverageTime\x12\x14\n" +
-	"\x05share\x18\x01 \x01(\x01R\x05share\x12-\n" +
+	"\x13rumors_per_delivery\x18\x14 \x01(\x01R\x11rumorsPerDelivery\x12/\n" +
+	"\x14max_packets_per_node\x18\x15 \x01(\x04R\x11maxPacketsPerNode\"Y\n" +
+	"\fCoverageTime\x12\x1a\n" +
+	"\bfraction\x18\x01 \x01(\x01R\bfraction\x12-\n" +
 	"\x04time\x18\x02 \x01(\v2\x19.google.protobuf.DurationR\x04time\",\n" +
 	"\x10GetReplayRequest\x12\x18\n" +
 	"\anetwork\x18\x01 \x01(\tR\anetwork\"_\n" +
 	"\x11GetReplayResponse\x120\n" +
 	"\x06replay\x18\x01 \x01(\v2\x18.peerster.v1alpha.ReplayR\x06replay\x12\x18\n" +
-	"\aomitted\x18\x02 \x03(\tR\aomitted\"\xcc\x01\n" +
+	"\aomitted\x18\x02 \x03(\tR\aomitted\"\xd3\x01\n" +
 	"\x06Replay\x12@\n" +
-	"\anetwork\x18\x01 \x01(\v2&.peerster.v1alpha.CreateNetworkRequestR\anetwork\x12;\n" +
-	"\bcommands\x18\x02 \x03(\v2\x1f.peerster.v1alpha.TimelineEntryR\bcommands\x12+\n" +
-	"\x03end\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x03end\x12\x16\n" +
+	"\anetwork\x18\x01 \x01(\v2&.peerster.v1alpha.CreateNetworkRequestR\anetwork\x129\n" +
+	"\aactions\x18\x02 \x03(\v2\x1f.peerster.v1alpha.TimelineEntryR\aactions\x124\n" +
+	"\bend_time\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\aendTime\x12\x16\n" +
 	"\x06digest\x18\x04 \x01(\tR\x06digest*\xa1\x01\n" +
 	"\rNetworkEngine\x12\x1e\n" +
 	"\x1aNETWORK_ENGINE_UNSPECIFIED\x10\x00\x12\x1b\n" +
 	"\x17NETWORK_ENGINE_EMULATED\x10\x01\x12\x18\n" +
 	"\x14NETWORK_ENGINE_LOCAL\x10\x02\x12\x1c\n" +
 	"\x18NETWORK_ENGINE_PROCESSES\x10\x03\x12\x1b\n" +
-	"\x17NETWORK_ENGINE_ATTACHED\x10\x04*{\n" +
+	"\x17NETWORK_ENGINE_ATTACHED\x10\x04*~\n" +
 	"\tNodeState\x12\x1a\n" +
 	"\x16NODE_STATE_UNSPECIFIED\x10\x00\x12\x11\n" +
 	"\rNODE_STATE_UP\x10\x01\x12\x15\n" +
 	"\x11NODE_STATE_PAUSED\x10\x02\x12\x13\n" +
-	"\x0fNODE_STATE_DOWN\x10\x03\x12\x13\n" +
-	"\x0fNODE_STATE_GONE\x10\x04*U\n" +
+	"\x0fNODE_STATE_DOWN\x10\x03\x12\x16\n" +
+	"\x12NODE_STATE_REMOVED\x10\x04*U\n" +
 	"\n" +
 	"NodeMemory\x12\x1b\n" +
 	"\x17NODE_MEMORY_UNSPECIFIED\x10\x00\x12\x14\n" +
 	"\x10NODE_MEMORY_KEPT\x10\x01\x12\x14\n" +
-	"\x10NODE_MEMORY_LOST\x10\x02*\xd6\x01\n" +
+	"\x10NODE_MEMORY_LOST\x10\x02*\xe7\x01\n" +
 	"\n" +
 	"NodeChange\x12\x1b\n" +
 	"\x17NODE_CHANGE_UNSPECIFIED\x10\x00\x12\x15\n" +
@@ -8841,8 +8845,8 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\x15NODE_CHANGE_RESTARTED\x10\x03\x12\x16\n" +
 	"\x12NODE_CHANGE_PAUSED\x10\x04\x12\x17\n" +
 	"\x13NODE_CHANGE_RESUMED\x10\x05\x12\x17\n" +
-	"\x13NODE_CHANGE_REMOVED\x10\x06\x12\x16\n" +
-	"\x12NODE_CHANGE_REBORN\x10\a*\xec\x01\n" +
+	"\x13NODE_CHANGE_REMOVED\x10\x06\x12'\n" +
+	"#NODE_CHANGE_RESTARTED_WITHOUT_STATE\x10\a*\xec\x01\n" +
 	"\x10NetworkEventKind\x12\"\n" +
 	"\x1eNETWORK_EVENT_KIND_UNSPECIFIED\x10\x00\x12\x1d\n" +
 	"\x19NETWORK_EVENT_KIND_PACKET\x10\x01\x12\x1f\n" +
@@ -8855,22 +8859,22 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\x1dPROGRAM_INTERFACE_UNSPECIFIED\x10\x00\x12\x1d\n" +
 	"\x19PROGRAM_INTERFACE_SOCKETS\x10\x01\x12\x1b\n" +
 	"\x17PROGRAM_INTERFACE_STDIO\x10\x02\x12\x1f\n" +
-	"\x1bPROGRAM_INTERFACE_MAELSTROM\x10\x03*\x8a\x02\n" +
+	"\x1bPROGRAM_INTERFACE_MAELSTROM\x10\x03*\x99\x02\n" +
 	"\fObstacleKind\x12\x1d\n" +
 	"\x19OBSTACLE_KIND_UNSPECIFIED\x10\x00\x12\x1b\n" +
 	"\x17OBSTACLE_KIND_NODE_DOWN\x10\x01\x12\x1d\n" +
-	"\x19OBSTACLE_KIND_NODE_PAUSED\x10\x02\x12\x1b\n" +
-	"\x17OBSTACLE_KIND_NO_HOLDER\x10\x03\x12\x19\n" +
-	"\x15OBSTACLE_KIND_NO_PATH\x10\x04\x12\x15\n" +
-	"\x11OBSTACLE_KIND_CUT\x10\x05\x12\x17\n" +
-	"\x13OBSTACLE_KIND_LOSSY\x10\x06\x12\x19\n" +
-	"\x15OBSTACLE_KIND_WAITING\x10\a\x12\x1c\n" +
-	"\x18OBSTACLE_KIND_ON_ITS_WAY\x10\b*[\n" +
+	"\x19OBSTACLE_KIND_NODE_PAUSED\x10\x02\x12\x1c\n" +
+	"\x18OBSTACLE_KIND_NO_REPLICA\x10\x03\x12\x19\n" +
+	"\x15OBSTACLE_KIND_NO_PATH\x10\x04\x12\x1e\n" +
+	"\x1aOBSTACLE_KIND_LINK_FAILURE\x10\x05\x12\x1d\n" +
+	"\x19OBSTACLE_KIND_PACKET_LOSS\x10\x06\x12\x19\n" +
+	"\x15OBSTACLE_KIND_WAITING\x10\a\x12\x1b\n" +
+	"\x17OBSTACLE_KIND_IN_FLIGHT\x10\b*[\n" +
 	"\aOutcome\x12\x17\n" +
 	"\x13OUTCOME_UNSPECIFIED\x10\x00\x12\x10\n" +
 	"\fOUTCOME_PASS\x10\x01\x12\x10\n" +
 	"\fOUTCOME_FAIL\x10\x02\x12\x13\n" +
-	"\x0fOUTCOME_INVALID\x10\x032\xa4\x14\n" +
+	"\x0fOUTCOME_INVALID\x10\x032\xb3\x14\n" +
 	"\x0eNetworkService\x12`\n" +
 	"\rCreateNetwork\x12&.peerster.v1alpha.CreateNetworkRequest\x1a'.peerster.v1alpha.CreateNetworkResponse\x12]\n" +
 	"\fListNetworks\x12%.peerster.v1alpha.ListNetworksRequest\x1a&.peerster.v1alpha.ListNetworksResponse\x12W\n" +
@@ -8893,8 +8897,8 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\n" +
 	"HealFaults\x12#.peerster.v1alpha.HealFaultsRequest\x1a$.peerster.v1alpha.HealFaultsResponse\x12W\n" +
 	"\n" +
-	"ListFaults\x12#.peerster.v1alpha.ListFaultsRequest\x1a$.peerster.v1alpha.ListFaultsResponse\x12]\n" +
-	"\fPlayTimeline\x12%.peerster.v1alpha.PlayTimelineRequest\x1a&.peerster.v1alpha.PlayTimelineResponse\x12N\n" +
+	"ListFaults\x12#.peerster.v1alpha.ListFaultsRequest\x1a$.peerster.v1alpha.ListFaultsResponse\x12Z\n" +
+	"\vRunTimeline\x12$.peerster.v1alpha.RunTimelineRequest\x1a%.peerster.v1alpha.RunTimelineResponse\x12N\n" +
 	"\aAdvance\x12 .peerster.v1alpha.AdvanceRequest\x1a!.peerster.v1alpha.AdvanceResponse\x12Q\n" +
 	"\bRunUntil\x12!.peerster.v1alpha.RunUntilRequest\x1a\".peerster.v1alpha.RunUntilResponse\x12Q\n" +
 	"\bSetSpeed\x12!.peerster.v1alpha.SetSpeedRequest\x1a\".peerster.v1alpha.SetSpeedResponse\x12c\n" +
@@ -8903,8 +8907,8 @@ const file_peerster_v1alpha_network_proto_rawDesc = "" +
 	"\aExplain\x12 .peerster.v1alpha.ExplainRequest\x1a!.peerster.v1alpha.ExplainResponse\x12W\n" +
 	"\n" +
 	"ListRumors\x12#.peerster.v1alpha.ListRumorsRequest\x1a$.peerster.v1alpha.ListRumorsResponse\x12Q\n" +
-	"\bGetRumor\x12!.peerster.v1alpha.GetRumorRequest\x1a\".peerster.v1alpha.GetRumorResponse\x12T\n" +
-	"\tListLines\x12\".peerster.v1alpha.ListLinesRequest\x1a#.peerster.v1alpha.ListLinesResponse\x12T\n" +
+	"\bGetRumor\x12!.peerster.v1alpha.GetRumorRequest\x1a\".peerster.v1alpha.GetRumorResponse\x12f\n" +
+	"\x0fListOutputLines\x12(.peerster.v1alpha.ListOutputLinesRequest\x1a).peerster.v1alpha.ListOutputLinesResponse\x12T\n" +
 	"\tGetReport\x12\".peerster.v1alpha.GetReportRequest\x1a#.peerster.v1alpha.GetReportResponse\x12T\n" +
 	"\tGetReplay\x12\".peerster.v1alpha.GetReplayRequest\x1a#.peerster.v1alpha.GetReplayResponseB_\n" +
 	"\x14com.peerster.v1alphaB\fNetworkProtoP\x01Z7github.com/peerster/peerster/clients/go/peersterv1alphab\x06proto3"
@@ -8924,132 +8928,132 @@ func file_peerster_v1alpha_network_proto_rawDescGZIP() []byte {
 var file_peerster_v1alpha_network_proto_enumTypes = make([]protoimpl.EnumInfo, 8)
 var file_peerster_v1alpha_network_proto_msgTypes = make([]protoimpl.MessageInfo, 111)
 var file_peerster_v1alpha_network_proto_goTypes = []any{
-	(NetworkEngine)(0),              // 0: peerster.v1alpha.NetworkEngine
-	(NodeState)(0),                  // 1: peerster.v1alpha.NodeState
-	(NodeMemory)(0),                 // 2: peerster.v1alpha.NodeMemory
-	(NodeChange)(0),                 // 3: peerster.v1alpha.NodeChange
-	(NetworkEventKind)(0),           // 4: peerster.v1alpha.NetworkEventKind
-	(ProgramInterface)(0),           // 5: peerster.v1alpha.ProgramInterface
-	(ObstacleKind)(0),               // 6: peerster.v1alpha.ObstacleKind
-	(Outcome)(0),                    // 7: peerster.v1alpha.Outcome
-	(*Network)(nil),                 // 8: peerster.v1alpha.Network
-	(*NetworkNode)(nil),             // 9: peerster.v1alpha.NetworkNode
-	(*NetworkLink)(nil),             // 10: peerster.v1alpha.NetworkLink
-	(*NodeSelection)(nil),           // 11: peerster.v1alpha.NodeSelection
-	(*LinkSelection)(nil),           // 12: peerster.v1alpha.LinkSelection
-	(*DelayFault)(nil),              // 13: peerster.v1alpha.DelayFault
-	(*UniformDelay)(nil),            // 14: peerster.v1alpha.UniformDelay
-	(*NormalDelay)(nil),             // 15: peerster.v1alpha.NormalDelay
-	(*ExponentialDelay)(nil),        // 16: peerster.v1alpha.ExponentialDelay
-	(*BurstLossFault)(nil),          // 17: peerster.v1alpha.BurstLossFault
-	(*BandwidthFault)(nil),          // 18: peerster.v1alpha.BandwidthFault
-	(*LinkFailureFault)(nil),        // 19: peerster.v1alpha.LinkFailureFault
-	(*SlowFault)(nil),               // 20: peerster.v1alpha.SlowFault
-	(*Fault)(nil),                   // 21: peerster.v1alpha.Fault
-	(*ProgramLimits)(nil),           // 22: peerster.v1alpha.ProgramLimits
-	(*ExternalProgram)(nil),         // 23: peerster.v1alpha.ExternalProgram
-	(*NewNode)(nil),                 // 24: peerster.v1alpha.NewNode
-	(*Topology)(nil),                // 25: peerster.v1alpha.Topology
-	(*EdgeList)(nil),                // 26: peerster.v1alpha.EdgeList
-	(*LinkSettings)(nil),            // 27: peerster.v1alpha.LinkSettings
-	(*CreateNetworkRequest)(nil),    // 28: peerster.v1alpha.CreateNetworkRequest
-	(*AttachedNode)(nil),            // 29: peerster.v1alpha.AttachedNode
-	(*CreateNetworkResponse)(nil),   // 30: peerster.v1alpha.CreateNetworkResponse
-	(*ListNetworksRequest)(nil),     // 31: peerster.v1alpha.ListNetworksRequest
-	(*ListNetworksResponse)(nil),    // 32: peerster.v1alpha.ListNetworksResponse
-	(*GetNetworkRequest)(nil),       // 33: peerster.v1alpha.GetNetworkRequest
-	(*GetNetworkResponse)(nil),      // 34: peerster.v1alpha.GetNetworkResponse
-	(*DeleteNetworkRequest)(nil),    // 35: peerster.v1alpha.DeleteNetworkRequest
-	(*DeleteNetworkResponse)(nil),   // 36: peerster.v1alpha.DeleteNetworkResponse
-	(*ListNodesRequest)(nil),        // 37: peerster.v1alpha.ListNodesRequest
-	(*ListNodesResponse)(nil),       // 38: peerster.v1alpha.ListNodesResponse
-	(*ListLinksRequest)(nil),        // 39: peerster.v1alpha.ListLinksRequest
-	(*ListLinksResponse)(nil),       // 40: peerster.v1alpha.ListLinksResponse
-	(*AddNodesRequest)(nil),         // 41: peerster.v1alpha.AddNodesRequest
-	(*AddNodesResponse)(nil),        // 42: peerster.v1alpha.AddNodesResponse
-	(*RemoveNodesRequest)(nil),      // 43: peerster.v1alpha.RemoveNodesRequest
-	(*RemoveNodesResponse)(nil),     // 44: peerster.v1alpha.RemoveNodesResponse
-	(*CrashNodesRequest)(nil),       // 45: peerster.v1alpha.CrashNodesRequest
-	(*CrashNodesResponse)(nil),      // 46: peerster.v1alpha.CrashNodesResponse
-	(*RestartNodesRequest)(nil),     // 47: peerster.v1alpha.RestartNodesRequest
-	(*RestartNodesResponse)(nil),    // 48: peerster.v1alpha.RestartNodesResponse
-	(*PauseNodesRequest)(nil),       // 49: peerster.v1alpha.PauseNodesRequest
-	(*PauseNodesResponse)(nil),      // 50: peerster.v1alpha.PauseNodesResponse
-	(*ResumeNodesRequest)(nil),      // 51: peerster.v1alpha.ResumeNodesRequest
-	(*ResumeNodesResponse)(nil),     // 52: peerster.v1alpha.ResumeNodesResponse
-	(*AddLinksRequest)(nil),         // 53: peerster.v1alpha.AddLinksRequest
-	(*AddLinksResponse)(nil),        // 54: peerster.v1alpha.AddLinksResponse
-	(*RemoveLinksRequest)(nil),      // 55: peerster.v1alpha.RemoveLinksRequest
-	(*RemoveLinksResponse)(nil),     // 56: peerster.v1alpha.RemoveLinksResponse
-	(*AddFaultsRequest)(nil),        // 57: peerster.v1alpha.AddFaultsRequest
-	(*AddFaultsResponse)(nil),       // 58: peerster.v1alpha.AddFaultsResponse
-	(*HealFaultsRequest)(nil),       // 59: peerster.v1alpha.HealFaultsRequest
-	(*HealFaultsResponse)(nil),      // 60: peerster.v1alpha.HealFaultsResponse
-	(*ListFaultsRequest)(nil),       // 61: peerster.v1alpha.ListFaultsRequest
-	(*ListFaultsResponse)(nil),      // 62: peerster.v1alpha.ListFaultsResponse
-	(*PublishAction)(nil),           // 63: peerster.v1alpha.PublishAction
-	(*HealAction)(nil),              // 64: peerster.v1alpha.HealAction
-	(*RestartAction)(nil),           // 65: peerster.v1alpha.RestartAction
-	(*TimelineEntry)(nil),           // 66: peerster.v1alpha.TimelineEntry
-	(*PlayTimelineRequest)(nil),     // 67: peerster.v1alpha.PlayTimelineRequest
-	(*PlayTimelineResponse)(nil),    // 68: peerster.v1alpha.PlayTimelineResponse
-	(*AdvanceRequest)(nil),          // 69: peerster.v1alpha.AdvanceRequest
-	(*AdvanceResponse)(nil),         // 70: peerster.v1alpha.AdvanceResponse
-	(*ConvergedCondition)(nil),      // 71: peerster.v1alpha.ConvergedCondition
-	(*VectorCondition)(nil),         // 72: peerster.v1alpha.VectorCondition
-	(*EventCondition)(nil),          // 73: peerster.v1alpha.EventCondition
-	(*RunUntilRequest)(nil),         // 74: peerster.v1alpha.RunUntilRequest
-	(*RunUntilResponse)(nil),        // 75: peerster.v1alpha.RunUntilResponse
-	(*SetSpeedRequest)(nil),         // 76: peerster.v1alpha.SetSpeedRequest
-	(*SetSpeedResponse)(nil),        // 77: peerster.v1alpha.SetSpeedResponse
-	(*AwaitConvergedRequest)(nil),   // 78: peerster.v1alpha.AwaitConvergedRequest
-	(*AwaitConvergedResponse)(nil),  // 79: peerster.v1alpha.AwaitConvergedResponse
-	(*NetworkEventFilter)(nil),      // 80: peerster.v1alpha.NetworkEventFilter
-	(*WatchNetworkRequest)(nil),     // 81: peerster.v1alpha.WatchNetworkRequest
-	(*WatchNetworkResponse)(nil),    // 82: peerster.v1alpha.WatchNetworkResponse
-	(*NetworkEvents)(nil),           // 83: peerster.v1alpha.NetworkEvents
-	(*NetworkEvent)(nil),            // 84: peerster.v1alpha.NetworkEvent
-	(*PacketEvent)(nil),             // 85: peerster.v1alpha.PacketEvent
-	(*AcceptedEvent)(nil),           // 86: peerster.v1alpha.AcceptedEvent
-	(*LinkEvent)(nil),               // 87: peerster.v1alpha.LinkEvent
-	(*FaultEvent)(nil),              // 88: peerster.v1alpha.FaultEvent
-	(*PacketTotal)(nil),             // 89: peerster.v1alpha.PacketTotal
-	(*NetworkAggregate)(nil),        // 90: peerster.v1alpha.NetworkAggregate
-	(*RumorAtNode)(nil),             // 91: peerster.v1alpha.RumorAtNode
-	(*ExplainRequest)(nil),          // 92: peerster.v1alpha.ExplainRequest
-	(*ExplainResponse)(nil),         // 93: peerster.v1alpha.ExplainResponse
-	(*MissingRumors)(nil),           // 94: peerster.v1alpha.MissingRumors
-	(*Obstacle)(nil),                // 95: peerster.v1alpha.Obstacle
-	(*NetworkRumor)(nil),            // 96: peerster.v1alpha.NetworkRumor
-	(*ListRumorsRequest)(nil),       // 97: peerster.v1alpha.ListRumorsRequest
-	(*ListRumorsResponse)(nil),      // 98: peerster.v1alpha.ListRumorsResponse
-	(*GetRumorRequest)(nil),         // 99: peerster.v1alpha.GetRumorRequest
-	(*GetRumorResponse)(nil),        // 100: peerster.v1alpha.GetRumorResponse
-	(*RumorArrival)(nil),            // 101: peerster.v1alpha.RumorArrival
-	(*ListLinesRequest)(nil),        // 102: peerster.v1alpha.ListLinesRequest
-	(*ListLinesResponse)(nil),       // 103: peerster.v1alpha.ListLinesResponse
-	(*GetReportRequest)(nil),        // 104: peerster.v1alpha.GetReportRequest
-	(*GetReportResponse)(nil),       // 105: peerster.v1alpha.GetReportResponse
-	(*RunResult)(nil),               // 106: peerster.v1alpha.RunResult
-	(*Violation)(nil),               // 107: peerster.v1alpha.Violation
-	(*PrintedLine)(nil),             // 108: peerster.v1alpha.PrintedLine
-	(*Evidence)(nil),                // 109: peerster.v1alpha.Evidence
-	(*NetworkReport)(nil),           // 110: peerster.v1alpha.NetworkReport
-	(*CoverageTime)(nil),            // 111: peerster.v1alpha.CoverageTime
-	(*GetReplayRequest)(nil),        // 112: peerster.v1alpha.GetReplayRequest
-	(*GetReplayResponse)(nil),       // 113: peerster.v1alpha.GetReplayResponse
-	(*Replay)(nil),                  // 114: peerster.v1alpha.Replay
-	nil,                             // 115: peerster.v1alpha.NewNode.SettingsEntry
-	nil,                             // 116: peerster.v1alpha.CreateNetworkRequest.SettingsEntry
-	nil,                             // 117: peerster.v1alpha.CreateNetworkRequest.FilesEntry
-	nil,                             // 118: peerster.v1alpha.RunResult.CheckedEntry
-	(*durationpb.Duration)(nil),     // 119: google.protobuf.Duration
-	(*timestamppb.Timestamp)(nil),   // 120: google.protobuf.Timestamp
-	(*peersterv1.Setting)(nil),      // 121: peerster.v1.Setting
-	(*peersterv1.OriginStatus)(nil), // 122: peerster.v1.OriginStatus
-	(peersterv1.EventKind)(0),       // 123: peerster.v1.EventKind
-	(*peersterv1.Subscribed)(nil),   // 124: peerster.v1.Subscribed
-	(*peersterv1.TraceEvent)(nil),   // 125: peerster.v1.TraceEvent
+	(NetworkEngine)(0),                    // 0: peerster.v1alpha.NetworkEngine
+	(NodeState)(0),                        // 1: peerster.v1alpha.NodeState
+	(NodeMemory)(0),                       // 2: peerster.v1alpha.NodeMemory
+	(NodeChange)(0),                       // 3: peerster.v1alpha.NodeChange
+	(NetworkEventKind)(0),                 // 4: peerster.v1alpha.NetworkEventKind
+	(ProgramInterface)(0),                 // 5: peerster.v1alpha.ProgramInterface
+	(ObstacleKind)(0),                     // 6: peerster.v1alpha.ObstacleKind
+	(Outcome)(0),                          // 7: peerster.v1alpha.Outcome
+	(*Network)(nil),                       // 8: peerster.v1alpha.Network
+	(*NetworkNode)(nil),                   // 9: peerster.v1alpha.NetworkNode
+	(*NetworkLink)(nil),                   // 10: peerster.v1alpha.NetworkLink
+	(*NodeSelection)(nil),                 // 11: peerster.v1alpha.NodeSelection
+	(*LinkSelection)(nil),                 // 12: peerster.v1alpha.LinkSelection
+	(*DelayFault)(nil),                    // 13: peerster.v1alpha.DelayFault
+	(*UniformDelay)(nil),                  // 14: peerster.v1alpha.UniformDelay
+	(*NormalDelay)(nil),                   // 15: peerster.v1alpha.NormalDelay
+	(*ExponentialDelay)(nil),              // 16: peerster.v1alpha.ExponentialDelay
+	(*BurstLossFault)(nil),                // 17: peerster.v1alpha.BurstLossFault
+	(*BandwidthFault)(nil),                // 18: peerster.v1alpha.BandwidthFault
+	(*LinkFailureFault)(nil),              // 19: peerster.v1alpha.LinkFailureFault
+	(*SlowFault)(nil),                     // 20: peerster.v1alpha.SlowFault
+	(*Fault)(nil),                         // 21: peerster.v1alpha.Fault
+	(*ProgramLimits)(nil),                 // 22: peerster.v1alpha.ProgramLimits
+	(*ExternalProgram)(nil),               // 23: peerster.v1alpha.ExternalProgram
+	(*NewNode)(nil),                       // 24: peerster.v1alpha.NewNode
+	(*Topology)(nil),                      // 25: peerster.v1alpha.Topology
+	(*EdgeList)(nil),                      // 26: peerster.v1alpha.EdgeList
+	(*LinkSettings)(nil),                  // 27: peerster.v1alpha.LinkSettings
+	(*CreateNetworkRequest)(nil),          // 28: peerster.v1alpha.CreateNetworkRequest
+	(*AttachedNode)(nil),                  // 29: peerster.v1alpha.AttachedNode
+	(*CreateNetworkResponse)(nil),         // 30: peerster.v1alpha.CreateNetworkResponse
+	(*ListNetworksRequest)(nil),           // 31: peerster.v1alpha.ListNetworksRequest
+	(*ListNetworksResponse)(nil),          // 32: peerster.v1alpha.ListNetworksResponse
+	(*GetNetworkRequest)(nil),             // 33: peerster.v1alpha.GetNetworkRequest
+	(*GetNetworkResponse)(nil),            // 34: peerster.v1alpha.GetNetworkResponse
+	(*DeleteNetworkRequest)(nil),          // 35: peerster.v1alpha.DeleteNetworkRequest
+	(*DeleteNetworkResponse)(nil),         // 36: peerster.v1alpha.DeleteNetworkResponse
+	(*ListNodesRequest)(nil),              // 37: peerster.v1alpha.ListNodesRequest
+	(*ListNodesResponse)(nil),             // 38: peerster.v1alpha.ListNodesResponse
+	(*ListLinksRequest)(nil),              // 39: peerster.v1alpha.ListLinksRequest
+	(*ListLinksResponse)(nil),             // 40: peerster.v1alpha.ListLinksResponse
+	(*AddNodesRequest)(nil),               // 41: peerster.v1alpha.AddNodesRequest
+	(*AddNodesResponse)(nil),              // 42: peerster.v1alpha.AddNodesResponse
+	(*RemoveNodesRequest)(nil),            // 43: peerster.v1alpha.RemoveNodesRequest
+	(*RemoveNodesResponse)(nil),           // 44: peerster.v1alpha.RemoveNodesResponse
+	(*CrashNodesRequest)(nil),             // 45: peerster.v1alpha.CrashNodesRequest
+	(*CrashNodesResponse)(nil),            // 46: peerster.v1alpha.CrashNodesResponse
+	(*RestartNodesRequest)(nil),           // 47: peerster.v1alpha.RestartNodesRequest
+	(*RestartNodesResponse)(nil),          // 48: peerster.v1alpha.RestartNodesResponse
+	(*PauseNodesRequest)(nil),             // 49: peerster.v1alpha.PauseNodesRequest
+	(*PauseNodesResponse)(nil),            // 50: peerster.v1alpha.PauseNodesResponse
+	(*ResumeNodesRequest)(nil),            // 51: peerster.v1alpha.ResumeNodesRequest
+	(*ResumeNodesResponse)(nil),           // 52: peerster.v1alpha.ResumeNodesResponse
+	(*AddLinksRequest)(nil),               // 53: peerster.v1alpha.AddLinksRequest
+	(*AddLinksResponse)(nil),              // 54: peerster.v1alpha.AddLinksResponse
+	(*RemoveLinksRequest)(nil),            // 55: peerster.v1alpha.RemoveLinksRequest
+	(*RemoveLinksResponse)(nil),           // 56: peerster.v1alpha.RemoveLinksResponse
+	(*AddFaultsRequest)(nil),              // 57: peerster.v1alpha.AddFaultsRequest
+	(*AddFaultsResponse)(nil),             // 58: peerster.v1alpha.AddFaultsResponse
+	(*HealFaultsRequest)(nil),             // 59: peerster.v1alpha.HealFaultsRequest
+	(*HealFaultsResponse)(nil),            // 60: peerster.v1alpha.HealFaultsResponse
+	(*ListFaultsRequest)(nil),             // 61: peerster.v1alpha.ListFaultsRequest
+	(*ListFaultsResponse)(nil),            // 62: peerster.v1alpha.ListFaultsResponse
+	(*PublishAction)(nil),                 // 63: peerster.v1alpha.PublishAction
+	(*HealAction)(nil),                    // 64: peerster.v1alpha.HealAction
+	(*RestartAction)(nil),                 // 65: peerster.v1alpha.RestartAction
+	(*TimelineEntry)(nil),                 // 66: peerster.v1alpha.TimelineEntry
+	(*RunTimelineRequest)(nil),            // 67: peerster.v1alpha.RunTimelineRequest
+	(*RunTimelineResponse)(nil),           // 68: peerster.v1alpha.RunTimelineResponse
+	(*AdvanceRequest)(nil),                // 69: peerster.v1alpha.AdvanceRequest
+	(*AdvanceResponse)(nil),               // 70: peerster.v1alpha.AdvanceResponse
+	(*ConvergedCondition)(nil),            // 71: peerster.v1alpha.ConvergedCondition
+	(*DeliveredCondition)(nil),            // 72: peerster.v1alpha.DeliveredCondition
+	(*EventCondition)(nil),                // 73: peerster.v1alpha.EventCondition
+	(*RunUntilRequest)(nil),               // 74: peerster.v1alpha.RunUntilRequest
+	(*RunUntilResponse)(nil),              // 75: peerster.v1alpha.RunUntilResponse
+	(*SetSpeedRequest)(nil),               // 76: peerster.v1alpha.SetSpeedRequest
+	(*SetSpeedResponse)(nil),              // 77: peerster.v1alpha.SetSpeedResponse
+	(*AwaitConvergedRequest)(nil),         // 78: peerster.v1alpha.AwaitConvergedRequest
+	(*AwaitConvergedResponse)(nil),        // 79: peerster.v1alpha.AwaitConvergedResponse
+	(*NetworkEventFilter)(nil),            // 80: peerster.v1alpha.NetworkEventFilter
+	(*WatchNetworkRequest)(nil),           // 81: peerster.v1alpha.WatchNetworkRequest
+	(*WatchNetworkResponse)(nil),          // 82: peerster.v1alpha.WatchNetworkResponse
+	(*NetworkEventBatch)(nil),             // 83: peerster.v1alpha.NetworkEventBatch
+	(*NetworkEvent)(nil),                  // 84: peerster.v1alpha.NetworkEvent
+	(*PacketEvent)(nil),                   // 85: peerster.v1alpha.PacketEvent
+	(*AcceptedEvent)(nil),                 // 86: peerster.v1alpha.AcceptedEvent
+	(*LinkEvent)(nil),                     // 87: peerster.v1alpha.LinkEvent
+	(*FaultEvent)(nil),                    // 88: peerster.v1alpha.FaultEvent
+	(*PacketTotal)(nil),                   // 89: peerster.v1alpha.PacketTotal
+	(*NetworkAggregate)(nil),              // 90: peerster.v1alpha.NetworkAggregate
+	(*RumorAtNode)(nil),                   // 91: peerster.v1alpha.RumorAtNode
+	(*ExplainRequest)(nil),                // 92: peerster.v1alpha.ExplainRequest
+	(*ExplainResponse)(nil),               // 93: peerster.v1alpha.ExplainResponse
+	(*MissingRumors)(nil),                 // 94: peerster.v1alpha.MissingRumors
+	(*Obstacle)(nil),                      // 95: peerster.v1alpha.Obstacle
+	(*NetworkRumor)(nil),                  // 96: peerster.v1alpha.NetworkRumor
+	(*ListRumorsRequest)(nil),             // 97: peerster.v1alpha.ListRumorsRequest
+	(*ListRumorsResponse)(nil),            // 98: peerster.v1alpha.ListRumorsResponse
+	(*GetRumorRequest)(nil),               // 99: peerster.v1alpha.GetRumorRequest
+	(*GetRumorResponse)(nil),              // 100: peerster.v1alpha.GetRumorResponse
+	(*RumorArrival)(nil),                  // 101: peerster.v1alpha.RumorArrival
+	(*ListOutputLinesRequest)(nil),        // 102: peerster.v1alpha.ListOutputLinesRequest
+	(*ListOutputLinesResponse)(nil),       // 103: peerster.v1alpha.ListOutputLinesResponse
+	(*GetReportRequest)(nil),              // 104: peerster.v1alpha.GetReportRequest
+	(*GetReportResponse)(nil),             // 105: peerster.v1alpha.GetReportResponse
+	(*RunResult)(nil),                     // 106: peerster.v1alpha.RunResult
+	(*Violation)(nil),                     // 107: peerster.v1alpha.Violation
+	(*OutputLine)(nil),                    // 108: peerster.v1alpha.OutputLine
+	(*Evidence)(nil),                      // 109: peerster.v1alpha.Evidence
+	(*NetworkReport)(nil),                 // 110: peerster.v1alpha.NetworkReport
+	(*CoverageTime)(nil),                  // 111: peerster.v1alpha.CoverageTime
+	(*GetReplayRequest)(nil),              // 112: peerster.v1alpha.GetReplayRequest
+	(*GetReplayResponse)(nil),             // 113: peerster.v1alpha.GetReplayResponse
+	(*Replay)(nil),                        // 114: peerster.v1alpha.Replay
+	nil,                                   // 115: peerster.v1alpha.NewNode.SettingsEntry
+	nil,                                   // 116: peerster.v1alpha.CreateNetworkRequest.SettingsEntry
+	nil,                                   // 117: peerster.v1alpha.CreateNetworkRequest.FilesEntry
+	nil,                                   // 118: peerster.v1alpha.RunResult.CheckCountsEntry
+	(*durationpb.Duration)(nil),           // 119: google.protobuf.Duration
+	(*timestamppb.Timestamp)(nil),         // 120: google.protobuf.Timestamp
+	(*peersterv1.Setting)(nil),            // 121: peerster.v1.Setting
+	(*peersterv1.VersionVectorEntry)(nil), // 122: peerster.v1.VersionVectorEntry
+	(peersterv1.EventKind)(0),             // 123: peerster.v1.EventKind
+	(*peersterv1.Subscribed)(nil),         // 124: peerster.v1.Subscribed
+	(*peersterv1.TraceEvent)(nil),         // 125: peerster.v1.TraceEvent
 }
 var file_peerster_v1alpha_network_proto_depIdxs = []int32{
 	0,   // 0: peerster.v1alpha.Network.engine:type_name -> peerster.v1alpha.NetworkEngine
@@ -9131,29 +9135,29 @@ var file_peerster_v1alpha_network_proto_depIdxs = []int32{
 	10,  // 76: peerster.v1alpha.TimelineEntry.link:type_name -> peerster.v1alpha.NetworkLink
 	10,  // 77: peerster.v1alpha.TimelineEntry.unlink:type_name -> peerster.v1alpha.NetworkLink
 	63,  // 78: peerster.v1alpha.TimelineEntry.publish:type_name -> peerster.v1alpha.PublishAction
-	66,  // 79: peerster.v1alpha.PlayTimelineRequest.entries:type_name -> peerster.v1alpha.TimelineEntry
-	119, // 80: peerster.v1alpha.PlayTimelineResponse.end:type_name -> google.protobuf.Duration
+	66,  // 79: peerster.v1alpha.RunTimelineRequest.entries:type_name -> peerster.v1alpha.TimelineEntry
+	119, // 80: peerster.v1alpha.RunTimelineResponse.end_time:type_name -> google.protobuf.Duration
 	119, // 81: peerster.v1alpha.AdvanceRequest.duration:type_name -> google.protobuf.Duration
 	119, // 82: peerster.v1alpha.AdvanceResponse.time:type_name -> google.protobuf.Duration
-	11,  // 83: peerster.v1alpha.VectorCondition.nodes:type_name -> peerster.v1alpha.NodeSelection
-	122, // 84: peerster.v1alpha.VectorCondition.origins:type_name -> peerster.v1.OriginStatus
+	11,  // 83: peerster.v1alpha.DeliveredCondition.nodes:type_name -> peerster.v1alpha.NodeSelection
+	122, // 84: peerster.v1alpha.DeliveredCondition.version_vector:type_name -> peerster.v1.VersionVectorEntry
 	80,  // 85: peerster.v1alpha.EventCondition.filter:type_name -> peerster.v1alpha.NetworkEventFilter
 	71,  // 86: peerster.v1alpha.RunUntilRequest.converged:type_name -> peerster.v1alpha.ConvergedCondition
-	72,  // 87: peerster.v1alpha.RunUntilRequest.vector:type_name -> peerster.v1alpha.VectorCondition
+	72,  // 87: peerster.v1alpha.RunUntilRequest.delivered:type_name -> peerster.v1alpha.DeliveredCondition
 	73,  // 88: peerster.v1alpha.RunUntilRequest.event:type_name -> peerster.v1alpha.EventCondition
-	119, // 89: peerster.v1alpha.RunUntilRequest.limit:type_name -> google.protobuf.Duration
+	119, // 89: peerster.v1alpha.RunUntilRequest.timeout:type_name -> google.protobuf.Duration
 	119, // 90: peerster.v1alpha.RunUntilResponse.time:type_name -> google.protobuf.Duration
 	119, // 91: peerster.v1alpha.AwaitConvergedRequest.timeout:type_name -> google.protobuf.Duration
 	119, // 92: peerster.v1alpha.AwaitConvergedResponse.time:type_name -> google.protobuf.Duration
-	122, // 93: peerster.v1alpha.AwaitConvergedResponse.origins:type_name -> peerster.v1.OriginStatus
+	122, // 93: peerster.v1alpha.AwaitConvergedResponse.version_vector:type_name -> peerster.v1.VersionVectorEntry
 	4,   // 94: peerster.v1alpha.NetworkEventFilter.kinds:type_name -> peerster.v1alpha.NetworkEventKind
 	123, // 95: peerster.v1alpha.NetworkEventFilter.trace_kinds:type_name -> peerster.v1.EventKind
 	80,  // 96: peerster.v1alpha.WatchNetworkRequest.filter:type_name -> peerster.v1alpha.NetworkEventFilter
 	119, // 97: peerster.v1alpha.WatchNetworkRequest.aggregate_interval:type_name -> google.protobuf.Duration
 	124, // 98: peerster.v1alpha.WatchNetworkResponse.subscribed:type_name -> peerster.v1.Subscribed
-	83,  // 99: peerster.v1alpha.WatchNetworkResponse.events:type_name -> peerster.v1alpha.NetworkEvents
+	83,  // 99: peerster.v1alpha.WatchNetworkResponse.batch:type_name -> peerster.v1alpha.NetworkEventBatch
 	90,  // 100: peerster.v1alpha.WatchNetworkResponse.aggregate:type_name -> peerster.v1alpha.NetworkAggregate
-	84,  // 101: peerster.v1alpha.NetworkEvents.events:type_name -> peerster.v1alpha.NetworkEvent
+	84,  // 101: peerster.v1alpha.NetworkEventBatch.events:type_name -> peerster.v1alpha.NetworkEvent
 	119, // 102: peerster.v1alpha.NetworkEvent.time:type_name -> google.protobuf.Duration
 	85,  // 103: peerster.v1alpha.NetworkEvent.packet:type_name -> peerster.v1alpha.PacketEvent
 	86,  // 104: peerster.v1alpha.NetworkEvent.accepted:type_name -> peerster.v1alpha.AcceptedEvent
@@ -9162,8 +9166,8 @@ var file_peerster_v1alpha_network_proto_depIdxs = []int32{
 	88,  // 107: peerster.v1alpha.NetworkEvent.fault:type_name -> peerster.v1alpha.FaultEvent
 	125, // 108: peerster.v1alpha.NetworkEvent.trace:type_name -> peerster.v1.TraceEvent
 	119, // 109: peerster.v1alpha.PacketEvent.delay:type_name -> google.protobuf.Duration
-	119, // 110: peerster.v1alpha.NetworkAggregate.begin:type_name -> google.protobuf.Duration
-	119, // 111: peerster.v1alpha.NetworkAggregate.end:type_name -> google.protobuf.Duration
+	119, // 110: peerster.v1alpha.NetworkAggregate.start_time:type_name -> google.protobuf.Duration
+	119, // 111: peerster.v1alpha.NetworkAggregate.end_time:type_name -> google.protobuf.Duration
 	89,  // 112: peerster.v1alpha.NetworkAggregate.packets:type_name -> peerster.v1alpha.PacketTotal
 	91,  // 113: peerster.v1alpha.ExplainRequest.rumor:type_name -> peerster.v1alpha.RumorAtNode
 	94,  // 114: peerster.v1alpha.ExplainResponse.missing:type_name -> peerster.v1alpha.MissingRumors
@@ -9181,11 +9185,11 @@ var file_peerster_v1alpha_network_proto_depIdxs = []int32{
 	106, // 126: peerster.v1alpha.GetReportResponse.result:type_name -> peerster.v1alpha.RunResult
 	7,   // 127: peerster.v1alpha.RunResult.outcome:type_name -> peerster.v1alpha.Outcome
 	107, // 128: peerster.v1alpha.RunResult.violations:type_name -> peerster.v1alpha.Violation
-	118, // 129: peerster.v1alpha.RunResult.checked:type_name -> peerster.v1alpha.RunResult.CheckedEntry
+	118, // 129: peerster.v1alpha.RunResult.check_counts:type_name -> peerster.v1alpha.RunResult.CheckCountsEntry
 	119, // 130: peerster.v1alpha.Violation.time:type_name -> google.protobuf.Duration
 	109, // 131: peerster.v1alpha.Violation.evidence:type_name -> peerster.v1alpha.Evidence
-	108, // 132: peerster.v1alpha.Violation.printed:type_name -> peerster.v1alpha.PrintedLine
-	119, // 133: peerster.v1alpha.PrintedLine.time:type_name -> google.protobuf.Duration
+	108, // 132: peerster.v1alpha.Violation.output_lines:type_name -> peerster.v1alpha.OutputLine
+	119, // 133: peerster.v1alpha.OutputLine.time:type_name -> google.protobuf.Duration
 	119, // 134: peerster.v1alpha.Evidence.time:type_name -> google.protobuf.Duration
 	0,   // 135: peerster.v1alpha.NetworkReport.engine:type_name -> peerster.v1alpha.NetworkEngine
 	119, // 136: peerster.v1alpha.NetworkReport.time:type_name -> google.protobuf.Duration
@@ -9195,8 +9199,8 @@ var file_peerster_v1alpha_network_proto_depIdxs = []int32{
 	119, // 140: peerster.v1alpha.CoverageTime.time:type_name -> google.protobuf.Duration
 	114, // 141: peerster.v1alpha.GetReplayResponse.replay:type_name -> peerster.v1alpha.Replay
 	28,  // 142: peerster.v1alpha.Replay.network:type_name -> peerster.v1alpha.CreateNetworkRequest
-	66,  // 143: peerster.v1alpha.Replay.commands:type_name -> peerster.v1alpha.TimelineEntry
-	119, // 144: peerster.v1alpha.Replay.end:type_name -> google.protobuf.Duration
+	66,  // 143: peerster.v1alpha.Replay.actions:type_name -> peerster.v1alpha.TimelineEntry
+	119, // 144: peerster.v1alpha.Replay.end_time:type_name -> google.protobuf.Duration
 	28,  // 145: peerster.v1alpha.NetworkService.CreateNetwork:input_type -> peerster.v1alpha.CreateNetworkRequest
 	31,  // 146: peerster.v1alpha.NetworkService.ListNetworks:input_type -> peerster.v1alpha.ListNetworksRequest
 	33,  // 147: peerster.v1alpha.NetworkService.GetNetwork:input_type -> peerster.v1alpha.GetNetworkRequest
@@ -9214,7 +9218,7 @@ var file_peerster_v1alpha_network_proto_depIdxs = []int32{
 	57,  // 159: peerster.v1alpha.NetworkService.AddFaults:input_type -> peerster.v1alpha.AddFaultsRequest
 	59,  // 160: peerster.v1alpha.NetworkService.HealFaults:input_type -> peerster.v1alpha.HealFaultsRequest
 	61,  // 161: peerster.v1alpha.NetworkService.ListFaults:input_type -> peerster.v1alpha.ListFaultsRequest
-	67,  // 162: peerster.v1alpha.NetworkService.PlayTimeline:input_type -> peerster.v1alpha.PlayTimelineRequest
+	67,  // 162: peerster.v1alpha.NetworkService.RunTimeline:input_type -> peerster.v1alpha.RunTimelineRequest
 	69,  // 163: peerster.v1alpha.NetworkService.Advance:input_type -> peerster.v1alpha.AdvanceRequest
 	74,  // 164: peerster.v1alpha.NetworkService.RunUntil:input_type -> peerster.v1alpha.RunUntilRequest
 	76,  // 165: peerster.v1alpha.NetworkService.SetSpeed:input_type -> peerster.v1alpha.SetSpeedRequest
@@ -9223,7 +9227,7 @@ var file_peerster_v1alpha_network_proto_depIdxs = []int32{
 	92,  // 168: peerster.v1alpha.NetworkService.Explain:input_type -> peerster.v1alpha.ExplainRequest
 	97,  // 169: peerster.v1alpha.NetworkService.ListRumors:input_type -> peerster.v1alpha.ListRumorsRequest
 	99,  // 170: peerster.v1alpha.NetworkService.GetRumor:input_type -> peerster.v1alpha.GetRumorRequest
-	102, // 171: peerster.v1alpha.NetworkService.ListLines:input_type -> peerster.v1alpha.ListLinesRequest
+	102, // 171: peerster.v1alpha.NetworkService.ListOutputLines:input_type -> peerster.v1alpha.ListOutputLinesRequest
 	104, // 172: peerster.v1alpha.NetworkService.GetReport:input_type -> peerster.v1alpha.GetReportRequest
 	112, // 173: peerster.v1alpha.NetworkService.GetReplay:input_type -> peerster.v1alpha.GetReplayRequest
 	30,  // 174: peerster.v1alpha.NetworkService.CreateNetwork:output_type -> peerster.v1alpha.CreateNetworkResponse
@@ -9243,7 +9247,7 @@ var file_peerster_v1alpha_network_proto_depIdxs = []int32{
 	58,  // 188: peerster.v1alpha.NetworkService.AddFaults:output_type -> peerster.v1alpha.AddFaultsResponse
 	60,  // 189: peerster.v1alpha.NetworkService.HealFaults:output_type -> peerster.v1alpha.HealFaultsResponse
 	62,  // 190: peerster.v1alpha.NetworkService.ListFaults:output_type -> peerster.v1alpha.ListFaultsResponse
-	68,  // 191: peerster.v1alpha.NetworkService.PlayTimeline:output_type -> peerster.v1alpha.PlayTimelineResponse
+	68,  // 191: peerster.v1alpha.NetworkService.RunTimeline:output_type -> peerster.v1alpha.RunTimelineResponse
 	70,  // 192: peerster.v1alpha.NetworkService.Advance:output_type -> peerster.v1alpha.AdvanceResponse
 	75,  // 193: peerster.v1alpha.NetworkService.RunUntil:output_type -> peerster.v1alpha.RunUntilResponse
 	77,  // 194: peerster.v1alpha.NetworkService.SetSpeed:output_type -> peerster.v1alpha.SetSpeedResponse
@@ -9252,7 +9256,7 @@ var file_peerster_v1alpha_network_proto_depIdxs = []int32{
 	93,  // 197: peerster.v1alpha.NetworkService.Explain:output_type -> peerster.v1alpha.ExplainResponse
 	98,  // 198: peerster.v1alpha.NetworkService.ListRumors:output_type -> peerster.v1alpha.ListRumorsResponse
 	100, // 199: peerster.v1alpha.NetworkService.GetRumor:output_type -> peerster.v1alpha.GetRumorResponse
-	103, // 200: peerster.v1alpha.NetworkService.ListLines:output_type -> peerster.v1alpha.ListLinesResponse
+	103, // 200: peerster.v1alpha.NetworkService.ListOutputLines:output_type -> peerster.v1alpha.ListOutputLinesResponse
 	105, // 201: peerster.v1alpha.NetworkService.GetReport:output_type -> peerster.v1alpha.GetReportResponse
 	113, // 202: peerster.v1alpha.NetworkService.GetReplay:output_type -> peerster.v1alpha.GetReplayResponse
 	174, // [174:203] is the sub-list for method output_type
@@ -9290,7 +9294,7 @@ func file_peerster_v1alpha_network_proto_init() {
 		(*CreateNetworkRequest_Topology)(nil),
 		(*CreateNetworkRequest_Edges)(nil),
 		(*CreateNetworkRequest_Graphml)(nil),
-		(*CreateNetworkRequest_File)(nil),
+		(*CreateNetworkRequest_NetworkFile)(nil),
 	}
 	file_peerster_v1alpha_network_proto_msgTypes[58].OneofWrappers = []any{
 		(*TimelineEntry_Fault)(nil),
@@ -9308,13 +9312,13 @@ func file_peerster_v1alpha_network_proto_init() {
 	}
 	file_peerster_v1alpha_network_proto_msgTypes[66].OneofWrappers = []any{
 		(*RunUntilRequest_Converged)(nil),
-		(*RunUntilRequest_Vector)(nil),
+		(*RunUntilRequest_Delivered)(nil),
 		(*RunUntilRequest_Event)(nil),
 	}
 	file_peerster_v1alpha_network_proto_msgTypes[74].OneofWrappers = []any{
 		(*WatchNetworkResponse_Subscribed)(nil),
-		(*WatchNetworkResponse_Events)(nil),
-		(*WatchNetworkResponse_Missed)(nil),
+		(*WatchNetworkResponse_Batch)(nil),
+		(*WatchNetworkResponse_MissedEventCount)(nil),
 		(*WatchNetworkResponse_Aggregate)(nil),
 	}
 	file_peerster_v1alpha_network_proto_msgTypes[76].OneofWrappers = []any{

@@ -16,9 +16,9 @@
 //
 // - INVALID_ARGUMENT: INVALID_REQUEST, INVALID_SETTING, INVALID_NAME, INVALID_TEXT, TEXT_TOO_LONG
 // - NOT_FOUND: UNKNOWN_NETWORK, UNKNOWN_NODE, UNKNOWN_FAULT
-// - ALREADY_EXISTS: NAME_TAKEN
-// - FAILED_PRECONDITION: WRONG_STATE, PROGRAM_FAILED (an external program did not build, start or do what it was told)
-// - OUT_OF_RANGE: POSITION_GONE (metadata: oldest)
+// - ALREADY_EXISTS: NAME_IN_USE
+// - FAILED_PRECONDITION: INVALID_STATE, PROGRAM_FAILED (an external program did not build, start or do what it was told)
+// - OUT_OF_RANGE: RESUME_TOKEN_EXPIRED (metadata: oldestOffset)
 // - DEADLINE_EXCEEDED: TIMED_OUT
 // - UNIMPLEMENTED: UNSUPPORTED, what this engine or version cannot do
 // - UNAVAILABLE: CLOSED, the network or its server is closing, or a node is down
@@ -48,35 +48,35 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	NetworkService_CreateNetwork_FullMethodName  = "/peerster.v1alpha.NetworkService/CreateNetwork"
-	NetworkService_ListNetworks_FullMethodName   = "/peerster.v1alpha.NetworkService/ListNetworks"
-	NetworkService_GetNetwork_FullMethodName     = "/peerster.v1alpha.NetworkService/GetNetwork"
-	NetworkService_DeleteNetwork_FullMethodName  = "/peerster.v1alpha.NetworkService/DeleteNetwork"
-	NetworkService_ListNodes_FullMethodName      = "/peerster.v1alpha.NetworkService/ListNodes"
-	NetworkService_ListLinks_FullMethodName      = "/peerster.v1alpha.NetworkService/ListLinks"
-	NetworkService_AddNodes_FullMethodName       = "/peerster.v1alpha.NetworkService/AddNodes"
-	NetworkService_RemoveNodes_FullMethodName    = "/peerster.v1alpha.NetworkService/RemoveNodes"
-	NetworkService_CrashNodes_FullMethodName     = "/peerster.v1alpha.NetworkService/CrashNodes"
-	NetworkService_RestartNodes_FullMethodName   = "/peerster.v1alpha.NetworkService/RestartNodes"
-	NetworkService_PauseNodes_FullMethodName     = "/peerster.v1alpha.NetworkService/PauseNodes"
-	NetworkService_ResumeNodes_FullMethodName    = "/peerster.v1alpha.NetworkService/ResumeNodes"
-	NetworkService_AddLinks_FullMethodName       = "/peerster.v1alpha.NetworkService/AddLinks"
-	NetworkService_RemoveLinks_FullMethodName    = "/peerster.v1alpha.NetworkService/RemoveLinks"
-	NetworkService_AddFaults_FullMethodName      = "/peerster.v1alpha.NetworkService/AddFaults"
-	NetworkService_HealFaults_FullMethodName     = "/peerster.v1alpha.NetworkService/HealFaults"
-	NetworkService_ListFaults_FullMethodName     = "/peerster.v1alpha.NetworkService/ListFaults"
-	NetworkService_PlayTimeline_FullMethodName   = "/peerster.v1alpha.NetworkService/PlayTimeline"
-	NetworkService_Advance_FullMethodName        = "/peerster.v1alpha.NetworkService/Advance"
-	NetworkService_RunUntil_FullMethodName       = "/peerster.v1alpha.NetworkService/RunUntil"
-	NetworkService_SetSpeed_FullMethodName       = "/peerster.v1alpha.NetworkService/SetSpeed"
-	NetworkService_AwaitConverged_FullMethodName = "/peerster.v1alpha.NetworkService/AwaitConverged"
-	NetworkService_WatchNetwork_FullMethodName   = "/peerster.v1alpha.NetworkService/WatchNetwork"
-	NetworkService_Explain_FullMethodName        = "/peerster.v1alpha.NetworkService/Explain"
-	NetworkService_ListRumors_FullMethodName     = "/peerster.v1alpha.NetworkService/ListRumors"
-	NetworkService_GetRumor_FullMethodName       = "/peerster.v1alpha.NetworkService/GetRumor"
-	NetworkService_ListLines_FullMethodName      = "/peerster.v1alpha.NetworkService/ListLines"
-	NetworkService_GetReport_FullMethodName      = "/peerster.v1alpha.NetworkService/GetReport"
-	NetworkService_GetReplay_FullMethodName      = "/peerster.v1alpha.NetworkService/GetReplay"
+	NetworkService_CreateNetwork_FullMethodName   = "/peerster.v1alpha.NetworkService/CreateNetwork"
+	NetworkService_ListNetworks_FullMethodName    = "/peerster.v1alpha.NetworkService/ListNetworks"
+	NetworkService_GetNetwork_FullMethodName      = "/peerster.v1alpha.NetworkService/GetNetwork"
+	NetworkService_DeleteNetwork_FullMethodName   = "/peerster.v1alpha.NetworkService/DeleteNetwork"
+	NetworkService_ListNodes_FullMethodName       = "/peerster.v1alpha.NetworkService/ListNodes"
+	NetworkService_ListLinks_FullMethodName       = "/peerster.v1alpha.NetworkService/ListLinks"
+	NetworkService_AddNodes_FullMethodName        = "/peerster.v1alpha.NetworkService/AddNodes"
+	NetworkService_RemoveNodes_FullMethodName     = "/peerster.v1alpha.NetworkService/RemoveNodes"
+	NetworkService_CrashNodes_FullMethodName      = "/peerster.v1alpha.NetworkService/CrashNodes"
+	NetworkService_RestartNodes_FullMethodName    = "/peerster.v1alpha.NetworkService/RestartNodes"
+	NetworkService_PauseNodes_FullMethodName      = "/peerster.v1alpha.NetworkService/PauseNodes"
+	NetworkService_ResumeNodes_FullMethodName     = "/peerster.v1alpha.NetworkService/ResumeNodes"
+	NetworkService_AddLinks_FullMethodName        = "/peerster.v1alpha.NetworkService/AddLinks"
+	NetworkService_RemoveLinks_FullMethodName     = "/peerster.v1alpha.NetworkService/RemoveLinks"
+	NetworkService_AddFaults_FullMethodName       = "/peerster.v1alpha.NetworkService/AddFaults"
+	NetworkService_HealFaults_FullMethodName      = "/peerster.v1alpha.NetworkService/HealFaults"
+	NetworkService_ListFaults_FullMethodName      = "/peerster.v1alpha.NetworkService/ListFaults"
+	NetworkService_RunTimeline_FullMethodName     = "/peerster.v1alpha.NetworkService/RunTimeline"
+	NetworkService_Advance_FullMethodName         = "/peerster.v1alpha.NetworkService/Advance"
+	NetworkService_RunUntil_FullMethodName        = "/peerster.v1alpha.NetworkService/RunUntil"
+	NetworkService_SetSpeed_FullMethodName        = "/peerster.v1alpha.NetworkService/SetSpeed"
+	NetworkService_AwaitConverged_FullMethodName  = "/peerster.v1alpha.NetworkService/AwaitConverged"
+	NetworkService_WatchNetwork_FullMethodName    = "/peerster.v1alpha.NetworkService/WatchNetwork"
+	NetworkService_Explain_FullMethodName         = "/peerster.v1alpha.NetworkService/Explain"
+	NetworkService_ListRumors_FullMethodName      = "/peerster.v1alpha.NetworkService/ListRumors"
+	NetworkService_GetRumor_FullMethodName        = "/peerster.v1alpha.NetworkService/GetRumor"
+	NetworkService_ListOutputLines_FullMethodName = "/peerster.v1alpha.NetworkService/ListOutputLines"
+	NetworkService_GetReport_FullMethodName       = "/peerster.v1alpha.NetworkService/GetReport"
+	NetworkService_GetReplay_FullMethodName       = "/peerster.v1alpha.NetworkService/GetReplay"
 )
 
 // NetworkServiceClient is the client API for NetworkService service.
@@ -124,7 +124,7 @@ type NetworkServiceClient interface {
 	ListFaults(ctx context.Context, in *ListFaultsRequest, opts ...grpc.CallOption) (*ListFaultsResponse, error)
 	// Plans commands for later. They are checked now: INVALID_ARGUMENT says which entry contradicts which, e.g. a restart of a node that
 	// is not down by then. One that other commands contradict later is the `failure` of the network.
-	PlayTimeline(ctx context.Context, in *PlayTimelineRequest, opts ...grpc.CallOption) (*PlayTimelineResponse, error)
+	RunTimeline(ctx context.Context, in *RunTimelineRequest, opts ...grpc.CallOption) (*RunTimelineResponse, error)
 	// Lets time pass for a duration. On engines with real time the call waits.
 	Advance(ctx context.Context, in *AdvanceRequest, opts ...grpc.CallOption) (*AdvanceResponse, error)
 	// Lets time pass until a condition is met or the limit is over: `condition_met` shows which.
@@ -136,7 +136,7 @@ type NetworkServiceClient interface {
 	// newest one that is not everywhere. DEADLINE_EXCEEDED names the missing rumors and the obstacles.
 	AwaitConverged(ctx context.Context, in *AwaitConvergedRequest, opts ...grpc.CallOption) (*AwaitConvergedResponse, error)
 	// What happens at every node and on every link, in order, or sums of it. The first response is `subscribed`. A network keeps its last
-	// 65,536 events from the first watch on; a watcher that falls behind gets the number of events that it missed. OUT_OF_RANGE: what follows `next`
+	// 65,536 events from the first watch on; a watcher that falls behind gets the number of events that it missed. OUT_OF_RANGE: what follows `resume_token`
 	// is no longer kept. Ends with UNAVAILABLE when the network is deleted.
 	WatchNetwork(ctx context.Context, in *WatchNetworkRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[WatchNetworkResponse], error)
 	// Explains why a node does not hold a rumor, or why the network has not converged: in words and as data.
@@ -147,8 +147,8 @@ type NetworkServiceClient interface {
 	// rumor was seen.
 	GetRumor(ctx context.Context, in *GetRumorRequest, opts ...grpc.CallOption) (*GetRumorResponse, error)
 	// The last lines that a node has printed, or would print if it were a process: those that harnesses grep. FAILED_PRECONDITION: the
-	// network was created without `keep_lines`, and its nodes are no processes.
-	ListLines(ctx context.Context, in *ListLinesRequest, opts ...grpc.CallOption) (*ListLinesResponse, error)
+	// network was created without `max_output_lines`, and its nodes are no processes.
+	ListOutputLines(ctx context.Context, in *ListOutputLinesRequest, opts ...grpc.CallOption) (*ListOutputLinesResponse, error)
 	// The numbers of the network since its creation, and its result.
 	GetReport(ctx context.Context, in *GetReportRequest, opts ...grpc.CallOption) (*GetReportResponse, error)
 	// What makes this run: the same again comes of it on any server. UNIMPLEMENTED: the network has real time. FAILED_PRECONDITION: it was not made by
@@ -334,10 +334,10 @@ func (c *networkServiceClient) ListFaults(ctx context.Context, in *ListFaultsReq
 	return out, nil
 }
 
-func (c *networkServiceClient) PlayTimeline(ctx context.Context, in *PlayTimelineRequest, opts ...grpc.CallOption) (*PlayTimelineResponse, error) {
+func (c *networkServiceClient) RunTimeline(ctx context.Context, in *RunTimelineRequest, opts ...grpc.CallOption) (*RunTimelineResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(PlayTimelineResponse)
-	err := c.cc.Invoke(ctx, NetworkService_PlayTimeline_FullMethodName, in, out, cOpts...)
+	out := new(RunTimelineResponse)
+	err := c.cc.Invoke(ctx, NetworkService_RunTimeline_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -433,10 +433,10 @@ func (c *networkServiceClient) GetRumor(ctx context.Context, in *GetRumorRequest
 	return out, nil
 }
 
-func (c *networkServiceClient) ListLines(ctx context.Context, in *ListLinesRequest, opts ...grpc.CallOption) (*ListLinesResponse, error) {
+func (c *networkServiceClient) ListOutputLines(ctx context.Context, in *ListOutputLinesRequest, opts ...grpc.CallOption) (*ListOutputLinesResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(ListLinesResponse)
-	err := c.cc.Invoke(ctx, NetworkService_ListLines_FullMethodName, in, out, cOpts...)
+	out := new(ListOutputLinesResponse)
+	err := c.cc.Invoke(ctx, NetworkService_ListOutputLines_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -508,7 +508,7 @@ type NetworkServiceServer interface {
 	ListFaults(context.Context, *ListFaultsRequest) (*ListFaultsResponse, error)
 	// Plans commands for later. They are checked now: INVALID_ARGUMENT says which entry contradicts which, e.g. a restart of a node that
 	// is not down by then. One that other commands contradict later is the `failure` of the network.
-	PlayTimeline(context.Context, *PlayTimelineRequest) (*PlayTimelineResponse, error)
+	RunTimeline(context.Context, *RunTimelineRequest) (*RunTimelineResponse, error)
 	// Lets time pass for a duration. On engines with real time the call waits.
 	Advance(context.Context, *AdvanceRequest) (*AdvanceResponse, error)
 	// Lets time pass until a condition is met or the limit is over: `condition_met` shows which.
@@ -520,7 +520,7 @@ type NetworkServiceServer interface {
 	// newest one that is not everywhere. DEADLINE_EXCEEDED names the missing rumors and the obstacles.
 	AwaitConverged(context.Context, *AwaitConvergedRequest) (*AwaitConvergedResponse, error)
 	// What happens at every node and on every link, in order, or sums of it. The first response is `subscribed`. A network keeps its last
-	// 65,536 events from the first watch on; a watcher that falls behind gets the number of events that it missed. OUT_OF_RANGE: what follows `next`
+	// 65,536 events from the first watch on; a watcher that falls behind gets the number of events that it missed. OUT_OF_RANGE: what follows `resume_token`
 	// is no longer kept. Ends with UNAVAILABLE when the network is deleted.
 	WatchNetwork(*WatchNetworkRequest, grpc.ServerStreamingServer[WatchNetworkResponse]) error
 	// Explains why a node does not hold a rumor, or why the network has not converged: in words and as data.
@@ -531,8 +531,8 @@ type NetworkServiceServer interface {
 	// rumor was seen.
 	GetRumor(context.Context, *GetRumorRequest) (*GetRumorResponse, error)
 	// The last lines that a node has printed, or would print if it were a process: those that harnesses grep. FAILED_PRECONDITION: the
-	// network was created without `keep_lines`, and its nodes are no processes.
-	ListLines(context.Context, *ListLinesRequest) (*ListLinesResponse, error)
+	// network was created without `max_output_lines`, and its nodes are no processes.
+	ListOutputLines(context.Context, *ListOutputLinesRequest) (*ListOutputLinesResponse, error)
 	// The numbers of the network since its creation, and its result.
 	GetReport(context.Context, *GetReportRequest) (*GetReportResponse, error)
 	// What makes this run: the same again comes of it on any server. UNIMPLEMENTED: the network has real time. FAILED_PRECONDITION: it was not made by
@@ -599,8 +599,8 @@ func (UnimplementedNetworkServiceServer) HealFaults(context.Context, *HealFaults
 func (UnimplementedNetworkServiceServer) ListFaults(context.Context, *ListFaultsRequest) (*ListFaultsResponse, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method ListFaults not implemented")
 }
-func (UnimplementedNetworkServiceServer) PlayTimeline(context.Context, *PlayTimelineRequest) (*PlayTimelineResponse, error) {
-	return nil, status.Errorf(codes.Unimplemented, "method PlayTimeline not implemented")
+func (UnimplementedNetworkServiceServer) RunTimeline(context.Context, *RunTimelineRequest) (*RunTimelineResponse, error) {
+	return nil, status.Errorf(codes.Unimplemented, "method RunTimeline not implemented")
 }
 func (UnimplementedNetworkServiceServer) Advance(context.Context, *AdvanceRequest) (*AdvanceResponse, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method Advance not implemented")
@@ -626,8 +626,8 @@ func (UnimplementedNetworkServiceServer) ListRumors(context.Context, *ListRumors
 func (UnimplementedNetworkServiceServer) GetRumor(context.Context, *GetRumorRequest) (*GetRumorResponse, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method GetRumor not implemented")
 }
-func (UnimplementedNetworkServiceServer) ListLines(context.Context, *ListLinesRequest) (*ListLinesResponse, error) {
-	return nil, status.Errorf(codes.Unimplemented, "method ListLines not implemented")
+func (UnimplementedNetworkServiceServer) ListOutputLines(context.Context, *ListOutputLinesRequest) (*ListOutputLinesResponse, error) {
+	return nil, status.Errorf(codes.Unimplemented, "method ListOutputLines not implemented")
 }
 func (UnimplementedNetworkServiceServer) GetReport(context.Context, *GetReportRequest) (*GetReportResponse, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method GetReport not implemented")
@@ -962,20 +962,20 @@ func _NetworkService_ListFaults_Handler(srv interface{}, ctx context.Context, de
 	return interceptor(ctx, in, info, handler)
 }
 
-func _NetworkService_PlayTimeline_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(PlayTimelineRequest)
+func _NetworkService_RunTimeline_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(RunTimelineRequest)
 	if err := dec(in); err != nil {
 		return nil, err
 	}
 	if interceptor == nil {
-		return srv.(NetworkServiceServer).PlayTimeline(ctx, in)
+		return srv.(NetworkServiceServer).RunTimeline(ctx, in)
 	}
 	info := &grpc.UnaryServerInfo{
 		Server:     srv,
-		FullMethod: NetworkService_PlayTimeline_FullMethodName,
+		FullMethod: NetworkService_RunTimeline_FullMethodName,
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(NetworkServiceServer).PlayTimeline(ctx, req.(*PlayTimelineRequest))
+		return srv.(NetworkServiceServer).RunTimeline(ctx, req.(*RunTimelineRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -1117,20 +1117,20 @@ func _NetworkService_GetRumor_Handler(srv interface{}, ctx context.Context, dec 
 	return interceptor(ctx, in, info, handler)
 }
 
-func _NetworkService_ListLines_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(ListLinesRequest)
+func _NetworkService_ListOutputLines_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ListOutputLinesRequest)
 	if err := dec(in); err != nil {
 		return nil, err
 	}
 	if interceptor == nil {
-		return srv.(NetworkServiceServer).ListLines(ctx, in)
+		return srv.(NetworkServiceServer).ListOutputLines(ctx, in)
 	}
 	info := &grpc.UnaryServerInfo{
 		Server:     srv,
-		FullMethod: NetworkService_ListLines_FullMethodName,
+		FullMethod: NetworkService_ListOutputLines_FullMethodName,
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(NetworkServiceServer).ListLines(ctx, req.(*ListLinesRequest))
+		return srv.(NetworkServiceServer).ListOutputLines(ctx, req.(*ListOutputLinesRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -1247,8 +1247,8 @@ var NetworkService_ServiceDesc = grpc.ServiceDesc{
 			Handler:    _NetworkService_ListFaults_Handler,
 		},
 		{
-			MethodName: "PlayTimeline",
-			Handler:    _NetworkService_PlayTimeline_Handler,
+			MethodName: "RunTimeline",
+			Handler:    _NetworkService_RunTimeline_Handler,
 		},
 		{
 			MethodName: "Advance",
@@ -1279,8 +1279,8 @@ var NetworkService_ServiceDesc = grpc.ServiceDesc{
 			Handler:    _NetworkService_GetRumor_Handler,
 		},
 		{
-			MethodName: "ListLines",
-			Handler:    _NetworkService_ListLines_Handler,
+			MethodName: "ListOutputLines",
+			Handler:    _NetworkService_ListOutputLines_Handler,
 		},
 		{
 			MethodName: "GetReport",

@@ -57,7 +57,7 @@ def test_every_delivery_comes_once_though_server_and_reader_are_killed(server: S
             again.restart("n3")  # whoever got no answer may repeat it
             again["n3"].send("c")
             got += itertools.islice(inbox, 8)
-            with again.watch(got[5].next) as rest:  # a reader that was killed and has saved how far it was
+            with again.watch(got[5].resume_token) as rest:  # a reader that was killed and has saved how far it was
                 others = list(itertools.islice(rest, 6))
             again.delete()
     wanted = sorted((text, f"n{node}") for text in "abc" for node in range(1, 5))

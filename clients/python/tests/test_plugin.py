@@ -33,7 +33,7 @@ def test_a_failing_test_reports_of_its_network_lines_what_is_missing_and_how_to_
             network.partition("n3")
             network["n1"].send("hello")
             network["n2"].await_rumors({"n1": 1})
-            assert network.run_until_held({"n1": 1}, "n3", limit=0.1)
+            assert network.run_until_held({"n1": 1}, "n3", timeout=0.1)
     """)
     result = pytester.runpytest_inprocess("--peerster-seed", "7", "--peerster-engine", "local")
     result.stdout.fnmatch_lines([

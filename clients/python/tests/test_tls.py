@@ -116,7 +116,7 @@ def test_a_missing_scope_is_named(servers: Servers, tmp_path: Path) -> None:
     assert Node(servers.alice.address, tls=files).info().name == "alice"
     refused = refusal_of(servers.alice.address, tls=files)
     assert (refused.code, refused.reason) == (grpc.StatusCode.PERMISSION_DENIED, "MISSING_SCOPE")
-    assert refused.facts == {"needed": "write", "scope": "read"}
+    assert refused.metadata == {"requiredScope": "write", "scope": "read"}
 
 
 def test_a_token_stands_for_a_certificate(servers: Servers, tmp_path: Path) -> None:

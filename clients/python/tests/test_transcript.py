@@ -17,7 +17,7 @@ SETTINGS = {"antiEntropy": 1_000, "searchTimeout": 300}
 
 
 def test_the_transcript(peerster_network: StartNetwork, engine: str) -> None:
-    network = peerster_network("line", nodes=5, engine=engine, seed=7, settings=SETTINGS, keep_lines=2_000)
+    network = peerster_network("line", nodes=5, engine=engine, seed=7, settings=SETTINGS, max_output_lines=2_000)
     step_1_create(network)
     step_2_add_a_peer(network)
     steps_3_and_4_send_watch_resume(network)
@@ -75,7 +75,7 @@ def steps_5_and_6_await(network: Network) -> None:
     assert network["n1"].status() == {"n1": 2, "n5": 1}
     with pytest.raises(PeersterError) as late:
         network["n1"].await_rumors({"n9": 1}, timeout=0.1)
-    assert (late.value.reason, late.value.facts["missingOrigins"]) == ("TIMED_OUT", "1")
+    assert (late.value.reason, late.value.metadata["missingOriginCount"]) == ("TIMED_OUT", "1")
 
 
 def steps_7_to_9_private_message(network: Network) -> None:
@@ -95,7 +95,7 @@ def steps_7_to_9_private_message(network: Network) -> None:
 
 def step_10_share(node: Node) -> None:
     file = node.share(CONTENT, "notes.txt")
-    assert (file.name, file.size_bytes, file.chunk_count, file.chunks_held) == ("notes.txt", 20_000, 3, 3)
+    assert (file.name, file.size_bytes, file.chunk_count, file.stored_chunk_count) == ("notes.txt", 20_000, 3, 3)
     assert file.metahash == METAHASH
     assert [each.metahash for each in node.files()] == [METAHASH]
 
@@ -106,12 +106,12 @@ def step_11_search(node: Node) -> None:
     assert (match.file_name, match.node, match.metahash) == ("notes.txt", "n5", METAHASH)
     assert (list(match.chunks), match.chunk_count) == ([1, 2, 3], 3)
     assert search.ended is not None
-    assert (search.ended.reason, search.ended.full_matches) == (pb.SEARCH_END_REASON_EXHAUSTED, 1)
+    assert (search.ended.reason, search.ended.full_match_count) == (pb.SEARCH_END_REASON_EXHAUSTED, 1)
 
 
 def step_12_download(node: Node) -> None:
     file = node.download(METAHASH, "copy.txt").result()
-    assert (file.name, file.size_bytes, file.chunks_held) == ("copy.txt", 20_000, 3)
+    assert (file.name, file.size_bytes, file.stored_chunk_count) == ("copy.txt", 20_000, 3)
     assert b"".join(node.read(METAHASH)) == CONTENT
     assert [each.name for each in node.files()] == ["copy.txt"]
 
@@ -132,10 +132,10 @@ def steps_15_and_16_explain(network: Network, cut: str) -> None:
     rumor = network.explain("n1", 3, "n5")
     assert not rumor.converged
     [lack] = rumor.missing
-    assert (lack.node, lack.origin, lack.first, lack.last, sorted(lack.holders)) == ("n5", "n1", 3, 3, ["n1", "n2"])
-    assert (npb.OBSTACLE_KIND_CUT, cut) in [(each.kind, each.fault) for each in lack.obstacles]
+    assert (lack.node, lack.origin, lack.first_id, lack.last_id, sorted(lack.replicas)) == ("n5", "n1", 3, 3, ["n1", "n2"])
+    assert (npb.OBSTACLE_KIND_LINK_FAILURE, cut) in [(each.kind, each.fault_id) for each in lack.obstacles]
     whole = network.explain()
-    assert (whole.converged, whole.total_missing) == (False, 5)
+    assert (whole.converged, whole.missing_count) == (False, 5)
 
 
 def step_17_heal(network: Network, cut: str) -> None:
@@ -176,12 +176,12 @@ def step_22_errors(network: Network) -> None:
     assert unknown.value.reason == "UNKNOWN_NODE"
     with pytest.raises(PeersterError) as long:
         network["n1"].send("x" * 8_193)
-    assert (long.value.reason, long.value.facts) == ("TEXT_TOO_LONG", {"limit": "8192"})
+    assert (long.value.reason, long.value.metadata) == ("TEXT_TOO_LONG", {"limit": "8192"})
 
 
 def step_23_report(network: Network) -> None:
     report = network.report().report
-    assert (report.rumors, report.nodes, report.seed) == (6, 5, 7)
+    assert (report.rumor_count, report.up_node_count, report.seed) == (6, 5, 7)
 
 
 def step_24_delete(network: Network) -> None:

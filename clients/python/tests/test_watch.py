@@ -52,7 +52,7 @@ def test_a_watch_begins_now_or_with_the_oldest_message(create_network: StartNetw
 def test_a_watch_begins_after_a_message(alice: Node) -> None:
     sent = alice.send("before")
     alice.send("after")
-    with alice.watch(sent.next) as watch:
+    with alice.watch(sent.resume_token) as watch:
         assert next(watch).text == "after"
 
 
@@ -182,17 +182,17 @@ class Unanswering(node_pb2_grpc.NodeServiceServicer):
         self.streams = 0
         self.over = threading.Event()
 
-    def GetStatus(self, request: pb.GetStatusRequest, context: grpc.ServicerContext) -> pb.GetStatusResponse:
-        return pb.GetStatusResponse()
+    def GetVersionVector(self, request: pb.GetVersionVectorRequest, context: grpc.ServicerContext) -> pb.GetVersionVectorResponse:
+        return pb.GetVersionVectorResponse()
 
     def WatchRumors(self, request: pb.WatchRumorsRequest, context: grpc.ServicerContext) -> Iterator[pb.WatchRumorsResponse]:
         self.streams += 1
         if self.streams == 2:
             self.over.wait()
-        yield pb.WatchRumorsResponse(subscribed=pb.Subscribed(), next="1")
+        yield pb.WatchRumorsResponse(subscribed=pb.Subscribed(), resume_token="1")
         if self.streams == 1:
             context.abort(grpc.StatusCode.UNAVAILABLE, "the server ends")
-        yield pb.WatchRumorsResponse(messages=pb.NodeMessages(messages=[pb.NodeMessage(origin="n1", id=1, text="at last")]), next="2")
+        yield pb.WatchRumorsResponse(batch=pb.MessageBatch(messages=[pb.NodeMessage(origin="n1", id=1, text="at last")]), resume_token="2")
 
 
 def test_a_watch_whose_new_stream_gets_no_answer_begins_another_one(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -6,7 +6,7 @@ const OF_NODES = new Set([
   'CLOSED',
   'NO_ROUTE',
   'NO_SOURCE',
-  'SOURCES_SILENT',
+  'SOURCES_UNRESPONSIVE',
   'CORRUPT_FILE',
 ]);
 
@@ -18,13 +18,13 @@ export class CallError extends ClientError {
   /**
    * `reason`: the node's own, such as TEXT_TOO_LONG or UNKNOWN_NODE (docs/api.md has the list); CLIENT_CLOSED where this client was closed;
    * INVALID_CREDENTIALS where its certificates or token cannot be used; UNTRUSTED_SERVER where they do not vouch for who answers; '' where no node
-   * answered. `facts`: what a program may want to know, such as `missing` of TIMED_OUT. `code` is the canonical gRPC code,
+   * answered. `metadata`: what a program may want to know, such as `missing` of TIMED_OUT. `code` is the canonical gRPC code,
    * `details` the sentence.
    */
   constructor(
     { path, code, details }: ClientError,
     readonly reason: string,
-    readonly facts: Readonly<Record<string, string>>,
+    readonly metadata: Readonly<Record<string, string>>,
   ) {
     super(path, code, details);
     this.name = 'CallError';
@@ -39,7 +39,7 @@ export class CallError extends ClientError {
 /** How the names of methods begin that change nothing. */
 const READING = /^(Get|List|Watch|Await|Explain)/;
 /** They do more where they are repeated. All others leave as it is what is so already. */
-const ADDING = new Set(['CreateNetwork', 'AddNodes', 'AddFaults', 'PlayTimeline', 'Advance', 'RunUntil']);
+const ADDING = new Set(['CreateNetwork', 'AddNodes', 'AddFaults', 'RunTimeline', 'Advance', 'RunUntil']);
 
 /** What a call fails with: where an `AbortSignal.timeout` has ended it, an error that says whether it may still be carried out, and be repeated. */
 export function withLimit(error: unknown, path: string, signal: AbortSignal | undefined): unknown {

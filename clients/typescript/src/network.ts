@@ -113,7 +113,7 @@ export class Network implements AsyncDisposable {
   }
 
   /**
-   * What every node accepts, in one stream, as `Node.watch`: each message has its `node`, and comes once from each. `after: message.next` goes on after a
+   * What every node accepts, in one stream, as `Node.watch`: each message has its `node`, and comes once from each. `resumeToken: message.resumeToken` goes on after a
    * message, at every node: so a program survives its own restart, and that of the server.
    */
   watch(options: WatchOptions = {}): AsyncGenerator<NodeMessage, void> {
@@ -237,7 +237,7 @@ export class Network implements AsyncDisposable {
   /** Resolves once every node that is up holds every rumor that any of them holds. The reason TIMED_OUT comes with who lacks what, and why. */
   async awaitConverged({ timeout = A_MINUTE, ...until }: Within = {}): Promise<Vector> {
     return toVector(
-      (await this.rpc.awaitConverged({ network: this.name, timeout: toDuration(timeout) }, until)).origins,
+      (await this.rpc.awaitConverged({ network: this.name, timeout: toDuration(timeout) }, until)).versionVector,
     );
   }
 
@@ -247,8 +247,12 @@ export class Network implements AsyncDisposable {
     names: readonly string[] = ['*'],
     { timeout = A_MINUTE, ...until }: Within = {},
   ): Promise<boolean> {
-    const value = { nodes: named(names), origins: fromVector(vector) };
-    const request = { network: this.name, condition: { $case: 'vector', value }, limit: toDuration(timeout) } as const;
+    const value = { nodes: named(names), versionVector: fromVector(vector) };
+    const request = {
+      network: this.name,
+      condition: { $case: 'delivered', value },
+      timeout: toDuration(timeout),
+    } as const;
     return (await this.rpc.runUntil(request, until)).conditionMet;
   }
 
@@ -262,14 +266,14 @@ export class Network implements AsyncDisposable {
 
   /**
    * The last lines that a node has printed, or would print as a process. `limit`: so many of them. `notable`: only rumors, messages, files and
-   * errors. WRONG_STATE: created without `keepLines`.
+   * errors. INVALID_STATE: created without `maxOutputLines`.
    */
   async lines(
     node: string,
     limit = 0,
     { notable = false, ...until }: Until & { notable?: boolean } = {},
   ): Promise<readonly string[]> {
-    return (await this.rpc.listLines({ network: this.name, node, limit, notable }, until)).lines;
+    return (await this.rpc.listOutputLines({ network: this.name, node, limit, notable }, until)).lines;
   }
 
   /** What the network has done since its creation. */

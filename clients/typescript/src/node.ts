@@ -36,8 +36,8 @@ export interface SendOptions extends Until {
   readonly to?: string | undefined;
   /** With one, the call may be repeated safely. */
   readonly requestId?: string | undefined;
-  /** Resolves once so many nodes hold the text: this one, and neighbors. The reason TIMED_OUT comes with `copies`: how many do. */
-  readonly copies?: number | undefined;
+  /** Resolves once so many nodes hold the text: this one, and neighbors. The reason TIMED_OUT comes with `replicaCount`: how many do. */
+  readonly minReplicas?: number | undefined;
   /** Ms to wait for the copies: 10,000 unless told otherwise. */
   readonly timeout?: number | undefined;
 }
@@ -99,9 +99,9 @@ export class Node implements AsyncDisposable {
   /** Publishes a text as a rumor for everybody, or sends it to one node. */
   send(
     text: string,
-    { to = '', requestId = '', copies = 0, timeout = 10_000, ...until }: SendOptions = {},
+    { to = '', requestId = '', minReplicas = 0, timeout = 10_000, ...until }: SendOptions = {},
   ): Promise<SendMessageResponse> {
-    const wait = copies > 1 ? { copies, timeout: toDuration(timeout) } : { copies };
+    const wait = minReplicas > 1 ? { minReplicas, timeout: toDuration(timeout) } : { minReplicas };
     return this.rpc.sendMessage({ text, destination: to, requestId, ...wait }, until);
   }
 
@@ -128,9 +128,9 @@ export class Node implements AsyncDisposable {
     kinds: readonly EventKind[] = [],
     { onSubscribed, ...until }: Until & { onSubscribed?: () => void } = {},
   ): AsyncGenerator<TraceEvent, void> {
-    for await (const { item } of this.rpc.watchEvents({ kinds: [...kinds] }, until)) {
-      if (item?.$case === 'subscribed') onSubscribed?.();
-      else if (item?.$case === 'event') yield item.value;
+    for await (const { payload } of this.rpc.watchEvents({ kinds: [...kinds] }, until)) {
+      if (payload?.$case === 'subscribed') onSubscribed?.();
+      else if (payload?.$case === 'event') yield payload.value;
     }
   }
 
@@ -156,7 +156,7 @@ export class Node implements AsyncDisposable {
 
   /** Its vector. */
   async status(until: Until = {}): Promise<Vector> {
-    return toVector((await this.rpc.getStatus({}, until)).origins);
+    return toVector((await this.rpc.getVersionVector({}, until)).versionVector);
   }
 
   /** Resolves once it holds at least a vector. The reason TIMED_OUT comes with what is missing. */
@@ -165,7 +165,8 @@ export class Node implements AsyncDisposable {
     { timeout = 10_000, ...until }: Until & { timeout?: number } = {},
   ): Promise<Vector> {
     return toVector(
-      (await this.rpc.awaitRumors({ origins: fromVector(vector), timeout: toDuration(timeout) }, until)).origins,
+      (await this.rpc.awaitRumors({ versionVector: fromVector(vector), timeout: toDuration(timeout) }, until))
+        .versionVector,
     );
   }
 

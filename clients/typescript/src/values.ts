@@ -1,14 +1,14 @@
 // What stands otherwise in messages than in programs: vectors, and lists in pages.
-import type { OriginStatus } from '../../../src/gen/peerster/v1/node.js';
+import type { VersionVectorEntry } from '../../../src/gen/peerster/v1/node.js';
 
 /** For each origin the last id up to which everything is held. */
 export type Vector = Readonly<Record<string, number>>;
 
-export function toVector(origins: readonly OriginStatus[]): Vector {
+export function toVector(origins: readonly VersionVectorEntry[]): Vector {
   return Object.fromEntries(origins.map(({ origin, lastId }) => [origin, lastId]));
 }
 
-export function fromVector(vector: Vector): OriginStatus[] {
+export function fromVector(vector: Vector): VersionVectorEntry[] {
   return Object.entries(vector).map(([origin, lastId]) => ({ origin, lastId }));
 }
 

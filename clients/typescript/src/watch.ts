@@ -4,7 +4,7 @@ import {
   MessageKind,
   type NodeMessage,
   NodeServiceDefinition,
-  type OriginStatus,
+  type VersionVectorEntry,
   type WatchRumorsRequest,
   type WatchRumorsResponse,
 } from '../../../src/gen/peerster/v1/node.js';
@@ -15,8 +15,8 @@ import { CallError, CLIENT_CLOSED } from './errors.js';
 export interface WatchOptions {
   /** Where to begin; now if unset. */
   readonly from?: 'now' | 'beginning' | undefined;
-  /** Begins after this message instead: the `next` of what `send` or `info` returned. */
-  readonly after?: string | undefined;
+  /** Begins after this message instead: the `resumeToken` of what `send` or `info` returned. */
+  readonly resumeToken?: string | undefined;
   readonly filter?: Partial<MessageFilter> | undefined;
   /** Ends the watch quietly. */
   readonly signal?: AbortSignal | undefined;
@@ -26,7 +26,7 @@ export interface WatchOptions {
    */
   readonly timeout?: number | undefined;
   /** False: an emulated network does not run while the watch waits, but only during other calls, and `timeout` has no effect there. */
-  readonly runNetwork?: boolean | undefined;
+  readonly advanceTime?: boolean | undefined;
   /** Told when the subscription stands, the first time and after every cut. */
   readonly onSubscribed?: ((again: boolean) => void) | undefined;
   /** Told of every cut, before the next attempt. */
@@ -87,21 +87,21 @@ function isCut(error: unknown): error is ClientError {
 
 /** How far a watch has come. */
 class WatchState {
-  start: Pick<WatchRumorsRequest, 'next' | 'beginning'>;
+  start: Pick<WatchRumorsRequest, 'resumeToken' | 'fromBeginning'>;
   subscribed = false;
   /** The node is in an emulated network. */
   isVirtual = false;
   readonly seen = new Seen();
 
-  constructor({ from, after = '' }: WatchOptions) {
-    this.start = { next: after, beginning: after === '' && from === 'beginning' };
+  constructor({ from, resumeToken = '' }: WatchOptions) {
+    this.start = { resumeToken, fromBeginning: resumeToken === '' && from === 'beginning' };
   }
 
   /** The messages of a response that are new, after having noted where to resume. */
   read(response: WatchRumorsResponse): readonly NodeMessage[] {
-    const messages = response.event?.$case === 'messages' ? response.event.value.messages : [];
+    const messages = response.event?.$case === 'batch' ? response.event.value.messages : [];
     const fresh = messages.filter((message) => this.seen.add(message));
-    this.start = { next: response.next, beginning: false };
+    this.start = { resumeToken: response.resumeToken, fromBeginning: false };
     return fresh;
   }
 }
@@ -131,7 +131,7 @@ async function* responsesInTime(
   state: WatchState,
   options: WatchOptions,
 ): AsyncGenerator<WatchRumorsResponse> {
-  const { filter, signal, timeout, runNetwork } = options;
+  const { filter, signal, timeout, advanceTime } = options;
   const ending = new AbortController();
   const until = { signal: signal === undefined ? ending.signal : AbortSignal.any([signal, ending.signal]) };
   const endAfter = (ms: number, error: ClientError) =>
@@ -139,12 +139,12 @@ async function* responsesInTime(
   let timer = endAfter(...beginningLimit(state, timeout));
   try {
     for await (const response of connection.node.watchRumors({ ...state.start, filter }, until)) {
-      if (response.event?.$case === 'subscribed') await begin(connection, state, response.event.value.restarted, until);
+      if (response.event?.$case === 'subscribed') await begin(connection, state, response.event.value.logReset, until);
       clearTimeout(timer);
       yield response;
       // An emulated network computes for as long as it takes.
       if (!state.isVirtual && timeout !== undefined) timer = endAfter(timeout + ANSWER_TIMEOUT, timedOut(timeout));
-      if (state.isVirtual ? runNetwork !== false : timeout !== undefined)
+      if (state.isVirtual ? advanceTime !== false : timeout !== undefined)
         await awaitMessage(connection, state, options, until);
     }
   } catch (error) {
@@ -174,9 +174,9 @@ async function awaitMessage(
   { filter, timeout = PATIENCE }: WatchOptions,
   until: CallOptions,
 ): Promise<void> {
-  const request = { pageToken: state.start.next, pageSize: 1, filter, wait: toDuration(timeout) };
+  const request = { pageToken: state.start.resumeToken, pageSize: 1, filter, waitTimeout: toDuration(timeout) };
   const page = await connection.node.listMessages(request, until).catch((error: unknown) => {
-    if (error instanceof CallError && error.reason === 'POSITION_GONE') return undefined; // a restarted node has another log: the stream shows it
+    if (error instanceof CallError && error.reason === 'RESUME_TOKEN_EXPIRED') return undefined; // a restarted node has another log: the stream shows it
     throw error;
   });
   if (page === undefined || page.messages.length > 0 || page.nextPageToken !== '' || until.signal?.aborted) return;
@@ -195,9 +195,9 @@ function timedOut(timeout: number): CallError {
 /** Whoever begins now has "seen" what the node held before: a restarted node will tell it all again. */
 async function begin(connection: Connection, state: WatchState, restarted: boolean, until: CallOptions): Promise<void> {
   if (restarted) state.seen.restart();
-  if (state.subscribed || state.start.beginning || state.start.next !== '') return;
-  const { origins } = await connection.node.getStatus({}, until);
-  state.seen.before(origins);
+  if (state.subscribed || state.start.fromBeginning || state.start.resumeToken !== '') return;
+  const { versionVector } = await connection.node.getVersionVector({}, until);
+  state.seen.before(versionVector);
 }
 
 /** Waits; resolves at once with true if the signal ends it. */
@@ -273,8 +273,8 @@ export class Seen {
   private readonly highest = new Map<string, number>();
   /** What was seen when the present log began. */
   private earlier = new Map<string, number>();
-  /** The numbering of each origin when the watch began: those before it are old. */
-  private readonly numberings = new Map<string, number>();
+  /** The epoch of each origin when the watch began: those before it are old. */
+  private readonly epochs = new Map<string, number>();
   /** The first rumor of each origin. */
   private readonly first = new Map<string, NodeMessage>();
 
@@ -284,10 +284,10 @@ export class Seen {
   }
 
   /** Counts as seen whatever a vector holds. */
-  before(origins: readonly OriginStatus[]): void {
-    for (const { origin, numbering = 0, lastId } of origins) {
-      this.numberings.set(origin, numbering);
-      this.note(keyOf({ node: '', numbering, origin }), lastId);
+  before(origins: readonly VersionVectorEntry[]): void {
+    for (const { origin, epoch = 0, lastId } of origins) {
+      this.epochs.set(origin, epoch);
+      this.note(keyOf({ node: '', epoch, origin }), lastId);
     }
   }
 
@@ -298,7 +298,7 @@ export class Seen {
     // What was published on the node itself after its restart is new, even where it could not know that the id was taken.
     const isOwn = message.receivedFrom === '';
     if (!isOwn) this.noteFirst(key, message);
-    const isOld = (message.numbering ?? 0) < (this.numberings.get(message.origin) ?? 0);
+    const isOld = (message.epoch ?? 0) < (this.epochs.get(message.origin) ?? 0);
     const isNew = isOwn || (!isOld && message.id > (this.earlier.get(key) ?? 0));
     this.note(key, message.id);
     return isNew;
@@ -319,7 +319,7 @@ export class Seen {
   }
 }
 
-/** In the stream of all nodes each of them has a vector of its own, and so has each numbering of an origin. */
-function keyOf({ node, numbering, origin }: Pick<NodeMessage, 'node' | 'numbering' | 'origin'>): string {
-  return `${node}\n${numbering ?? 0}\n${origin}`;
+/** In the stream of all nodes each of them has a vector of its own, and so has each epoch of an origin. */
+function keyOf({ node, epoch, origin }: Pick<NodeMessage, 'node' | 'epoch' | 'origin'>): string {
+  return `${node}\n${epoch ?? 0}\n${origin}`;
 }

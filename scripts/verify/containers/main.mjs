@@ -52,7 +52,7 @@ const STATEMENTS = {
       CAROL,
       'call',
       'AwaitRumors',
-      JSON.stringify({ origins: [{ origin: 'alice', lastId: 1 }], timeout: '30s' }),
+      JSON.stringify({ versionVector: [{ origin: 'alice', lastId: 1 }], timeout: '30s' }),
     );
   },
   'without these files nobody gets in': async () => {
@@ -73,7 +73,7 @@ const STATEMENTS = {
       CAROL,
       'call',
       'AwaitRumors',
-      JSON.stringify({ origins: [{ origin: 'alice', lastId: 3 }], timeout: '30s' }),
+      JSON.stringify({ versionVector: [{ origin: 'alice', lastId: 3 }], timeout: '30s' }),
     );
     await podman('rm', '--force', '--time=0', ALICE.container);
     await podman('volume', 'rm', 'peerster_alice');
@@ -132,7 +132,7 @@ async function showStatements() {
 
 /** Reads the messages of a node from the first one on, across all that happens to it. */
 function follow(node) {
-  const reader = spawn('node', ['dist/peerster.cjs', 'watch', '--from-start', '--json'], {
+  const reader = spawn('node', ['dist/peerster.cjs', 'watch', '--from-beginning', '--json'], {
     env: { ...process.env, ...accessTo(node) },
     stdio: ['ignore', 'pipe', 'ignore'],
   });

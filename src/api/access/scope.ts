@@ -42,7 +42,7 @@ export function requireScope({ metadata }: CallContext, needed: AccessScope, act
 
 export function missingScope(action: string, needed: AccessScope, scope: string): PeersterError {
   return new PeersterError('MISSING_SCOPE', `${action} needs the scope ${needed}, and yours is ${scope}`, {
-    needed,
+    requiredScope: needed,
     scope,
   });
 }

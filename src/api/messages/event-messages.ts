@@ -12,9 +12,9 @@ import type { Rumor, Want } from '../../core/protocol/packet.js';
 import {
   SearchEndReason as ApiEndReason,
   EventKind as ApiKind,
-  type OriginStatus,
   type SearchMatch,
   TraceEvent,
+  type VersionVectorEntry,
 } from '../../gen/peerster/v1/node.js';
 import { toEnum } from './enums.js';
 
@@ -49,7 +49,7 @@ const DETAILS: { readonly [K in EventKind]: (event: Extract<NodeEvent, { kind: K
     ...rumorDetails(event),
     heads: event.heads,
   }),
-  status: ({ from, status }) => ({ peer: formatAddress(from), status: status.want.map(toOriginStatus) }),
+  status: ({ from, status }) => ({ peer: formatAddress(from), versionVector: status.want.map(toVersionVectorEntry) }),
   'in-sync': (event) => ({ peer: formatAddress(event.with) }),
   route: (event) => ({ peer: formatAddress(event.nextHop), ...rumorDetails(event) }),
   private: ({ from, message: { origin, text, hopLimit } }) => ({ peer: formatAddress(from), origin, text, hopLimit }),
@@ -61,7 +61,7 @@ const DETAILS: { readonly [K in EventKind]: (event: Extract<NodeEvent, { kind: K
   'search-ended': ({ search, reason }) => ({ searchId: search, searchEndReason: toSearchEndReason(reason) }),
   'peer-discovered': ({ peer }) => ({ peer: formatAddress(peer) }),
   'peer-removed': ({ peer }) => ({ peer: formatAddress(peer) }),
-  dropped: ({ from, reason, bytes }) => ({ peer: formatAddress(from), reason, bytes }),
+  dropped: ({ from, reason, bytes }) => ({ peer: formatAddress(from), reason, sizeBytes: bytes }),
 };
 
 /** `at`: ms since 1970. */
@@ -75,7 +75,7 @@ export function detailsOf(event: NodeEvent): Details {
   return details(event);
 }
 
-export function toOriginStatus({ identifier, nextId }: Want): OriginStatus {
+export function toVersionVectorEntry({ identifier, nextId }: Want): VersionVectorEntry {
   return { origin: identifier, lastId: Math.max(0, nextId - 1) };
 }
 

@@ -12,15 +12,15 @@ const KINDS: Readonly<Record<EntryKind, MessageKind>> = {
 };
 
 /**
- * The API's message for the entry at a position of the log. `wallTime`: from the node's clock to ms since 1970. `next`: for whoever goes on after it.
- * `numbering`: of its id.
+ * The API's message for the entry at a position of the log. `wallTime`: from the node's clock to ms since 1970. `resume_token`: for whoever goes on after it.
+ * `epoch`: of its id.
  */
 export function toMessage(
   entry: Entry,
   position: number,
   wallTime: (at: number) => number,
-  next: string,
-  numbering?: number,
+  resumeToken: string,
+  epoch?: number,
 ): NodeMessage {
   return {
     kind: KINDS[entry.kind],
@@ -29,11 +29,11 @@ export function toMessage(
     text: entry.text,
     receivedFrom: entry.receivedFrom === undefined ? '' : formatAddress(entry.receivedFrom),
     acceptTime: toTimestamp(wallTime(entry.at)),
-    number: BigInt(position + 1),
+    offset: BigInt(position + 1),
     destination: entry.destination ?? '',
-    next,
+    resumeToken,
     node: '',
-    numbering,
+    epoch,
   };
 }
 

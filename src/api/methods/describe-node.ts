@@ -4,7 +4,7 @@ import { DROP_REASONS } from '../../core/protocol/events.js';
 import { SETTING_DEFINITIONS, SETTING_NAMES, type Settings } from '../../core/protocol/settings.js';
 import {
   type Counters,
-  type GetStatusResponse,
+  type GetVersionVectorResponse,
   type Node,
   type NodeStorage,
   type PacketCount,
@@ -14,8 +14,8 @@ import {
 import type { NodeControl, ReadonlyNodeControl, StorageControl } from '../../node/control/node-control.js';
 import { COUNTED_KINDS, type PacketCounters } from '../../wire/packet-counters.js';
 import { toEnum } from '../messages/enums.js';
-import { toOriginStatus } from '../messages/event-messages.js';
-import { writeNext } from '../messages/next.js';
+import { toVersionVectorEntry } from '../messages/event-messages.js';
+import { encodeResumeToken } from '../messages/resume-token.js';
 import type { ReadonlyServiceContext } from '../service-context.js';
 
 export function describeNode(control: NodeControl, version: string): Node {
@@ -26,22 +26,22 @@ export function describeNode(control: NodeControl, version: string): Node {
     strategy: strategyName,
     settings: describeSettings(settings),
     startTime: toTimestamp(control.info.startTime),
-    counters: countersOf(control.counters, control.sendErrors, control.receiveBufferErrors()),
-    next: writeNext(log, control.info.incarnation, log.end),
-    oldestNumber: BigInt(log.oldest + 1),
-    signing: signing && { key: toHex(signing.key), forkedOrigins: [...signing.forkedOrigins] },
+    counters: countersOf(control.counters, control.sendErrorCount, control.receiveBufferErrorCount()),
+    resumeToken: encodeResumeToken(log, control.info.incarnation, log.end),
+    oldestOffset: BigInt(log.oldest + 1),
+    signing: signing && { publicKey: toHex(signing.key), forkedOrigins: [...signing.forkedOrigins] },
     storage: describeStorage(control.storage),
   };
 }
 
 function describeStorage(storage: StorageControl | undefined): NodeStorage | undefined {
   if (storage === undefined) return undefined;
-  return { dataDirectory: storage.directory, sync: toEnum(SyncMode, storage.sync) };
+  return { dataDirectory: storage.directory, syncMode: toEnum(SyncMode, storage.sync) };
 }
 
-export function getStatus({ control, numberingOf }: ReadonlyServiceContext): GetStatusResponse {
-  const origins = control.query((node) => node.vector()).map(toOriginStatus);
-  return { origins: origins.map((each) => ({ ...each, numbering: numberingOf?.(each.origin, each.lastId) })) };
+export function getVersionVector({ control, epochOf }: ReadonlyServiceContext): GetVersionVectorResponse {
+  const origins = control.query((node) => node.vector()).map(toVersionVectorEntry);
+  return { versionVector: origins.map((each) => ({ ...each, epoch: epochOf?.(each.origin, each.lastId) })) };
 }
 
 export function describeSettings(settings: Settings): Setting[] {
@@ -61,14 +61,14 @@ export function identityOf({
 }
 
 /** The API's counters. `lost`: datagrams lost in the machine's receive buffers. */
-export function countersOf(counters: PacketCounters, sendErrors: number, lost: number | undefined): Counters {
+export function countersOf(counters: PacketCounters, sendErrorCount: number, lost: number | undefined): Counters {
   return {
     packets: packetCounts(counters),
     drops: DROP_REASONS.map((reason) => ({ reason, count: BigInt(counters.drops[reason]) })).filter(
       ({ count }) => count > 0n,
     ),
-    sendErrors: BigInt(sendErrors),
-    receiveBufferErrors: lost === undefined ? undefined : BigInt(lost),
+    sendErrorCount: BigInt(sendErrorCount),
+    receiveBufferErrorCount: lost === undefined ? undefined : BigInt(lost),
   };
 }
 

@@ -17,8 +17,14 @@ import { toMatch, toSearchEndReason } from '../messages/event-messages.js';
 import { pageOf } from '../messages/pages.js';
 import type { NodeMethod, ServiceContext } from '../service-context.js';
 
-function toFile({ name, metahash, size = 0, chunkCount, chunksHeld }: OwnFile): NodeFile {
-  return { name, metahash, sizeBytes: BigInt(size), chunkCount: BigInt(chunkCount), chunksHeld: BigInt(chunksHeld) };
+function toFile({ name, metahash, size = 0, chunkCount, storedChunkCount }: OwnFile): NodeFile {
+  return {
+    name,
+    metahash,
+    sizeBytes: BigInt(size),
+    chunkCount: BigInt(chunkCount),
+    storedChunkCount: BigInt(storedChunkCount),
+  };
 }
 
 /** Throws INVALID_REQUEST, MISSING_SCOPE and what `FileControl` throws. */
@@ -82,25 +88,31 @@ function resultOf({ error, file }: Download): DownloadFileResponse {
   return { event: { $case: 'file', value: toFile(file as OwnFile) } };
 }
 
-function toProgress({ chunksHeld, chunkCount, bytesHeld, rate, sources }: TransferProgress): DownloadProgress {
+function toProgress({
+  storedChunkCount,
+  chunkCount,
+  receivedBytes,
+  rate,
+  sources,
+}: TransferProgress): DownloadProgress {
   return {
-    chunksHeld: BigInt(chunksHeld),
+    storedChunkCount: BigInt(storedChunkCount),
     chunkCount: BigInt(chunkCount),
-    bytesHeld: BigInt(bytesHeld),
+    receivedBytes: BigInt(receivedBytes),
     bytesPerSecond: rate,
-    sources: sources.map((source) => ({ ...source, blocks: BigInt(source.blocks) })),
+    sources: sources.map(({ name, unresponsive, blocks }) => ({ name, unresponsive, blockCount: BigInt(blocks) })),
   };
 }
 
-/** The end of the call is not that of the search. Throws INVALID_REQUEST, UNKNOWN_SEARCH, TOO_MANY_SEARCHES, WRONG_STATE and CLOSED. */
+/** The end of the call is not that of the search. Throws INVALID_REQUEST, UNKNOWN_SEARCH, TOO_MANY_SEARCHES, INVALID_STATE and CLOSED. */
 export const searchFiles: NodeMethod<'searchFiles'> = async function* (context, request, { signal }) {
   const search = begin(context, request);
   yield { event: { $case: 'started', value: { searchId: search.id } } };
   for await (const match of followSearch(context.control, context.notifier, search, signal))
     yield { event: { $case: 'found', value: toMatch(match) } };
-  const { endReason, fullMatches } = search;
+  const { endReason, fullMatchCount } = search;
   if (endReason !== undefined)
-    yield { event: { $case: 'ended', value: { reason: toSearchEndReason(endReason), fullMatches } } };
+    yield { event: { $case: 'ended', value: { reason: toSearchEndReason(endReason), fullMatchCount } } };
 };
 
 export const cancelSearch: NodeMethod<'cancelSearch'> = ({ control }, { searchId }) => {

@@ -8,7 +8,7 @@ import type { Duration } from '../../gen/google/protobuf/duration.js';
 import type {
   ListMessagesRequest,
   ListMessagesResponse,
-  OriginStatus,
+  VersionVectorEntry,
   WatchRumorsRequest,
   WatchRumorsResponse,
 } from '../../gen/peerster/v1/node.js';
@@ -24,10 +24,10 @@ import { LONGEST_TIMER } from '../../node/udp/system-clock.js';
 import { textSize } from '../../wire/protobuf.js';
 import { beforeDeadline } from '../call-context.js';
 import { toMilliseconds } from '../messages/durations.js';
-import { toOriginStatus } from '../messages/event-messages.js';
+import { toVersionVectorEntry } from '../messages/event-messages.js';
 import { type EntryFilter, matchesFilter, roughBytes, toEntryFilter } from '../messages/log-messages.js';
-import { findNext, gone, readNext, type StartPosition } from '../messages/next.js';
 import { type PageBounds, pageSizeOf } from '../messages/pages.js';
+import { decodeResumeToken, gone, readResumeToken, type StartPosition } from '../messages/resume-token.js';
 import { type NodeMethod, type ReadonlyServiceContext, responseWith } from '../service-context.js';
 
 const PAGE: PageBounds = { fallback: 100, most: LIMITS.pageMessages };
@@ -35,25 +35,25 @@ const PAGE: PageBounds = { fallback: 100, most: LIMITS.pageMessages };
 /** Entries looked at for one page: a filter that matches little gives short pages, not a busy node. */
 const PAGE_SCAN = 65_536;
 
-/** A page of the log; with `wait` once there is something for it. Throws INVALID_REQUEST, POSITION_GONE, CLOSED. */
+/** A page of the log; with `wait` once there is something for it. Throws INVALID_REQUEST, RESUME_TOKEN_EXPIRED, CLOSED. */
 export const listMessages: NodeMethod<'listMessages', ReadonlyServiceContext> = async (context, request, call) => {
   const { control, notifier } = context;
   // Whoever has heard that a message was accepted finds it in the list, also while it is on its way to the disk.
   await savedForReaders(control);
   let page = pageOf(context, request);
-  if (request.wait === undefined) return page;
-  if (request.newestFirst) throw invalidRequest('wait is for what comes next: leave newest_first out');
+  if (request.waitTimeout === undefined) return page;
+  if (request.newestFirst) throw invalidRequest('wait_timeout is for what comes next: leave newest_first out');
   const hasMore = (): boolean => {
-    page = pageOf(context, { ...request, pageToken: page.next });
+    page = pageOf(context, { ...request, pageToken: page.resumeToken });
     return page.messages.length > 0 || page.nextPageToken !== '';
   };
-  const wait = { ...waitOf({}, call), timeout: toMilliseconds(request.wait, 'wait') };
+  const wait = { ...waitOf({}, call), timeout: toMilliseconds(request.waitTimeout, 'wait_timeout') };
   if (page.messages.length === 0 && page.nextPageToken === '') await awaitChange(control, notifier, hasMore, wait);
   return page;
 };
 
 function pageOf(context: ReadonlyServiceContext, request: ListMessagesRequest): ListMessagesResponse {
-  const { log, nextOf } = context;
+  const { log, resumeTokenAt } = context;
   const { newestFirst, pageToken } = request;
   const filter = toEntryFilter(request.filter);
   const most = { messages: pageSizeOf(request, PAGE), bytes: LIMITS.pageBytes, entries: PAGE_SCAN };
@@ -62,8 +62,8 @@ function pageOf(context: ReadonlyServiceContext, request: ListMessagesRequest): 
   const { found, position, hasMore } = readLog(log, start, filter, most, newestFirst);
   return {
     messages: found.map(context.messageAt),
-    nextPageToken: hasMore ? nextOf(newestFirst ? position + 2 : position) : '',
-    next: nextOf(newestFirst ? Math.max(0, start + 1) : position),
+    nextPageToken: hasMore ? resumeTokenAt(newestFirst ? position + 2 : position) : '',
+    resumeToken: resumeTokenAt(newestFirst ? Math.max(0, start + 1) : position),
   };
 }
 
@@ -74,7 +74,7 @@ interface Portion {
   readonly entries: number;
 }
 
-/** The positions of entries that match, from one on, and where to read on: everything before it matches, or is among them. Throws POSITION_GONE. */
+/** The positions of entries that match, from one on, and where to read on: everything before it matches, or is among them. Throws RESUME_TOKEN_EXPIRED. */
 function readLog(
   log: Log,
   start: number,
@@ -104,10 +104,10 @@ function readLog(
 
 /** The position after the message that a token names, in this direction. Backward, what is no longer kept would have come last: nothing follows. */
 function startAfter(token: string, isBackward: boolean, { log, incarnation }: ReadonlyServiceContext): number {
-  const { number, restarted } = findNext(token, log, incarnation, 'page_token');
-  if (!restarted && (isBackward || number >= log.oldest)) return isBackward ? number - 2 : number;
+  const { number, logReset } = decodeResumeToken(token, log, incarnation, 'page_token');
+  if (!logReset && (isBackward || number >= log.oldest)) return isBackward ? number - 2 : number;
   throw gone(
-    `what follows page_token is ${restarted ? 'in another log' : 'no longer kept'}; begin again without one`,
+    `what follows page_token is ${logReset ? 'in another log' : 'no longer kept'}; begin again without one`,
     log,
   );
 }
@@ -138,8 +138,8 @@ export const watchRumors: NodeMethod<'watchRumors', ReadonlyServiceContext> = as
   let readAt = clock.now();
   try {
     yield {
-      event: { $case: 'subscribed', value: { restarted: start.restarted, virtualTime: clock.isVirtual } },
-      next: context.nextOf(position),
+      event: { $case: 'subscribed', value: { logReset: start.logReset, virtualTime: clock.isVirtual } },
+      resumeToken: context.resumeTokenAt(position),
     };
     while (!signal.aborted) {
       context.notifier.checkOpen();
@@ -147,12 +147,12 @@ export const watchRumors: NodeMethod<'watchRumors', ReadonlyServiceContext> = as
       position = next;
       if (messages !== undefined) readAt = clock.now();
       if (messages !== undefined || isProgressDue) {
-        yield messages ?? { event: { $case: 'progress', value: {} }, next: context.nextOf(position) };
+        yield messages ?? { event: { $case: 'progress', value: {} }, resumeToken: context.resumeTokenAt(position) };
         isProgressDue = false;
         clearInterval(progressTimer);
         progressTimer = startTimer();
       } else if (position < context.log.end) await setImmediate();
-      else await (request.runNetwork ? waitRunning(waiter, clock, readAt + PATIENCE - clock.now()) : waiter.wait());
+      else await (request.advanceTime ? waitRunning(waiter, clock, readAt + PATIENCE - clock.now()) : waiter.wait());
     }
   } finally {
     clearInterval(progressTimer);
@@ -177,9 +177,12 @@ function progressInterval(request: WatchRumorsRequest): number {
   return Math.min(interval, LONGEST_TIMER);
 }
 
-function startOf({ log, incarnation }: ReadonlyServiceContext, { next, beginning }: WatchRumorsRequest): StartPosition {
-  if (next !== '') return readNext(next, log, incarnation);
-  return { number: beginning ? log.oldest : log.end, restarted: false };
+function startOf(
+  { log, incarnation }: ReadonlyServiceContext,
+  { resumeToken, fromBeginning }: WatchRumorsRequest,
+): StartPosition {
+  if (resumeToken !== '') return readResumeToken(resumeToken, log, incarnation);
+  return { number: fromBeginning ? log.oldest : log.end, logReset: false };
 }
 
 /** Due entries from which on a reader gets several in one response. */
@@ -203,19 +206,21 @@ function readOn(
   const [first] = found;
   if (first === undefined) return { messages: undefined, next };
   return {
-    messages: isLate ? responseWith(found.map(context.messageAt), context.nextOf(next)) : context.responseAt(first),
+    messages: isLate
+      ? responseWith(found.map(context.messageAt), context.resumeTokenAt(next))
+      : context.responseAt(first),
     next,
   };
 }
 
 /** Returns once the node holds the vector. Throws TIMED_OUT at the timeout or just before the call's deadline, CLOSED, INVALID_REQUEST. */
 export const awaitRumors: NodeMethod<'awaitRumors', ReadonlyServiceContext> = async (context, request, call) => {
-  checkVector(request.origins);
-  const vector = request.origins.map(({ origin, lastId }) => [origin, lastId + 1] as const);
+  checkVector(request.versionVector);
+  const vector = request.versionVector.map(({ origin, lastId }) => [origin, lastId + 1] as const);
   await awaitVector(context.control, context.notifier, vector, waitOf(request, call));
   return {
-    origins: context.control.query((node) =>
-      vector.map(([origin]) => toOriginStatus({ identifier: origin, nextId: node.nextId(origin) })),
+    versionVector: context.control.query((node) =>
+      vector.map(([origin]) => toVersionVectorEntry({ identifier: origin, nextId: node.nextId(origin) })),
     ),
   };
 };
@@ -229,10 +234,10 @@ export function waitOf({ timeout }: { readonly timeout?: Duration | undefined },
   };
 }
 
-function checkVector(origins: readonly OriginStatus[]): void {
+function checkVector(origins: readonly VersionVectorEntry[]): void {
   for (const { origin, lastId } of origins) {
     if (origin === '')
-      throw invalidRequest('an entry of origins has no origin: name the node whose rumors to wait for');
+      throw invalidRequest('an entry of version_vector has no origin: name the node whose rumors to wait for');
     if (textSize(origin) > LIMITS.nameBytes)
       throw invalidRequest(`an origin is longer than ${LIMITS.nameBytes} bytes: no node has such a name`);
     if (lastId === 0)

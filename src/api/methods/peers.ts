@@ -41,7 +41,7 @@ export const listRoutes: NodeMethod<'listRoutes', ReadonlyServiceContext> = ({ c
   const routes = control.query((node) => node.routes.list());
   const { page, nextPageToken } = pageOf(routes, request, `routes of ${control.info.name}`);
   return {
-    routes: page.map(({ destination, nextHop, id }) => ({ destination, nextHop: formatAddress(nextHop), id })),
+    routes: page.map(({ destination, nextHop, id }) => ({ destination, nextHop: formatAddress(nextHop), rumorId: id })),
     nextPageToken,
   };
 };
@@ -61,12 +61,12 @@ function toDialect(dialect: PeerInfo['dialect'], abilities: number): PeerDialect
   return dialect === 'course' ? PeerDialect.PEER_DIALECT_COURSE : PeerDialect.PEER_DIALECT_REFERENCE;
 }
 
-/** Throws WRONG_STATE in simple mode, and CLOSED. */
+/** Throws INVALID_STATE in simple mode, and CLOSED. */
 export const announceRoute: NodeMethod<'announceRoute'> = async ({ control }, _, { signal }) => {
   await control.ready(signal);
   control.command((node) => {
     if (node.simple)
-      throw new PeersterError('WRONG_STATE', 'a node in simple mode has no routes; start it without -simple');
+      throw new PeersterError('INVALID_STATE', 'a node in simple mode has no routes; start it without -simple');
     node.issueRoute();
   });
   return {};

@@ -65,7 +65,9 @@ export const watchEvents: NodeMethod<'watchEvents', ReadonlyServiceContext> = as
     waiter.wake();
   });
   try {
-    yield { item: { $case: 'subscribed', value: { restarted: false, virtualTime: context.control.clock.isVirtual } } };
+    yield {
+      payload: { $case: 'subscribed', value: { logReset: false, virtualTime: context.control.clock.isVirtual } },
+    };
     while (!signal.aborted) {
       context.notifier.checkOpen();
       yield* drainQueue(queue);
@@ -79,6 +81,6 @@ export const watchEvents: NodeMethod<'watchEvents', ReadonlyServiceContext> = as
 
 function* drainQueue(queue: WatchQueue): Generator<WatchEventsResponse> {
   const { events, missed } = queue.take();
-  for (const { event, at } of events) yield { item: { $case: 'event', value: toEvent(event, at) } };
-  if (missed > 0) yield { item: { $case: 'missed', value: BigInt(missed) } };
+  for (const { event, at } of events) yield { payload: { $case: 'event', value: toEvent(event, at) } };
+  if (missed > 0) yield { payload: { $case: 'missedEventCount', value: BigInt(missed) } };
 }

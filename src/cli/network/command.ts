@@ -134,7 +134,7 @@ Examples:
   peerster network create --topology ring --nodes 20
   peerster send --address 10100 --node n1 "hello"
   peerster network run-until converged
-  peerster watch --address 10100 --node n7 --from-start
+  peerster watch --address 10100 --node n7 --from-beginning
 
 How to control networks from a terminal: docs/networks.md.
 

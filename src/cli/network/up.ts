@@ -170,7 +170,7 @@ async function runDemo(options: Omit<Demo, 'connection' | 'display' | 'board' | 
   const connection = connectToServer(server.address);
   const noneLeft = new AbortController();
   const stopObserving = network.engine.observe({
-    onNodeChange: () => names.every((_, node) => network.engine.state(node) === 'gone') && noneLeft.abort(),
+    onNodeChange: () => names.every((_, node) => network.engine.state(node) === 'removed') && noneLeft.abort(),
   });
   const finished = new AbortController();
   const signal = AbortSignal.any([finished.signal, stop]);
@@ -428,7 +428,7 @@ export async function watchDeliveries(
 ): Promise<void> {
   const filter = { kind: MessageKind.MESSAGE_KIND_RUMOR };
   try {
-    for await (const message of nodes.watch({ from: 'beginning', filter, signal, runNetwork: false })) {
+    for await (const message of nodes.watch({ from: 'beginning', filter, signal, advanceTime: false })) {
       const node = board.names.indexOf(message.node);
       const row = node < 0 ? undefined : board.note(node, message, clock()); // others may have added nodes
       if (row !== undefined) onDelivery(node, row);

@@ -41,8 +41,8 @@ async function listFiles({ json, ...to }: NodeClientFlags, io: Io): Promise<void
     );
 }
 
-function fileCells({ name, sizeBytes, chunkCount, chunksHeld, metahash }: NodeFile): string[] {
-  const chunks = chunksHeld === chunkCount ? String(chunkCount) : `${chunksHeld} of ${chunkCount}`;
+function fileCells({ name, sizeBytes, chunkCount, storedChunkCount, metahash }: NodeFile): string[] {
+  const chunks = storedChunkCount === chunkCount ? String(chunkCount) : `${storedChunkCount} of ${chunkCount}`;
   return [name, sizeBytes === 0n ? '-' : formatBytes(Number(sizeBytes)), chunks, metahash];
 }
 
@@ -171,12 +171,12 @@ async function download(node: Node, metahash: string, { as, from }: DownloadFlag
   }
 }
 
-function formatProgress({ chunksHeld, chunkCount, bytesPerSecond, sources }: DownloadProgress): string {
-  const answering = sources.filter(({ silent }) => !silent).map(({ name }) => name);
+function formatProgress({ storedChunkCount, chunkCount, bytesPerSecond, sources }: DownloadProgress): string {
+  const answering = sources.filter(({ unresponsive }) => !unresponsive).map(({ name }) => name);
   const from = answering.length === 0 ? '  nobody answers' : `  from ${answering.join(', ')}`;
   return chunkCount === 0n
     ? `waiting for the metafile${from}`
-    : formatProgressBar(Number(chunksHeld), Number(chunkCount), bytesPerSecond, from);
+    : formatProgressBar(Number(storedChunkCount), Number(chunkCount), bytesPerSecond, from);
 }
 
 /** Copies a file. A reader of standard output may leave before its end (`| head`). */
@@ -229,8 +229,8 @@ function formatMatch({ fileName, node, metahash, chunks, chunkCount }: SearchMat
   return `${metahash}  ${shownName(fileName)}  at ${shownName(node)}: ${part}\n`;
 }
 
-function formatEnd({ reason: verdict, fullMatches }: SearchEnded): string {
-  const full = `${fullMatches} full ${fullMatches === 1 ? 'match' : 'matches'}`;
+function formatEnd({ reason: verdict, fullMatchCount }: SearchEnded): string {
+  const full = `${fullMatchCount} full ${fullMatchCount === 1 ? 'match' : 'matches'}`;
   if (verdict === SearchEndReason.SEARCH_END_REASON_CANCELED) return `canceled, with ${full}`;
   return verdict === SearchEndReason.SEARCH_END_REASON_FOUND
     ? `finished: ${full}`

@@ -84,7 +84,7 @@ function readFilter({ origin = '', conversation = '', kind }: FilterFlags): Mess
 function messageCells(message: NodeMessage, { kind }: MessageFilter): string[] {
   const from = message.receivedFrom === '' ? '-' : message.receivedFrom;
   const fourth = kind === MessageKind.MESSAGE_KIND_PRIVATE ? message.destination : String(message.id || '-');
-  return [String(message.number), formatTimeOfDay(message), message.origin, fourth, from, message.text];
+  return [String(message.offset), formatTimeOfDay(message), message.origin, fourth, from, message.text];
 }
 
 /** A message as a line of proto3 JSON. */
@@ -109,13 +109,13 @@ function formatTimeOfDay({ acceptTime }: NodeMessage): string {
 interface SendFlags extends NodeClientFlags {
   readonly to?: string;
   readonly requestId?: string;
-  readonly copies?: number;
+  readonly minReplicas?: number;
 }
 
 const SEND_EXAMPLES = [
   'peerster send "hello"',
   'peerster send --to bob "only for you"',
-  'peerster send --copies 2 "must not be lost"',
+  'peerster send --min-replicas 2 "must not be lost"',
   'peerster send --address 127.0.0.1:10001 --json hello',
   'peerster send -- "-1 is a number"',
   'git log -1 --format=%s | peerster send -',
@@ -129,7 +129,7 @@ export const sendCommand = commanderCommand((io) =>
     .option('--to <node>', 'only for this node: a private message')
     .option('--request-id <id>', 'a repeat with the same id publishes nothing and returns the first answer')
     .option(
-      '--copies <number>',
+      '--min-replicas <number>',
       'wait until this node and neighbors, so many together, hold the text; for 10 s at the most',
       integerParser(1, 1_000),
     )
@@ -144,8 +144,8 @@ function singleText(words: readonly string[]): string {
 /** Sends a text, with `-` that of standard input, through a node and prints its origin and id. */
 async function sendText(argument: string, flags: SendFlags, io: Io): Promise<void> {
   const text = await readArgument(argument, io, 'the text');
-  const requestId = flags.requestId ?? (flags.copies === undefined ? undefined : randomUUID().slice(0, 8));
-  const sent = (node: Node) => node.send(text, { to: flags.to, requestId, copies: flags.copies });
+  const requestId = flags.requestId ?? (flags.minReplicas === undefined ? undefined : randomUUID().slice(0, 8));
+  const sent = (node: Node) => node.send(text, { to: flags.to, requestId, minReplicas: flags.minReplicas });
   const answer = await withNode(flags, (node) => sent(node).catch((error: unknown) => throwWait(error, requestId)));
   if (flags.json) io.out(formatJsonMessage(SendMessageResponse, answer));
   else if (flags.to) io.out(`sent to ${shownName(flags.to)} as a private message of ${shownName(answer.origin)}\n`);
@@ -158,21 +158,21 @@ async function sendText(argument: string, flags: SendFlags, io: Io): Promise<voi
 /** Names the id by which a repeat goes on waiting for copies: the same command would publish the text once more. */
 function throwWait(error: unknown, requestId: string | undefined): never {
   if (!(error instanceof CallError) || error.reason !== 'TIMED_OUT' || requestId === undefined) throw error;
-  const without = error.facts['id'] === '0' ? '' : '; without it the text is published once more';
+  const without = error.metadata['id'] === '0' ? '' : '; without it the text is published once more';
   throw new ExplainedError(
-    error.facts['commandLine'] ?? error.details,
+    error.metadata['commandLine'] ?? error.details,
     `To go on waiting, add --request-id ${requestId}${without}.`,
   );
 }
 
 interface WatchFlags extends NodeClientFlags, FilterFlags {
-  readonly fromStart?: boolean;
-  readonly after?: string;
+  readonly fromBeginning?: boolean;
+  readonly resumeToken?: string;
 }
 
 const WATCH_EXAMPLES = [
   'peerster watch',
-  'peerster watch --from-start --json | jq -r .text',
+  'peerster watch --from-beginning --json | jq -r .text',
   'peerster watch --origin alice',
   "peerster watch --node '*'   # all nodes of a network",
 ];
@@ -185,11 +185,12 @@ export const watchCommand = commanderCommand((io) =>
     WATCH_EXAMPLES,
   )
     .option(...JSON_OPTION)
-    .option('--from-start', 'start with the oldest message, not with the next one')
+    .option('--from-beginning', 'start with the oldest message, not with the next one')
     .addOption(
-      new Option('--after <next>', 'go on after a message: the "next" that --json has shown with it').conflicts(
-        'fromStart',
-      ),
+      new Option(
+        '--resume-token <token>',
+        'go on after a message: the "resumeToken" that --json has shown with it',
+      ).conflicts('fromBeginning'),
     )
     .option('--origin <node>', 'only of this origin')
     .addOption(KIND_OPTION)
@@ -202,11 +203,11 @@ async function watchMessages(flags: WatchFlags, io: Io): Promise<void> {
   let isCut = false;
   await withNode(flags, async (node) => {
     const messages = node.watch({
-      from: flags.fromStart ? 'beginning' : 'now',
-      after: flags.after,
+      from: flags.fromBeginning ? 'beginning' : 'now',
+      resumeToken: flags.resumeToken,
       filter,
       signal,
-      runNetwork: false, // an emulated network stands still, or goes at its speed, while a terminal looks on
+      advanceTime: false, // an emulated network stands still, or goes at its speed, while a terminal looks on
       onSubscribed: (isReconnect) => {
         isCut = false;
         io.err(isReconnect ? 'peerster watch: connected again\n' : `peerster watch: watching ${flags.address}\n`);
@@ -284,7 +285,11 @@ export const routesCommand = commanderCommand((io) =>
 
 async function listRoutes({ json, ...to }: NodeClientFlags, io: Io): Promise<void> {
   const routes = await withNode(to, (node) => node.routes());
-  const rows = routes.map(({ destination, nextHop, id }) => [destination, nextHop, id === 0 ? '-' : String(id)]);
+  const rows = routes.map(({ destination, nextHop, rumorId }) => [
+    destination,
+    nextHop,
+    rumorId === 0 ? '-' : String(rumorId),
+  ]);
   if (json) io.out(routes.map((route) => formatJsonMessage(Route, route)).join(''));
   else await printList(['DESTINATION', 'NEXT HOP', 'BY RUMOR'], rows, NO_ROUTES, io);
 }

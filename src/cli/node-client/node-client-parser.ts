@@ -51,9 +51,9 @@ export async function withNode<T>(flags: ConnectionFlags, call: (node: Node) => 
 }
 
 function describeFailure(error: CallError, { address, node }: ConnectionFlags): string {
-  const { code, details, facts } = error;
+  const { code, details, metadata } = error;
   if (!isUnanswered(error) && (code !== Status.UNAVAILABLE || node !== undefined))
-    return (facts['commandLine'] ?? details) || Status[code];
+    return (metadata['commandLine'] ?? details) || Status[code];
   const [who, command] =
     node === undefined ? ['node', 'peerster node'] : ['server of networks', 'peerster network serve'];
   return `no ${who} answers at ${address}; start one with ${command}, or say where it is with --address`;

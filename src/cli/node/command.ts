@@ -246,10 +246,10 @@ async function startNode(
 }
 
 /** UsageError for a bad argument; Error for an address that is busy or not of this machine, or a directory that fails. */
-function toStartError({ code, message, facts }: PeersterError): Error {
+function toStartError({ code, message, metadata }: PeersterError): Error {
   if (code === 'DISK_FAILED') return new Error(message);
-  if (facts.system === undefined) return new UsageError(message);
-  return new Error(facts.system === 'EADDRINUSE' ? `${message}; ${SECOND_NODE_HINT}` : message);
+  if (metadata.system === undefined) return new UsageError(message);
+  return new Error(metadata.system === 'EADDRINUSE' ? `${message}; ${SECOND_NODE_HINT}` : message);
 }
 
 const SECOND_NODE_HINT = 'a second node on this machine needs its own -gossipAddr and -UIPort (port 0: any free one)';

@@ -31,7 +31,7 @@ export class OwnFile {
     return new OwnFile(name, metahash, chunkCount, size, chunkCount > METAFILE_CHUNKS, false);
   }
 
-  get chunksHeld(): number {
+  get storedChunkCount(): number {
     return this.presentCount;
   }
 

@@ -32,7 +32,7 @@ export class Download implements BlockReceiver {
   error: PeersterError | undefined = undefined;
   /** Undefined until its metafile is there. */
   file: OwnFile | undefined = undefined;
-  bytesHeld = 0;
+  receivedBytes = 0;
   readonly scheduler: RequestScheduler;
   private readonly hashTree: HashTree;
   private progressAt: number;
@@ -72,7 +72,7 @@ export class Download implements BlockReceiver {
     const { now } = this.shared.context;
     this.scheduler.requeueOverdue();
     if (now >= this.progressAt + this.shared.settings.downloadIdleTimeout)
-      return this.fail('SOURCES_SILENT', this.timeoutMessage());
+      return this.fail('SOURCES_UNRESPONSIVE', this.timeoutMessage());
     this.advance();
   }
 
@@ -127,7 +127,7 @@ export class Download implements BlockReceiver {
     const had =
       this.file === undefined
         ? ''
-        : `; ${this.file.chunksHeld} of ${this.file.chunkCount} chunks are kept: ask again to go on`;
+        : `; ${this.file.storedChunkCount} of ${this.file.chunkCount} chunks are kept: ask again to go on`;
     this.end('failed', new PeersterError(code, `${why}${had}`));
   }
 
@@ -224,7 +224,7 @@ export class Download implements BlockReceiver {
         'CORRUPT_FILE',
         `${this.order.name} cannot be downloaded: a chunk has not the length that its tree tells`,
       );
-    this.bytesHeld += length;
+    this.receivedBytes += length;
     this.file?.addChunk(part.firstChunk + at);
     if (part.isComplete) this.finishPart(part);
   }

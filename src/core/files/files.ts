@@ -64,7 +64,7 @@ export class Files implements Timer {
 
   /**
    * Gets a file by its metahash (64 hex digits) and saves it under the base name of `name`. `from`: only these nodes are asked; none:
-   * whoever a search found. The same download again is the one that runs. Throws INVALID_REQUEST, INVALID_FILE, NO_SOURCE, WRONG_STATE,
+   * whoever a search found. The same download again is the one that runs. Throws INVALID_REQUEST, INVALID_FILE, NO_SOURCE, INVALID_STATE,
    * TOO_MANY_FILES.
    */
   download(metahash: string, name: string, from: readonly string[]): Download {
@@ -175,7 +175,7 @@ function joinDownload(running: Download, name: string): Download {
   const { name: known } = running.order;
   if (known === name) return running;
   throw new PeersterError(
-    'WRONG_STATE',
+    'INVALID_STATE',
     `this file is being downloaded as ${known} already: wait for it, or cancel it`,
   );
 }

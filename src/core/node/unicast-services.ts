@@ -49,10 +49,10 @@ export class UnicastServices {
     return { entry: this.parts.rumors.log.at(position), position };
   }
 
-  /** Throws WRONG_STATE in simple mode. */
+  /** Throws INVALID_STATE in simple mode. */
   get searches(): Searches {
     if (this.isSimple)
-      throw new PeersterError('WRONG_STATE', 'a node in simple mode has no searches; start it without -simple');
+      throw new PeersterError('INVALID_STATE', 'a node in simple mode has no searches; start it without -simple');
     return this.ownSearches;
   }
 

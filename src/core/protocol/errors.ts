@@ -11,8 +11,8 @@ export type ErrorCode =
   | 'TOO_MANY_PEERS'
   | 'TOO_FEW_PEERS'
   | 'IDS_EXHAUSTED'
-  | 'POSITION_GONE'
-  | 'POSITION_AHEAD'
+  | 'RESUME_TOKEN_EXPIRED'
+  | 'OFFSET_OUT_OF_RANGE'
   | 'INVALID_REQUEST'
   | 'REQUEST_ID_REUSED'
   | 'UNKNOWN_FILE'
@@ -22,33 +22,33 @@ export type ErrorCode =
   | 'CORRUPT_FILE'
   | 'TOO_MANY_FILES'
   | 'NO_SOURCE'
-  | 'SOURCES_SILENT'
+  | 'SOURCES_UNRESPONSIVE'
   | 'DISK_FAILED'
-  | 'SAVE_FAILED'
+  | 'WRITE_FAILED'
   | 'DOWNLOAD_CANCELED'
   | 'TIMED_OUT'
   | 'UNSUPPORTED'
   | 'UNKNOWN_NETWORK'
   | 'UNKNOWN_NODE'
   | 'UNKNOWN_FAULT'
-  | 'NAME_TAKEN'
-  | 'WRONG_STATE'
+  | 'NAME_IN_USE'
+  | 'INVALID_STATE'
   | 'PROGRAM_FAILED'
   | 'UNAUTHENTICATED'
   | 'MISSING_SCOPE'
   | 'CLOSED';
 
-/** The one error class of the project. The operation that threw it certainly did not happen, unless the code is SAVE_FAILED: then nobody knows. */
+/** The one error class of the project. The operation that threw it certainly did not happen, unless the code is WRITE_FAILED: then nobody knows. */
 export class PeersterError extends Error {
   readonly code: ErrorCode;
-  /** Facts a program may want, e.g. the oldest position still kept. */
-  readonly facts: Readonly<Record<string, string>>;
+  /** Metadata a program may want, e.g. the oldest position still kept. */
+  readonly metadata: Readonly<Record<string, string>>;
 
-  constructor(code: ErrorCode, message: string, facts: Readonly<Record<string, string>> = {}) {
+  constructor(code: ErrorCode, message: string, metadata: Readonly<Record<string, string>> = {}) {
     super(message);
     this.name = 'PeersterError';
     this.code = code;
-    this.facts = facts;
+    this.metadata = metadata;
   }
 }
 
@@ -60,8 +60,8 @@ export function invalidSetting(message: string): PeersterError {
   return new PeersterError('INVALID_SETTING', message);
 }
 
-/** Whether there was no room: on the disk, or of what its user may take. `error`: of the system, or one that has its code as the fact `system`. */
+/** Whether there was no room: on the disk, or of what its user may take. `error`: of the system, or one that has its code as the metadata key `system`. */
 export function isFullDisk(error: unknown): boolean {
-  const code = error instanceof PeersterError ? error.facts['system'] : (error as { readonly code?: unknown }).code;
+  const code = error instanceof PeersterError ? error.metadata['system'] : (error as { readonly code?: unknown }).code;
   return code === 'ENOSPC' || code === 'EDQUOT';
 }

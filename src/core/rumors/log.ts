@@ -82,23 +82,27 @@ export class Log {
     return kind === 'private' ? Math.max(this.privatePositions?.upTo(position) ?? -1, this.oldest - 1) : position;
   }
 
-  /** The entry at a position, below `end` or not yet. Throws POSITION_GONE (fact `oldest`, from 1) or POSITION_AHEAD (fact `end`). */
+  /** The entry at a position, below `end` or not yet. Throws RESUME_TOKEN_EXPIRED (metadata key `oldestOffset`, from 1) or OFFSET_OUT_OF_RANGE (metadata key `endOffset`). */
   at(position: number): Entry {
     if (position < this.oldest) {
       throw new PeersterError(
-        'POSITION_GONE',
+        'RESUME_TOKEN_EXPIRED',
         `message ${position + 1} is no longer kept; the oldest is ${this.oldest + 1}`,
         {
-          oldest: String(this.oldest + 1),
+          oldestOffset: String(this.oldest + 1),
         },
       );
     }
     const entry =
       position < this.firstPosition ? this.restored?.at(position) : this.entries[position - this.firstPosition];
     if (entry === undefined)
-      throw new PeersterError('POSITION_AHEAD', `position ${position} is not written yet; the next is ${this.end}`, {
-        end: String(this.end),
-      });
+      throw new PeersterError(
+        'OFFSET_OUT_OF_RANGE',
+        `position ${position} is not written yet; the next is ${this.end}`,
+        {
+          endOffset: String(this.end),
+        },
+      );
     return entry;
   }
 

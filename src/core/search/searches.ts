@@ -118,7 +118,7 @@ export class Searches implements Timer {
 
   /** Told once, when there are enough full matches: also when the search is over by then. */
   private checkFinished(search: Search): void {
-    if (search.isFinished || search.fullMatches < this.settings.searchMatchThreshold) return;
+    if (search.isFinished || search.fullMatchCount < this.settings.searchMatchThreshold) return;
     search.isFinished = true;
     if (this.context.outbox.wants('search-finished'))
       this.context.outbox.emit({ kind: 'search-finished', search: search.id });
@@ -204,7 +204,7 @@ export class Search {
     this.nextBudget = budget ?? firstBudget;
   }
 
-  get fullMatches(): number {
+  get fullMatchCount(): number {
     return this.fullMatchCounter.count;
   }
 

@@ -289,7 +289,7 @@ export async function gradeSubmission(
 function askTeacher(
   { name }: Submission,
   { year }: Grading,
-  { unclear, commands }: PeersterError['facts'],
+  { unclear, commands }: PeersterError['metadata'],
 ): string | undefined {
   const all = `build: make, node: ./node${YEARS[year ?? 2018].isOurs ? ', client: ./client' : ''}`;
   return (
@@ -326,20 +326,20 @@ async function observe(
     const [first] = await builder.buildAll([{ nodes: ['*'], program }]);
     const observed = await runWorkerProcess(toJob(grading, first?.program ?? program, before), options);
     if (observed.failure !== undefined)
-      throw new PeersterError('PROGRAM_FAILED', observed.failure, observed.isLate ? { late: 'yes' } : {});
+      throw new PeersterError('PROGRAM_FAILED', observed.failure, observed.isLate ? { timedOut: 'yes' } : {});
     return { steps, ...mergeObserved(before, observed) };
   } catch (error) {
     if (signal.aborted) throw error;
     const { message } = error as Error;
     const isOfProgram =
       error instanceof PeersterError &&
-      (error.code === 'PROGRAM_FAILED' || (error.code === 'INVALID_REQUEST' && error.facts['system'] === undefined));
+      (error.code === 'PROGRAM_FAILED' || (error.code === 'INVALID_REQUEST' && error.metadata['system'] === undefined));
     const fault = isOfProgram ? await builder.findMachineFault(program, error) : message;
     signal.throwIfAborted();
-    if (fault !== undefined && isOfProgram && error.facts['silent'] !== undefined)
+    if (fault !== undefined && isOfProgram && error.metadata['silent'] !== undefined)
       Object.assign(outage, { fault, until: performance.now() + OUTAGE });
     const hasCommands = given.node !== '' || given.client !== undefined || given.build.length > 0;
-    const facts: PeersterError['facts'] = fault === undefined && isOfProgram ? error.facts : {};
+    const facts: PeersterError['metadata'] = fault === undefined && isOfProgram ? error.metadata : {};
     const { step, late, missing = askTeacher(submission, grading, facts) } = facts;
     const why = step === 'build' ? 'your commands do not fit this submission: ' : '';
     const isPermanent = before !== undefined || late === undefined; // a busy machine builds slowly

@@ -70,7 +70,7 @@ async function playNetwork(
   } catch (error) {
     if (!(error instanceof PeersterError) || error.code !== 'PROGRAM_FAILED') throw error;
     const reason = error.message;
-    return { result: { name, reasons: [reason], runs }, reason, isLate: error.facts['late'] !== undefined };
+    return { result: { name, reasons: [reason], runs }, reason, isLate: error.metadata['timedOut'] !== undefined };
   }
 }
 

@@ -71,8 +71,8 @@ export class ChangeNotifier {
 /** Ids of an origin that a node does not hold yet, both ends included. */
 interface MissingRange {
   readonly origin: string;
-  readonly first: number;
-  readonly last: number;
+  readonly firstId: number;
+  readonly lastId: number;
 }
 
 /** UTF-8 bytes for the words and for the list: both travel in trailers, twice, of which clients accept about 8 KiB. */
@@ -102,13 +102,13 @@ export async function awaitVector(
   if (!(await awaitChange(control, notifier, isHeld, wait)))
     throw missingError(
       control.query((node) =>
-        missing.map(([origin, nextId]) => ({ origin, first: node.nextId(origin), last: nextId - 1 })),
+        missing.map(([origin, nextId]) => ({ origin, firstId: node.nextId(origin), lastId: nextId - 1 })),
       ),
     );
   await savedForReaders(control);
 }
 
-/** Resolves once readers can see all that the node has accepted: on a full disk at once, for what is saved can be read. Throws SAVE_FAILED. */
+/** Resolves once readers can see all that the node has accepted: on a full disk at once, for what is saved can be read. Throws WRITE_FAILED. */
 export async function savedForReaders({ storage }: Pick<ReadonlyNodeControl, 'storage'>): Promise<void> {
   await storage?.saved().catch((error: unknown) => {
     if (storage.full === undefined) throw error;
@@ -145,7 +145,7 @@ export async function awaitChange(
   }
 }
 
-/** TIMED_OUT, naming what is missing: in words and, as facts, `missing` (JSON: origin, first, last) and `missingOrigins`. */
+/** TIMED_OUT, naming what is missing: in words and, as metadata, `missing` (JSON: origin, firstId, lastId) and `missingOriginCount`. */
 function missingError(missing: readonly MissingRange[]): PeersterError {
   const words = joinWithin(missing.map(formatRange), ', ', LIMITS.words);
   const ranges = missing.map((range) => JSON.stringify(range));
@@ -156,13 +156,13 @@ function missingError(missing: readonly MissingRange[]): PeersterError {
     `still missing: ${words.text}${rest > 0 ? ` and of ${rest} more origins` : ''}`,
     {
       missing: `[${list.text}]`,
-      missingOrigins: String(missing.length),
+      missingOriginCount: String(missing.length),
     },
   );
 }
 
-function formatRange({ origin, first, last }: MissingRange): string {
-  return `${first === last ? `id ${first}` : `ids ${first} to ${last}`} of ${origin}`;
+function formatRange({ origin, firstId, lastId }: MissingRange): string {
+  return `${firstId === lastId ? `id ${firstId}` : `ids ${firstId} to ${lastId}`} of ${origin}`;
 }
 
 /** The first one always fits: a name has at most 255 bytes. */

@@ -32,14 +32,14 @@ export async function* followSearch(
 
 /** The progress of a download. */
 export interface TransferProgress {
-  readonly chunksHeld: number;
+  readonly storedChunkCount: number;
   /** 0 until it is known. */
   readonly chunkCount: number;
-  readonly bytesHeld: number;
+  readonly receivedBytes: number;
   /** Bytes a second, since the progress before. */
   readonly rate: number;
   /** The nodes that are asked, with the blocks that came from each. Silent: its last answers are missing. */
-  readonly sources: readonly { readonly name: string; readonly blocks: number; readonly silent: boolean }[];
+  readonly sources: readonly { readonly name: string; readonly blocks: number; readonly unresponsive: boolean }[];
 }
 
 /** Ms between two. */
@@ -94,7 +94,7 @@ class ProgressMeter {
     private readonly clock: NodeClock,
   ) {
     this.at = clock.now();
-    this.bytes = download.bytesHeld;
+    this.bytes = download.receivedBytes;
   }
 
   /** Undefined shortly after the last reading, unless the download is over. */
@@ -102,18 +102,18 @@ class ProgressMeter {
     const { download } = this;
     const elapsed = this.clock.now() - this.at;
     if (elapsed < PROGRESS_INTERVAL / 2 && !download.isOver) return undefined;
-    const rate = ((download.bytesHeld - this.bytes) * 1_000) / Math.max(elapsed, 1);
+    const rate = ((download.receivedBytes - this.bytes) * 1_000) / Math.max(elapsed, 1);
     this.at += elapsed;
-    this.bytes = download.bytesHeld;
+    this.bytes = download.receivedBytes;
     return {
-      chunksHeld: download.file?.chunksHeld ?? 0,
+      storedChunkCount: download.file?.storedChunkCount ?? 0,
       chunkCount: download.chunkCount ?? 0,
-      bytesHeld: download.bytesHeld,
+      receivedBytes: download.receivedBytes,
       rate,
       sources: download.scheduler.sources.map(({ name, blocksReceived, isSilent }) => ({
         name,
         blocks: blocksReceived,
-        silent: isSilent,
+        unresponsive: isSilent,
       })),
     };
   }

@@ -67,7 +67,7 @@ export interface FileControl {
   share(path: string): Promise<OwnFile>;
   /** Shares these bytes under a name. Rejects with INVALID_FILE, TOO_MANY_FILES, DISK_FAILED. */
   shareBytes(name: string, pieces: AsyncIterable<Uint8Array>): Promise<OwnFile>;
-  /** The bytes of a file that the node has, in pieces of up to 64 KiB. Throws UNKNOWN_FILE, WRONG_STATE; rejects with DISK_FAILED. */
+  /** The bytes of a file that the node has, in pieces of up to 64 KiB. Throws UNKNOWN_FILE, INVALID_STATE; rejects with DISK_FAILED. */
   content(metahash: string): AsyncIterable<Uint8Array>;
 }
 
@@ -85,9 +85,9 @@ export interface NodeControl {
   /** Undefined where nothing outlives the node. Whoever publishes or changes peers awaits `saved` before it reports success. */
   readonly storage?: StorageControl | undefined;
   /** Datagrams that the socket refused to send. */
-  readonly sendErrors: number;
+  readonly sendErrorCount: number;
   /** Datagrams lost in UDP receive buffers of this machine since the node started; undefined where the system does not count them. */
-  receiveBufferErrors(): number | undefined;
+  receiveBufferErrorCount(): number | undefined;
   /** Runs `act` as one step of the node at the present time. Throws CLOSED once the node is closing. */
   command<T>(act: (node: Node) => T): T;
   /** The same without a step: `read` must change nothing. */
@@ -131,7 +131,7 @@ export interface StorageControl {
   readonly bytes: number;
   /** DISK_FAILED while the disk is full. */
   readonly full: PeersterError | undefined;
-  /** Resolves once all that the node has accepted is saved. Rejects with SAVE_FAILED, also where a full disk saves it later. */
+  /** Resolves once all that the node has accepted is saved. Rejects with WRITE_FAILED, also where a full disk saves it later. */
   saved(): Promise<void>;
   /** Of this run and earlier ones, the oldest first. */
   answers(): Iterable<StoredAnswer>;

@@ -67,8 +67,8 @@ export abstract class ListenedNode {
 
   /** To be called after each turn of the node. Returns whether a caller of `ready` need not wait any longer. */
   onTurnEnd(): boolean {
-    const { log, vectorVersion, copiesVersion } = this.node;
-    const version = log.end + vectorVersion + copiesVersion; // all only grow
+    const { log, vectorVersion, replicationVersion } = this.node;
+    const version = log.end + vectorVersion + replicationVersion; // all only grow
     if (version !== this.lastVersion) {
       this.lastVersion = version;
       for (const listener of this.changeListeners) listener();

@@ -58,14 +58,14 @@ function addTraffic(metrics: MetricRegistry, control: NodeControl): void {
   metrics.counter(drops, () => DROP_REASONS.map((reason) => ({ labels: { reason }, value: counters.drops[reason] })));
   metrics.counter(
     { name: 'peerster_send_errors_total', help: 'Total number of datagrams that the operating system failed to send.' },
-    () => control.sendErrors,
+    () => control.sendErrorCount,
   );
   metrics.counter(
     {
       name: 'peerster_host_receive_buffer_errors_total',
       help: 'Total number of UDP datagrams dropped since the node started because a receive buffer was full, across all sockets of the host. Linux only.',
     },
-    () => control.receiveBufferErrors() ?? [],
+    () => control.receiveBufferErrorCount() ?? [],
   );
   metrics.counter(
     {

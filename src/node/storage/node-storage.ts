@@ -314,7 +314,7 @@ export class NodeStorage implements DurableLog, StorageControl {
       error === this.store.full
         ? 'this is in memory only, and is saved and sent once there is room'
         : 'it is not known whether this is on the disk, and the node stops';
-    return new PeersterError('SAVE_FAILED', `${outcome}: ${error.message}`);
+    return new PeersterError('WRITE_FAILED', `${outcome}: ${error.message}`);
   }
 
   private fail(error: PeersterError): void {

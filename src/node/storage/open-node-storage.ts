@@ -64,7 +64,7 @@ function openStore(disk: LogDisk, options: NodeStorageOptions, reader: LogReader
     return openLogStore(disk, { ...options, now: () => clock.toWall(clock.now()) }, reader, messages);
   } catch (error) {
     throw error instanceof PeersterError
-      ? new PeersterError(error.code, `the log in ${directory}: ${error.message}`, error.facts)
+      ? new PeersterError(error.code, `the log in ${directory}: ${error.message}`, error.metadata)
       : error;
   }
 }

@@ -23,7 +23,7 @@ import {
   type DatagramPath,
   RECEIVE_BUFFER,
   type ReceivedDatagram,
-  receiveBufferErrors,
+  receiveBufferErrorCount,
   type UdpSocket,
 } from './udp-socket.js';
 
@@ -53,7 +53,7 @@ export class UdpNode extends ListenedNode implements NodeControl {
   );
   private readonly hostnames: HostnameResolver;
   private readonly disk: Disk;
-  private readonly dropsAtStart = receiveBufferErrors();
+  private readonly dropsAtStart = receiveBufferErrorCount();
   private socket: UdpSocket;
   private path: DatagramPath;
   /** The datagrams that have arrived while the node is paused. */
@@ -97,19 +97,19 @@ export class UdpNode extends ListenedNode implements NodeControl {
     return this.endpoint.node;
   }
 
-  get sendErrors(): number {
-    return this.socket.sendErrors;
+  get sendErrorCount(): number {
+    return this.socket.sendErrorCount;
   }
 
-  receiveBufferErrors(): number | undefined {
-    const now = receiveBufferErrors();
+  receiveBufferErrorCount(): number | undefined {
+    const now = receiveBufferErrorCount();
     return now === undefined || this.dropsAtStart === undefined ? undefined : now - this.dropsAtStart;
   }
 
   command<T>(act: (node: Node) => T): T {
     this.closing.throwIfAborted();
     if (this.backlog !== undefined)
-      throw new PeersterError('WRONG_STATE', 'the node stands still: it was paused, or has crashed');
+      throw new PeersterError('INVALID_STATE', 'the node stands still: it was paused, or has crashed');
     this.flushScheduler.requestFlush();
     return this.endpoint.act(this.clock.now(), act);
   }
@@ -144,7 +144,7 @@ export class UdpNode extends ListenedNode implements NodeControl {
     this.end();
   }
 
-  /** Ends the turn and stops the node until `resume`: commands throw WRONG_STATE, and datagrams wait as in a socket's buffer. */
+  /** Ends the turn and stops the node until `resume`: commands throw INVALID_STATE, and datagrams wait as in a socket's buffer. */
   pause(): void {
     if (this.backlog === undefined) this.flush();
     this.backlog = new Backlog();

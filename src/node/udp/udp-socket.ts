@@ -12,7 +12,7 @@ import type { UdpPeer } from './addresses/address-book.js';
  */
 export class UdpSocket {
   /** Datagrams that could not be sent. */
-  sendErrors = 0;
+  sendErrorCount = 0;
   /** Called with the target of each send that failed. */
   onSendError: ((host: string, port: number) => void) | undefined;
   private closed = false;
@@ -31,7 +31,7 @@ export class UdpSocket {
     private readonly report: DiagnosticReporter,
   ) {}
 
-  /** Binds to a numeric address. Throws INVALID_ADDRESS, with the system's code as the fact `system`, if that cannot be. */
+  /** Binds to a numeric address. Throws INVALID_ADDRESS, with the system's code as the metadata key `system`, if that cannot be. */
   static open(at: Address, report: DiagnosticReporter): UdpSocket {
     const family = at.family === 6 ? 6 : 4;
     const socket = createSocket({
@@ -56,7 +56,7 @@ export class UdpSocket {
   send(bytes: Uint8Array, to: UdpPeer): void {
     if (this.closed) return;
     if (this.pendingSends >= MAX_PENDING_SENDS || this.pendingBytes >= MAX_PENDING_BYTES) {
-      this.sendErrors++;
+      this.sendErrorCount++;
       return;
     }
     this.pendingSends++;
@@ -72,7 +72,7 @@ export class UdpSocket {
 
   private onError(error: SendError): void {
     if (this.closed) return;
-    this.sendErrors++;
+    this.sendErrorCount++;
     if (error.address !== undefined && error.port !== undefined) this.onSendError?.(error.address, error.port);
     const now = performance.now();
     if (now - this.reportedAt < REPORT_EVERY_MS) return;
@@ -80,7 +80,7 @@ export class UdpSocket {
     const host = error.address === undefined ? undefined : canonicalHost(error.address);
     const to = host === undefined ? '' : ` to ${formatAddress({ host, port: error.port ?? 0 })}`;
     const reason = (host !== undefined && this.explainUnreachable(host)) || (error.code ?? error.message);
-    this.report('warn', `cannot send${to}: ${reason} (${this.sendErrors} datagrams so far)`);
+    this.report('warn', `cannot send${to}: ${reason} (${this.sendErrorCount} datagrams so far)`);
   }
 
   /** The usual mistake of a first node on a network. Systems only say that an argument or an address is wrong. */
@@ -156,7 +156,7 @@ const REASONS: Readonly<Record<string, string>> = {
   EAFNOSUPPORT: 'this machine does not have that kind of address',
 };
 
-/** Why a socket cannot listen at an address: INVALID_ADDRESS with the system's code as the fact `system`. */
+/** Why a socket cannot listen at an address: INVALID_ADDRESS with the system's code as the metadata key `system`. */
 function bindError(
   error: Error & { readonly code?: string },
   at: { readonly host: string; readonly port: number },
@@ -176,7 +176,7 @@ function bindError(
  * Datagrams that the kernel lost because a receive buffer was full, over all sockets of this machine since boot: RcvbufErrors
  * of /proc/net/snmp and /proc/net/snmp6. Undefined where the system has no such files.
  */
-export function receiveBufferErrors(): number | undefined {
+export function receiveBufferErrorCount(): number | undefined {
   const v4 = readProcFile('/proc/net/snmp');
   return v4 === '' ? undefined : parseSnmp(v4) + parseSnmp6(readProcFile('/proc/net/snmp6'));
 }

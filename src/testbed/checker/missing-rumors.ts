@@ -40,7 +40,7 @@ export function findMissing(
   let [total, ofLiving] = [0, 0];
   for (let node = 0; node < engine.names.length; node++) {
     const state = engine.state(node);
-    if (state === 'gone') continue;
+    if (state === 'removed') continue;
     for (const each of missingAt(node)) {
       total++;
       if (state !== 'down') ofLiving++;
@@ -95,12 +95,12 @@ export function lastHeld(engine: Engine, origin: string): number {
 
 /** Why a node does not hold a rumor yet. Nodes are numbers; `from` is on the side of the holders. */
 export type Obstacle =
-  | { readonly kind: 'node-down' | 'node-paused' | 'no-holder' }
+  | { readonly kind: 'node-down' | 'node-paused' | 'no-replica' }
   /** `silent`: neighbors of the part that is cut off, which are down or paused. */
   | { readonly kind: 'no-path'; readonly silent: readonly number[] }
-  | { readonly kind: 'cut'; readonly from: number; readonly to: number; readonly faults: readonly string[] }
+  | { readonly kind: 'link-failure'; readonly from: number; readonly to: number; readonly faults: readonly string[] }
   | {
-      readonly kind: 'lossy';
+      readonly kind: 'packet-loss';
       readonly from: number;
       readonly to: number;
       readonly faults: readonly string[];
@@ -108,7 +108,7 @@ export type Obstacle =
     }
   /** `due`: ms until the next anti-entropy of the holder or the node; Infinity: it is off; undefined: not known. */
   | { readonly kind: 'waiting'; readonly from: number; readonly to: number; readonly due: number | undefined }
-  | { readonly kind: 'on-its-way'; readonly hops: number };
+  | { readonly kind: 'in-flight'; readonly hops: number };
 
 /** Most obstacles reported for a missing rumor. */
 const MOST_OBSTACLES = 10;
@@ -135,12 +135,12 @@ export class ObstacleFinder {
     if (state === 'down') return [{ kind: 'node-down' }];
     if (state === 'paused') return [{ kind: 'node-paused' }];
     const { holders, hops } = this.spreadOf(missing);
-    if (holders.length === 0) return [{ kind: 'no-holder' }];
+    if (holders.length === 0) return [{ kind: 'no-replica' }];
     const distance = hops.byNode[missing.node] as number;
     if (distance < 0)
       return hops.isComplete ? this.cutsAround(missing.node) : this.cutsBeside(missing.node, hops.byNode);
     if (distance === 1) return this.obstaclesBeside(missing.node, hops.byNode);
-    const onItsWay: Obstacle = { kind: 'on-its-way', hops: distance };
+    const onItsWay: Obstacle = { kind: 'in-flight', hops: distance };
     return [onItsWay, ...this.lossesBeside(missing.node, hops.byNode)].slice(0, MOST_OBSTACLES);
   }
 
@@ -177,7 +177,12 @@ export class ObstacleFinder {
         if (reachable[outside] !== -1) continue;
         if (engine.state(outside) !== 'up') silent.add(outside);
         else if (cuts.length < MOST_OBSTACLES)
-          cuts.push({ kind: 'cut', from: outside, to: inside, faults: this.lossBetween(outside, inside).faults });
+          cuts.push({
+            kind: 'link-failure',
+            from: outside,
+            to: inside,
+            faults: this.lossBetween(outside, inside).faults,
+          });
       }
     }
     return cuts.length > 0 ? cuts : [{ kind: 'no-path', silent: [...silent].slice(0, MOST_OBSTACLES) }];
@@ -188,7 +193,10 @@ export class ObstacleFinder {
     const cuts: Obstacle[] = [];
     for (const from of this.engine.neighbors(node)) {
       if (hops[from] !== 0 || !this.isCut(from, node)) continue;
-      if (cuts.push({ kind: 'cut', from, to: node, faults: this.lossBetween(from, node).faults }) === MOST_OBSTACLES)
+      if (
+        cuts.push({ kind: 'link-failure', from, to: node, faults: this.lossBetween(from, node).faults }) ===
+        MOST_OBSTACLES
+      )
         break;
     }
     return cuts.length > 0 ? cuts : this.obstaclesBeside(node, hops);
@@ -211,7 +219,7 @@ export class ObstacleFinder {
       for (const sender of [from, node]) {
         const receiver = sender === from ? node : from;
         const { share, faults } = this.lossBetween(sender, receiver);
-        if (share > 0) lossy.push({ kind: 'lossy', from: sender, to: receiver, faults, share });
+        if (share > 0) lossy.push({ kind: 'packet-loss', from: sender, to: receiver, faults, share });
       }
     }
     return lossy;
@@ -292,19 +300,19 @@ export function formatObstacle(obstacle: Obstacle, nameOf: NameOf): string {
       return 'down until a restart';
     case 'node-paused':
       return 'paused until resumed';
-    case 'no-holder':
+    case 'no-replica':
       return 'no node that is up holds it';
     case 'no-path':
       return formatNoWay(obstacle.silent.map(nameOf));
-    case 'cut':
+    case 'link-failure':
       return `nothing gets from ${nameOf(obstacle.from)} to ${nameOf(obstacle.to)}${formatFaults(obstacle.faults)}`;
-    case 'lossy':
+    case 'packet-loss':
       return `${formatPercent(obstacle.share)} of what ${nameOf(obstacle.from)} sends to ${nameOf(obstacle.to)} is lost${formatFaults(obstacle.faults)}`;
     case 'waiting':
       if (obstacle.due === Number.POSITIVE_INFINITY)
         return `neighbor ${nameOf(obstacle.from)} holds it, and anti-entropy is off`;
       return `neighbor ${nameOf(obstacle.from)} holds it${obstacle.due === undefined ? ': anti-entropy will bring it' : `; one of the two tells what it holds in ${Math.ceil(obstacle.due)} ms`}`;
-    case 'on-its-way':
+    case 'in-flight':
       return `on its way: the nearest node that holds it is ${obstacle.hops} hops away`;
   }
 }

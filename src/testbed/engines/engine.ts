@@ -33,7 +33,7 @@ export interface Neighbors extends Iterable<number> {
 /**
  * A running network of gossip nodes: the interface under the API, network files and reports. Nodes are numbers in the order in which they
  * were added. A command that takes real time resolves once it is done; an emulated network does it at once. Commands throw PeersterErrors:
- * UNKNOWN_NODE, INVALID_SETTING, WRONG_STATE.
+ * UNKNOWN_NODE, INVALID_SETTING, INVALID_STATE.
  */
 export interface Engine {
   readonly kind: EngineKind;
@@ -53,9 +53,9 @@ export interface Engine {
   /** Stops a node but keeps its socket: datagrams wait in the buffer, or are lost when it is full. */
   pause(node: number): Promise<void>;
   resume(node: number): Promise<void>;
-  /** Makes two nodes neighbors. Throws WRONG_STATE where they are already. */
+  /** Makes two nodes neighbors. Throws INVALID_STATE where they are already. */
   link(a: number, b: number): Promise<void>;
-  /** Cuts the link between two nodes and removes each from the peers of the other. Throws WRONG_STATE where there is none. */
+  /** Cuts the link between two nodes and removes each from the peers of the other. Throws INVALID_STATE where there is none. */
   unlink(a: number, b: number): Promise<void>;
   areLinked(a: number, b: number): boolean;
   /** The neighbors of a node, in no order. */
@@ -108,7 +108,7 @@ export function countNetwork(engine: Engine): NetworkCounts {
   let [nodes, up, ends] = [0, 0, 0];
   for (let node = 0; node < engine.names.length; node++) {
     const state = engine.state(node);
-    if (state === 'gone') continue;
+    if (state === 'removed') continue;
     nodes++;
     if (state === 'up') up++;
     ends += engine.neighbors(node).size;

@@ -37,7 +37,7 @@ export function toFaultMessage(id: string, { on, fault }: LinkFault, remainingMs
     selection: toLinkSelectionMessage(on),
     kind: toKindMessage(fault),
     duration: remainingMs === undefined ? undefined : toDuration(remainingMs),
-    text: `${describeFault(fault)} ${describeLinks(on)}`,
+    description: `${describeFault(fault)} ${describeLinks(on)}`,
   };
 }
 

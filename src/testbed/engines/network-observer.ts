@@ -23,8 +23,15 @@ export interface NetworkObserver {
   wants?(kind: EventKind): boolean;
 }
 
-/** `restarted`: with its memory; `reborn`: without. */
-export type NodeChange = 'added' | 'crashed' | 'restarted' | 'reborn' | 'paused' | 'resumed' | 'removed';
+/** `restarted`: with its memory; `restarted-without-state`: without. */
+export type NodeChange =
+  | 'added'
+  | 'crashed'
+  | 'restarted'
+  | 'restarted-without-state'
+  | 'paused'
+  | 'resumed'
+  | 'removed';
 
 /** The list of a network's observers, called as one. */
 export class NetworkObservers {

@@ -85,8 +85,9 @@ export class Recorder implements NetworkObserver {
   }
 
   onNodeChange(at: number, node: number, change: NodeChange): void {
-    if (change === 'added' || change === 'reborn' || change === 'restarted') this.startTimes[node] = at;
-    if (change !== 'reborn') return;
+    if (change === 'added' || change === 'restarted-without-state' || change === 'restarted')
+      this.startTimes[node] = at;
+    if (change !== 'restarted-without-state') return;
     this.deliveryTable.forget(node, this.keepsFormerHolders ? at : undefined);
     this.order.forget(node);
   }

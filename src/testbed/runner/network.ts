@@ -124,7 +124,7 @@ export class Network {
   async conclude(): Promise<CheckedReport> {
     const failure = await externalFailure(this.engine, this.player.endedByThemselves(), this.parts.firstFailure.error);
     if (failure === undefined) return this.evaluate();
-    return failure.facts['late'] === undefined
+    return failure.metadata['timedOut'] === undefined
       ? this.evaluate([], [failure.message])
       : this.evaluate([failure.message]);
   }
@@ -312,8 +312,8 @@ function describeEndedNodes(engine: Engine, down: Iterable<number>): readonly st
 function isOfEmulatedDisk(failure: Error, { kind }: Engine, { storage }: Scenario): boolean {
   const cause = failure.cause ?? failure;
   if (kind !== 'emulated' || storage === undefined || !(cause instanceof PeersterError)) return false;
-  const isDown = cause.code === 'CLOSED' || (cause.code === 'WRONG_STATE' && cause.facts['state'] === 'down');
-  return (isDown && storage.syncErrors > 0) || cause.code === 'DISK_FAILED' || cause.code === 'SAVE_FAILED';
+  const isDown = cause.code === 'CLOSED' || (cause.code === 'INVALID_STATE' && cause.metadata['state'] === 'down');
+  return (isDown && storage.syncErrors > 0) || cause.code === 'DISK_FAILED' || cause.code === 'WRITE_FAILED';
 }
 
 /**
@@ -336,7 +336,7 @@ async function externalFailure(
   if (ended.length > 0 || first === undefined) return undefined;
   const cause = first.cause ?? first;
   if (cause instanceof PeersterError && cause.code === 'PROGRAM_FAILED')
-    return new PeersterError(cause.code, first.message, cause.facts);
+    return new PeersterError(cause.code, first.message, cause.metadata);
   throw first;
 }
 

@@ -132,7 +132,7 @@ export class TimelinePlayer {
       if (end !== undefined) this.scheduleExactly(now + end.at, () => void this.execute(end.action), 'before commands');
     } catch (error) {
       this.pending--;
-      const why = (error instanceof PeersterError && error.facts['why']) || messageOf(error);
+      const why = (error instanceof PeersterError && error.metadata['description']) || messageOf(error);
       this.onFailure(new Error(`at ${Math.round(now)} ms: ${why}`, { cause: error }));
     }
   }
@@ -230,8 +230,8 @@ export function currentState(engine: Engine, faults: ActiveFaults, start = 0): I
   const numberOf = (name: string) => engine.find(name);
   return {
     random: new Random(engine.seed).fork(`timeline from ${start}`),
-    names: () => engine.names.filter((_, node) => engine.state(node) !== 'gone'),
-    goneNames: () => engine.names.filter((_, node) => engine.state(node) === 'gone'),
+    names: () => engine.names.filter((_, node) => engine.state(node) !== 'removed'),
+    goneNames: () => engine.names.filter((_, node) => engine.state(node) === 'removed'),
     takenIds: () => faults.takenIds,
     state: (name) => {
       const node = numberOf(name);
@@ -323,7 +323,7 @@ export class WorkloadGenerator {
       else if (engine.publishFile === undefined) throw new PeersterError('UNSUPPORTED', NO_FILES);
       else await engine.publishFile(node, text);
     } catch (error) {
-      const isDown = error instanceof PeersterError && (error.code === 'WRONG_STATE' || error.code === 'CLOSED');
+      const isDown = error instanceof PeersterError && (error.code === 'INVALID_STATE' || error.code === 'CLOSED');
       if (!isDown) this.onFailure(error instanceof Error ? error : new Error(String(error)));
     } finally {
       this.pending--;

@@ -6,8 +6,8 @@ import type { ExternalProgram } from './programs/external-program.js';
 export const ENGINE_KINDS = ['emulated', 'local', 'processes', 'attached'] as const;
 export type EngineKind = (typeof ENGINE_KINDS)[number];
 
-/** `down`: crashed, may be restarted. `gone`: removed, its number is never used again. */
-export type NodeState = 'up' | 'paused' | 'down' | 'gone';
+/** `down`: crashed, may be restarted. `removed`: removed, its number is never used again. */
+export type NodeState = 'up' | 'paused' | 'down' | 'removed';
 
 /** The memory of a restarted node: as before the crash, or empty. */
 export type RestartMemory = 'kept' | 'lost';

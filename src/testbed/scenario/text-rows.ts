@@ -96,5 +96,5 @@ export function parseNumberField(row: TextRow, field: number, name: string): num
 
 /** The facts are its parts, for those that show the line in another way. */
 export function lineError(line: number, message: string): PeersterError {
-  return new PeersterError('INVALID_REQUEST', `line ${line}: ${message}`, { line: String(line), why: message });
+  return new PeersterError('INVALID_REQUEST', `line ${line}: ${message}`, { line: String(line), description: message });
 }

@@ -1,13 +1,13 @@
 // All nodes of a network as one, `peerster-node: *`: whatever any of them accepts comes in one stream. It follows the nodes across their crashes and restarts,
-// takes in those that join, and its `next` has that of every node, so that a reader goes on after a restart of its own.
+// takes in those that join, and its `resume_token` has that of every node, so that a reader goes on after a restart of its own.
 import { setTimeout } from 'node:timers/promises';
 import type { CallContext } from 'nice-grpc-common';
 import { fromTimestamp } from '../../../clients/typescript/src/durations.js';
 import { Seen } from '../../../clients/typescript/src/watch.js';
 import { toMilliseconds } from '../../api/messages/durations.js';
-import { toOriginStatus } from '../../api/messages/event-messages.js';
+import { toVersionVectorEntry } from '../../api/messages/event-messages.js';
 import { matchesFilter, toEntryFilter } from '../../api/messages/log-messages.js';
-import { findNext } from '../../api/messages/next.js';
+import { decodeResumeToken } from '../../api/messages/resume-token.js';
 import { clientOf, type Handlers, type Method, methodsOf } from '../../api/method.js';
 import type { NodeRoute } from '../../api/node-route.js';
 import { STATUS } from '../../api/status.js';
@@ -16,24 +16,24 @@ import * as api from '../../gen/peerster/v1/node.js';
 import { Waiter } from '../../node/control/change-notifier.js';
 import { SYSTEM_CLOCK } from '../../node/udp/system-clock.js';
 import type { Engine } from '../engines/engine.js';
-import type { Numberings } from './numberings.js';
+import type { Epochs } from './epochs.js';
 
 const { fullName, methods } = api.NodeServiceDefinition;
-const { watchRumors, listMessages, getStatus } = methods;
-const SERVICE = { fullName, methods: { watchRumors, listMessages, getStatus } };
+const { watchRumors, listMessages, getVersionVector } = methods;
+const SERVICE = { fullName, methods: { watchRumors, listMessages, getVersionVector } };
 
 /** ms until a node that is up but ended its stream is asked again. */
 const PAUSE = 50;
 /** ms after which a watch begins without the nodes that have not answered: their processes may hang. */
 const PATIENCE = 1_000;
-/** Bytes of `next` in one response: it grows with the number of nodes, and each message has one. */
+/** Bytes of `resume_token` in one response: it grows with the number of nodes, and each message has one. */
 const NEXT_BYTES = 1_000_000;
 
 /** A network as far as this needs it. */
 interface NodesOfNetwork {
   readonly engine: Engine;
   readonly nodeRoutes: { to(node: number): NodeRoute };
-  readonly numberings: Numberings;
+  readonly epochs: Epochs;
   /** Aborted when it begins to close. */
   readonly closing: AbortSignal;
   /** Throws CLOSED then. */
@@ -45,7 +45,7 @@ export function allNodesMethods(served: NodesOfNetwork): Method[] {
   const handlers: Handlers<typeof SERVICE> = {
     watchRumors: (request, call) => new AllNodesWatch(served, request, call).responses(),
     listMessages: (request, call) => awaitMessage(served, request, call),
-    getStatus: () => ({ origins: [] }), // the stream leaves out by itself what a restarted node tells again
+    getVersionVector: () => ({ versionVector: [] }), // the stream leaves out by itself what a restarted node tells again
   };
   return methodsOf(SERVICE, handlers);
 }
@@ -62,10 +62,10 @@ export function checkAllNodesMethod(path: string): void {
 const BEGINNING = '*{}';
 
 /**
- * The `next` of each node, by its name, and all of them as one text: their JSON. Of a node that was not up when a watch from now on began it has the time, too,
+ * The `resume_token` of each node, by its name, and all of them as one text: their JSON. Of a node that was not up when a watch from now on began it has the time, too,
  * as `next@ms`, since 1970: what the node had accepted until then is not new.
  */
-class Nexts {
+class ResumeTokens {
   private readonly byNode = new Map<string, string>();
   /** The part of each node in the JSON. Every message has all of them, and only one has changed since the message before. */
   private readonly parts = new Map<string, string>();
@@ -117,23 +117,23 @@ class Nexts {
   }
 }
 
-/** What `Nexts` has of a node. */
-const ONE_NEXT = /^([\w~]{17})?(@\d{1,15}(\.\d+)?)?$/;
+/** What `ResumeTokens` has of a node. */
+const ONE_TOKEN = /^([\w~]{17})?(@\d{1,15}(\.\d+)?)?$/;
 
 /** `isKnown`: whether there is a node of this name. */
-function readNexts(text: string, isKnown: (node: string) => boolean): Nexts {
-  if (text === '') return new Nexts();
+function readNexts(text: string, isKnown: (node: string) => boolean): ResumeTokens {
+  if (text === '') return new ResumeTokens();
   try {
     const entries = text.startsWith('*{')
       ? Object.entries(JSON.parse(text.slice(1)) as Record<string, string>)
       : undefined;
-    if (entries?.every(([, next]) => ONE_NEXT.test(next)) === true)
-      return new Nexts(entries.filter(([name]) => isKnown(name)));
+    if (entries?.every(([, next]) => ONE_TOKEN.test(next)) === true)
+      return new ResumeTokens(entries.filter(([name]) => isKnown(name)));
   } catch {
     // refused below
   }
   throw invalidRequest(
-    'next is not a text that the watch of all nodes has returned; without it a watch begins now, or with "beginning" at the oldest message',
+    'resume_token is not a text that the watch of all nodes has returned; without it a watch begins now, or with from_beginning at the oldest message',
   );
 }
 
@@ -146,11 +146,11 @@ interface Arrival {
 }
 
 class AllNodesWatch {
-  private readonly nexts: Nexts;
+  private readonly tokens: ResumeTokens;
   private readonly seen = new Map<string, Seen>();
   /** Last ids by origin, of the nodes that were down when the watch began. */
   private readonly absentVectors = new Map<string, ReadonlyMap<string, number>>();
-  /** Whether a node has lost the log that `next` is of: its messages come again. */
+  /** Whether a node has lost the log that `resume_token` is of: its messages come again. */
   private hasRestarted = false;
   private readonly followed = new Set<number>();
   private readonly arrivals: Arrival[] = [];
@@ -170,8 +170,8 @@ class AllNodesWatch {
     private readonly request: api.WatchRumorsRequest,
     private readonly call: CallContext,
   ) {
-    this.nexts = readNexts(request.next, (name) => served.engine.find(name) !== undefined);
-    this.isFromBeginning = request.beginning || request.next !== '';
+    this.tokens = readNexts(request.resumeToken, (name) => served.engine.find(name) !== undefined);
+    this.isFromBeginning = request.fromBeginning || request.resumeToken !== '';
   }
 
   async *responses(): AsyncGenerator<api.WatchRumorsResponse> {
@@ -183,14 +183,14 @@ class AllNodesWatch {
     try {
       engine.names.forEach((_, node) => this.follow(node, true));
       engine.names.forEach(
-        (_, node) => !this.followed.has(node) && engine.state(node) !== 'gone' && this.noteAbsent(node),
+        (_, node) => !this.followed.has(node) && engine.state(node) !== 'removed' && this.noteAbsent(node),
       );
       await this.awaitStart();
       this.checkFailure(); // a wrong request
       this.isFromBeginning = true;
       yield {
-        event: { $case: 'subscribed', value: { restarted: this.hasRestarted, virtualTime: engine.time.isVirtual } },
-        next: this.nexts.text,
+        event: { $case: 'subscribed', value: { logReset: this.hasRestarted, virtualTime: engine.time.isVirtual } },
+        resumeToken: this.tokens.text,
       };
       for (; !signal.aborted; await this.waiter.wait()) {
         this.served.checkOpen();
@@ -226,42 +226,42 @@ class AllNodesWatch {
     if (this.failure !== undefined) throw this.failure;
   }
 
-  /** Every message with a `next` that covers all nodes. */
-  private *read({ node, response: { event, next } }: Arrival): Generator<api.WatchRumorsResponse> {
-    const messages = event?.$case === 'messages' ? event.value.messages : [];
+  /** Every message with a `resume_token` that covers all nodes. */
+  private *read({ node, response: { event, resumeToken } }: Arrival): Generator<api.WatchRumorsResponse> {
+    const messages = event?.$case === 'batch' ? event.value.messages : [];
     const fresh = messages.filter((message) => this.isNewAt(node, message) && this.seenOf(node).add(message));
-    const size = Math.max(1, Math.floor(NEXT_BYTES / this.nexts.text.length));
+    const size = Math.max(1, Math.floor(NEXT_BYTES / this.tokens.text.length));
     for (let at = 0; at < fresh.length; at += size) {
       const part = fresh.slice(at, at + size).map((message) => {
-        this.nexts.set(node, message.next);
-        return { ...message, node, next: this.nexts.text };
+        this.tokens.set(node, message.resumeToken);
+        return { ...message, node, resumeToken: this.tokens.text };
       });
-      yield { event: { $case: 'messages', value: { messages: part } }, next: this.nexts.text };
+      yield { event: { $case: 'batch', value: { messages: part } }, resumeToken: this.tokens.text };
     }
-    this.nexts.set(node, next);
+    this.tokens.set(node, resumeToken);
     // Who waits for a message that was left out learns that it has been looked at: an emulated network stands still until then.
     if (event?.$case === 'progress' || fresh.length < messages.length)
-      yield { event: { $case: 'progress', value: {} }, next: this.nexts.text };
+      yield { event: { $case: 'progress', value: {} }, resumeToken: this.tokens.text };
   }
 
   /** Whether a node that was down when the watch began has accepted a message since then. */
   private isNewAt(node: string, { acceptTime, origin, id }: api.NodeMessage): boolean {
-    const age = this.nexts.ageOf(node, fromTimestamp(acceptTime));
+    const age = this.tokens.ageOf(node, fromTimestamp(acceptTime));
     return age === 0 ? id === 0 || id > (this.absentVectors.get(node)?.get(origin) ?? 0) : age > 0;
   }
 
   /** What a node holds. */
-  private statusOf(node: number): api.OriginStatus[] {
-    const { engine, numberings } = this.served;
-    const origins = engine.vector(node).map(toOriginStatus);
-    return origins.map((each) => ({ ...each, numbering: numberings.of(each.origin, each.lastId) }));
+  private statusOf(node: number): api.VersionVectorEntry[] {
+    const { engine, epochs } = this.served;
+    const origins = engine.vector(node).map(toVersionVectorEntry);
+    return origins.map((each) => ({ ...each, epoch: epochs.of(each.origin, each.lastId) }));
   }
 
   private noteAbsent(node: number): void {
     const { engine } = this.served;
     const name = engine.names[node] as string;
-    if (!this.isFromBeginning) this.nexts.noteAbsent(name, engine.time.wall(engine.time.now));
-    else if (this.nexts.get(name) !== undefined || !this.hasBeenDown(node)) return; // its reader has something of it, or is to get what it has accepted since
+    if (!this.isFromBeginning) this.tokens.noteAbsent(name, engine.time.wall(engine.time.now));
+    else if (this.tokens.get(name) !== undefined || !this.hasBeenDown(node)) return; // its reader has something of it, or is to get what it has accepted since
     const held = this.statusOf(node);
     this.absentVectors.set(name, new Map(held.map(({ origin, lastId }) => [origin, lastId])));
     const seen = this.seenOf(name);
@@ -271,9 +271,9 @@ class AllNodesWatch {
 
   /** Whether a node is down, and has been since the watch first began. */
   private hasBeenDown(node: number): boolean {
-    const { engine, numberings } = this.served;
+    const { engine, epochs } = this.served;
     const name = engine.names[node] as string;
-    return engine.state(node) === 'down' && this.nexts.ageOf(name, engine.time.wall(numberings.downSince(name))) <= 0;
+    return engine.state(node) === 'down' && this.tokens.ageOf(name, engine.time.wall(epochs.downSince(name))) <= 0;
   }
 
   private seenOf(node: string): Seen {
@@ -285,7 +285,7 @@ class AllNodesWatch {
   /** Reads a node's own stream for as long as it lasts, and again once it is back. */
   private follow(node: number, isStarting = false): void {
     const { engine } = this.served;
-    if (!this.followed.has(node) && engine.state(node) === 'gone') this.forget(engine.names[node] as string);
+    if (!this.followed.has(node) && engine.state(node) === 'removed') this.forget(engine.names[node] as string);
     if (this.followed.has(node) || engine.state(node) !== 'up') return;
     this.followed.add(node);
     if (isStarting) this.starting.add(node);
@@ -306,7 +306,7 @@ class AllNodesWatch {
   }
 
   private forget(name: string): void {
-    this.nexts.remove(name);
+    this.tokens.remove(name);
     this.seen.delete(name);
     this.absentVectors.delete(name);
   }
@@ -314,14 +314,14 @@ class AllNodesWatch {
   private async readNode(node: number, signal: AbortSignal): Promise<void> {
     const { engine, nodeRoutes } = this.served;
     const name = engine.names[node] as string;
-    const next = this.nexts.get(name) ?? '';
-    const start = { next, beginning: next === '' && this.isFromBeginning };
-    if (!start.beginning && next === '') this.seenOf(name).before(this.statusOf(node));
+    const next = this.tokens.get(name) ?? '';
+    const start = { resumeToken: next, fromBeginning: next === '' && this.isFromBeginning };
+    if (!start.fromBeginning && next === '') this.seenOf(name).before(this.statusOf(node));
     const callNode: Parameters<typeof clientOf>[1] = (path, bytes) =>
       nodeRoutes.to(node).call(path, bytes, { ...this.call, signal });
     const client = clientOf(SERVICE, callNode) as api.NodeServiceClient;
     for await (const response of client.watchRumors({ ...this.request, ...start })) {
-      const isLate = this.isFromBeginning && !start.beginning && this.nexts.get(name) === undefined;
+      const isLate = this.isFromBeginning && !start.fromBeginning && this.tokens.get(name) === undefined;
       if (signal.aborted || isLate) return; // what it accepted since the watch began would be left out: it is asked again
       await this.note(node, name, response);
     }
@@ -330,11 +330,11 @@ class AllNodesWatch {
   /** Resolves once the reader has taken it. */
   private async note(node: number, name: string, response: api.WatchRumorsResponse): Promise<void> {
     if (response.event?.$case === 'subscribed') {
-      if (response.event.value.restarted) this.seenOf(name).restart();
-      this.hasRestarted ||= response.event.value.restarted;
-      this.nexts.set(name, response.next);
-      // Who waits for messages of its earlier log goes on by the `next` of this one.
-      const progress = { event: { $case: 'progress', value: {} }, next: response.next } as const;
+      if (response.event.value.logReset) this.seenOf(name).restart();
+      this.hasRestarted ||= response.event.value.logReset;
+      this.tokens.set(name, response.resumeToken);
+      // Who waits for messages of its earlier log goes on by the `resume_token` of this one.
+      const progress = { event: { $case: 'progress', value: {} }, resumeToken: response.resumeToken } as const;
       if (!this.starting.delete(node)) this.arrivals.push({ node: name, response: progress, taken: () => {} });
       return this.waiter.wake();
     }
@@ -348,7 +348,7 @@ class AllNodesWatch {
 /** Whether a node's stream has ended because the node did. */
 function isCut(error: unknown): boolean {
   const code = error instanceof PeersterError ? STATUS[error.code] : (error as { readonly code?: unknown }).code;
-  return code === STATUS.CLOSED || (error instanceof PeersterError && error.code === 'WRONG_STATE');
+  return code === STATUS.CLOSED || (error instanceof PeersterError && error.code === 'INVALID_STATE');
 }
 
 /** Returns once some node has a message after `page_token`: then there is another page. An emulated network runs until then, and no further. */
@@ -358,19 +358,19 @@ async function awaitMessage(
   call: CallContext,
 ): Promise<api.ListMessagesResponse> {
   const { engine } = served;
-  if (request.wait === undefined)
+  if (request.waitTimeout === undefined)
     throw invalidRequest('the messages of all nodes are not listed: watch them from the beginning');
-  const limit = toMilliseconds(request.wait, 'wait');
+  const limit = toMilliseconds(request.waitTimeout, 'wait_timeout');
   const isThere = engine.time.isVirtual
     ? await engine.time.until(makeCheck(engine, request), limit, AbortSignal.any([call.signal, served.closing]))
     : await hasArrival(served, request, call, limit);
-  const next = request.pageToken === '' ? BEGINNING : request.pageToken;
-  return { messages: [], nextPageToken: isThere ? next : '', next };
+  const resumeToken = request.pageToken === '' ? BEGINNING : request.pageToken;
+  return { messages: [], nextPageToken: isThere ? resumeToken : '', resumeToken };
 }
 
 /** Whether a node in this process has a message that its reader has not. After the first look only what has grown is looked at. */
 function makeCheck(engine: Engine, { pageToken, filter }: api.ListMessagesRequest): () => boolean {
-  const nexts = readNexts(pageToken, (name) => engine.find(name) !== undefined);
+  const tokens = readNexts(pageToken, (name) => engine.find(name) !== undefined);
   const wanted = toEntryFilter(filter);
   const looked: number[] = [];
   const hasMore = (): boolean =>
@@ -378,14 +378,15 @@ function makeCheck(engine: Engine, { pageToken, filter }: api.ListMessagesReques
       const control = engine.state(node) === 'up' ? engine.control(node) : undefined;
       const log = engine.externalNode?.(node)?.record.log ?? control?.query((core) => core.log);
       if (log === undefined || looked[node] === log.end) return false;
-      const next = nexts.get(name);
+      const next = tokens.get(name);
       const incarnation = control?.info.incarnation ?? engine.externalNode?.(node)?.incarnationId ?? '';
-      const start = next === undefined ? { number: log.oldest, restarted: false } : findNext(next, log, incarnation);
-      if (start.restarted) return true; // the stream still has what the node held before, or shows that it has another log
+      const start =
+        next === undefined ? { number: log.oldest, logReset: false } : decodeResumeToken(next, log, incarnation);
+      if (start.logReset) return true; // the stream still has what the node held before, or shows that it has another log
       const from = looked[node] ?? start.number;
       looked[node] = log.end;
       for (let position = Math.max(from, log.oldest); position < log.end; position++)
-        if (matchesFilter(log.at(position), wanted) && nexts.ageOf(name, engine.time.wall(log.at(position).at)) >= 0)
+        if (matchesFilter(log.at(position), wanted) && tokens.ageOf(name, engine.time.wall(log.at(position).at)) >= 0)
           return true;
       return false;
     });
@@ -402,10 +403,14 @@ async function hasArrival(
   const ending = new AbortController();
   const callOff = SYSTEM_CLOCK.after(limit, () => ending.abort());
   const signal = AbortSignal.any([call.signal, ending.signal]);
-  const request = api.WatchRumorsRequest.fromPartial({ next: pageToken, beginning: pageToken === '', filter });
+  const request = api.WatchRumorsRequest.fromPartial({
+    resumeToken: pageToken,
+    fromBeginning: pageToken === '',
+    filter,
+  });
   try {
     for await (const { event } of new AllNodesWatch(served, request, { ...call, signal }).responses())
-      if (event?.$case === 'messages') return true;
+      if (event?.$case === 'batch') return true;
     return false;
   } finally {
     callOff();

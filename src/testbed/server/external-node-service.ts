@@ -8,10 +8,10 @@ import type { CallContext } from 'nice-grpc';
 import { toTimestamp } from '../../../clients/typescript/src/durations.js';
 import { type ApiSentence, apiError } from '../../api/api-error.js';
 import { toMatch } from '../../api/messages/event-messages.js';
-import { writeNext } from '../../api/messages/next.js';
 import { pageOf } from '../../api/messages/pages.js';
+import { encodeResumeToken } from '../../api/messages/resume-token.js';
 import type { Handlers } from '../../api/method.js';
-import { countersOf, getStatus, identityOf } from '../../api/methods/describe-node.js';
+import { countersOf, getVersionVector, identityOf } from '../../api/methods/describe-node.js';
 import { checkPathScope, contentOf, dataOf } from '../../api/methods/files.js';
 import { awaitRumors, listMessages, watchRumors } from '../../api/methods/messages.js';
 import { listPeers, listRoutes } from '../../api/methods/peers.js';
@@ -69,7 +69,7 @@ export function externalNodeService(
     downloadFile: (request, call) => download(files, request, call),
     readFile: ({ metahash }) => files.read(metahash),
     cancelDownload: unsupported(() => 'no command of it ends a download'),
-    getStatus: () => getStatus(context),
+    getVersionVector: () => getVersionVector(context),
     awaitRumors: (request, call) => awaitRumors(context, request, call),
     watchEvents: (request, call) => watchEvents(context, request, call),
     shutdown: async () => {
@@ -88,9 +88,9 @@ function describeNode({ record, startTime }: ExternalNode, context: ReadonlyServ
     settings: [],
     startTime: toTimestamp(startTime),
     counters: countersOf(record.counters, 0, undefined),
-    next: context.nextOf(log.end),
+    resumeToken: context.resumeTokenAt(log.end),
     signing: undefined,
-    oldestNumber: BigInt(log.oldest + 1),
+    oldestOffset: BigInt(log.oldest + 1),
     storage: undefined,
   };
 }
@@ -105,11 +105,11 @@ function messageSender(
 ): (request: api.SendMessageRequest) => Promise<api.SendMessageResponse> {
   const answers = new IdempotencyCache<api.SendMessageResponse>();
   return async (request) => {
-    const { text, destination, requestId, copies } = request;
-    if (copies > 1)
+    const { text, destination, requestId, minReplicas } = request;
+    if (minReplicas > 1)
       throw apiError(
         'UNSUPPORTED',
-        (say) => `${node.name} is an external program: it waits for no copies; leave ${say('copies')} out`,
+        (say) => `${node.name} is an external program: it waits for no copies; leave ${say('min_replicas')} out`,
       );
     if (requestId === '') return publish(node, request, onPublish);
     const content = destination === '' ? text : `${destination}\0${text}`;
@@ -130,7 +130,11 @@ async function publish(
   let id = 0;
   if (destination === '') id = await node.publish(text);
   else await node.callClient({ text, dest: destination });
-  return { origin: node.name, id, next: writeNext(node.record.log, node.incarnationId, endOf(node, id)) };
+  return {
+    origin: node.name,
+    id,
+    resumeToken: encodeResumeToken(node.record.log, node.incarnationId, endOf(node, id)),
+  };
 }
 
 /** The position after an own rumor; for anything else the end of the log. */
@@ -239,7 +243,7 @@ class ExternalNodeFiles {
       metahash: toHex(metahash),
       sizeBytes: BigInt(size),
       chunkCount: BigInt(chunkCount),
-      chunksHeld: BigInt(chunkCount),
+      storedChunkCount: BigInt(chunkCount),
     };
     this.filesByMetahash.set(file.metahash, { file, path });
     return file;
@@ -286,7 +290,7 @@ const DOWNLOAD_SILENCE = 30_000;
 
 /**
  * The client of the node is called, its lines are the progress, and the download ends when the requested file is in the node's directory. Throws
- * INVALID_REQUEST, INVALID_FILE, CORRUPT_FILE, SOURCES_SILENT, PROGRAM_FAILED.
+ * INVALID_REQUEST, INVALID_FILE, CORRUPT_FILE, SOURCES_UNRESPONSIVE, PROGRAM_FAILED.
  */
 const download: NodeMethod<'downloadFile', ExternalNodeFiles> = async function* (files, request, { signal }) {
   const { node } = files;
@@ -322,9 +326,12 @@ function isOfDownload(line: ParsedLine, name: string): line is DownloadLine {
 
 /** `chunk`: the one that is being asked for, from 1; 0 is the metafile. */
 function progressTo(chunk: number): api.DownloadFileResponse {
-  const chunksHeld = BigInt(Math.max(chunk - 1, 0));
+  const storedChunkCount = BigInt(Math.max(chunk - 1, 0));
   return {
-    event: { $case: 'progress', value: { chunksHeld, chunkCount: 0n, bytesHeld: 0n, bytesPerSecond: 0, sources: [] } },
+    event: {
+      $case: 'progress',
+      value: { storedChunkCount, chunkCount: 0n, receivedBytes: 0n, bytesPerSecond: 0, sources: [] },
+    },
   };
 }
 
@@ -340,7 +347,7 @@ function silentSources({ name: own, record }: ExternalNode, name: string, source
     ? ''
     : `: no rumor of ${source} has come to ${own}, so it may know no route; publish something there first`;
   return new PeersterError(
-    'SOURCES_SILENT',
+    'SOURCES_UNRESPONSIVE',
     `nothing was heard of the download of ${name} for ${DOWNLOAD_SILENCE / 1_000} s${hint}`,
   );
 }
@@ -364,9 +371,9 @@ const search: NodeMethod<'searchFiles', ExternalNode> = async function* (
     throw new PeersterError('UNKNOWN_SEARCH', 'a search of an external node cannot be followed: begin one');
   if (keywords.length === 0) throw invalidRequest('a search needs a keyword');
   const lines = new PrintedLines(node);
-  let [fullMatches, silentAt] = [0, performance.now() + SEARCH_SILENCE];
+  let [fullMatchCount, silentAt] = [0, performance.now() + SEARCH_SILENCE];
   const end = (reason: api.SearchEndReason): api.SearchFilesResponse => ({
-    event: { $case: 'ended', value: { reason, fullMatches } },
+    event: { $case: 'ended', value: { reason, fullMatchCount } },
   });
   try {
     await node.callClient({ keywords: keywords.join(','), budget: budget === 0n ? undefined : String(budget) });
@@ -377,7 +384,7 @@ const search: NodeMethod<'searchFiles', ExternalNode> = async function* (
         if (line.kind === 'search-finished') return yield end(api.SearchEndReason.SEARCH_END_REASON_FOUND);
         if (line.kind !== 'found') continue;
         const chunkCount = node.record.chunkCount(line.metahash);
-        if (line.chunks.length === chunkCount) fullMatches++;
+        if (line.chunks.length === chunkCount) fullMatchCount++;
         silentAt = performance.now() + SEARCH_SILENCE;
         yield { event: { $case: 'found', value: toMatch({ ...line, chunkCount }) } };
       }

@@ -21,7 +21,7 @@ export interface HistoryEntry {
   /** That of a trace. */
   readonly event?: NodeEvent;
   /** The rest as a message, which is made for readers only. */
-  readonly what: () => api.NetworkEvent['what'];
+  readonly payload: () => api.NetworkEvent['payload'];
 }
 
 /** A datagram on its way: most entries are such, and a function for each would take more memory than the rest. */
@@ -40,10 +40,13 @@ class SentPacket implements HistoryEntry {
     return api.NetworkEventKind.NETWORK_EVENT_KIND_PACKET;
   }
 
-  what(): api.NetworkEvent['what'] {
+  payload(): api.NetworkEvent['payload'] {
     const { packet, bytes, delay } = this;
     const way = delay === DROP ? { lost: true, delay: undefined } : { lost: false, delay: toDuration(delay) };
-    return { $case: 'packet', value: { receiver: this.history.nameOf(this.other), kind: packet, bytes, ...way } };
+    return {
+      $case: 'packet',
+      value: { receiver: this.history.nameOf(this.other), kind: packet, sizeBytes: bytes, ...way },
+    };
   }
 }
 
@@ -70,12 +73,12 @@ export class History {
   ) {
     this.stopObservingChanges = engine.observe({
       onNodeChange: (at, node, change) => {
-        const what = () => ({ $case: 'change', value: toEnum(api.NodeChange, change) }) as const;
-        this.append({ kind: api.NetworkEventKind.NETWORK_EVENT_KIND_NODE, at, node, what });
+        const payload = () => ({ $case: 'change', value: toEnum(api.NodeChange, change) }) as const;
+        this.append({ kind: api.NetworkEventKind.NETWORK_EVENT_KIND_NODE, at, node, payload });
       },
       onLinkChange: (at, node, other, up) => {
-        const what = () => ({ $case: 'link', value: { other: this.nameOf(other), up } }) as const;
-        this.append({ kind: api.NetworkEventKind.NETWORK_EVENT_KIND_LINK, at, node, other, what });
+        const payload = () => ({ $case: 'link', value: { peer: this.nameOf(other), up } }) as const;
+        this.append({ kind: api.NetworkEventKind.NETWORK_EVENT_KIND_LINK, at, node, other, payload });
       },
     });
   }
@@ -109,11 +112,11 @@ export class History {
     this.stopObserving = undefined;
   }
 
-  fault(at: number, id: string, inForce: boolean): void {
+  fault(at: number, id: string, active: boolean): void {
     this.append({
       kind: api.NetworkEventKind.NETWORK_EVENT_KIND_FAULT,
       at,
-      what: () => ({ $case: 'fault', value: { id, inForce } }),
+      payload: () => ({ $case: 'fault', value: { id, active } }),
     });
   }
 
@@ -123,16 +126,16 @@ export class History {
       onPacket: (at, node, other, kind, bytes, delay) =>
         this.append(new SentPacket(this, at, node, other, kind, bytes, delay)),
       onAccepted: (at, node, origin, id, from) => {
-        const what = () => ({ $case: 'accepted', value: { origin, id, sender: this.nameOf(from) } }) as const;
-        this.append({ kind: api.NetworkEventKind.NETWORK_EVENT_KIND_ACCEPTED, at, node, origin, what });
+        const payload = () => ({ $case: 'accepted', value: { origin, id, sender: this.nameOf(from) } }) as const;
+        this.append({ kind: api.NetworkEventKind.NETWORK_EVENT_KIND_ACCEPTED, at, node, origin, payload });
       },
     };
     if (this.tracedKinds.size === 0) return observer;
     return {
       ...observer,
       onEvent: (at, node, event) => {
-        const what = () => ({ $case: 'trace', value: toEvent(event, this.engine.time.wall(at)) }) as const;
-        this.append({ kind: api.NetworkEventKind.NETWORK_EVENT_KIND_TRACE, at, node, event, what });
+        const payload = () => ({ $case: 'trace', value: toEvent(event, this.engine.time.wall(at)) }) as const;
+        this.append({ kind: api.NetworkEventKind.NETWORK_EVENT_KIND_TRACE, at, node, event, payload });
       },
       wants: (kind) => this.tracedKinds.has(kind),
     };

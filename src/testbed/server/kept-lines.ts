@@ -1,4 +1,4 @@
-// The printed lines of a network's nodes that are kept for ListLines: the last ones, and all that are notable.
+// The printed lines of a network's nodes that are kept for ListOutputLines: the last ones, and all that are notable.
 import { PeersterError } from '../../core/protocol/errors.js';
 import type { NodeEvent } from '../../core/protocol/events.js';
 import { LineFormatter, PRINTED_KINDS } from '../../node/logging/line-formatter.js';
@@ -52,12 +52,12 @@ export class KeptLines {
       : () => {};
   }
 
-  /** The lines of a node, or only the notable ones, oldest first. Throws WRONG_STATE where none are kept. */
+  /** The lines of a node, or only the notable ones, oldest first. Throws INVALID_STATE where none are kept. */
   of(node: number, notable = false): readonly string[] {
     if (this.count === 0)
       throw new PeersterError(
-        'WRONG_STATE',
-        `no lines are kept of this network: create it with keep_lines, and no more than ${MAX_LINES} nodes`,
+        'INVALID_STATE',
+        `no lines are kept of this network: create it with max_output_lines, and no more than ${MAX_LINES} nodes`,
       );
     return this.byNode.get(node)?.[notable ? 'notable' : 'all'].list ?? [];
   }

@@ -41,7 +41,7 @@ export function keepNetwork(served: ServedNetwork, directory: NetworkDirectory):
 
 /** Notes how a network stands, if it is kept. Throws DISK_FAILED. */
 export function saveNetwork(served: ServedNetwork): void {
-  const { name, request, engine, faults, added, directory, numberings, formerNames } = served;
+  const { name, request, engine, faults, added, directory, epochs, formerNames } = served;
   if (directory === undefined) return;
   const lasting = faults.list().filter(({ id }) => faults.remainingMs(id) !== 0); // one that is about to end would be refused later
   const ending = faults.list().filter(({ id }) => faults.remainingMs(id) === 0);
@@ -53,11 +53,11 @@ export function saveNetwork(served: ServedNetwork): void {
     state: engine.state(node),
     links: linksOf(engine, node),
   }));
-  const present = states.flatMap((node) => (node.state === 'gone' ? [] : [node.name]));
+  const present = states.flatMap((node) => (node.state === 'removed' ? [] : [node.name]));
   const groups = lasting.flatMap(({ on }) => (on.links === 'all' ? [] : on.groups));
   const orphaned = groups.flatMap((group) => unmatchedPatterns(group, present)); // a fault may be about nodes that have all been removed
   const nodes = states.filter(
-    (node) => node.state !== 'gone' || orphaned.some((pattern) => isNamed([pattern], node.name)),
+    (node) => node.state !== 'removed' || orphaned.some((pattern) => isNamed([pattern], node.name)),
   );
   const isKept = new Set(nodes.map((node) => node.name));
   directory.write({
@@ -71,7 +71,7 @@ export function saveNetwork(served: ServedNetwork): void {
     faults: inForce,
     formerNames: [...formerNames, ...engine.names.filter((each) => !isKept.has(each))],
     savedAt: Date.now(),
-    numbering: numberings.last,
+    epoch: epochs.last,
     endedFaults: [...served.network.faults.endedIds, ...ending.map(({ id }) => id)]
       .filter((id) => !id.startsWith(RETURNING))
       .slice(-MOST_ENDED),
@@ -124,12 +124,12 @@ const RETURNING = `returning ${randomUUID()} `;
 
 /** Changes a network that was made again as it began into what it was when it was saved. What its file had planned is over. */
 export async function restoreNetwork(
-  { name: network, engine, numberings, hasStorage, formerNames, network: { faults: inForce } }: ServedNetwork,
+  { name: network, engine, epochs, hasStorage, formerNames, network: { faults: inForce } }: ServedNetwork,
   {
     added,
     nodes,
     faults: saved,
-    numbering = 0,
+    epoch = 0,
     formerNames: former = [],
     endedFaults = [],
     savedAt = Date.now(),
@@ -137,7 +137,7 @@ export async function restoreNetwork(
   service: Handlers<typeof api.NetworkServiceDefinition>,
   call: CallContext,
 ): Promise<void> {
-  numberings.first = hasStorage ? numbering : Math.max(numberings.first, numbering + 1);
+  epochs.first = hasStorage ? epoch : Math.max(epochs.first, epoch + 1);
   inForce.noteEnded(endedFaults);
   const asAdded = new Map(added.map((node) => api.NewNode.fromJSON(node)).map((node) => [node.name, node]));
   const missing = nodes.filter(({ name }) => engine.find(name) === undefined);
@@ -157,10 +157,10 @@ export async function restoreNetwork(
   if (faults.length > 0) await service.addFaults({ network, faults }, call);
   const states = new Map(nodes.map(({ name, state }) => [name, state]));
   const select = (state: NodeState) => {
-    const names = engine.names.filter((name) => (states.get(name) ?? 'gone') === state);
+    const names = engine.names.filter((name) => (states.get(name) ?? 'removed') === state);
     return names.length === 0 ? undefined : { network, nodes: { names, all: false, count: 0 } };
   };
-  const [gone, down, paused] = [select('gone'), select('down'), select('paused')];
+  const [gone, down, paused] = [select('removed'), select('down'), select('paused')];
   for (const name of former) formerNames.add(name);
   if (gone !== undefined) await service.removeNodes(gone, call);
   if (down !== undefined) await service.crashNodes(down, call);

@@ -19,8 +19,8 @@ export interface SavedNetwork {
   readonly formerNames?: readonly string[];
   /** Ms since 1970: until then the faults with a duration had the rest of it. */
   readonly savedAt?: number;
-  /** See `Numberings.last`. */
-  readonly numbering?: number;
+  /** See `Epochs.last`. */
+  readonly epoch?: number;
   /** Ids of faults that are over. */
   readonly endedFaults?: readonly string[];
 }
@@ -67,7 +67,7 @@ export class NetworkDirectory {
     const created = new NetworkDirectory(path);
     if (existsSync(path) && readdirSync(path).length > 0)
       throw new PeersterError(
-        'NAME_TAKEN',
+        'NAME_IN_USE',
         `${path} is there already, and of no network: take another name, or remove it`,
       );
     ensureDirectory(path, 0o700);

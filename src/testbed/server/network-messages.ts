@@ -37,11 +37,11 @@ export function toNetworkMessage(served: ServedNetwork): api.Network {
     seed: BigInt(engine.seed),
     time: toDuration(engine.time.now),
     createTime: toTimestamp(createdAt),
-    nodes: census.nodes,
-    nodesUp: census.up,
-    links: BigInt(census.links),
-    faults: faults.list().length,
-    planned: network.player.pending,
+    nodeCount: census.nodes,
+    upNodeCount: census.up,
+    linkCount: BigInt(census.links),
+    activeFaultCount: faults.list().length,
+    scheduledActionCount: network.player.pending,
     speed: engine.time.speed,
     failure: network.failure?.message ?? '',
     strategy: served.strategy,
@@ -54,7 +54,7 @@ export function toNodeMessage(engine: Engine, node: number): api.NetworkNode {
     state: toEnum(api.NodeState, engine.state(node)),
     gossipAddress: engine.gossipAddress(node) ?? '',
     uiAddress: engine.uiAddress(node) ?? '',
-    links: engine.state(node) === 'gone' ? 0 : engine.neighbors(node).size,
+    linkCount: engine.state(node) === 'removed' ? 0 : engine.neighbors(node).size,
   };
 }
 
@@ -110,17 +110,17 @@ function readLastingMs(duration: Duration): number {
 
 /** The timeline of a request. Names are checked when it is played. Throws INVALID_REQUEST with the number of the entry. */
 export function readTimeline(engine: Engine, entries: readonly api.TimelineEntry[], random: Random): TimelineEntry[] {
-  return readEach(entries, ({ at, command }) => ({
+  return readEach(entries, ({ at, action }) => ({
     at: readWholeMs(at, 'at'),
-    action: readAction(engine, command, random),
+    action: readAction(engine, action, random),
   }));
 }
 
 /** The same for the commands of a replay, whose times are exact. */
 export function readReplay(engine: Engine, entries: readonly api.TimelineEntry[], random: Random): TimedCommand[] {
-  return readEach(entries, ({ at, command }) => ({
+  return readEach(entries, ({ at, action }) => ({
     at: at === undefined ? 0 : toMilliseconds(at, 'at'),
-    action: command?.$case === 'settle' ? 'settle' : readAction(engine, command, random),
+    action: action?.$case === 'settle' ? 'settle' : readAction(engine, action, random),
   }));
 }
 
@@ -131,16 +131,16 @@ function readEach<Read>(entries: readonly api.TimelineEntry[], read: (entry: api
     } catch (error) {
       if (!(error instanceof PeersterError)) throw error;
       throw new PeersterError(error.code, `entry ${index + 1} of the timeline: ${error.message}`, {
-        ...error.facts,
-        entry: String(index),
+        ...error.metadata,
+        entryIndex: String(index),
       });
     }
   });
 }
 
-function readAction(engine: Engine, command: api.TimelineEntry['command'], random: Random): TimelineAction {
+function readAction(engine: Engine, command: api.TimelineEntry['action'], random: Random): TimelineAction {
   if (command === undefined) throw invalidRequest('nothing is to be done; give it a command');
-  if (command.$case === 'settle') throw invalidRequest('only a replay can settle; play it with check_when_due');
+  if (command.$case === 'settle') throw invalidRequest('only a replay can settle; play it with defer_validation');
   if (command.$case === 'fault') {
     const { fault, duration } = readFault(engine, command.value, random, readLaterPatterns);
     return duration === undefined ? { do: 'fault', fault } : { do: 'fault', fault, duration };
@@ -252,7 +252,7 @@ export function toResultMessage({ outcome, reasons, violations, checkCounts, mac
     outcome: toEnum(api.Outcome, outcome),
     reasons: [...reasons],
     violations: violations.map(toViolationMessage),
-    checked: Object.fromEntries(
+    checkCounts: Object.fromEntries(
       Object.entries(checkCounts).map(([requirement, times]) => [requirement, BigInt(times)]),
     ),
     machineProblems: [...(machine?.overloadReasons ?? [])],
@@ -263,10 +263,10 @@ function toViolationMessage({ at, evidence, outputLines, ...violation }: Violati
   return {
     ...violation,
     time: toDuration(at),
-    evidence: evidence.map(({ from: sender, to: receiver, payloadHex, ...datagram }) =>
-      withDuration({ ...datagram, bytes: payloadHex, sender, receiver }),
+    evidence: evidence.map(({ from: sender, to: receiver, ...datagram }) =>
+      withDuration({ ...datagram, sender, receiver }),
     ),
-    printed: outputLines.map(withDuration),
+    outputLines: outputLines.map(withDuration),
   };
 }
 

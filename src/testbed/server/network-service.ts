@@ -20,7 +20,15 @@ import { checkAllNodesMethod } from './all-nodes.js';
 import { saveChange } from './kept-networks.js';
 import { addLinks, addNodes, commandNodes, removeLinks, restartNodes } from './methods/commands.js';
 import { notesOnOpening, openOrCreate } from './methods/create-network.js';
-import { getReplay, getReport, getRumor, listLines, listLinks, listNodes, listRumors } from './methods/queries.js';
+import {
+  getReplay,
+  getReport,
+  getRumor,
+  listLinks,
+  listNodes,
+  listOutputLines,
+  listRumors,
+} from './methods/queries.js';
 import { advance, awaitConverged, explainMissing, runUntil } from './methods/run-until.js';
 import { readFault, readReplay, readTimeline, toCommand, toNetworkMessage } from './network-messages.js';
 import type { Networks } from './networks.js';
@@ -73,7 +81,7 @@ function commandMethods(networks: Networks, find: FindNetwork) {
     removeLinks: (request) => change(request, (served) => removeLinks(served, request.links)),
     addFaults: (request, call) => change(request, (served) => addFaults(served, request, call)),
     healFaults: (request, call) => change(request, (served) => healFaults(served, request, call)),
-    playTimeline: (request, call) => change(request, (served) => playTimeline(served, request, call)),
+    runTimeline: (request, call) => change(request, (served) => runTimeline(served, request, call)),
     advance: (request, call) => advance(find(request), request, call),
     runUntil: (request, call) => runUntil(find(request), request, call),
     setSpeed: (request) => {
@@ -99,7 +107,7 @@ function queryMethods(networks: Networks, find: FindNetwork) {
     explain: (request) => explainMissing(find(request), request.rumor),
     listRumors: (request, call) => listRumors(find(request), request, call),
     getRumor: (request, call) => getRumor(find(request), request, call),
-    listLines: (request, call) => listLines(find(request), request, call),
+    listOutputLines: (request, call) => listOutputLines(find(request), request, call),
     getReport: (request, call) => getReport(find(request), request, call),
     getReplay: (request, call) => getReplay(find(request), request, call),
   } satisfies Partial<Methods>;
@@ -144,13 +152,13 @@ function describeFault({ faults }: ServedNetwork, fault: ActiveFault): Fault {
   return toFaultMessage(fault.id, fault, faults.remainingMs(fault.id));
 }
 
-const playTimeline: NetworkMethod<'playTimeline'> = (served, { entries, checkWhenDue }) => {
-  if (entries.length === 0 && !checkWhenDue) throw invalidRequest('the timeline has no entries'); // a replay may have none
-  const end = checkWhenDue
+const runTimeline: NetworkMethod<'runTimeline'> = (served, { entries, deferValidation }) => {
+  if (entries.length === 0 && !deferValidation) throw invalidRequest('the timeline has no entries'); // a replay may have none
+  const end = deferValidation
     ? playCommands(served, readReplay(served.engine, entries, served.random))
     : playChecked(served, entries);
-  for (const { command } of entries) if (command?.$case === 'add') served.added.set(command.value.name, command.value);
-  return { end: toDuration(end) };
+  for (const { action } of entries) if (action?.$case === 'add') served.added.set(action.value.name, action.value);
+  return { endTime: toDuration(end) };
 };
 
 /** In virtual time the steps of a timeline are played as their replay will be, so that the two cannot differ. */
@@ -241,10 +249,13 @@ async function awaitRoute({ served, node }: FoundNode, destination: string, call
       nodeRoutes.to(at).call(path, requests, own),
     ) as NodeServiceClient;
   try {
-    const { origins } = await clientAt(node).getStatus({});
-    if (origins.some(({ origin }) => origin === destination)) return; // the engine may not have seen it yet: no log has route rumors
+    const { versionVector } = await clientAt(node).getVersionVector({});
+    if (versionVector.some(({ origin }) => origin === destination)) return; // the engine may not have seen it yet: no log has route rumors
     await clientAt(to).announceRoute({});
-    await clientAt(node).awaitRumors({ origins: [{ origin: destination, lastId: 1 }], timeout: toDuration(PATIENCE) });
+    await clientAt(node).awaitRumors({
+      versionVector: [{ origin: destination, lastId: 1 }],
+      timeout: toDuration(PATIENCE),
+    });
   } catch {
     // It cannot, or there is no time left: the node that sends says what is missing.
   } finally {
@@ -263,7 +274,7 @@ function isAboutServer(path: string, { metadata }: CallContext): boolean {
   return path.startsWith(`/${HealthDefinition.fullName}/`) && !metadata.has(NODE_METADATA);
 }
 
-/** Throws what `findNode` throws, CLOSED and WRONG_STATE. */
+/** Throws what `findNode` throws, CLOSED and INVALID_STATE. */
 function findRoute(networks: Networks, path: string, call: CallContext): NodeRoute {
   if (isForAllNodes(call)) {
     checkAllNodesMethod(path);

@@ -68,7 +68,7 @@ export class Networks {
 
   /**
    * Adds the network that `create` makes, under the requested name or a free one. `signal` is aborted when the network is deleted meanwhile.
-   * Throws NAME_TAKEN, INVALID_NAME, and CLOSED for a deleted one.
+   * Throws NAME_IN_USE, INVALID_NAME, and CLOSED for a deleted one.
    */
   async add(
     requestedName: string,
@@ -140,11 +140,11 @@ export class Networks {
     checkName(name, 'network'); // it is printed within lines, too
     if (this.isTaken(name))
       throw new PeersterError(
-        'NAME_TAKEN',
+        'NAME_IN_USE',
         `there is a network "${name}" already; take another name or delete it first`,
       );
     const lost = this.describeLost(name);
-    if (lost !== undefined) throw new PeersterError('NAME_TAKEN', `${lost}. Or take another name`); // a new one would hide it
+    if (lost !== undefined) throw new PeersterError('NAME_IN_USE', `${lost}. Or take another name`); // a new one would hide it
     return name;
   }
 
@@ -171,7 +171,10 @@ export class Networks {
   private unknownNetwork(name: string): PeersterError {
     if (this.isClosed) return new PeersterError('CLOSED', 'the networks here have been closed');
     if (this.pending.has(name))
-      return apiError('WRONG_STATE', (say) => `the network ${name} is being set up: wait for ${say('CreateNetwork')}`);
+      return apiError(
+        'INVALID_STATE',
+        (say) => `the network ${name} is being set up: wait for ${say('CreateNetwork')}`,
+      );
     const lost = this.describeLost(name);
     if (lost !== undefined) return new PeersterError('UNKNOWN_NETWORK', lost);
     if (this.listed.length === 0)

@@ -15,7 +15,7 @@ const MOST_RANGES = 100;
 /** The number of a node that is not gone, also where its name is typed in another spelling of the same letters. Throws UNKNOWN_NODE with a suggestion. */
 export function nodeNumber(engine: Engine, name: string): number {
   const node = engine.find(name) ?? engine.find(findSpelling(name, engine.names) ?? name);
-  if (node !== undefined && engine.state(node) !== 'gone') return node;
+  if (node !== undefined && engine.state(node) !== 'removed') return node;
   if (node !== undefined) throw new PeersterError('UNKNOWN_NODE', `${name} has been removed from the network`);
   const near = suggestSpelling(name, engine.names.slice(0, MAX_NAMES_COMPARED));
   const advice = near === undefined ? describeNames(engine) : `did you mean ${near}?`;
@@ -24,7 +24,7 @@ export function nodeNumber(engine: Engine, name: string): number {
 
 /** The names that a call may give, in words: the first ones, and how many more there are. */
 export function describeNames(engine: Engine): string {
-  const present = engine.names.filter((_, node) => engine.state(node) !== 'gone');
+  const present = engine.names.filter((_, node) => engine.state(node) !== 'removed');
   return present.length === 0 ? 'this network has no nodes yet' : `there are ${formatNames(present)}`;
 }
 
@@ -52,7 +52,7 @@ export function readNodePatterns(engine: Engine, selection: NodeSelection | unde
 }
 
 function presentNodes(engine: Engine): number[] {
-  return [...engine.names.keys()].filter((node) => engine.state(node) !== 'gone');
+  return [...engine.names.keys()].filter((node) => engine.state(node) !== 'removed');
 }
 
 /** The nodes for a name, a range or a pattern. */

@@ -27,11 +27,11 @@ import type { ActiveFault, ActiveFaults } from '../scenario/faults/active-faults
 import { checkFault, type LinkFault } from '../scenario/faults/fault.js';
 import { strategyOf } from '../scenario/strategy.js';
 import { allNodesMethods } from './all-nodes.js';
+import { Epochs, RemoteNodeRoute } from './epochs.js';
 import { externalNodeControl, externalNodeService } from './external-node-service.js';
 import { History } from './history.js';
 import { KeptLines } from './kept-lines.js';
 import type { NetworkDirectory } from './network-directory.js';
-import { Numberings, RemoteNodeRoute } from './numberings.js';
 import { NO_PROGRAMS, type ProgramPolicy } from './program-messages.js';
 
 interface ServedNetworkOptions {
@@ -64,7 +64,7 @@ export class ServedNetwork {
   readonly history: History;
   readonly faults: TimedFaults;
   readonly nodeRoutes: NodeRoutes;
-  readonly numberings: Numberings;
+  readonly epochs: Epochs;
   readonly lines: KeptLines;
   readonly programs: ProgramPolicy;
   readonly digest: Digest | undefined;
@@ -103,9 +103,9 @@ export class ServedNetwork {
     this.commands = new CommandHistory(engine.time);
     this.faults = new TimedFaults(engine, faults, (id) => this.commands.add({ $case: 'heal', value: { ids: [id] } }));
     faults.onChange((id, isInForce) => this.history.fault(engine.time.now, id, isInForce));
-    this.numberings = new Numberings(engine, this.hasStorage);
-    this.nodeRoutes = new NodeRoutes(engine, this.commands, this.numberings);
-    this.lines = new KeptLines(engine, request?.keepLines ?? 0);
+    this.epochs = new Epochs(engine, this.hasStorage);
+    this.nodeRoutes = new NodeRoutes(engine, this.commands, this.epochs);
+    this.lines = new KeptLines(engine, request?.maxOutputLines ?? 0);
     this.random = new Random(engine.seed).fork('requests');
     setMaxListeners(0, this.closeController.signal); // each call that waits may listen
   }
@@ -164,7 +164,7 @@ class NodeRoutes {
   constructor(
     private readonly engine: Engine,
     private readonly commands: CommandHistory,
-    private readonly numberings: Numberings,
+    private readonly epochs: Epochs,
   ) {
     // The calls of a node end with it, as they do where it was a process.
     this.stopObserving = engine.observe({
@@ -206,9 +206,9 @@ class NodeRoutes {
   }
 
   private createRoute(location: NodeControl | string, node: number): NodeRoute {
-    if (typeof location === 'string') return new RemoteNodeRoute(this.engine, this.numberings, node, location);
+    if (typeof location === 'string') return new RemoteNodeRoute(this.engine, this.epochs, node, location);
     return this.createLocalRoute(location.info.name, location.closing, (ending, onPublish) =>
-      nodeService(new ServiceContext(location, VERSION, ending, this.numberings.of), onPublish),
+      nodeService(new ServiceContext(location, VERSION, ending, this.epochs.of), onPublish),
     );
   }
 
@@ -216,7 +216,7 @@ class NodeRoutes {
   private createExternalRoute(node: ExternalNode): NodeRoute {
     const control = externalNodeControl(this.engine, node);
     return this.createLocalRoute(node.name, node.ending, (ending, onPublish) =>
-      externalNodeService(node, new ServiceContext(control, VERSION, ending, this.numberings.of), onPublish),
+      externalNodeService(node, new ServiceContext(control, VERSION, ending, this.epochs.of), onPublish),
     );
   }
 
@@ -325,7 +325,7 @@ const MOST_COMMANDS = 10_000;
 /** Omitted commands that are named. */
 const MOST_OMITTED = 100;
 
-export type TimelineCommand = NonNullable<TimelineEntry['command']>;
+export type TimelineCommand = NonNullable<TimelineEntry['action']>;
 
 interface GivenCommand {
   /** ms of the network's time. */
@@ -367,7 +367,7 @@ class CommandHistory {
     if (this.omittedCommands.size < MOST_OMITTED) this.omittedCommands.add(command);
   }
 
-  /** The request, and the commands in the order in which they were done. Throws UNSUPPORTED and WRONG_STATE where there can be no replay. */
+  /** The request, and the commands in the order in which they were done. Throws UNSUPPORTED and INVALID_STATE where there can be no replay. */
   read(): { readonly request: CreateNetworkRequest; readonly commands: readonly GivenCommand[] } {
     const { request, commands, time } = this;
     if (!time.isVirtual)
@@ -377,12 +377,12 @@ class CommandHistory {
       );
     if (request === undefined)
       throw apiError(
-        'WRONG_STATE',
+        'INVALID_STATE',
         (say) => `the command line made this network; those that ${say('CreateNetwork')} makes have replays`,
       );
     if (commands.length > MOST_COMMANDS)
       throw new PeersterError(
-        'WRONG_STATE',
+        'INVALID_STATE',
         `this network was given more than ${MOST_COMMANDS} commands, too many for a replay`,
       );
     return { request, commands: this.withSettling() };
@@ -419,12 +419,12 @@ function recordCommands(
   history: CommandHistory,
   createService: (onPublish: OnPublish) => NodeService,
 ): NodeService {
-  const service = createService(({ text, destination, copies }) => {
+  const service = createService(({ text, destination, minReplicas }) => {
     if (destination !== '') history.omit(`a private message from ${node}`);
-    else if (copies <= 1) history.add({ $case: 'publish', value: { node, text } });
+    else if (minReplicas <= 1) history.add({ $case: 'publish', value: { node, text } });
   });
   const sendMessage = (request: SendMessageRequest, call: CallContext): Promise<SendMessageResponse> => {
-    if (request.copies > 1) history.omit(`a text with copies from ${node}`); // nodes ask one another for these, also before it is published
+    if (request.minReplicas > 1) history.omit(`a text with copies from ${node}`); // nodes ask one another for these, also before it is published
     return service.sendMessage(request, call) as Promise<SendMessageResponse>;
   };
   return { ...service, sendMessage, ...Object.fromEntries(OMITTED.map((name) => [name, omitted(name)])) };

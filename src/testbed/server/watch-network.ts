@@ -4,7 +4,7 @@ import { toDuration } from '../../../clients/typescript/src/durations.js';
 import { apiError } from '../../api/api-error.js';
 import { toMilliseconds } from '../../api/messages/durations.js';
 import { toEventKinds } from '../../api/messages/event-messages.js';
-import { readNext, type StartPosition, writeNext } from '../../api/messages/next.js';
+import { encodeResumeToken, readResumeToken, type StartPosition } from '../../api/messages/resume-token.js';
 import { invalidRequest } from '../../core/protocol/errors.js';
 import type { EventKind } from '../../core/protocol/events.js';
 import * as api from '../../gen/peerster/v1alpha/network.js';
@@ -35,14 +35,14 @@ export const watchNetwork: NetworkMethod<'watchNetwork'> = async function* (serv
   }
 };
 
-function readInterval({ aggregateInterval, next, beginning }: api.WatchNetworkRequest): number | undefined {
+function readInterval({ aggregateInterval, resumeToken, fromBeginning }: api.WatchNetworkRequest): number | undefined {
   if (aggregateInterval === undefined) return undefined;
   const interval = Math.floor(toMilliseconds(aggregateInterval, 'aggregate_interval'));
   if (interval < 1) throw apiError('INVALID_REQUEST', (say) => `${say('aggregate_interval')} must be at least 1 ms`);
-  if (next !== '' || beginning)
+  if (resumeToken !== '' || fromBeginning)
     throw apiError(
       'INVALID_REQUEST',
-      (say) => `sums begin now: leave out ${say('next and beginning,')} or ${say('aggregate_interval')}`,
+      (say) => `sums begin now: leave out ${say('resume_token and from_beginning,')} or ${say('aggregate_interval')}`,
     );
   return interval;
 }
@@ -55,33 +55,33 @@ async function* streamEvents(
   signal: AbortSignal,
 ): AsyncGenerator<api.WatchNetworkResponse> {
   const { history, incarnation } = served;
-  const { number: first, restarted } = readStart(served, request);
+  const { number: first, logReset } = readStart(served, request);
   history.start([...filter.tracedKinds]);
   let position = first;
   const present = history.end;
-  let isInPast = request.beginning;
-  const response = (item: api.WatchNetworkResponse['item']): api.WatchNetworkResponse => ({
-    item,
-    next: writeNext(history, incarnation, position),
+  let isInPast = request.fromBeginning;
+  const response = (event: api.WatchNetworkResponse['event']): api.WatchNetworkResponse => ({
+    event,
+    resumeToken: encodeResumeToken(history, incarnation, position),
   });
   const stopListening = history.listen(() => waiter.wake());
   try {
-    yield response({ $case: 'subscribed', value: { restarted, virtualTime: served.engine.time.isVirtual } });
+    yield response({ $case: 'subscribed', value: { logReset, virtualTime: served.engine.time.isVirtual } });
     while (!signal.aborted) {
       served.checkOpen();
       const missed = history.oldest - position;
       if (missed > 0) {
         position = history.oldest;
-        yield response({ $case: 'missed', value: BigInt(missed) });
+        yield response({ $case: 'missedEventCount', value: BigInt(missed) });
       }
       const batch = readEvents(served, position, filter);
       position = batch.position;
-      if (batch.events.length > 0) yield response({ $case: 'events', value: { events: batch.events } });
+      if (batch.events.length > 0) yield response({ $case: 'batch', value: { events: batch.events } });
       else if (position < history.end) await setImmediate();
       else if (!isInPast) await waiter.wait();
       if (!isInPast || position < present) continue;
       isInPast = false;
-      yield response({ $case: 'events', value: { events: [] } });
+      yield response({ $case: 'batch', value: { events: [] } });
     }
   } finally {
     stopListening();
@@ -90,10 +90,10 @@ async function* streamEvents(
 
 function readStart(
   { history, incarnation }: ServedNetwork,
-  { next, beginning }: api.WatchNetworkRequest,
+  { resumeToken, fromBeginning }: api.WatchNetworkRequest,
 ): StartPosition {
-  if (next !== '') return readNext(next, history, incarnation);
-  return { number: beginning ? history.oldest : history.end, restarted: false };
+  if (resumeToken !== '') return readResumeToken(resumeToken, history, incarnation);
+  return { number: fromBeginning ? history.oldest : history.end, logReset: false };
 }
 
 function readEvents(
@@ -112,10 +112,10 @@ function readEvents(
     const { at, node } = entry;
     if (filter.matches(entry))
       events.push({
-        number: BigInt(position + 1),
+        offset: BigInt(position + 1),
         time: toDuration(at),
         node: history.nameOf(node),
-        what: entry.what(),
+        payload: entry.payload(),
       });
   }
   return { events, position };
@@ -129,17 +129,17 @@ async function* streamAggregates(
   signal: AbortSignal,
 ): AsyncGenerator<api.WatchNetworkResponse> {
   const aggregator = new Aggregator(served.engine, filter.nodes, interval, () => waiter.wake());
-  const next = writeNext(served.history, served.incarnation, served.history.end);
+  const resumeToken = encodeResumeToken(served.history, served.incarnation, served.history.end);
   try {
     yield {
-      item: { $case: 'subscribed', value: { restarted: false, virtualTime: served.engine.time.isVirtual } },
-      next,
+      event: { $case: 'subscribed', value: { logReset: false, virtualTime: served.engine.time.isVirtual } },
+      resumeToken,
     };
     while (!signal.aborted) {
       served.checkOpen();
       const { sums: finished, missed } = aggregator.take();
-      for (const value of finished) yield { item: { $case: 'aggregate', value }, next };
-      if (missed > 0) yield { item: { $case: 'missed', value: BigInt(missed) }, next };
+      for (const value of finished) yield { event: { $case: 'aggregate', value }, resumeToken };
+      if (missed > 0) yield { event: { $case: 'missedEventCount', value: BigInt(missed) }, resumeToken };
       await waiter.wait();
     }
   } finally {
@@ -153,7 +153,7 @@ const MAX_FINISHED = 1_024;
 /** Sums what happens in intervals of a network's time. Those in which nothing happens are left out. */
 class Aggregator {
   private current: IntervalTotals | undefined;
-  private nodesUp: number;
+  private upNodeCount: number;
   private finished: api.NetworkAggregate[] = [];
   private missed = 0;
   private cancelTimer: (() => void) | undefined;
@@ -168,14 +168,14 @@ class Aggregator {
     private readonly onFinished: () => void,
   ) {
     this.startedAt = engine.time.now;
-    this.nodesUp = countNetwork(engine).up;
+    this.upNodeCount = countNetwork(engine).up;
     this.stopObserving = engine.observe({
       onPacket: (at, from, to, kind, bytes, delay) => this.totalsAt(at, from, to)?.packet(kind, bytes, delay === DROP),
       onAccepted: (at, node, _origin, _id, from) => this.countAccepted(this.totalsAt(at, node), from),
       onLinkChange: (at, a, b) => this.countChange(this.totalsAt(at, a, b)),
       onNodeChange: (at, node) => {
         this.countChange(this.totalsAt(at, node));
-        this.nodesUp = countNetwork(engine).up;
+        this.upNodeCount = countNetwork(engine).up;
       },
     });
   }
@@ -220,7 +220,7 @@ class Aggregator {
   private finishInterval(): void {
     this.cancelTimer?.();
     if (this.current === undefined) return;
-    if (this.finished.length < MAX_FINISHED) this.finished.push(this.current.toMessage(this.nodesUp));
+    if (this.finished.length < MAX_FINISHED) this.finished.push(this.current.toMessage(this.upNodeCount));
     else this.missed++;
     this.current = undefined;
     this.onFinished();
@@ -249,21 +249,21 @@ class IntervalTotals {
     if (isLost) this.lost++;
   }
 
-  toMessage(nodesUp: number): api.NetworkAggregate {
+  toMessage(upNodeCount: number): api.NetworkAggregate {
     const packets = [...this.byKind].map(([kind, { packets, bytes }]) => ({
       kind,
-      packets: BigInt(packets),
-      bytes: BigInt(bytes),
+      packetCount: BigInt(packets),
+      totalBytes: BigInt(bytes),
     }));
     return {
-      begin: toDuration(this.begin),
-      end: toDuration(this.end),
+      startTime: toDuration(this.begin),
+      endTime: toDuration(this.end),
       packets,
-      published: BigInt(this.published),
-      deliveries: BigInt(this.deliveries),
-      changes: BigInt(this.changes),
-      nodesUp,
-      lost: BigInt(this.lost),
+      publishedCount: BigInt(this.published),
+      deliveryCount: BigInt(this.deliveries),
+      changeCount: BigInt(this.changes),
+      upNodeCount,
+      lostPacketCount: BigInt(this.lost),
     };
   }
 }

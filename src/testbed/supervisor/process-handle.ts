@@ -254,10 +254,10 @@ const SHOWN = { lines: 10, characters: 300 };
 
 type ExitSummary = Pick<ProcessExit, 'why' | 'lines' | 'isLate' | 'isKilled'>;
 
-/** The error for an external program that failed, with the reason and its last lines. Its fact `late`: a busy machine may be the reason. */
-export function programFailed(who: string, exit: ExitSummary, facts: PeersterError['facts'] = {}): PeersterError {
+/** The error for an external program that failed, with the reason and its last lines. Its metadata key `timedOut`: a busy machine may be the reason. */
+export function programFailed(who: string, exit: ExitSummary, metadata: PeersterError['metadata'] = {}): PeersterError {
   const isLate = exit.isLate === true || exit.isKilled === true;
-  return new PeersterError('PROGRAM_FAILED', inWords(who, exit), isLate ? { ...facts, late: 'yes' } : facts);
+  return new PeersterError('PROGRAM_FAILED', inWords(who, exit), isLate ? { ...metadata, timedOut: 'yes' } : metadata);
 }
 
 /** The error for a node that has ended. */

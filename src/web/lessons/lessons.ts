@@ -158,7 +158,7 @@ workload: { from: ann, once: 500 ms, text: remember me }
         await api.networks.restartNodes({ network, nodes, memory: NodeMemory.LOST });
       },
       isOver: ({ model }) =>
-        model.changes.changes.some((change) => change.kind === 'node' && change.change === 'reborn'),
+        model.changes.changes.some((change) => change.kind === 'node' && change.change === 'restarted-without-state'),
     },
     {
       say: 'ann is back, and knows nothing. She compares with her neighbors.',
@@ -278,7 +278,7 @@ export function drawSeed(): number {
 
 /** Makes the network of a lesson, which is there only for who knows its name; one that is there already stays as it is. */
 export async function openLesson({ networks }: Api, lesson: Lesson, seed: number): Promise<void> {
-  const shape = { case: 'file', value: lesson.writeFile(seed) } as const;
+  const shape = { case: 'networkFile', value: lesson.writeFile(seed) } as const;
   await networks.createNetwork({
     name: nameLesson(lesson, seed),
     seed: BigInt(seed),

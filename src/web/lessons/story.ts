@@ -157,15 +157,15 @@ export class Story {
     const made = await networks.createNetwork({
       seed: BigInt(this.seed),
       temporary: true,
-      shape: { case: 'file', value: file },
+      shape: { case: 'networkFile', value: file },
     });
     const network = made.network?.name ?? '';
     await networks.advance({ network, duration: toDuration(TRIAL) });
     const { report } = await networks.getReport({ network });
     await networks.deleteNetwork({ network });
-    const { nodes = 0, residue = 1, packets = [] } = report ?? {};
-    const datagrams = packets.reduce((sum, kind) => sum + Number(kind.packets), 0);
-    return { label, reached: Math.round(nodes * (1 - residue)), nodes, datagrams };
+    const { upNodeCount = 0, residue = 1, packets = [] } = report ?? {};
+    const datagrams = packets.reduce((sum, kind) => sum + Number(kind.packetCount), 0);
+    return { label, reached: Math.round(upNodeCount * (1 - residue)), nodes: upNodeCount, datagrams };
   }
 
   /** Asks all nodes for the texts that they hold, and shows the first message of which there are several. */

@@ -122,7 +122,7 @@ export function commandNodes(
 ): Promise<void> {
   const { api, model, name: network } = session;
   const from = NODE_COMMANDS.find(({ name }) => name === command)?.from ?? [];
-  const names = model.nodes.namesOf(nodes.filter((node) => from.includes(model.changes.states[node] ?? 'gone')));
+  const names = model.nodes.namesOf(nodes.filter((node) => from.includes(model.changes.states[node] ?? 'removed')));
   return giveCommand(
     session,
     () => CALLS[command](api.networks, { network, nodes: { names } }),
@@ -280,5 +280,5 @@ export function partition(session: NetworkSession, sides: Sides): Promise<void> 
 }
 
 function presentNodes(states: KnownNetwork['changes']['states']): number[] {
-  return states.flatMap((state, node) => (state === 'gone' ? [] : [node]));
+  return states.flatMap((state, node) => (state === 'removed' ? [] : [node]));
 }

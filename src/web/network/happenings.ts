@@ -65,7 +65,7 @@ const NODE_CHANGES: Readonly<Record<NodeChange, readonly [string, string]>> = {
   added: ['was added', 'were added'],
   crashed: ['crashed', 'crashed'],
   restarted: ['came back with what it knew', 'came back with what they knew'],
-  reborn: ['came back and knows nothing', 'came back and know nothing'],
+  'restarted-without-state': ['came back and knows nothing', 'came back and know nothing'],
   paused: ['was paused', 'were paused'],
   resumed: ['goes on', 'go on'],
   removed: ['was removed', 'were removed'],
@@ -93,7 +93,7 @@ function describeChanges(changes: readonly [Change, ...Change[]], { nodes, fault
     return `${formatNames(pairs, 3)} ${first.isUp ? 'are linked' : 'are linked no more'}`;
   }
   const faults = changes.flatMap((change) => (change.kind === 'fault' ? [faultsById.get(change.id)] : []));
-  const words = faults.map((fault) => (fault === undefined ? 'a fault' : `the ${fault.text}`));
+  const words = faults.map((fault) => (fault === undefined ? 'a fault' : `the ${fault.description}`));
   return `${formatNames(words, 3)} ${first.isInForce ? 'began' : 'ended'}`;
 }
 

@@ -35,7 +35,7 @@ function MissingReasons({ session: { api, name: network, model, selection } }: {
   return (
     <div class="explanation" role="status">
       <Failure of={{ error }} />
-      <p class="text">{answer.value?.text}</p>
+      <p class="text">{answer.value?.description}</p>
     </div>
   );
 }

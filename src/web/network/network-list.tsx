@@ -22,7 +22,7 @@ export function NetworkList({ api, networks }: { readonly api: Api; readonly net
           <li key={keyOf(network)}>
             <a href={linkTo(network.name)}>{network.name}</a>{' '}
             <span class="quiet">
-              {network.nodes} nodes, {network.links.toLocaleString('en')} links
+              {network.nodeCount} nodes, {network.linkCount.toLocaleString('en')} links
             </span>{' '}
             <Question
               question={`Delete ${network.name} with everything in it?`}

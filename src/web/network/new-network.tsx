@@ -58,10 +58,10 @@ function writeFileFor({ name, bytes }: GivenFile): string {
 export function toFileRequest({ text, others }: FileDraft): NetworkRequest {
   const files = [...others].flatMap(([name, bytes]) => pathsTo(text, name).map((path) => [path, bytes] as const));
   return {
-    shape: { case: 'file', value: text },
+    shape: { case: 'networkFile', value: text },
     files: Object.fromEntries(files),
     digest: true,
-    keepLines: KEPT_LINES,
+    maxOutputLines: KEPT_LINES,
   };
 }
 

@@ -147,7 +147,7 @@ function FaultPanel({ session }: { readonly session: NetworkSession }) {
   const { model } = session;
   void model.version.value;
   const faults = [...model.shownShape.faults].flatMap((id) => model.faultsById.get(id) ?? []);
-  const present = model.shownShape.states.filter((state) => state !== 'gone').length;
+  const present = model.shownShape.states.filter((state) => state !== 'removed').length;
   return (
     <section aria-labelledby="faults">
       <h2 id="faults">Faults</h2>
@@ -155,7 +155,7 @@ function FaultPanel({ session }: { readonly session: NetworkSession }) {
       <ul class="faults">
         {faults.map((fault) => (
           <li key={fault.id}>
-            {fault.text} <CommandButton onCommand={() => healFaults(session, [fault.id])}>Heal</CommandButton>
+            {fault.description} <CommandButton onCommand={() => healFaults(session, [fault.id])}>Heal</CommandButton>
           </li>
         ))}
       </ul>
@@ -208,7 +208,7 @@ function NodesPanel({ session }: { readonly session: NetworkSession }) {
 /** By a part of their names, or by their state. */
 function findNodes({ model: { shownShape, nodes } }: NetworkSession, words: string): readonly number[] {
   return shownShape.states.flatMap((state, node) =>
-    state !== 'gone' && isFound(`${nodes.nameOf(node)} ${NODE_STATES[state]}`, words) ? [node] : [],
+    state !== 'removed' && isFound(`${nodes.nameOf(node)} ${NODE_STATES[state]}`, words) ? [node] : [],
   );
 }
 

@@ -47,8 +47,8 @@ function Question({ replay, onAgreed }: { readonly replay: Replay; readonly onAg
   return (
     <>
       <p>
-        This link creates an emulated network on {location.host} and plays {formatTime(fromDuration(replay.end))} of it
-        with {replay.commands.filter(({ command }) => command.case !== 'settle').length} commands.
+        This link creates an emulated network on {location.host} and plays {formatTime(fromDuration(replay.endTime))} of
+        it with {replay.actions.filter(({ action }) => action.case !== 'settle').length} commands.
       </p>
       <button type="button" onClick={onAgreed}>
         Play it
@@ -64,8 +64,8 @@ function PlayingReplay({ api, replay }: { readonly api: Api; readonly replay: Re
     const stop = new AbortController();
     void command.run(async () => {
       const played = await playReplay(api, replay, stop.signal, (done) => (share.value = done));
-      const { totalMissing } = await api.networks.explain({ network: played.network });
-      if (!stop.signal.aborted) openNetwork(played.network, describeReplay(played, replay), totalMissing > 0n);
+      const { missingCount } = await api.networks.explain({ network: played.network });
+      if (!stop.signal.aborted) openNetwork(played.network, describeReplay(played, replay), missingCount > 0n);
     });
     return () => stop.abort();
   }, [api, replay, command, share]);
@@ -77,9 +77,9 @@ function PlayingReplay({ api, replay }: { readonly api: Api; readonly replay: Re
   );
 }
 
-function describeReplay({ isSame, broken }: PlayedReplay, { end, digest }: Replay): string {
+function describeReplay({ isSame, broken }: PlayedReplay, { endTime, digest }: Replay): string {
   const failure = broken.length === 0 ? '' : ` Broken: ${broken.join('; ')}.`;
-  const what = `This is the run of the link up to ${formatTime(fromDuration(end))}, where its time stands still.${failure}`;
+  const what = `This is the run of the link up to ${formatTime(fromDuration(endTime))}, where its time stands still.${failure}`;
   if (isSame === undefined) return what;
   if (isSame) return `${what} It is the same run: its digest is ${digest.slice(0, 12)}…, too.`;
   return `${what} It went another way, though: its digest is not that of the link. Another version of Peerster may have made that.`;
@@ -126,7 +126,7 @@ function LinkFacts({ link: { address, replay, omitted } }: { readonly link: Made
       </p>
       {replay.digest !== '' && (
         <p>
-          Digest at {formatTime(fromDuration(replay.end))}: <code>{replay.digest}</code>
+          Digest at {formatTime(fromDuration(replay.endTime))}: <code>{replay.digest}</code>
         </p>
       )}
       {omitted.length > 0 && (

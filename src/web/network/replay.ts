@@ -50,9 +50,9 @@ async function play(
   onProgress: (share: number) => void,
 ): Promise<PlayedReplay> {
   await keepEvents(networks, name);
-  if (replay.commands.length > 0)
-    await networks.playTimeline({ network: name, entries: replay.commands, checkWhenDue: true });
-  const end = fromDuration(replay.end);
+  if (replay.actions.length > 0)
+    await networks.runTimeline({ network: name, entries: replay.actions, deferValidation: true });
+  const end = fromDuration(replay.endTime);
   let from = 0;
   for (let part = 1; part <= PARTS; part++) {
     const to = part < PARTS ? Math.floor((end * part) / PARTS) : end; // which may be no whole ms
@@ -70,7 +70,7 @@ async function play(
 
 /** A network keeps its events from the first watch on. */
 async function keepEvents(networks: Api['networks'], network: string): Promise<void> {
-  for await (const { item } of networks.watchNetwork({ network })) if (item.case === 'subscribed') return;
+  for await (const { event } of networks.watchNetwork({ network })) if (event.case === 'subscribed') return;
 }
 
 /** Most bytes of a replay: an address that unpacks to more was not made by this page. */

@@ -65,8 +65,8 @@ interface ReportRow {
 
 /** The figures that people compare. Without a message there are none. */
 function toRows(report: NetworkReport): readonly ReportRow[] {
-  const { rumors, residue, maxHops, lowerBoundHops, lowerBoundTime, lost } = report;
-  if (rumors === 0n) return [];
+  const { rumorCount, residue, maxHops, lowerBoundHops, lowerBoundTime, lostPacketCount } = report;
+  if (rumorCount === 0n) return [];
   return [
     { name: 'Delivered', value: formatPercent(1 - residue), bound: '' },
     timeRow(report, 0.5, 'Half of it after'),
@@ -76,13 +76,13 @@ function toRows(report: NetworkReport): readonly ReportRow[] {
     { ...costRow('Copies for each delivery', report.rumorsPerDelivery, 2), bound: '1' },
     costRow('Datagrams for each delivery', report.packetsPerDelivery, 1),
     costRow('Bytes for each delivery, with headers', report.bytesWithHeadersPerDelivery, 0),
-    costRow('Datagrams of the busiest node', Number(report.mostPacketsOfANode), 0),
-    { name: 'Datagrams lost', value: lost.toLocaleString('en'), bound: '' },
+    costRow('Datagrams of the busiest node', Number(report.maxPacketsPerNode), 0),
+    { name: 'Datagrams lost', value: lostPacketCount.toLocaleString('en'), bound: '' },
   ];
 }
 
 function timeRow({ coverage }: NetworkReport, share: number, name: string): ReportRow {
-  const reached = coverage.find((time) => time.share === share)?.time;
+  const reached = coverage.find((time) => time.fraction === share)?.time;
   const ms = reached && fromDuration(reached);
   return { name, value: ms === undefined ? 'not yet' : formatTime(ms), bound: '' };
 }

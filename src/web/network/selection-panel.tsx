@@ -38,7 +38,7 @@ interface SelectedNodeProps {
 function SelectedNode({ session, node }: SelectedNodeProps) {
   const { model, selection, name: network } = session;
   const name = model.nodes.nameOf(node);
-  const state = model.shownShape.states[node] ?? 'gone';
+  const state = model.shownShape.states[node] ?? 'removed';
   const neighbors = neighborsOf(model.shownShape, node);
   return (
     <section class="selection" aria-labelledby="selection">
@@ -63,7 +63,7 @@ function SelectedNode({ session, node }: SelectedNodeProps) {
         </p>
       )}
       <NodeButtons session={session} node={node} />
-      {state !== 'gone' && <NewLink session={session} node={node} revision={model.changes.graphRevision} />}
+      {state !== 'removed' && <NewLink session={session} node={node} revision={model.changes.graphRevision} />}
     </section>
   );
 }
@@ -86,7 +86,7 @@ function NewLink({ session, node }: NewLinkProps) {
   const chosen = useSignal('');
   const known = new Set([node, ...neighborsOf(changes, node)]);
   const others = changes.states.flatMap((state, other) =>
-    state === 'gone' || known.has(other) ? [] : [nodes.nameOf(other)],
+    state === 'removed' || known.has(other) ? [] : [nodes.nameOf(other)],
   );
   const other = others.includes(chosen.value) ? chosen.value : others[0];
   if (other === undefined) return null;
@@ -180,7 +180,7 @@ function LinkCommands({
 /** The commands that the node takes as it is. */
 function NodeButtons({ session, node }: SelectedNodeProps) {
   const { states } = session.model.shownShape;
-  const possible = NODE_COMMANDS.filter(({ from }) => from.includes(states[node] ?? 'gone'));
+  const possible = NODE_COMMANDS.filter(({ from }) => from.includes(states[node] ?? 'removed'));
   const { group, isPressed } = useFocusKeeper(possible.map(({ name }) => name).join());
   return (
     <div class="buttons" ref={group}>
@@ -262,5 +262,5 @@ export const NODE_STATES: Readonly<Record<NodeState, string>> = {
   up: 'Up',
   paused: 'Paused',
   down: 'Crashed',
-  gone: 'Removed',
+  removed: 'Removed',
 };

@@ -179,7 +179,7 @@ function DownloadProgress({ row }: { readonly row: FileRow }) {
   const { download, name } = row;
   const state = download?.state.value;
   const progress = state?.kind === 'running' ? state.progress : undefined;
-  const held = Math.max(row.chunksHeld, Number(progress?.chunksHeld ?? 0));
+  const held = Math.max(row.storedChunkCount, Number(progress?.storedChunkCount ?? 0));
   const count = row.chunkCount || Number(progress?.chunkCount ?? 0);
   return (
     <div class="download">
@@ -207,7 +207,7 @@ function describeRate({ bytesPerSecond: rate }: Progress, chunksLeft: number): s
 
 function describeSources({ sources }: Progress): string {
   if (sources.length === 0) return 'looking for nodes that have it';
-  return `from ${sources.map(({ name, silent }) => (silent ? `${name} (does not answer)` : name)).join(', ')}`;
+  return `from ${sources.map(({ name, unresponsive }) => (unresponsive ? `${name} (does not answer)` : name)).join(', ')}`;
 }
 
 /** Nodes that a search reaches which is asked to go further. */

@@ -220,7 +220,7 @@ export interface FileRow {
   readonly metahash: string;
   /** Bytes; 0: not known yet. */
   readonly size: number;
-  readonly chunksHeld: number;
+  readonly storedChunkCount: number;
   /** 0: not known yet. */
   readonly chunkCount: number;
   /** Of this page; undefined where there is none. */
@@ -228,8 +228,11 @@ export interface FileRow {
 }
 
 /** Whether the node has all of it. */
-export function isComplete({ chunksHeld, chunkCount }: Pick<FileRow, 'chunksHeld' | 'chunkCount'>): boolean {
-  return chunkCount > 0 && chunksHeld === chunkCount;
+export function isComplete({
+  storedChunkCount,
+  chunkCount,
+}: Pick<FileRow, 'storedChunkCount' | 'chunkCount'>): boolean {
+  return chunkCount > 0 && storedChunkCount === chunkCount;
 }
 
 /** What the node has, each with its download, and downloads of which nothing has come yet. The newest first. */
@@ -240,7 +243,7 @@ export function toFileRows(files: readonly NodeFile[], downloads: readonly Follo
     name: file.name,
     metahash: file.metahash,
     size: Number(file.sizeBytes),
-    chunksHeld: Number(file.chunksHeld),
+    storedChunkCount: Number(file.storedChunkCount),
     chunkCount: Number(file.chunkCount),
     download: find(file),
   }));
@@ -250,7 +253,7 @@ export function toFileRows(files: readonly NodeFile[], downloads: readonly Follo
     name: download.name,
     metahash: download.metahash,
     size: 0,
-    chunksHeld: 0,
+    storedChunkCount: 0,
     chunkCount: 0,
     download,
   }));

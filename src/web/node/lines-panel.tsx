@@ -18,7 +18,7 @@ export function LinesPanel({
   readonly name: NodeName;
 }) {
   const { answer, error } = usePoll(
-    (signal) => api.networks.listLines({ network, node, limit: MOST_LINES }, { signal }),
+    (signal) => api.networks.listOutputLines({ network, node, limit: MOST_LINES }, { signal }),
     PERIOD,
     node,
   );

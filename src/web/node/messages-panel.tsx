@@ -116,7 +116,7 @@ function MessageList({ session, conversation }: MessageListProps) {
       {/* oxlint-disable-next-line jsx-a11y/no-noninteractive-tabindex */}
       <div class="scroll" ref={ref} onScroll={onScroll} tabIndex={0} role="log" aria-live="off" aria-label="Messages">
         {conversation.hasEarlier && (
-          <EarlierMessages session={session} conversation={conversation} first={conversation.messages[0]?.number} />
+          <EarlierMessages session={session} conversation={conversation} first={conversation.messages[0]?.offset} />
         )}
         <Messages session={session} conversation={conversation} />
       </div>
@@ -148,7 +148,7 @@ function Messages({ session: { inbox, names }, conversation: { messages, hasEarl
     <ol>
       {messages.map((message) => (
         <MessageRow
-          key={message.number}
+          key={message.offset}
           message={message}
           isOwn={message.origin === inbox.ownName}
           via={names.of(message.receivedFrom)}

@@ -35,7 +35,7 @@ export class Inbox {
     const begun = [...this.byPartner.values()].filter(
       ({ partner, messages, draft }) => partner !== undefined && (messages.length > 0 || draft.value !== ''),
     );
-    const newest = ({ messages }: Conversation): number => Number(messages.at(-1)?.number ?? 0n);
+    const newest = ({ messages }: Conversation): number => Number(messages.at(-1)?.offset ?? 0n);
     return begun.sort((a, b) => newest(b) - newest(a));
   }
 
@@ -100,7 +100,7 @@ export class Inbox {
   /** At a first visit the messages to everybody are no news; private ones are. */
   private readMarks(incarnation: string): void {
     this.marks = new SeenMarks(this.key, incarnation);
-    const seen = this.marks.read() ?? new Map([['', (this.with(undefined).messages.at(-1)?.number ?? 0n) + 1n]]);
+    const seen = this.marks.read() ?? new Map([['', (this.with(undefined).messages.at(-1)?.offset ?? 0n) + 1n]]);
     for (const [partner, conversation] of this.byPartner) conversation.seenTo = seen.get(partner ?? '') ?? 0n;
   }
 
@@ -145,8 +145,8 @@ export class Conversation {
   get unread(): number {
     let count = 0;
     for (let at = this.list.length - 1; at >= 0; at--) {
-      const { number, origin } = this.list[at] as NodeMessage;
-      if (number < this.seenTo || origin === this.owner.ownName) break;
+      const { offset, origin } = this.list[at] as NodeMessage;
+      if (offset < this.seenTo || origin === this.owner.ownName) break;
       count++;
     }
     return count;
@@ -154,7 +154,7 @@ export class Conversation {
 
   /** Notes that the user sees the last message. Returns whether that is news. */
   see(): boolean {
-    const end = (this.list.at(-1)?.number ?? 0n) + 1n;
+    const end = (this.list.at(-1)?.offset ?? 0n) + 1n;
     if (this.isBehind || end <= this.seenTo) return false;
     this.seenTo = end;
     return true;
@@ -175,28 +175,28 @@ export class Conversation {
 
   /** Adds messages in their places. What is there already stays once. */
   merge(messages: readonly NodeMessage[]): void {
-    const last = this.list.at(-1)?.number ?? 0n;
-    if (messages.every(({ number }) => number > last)) return void this.list.push(...messages.toSorted(byNumber));
-    const known = new Set(this.list.map(({ number }) => number));
-    this.list.push(...messages.filter(({ number }) => !known.has(number)));
+    const last = this.list.at(-1)?.offset ?? 0n;
+    if (messages.every(({ offset }) => offset > last)) return void this.list.push(...messages.toSorted(byNumber));
+    const known = new Set(this.list.map(({ offset }) => offset));
+    this.list.push(...messages.filter(({ offset }) => !known.has(offset)));
     this.list.sort(byNumber);
   }
 
   /** Reads messages before the first one, or the last ones if there is none. Returns after which message the log is to be followed. */
   async readEarlier(client: Pick<Client<typeof NodeService>, 'listMessages'>, signal: AbortSignal): Promise<string> {
     const { list } = this;
-    const first = list[0]?.number;
+    const first = list[0]?.offset;
     const filter = { conversation: this.partner ?? '' };
     let end = '';
     do {
       const page = { newestFirst: true, pageSize: PAGE, pageToken: this.nextPage, filter };
-      const { messages, nextPageToken, next } = await client.listMessages(page, { signal });
-      end ||= next;
+      const { messages, nextPageToken, resumeToken } = await client.listMessages(page, { signal });
+      end ||= resumeToken;
       if (this.list !== list) return end; // it begins elsewhere now, and the page would leave a gap
       this.merge(this.partner === undefined ? messages.filter(({ kind }) => kind !== MessageKind.PRIVATE) : messages);
       this.nextPage = nextPageToken;
       this.hasEarlier = nextPageToken !== '';
-    } while (this.hasEarlier && list[0]?.number === first);
+    } while (this.hasEarlier && list[0]?.offset === first);
     return end;
   }
 
@@ -210,7 +210,7 @@ export class Conversation {
 }
 
 function byNumber(a: NodeMessage, b: NodeMessage): number {
-  return Number(a.number - b.number);
+  return Number(a.offset - b.offset);
 }
 
 /** Nodes of which the marks are kept: those looked at last. */
@@ -282,7 +282,7 @@ interface Browser {
 export class MessageFollower {
   readonly state: Signal<ConnectionState> = signal({ kind: 'connecting' });
   /** After which message the log is followed; empty: its last messages are to be read first. */
-  private next = '';
+  private resumeToken = '';
 
   constructor(
     private readonly client: MessageClient,
@@ -294,8 +294,8 @@ export class MessageFollower {
   async follow(): Promise<void> {
     while (!this.stop.aborted) {
       try {
-        this.next ||= await this.inbox.open(this.client, this.stop);
-        await this.connect(this.next);
+        this.resumeToken ||= await this.inbox.open(this.client, this.stop);
+        await this.connect(this.resumeToken);
       } catch (error) {
         this.onError(error);
       }
@@ -308,14 +308,14 @@ export class MessageFollower {
   }
 
   /** Keeps a connection while the page is seen, where there is one; otherwise it only reads what is new. */
-  private async connect(next: string): Promise<void> {
+  private async connect(resumeToken: string): Promise<void> {
     const release = this.isSeen ? await this.browser.takeStreamSlot() : undefined;
     const call = new AbortController();
     const unsubscribe = this.browser.isPageSeen.subscribe((isSeen) =>
       isSeen || release === undefined ? undefined : call.abort(),
     );
     try {
-      await this.watch(next, release !== undefined, call);
+      await this.watch(resumeToken, release !== undefined, call);
     } catch (error) {
       if (!call.signal.aborted) throw error;
       if (call.signal.reason instanceof ConnectError) throw call.signal.reason;
@@ -326,8 +326,8 @@ export class MessageFollower {
     }
   }
 
-  private async watch(next: string, isKept: boolean, call: AbortController): Promise<void> {
-    const request = { next, progressInterval: toDuration(isKept ? PROGRESS.kept : PROGRESS.visit) };
+  private async watch(resumeToken: string, isKept: boolean, call: AbortController): Promise<void> {
+    const request = { resumeToken, progressInterval: toDuration(isKept ? PROGRESS.kept : PROGRESS.visit) };
     const hangUp = (): void => call.abort(noAnswer());
     let silence = setTimeout(hangUp, SILENCE);
     try {
@@ -337,25 +337,25 @@ export class MessageFollower {
         clearTimeout(silence);
         silence = setTimeout(hangUp, SILENCE);
         this.take(response);
-        if (this.next === '' || (!isKept && response.event.case === 'progress')) return;
+        if (this.resumeToken === '' || (!isKept && response.event.case === 'progress')) return;
       }
     } finally {
       clearTimeout(silence);
     }
   }
 
-  private take({ event, next }: WatchRumorsResponse): void {
+  private take({ event, resumeToken }: WatchRumorsResponse): void {
     this.state.value = { kind: 'live' };
-    if (event.case === 'messages') this.inbox.onNew(event.value.messages);
-    const isOtherLog = event.case === 'subscribed' && event.value.restarted;
-    this.next = isOtherLog ? '' : next;
+    if (event.case === 'batch') this.inbox.onNew(event.value.messages);
+    const isOtherLog = event.case === 'subscribed' && event.value.logReset;
+    this.resumeToken = isOtherLog ? '' : resumeToken;
   }
 
   private onError(error: unknown): void {
     if (this.stop.aborted) return;
     const { code } = ConnectError.from(error);
     this.state.value = { kind: isFinal(error) ? 'ended' : 'lost', why: describeError(error) };
-    if (code === Code.OutOfRange) this.next = ''; // the log has moved on: its last messages are read anew
+    if (code === Code.OutOfRange) this.resumeToken = ''; // the log has moved on: its last messages are read anew
   }
 
   /** Waits, but not longer than until the page is seen again. */

@@ -121,7 +121,7 @@ function RouteTable({
     return <p class="quiet">No next hops yet: the way to a node is learned from what comes from it.</p>;
   return (
     <Table caption="Next hops" columns={['To', 'By', 'Newest message']} more={routes.length - MOST_ROUTES}>
-      {routes.slice(0, MOST_ROUTES).map(({ destination, nextHop, id }) => (
+      {routes.slice(0, MOST_ROUTES).map(({ destination, nextHop, rumorId }) => (
         <tr key={destination}>
           <td>
             <button
@@ -135,7 +135,7 @@ function RouteTable({
             </button>
           </td>
           <td>{names.of(nextHop)}</td>
-          <td>{id > 0 ? `#${id}` : ''}</td>
+          <td>{rumorId > 0 ? `#${rumorId}` : ''}</td>
         </tr>
       ))}
     </Table>

@@ -32,9 +32,9 @@ test.each<[string, string, (client: NodeClient) => Promise<unknown>, readonly st
     );
     expect([scope, error?.code !== Status.PERMISSION_DENIED]).toEqual([scope, allowed.includes(scope)]);
     if (allowed.includes(scope)) continue;
-    expect(error).toMatchObject({ reason: 'MISSING_SCOPE', facts: { scope } });
+    expect(error).toMatchObject({ reason: 'MISSING_SCOPE', metadata: { scope } });
     expect(error?.message).toBe(
-      `${scope === 'read' ? method : action} needs the scope ${error?.facts['needed']}, and yours is ${scope}`,
+      `${scope === 'read' ? method : action} needs the scope ${error?.metadata['requiredScope']}, and yours is ${scope}`,
     );
   }
 });
@@ -130,7 +130,7 @@ test('a watch ends when its token is taken back', async () => {
   const tokenFile = makeTokenFile('read of-bob\nof-alice');
   const { server } = await startTestServer(new FakeControl(), { tokenFile });
   const [bob, alice] = ['of-bob', 'of-alice'].map((token) =>
-    stepReader(connectWith(server.address, '', token).watchRumors({ beginning: true })),
+    stepReader(connectWith(server.address, '', token).watchRumors({ fromBeginning: true })),
   ) as [ReturnType<typeof stepReader>, ReturnType<typeof stepReader>];
   await Promise.all([bob.next(), alice.next()]);
   writeFileSync(tokenFile, 'of-alice');
@@ -139,7 +139,7 @@ test('a watch ends when its token is taken back', async () => {
     details: expect.stringContaining('no longer'),
   });
   await connectWith(server.address, '', 'of-alice').sendMessage({ text: 'bob is gone' });
-  expect(await alice.next()).toMatchObject({ event: { $case: 'messages' } });
+  expect(await alice.next()).toMatchObject({ event: { $case: 'batch' } });
 });
 
 test('one timer looks after all calls, and none is left after them', () => {

@@ -133,7 +133,11 @@ test('a call whose token is taken back ends with the reason', async () => {
       duplex: 'half',
     } as object);
   const service = '/peerster.v1.NodeService';
-  const waiting = send(`${service}/AwaitRumors`, 'application/json', '{"origins": [{"origin": "eve", "lastId":8}]}');
+  const waiting = send(
+    `${service}/AwaitRumors`,
+    'application/json',
+    '{"versionVector": [{"origin": "eve", "lastId":8}]}',
+  );
   const upload = send(
     '/files/film',
     'application/octet-stream',

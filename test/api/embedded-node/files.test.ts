@@ -47,17 +47,17 @@ describe('the files of a node in the library', () => {
       metahash: expect.stringMatching(/^[0-9a-f]{64}$/),
       size: bytes.length,
       chunkCount: 101,
-      chunksHeld: 101,
+      storedChunkCount: 101,
     });
     expect(a.files.list()).toEqual([film]);
 
     const { told, file } = await followed(b.files.download(film.metahash, { as: 'copy', from: 'A' }));
     expect(file).toEqual({ ...film, name: 'copy' });
     expect(told.at(-1)).toMatchObject({
-      chunksHeld: 101,
+      storedChunkCount: 101,
       chunkCount: 101,
-      bytesHeld: bytes.length,
-      sources: [{ name: 'A', silent: false }],
+      receivedBytes: bytes.length,
+      sources: [{ name: 'A', unresponsive: false }],
     });
     expect(Buffer.compare(readFileSync(join(directory, 'B', 'copy')), bytes)).toBe(0);
     const pieces: Uint8Array[] = [];
@@ -91,7 +91,7 @@ describe('the files of a node in the library', () => {
     b.files.cancel(metahash);
     await expect(again).rejects.toMatchObject({ code: 'DOWNLOAD_CANCELED' });
     expect(() => b.files.cancel(metahash)).toThrow(expect.objectContaining({ code: 'UNKNOWN_FILE' }));
-    expect(() => b.files.read(metahash)).toThrow(expect.objectContaining({ code: 'WRONG_STATE' }));
+    expect(() => b.files.read(metahash)).toThrow(expect.objectContaining({ code: 'INVALID_STATE' }));
   });
 
   it('are kept from one run to the next in a data directory', async () => {

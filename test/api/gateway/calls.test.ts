@@ -87,7 +87,7 @@ test('a request may be as large as over gRPC, and no larger', async () => {
 test('a stream has a line of JSON for each response, and an error in its last one', async () => {
   const { control, web } = await startWebServer();
   control.accept('bob', 'first\nline');
-  const all = call(web.url, 'WatchRumors', { beginning: true });
+  const all = call(web.url, 'WatchRumors', { fromBeginning: true });
   await expect.poll(() => control.listeners).toBe(1);
   control.close();
   const { headers, text } = await all;
@@ -98,7 +98,7 @@ test('a stream has a line of JSON for each response, and an error in its last on
   expect(headers['content-type']).toBe('application/x-ndjson');
   expect(lines).toMatchObject([
     { subscribed: {} },
-    { messages: { messages: [{ origin: 'bob', text: 'first\nline' }] } },
+    { batch: { messages: [{ origin: 'bob', text: 'first\nline' }] } },
     { error: { code: 'unavailable', details: [{ debug: { reason: 'CLOSED' } }] } },
   ]);
 });
@@ -106,7 +106,7 @@ test('a stream has a line of JSON for each response, and an error in its last on
 test.each([
   ['WatchRumors', 'application/json', '{}'],
   ['WatchEvents', 'application/connect+proto', new Uint8Array(5)],
-  ['AwaitRumors', 'application/json', '{"origins":[{"origin":"bob","lastId":1}]}'],
+  ['AwaitRumors', 'application/json', '{"versionVector":[{"origin":"bob","lastId":1}]}'],
 ])('a caller of %s who is gone ends the call, and nothing is reported', async (method, type, body) => {
   const { control, web, faults } = await startWebServer();
   const leaving = new AbortController();
@@ -124,7 +124,7 @@ test('a call that may take so long answers before, with what is missing', async 
   const answer = await call(
     web.url,
     'AwaitRumors',
-    { origins: [{ origin: 'bob', lastId: 1 }] },
+    { versionVector: [{ origin: 'bob', lastId: 1 }] },
     { 'connect-timeout-ms': 1_000 },
   );
   expect([answer.status, answer.text]).toEqual([504, expect.stringContaining('still missing: id 1 of bob')]);

@@ -56,7 +56,7 @@ test.each(['WatchRumors', 'AwaitRumors'])(
   async (method) => {
     const { client, control, server, web } = await startWebServer();
     const [silent, idle] = [connect(server.port, '127.0.0.1'), await openHttp(web.url)];
-    const request = method === 'AwaitRumors' ? { origins: [{ origin: 'bob', lastId: 1 }] } : {};
+    const request = method === 'AwaitRumors' ? { versionVector: [{ origin: 'bob', lastId: 1 }] } : {};
     const open = call(web.url, method, request);
     await expect.poll(() => control.listeners).toBe(1);
     const ends = [silent, idle].map((socket) => once(socket.resume(), 'close'));
@@ -72,7 +72,7 @@ test('a stream whose reader has stopped keeps no server from closing', async () 
   const { control, server, web } = await startWebServer();
   for (let i = 0; i < 1_500; i++) control.accept('bob', 'x'.repeat(8_000));
   const socket = connect(server.port, '127.0.0.1');
-  const body = '{"beginning":true}';
+  const body = '{"fromBeginning":true}';
   socket.write(
     `POST /peerster.v1.NodeService/WatchRumors HTTP/1.1\r\nHost: localhost\r\nContent-Type: application/json\r\nContent-Length: ${body.length}\r\n\r\n${body}`,
   );

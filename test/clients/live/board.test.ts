@@ -35,7 +35,7 @@ test('every delivery comes once though the server is killed', async () => {
   await using again = await open();
   expect([board.existed, again.existed]).toEqual([false, true]);
   await again.node('n2').send('b');
-  const rest = await read(again.watch({ after: got[1]?.next }), 6);
+  const rest = await read(again.watch({ resumeToken: got[1]?.resumeToken }), 6);
   got.push(...(await read(inbox, 4)));
   const wanted = ['a', 'b'].flatMap((text) => ['n1', 'n2', 'n3', 'n4'].map((node) => `${text} at ${node}`));
   const format = (messages: readonly NodeMessage[]) =>

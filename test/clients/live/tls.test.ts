@@ -138,7 +138,7 @@ describe('a client that the server does not know is told why:', () => {
     await node.info();
     await expect(node.send('hello')).rejects.toMatchObject({
       reason: 'MISSING_SCOPE',
-      facts: { needed: 'write', scope: 'read' },
+      metadata: { requiredScope: 'write', scope: 'read' },
     });
   });
 });

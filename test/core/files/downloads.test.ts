@@ -149,7 +149,7 @@ describe('a download', () => {
     expect(asked.every((at, index) => index === 0 || at - (asked[index - 1] as number) <= 5_010)).toBe(true);
     expect(harness.now).toBe(60_000);
     expect(download.error).toMatchObject({
-      code: 'SOURCES_SILENT',
+      code: 'SOURCES_UNRESPONSIVE',
       message: expect.stringContaining('Bob does not answer'),
     });
     expect(harness.takeEvents('downloading')).toEqual([
@@ -247,14 +247,14 @@ describe('a download', () => {
       harness.replyFrom(bob, hashValue);
       asked.push(...harness.takeRequests());
     }
-    const had = download.file?.chunksHeld as number;
+    const had = download.file?.storedChunkCount as number;
     expect(had).toBeGreaterThan(10);
     expect(harness.files.cancel(metahash)).toBe(true);
     expect(download.error?.code).toBe('DOWNLOAD_CANCELED');
     harness.takeRequests();
     const again = harness.files.download(metahash, 'copy', ['Bob']);
     harness.answerDisk();
-    expect(again.file?.chunksHeld).toBe(had);
+    expect(again.file?.storedChunkCount).toBe(had);
     transferAll(harness, bob);
     expect(again.state).toBe('done');
   });

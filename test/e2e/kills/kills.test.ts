@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { afterAll, test } from 'vitest';
 import { type Connection, connect } from '../../../clients/typescript/src/connect.js';
 import { freePorts } from '../../../scripts/lib/free-ports.mjs';
-import { positionOf } from '../../../src/api/messages/next.js';
+import { positionOf } from '../../../src/api/messages/resume-token.js';
 import { Random } from '../../../src/core/protocol/random.js';
 import type { NodeMessage } from '../../../src/gen/peerster/v1/node.js';
 import { seeds } from '../../support/seeds.js';
@@ -51,12 +51,12 @@ test.concurrent.for(seeds(1))(
     expect(alice.reader.messages.map(toLine), 'what readers were shown').toEqual(messages.map(toLine));
     expect([alice.reader.restarts, alice.incarnations.size]).toEqual([0, 1]);
 
-    for (const [text, { origin, id, next }] of alice.answers)
-      expect(toLine(messages[positionOf(next) - 1] as NodeMessage)).toBe(`${origin} ${id} ${text}`);
+    for (const [text, { origin, id, resumeToken }] of alice.answers)
+      expect(toLine(messages[positionOf(resumeToken) - 1] as NodeMessage)).toBe(`${origin} ${id} ${text}`);
     expect(messages.filter(({ text }) => !alice.sent.has(text))).toEqual([]);
     expect(new Set(messages.map(({ text }) => text)).size).toBe(messages.length);
     expect(new Set(messages.map(({ id }) => id)).size).toBe(messages.length);
-    await witness.node.awaitRumors({ origins: (await client.node.getStatus({})).origins });
+    await witness.node.awaitRumors({ versionVector: (await client.node.getVersionVector({})).versionVector });
     expect((await listMessages(witness)).map(toLine).sort(), 'what a peer holds').toEqual(messages.map(toLine).sort());
 
     // Killing a process shows nothing of syncing: the system still writes what it was given. But no sync can cover more answers than were waited for.

@@ -6,17 +6,17 @@ export class LogReader {
   readonly messages: NodeMessage[] = [];
   /** How often the node has said that its log begins anew. */
   restarts = 0;
-  private next = '';
+  private resumeToken = '';
   private waiting: (() => void)[] = [];
 
   /** Reads until the node ends, or the signal. */
   async follow({ node }: Connection, signal: AbortSignal): Promise<void> {
-    const start = { next: this.next, beginning: true };
+    const start = { resumeToken: this.resumeToken, fromBeginning: true };
     try {
-      for await (const { event, next: after } of node.watchRumors(start, { signal })) {
-        if (event?.$case === 'subscribed' && event.value.restarted) this.restarts++;
-        if (event?.$case === 'messages') this.messages.push(...event.value.messages);
-        this.next = after;
+      for await (const { event, resumeToken } of node.watchRumors(start, { signal })) {
+        if (event?.$case === 'subscribed' && event.value.logReset) this.restarts++;
+        if (event?.$case === 'batch') this.messages.push(...event.value.messages);
+        this.resumeToken = resumeToken;
         for (const resolve of this.waiting.splice(0)) resolve();
       }
     } catch {

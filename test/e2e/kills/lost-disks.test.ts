@@ -33,7 +33,7 @@ test('a text with two copies is not lost with the disk of the node that has answ
   ];
   const answers = new Map<string, SendMessageResponse>();
   const publish = async ({ node }: Connection, text: string): Promise<void> => {
-    answers.set(text, await node.sendMessage({ text, copies: 2 }));
+    answers.set(text, await node.sendMessage({ text, minReplicas: 2 }));
   };
 
   for (let disk = 0; disk < DISKS; ) {

@@ -30,7 +30,7 @@ test('the playground opens from a file with a network in which messages spread; 
     // The first text waits for its node until the second one is due.
     const value =
       'nodes: 2\ntopology: line\nlinks: { delay: 100 ms }\nwarmUp: 0 s\nworkload: { from: n1, every: 100 ms, messages: 3 }';
-    await peerster.networks.createNetwork({ name: 'pair', seed: 1n, shape: { case: 'file', value } });
+    await peerster.networks.createNetwork({ name: 'pair', seed: 1n, shape: { case: 'networkFile', value } });
     await peerster.networks.advance({ network: 'pair', duration: { seconds: 1n } });
     const at = { network: 'pair', node: 'n1' };
     await files?.upload(

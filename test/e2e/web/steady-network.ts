@@ -99,9 +99,9 @@ class SteadyNetwork {
     const { nodes } = this.load;
     return {
       name: 'steady',
-      nodes,
-      nodesUp: nodes,
-      links: BigInt(this.links.length),
+      nodeCount: nodes,
+      upNodeCount: nodes,
+      linkCount: BigInt(this.links.length),
       speed: 1,
       time: toDuration(this.time),
     };
@@ -125,16 +125,16 @@ class SteadyNetwork {
   private async *watch(signal: AbortSignal): AsyncGenerator<MessageInitShape<typeof WatchNetworkResponseSchema>> {
     let position = Math.max(0, this.end - 65_536);
     const next = () => String(position);
-    yield { item: { case: 'subscribed' as const, value: {} }, next: next() };
+    yield { event: { case: 'subscribed' as const, value: {} }, resumeToken: next() };
     let present: number | undefined = this.end;
     while (!signal.aborted) {
       const count = Math.min(128, this.end - position);
       const events = Array.from({ length: count }, (_, index) => this.eventAt(position + index));
       position += count;
-      if (count > 0) yield { item: { case: 'events' as const, value: { events } }, next: next() };
+      if (count > 0) yield { event: { case: 'batch' as const, value: { events } }, resumeToken: next() };
       if (present !== undefined && position >= present) {
         present = undefined; // the past is over
-        yield { item: { case: 'events' as const, value: {} }, next: next() };
+        yield { event: { case: 'batch' as const, value: {} }, resumeToken: next() };
       }
       if (count < 128) await sleep(PERIOD);
     }
@@ -143,21 +143,21 @@ class SteadyNetwork {
   /** Most events are datagrams; rumors arrive at one node after the other. */
   private eventAt(number: number): Event {
     const { nodes, rate, delay } = this.load;
-    const common = { number: BigInt(number + 1), time: toDuration((number * 1_000) / rate) };
+    const common = { offset: BigInt(number + 1), time: toDuration((number * 1_000) / rate) };
     const id = Math.floor(number / SPACING.rumor);
     const node = (number % SPACING.rumor) / SPACING.arrival;
     if (Number.isInteger(node) && id > 0)
       return {
         ...common,
         node: this.nameOf(node),
-        what: { case: 'accepted', value: { origin: 'n1', id, sender: node === 0 ? '' : this.nameOf(node - 1) } },
+        payload: { case: 'accepted', value: { origin: 'n1', id, sender: node === 0 ? '' : this.nameOf(node - 1) } },
       };
     const from = (number * 7_919) % nodes;
     const [to, kind] = [this.nameOf(from + 1 + (number % REACH)), KINDS[number % KINDS.length] as string];
     return {
       ...common,
       node: this.nameOf(from),
-      what: { case: 'packet', value: { receiver: to, kind, delay: toDuration(delay) } },
+      payload: { case: 'packet', value: { receiver: to, kind, delay: toDuration(delay) } },
     };
   }
 

@@ -31,12 +31,12 @@ test('a full disk stops writing, and nothing else; with room the node goes on by
     /FAILED_PRECONDITION: the disk is full.* publishes nothing/,
   );
   await bob.sendMessage({ text: 'from Bob' });
-  await ann.awaitRumors({ origins: [{ origin: 'Bob', lastId: 1 }], timeout: { seconds: 60n } });
+  await ann.awaitRumors({ versionVector: [{ origin: 'Bob', lastId: 1 }], timeout: { seconds: 60n } });
   expect([await textsAt(ann), await textsAt(bob)]).toEqual([['one'], ['one', 'from Bob']]);
 
   disk.makeRoom();
   await vi.waitFor(async () => expect(await ann.sendMessage(request)).toMatchObject({ id: 2 }), 30_000);
-  await bob.awaitRumors({ origins: [{ origin: 'Ann', lastId: 2 }], timeout: { seconds: 60n } });
+  await bob.awaitRumors({ versionVector: [{ origin: 'Ann', lastId: 2 }], timeout: { seconds: 60n } });
   expect([await textsAt(ann), await textsAt(bob)]).toEqual([
     ['one', 'two', 'from Bob'],
     ['one', 'from Bob', 'two'],

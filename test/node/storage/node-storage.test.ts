@@ -145,7 +145,7 @@ test('a node that finds its disk failed while it closes closes once, and has the
   node.close();
   await node.closed; // an error that nobody handles fails the run
   expect(node.failure?.code).toBe('DISK_FAILED');
-  expect(await refusal(node.storage?.saved() as Promise<void>)).toMatchObject({ code: 'SAVE_FAILED' });
+  expect(await refusal(node.storage?.saved() as Promise<void>)).toMatchObject({ code: 'WRITE_FAILED' });
 });
 
 /** Of each kind. */

@@ -51,15 +51,15 @@ test('a watch goes on where it was', async () => {
   const first = await start();
   await publish(first, 'one', 'two');
   const { client } = await startTestServer(first);
-  const { messages, next } = await client.listMessages({ pageSize: 1 });
+  const { messages, resumeToken } = await client.listMessages({ pageSize: 1 });
   expect(messages.map(({ text }) => text)).toEqual(['one']);
   await close(first);
-  const after = (await startTestServer(await start())).client.watchRumors({ next });
+  const after = (await startTestServer(await start())).client.watchRumors({ resumeToken });
   const events = [];
   for await (const { event } of after) if (events.push(event) === 2) break;
   expect(events).toMatchObject([
-    { value: { restarted: false } },
-    { value: { messages: [{ text: 'two', number: 2n }] } },
+    { value: { logReset: false } },
+    { value: { messages: [{ text: 'two', offset: 2n }] } },
   ]);
 });
 
@@ -81,7 +81,7 @@ test('GetNode shows where the log is, and when a message counts as saved', async
   const { client } = await startTestServer(await start({ sync: 'interval' }));
   expect((await client.getNode({})).node?.storage).toEqual({
     dataDirectory: join(directory, 'data'),
-    sync: SyncMode.SYNC_MODE_INTERVAL,
+    syncMode: SyncMode.SYNC_MODE_INTERVAL,
   });
   expect((await (await startTestServer(await startBob())).client.getNode({})).node?.storage).toBeUndefined();
 });
@@ -148,7 +148,7 @@ test('a backup that is copied over the directory is recognized by the directory:
   await publish(first, 'one');
   const backup = snapshot(join(directory, 'data')); // of a running node
   await publish(first, 'two', 'three');
-  const { next } = await (await startTestServer(first)).client.listMessages({});
+  const { resumeToken } = await (await startTestServer(first)).client.listMessages({});
   await close(first);
   backup.copyBack();
   const warnings: string[] = [];
@@ -161,8 +161,8 @@ test('a backup that is copied over the directory is recognized by the directory:
   await publish(second, 'four', 'five');
   expect(messagesOf(second)).toEqual(['0 Ann 1 one', '1 Ann 4 four', '2 Ann 5 five']);
   const texts = [];
-  for await (const { event } of (await startTestServer(second)).client.watchRumors({ next })) {
-    if (event?.$case === 'messages') texts.push(...event.value.messages.map(({ text }) => text));
+  for await (const { event } of (await startTestServer(second)).client.watchRumors({ resumeToken })) {
+    if (event?.$case === 'batch') texts.push(...event.value.messages.map(({ text }) => text));
     if (texts.length === 3) break;
   }
   expect(texts).toEqual(['one', 'four', 'five']);
@@ -227,7 +227,7 @@ test('a paused node shows its messages, and what it holds', async () => {
   const { client } = await startTestServer(node);
   node.pause();
   expect((await client.listMessages({})).messages).toHaveLength(1);
-  await client.awaitRumors({ origins: [{ origin: 'Ann', lastId: 1 }], timeout: { seconds: 1n } });
+  await client.awaitRumors({ versionVector: [{ origin: 'Ann', lastId: 1 }], timeout: { seconds: 1n } });
 });
 
 test.each([0, 1])(

@@ -228,7 +228,7 @@ describe('a node that stands still', () => {
     });
     ann.pause();
     deliver(encode(rumor('bob', 1, 'hello'), 'course'), '127.0.0.1', 9);
-    expect(refusalOf(() => ann.command((core) => core.publish('x'))).code).toBe('WRONG_STATE');
+    expect(refusalOf(() => ann.command((core) => core.publish('x'))).code).toBe('INVALID_STATE');
     expect(textsOf(ann)).toEqual([]);
     ann.resume();
     expect(textsOf(ann)).toEqual(['hello']);
@@ -255,7 +255,7 @@ describe('a node that stands still', () => {
     await expect.poll(() => [nextId(bob, 'ann'), nextId(ann, 'bob')]).toEqual([2, 2]);
     const { metahash } = await ann.files.shareBytes('data', pieces(seededBytes(SIZE)));
     const download = bob.command(({ files }) => files.download(metahash, 'copy', ['ann']));
-    while (download.bytesHeld < SIZE) await setImmediate();
+    while (download.receivedBytes < SIZE) await setImmediate();
     bob.pause(); // while it puts the file together
     await expect.poll(() => existsSync(join(directory, 'copy'))).toBe(true);
     await setImmediate();

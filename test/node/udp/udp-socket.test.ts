@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { parseAddress } from '../../../src/node/udp/addresses/address.js';
 import { UdpPeer } from '../../../src/node/udp/addresses/address-book.js';
-import { parseSnmp, parseSnmp6, receiveBufferErrors, UdpSocket } from '../../../src/node/udp/udp-socket.js';
+import { parseSnmp, parseSnmp6, receiveBufferErrorCount, UdpSocket } from '../../../src/node/udp/udp-socket.js';
 import { refusalOf } from '../../support/refusal.js';
 
 function socketAt(address: string, report: (message: string) => void = () => {}): UdpSocket {
@@ -23,7 +23,7 @@ describe('the UDP socket', () => {
       const arrived = new Promise((resolve) => to.receive((bytes, host, port) => resolve([[...bytes], host, port])));
       from.send(new Uint8Array([1, 2, 3]), peerOf(to));
       expect(await arrived).toEqual([[1, 2, 3], from.address.host, from.address.port]);
-      expect(from.sendErrors).toBe(0);
+      expect(from.sendErrorCount).toBe(0);
     },
   );
 
@@ -40,13 +40,13 @@ describe('the UDP socket', () => {
     const { address } = socketAt('127.0.0.1:0');
     const error = refusalOf(() => socketAt(`127.0.0.1:${address.port}`));
     expect(error.code).toBe('INVALID_ADDRESS');
-    expect(error.facts['system']).toBe('EADDRINUSE');
+    expect(error.metadata['system']).toBe('EADDRINUSE');
     expect(error.message).toBe(`cannot listen on 127.0.0.1:${address.port}: the port is in use by another program`);
   });
 
   it('refuses an address that is not of this machine', () => {
     const error = refusalOf(() => socketAt('192.0.2.77:0'));
-    expect(error.facts['system']).toBe('EADDRNOTAVAIL');
+    expect(error.metadata['system']).toBe('EADDRNOTAVAIL');
     expect(error.message).toContain('this machine has no such address');
   });
 
@@ -58,7 +58,7 @@ describe('the UDP socket', () => {
     socket.onSendError = (host, port) => failed.push(`${host}:${port}`);
     socket.send(new Uint8Array(70_000), peerOf(socket));
     expect(await message).toMatch(/^cannot send to 127\.0\.0\.1:\d+: EMSGSIZE \(1 datagrams so far\)$/);
-    expect(socket.sendErrors).toBe(1);
+    expect(socket.sendErrorCount).toBe(1);
     expect(failed).toEqual([`127.0.0.1:${socket.address.port}`]);
   });
 
@@ -75,7 +75,7 @@ describe('the UDP socket', () => {
   it('drops and counts instead of queueing without end', async () => {
     const socket = socketAt('127.0.0.1:0');
     for (let i = 0; i < 20_000; i++) socket.send(new Uint8Array(1), peerOf(socket));
-    expect(socket.sendErrors).toBe(20_000 - 16_384);
+    expect(socket.sendErrorCount).toBe(20_000 - 16_384);
   });
 
   it('can be closed twice and sends nothing afterward', async () => {
@@ -83,7 +83,7 @@ describe('the UDP socket', () => {
     socket.close();
     socket.close();
     socket.send(new Uint8Array(1), peerOf(socket));
-    expect(socket.sendErrors).toBe(0);
+    expect(socket.sendErrorCount).toBe(0);
   });
 });
 
@@ -102,6 +102,6 @@ describe('datagrams lost in receive buffers', () => {
   });
 
   it('are told where there is /proc/net/snmp, and only there', () => {
-    expect(receiveBufferErrors() !== undefined).toBe(existsSync('/proc/net/snmp'));
+    expect(receiveBufferErrorCount() !== undefined).toBe(existsSync('/proc/net/snmp'));
   });
 });

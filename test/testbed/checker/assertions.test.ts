@@ -103,12 +103,14 @@ describe('what stands between a node and a rumor', () => {
   };
 
   test('is a cut in the direction in which the rumor would come, also far away', () => {
-    expect(obstaclesOf(2, { kind: 'linkFailure' })).toEqual([{ kind: 'cut', from: 0, to: 1, faults: ['wall'] }]);
+    expect(obstaclesOf(2, { kind: 'linkFailure' })).toEqual([
+      { kind: 'link-failure', from: 0, to: 1, faults: ['wall'] },
+    ]);
   });
 
   test('is a link that loses some datagrams', () => {
     expect(obstaclesOf(1, { kind: 'loss', probability: 0.5 })).toEqual([
-      { kind: 'lossy', from: 0, to: 1, faults: ['wall'], share: 0.5 },
+      { kind: 'packet-loss', from: 0, to: 1, faults: ['wall'], share: 0.5 },
       { kind: 'waiting', from: 0, to: 1, due: undefined },
     ]);
   });

@@ -71,9 +71,9 @@ export function engineStatements(open: OpenEngine): void {
     engine.observe({
       onLinkChange: (_at, a, b, isUp) => void changes.push(`${Math.min(a, b)} ${Math.max(a, b)} ${isUp}`),
     });
-    expect(await codeOf(engine.link(0, 1))).toBe('WRONG_STATE');
-    expect(await codeOf(engine.link(1, 1))).toBe('WRONG_STATE');
-    expect(await codeOf(engine.unlink(0, 2))).toBe('WRONG_STATE');
+    expect(await codeOf(engine.link(0, 1))).toBe('INVALID_STATE');
+    expect(await codeOf(engine.link(1, 1))).toBe('INVALID_STATE');
+    expect(await codeOf(engine.unlink(0, 2))).toBe('INVALID_STATE');
     expect(changes).toEqual([]);
     await engine.link(2, 0);
     await engine.unlink(0, 2);
@@ -83,10 +83,10 @@ export function engineStatements(open: OpenEngine): void {
   test('a node that was removed is gone for good, with its links and its name', async () => {
     const engine = await openTestEngine(open);
     await engine.remove(1);
-    expect([engine.state(1), [...engine.neighbors(0)], [...engine.neighbors(1)]]).toEqual(['gone', [3], []]);
-    expect(await codeOf(engine.add({ name: 'n1' }))).toBe('NAME_TAKEN');
-    expect(await codeOf(engine.restart(1, 'kept'))).toBe('WRONG_STATE');
-    expect(await codeOf(engine.link(0, 1))).toBe('WRONG_STATE');
+    expect([engine.state(1), [...engine.neighbors(0)], [...engine.neighbors(1)]]).toEqual(['removed', [3], []]);
+    expect(await codeOf(engine.add({ name: 'n1' }))).toBe('NAME_IN_USE');
+    expect(await codeOf(engine.restart(1, 'kept'))).toBe('INVALID_STATE');
+    expect(await codeOf(engine.link(0, 1))).toBe('INVALID_STATE');
     await engine.publish(0, 'hello');
     expect(await eventuallyHolds(engine, 2, 'n0', 1)).toBe(true);
   });
@@ -94,13 +94,13 @@ export function engineStatements(open: OpenEngine): void {
   test('what cannot be done is refused and changes nothing', async () => {
     const engine = await openTestEngine(open);
     expect(await codeOf(engine.crash(17))).toBe('UNKNOWN_NODE');
-    expect(await codeOf(engine.restart(0, 'kept'))).toBe('WRONG_STATE');
-    expect(await codeOf(engine.resume(0))).toBe('WRONG_STATE');
+    expect(await codeOf(engine.restart(0, 'kept'))).toBe('INVALID_STATE');
+    expect(await codeOf(engine.resume(0))).toBe('INVALID_STATE');
     expect(await codeOf(engine.add({ name: 'odd', settings: { antiEntropy: -1 } }))).toBe('INVALID_SETTING');
     expect(await codeOf(engine.add({ name: 'a\nb' }))).toBe('INVALID_NAME');
     await engine.crash(0);
-    expect(await codeOf(engine.publish(0, 'hello'))).toBe('WRONG_STATE');
-    expect(await codeOf(engine.pause(0))).toBe('WRONG_STATE');
+    expect(await codeOf(engine.publish(0, 'hello'))).toBe('INVALID_STATE');
+    expect(await codeOf(engine.pause(0))).toBe('INVALID_STATE');
     expect(engine.names).toHaveLength(4);
   });
 

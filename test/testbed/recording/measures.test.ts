@@ -56,7 +56,7 @@ test('a node that is down has no value, and that of before where it comes back w
   });
   measures.onNodeChange('n1', 'restarted');
   expect(measures.report()['size']?.values).toEqual([6, 4]);
-  for (const change of ['crashed', 'reborn'] as const) measures.onNodeChange('n1', change);
+  for (const change of ['crashed', 'restarted-without-state'] as const) measures.onNodeChange('n1', change);
   expect(measures.report()['size']?.values).toEqual([6]);
 });
 

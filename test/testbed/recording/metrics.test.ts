@@ -128,7 +128,7 @@ describe('what a recorder tells of a run', () => {
   test('a node that comes back without its memory has to get everything again, counted from its return', () => {
     const recorder = line();
     recorder.onNodeChange(500, 2, 'crashed');
-    recorder.onNodeChange(700, 2, 'reborn');
+    recorder.onNodeChange(700, 2, 'restarted-without-state');
     expect(reportOf(recorder, setting([0, 1, 2])).residue).toBeCloseTo(1 / 3);
     recorder.onAccepted(760, 2, 'a', 1, 1);
     expect([...deliveryTimes(recorder, [2]).ages]).toEqual([60]);
@@ -137,7 +137,7 @@ describe('what a recorder tells of a run', () => {
 
   test('what a publisher gets back from others, after it has lost its memory, is a delivery', () => {
     const recorder = line();
-    recorder.onNodeChange(700, 0, 'reborn');
+    recorder.onNodeChange(700, 0, 'restarted-without-state');
     recorder.onAccepted(760, 0, 'a', 1, 1);
     expect(deliveryTimes(recorder, [0, 1, 2]).meanDelay).toBeCloseTo((60 + 20 + 50) / 3);
   });
@@ -200,7 +200,7 @@ describe('what a recorder tells of a run', () => {
 describe('the table of who holds what', () => {
   test('a node that came back from its own descendant is one hop farther, and its descendants stay where they were', () => {
     const recorder = line();
-    recorder.onNodeChange(500, 0, 'reborn');
+    recorder.onNodeChange(500, 0, 'restarted-without-state');
     recorder.onAccepted(600, 0, 'a', 1, 2);
     expect([...recorder.deliveryTable.get('a', 1).hops()]).toEqual([3, 1, 2, 0]);
   });
@@ -219,7 +219,7 @@ describe('the table of who holds what', () => {
     expect(recorder.deliveryTable.get('a', 1).hops()[3]).toBeNaN();
     expect(reportOf(recorder, setting([0, 1, 2, 3])).maxHops).toBeNaN();
     const restarted = line();
-    restarted.onNodeChange(500, 2, 'reborn');
+    restarted.onNodeChange(500, 2, 'restarted-without-state');
     restarted.onAccepted(600, 3, 'a', 1, 2);
     restarted.onAccepted(700, 2, 'a', 1, 3);
     expect([...restarted.deliveryTable.get('a', 1).hops()]).toEqual([0, 1, 4, 3]);
@@ -243,7 +243,7 @@ describe('the table of who holds what', () => {
     const heldSince = (keepsFormerHolders?: boolean): number | undefined => {
       const recorder = new Recorder(1, undefined, undefined, keepsFormerHolders);
       recorder.onAccepted(10, 0, 'a', 1, NO_NODE);
-      recorder.onNodeChange(30, 0, 'reborn');
+      recorder.onNodeChange(30, 0, 'restarted-without-state');
       return recorder.deliveryTable.get('a', 1).heldSince(0, 20);
     };
     expect([heldSince(true), heldSince()]).toEqual([10, Number.POSITIVE_INFINITY]);

@@ -7,7 +7,8 @@ afterEach(() => void vi.unstubAllEnvs());
 test('PEERSTER_DEFAULT_SEED applies only to networks that are created without a seed', async () => {
   vi.stubEnv('PEERSTER_DEFAULT_SEED', '33');
   const { networks } = await startTestServer();
-  const file = (text: string) => ({ shape: { $case: 'file', value: `nodes: 2\ntopology: line\n${text}` } }) as const;
+  const file = (text: string) =>
+    ({ shape: { $case: 'networkFile', value: `nodes: 2\ntopology: line\n${text}` } }) as const;
   const requests = [
     networkRequest('line', 2, { seed: undefined }),
     file(''),

@@ -157,7 +157,7 @@ describe('the plan of a timeline', () => {
       /send n1: it is down since 1 ms; send while it is up/,
     ],
     ['an empty text', [send(2, 'n1', '')], /a message needs a text/],
-    ['something after a removal', [on(1, 'remove', 'n1'), on(2, 'pause', 'n1')], /pause n1: it is gone since 1 ms/],
+    ['something after a removal', [on(1, 'remove', 'n1'), on(2, 'pause', 'n1')], /pause n1: it is removed since 1 ms/],
     [
       'a name that is used again',
       [on(1, 'remove', 'n1'), add(2, 'n1')],
@@ -192,8 +192,8 @@ describe('the plan of a timeline', () => {
   });
 
   test('tells the place of the entry that is refused, from 0 and in the order given', () => {
-    const { facts } = refusalOf(() => planTimeline([send(9, 'n1'), on(5, 'resume', 'n1')], START));
-    expect(facts).toMatchObject({ entry: '1' });
+    const { metadata } = refusalOf(() => planTimeline([send(9, 'n1'), on(5, 'resume', 'n1')], START));
+    expect(metadata).toMatchObject({ entryIndex: '1' });
   });
 });
 

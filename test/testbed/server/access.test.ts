@@ -22,10 +22,13 @@ test('only the scope admin runs code of its own on the machine of a server', asy
   const program = { node: '/none/Peerster -UIPort={ui} -gossipAddr={gossip} -name={name} -peers={peers}' };
   const files = { 'flood.ts': readFileSync(join(ROOT, 'examples/strategies/flood.ts')) };
   const withStrategy = {
-    shape: { $case: 'file' as const, value: 'nodes: 2\ntopology: line\nstrategy: flood.ts\n' },
+    shape: { $case: 'networkFile' as const, value: 'nodes: 2\ntopology: line\nstrategy: flood.ts\n' },
     files,
   };
-  const listed = { $case: 'file' as const, value: `nodes: 2\ntopology: line\nprograms: { node: "${program.node}" }\n` };
+  const listed = {
+    $case: 'networkFile' as const,
+    value: `nodes: 2\ntopology: line\nprograms: { node: "${program.node}" }\n`,
+  };
   for (const call of [
     (token: string) =>
       networks.createNetwork(

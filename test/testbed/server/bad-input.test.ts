@@ -57,7 +57,7 @@ test.each<[string, Partial<CreateNetworkRequest>, string]>([
   [
     'a file for attached nodes of which one is missing',
     {
-      shape: { $case: 'file', value: 'nodes: 2\ntopology: line\n' },
+      shape: { $case: 'networkFile', value: 'nodes: 2\ntopology: line\n' },
       attached: [{ name: 'n1', apiAddress: 'n1:1', gossipAddress: 'n1:2', tls: '', tokenFile: '' }],
     },
     'the list of attached nodes has 1, and not n2',
@@ -145,37 +145,37 @@ test.each<[string, Partial<Fault>, string, string]>([
 
 test('a timeline that contradicts itself is refused as a whole, by the entry that does', async () => {
   const { networks } = await startTestNetwork('ring', 5);
-  const crash = { at: toDuration(1_000), command: { $case: 'crash' as const, value: { names: ['n1'] } } };
-  const restart = { at: toDuration(500), command: { $case: 'restart' as const, value: { nodes: { names: ['n1'] } } } };
-  expect(await callError(networks.playTimeline({ entries: [crash, restart] }))).toMatchObject({
+  const crash = { at: toDuration(1_000), action: { $case: 'crash' as const, value: { names: ['n1'] } } };
+  const restart = { at: toDuration(500), action: { $case: 'restart' as const, value: { nodes: { names: ['n1'] } } } };
+  expect(await callError(networks.runTimeline({ entries: [crash, restart] }))).toMatchObject({
     reason: 'INVALID_REQUEST',
     message: 'entry 2 of the timeline, at 500 ms: restart n1: it is up from the beginning; crash it first',
-    facts: { entry: '1' },
+    metadata: { entryIndex: '1' },
   });
   const add = (node: object) =>
-    networks.playTimeline({ entries: [{ command: { $case: 'add', value: { neighbors: ['n1'], ...node } } }] });
+    networks.runTimeline({ entries: [{ action: { $case: 'add', value: { neighbors: ['n1'], ...node } } }] });
   expect(await callError(add({ name: '*' }))).toMatchObject({
     message: expect.stringContaining('cannot be called "*"'),
   });
   expect(await callError(add({ name: 'q', settings: { coin: 2 } }))).toMatchObject({
     message: expect.stringContaining('coin is 2'),
   });
-  const late = { at: { seconds: -5n, nanos: 0 }, command: crash.command };
-  expect(await callError(networks.playTimeline({ entries: [late] }))).toMatchObject({
+  const late = { at: { seconds: -5n, nanos: 0 }, action: crash.action: command };
+  expect(await callError(networks.runTimeline({ entries: [late] }))).toMatchObject({
     message: expect.stringContaining('at must not be negative'),
   });
-  const drawn = TimelineEntry.fromPartial({ command: { $case: 'crash', value: { names: ['30%'] } } });
-  expect(await callError(networks.playTimeline({ entries: [drawn] }))).toMatchObject({ reason: 'INVALID_REQUEST' });
+  const drawn = TimelineEntry.fromPartial({ action: { $case: 'crash', value: { names: ['30%'] } } });
+  expect(await callError(networks.runTimeline({ entries: [drawn] }))).toMatchObject({ reason: 'INVALID_REQUEST' });
   expect(
-    await callError(networks.playTimeline({ entries: [{ command: { $case: 'settle', value: true } }] })),
+    await callError(networks.runTimeline({ entries: [{ action: { $case: 'settle', value: true } }] })),
   ).toMatchObject({
     reason: 'INVALID_REQUEST',
     message: expect.stringContaining('only a replay can settle') as string,
   });
-  expect(await callError(networks.playTimeline({ entries: [{ at: toDuration(1) }] }))).toMatchObject({
+  expect(await callError(networks.runTimeline({ entries: [{ at: toDuration(1) }] }))).toMatchObject({
     message: expect.stringContaining('give it a command'),
   });
-  expect((await networks.getNetwork({})).network?.planned).toBe(0);
+  expect((await networks.getNetwork({})).network?.scheduledActionCount).toBe(0);
 });
 
 test('commands on nobody, unknown names and times that cannot be are refused', async () => {
@@ -199,8 +199,8 @@ test('commands on nobody, unknown names and times that cannot be are refused', a
     'duration must not be negative',
   );
   expect(await refused(networks.setSpeed({ speed: -1 }))).toContain('speed');
-  expect(await refused(networks.runUntil({ condition: { $case: 'vector', value: {} } }))).toContain(
-    'vector.origins needs entries',
+  expect(await refused(networks.runUntil({ condition: { $case: 'delivered', value: {} } }))).toContain(
+    'delivered.version_vector needs entries',
   );
   expect(await refused(networks.explain({ rumor: { origin: 'n1', node: 'n2' } }))).toBe(
     'rumor needs an origin and an id from 1',

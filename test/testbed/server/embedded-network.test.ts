@@ -3,7 +3,7 @@ import { NetworkEngine } from '../../../src/gen/peerster/v1alpha/network.js';
 import { openNetwork } from '../../support/open-network.js';
 
 const line = (nodes: number) => ({ shape: { $case: 'topology', value: { name: 'line', nodes } } }) as const;
-const file = (text: string) => ({ shape: { $case: 'file', value: text } }) as const;
+const file = (text: string) => ({ shape: { $case: 'networkFile', value: text } }) as const;
 
 test('a network file keeps its own seed, and a seed of the request outranks it', async () => {
   const text = 'nodes: 3\ntopology: line\nseed: 5\n';

@@ -21,7 +21,7 @@ test('faults are put in force all together or not at all', async () => {
   const bad = { kind: { $case: 'loss' as const, value: 1.5 } };
   expect(await callError(networks.addFaults({ faults: [good, bad] }))).toMatchObject({ reason: 'INVALID_SETTING' });
   const twice = { ...good, id: 'twice' };
-  expect(await callError(networks.addFaults({ faults: [twice, twice] }))).toMatchObject({ reason: 'NAME_TAKEN' });
+  expect(await callError(networks.addFaults({ faults: [twice, twice] }))).toMatchObject({ reason: 'NAME_IN_USE' });
   expect((await networks.listFaults({})).faults).toEqual([]);
   expect(await networks.addFaults({ faults: [good] })).toEqual({ ids: ['loss-1'] });
 });
@@ -45,16 +45,16 @@ test('Explain tells what is down, what is lossy, what is on its way and when ant
   });
   await networks.crashNodes({ nodes: { names: ['n4'] } });
   await node('n1').sendMessage({ text: 'hard to get' });
-  const { text, converged, missing } = await networks.explain({});
+  const { description, converged, missing } = await networks.explain({});
   expect(converged).toBe(false);
-  expect(text).toMatch(
+  expect(description).toMatch(
     /^n2 lacks rumor 1 of n1: 99.9 % of what n1 sends to n2 is lost \(fault bad\); .*; neighbor n1 holds it; one of the two tells what it holds in \d+ ms$/m,
   );
-  expect(text).toMatch(/^n3 lacks rumor 1 of n1: on its way: the nearest node that holds it is 2 hops away$/m);
-  expect(text).toMatch(/^n4 lacks rumor 1 of n1: down until a restart$/m);
+  expect(description).toMatch(/^n3 lacks rumor 1 of n1: on its way: the nearest node that holds it is 2 hops away$/m);
+  expect(description).toMatch(/^n4 lacks rumor 1 of n1: down until a restart$/m);
   expect(missing[0]?.obstacles.at(-1)?.nextAntiEntropy).toBeDefined();
   const one = await networks.explain({ rumor: { origin: 'n1', id: 1, node: 'n1' } });
-  expect(one).toMatchObject({ converged: true, text: 'n1 holds rumor 1 of n1' });
+  expect(one).toMatchObject({ converged: true, description: 'n1 holds rumor 1 of n1' });
   const unknown = await networks.explain({ rumor: { origin: 'n1', id: 4, node: 'n2' } });
-  expect(unknown.text).toBe('no living node holds rumor 4 of n1: they hold up to 1');
+  expect(unknown.description).toBe('no living node holds rumor 4 of n1: they hold up to 1');
 });

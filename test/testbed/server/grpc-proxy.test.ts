@@ -28,11 +28,11 @@ test('calls, streams and errors of a node elsewhere come through as they are', a
   expect((await watch.next()).event?.$case).toBe('subscribed');
   expect(await node('n1').sendMessage({ text: 'hello' })).toMatchObject({ origin: 'n1', id: 1 });
   expect(await collect(watch, 1)).toMatchObject([{ origin: 'n1', text: 'hello' }]);
-  const late = node('n2').awaitRumors({ origins: [{ origin: 'nobody', lastId: 3 }], timeout: toDuration(10) });
+  const late = node('n2').awaitRumors({ versionVector: [{ origin: 'nobody', lastId: 3 }], timeout: toDuration(10) });
   expect(await callError(late)).toMatchObject({
     reason: 'TIMED_OUT',
     message: 'still missing: ids 1 to 3 of nobody',
-    facts: { missing: '[{"origin":"nobody","first":1,"last":3}]', missingOrigins: '1' },
+    metadata: { missing: '[{"origin":"nobody","firstId":1,"lastId":3}]', missingOriginCount: '1' },
   });
   expect(await callError(node('n1').sendMessage({ text: '' }))).toMatchObject({ reason: 'INVALID_TEXT' });
   expect(faults).toEqual([]);
@@ -78,7 +78,7 @@ test('deadlines reach the node: it answers just before them, with what is missin
       '/peerster.v1.NodeService/AwaitRumors',
       (request: AwaitRumorsRequest) => Buffer.from(AwaitRumorsRequest.encode(request).finish()),
       (bytes: Buffer) => bytes,
-      { origins: [{ origin: 'bob', lastId: 1 }], timeout: undefined },
+      { versionVector: [{ origin: 'bob', lastId: 1 }], timeout: undefined },
       metadata,
       { deadline: Date.now() + 2_000 },
       resolve,
@@ -120,7 +120,7 @@ test('health comes from the node, and a node that stops ends its streams with CL
   ).toEqual({
     status: 1,
   });
-  const watch = stepReader(node('n2').watchRumors({ beginning: true }));
+  const watch = stepReader(node('n2').watchRumors({ fromBeginning: true }));
   expect(messagesOf(await watch.next())).toEqual([]);
   await networks.crashNodes({ nodes: { names: ['n2'] } });
   expect(await callError(watch.next())).toMatchObject({ reason: 'CLOSED' });
@@ -136,26 +136,28 @@ test('what has just been handed to a node elsewhere is awaited, though its proce
   });
   await node('n1').sendMessage({ text: 'hello' });
   const waiting = networks.awaitConverged({ timeout: toDuration(20_000) });
-  await node('n2').awaitRumors({ origins: [{ origin: 'n1', lastId: 1 }] });
+  await node('n2').awaitRumors({ versionVector: [{ origin: 'n1', lastId: 1 }] });
   isTold = true;
   await node('n2').sendMessage({ text: 'told' });
-  expect((await waiting).origins).toContainEqual({ origin: 'n1', lastId: 1 });
+  expect((await waiting).versionVector).toContainEqual({ origin: 'n1', lastId: 1 });
 });
 
-test('a node elsewhere does not know its numberings: ids that come again after all have lost their memory show another one', async () => {
+test('a node elsewhere does not know its epochs: ids that come again after all have lost their memory show another one', async () => {
   const { node, networks } = await remote();
-  const numberings = async (): Promise<unknown[]> => {
+  const epochs = async (): Promise<unknown[]> => {
     await node('n1').sendMessage({ text: 'a' });
     await networks.awaitConverged({});
-    const [message] = await collect(stepReader(node('n2').watchRumors({ beginning: true })), 1);
-    const [listed, { origins }] = [await node('n2').listMessages({}), await node('n2').getStatus({})];
-    return [message, listed.messages[0], origins.find(({ origin }) => origin === 'n1')].map((each) => each?.numbering);
+    const [message] = await collect(stepReader(node('n2').watchRumors({ fromBeginning: true })), 1);
+    const [listed, { versionVector }] = [await node('n2').listMessages({}), await node('n2').getVersionVector({})];
+    return [message, listed.messages[0], versionVector.find(({ origin }) => origin === 'n1')].map(
+      (each) => each?.epoch,
+    );
   };
-  const [first, ...others] = (await numberings()) as number[];
+  const [first, ...others] = (await epochs()) as number[];
   expect(others).toEqual([first, first]);
   const nodes = { all: true, names: [] };
   await networks.crashNodes({ nodes });
   await networks.restartNodes({ nodes, memory: NodeMemory.NODE_MEMORY_LOST });
   const next = (first as number) + 1;
-  expect(await numberings()).toEqual([next, next, next]);
+  expect(await epochs()).toEqual([next, next, next]);
 });

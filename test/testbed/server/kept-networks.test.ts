@@ -10,8 +10,8 @@ import type { NodeMessage, WatchRumorsRequest } from '../../../src/gen/peerster/
 import { Fault, NetworkEngine, NodeMemory, NodeState } from '../../../src/gen/peerster/v1alpha/network.js';
 import type { Engine } from '../../../src/testbed/engines/engine.js';
 import type { NetworkObserver } from '../../../src/testbed/engines/network-observer.js';
+import { Epochs } from '../../../src/testbed/server/epochs.js';
 import type { SavedNetwork } from '../../../src/testbed/server/network-directory.js';
-import { Numberings } from '../../../src/testbed/server/numberings.js';
 import { collect, stepReader } from '../../api/test-server.js';
 import { newDirectory } from '../../support/test-directory.js';
 import {
@@ -28,8 +28,8 @@ const LOCAL = { engine: NetworkEngine.NETWORK_ENGINE_LOCAL, storage: true };
 /** The next messages of all nodes. */
 async function read(all: NodeClient, count: number, request: Partial<WatchRumorsRequest>): Promise<NodeMessage[]> {
   const messages: NodeMessage[] = [];
-  for await (const { event } of all.watchRumors({ runNetwork: true, ...request })) {
-    if (event?.$case === 'messages') messages.push(...event.value.messages);
+  for await (const { event } of all.watchRumors({ advanceTime: true, ...request })) {
+    if (event?.$case === 'batch') messages.push(...event.value.messages);
     if (messages.length >= count) break;
   }
   return messages;
@@ -42,10 +42,10 @@ function deliveries(messages: readonly NodeMessage[]): string[] {
 test('all nodes together are watched in one stream, whose reader goes on after any message', async () => {
   const { node } = await startTestNetwork('ring', 4);
   await node('n1').sendMessage({ text: 'a' });
-  const first = await read(node('*'), 4, { beginning: true });
+  const first = await read(node('*'), 4, { fromBeginning: true });
   expect(deliveries(first)).toEqual(['a at n1', 'a at n2', 'a at n3', 'a at n4']);
   await node('n2').sendMessage({ text: 'b' });
-  const rest = await read(node('*'), 6, { next: first[1]?.next ?? '' });
+  const rest = await read(node('*'), 6, { resumeToken: first[1]?.resumeToken ?? '' });
   expect(deliveries([...first.slice(0, 2), ...rest])).toEqual([
     ...deliveries(first),
     'b at n1',
@@ -57,20 +57,22 @@ test('all nodes together are watched in one stream, whose reader goes on after a
 
 test('an emulated network runs until any node has something for the reader of all, also the last delivery, and no further', async () => {
   const { node, networks } = await startTestNetwork('line', 3);
-  let { next } = await node('*').listMessages({ wait: toDuration(1_000) }); // nothing comes
+  let { resumeToken } = await node('*').listMessages({ waitTimeout: toDuration(1_000) }); // nothing comes
   await node('n1').sendMessage({ text: 'a' });
   const times: unknown[] = [];
   for (const count of [1, 2, 3]) {
-    expect((await node('*').listMessages({ pageToken: next, wait: toDuration(9_000) })).nextPageToken).toBe(next);
+    expect(
+      (await node('*').listMessages({ pageToken: resumeToken, waitTimeout: toDuration(9_000) })).nextPageToken,
+    ).toBe(resumeToken);
     times.push((await networks.getNetwork({})).network?.time);
-    next = (await read(node('*'), count, { beginning: true, runNetwork: false })).at(-1)?.next ?? '';
+    resumeToken = (await read(node('*'), count, { fromBeginning: true, advanceTime: false })).at(-1)?.resumeToken ?? '';
   }
   expect(times[0]).toEqual(toDuration(1_000));
 });
 
 test('a reader of all nodes for whom an emulated network runs is not held up by what it has seen', async () => {
   const { node, networks } = await startTestNetwork('ring', 3);
-  const watch = node('*').watchRumors({ beginning: true });
+  const watch = node('*').watchRumors({ fromBeginning: true });
   const responses = watch[Symbol.asyncIterator]();
   await node('n1').sendMessage({ text: 'a' });
   await networks.awaitConverged({});
@@ -81,7 +83,8 @@ test('a reader of all nodes for whom an emulated network runs is not held up by 
   for (let pageToken = 'unread'; pageToken !== ''; ) {
     const { value } = await responses.next();
     expect(value?.event?.$case).toBe('progress'); // at once, and not after the usual ten seconds
-    pageToken = (await node('*').listMessages({ pageToken: value?.next ?? '', wait: toDuration(1_000) })).nextPageToken;
+    pageToken = (await node('*').listMessages({ pageToken: value?.resumeToken ?? '', waitTimeout: toDuration(1_000) }))
+      .nextPageToken;
   }
   await responses.return?.();
 });
@@ -115,7 +118,7 @@ test('the stream of all nodes follows them across crashes, takes in new ones, an
   await networks.removeNodes({ nodes: { names: ['n3'], all: false } });
   await node('n1').sendMessage({ text: 'c' });
   await readUntil(11);
-  expect(seen.at(-1)?.next).toMatch(/^\*{"n1":"[^"]+","n2":"[^"]+","new":"[^"]+"}$/);
+  expect(seen.at(-1)?.resumeToken).toMatch(/^\*{"n1":"[^"]+","n2":"[^"]+","new":"[^"]+"}$/);
 });
 
 test.each([
@@ -131,9 +134,9 @@ test.each([
     await networks.awaitConverged({ timeout: toDuration(60_000) });
     await networks.crashNodes({ nodes: n3 });
     const first = node('*').watchRumors({})[Symbol.asyncIterator]();
-    const { next = '' } = (await first.next()).value ?? {};
+    const { resumeToken = '' } = (await first.next()).value ?? {};
     await first.return?.(); // the connection breaks
-    const stream = stepReader(node('*').watchRumors({ runNetwork: true, next }));
+    const stream = stepReader(node('*').watchRumors({ advanceTime: true, resumeToken }));
     expect((await stream.next()).event?.$case).toBe('subscribed');
     await networks.restartNodes({ nodes: n3, memory });
     if (later > 0) await networks.advance({ duration: toDuration(later) });
@@ -149,27 +152,27 @@ test.each(['up', 'down'])(
     const n3 = { nodes: { names: ['n3'] } };
     await networks.crashNodes(n3);
     const first = node('*').watchRumors({})[Symbol.asyncIterator]();
-    const { next = '' } = (await first.next()).value ?? {};
+    const { resumeToken = '' } = (await first.next()).value ?? {};
     await first.return?.(); // the connection breaks
     await networks.restartNodes(n3);
     await node('n1').sendMessage({ text: 'new' });
     await networks.awaitConverged({});
     if (state === 'down') await networks.crashNodes(n3);
-    const stream = stepReader(node('*').watchRumors({ next }));
+    const stream = stepReader(node('*').watchRumors({ resumeToken }));
     expect((await stream.next()).event?.$case).toBe('subscribed');
     if (state === 'down') await networks.restartNodes(n3);
     expect(deliveries(await collect(stream, 3))).toEqual(['new at n1', 'new at n2', 'new at n3']);
   },
 );
 
-test('networks of one name that follow each other at once have numberings of their own', async () => {
+test('networks of one name that follow each other at once have epochs of their own', async () => {
   const { node, networks } = await startTestServer();
   const keys = new Set<string>();
   for (const text of ['first', 'second', 'third']) {
     await networks.createNetwork({ name: 'x', ...networkRequest('line', 2, LOCAL) });
     await node('n1').sendMessage({ text });
     const [message] = (await node('n1').listMessages({})).messages;
-    keys.add(`${message?.origin} ${message?.numbering} ${message?.id}`);
+    keys.add(`${message?.origin} ${message?.epoch} ${message?.id}`);
     await networks.deleteNetwork({ network: 'x' });
   }
   expect(keys.size).toBe(3);
@@ -220,16 +223,16 @@ async function take(watch: AsyncIterator<NodeMessage, void>, count: number): Pro
   return texts;
 }
 
-test('messages without an id begin no numbering', () => {
+test('messages without an id begin no epoch', () => {
   const observers: NetworkObserver[] = [];
   const engine = {
     names: ['n1'],
     time: { isVirtual: true },
     observe: (observer: NetworkObserver) => observers.push(observer),
   };
-  const numberings = new Numberings(engine as unknown as Engine, false);
+  const epochs = new Epochs(engine as unknown as Engine, false);
   for (const id of [0, 0, 1]) observers[0]?.onAccepted?.(0, 0, 'n1', id, -1);
-  expect(numberings.of('n1', 1)).toBe(numberings.first);
+  expect(epochs.of('n1', 1)).toBe(epochs.first);
 });
 
 test('a node that hangs holds up no watch of all, and nothing that it accepts afterward is left out', async () => {
@@ -261,8 +264,8 @@ test('what only one node can do is refused for all of them', async () => {
     await expect(node('*').sendMessage({ text: 'a', destination })).rejects.toThrow(
       'SendMessage is for one node: name it in place of *',
     );
-  await expect(read(node('*'), 1, { next: '12.x.y' })).rejects.toThrow(
-    'next is not a text that the watch of all nodes has returned',
+  await expect(read(node('*'), 1, { resumeToken: '12.x.y' })).rejects.toThrow(
+    'resume_token is not a text that the watch of all nodes has returned',
   );
 });
 
@@ -289,7 +292,7 @@ test('a network with real sockets comes back with its server, as it stood', asyn
   await first.networks.removeNodes({ network: 'board', nodes: { names: ['n2'], all: false } });
   await first.networks.addFaults({ network: 'board', faults: [{ id: 'lossy', kind: { $case: 'loss', value: 0.25 } }] });
   await board(first, 'n1').sendMessage({ text: 'a' });
-  const seen = await read(board(first, '*'), 4, { beginning: true });
+  const seen = await read(board(first, '*'), 4, { fromBeginning: true });
   await first.networks.crashNodes({ network: 'board', nodes: { names: ['n3'], all: false } });
 
   const second = await replace(first, dataDirectory);
@@ -306,14 +309,16 @@ test('a network with real sockets comes back with its server, as it stood', asyn
   const again = second.networks.addNodes({ network: 'board', nodes: [{ name: 'n2' }] });
   await expect(again).rejects.toThrow('n2 is or was a node of this network'); // whose texts the others have
   await board(second, 'new').sendMessage({ text: 'b' });
-  const more = await read(board(second, '*'), 3, { next: seen.at(-1)?.next ?? '' });
+  const more = await read(board(second, '*'), 3, { resumeToken: seen.at(-1)?.resumeToken ?? '' });
   expect(deliveries(more)).toEqual(['b at n1', 'b at n4', 'b at new']);
   await second.networks.restartNodes({
     network: 'board',
     nodes: { names: ['n3'] },
     memory: NodeMemory.NODE_MEMORY_LOST,
   }); // but its log is on disk
-  expect(deliveries(await read(board(second, '*'), 1, { next: more.at(-1)?.next ?? '' }))).toEqual(['b at n3']);
+  expect(deliveries(await read(board(second, '*'), 1, { resumeToken: more.at(-1)?.resumeToken ?? '' }))).toEqual([
+    'b at n3',
+  ]);
 
   await second.networks.deleteNetwork({ network: 'board' });
   expect(readdirSync(dataDirectory)).toEqual(['.lock']);
@@ -326,11 +331,11 @@ test('while a network comes back, nothing crosses its cuts, or reaches a node th
   await first.networks.crashNodes({ nodes: { names: ['n4'] } });
   const selection = { groups: [{ names: ['n1', 'n2'] }, { names: ['n3', 'n4'] }] };
   await first.networks.addFaults({ faults: [{ kind: { $case: 'loss', value: 1 }, selection }] });
-  await first.node('n1').sendMessage({ text: 'secret', copies: 2 });
+  await first.node('n1').sendMessage({ text: 'secret', minReplicas: 2 });
   const second = await replace(first, dataDirectory);
   await expect(second.networks.awaitConverged({ timeout: toDuration(50) })).rejects.toThrow('n3 lacks');
   await second.node('n1').sendMessage({ text: 'another' });
-  await second.node('n2').awaitRumors({ origins: [{ origin: 'n1', lastId: 2 }] }); // so they gossip again
+  await second.node('n2').awaitRumors({ versionVector: [{ origin: 'n1', lastId: 2 }] }); // so they gossip again
   expect((await second.node('n3').listMessages({})).messages).toEqual([]);
   await second.networks.restartNodes({ nodes: { names: ['n4'] }, memory: NodeMemory.NODE_MEMORY_LOST });
   expect((await second.node('n4').listMessages({})).messages).toEqual([]);
@@ -350,14 +355,14 @@ test('what has changed by itself is kept, too: faults that ended, nodes that a t
     ],
   });
   await first.networks.removeNodes({ nodes: n2 });
-  await first.networks.playTimeline({
-    entries: [{ command: { $case: 'add', value: { name: 'new', neighbors: ['n1'] } } }],
+  await first.networks.runTimeline({
+    entries: [{ action: { $case: 'add', value: { name: 'new', neighbors: ['n1'] } } }],
   });
   await first.node('n4').shutdown({});
   const readSaved = () =>
     JSON.parse(readFileSync(join(dataDirectory, 'board', 'network.json'), 'utf8')) as SavedNetwork;
   await expect.poll(() => readSaved().faults.length).toBe(3);
-  await expect.poll(() => readSaved().nodes.map(({ state }) => state)).toEqual(['up', 'gone', 'up', 'down', 'up']);
+  await expect.poll(() => readSaved().nodes.map(({ state }) => state)).toEqual(['up', 'removed', 'up', 'down', 'up']);
 
   const { networks } = await replace(first, dataDirectory, () => {
     writeFileSync(
@@ -396,7 +401,7 @@ test('a network that is deleted while it is set up leaves nothing, and its name 
     networks.deleteNetwork({ network: 'board' }),
     networks.createNetwork(request),
   ]);
-  expect(network?.nodes).toBe(30);
+  expect(network?.nodeCount).toBe(30);
 });
 
 test('a network is opened again by its name, and only as it was made', async () => {
@@ -410,7 +415,7 @@ test('a network is opened again by its name, and only as it was made', async () 
   expect((await networks.createNetwork({ ...request, settings: { routeRumorInterval: 0, hopLimit: 9 } })).existed).toBe(
     true,
   ); // in any order
-  expect((await networks.createNetwork({ name: 'board', openExisting: true })).network?.nodes).toBe(4);
+  expect((await networks.createNetwork({ name: 'board', openExisting: true })).network?.nodeCount).toBe(4);
   expect((await networks.createNetwork({ ...request, links: {} })).existed).toBe(true);
   await expect(
     networks.createNetwork({ ...request, seed: 8n, shape: { $case: 'topology', value: { name: 'line', nodes: 4 } } }),

@@ -22,7 +22,7 @@ test('a graph may be given link by link, with settings for some nodes and nodes 
   ];
   await networks.createNetwork({ shape: { $case: 'edges', value: { links } }, nodes });
   const described = await networks.getNetwork({});
-  expect(described.nodes.map((each) => [each.name, each.links])).toEqual([
+  expect(described.nodes.map((each) => [each.name, each.linkCount])).toEqual([
     ['alice', 2],
     ['bob', 2],
     ['carol', 2],
@@ -53,7 +53,7 @@ test('a temporary network is found by its name alone, and ends once nobody calls
   expect((await networks.getNetwork({})).network?.name).toBe('lab');
 
   vi.advanceTimersByTime(100_000);
-  expect((await networks.listNetworks({ network: 'mine' })).networks).toMatchObject([{ name: 'mine', nodes: 5 }]);
+  expect((await networks.listNetworks({ network: 'mine' })).networks).toMatchObject([{ name: 'mine', nodeCount: 5 }]);
   vi.advanceTimersByTime(100_000);
   expect((await networks.getNetwork({ network: 'mine' })).nodes).toHaveLength(5);
   vi.advanceTimersByTime(140_000);
@@ -75,15 +75,15 @@ test('a network file plays while time passes', async () => {
   const { network: made } = await networks.createNetwork({
     name: 'played',
     seed: 5n,
-    shape: { $case: 'file', value: file },
+    shape: { $case: 'networkFile', value: file },
   });
-  expect(made).toMatchObject({ name: 'played', seed: 5n, nodes: 5 });
+  expect(made).toMatchObject({ name: 'played', seed: 5n, nodeCount: 5 });
   await networks.advance({ duration: toDuration(2_900) });
-  expect((await networks.getNetwork({})).network?.planned).toBe(1);
+  expect((await networks.getNetwork({})).network?.scheduledActionCount).toBe(1);
   expect((await node('n2').listMessages({})).messages).toEqual([]);
   await networks.advance({ duration: toDuration(200) });
   expect((await node('n2').listMessages({})).messages).toMatchObject([{ text: 'planned' }]);
-  const bad = { shape: { $case: 'file' as const, value: 'nodes: 5\ntopology: rnig\n' } };
+  const bad = { shape: { $case: 'networkFile' as const, value: 'nodes: 5\ntopology: rnig\n' } };
   expect((await callError(networks.createNetwork(bad))).message).toMatch(/^file:\d+:\d+: there is no topology "rnig"/);
 });
 
@@ -107,7 +107,7 @@ test('nodes crash, come back with or without what they held, pause, go on, come 
     names: ['n3', 'n4'],
   });
   expect(await callError(networks.pauseNodes({ nodes: { names: ['n3'] } }))).toMatchObject({
-    reason: 'WRONG_STATE',
+    reason: 'INVALID_STATE',
     message: 'n3 is down; RestartNodes brings it back',
   });
   const others = { names: ['n1', 'n5'] };
@@ -130,7 +130,7 @@ test('nodes crash, come back with or without what they held, pause, go on, come 
     reason: 'UNKNOWN_NODE',
     message: 'n5 has been removed from the network',
   });
-  expect(await callError(networks.addNodes({ nodes: [{ name: 'n5' }] }))).toMatchObject({ reason: 'NAME_TAKEN' });
+  expect(await callError(networks.addNodes({ nodes: [{ name: 'n5' }] }))).toMatchObject({ reason: 'NAME_IN_USE' });
   await networks.awaitConverged({ timeout: toDuration(60_000) });
   expect(await held('late')).toBe(1);
 });
@@ -172,9 +172,9 @@ test('RunUntil runs to a vector, to an event, to convergence, or to its limit', 
   const { networks, node } = await startTestNetwork('line', 6, { links: { delay: delayed(10, 10), loss: 0 } });
   await networks.advance({ duration: toDuration(1_000) });
   await node('n1').sendMessage({ text: 'hello' });
-  const origins = [{ origin: 'n1', lastId: 1 }];
+  const versionVector = [{ origin: 'n1', lastId: 1 }];
   const atThird = await networks.runUntil({
-    condition: { $case: 'vector', value: { nodes: { names: ['n3'] }, origins } },
+    condition: { $case: 'delivered', value: { nodes: { names: ['n3'] }, versionVector } },
   });
   expect(atThird).toEqual({ conditionMet: true, time: toDuration(1_020) });
   const accepted = { filter: { nodes: ['n5'], kinds: [NetworkEventKind.NETWORK_EVENT_KIND_ACCEPTED] } };
@@ -182,8 +182,8 @@ test('RunUntil runs to a vector, to an event, to convergence, or to its limit', 
     conditionMet: true,
     time: toDuration(1_040),
   });
-  const never = { $case: 'vector' as const, value: { origins: [{ origin: 'n1', lastId: 2 }] } };
-  expect(await networks.runUntil({ condition: never, limit: toDuration(100) })).toEqual({
+  const never = { $case: 'delivered' as const, value: { versionVector: [{ origin: 'n1', lastId: 2 }] } };
+  expect(await networks.runUntil({ condition: never, timeout: toDuration(100) })).toEqual({
     conditionMet: false,
     time: toDuration(1_140),
   });
@@ -191,7 +191,10 @@ test('RunUntil runs to a vector, to an event, to convergence, or to its limit', 
     conditionMet: true,
     time: toDuration(1_140),
   });
-  expect(await networks.runUntil({ limit: toDuration(60) })).toEqual({ conditionMet: false, time: toDuration(1_200) });
+  expect(await networks.runUntil({ timeout: toDuration(60) })).toEqual({
+    conditionMet: false,
+    time: toDuration(1_200),
+  });
 });
 
 test('RunUntil looks again at a node that held a vector and has lost its memory since', async () => {
@@ -209,9 +212,9 @@ test('RunUntil looks again at a node that held a vector and has lost its memory 
     'timeline:',
     ...steps.map((step) => `  - ${step}`),
   ];
-  await networks.createNetwork({ shape: { $case: 'file', value: file.join('\n') } });
-  const condition = { $case: 'vector' as const, value: { origins: [{ origin: 'n1', lastId: 1 }] } };
-  expect(await networks.runUntil({ condition, limit: toDuration(1_500) })).toMatchObject({ conditionMet: false });
+  await networks.createNetwork({ shape: { $case: 'networkFile', value: file.join('\n') } });
+  const condition = { $case: 'delivered' as const, value: { versionVector: [{ origin: 'n1', lastId: 1 }] } };
+  expect(await networks.runUntil({ condition, timeout: toDuration(1_500) })).toMatchObject({ conditionMet: false });
   expect(await networks.runUntil({ condition })).toMatchObject({ conditionMet: true });
 });
 
@@ -228,7 +231,7 @@ test('a wait ends with CLOSED when its network is deleted, and with the call whe
   await networks.setSpeed({ speed: 1 });
   const left = networks.advance({ duration: toDuration(3_600_000) }, { signal: leaving.signal });
   const waiting = callError(networks.advance({ duration: toDuration(3_600_000) }));
-  const atNode = callError(node('n1').awaitRumors({ origins: [{ origin: 'x', lastId: 1 }] }));
+  const atNode = callError(node('n1').awaitRumors({ versionVector: [{ origin: 'x', lastId: 1 }] }));
   await networks.getNetwork({});
   leaving.abort();
   await expect(left).rejects.toThrow('aborted');
@@ -239,11 +242,11 @@ test('a wait ends with CLOSED when its network is deleted, and with the call whe
 
 test('a network file may name files that come along, and no others', async () => {
   const { networks } = await startTestServer();
-  const shape = { $case: 'file' as const, value: 'topology: { file: graphs/edges.txt }\n' };
+  const shape = { $case: 'networkFile' as const, value: 'topology: { file: graphs/edges.txt }\n' };
   const edges = new TextEncoder().encode('x1 x2\nx2 x3\n');
   expect((await networks.createNetwork({ shape, files: { 'graphs/edges.txt': edges } })).network).toMatchObject({
-    nodes: 3,
-    links: 2n,
+    nodeCount: 3,
+    linkCount: 2n,
   });
   const advice = 'file:1:11: graphs/edges.txt: send its content in "files", under this name';
   for (const files of [{}, { 'edges.txt': edges }])
@@ -251,7 +254,7 @@ test('a network file may name files that come along, and no others', async () =>
       reason: 'INVALID_REQUEST',
       message: advice,
     });
-  const inherited = { $case: 'file' as const, value: 'topology: { file: constructor }\n' };
+  const inherited = { $case: 'networkFile' as const, value: 'topology: { file: constructor }\n' };
   expect(await callError(networks.createNetwork({ shape: inherited }))).toMatchObject({
     message: expect.stringContaining('send its content'),
   });
@@ -268,11 +271,11 @@ test('while a large network is set up the server answers others, and DeleteNetwo
   const { networks } = await startTestServer();
   const creating = callError(networks.createNetwork(networkRequest('regular:4', MANY, { name: 'large' })));
   expect(await callError(networks.getNetwork({ network: 'large' }))).toMatchObject({
-    reason: 'WRONG_STATE',
+    reason: 'INVALID_STATE',
     message: 'the network large is being set up: wait for CreateNetwork',
   });
   expect(await callError(networks.createNetwork(networkRequest('ring', 3, { name: 'large' })))).toMatchObject({
-    reason: 'NAME_TAKEN',
+    reason: 'NAME_IN_USE',
   });
   await networks.createNetwork(networkRequest('ring', 3, { name: 'small' }));
   expect((await networks.listNetworks({})).networks.map(({ name }) => name)).toEqual(['small']);
@@ -291,7 +294,7 @@ test('a caller who leaves while a network is set up calls it off', async () => {
   const creating = networks
     .createNetwork(networkRequest('regular:4', MANY, { name: 'large' }), { signal: caller.signal })
     .catch(() => 'left');
-  expect(await callError(networks.getNetwork({ network: 'large' }))).toMatchObject({ reason: 'WRONG_STATE' });
+  expect(await callError(networks.getNetwork({ network: 'large' }))).toMatchObject({ reason: 'INVALID_STATE' });
   caller.abort();
   expect(await creating).toBe('left');
   const isGone = async () => (await callError(networks.getNetwork({ network: 'large' }))).reason === 'UNKNOWN_NETWORK';
@@ -301,13 +304,13 @@ test('a caller who leaves while a network is set up calls it off', async () => {
 test('a server that ends calls off what is being set up', async () => {
   const { networks, close } = await startTestServer();
   const creating = networks.createNetwork(networkRequest('regular:4', MANY, { name: 'large' })).catch(() => 'ended');
-  expect(await callError(networks.getNetwork({ network: 'large' }))).toMatchObject({ reason: 'WRONG_STATE' });
+  expect(await callError(networks.getNetwork({ network: 'large' }))).toMatchObject({ reason: 'INVALID_STATE' });
   await close();
   expect(await creating).toBe('ended');
 });
 
 const fileRequest = (more: string) => ({
-  shape: { $case: 'file' as const, value: `nodes: 4\ntopology: ring\n${more}` },
+  shape: { $case: 'networkFile' as const, value: `nodes: 4\ntopology: ring\n${more}` },
 });
 
 test.each([
@@ -359,7 +362,7 @@ test.each([
 const { path: directory } = makeTestDirectory();
 const FILE = 'nodes: 6\ntopology: ring\nsettings: { antiEntropy: 0 }\nstrategy: ../strategies/flood.ts\n';
 const FLOOD = readFileSync(join(ROOT, 'examples/strategies/flood.ts'));
-const request = { shape: { $case: 'file' as const, value: FILE }, files: { '../strategies/flood.ts': FLOOD } };
+const request = { shape: { $case: 'networkFile' as const, value: FILE }, files: { '../strategies/flood.ts': FLOOD } };
 
 test('a strategy comes with the network file, spreads what is sent to a served node, and leaves nothing on the disk', async () => {
   vi.stubEnv('TMPDIR', directory);
@@ -383,7 +386,7 @@ test('Explain names what did not come, and not what follows it, where the strate
   const { networks, node } = await startTestServer({ programs: { allowsPrograms: false, allowsStrategies: true } });
   const files = { '../strategies/flood.ts': Buffer.from(`export const order = 'any';\n${FLOOD.toString()}`) };
   await networks.createNetwork({
-    shape: { $case: 'file', value: FILE.replace('6', '2').replace('ring', 'line') },
+    shape: { $case: 'networkFile', value: FILE.replace('6', '2').replace('ring', 'line') },
     files,
   });
   await networks.addFaults({ faults: [{ kind: { $case: 'loss', value: 1 }, duration: toDuration(100) }] });
@@ -391,10 +394,11 @@ test('Explain names what did not come, and not what follows it, where the strate
     await node('n1').sendMessage({ text });
     await networks.advance({ duration: toDuration(200) });
   }
-  expect((await networks.explain({})).text).toBe(
+  expect((await networks.explain({})).description).toBe(
     'n2 lacks rumor 1 of n1: neighbor n1 holds it, and anti-entropy is off',
   );
-  const explain = async (id: number) => (await networks.explain({ rumor: { origin: 'n1', id, node: 'n2' } })).text;
+  const explain = async (id: number) =>
+    (await networks.explain({ rumor: { origin: 'n1', id, node: 'n2' } })).description;
   expect([await explain(2), await explain(3)]).toEqual([
     'n2 holds rumor 2 of n1',
     'no living node holds rumor 3 of n1: they hold up to 2',

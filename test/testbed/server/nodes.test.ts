@@ -44,7 +44,7 @@ test('a node that is down or paused answers UNAVAILABLE, ends its watches, and s
   const { networks, node } = await startTestNetwork('line', 2);
   await node('n1').sendMessage({ text: 'before' });
   const watch = stepReader(node('n1').watchRumors({}));
-  const { next } = await watch.next();
+  const { resumeToken } = await watch.next();
   await networks.crashNodes({ nodes: { names: ['n1'] } });
   expect(await callError(watch.next())).toMatchObject({ reason: 'CLOSED' });
   expect(await callError(node('n1').getNode({}))).toMatchObject({
@@ -52,8 +52,8 @@ test('a node that is down or paused answers UNAVAILABLE, ends its watches, and s
     message: 'n1 is down; RestartNodes brings it back',
   });
   await networks.restartNodes({ nodes: { names: ['n1'] } });
-  const resumed = stepReader(node('n1').watchRumors({ next }));
-  expect((await resumed.next()).event).toMatchObject({ $case: 'subscribed', value: { restarted: false } });
+  const resumed = stepReader(node('n1').watchRumors({ resumeToken }));
+  expect((await resumed.next()).event).toMatchObject({ $case: 'subscribed', value: { logReset: false } });
   await node('n1').sendMessage({ text: 'after' });
   expect(messagesOf(await resumed.next())).toMatchObject([{ text: 'after', id: 2 }]);
   await networks.pauseNodes({ nodes: { names: ['n1'] } }); // whoever follows it and loses the connection tries again
@@ -89,11 +89,11 @@ test('a node or network whose name is not ASCII is named percent-encoded, and ov
 test('a node that is down still tells what it printed', async () => {
   const { networks, node } = await startTestNetwork('line', 2, {
     engine: NetworkEngine.NETWORK_ENGINE_LOCAL,
-    keepLines: 50,
+    maxOutputLines: 50,
   });
   await node('n1').sendMessage({ text: 'the last words' });
   await networks.crashNodes({ nodes: { names: ['n1'] } });
-  expect((await networks.listLines({ node: 'n1' })).lines).toContain('CLIENT MESSAGE the last words');
+  expect((await networks.listOutputLines({ node: 'n1' })).lines).toContain('CLIENT MESSAGE the last words');
 });
 
 test.each([
@@ -102,33 +102,33 @@ test.each([
 ])('what happened is told with names, though a node has only exchanged Statuses since, %s', async (_, engine) => {
   const { networks, node } = await startTestNetwork('line', 3, {
     engine,
-    keepLines: 4,
+    maxOutputLines: 4,
     settings: { antiEntropy: 100 },
   });
   await node('n1').sendMessage({ text: 'from 127.0.0.1:1 to all' });
   await networks.awaitConverged({});
   const rumorLines = async () => {
     await networks.advance({ duration: toDuration(100) });
-    return (await networks.listLines({ node: 'n3' })).lines.filter((line) => line.startsWith('RUMOR'));
+    return (await networks.listOutputLines({ node: 'n3' })).lines.filter((line) => line.startsWith('RUMOR'));
   };
   await expect.poll(rumorLines).toEqual([]);
-  const { lines } = await networks.listLines({ node: 'n3', notable: true });
+  const { lines } = await networks.listOutputLines({ node: 'n3', notable: true });
   expect(new Set(lines)).toEqual(new Set(['RUMOR origin n1 from n2 ID 1 contents from 127.0.0.1:1 to all']));
 });
 
 test('only so many lines of a node are kept', async () => {
-  const { networks, node } = await startTestNetwork('line', 2, { keepLines: 3 });
+  const { networks, node } = await startTestNetwork('line', 2, { maxOutputLines: 3 });
   for (let number = 1; number <= 10; number++) await node('n1').sendMessage({ text: `text ${number}` });
-  expect((await networks.listLines({ node: 'n1' })).lines).toHaveLength(3);
+  expect((await networks.listOutputLines({ node: 'n1' })).lines).toHaveLength(3);
 });
 
 test('lines that nobody wanted are not there, and the error says how to want them', async () => {
   const { networks } = await startTestNetwork('line', 2);
-  expect(await callError(networks.listLines({ node: 'n1' }))).toMatchObject({
-    reason: 'WRONG_STATE',
-    message: expect.stringContaining('create it with keep_lines'),
+  expect(await callError(networks.listOutputLines({ node: 'n1' }))).toMatchObject({
+    reason: 'INVALID_STATE',
+    message: expect.stringContaining('create it with max_output_lines'),
   });
-  expect(await callError(networks.listLines({ node: 'm1' }))).toMatchObject({ reason: 'UNKNOWN_NODE' });
+  expect(await callError(networks.listOutputLines({ node: 'm1' }))).toMatchObject({ reason: 'UNKNOWN_NODE' });
 });
 
 test('where the nodes are many, less is kept of each', async () => {

@@ -55,8 +55,8 @@ function command({ networks, node }: TestServer, random: Random): Promise<unknow
   const plan =
     (...commands: [string, unknown][]) =>
     () =>
-      networks.playTimeline({
-        entries: commands.map(([$case, value]) => ({ at: time(), command: { $case, value } as never })),
+      networks.runTimeline({
+        entries: commands.map(([$case, value]) => ({ at: time(), action: { $case, value } as never })),
       });
   return pick<() => Promise<unknown>>(
     ...[1, 2, 3, 4].map(() => () => networks.advance({ duration: time() })),
@@ -65,7 +65,7 @@ function command({ networks, node }: TestServer, random: Random): Promise<unknow
     () => networks.restartNodes(restart),
     () => networks.addFaults({ faults: [fault] }),
     () => networks.healFaults({}),
-    () => node(b).awaitRumors({ origins: [{ origin: a, lastId: 1 + random.below(4) }], timeout: time() }),
+    () => node(b).awaitRumors({ versionVector: [{ origin: a, lastId: 1 + random.below(4) }], timeout: time() }),
     () => node(a).listMessages({}),
     () => networks.awaitConverged({ timeout: toDuration(150) }),
     () => networks.addNodes({ nodes: [added] }),
@@ -84,8 +84,8 @@ async function playAgain(networks: TestServer['networks'], failure = ''): Promis
   expect(omitted).toEqual([]);
   await networks.deleteNetwork({});
   await networks.createNetwork(replay?.network ?? {});
-  await networks.playTimeline({ entries: replay?.commands ?? [], checkWhenDue: true });
-  await networks.advance({ duration: replay?.end });
+  await networks.runTimeline({ entries: replay?.actions ?? [], deferValidation: true });
+  await networks.advance({ duration: replay?.endTime });
   expect((await networks.getNetwork({})).network?.failure).toBe(failure);
   expect((await networks.getReport({})).digest).toBe(replay?.digest);
   expect(replay?.digest).toMatch(/^[0-9a-f]{64}$/);
@@ -96,23 +96,27 @@ test.each(seeds(12))('the replay of random commands is the same run: seed %i', a
   onTestFailed(() => console.error(howToRepeat(seed)));
   const [server, random] = [await startTestServer(), new Random(seed)];
   const file = FILE.replace('10-40 ms', DELAYS[seed % 3] as string) + (seed % 4 === 0 ? 'storage: {}' : '');
-  await server.networks.createNetwork({ shape: { $case: 'file', value: file }, seed: BigInt(seed), digest: true });
+  await server.networks.createNetwork({
+    shape: { $case: 'networkFile', value: file },
+    seed: BigInt(seed),
+    digest: true,
+  });
   for (let count = 0; count < 50; count++) await command(server, random);
-  expect((await server.networks.getReplay({})).replay?.commands.length).toBeGreaterThan(2);
+  expect((await server.networks.getReplay({})).replay?.actions.length).toBeGreaterThan(2);
   await playAgain(server.networks, (await server.networks.getNetwork({})).network?.failure);
 });
 
 test('faults of a caller and those that are planned leave one another alone', async () => {
   const { networks } = await startTestServer();
   const fault = { kind: { $case: 'loss', value: 0.5 } } as const;
-  await networks.createNetwork({ shape: { $case: 'file', value: FILE }, digest: true });
-  await networks.playTimeline({
-    entries: [{ at: toDuration(100), command: { $case: 'fault', value: { ...fault, duration: toDuration(600) } } }],
+  await networks.createNetwork({ shape: { $case: 'networkFile', value: FILE }, digest: true });
+  await networks.runTimeline({
+    entries: [{ at: toDuration(100), action: { $case: 'fault', value: { ...fault, duration: toDuration(600) } } }],
   });
   expect(await callError(networks.healFaults({ ids: ['loss-2'] }))).toMatchObject({ reason: 'UNKNOWN_FAULT' });
-  await networks.playTimeline({
-    entries: [{ at: toDuration(700), command: { $case: 'fault', value: fault } }],
-    checkWhenDue: true,
+  await networks.runTimeline({
+    entries: [{ at: toDuration(700), action: { $case: 'fault', value: fault } }],
+    deferValidation: true,
   });
   expect((await networks.addFaults({ faults: [fault] })).ids).toEqual(['loss-5']); // the links, the file and each timeline have one
   await networks.advance({ duration: toDuration(600) });
@@ -123,12 +127,12 @@ test('faults of a caller and those that are planned leave one another alone', as
 
 test.each([false, true])(
   'a planned fault ends before the next one begins, also between two ms; when due: %s',
-  async (checkWhenDue) => {
+  async (deferValidation) => {
     const { networks } = await startTestNetwork('ring', 4, { digest: true, seed: undefined });
     const value = { id: 'same', kind: { $case: 'loss', value: 0.5 }, duration: toDuration(100) } as const;
     await networks.advance({ duration: toDuration(0.25) });
-    const entries = [0, 100].map((at) => ({ at: toDuration(at), command: { $case: 'fault', value } as const }));
-    await networks.playTimeline({ entries, checkWhenDue });
+    const entries = [0, 100].map((at) => ({ at: toDuration(at), action: { $case: 'fault', value } as const }));
+    await networks.runTimeline({ entries, deferValidation });
     await networks.advance({ duration: toDuration(1_500) });
     await playAgain(networks);
   },
@@ -141,19 +145,19 @@ test('a timeline heals the faults that it has found, also where one has ended si
     kind: { $case: 'loss', value: 0.5 } as const,
     duration: ms === undefined ? ms : toDuration(ms),
   });
-  const heal = { at: toDuration(200), command: { $case: 'heal', value: {} } } as const;
-  expect((await networks.playTimeline({ entries: [heal] })).end).toEqual(heal.at); // it has found none
+  const heal = { at: toDuration(200), action: { $case: 'heal', value: {} } } as const;
+  expect((await networks.runTimeline({ entries: [heal] })).endTime).toEqual(heal.at); // it has found none
   await networks.addFaults({ faults: [loss('short', 100), loss('again', 400)] });
-  await networks.playTimeline({
-    entries: [heal, { at: toDuration(300), command: { $case: 'fault', value: loss('again') } }],
+  await networks.runTimeline({
+    entries: [heal, { at: toDuration(300), action: { $case: 'fault', value: loss('again') } }],
   });
   await networks.addFaults({ faults: [loss('later')] });
   await networks.advance({ duration: toDuration(500) });
   expect((await networks.listFaults({})).faults.map(({ id }) => id)).toEqual(['later', 'again']);
   await playAgain(networks);
-  await networks.playTimeline({
-    entries: [{ command: { $case: 'heal', value: { ids: ['later', 'none'] } } }],
-    checkWhenDue: true,
+  await networks.runTimeline({
+    entries: [{ action: { $case: 'heal', value: { ids: ['later', 'none'] } } }],
+    deferValidation: true,
   });
   expect((await networks.listFaults({})).faults).toHaveLength(2);
 });
@@ -161,7 +165,7 @@ test('a timeline heals the faults that it has found, also where one has ended si
 test('in a replay a command comes after what a wait has let happen in the first ms', async () => {
   const { networks } = await startTestServer();
   const file = 'nodes: 2\ntopology: line\nwarmUp: 0\nlinks: { delay: 10 ms }\nworkload: { once: 0 }\n';
-  await networks.createNetwork({ shape: { $case: 'file', value: file }, seed: 1n, digest: true });
+  await networks.createNetwork({ shape: { $case: 'networkFile', value: file }, seed: 1n, digest: true });
   await networks.advance({ duration: toDuration(0) }); // a text is due, and no event
   await networks.crashNodes({ nodes: { names: ['n1'] } });
   await networks.advance({ duration: toDuration(2_000) });
@@ -171,8 +175,8 @@ test('in a replay a command comes after what a wait has let happen in the first 
 test('the end of a planned fault leaves alone another one that has its id by then', async () => {
   const { networks } = await startTestNetwork('ring', 4, { digest: true });
   const fault = { id: 'same', kind: { $case: 'loss', value: 0.5 } } as const;
-  await networks.playTimeline({
-    entries: [{ command: { $case: 'fault', value: { ...fault, duration: toDuration(100) } } }],
+  await networks.runTimeline({
+    entries: [{ action: { $case: 'fault', value: { ...fault, duration: toDuration(100) } } }],
   });
   await networks.healFaults({});
   await networks.addFaults({ faults: [fault] });
@@ -183,15 +187,17 @@ test('the end of a planned fault leaves alone another one that has its id by the
 
 test('no time passes for a planned text that waits for its node', async () => {
   const { networks } = await startTestServer();
-  await networks.createNetwork({ shape: { $case: 'file', value: FILE.replace('warmUp: 100 ms', 'warmUp: 0 s') } });
+  await networks.createNetwork({
+    shape: { $case: 'networkFile', value: FILE.replace('warmUp: 100 ms', 'warmUp: 0 s') },
+  });
   await networks.advance({ duration: toDuration(1) });
   expect((await networks.getNetwork({})).network?.time).toEqual(toDuration(1));
 });
 
 test('a replay has a fault that was planned for now before a message that was sent after it', async () => {
   const { networks, node } = await startTestNetwork('regular:4', 8, { digest: true });
-  await networks.playTimeline({
-    entries: [{ command: { $case: 'fault', value: { kind: { $case: 'linkFailure', value: {} } } } }],
+  await networks.runTimeline({
+    entries: [{ action: { $case: 'fault', value: { kind: { $case: 'linkFailure', value: {} } } } }],
   });
   await node('n1').sendMessage({ text: 'too late' });
   await networks.advance({ duration: toDuration(1_000) });
@@ -228,8 +234,10 @@ test.each<[string, number, Partial<CreateNetworkRequest>]>([
 test('a replay has a command after what a planned message of the same ms has caused', async () => {
   const { networks } = await startTestServer();
   const file = 'topology: regular:4\nnodes: 20\ntimeline: [{ at: 1 s, publish: { from: n2, text: hi } }]';
-  await networks.createNetwork({ shape: { $case: 'file', value: file }, digest: true });
-  await networks.runUntil({ condition: { $case: 'vector', value: { origins: [{ origin: 'n2', lastId: 1 }] } } });
+  await networks.createNetwork({ shape: { $case: 'networkFile', value: file }, digest: true });
+  await networks.runUntil({
+    condition: { $case: 'delivered', value: { versionVector: [{ origin: 'n2', lastId: 1 }] } },
+  });
   await networks.crashNodes({ nodes: { names: ['n2'] } });
   await playAgain(networks);
 });
@@ -245,8 +253,8 @@ test.each<[string, Partial<CreateNetworkRequest>]>([
   await node('n1').sendMessage({ text: 'a', requestId: 'once' });
   await networks.advance({ duration: toDuration(1_000) });
   const { replay } = await networks.getReplay({});
-  expect(replay?.commands).toEqual([
-    { at: toDuration(100), command: { $case: 'publish', value: { node: 'n1', text: 'a' } } },
+  expect(replay?.actions).toEqual([
+    { at: toDuration(100), action: { $case: 'publish', value: { node: 'n1', text: 'a' } } },
   ]);
   await playAgain(networks);
 });

@@ -19,16 +19,16 @@ function expectTree(arrivals: readonly RumorArrival[], source: string): void {
   expect(first).toEqual({
     node: source,
     sender: '',
-    hops: 0,
+    hopCount: 0,
     time: first.earliestTime,
     earliestTime: first.earliestTime,
   });
-  for (const { sender, time, hops, earliestTime } of arrivals) {
+  for (const { sender, time, hopCount, earliestTime } of arrivals) {
     const [came, bound] = [fromDuration(time), fromDuration(earliestTime)];
     expect(came).toBeGreaterThanOrEqual(bound);
     const deliverer = byName.get(sender);
     if (deliverer === undefined) continue;
-    expect(hops).toBe(deliverer.hops + 1);
+    expect(hopCount).toBe(deliverer.hopCount + 1);
     expect(came).toBeGreaterThanOrEqual(fromDuration(deliverer.time));
   }
 }
@@ -46,7 +46,7 @@ test('a rumor shows its way through a network: from whom each node has it, since
   ).toHaveLength(1);
   await networks.awaitConverged({});
   const { rumor, arrivals } = await networks.getRumor({ origin: 'n3', id: 1 });
-  expect(rumor).toMatchObject({ node: 'n3', text: 'hello', holders: 40, publishTime: toDuration(1_234) });
+  expect(rumor).toMatchObject({ node: 'n3', text: 'hello', replicaCount: 40, publishTime: toDuration(1_234) });
   expect(arrivals).toHaveLength(40);
   expectTree(arrivals, 'n3');
   expect(Math.max(...arrivals.map(({ earliestTime }) => fromDuration(earliestTime)))).toBeGreaterThan(1_234 + 40);
@@ -92,12 +92,12 @@ test('rumors are listed newest first, each on one page, also while others are pu
 test('a message from the warm-up of a file is recorded like any other', async () => {
   const { networks, node } = await startTestServer();
   await networks.createNetwork({
-    shape: { $case: 'file', value: 'nodes: 3\ntopology: line\nlinks: { delay: 900 ms }\nwarmUp: 1 s' },
+    shape: { $case: 'networkFile', value: 'nodes: 3\ntopology: line\nlinks: { delay: 900 ms }\nwarmUp: 1 s' },
   });
   await node('n1').sendMessage({ text: 'early' });
   await networks.advance({ duration: toDuration(5_000) });
   const { rumor, arrivals } = await networks.getRumor({ origin: 'n1', id: 1 });
-  expect(rumor).toMatchObject({ node: 'n1', text: 'early', holders: 3 });
+  expect(rumor).toMatchObject({ node: 'n1', text: 'early', replicaCount: 3 });
   expect(arrivals.map(({ time }) => time !== undefined)).toEqual([true, true, true]);
 });
 
@@ -121,7 +121,7 @@ test('a served run has the digest that network run prints', async () => {
   >;
   const { networks } = await startTestServer();
   const value = readFileSync(`${ROOT}/examples/networks/${file}`, 'utf8');
-  await networks.createNetwork({ shape: { $case: 'file', value }, seed: 1n, digest: true });
+  await networks.createNetwork({ shape: { $case: 'networkFile', value }, seed: 1n, digest: true });
   const scenario = parseNetworkFile(value, file);
   await networks.advance({ duration: toDuration(scenario.warmUp + latestEnd(scenario)) });
   const { digest } = await networks.getReport({});
@@ -139,7 +139,7 @@ test.each([
   await networks.awaitConverged({});
   const { result } = await networks.getReport({});
   expect(result?.violations).toEqual([]);
-  expect(Object.keys(result?.checked ?? {}).includes('R6')).toBe(isJudged);
+  expect(Object.keys(result?.checkCounts ?? {}).includes('R6')).toBe(isJudged);
 });
 
 test('the result is PASS, or FAIL for what the caller has found', async () => {
@@ -186,11 +186,11 @@ test('a broken requirement comes with its node, its time, the datagrams that sho
         time: toDuration(1_500),
         description: 'sent id 0',
         count: 2,
-        evidence: [{ time: toDuration(1_400), sender: 'n1', receiver: 'n2', summary: 'Rumor', bytes: '1200' }],
-        printed: [{ time: toDuration(1_490), text: 'MONGERING with 127.0.0.1:5000' }],
+        evidence: [{ time: toDuration(1_400), sender: 'n1', receiver: 'n2', summary: 'Rumor', payloadHex: '1200' }],
+        outputLines: [{ time: toDuration(1_490), text: 'MONGERING with 127.0.0.1:5000' }],
       },
     ],
-    checked: { G1: 3n },
+    checkCounts: { G1: 3n },
     machineProblems: [],
   });
 });
@@ -233,7 +233,7 @@ test('the metrics of a server of networks add up all its networks, also those th
 
 test('a metric that counts does not fall when the warm-up of a network ends', async () => {
   const { networks, scrape } = await startObserved();
-  await networks.createNetwork({ shape: { $case: 'file', value: 'nodes: 3\ntopology: line\nwarmUp: 1 s\n' } });
+  await networks.createNetwork({ shape: { $case: 'networkFile', value: 'nodes: 3\ntopology: line\nwarmUp: 1 s\n' } });
   const counts: number[] = [];
   for (const ms of [900, 101]) {
     await networks.advance({ duration: toDuration(ms) });

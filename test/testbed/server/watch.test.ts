@@ -10,8 +10,8 @@ import {
 import { callError, stepReader } from '../../api/test-server.js';
 import { startTestNetwork } from './test-server.js';
 
-function eventsOf({ item }: WatchNetworkResponse): readonly NetworkEvent[] {
-  return item?.$case === 'events' ? item.value.events : [];
+function eventsOf({ event }: WatchNetworkResponse): readonly NetworkEvent[] {
+  return event?.$case === 'batch' ? event.value.events : [];
 }
 
 /** Reads events until there are so many. */
@@ -35,7 +35,7 @@ test('everything that happens at every node and on every link is watched in orde
       },
     }),
   );
-  expect((await watch.next()).item?.$case).toBe('subscribed');
+  expect((await watch.next()).event?.$case).toBe('subscribed');
   await node('n1').sendMessage({ text: 'hello' });
   await networks.awaitConverged({});
   await networks.crashNodes({ nodes: { names: ['n2'] } });
@@ -43,13 +43,13 @@ test('everything that happens at every node and on every link is watched in orde
   await networks.addFaults({ faults: [{ id: 'f', kind: { $case: 'loss', value: 0.5 } }] });
   await networks.healFaults({});
   const events = await collect(watch, 6);
-  expect(events.map(({ node: at, what }) => [at, what])).toEqual([
+  expect(events.map(({ node: at, payload }) => [at, payload])).toEqual([
     ['n1', { $case: 'accepted', value: { origin: 'n1', id: 1, sender: '' } }],
     ['n2', { $case: 'accepted', value: { origin: 'n1', id: 1, sender: 'n1' } }],
     ['n2', { $case: 'change', value: NodeChange.NODE_CHANGE_CRASHED }],
-    ['n1', { $case: 'link', value: { other: 'n2', up: false } }],
-    ['', { $case: 'fault', value: { id: 'f', inForce: true } }],
-    ['', { $case: 'fault', value: { id: 'f', inForce: false } }],
+    ['n1', { $case: 'link', value: { peer: 'n2', up: false } }],
+    ['', { $case: 'fault', value: { id: 'f', active: true } }],
+    ['', { $case: 'fault', value: { id: 'f', active: false } }],
   ]);
 });
 
@@ -58,7 +58,7 @@ test('a watch from the beginning shows where the past ends', async () => {
   const fromNow = new AbortController();
   await stepReader(networks.watchNetwork({}, { signal: fromNow.signal })).next();
   await networks.advance({ duration: toDuration(3_000) });
-  const watch = stepReader(networks.watchNetwork({ beginning: true }));
+  const watch = stepReader(networks.watchNetwork({ fromBeginning: true }));
   const past: WatchNetworkResponse[] = [await watch.next()];
   while (past.length < 2 || eventsOf(past.at(-1) as WatchNetworkResponse).length > 0) past.push(await watch.next());
   expect(past.length).toBeGreaterThan(2);
@@ -77,10 +77,10 @@ test('a watch that was cut goes on where it was, without a gap and without a rep
   expect(seen.length).toBeGreaterThan(0);
   cut.abort();
   await networks.advance({ duration: toDuration(2_000) });
-  const again = stepReader(networks.watchNetwork({ next: response.next }));
-  expect((await again.next()).item).toEqual({ $case: 'subscribed', value: { restarted: false, virtualTime: true } });
+  const again = stepReader(networks.watchNetwork({ resumeToken: response.resumeToken }));
+  expect((await again.next()).event).toEqual({ $case: 'subscribed', value: { logReset: false, virtualTime: true } });
   const after = await collect(again, 5);
-  expect(after[0]?.number).toBe((seen.at(-1)?.number ?? 0n) + 1n);
+  expect(after[0]?.offset).toBe((seen.at(-1)?.offset ?? 0n) + 1n);
 });
 
 test('packets and traces are filtered by node and by kind', async () => {
@@ -100,28 +100,32 @@ test('packets and traces are filtered by node and by kind', async () => {
   await networks.advance({ duration: toDuration(3_000) });
   const seen = await collect(packets, 4);
   expect(
-    seen.every(({ node: from, what }) => what?.$case === 'packet' && [from, what.value.receiver].includes('n3')),
+    seen.every(
+      ({ node: from, payload }) => payload?.$case === 'packet' && [from, payload.value.receiver].includes('n3'),
+    ),
   ).toBe(true);
-  expect(seen.map(({ what }) => what?.$case === 'packet' && what.value.delay)).toEqual(seen.map(() => toDuration(25)));
+  expect(seen.map(({ payload }) => payload?.$case === 'packet' && payload.value.delay)).toEqual(
+    seen.map(() => toDuration(25)),
+  );
   const [trace] = await collect(traces, 1);
   expect(trace).toMatchObject({
     node: 'n2',
-    what: { $case: 'trace', value: { kind: EventKind.EVENT_KIND_RUMOR, text: 'traced', accepted: true } },
+    payload: { $case: 'trace', value: { kind: EventKind.EVENT_KIND_RUMOR, text: 'traced', accepted: true } },
   });
 });
 
 test('who reads too slowly is told how many events it missed, and a position that is gone is out of range', async () => {
   const { networks } = await startTestNetwork('complete', 60);
   const all = stepReader(networks.watchNetwork({}));
-  const { next } = await all.next();
+  const { resumeToken } = await all.next();
   await networks.advance({ duration: toDuration(1_200_000) });
-  const gone = stepReader(networks.watchNetwork({ next }));
-  const { reason, facts } = await callError(gone.next());
-  expect([reason, Number(facts['oldest']) > 0]).toEqual(['POSITION_GONE', true]);
+  const gone = stepReader(networks.watchNetwork({ resumeToken }));
+  const { reason, metadata } = await callError(gone.next());
+  expect([reason, Number(metadata['oldestOffset']) > 0]).toEqual(['RESUME_TOKEN_EXPIRED', true]);
   const items: string[] = [];
-  for (let item = (await all.next()).item; items.at(-1) !== 'missed'; item = (await all.next()).item)
+  for (let item = (await all.next()).event; items.at(-1) !== 'missedEventCount'; item = (await all.next()).event)
     items.push(item?.$case ?? '');
-  expect(items.at(-1)).toBe('missed');
+  expect(items.at(-1)).toBe('missedEventCount');
 });
 
 test('sums per interval stand for events in a network too large to read', async () => {
@@ -131,23 +135,23 @@ test('sums per interval stand for events in a network too large to read', async 
   await node('n1').sendMessage({ text: 'counted' });
   await networks.crashNodes({ nodes: { names: ['n200'] } });
   await networks.advance({ duration: toDuration(3_000) });
-  const sums = [await watch.next(), await watch.next()].map(({ item }) =>
-    item?.$case === 'aggregate' ? item.value : undefined,
+  const sums = [await watch.next(), await watch.next()].map(({ event }) =>
+    event?.$case === 'aggregate' ? event.value : undefined,
   );
   expect(sums[0]).toMatchObject({
-    begin: toDuration(0),
-    end: toDuration(1_000),
-    published: 1n,
-    changes: 1n,
-    nodesUp: 199,
-    lost: 0n,
+    startTime: toDuration(0),
+    endTime: toDuration(1_000),
+    publishedCount: 1n,
+    changeCount: 1n,
+    upNodeCount: 199,
+    lostPacketCount: 0n,
   });
   const withRumors =
     sums[0]?.packets
       .filter(({ kind }) => kind === 'rumor' || kind === 'bundle')
-      .map(({ packets }) => Number(packets)) ?? [];
+      .map(({ packetCount }) => Number(packetCount)) ?? [];
   expect(withRumors.reduce((sum, packets) => sum + packets, 0)).toBeGreaterThan(198);
-  expect(sums[1]).toMatchObject({ begin: toDuration(1_000), end: toDuration(2_000), published: 0n });
+  expect(sums[1]).toMatchObject({ startTime: toDuration(1_000), endTime: toDuration(2_000), publishedCount: 0n });
 });
 
 test('a watch ends with CLOSED when its network is deleted', async () => {

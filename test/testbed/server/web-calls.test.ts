@@ -137,7 +137,7 @@ const VALUES: Readonly<Record<string, JsonValue>> = {
   nodes: { names: ['n2'] },
   links: [{ a: 'n1', b: 'n2' }],
   topology: { name: 'ring', nodes: 3 },
-  vector: { nodes: { names: ['n3'] }, origins: [{ origin: 'n1', lastId: 1 }] },
+  vector: { nodes: { names: ['n3'] }, versionVector: [{ origin: 'n1', lastId: 1 }] },
 };
 
 function requestOf({ input }: DescMethod): JsonObject {
@@ -175,10 +175,10 @@ async function callAll(server: TestServer, caller: keyof typeof CALLERS): Promis
 /** Without what differs between two runs: random ids, seeds and the time of day. */
 function withoutChance(outcome: CallOutcome): CallOutcome {
   const text = JSON.stringify(outcome, (key, value: unknown) =>
-    ['createTime', 'seed', 'numbering'].includes(key) ? 'any' : value,
+    ['createTime', 'seed', 'epoch'].includes(key) ? 'any' : value,
   );
   return JSON.parse(
-    text.replaceAll(/[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}|(?<="next":"[\w~]{12})[\w~]{5}/g, 'any'),
+    text.replaceAll(/[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}|(?<="resumeToken":"[\w~]{12})[\w~]{5}/g, 'any'),
   ) as CallOutcome;
 }
 

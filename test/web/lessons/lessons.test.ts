@@ -32,7 +32,7 @@ class LessonPlayer {
   readonly texts = signal<KnownTexts | undefined>(undefined);
   readonly story: Story;
   readonly name: string;
-  private next = '';
+  private resumeToken = '';
 
   private constructor(
     readonly api: Api,
@@ -72,9 +72,13 @@ class LessonPlayer {
     const { api, name: network, model } = this;
     await api.networks.advance({ network, duration: toDuration(ms) });
     const present = await api.networks.getNetwork({ network });
-    for await (const { item, next } of api.networks.watchNetwork({ network, next: this.next, beginning: true })) {
-      this.next = next;
-      if (item.case !== 'events') continue;
+    for await (const { event: item, resumeToken } of api.networks.watchNetwork({
+      network,
+      resumeToken: this.resumeToken,
+      fromBeginning: true,
+    })) {
+      this.resumeToken = resumeToken;
+      if (item.case !== 'batch') continue;
       for (const event of item.value.events) model.add(event);
       if (item.value.events.length === 0) break;
     }

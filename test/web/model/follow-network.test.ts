@@ -46,9 +46,9 @@ export class FakeNetwork {
   constructor(readonly incarnation: string) {}
 
   /** Lets something happen. */
-  add(node: string, what: Event['what']): void {
+  add(node: string, what: Event['payload']): void {
     const position = this.events.length;
-    this.events.push({ number: BigInt(position + 1), time: toDuration(position), node, what: what as never });
+    this.events.push({ offset: BigInt(position + 1), time: toDuration(position), node, payload: what as never });
   }
 }
 
@@ -84,8 +84,8 @@ export class FakeServer {
           name: 'net',
           speed: 1,
           time: toDuration(events.length),
-          nodes: nodes.length,
-          links: BigInt(links.length),
+          nodeCount: nodes.length,
+          linkCount: BigInt(links.length),
         };
         return { network: about, nodes: nodes.slice(0, LISTED), links: links.slice(0, LISTED) };
       },
@@ -102,7 +102,7 @@ export class FakeServer {
       }),
       listRumors: async () => (await this.find(), {}),
       listFaults: async () => (await this.find(), {}),
-      watchNetwork: ({ next }) => this.watch(next),
+      watchNetwork: ({ resumeToken }) => this.watch(resumeToken),
     };
   }
 
@@ -110,22 +110,22 @@ export class FakeServer {
     this.watches++;
     const network = await this.find();
     const [start, incarnation] = after.split(' of ');
-    const restarted = after !== '' && incarnation !== network.incarnation;
-    let position = after === '' || restarted ? network.oldest : Number(start);
+    const logReset = after !== '' && incarnation !== network.incarnation;
+    let position = after === '' || logReset ? network.oldest : Number(start);
     if (position < network.oldest) throw new ConnectError('no longer kept', Code.OutOfRange);
-    const respond = (item: Response['item']): Response => ({
-      item: item as never,
-      next: `${position} of ${network.incarnation}`,
+    const respond = (item: Response['event']): Response => ({
+      event: item as never,
+      resumeToken: `${position} of ${network.incarnation}`,
     });
-    yield respond({ case: 'subscribed', value: { restarted } });
+    yield respond({ case: 'subscribed', value: { logReset } });
     let isInPast = true;
     while ((await this.find()) === network) {
       const missed = network.oldest - position;
       if (missed > 0) position = network.oldest;
-      if (missed > 0) yield respond({ case: 'missed', value: BigInt(missed) });
+      if (missed > 0) yield respond({ case: 'missedEventCount', value: BigInt(missed) });
       const events = network.events.slice(position, position + BATCH);
       position += events.length;
-      if (events.length > 0 || isInPast) yield respond({ case: 'events', value: { events } });
+      if (events.length > 0 || isInPast) yield respond({ case: 'batch', value: { events } });
       else await this.changed;
       isInPast &&= events.length > 0;
     }

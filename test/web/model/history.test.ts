@@ -18,15 +18,19 @@ import {
 
 const NODES = 4;
 const NEXT: Readonly<Record<NodeState, Readonly<Partial<Record<NodeChange, NodeState>>>>> = {
-  gone: { added: 'up' },
-  up: { paused: 'paused', crashed: 'down', removed: 'gone' },
-  paused: { resumed: 'up', crashed: 'down', removed: 'gone' },
-  down: { restarted: 'up', reborn: 'up', removed: 'gone' },
+  removed: { added: 'up' },
+  up: { paused: 'paused', crashed: 'down', removed: 'removed' },
+  paused: { resumed: 'up', crashed: 'down', removed: 'removed' },
+  down: { restarted: 'up', 'restarted-without-state': 'up', removed: 'removed' },
 };
 
 /** A network that only goes forward: the plain meaning of each change. */
 class Replay {
-  private shape = { states: Array<NodeState>(NODES).fill('gone'), links: new Set<string>(), faults: new Set<string>() };
+  private shape = {
+    states: Array<NodeState>(NODES).fill('removed'),
+    links: new Set<string>(),
+    faults: new Set<string>(),
+  };
 
   copy(): Shape {
     return structuredClone(this.shape);
@@ -80,7 +84,7 @@ function expectShapes(history: ChangeHistory, { shapes }: Run, except: (index: n
   for (const [index, { states, links, faults }] of shapes.entries()) {
     if (except(index)) continue;
     const shown = history.at(index * 10 - 5);
-    expect({ ...shown, states: Array.from({ length: NODES }, (_, node) => shown.states[node] ?? 'gone') }).toEqual({
+    expect({ ...shown, states: Array.from({ length: NODES }, (_, node) => shown.states[node] ?? 'removed') }).toEqual({
       states,
       links,
       faults,

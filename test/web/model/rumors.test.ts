@@ -50,15 +50,15 @@ describe('how far a rumor has come', () => {
     const happened = [
       { case: 'accepted' as const, value: { origin: 'A', id: 1 } },
       { case: 'change' as const, value: NodeChange.CRASHED },
-      { case: 'change' as const, value: NodeChange.REBORN },
+      { case: 'change' as const, value: NodeChange.RESTARTED_WITHOUT_STATE },
     ];
-    for (const what of happened) model.add(create(NetworkEventSchema, { node: 'A', what }));
+    for (const payload of happened) model.add(create(NetworkEventSchema, { node: 'A', payload }));
     expect(model.rumors.newest.map((rumor) => rumor.isHeldBy(0))).toEqual([false]);
   });
 
   test('is what the server counted where arrivals are not known', () => {
     const [rumors, nodes] = [new RumorRecords(), new NodeTable()];
-    const rumor = rumors.setSummary(toSummary('A', 1, { holders: 7 }), nodes);
+    const rumor = rumors.setSummary(toSummary('A', 1, { replicaCount: 7 }), nodes);
     rumors.accept(rumor, 1, 500, 0);
     expect(rumor.countHolders(UP)).toBe(7);
     expect(rumors.hasUnread).toBe(true);
@@ -91,7 +91,7 @@ describe('the rumors of a network', () => {
   });
 });
 
-function toSummary(origin: string, id: number, more: { readonly holders?: number; readonly text?: string }) {
+function toSummary(origin: string, id: number, more: { readonly replicaCount?: number; readonly text?: string }) {
   return create(NetworkRumorSchema, { origin, id, node: origin, ...more });
 }
 

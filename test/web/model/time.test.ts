@@ -124,7 +124,7 @@ function played(): NetworkModel {
   const nodes = Array.from({ length: 8 }, (_, node) => model.nodes.intern(`n${node}`));
   model.rumors.accept({ origin: 'A', id: 1 }, 0, 100, -1);
   for (const node of nodes) model.changes.add({ kind: 'node', at: 200 + node, node, change: 'crashed' });
-  model.changes.add({ kind: 'node', at: 400, node: 0, change: 'reborn' });
+  model.changes.add({ kind: 'node', at: 400, node: 0, change: 'restarted-without-state' });
   model.rumors.accept({ origin: 'A', id: 2 }, 0, 1_000, -1);
   return model;
 }

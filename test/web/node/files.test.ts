@@ -29,11 +29,11 @@ import {
 } from '../../../src/web/node/files.js';
 
 describe('the files of a node', () => {
-  function file(name: string, chunksHeld: number, chunkCount: number): ApiFile {
+  function file(name: string, storedChunkCount: number, chunkCount: number): ApiFile {
     return create(NodeFileSchema, {
       name,
       metahash: `hash of ${name}`,
-      chunksHeld: BigInt(chunksHeld),
+      storedChunkCount: BigInt(storedChunkCount),
       chunkCount: BigInt(chunkCount),
     });
   }

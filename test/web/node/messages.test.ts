@@ -31,7 +31,7 @@ export class FakeLog {
     const added = create(NodeMessageSchema, {
       kind: MessageKind.RUMOR,
       text: `text ${position}`,
-      number: BigInt(position + 1),
+      offset: BigInt(position + 1),
       ...message,
     });
     this.messages.push(added);
@@ -61,8 +61,8 @@ export class FakeLog {
     return Promise.resolve(
       create(ListMessagesResponseSchema, {
         messages: page.toReversed(),
-        nextPageToken: page.length < wanted.length ? String(Number(page[0]?.number) - 1) : '',
-        next: String(end),
+        nextPageToken: page.length < wanted.length ? String(Number(page[0]?.offset) - 1) : '',
+        resumeToken: String(end),
       }),
     );
   };
@@ -77,7 +77,7 @@ describe('a conversation', () => {
   }
 
   function message(position: number, origin = 'bob'): NodeMessage {
-    return create(NodeMessageSchema, { number: BigInt(position + 1), origin, text: `text ${position}` });
+    return create(NodeMessageSchema, { offset: BigInt(position + 1), origin, text: `text ${position}` });
   }
 
   test('the last messages are read first, then earlier ones to the beginning', async () => {
@@ -262,19 +262,19 @@ describe('a page that follows a node', () => {
     }
 
     async *watchRumors(
-      request: { readonly next: string },
+      request: { readonly resumeToken: string },
       { signal: stop }: { readonly signal: AbortSignal },
     ): AsyncGenerator<WatchRumorsResponse> {
-      let next = Number(request.next);
+      let next = Number(request.resumeToken);
       this.starts.push(next);
       this.open++;
       const respond = (event: EventInit): WatchRumorsResponse =>
-        create(WatchRumorsResponseSchema, { event, next: String(next) });
+        create(WatchRumorsResponseSchema, { event, resumeToken: String(next) });
       try {
         for (const step of this.calls.shift() ?? ['hang']) {
           if (step instanceof Error) throw step;
           if (step === 'progress') yield respond({ case: 'progress', value: {} });
-          else if (step === 'restarted') yield respond({ case: 'subscribed', value: { restarted: true } });
+          else if (step === 'restarted') yield respond({ case: 'subscribed', value: { logReset: true } });
           else if (step === 'hang')
             await new Promise((_, reject) =>
               stop.addEventListener('abort', () => reject(new ConnectError('', Code.Canceled))),
@@ -283,7 +283,7 @@ describe('a page that follows a node', () => {
             for (let added = 0; added < step.count; added++) this.add({ origin: 'bob' });
             const messages = this.messages.slice(next);
             next = this.messages.length;
-            yield respond({ case: 'messages', value: { messages } });
+            yield respond({ case: 'batch', value: { messages } });
           }
         }
       } finally {

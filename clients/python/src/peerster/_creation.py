@@ -48,7 +48,7 @@ class NetworkOptions(TypedDict, total=False):
     strategy: str | None
     delay: Seconds | None
     loss: float
-    keep_lines: int
+    max_output_lines: int
     external: ExternalProgramOrDirectory | None
     interface: ProgramInterface | None
     attach: str | os.PathLike[str] | None
@@ -68,7 +68,7 @@ def creation(
     strategy: str | None,
     delay: Seconds | None,
     loss: float,
-    keep_lines: int,
+    max_output_lines: int,
     external: ExternalProgramOrDirectory | None,
     interface: ProgramInterface | None,
     storage: bool,
@@ -77,9 +77,9 @@ def creation(
     if engine not in ENGINES:
         raise ValueError(f'engine is "{engine}"; it must be one of {", ".join(filter(None, ENGINES))}')
     program = _program(external, interface)
-    request = pb.CreateNetworkRequest(engine=ENGINES[engine], seed=seed, keep_lines=keep_lines, program=program, strategy=strategy or "", storage=storage)
+    request = pb.CreateNetworkRequest(engine=ENGINES[engine], seed=seed, max_output_lines=max_output_lines, program=program, strategy=strategy or "", storage=storage)
     if file is not None:
-        request.file = Path(file).read_text(encoding="utf-8")
+        request.network_file = Path(file).read_text(encoding="utf-8")
         for path in files:
             request.files[path] = (Path(file).parent / path).read_bytes()
         return request

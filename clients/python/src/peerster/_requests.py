@@ -19,11 +19,11 @@ def duration(time: Seconds) -> Duration:
     return result
 
 
-def vector(last_ids: Mapping[str, int]) -> list[pb.OriginStatus]:
-    return [pb.OriginStatus(origin=origin, last_id=last_id) for origin, last_id in last_ids.items()]
+def vector(last_ids: Mapping[str, int]) -> list[pb.VersionVectorEntry]:
+    return [pb.VersionVectorEntry(origin=origin, last_id=last_id) for origin, last_id in last_ids.items()]
 
 
-def last_ids(origins: Iterable[pb.OriginStatus]) -> dict[str, int]:
+def last_ids(origins: Iterable[pb.VersionVectorEntry]) -> dict[str, int]:
     return {each.origin: each.last_id for each in origins}
 
 

@@ -7,7 +7,7 @@ from collections.abc import Iterable
 from peerster.v1 import node_pb2 as pb
 
 Start = str
-"""Where a watch begins: ``now``, ``beginning`` (with the oldest message kept), or after a message, by the ``next`` of that or of what ``send`` returned."""
+"""Where a watch begins: ``now``, ``beginning`` (with the oldest message kept), or after a message, by the ``resume_token`` of that or of what ``send`` returned."""
 
 FIRST_PAUSE = 0.01
 LONGEST_PAUSE = 1.0
@@ -18,9 +18,9 @@ class Resume:
 
     def __init__(self, start: Start, message_filter: pb.MessageFilter | None) -> None:
         if not start:
-            raise ValueError('start is empty: give "now", "beginning", or the next of a message')
+            raise ValueError('start is empty: give "now", "beginning", or the resume_token of a message')
         after = "" if start in ("now", "beginning") else start
-        self.request = pb.WatchRumorsRequest(next=after, beginning=start == "beginning", filter=message_filter)
+        self.request = pb.WatchRumorsRequest(resume_token=after, from_beginning=start == "beginning", filter=message_filter)
         """To subscribe, at first or again."""
         self.subscribed = False
         self.pause = FIRST_PAUSE
@@ -29,19 +29,19 @@ class Resume:
     @property
     def needs_vector(self) -> bool:
         """Whoever begins now has "seen" what the node held before: a restarted node will tell it all again."""
-        return not (self.subscribed or self.request.beginning or self.request.next)
+        return not (self.subscribed or self.request.from_beginning or self.request.resume_token)
 
-    def begin(self, restarted: bool, vector: Iterable[pb.OriginStatus]) -> None:
+    def begin(self, log_reset: bool, vector: Iterable[pb.VersionVectorEntry]) -> None:
         """The subscription stands."""
-        if restarted:
+        if log_reset:
             self._seen.restart()
         self._seen.before(vector)
         self.subscribed = True
 
     def read(self, response: pb.WatchRumorsResponse) -> list[pb.NodeMessage]:
         """The messages of a response that are new, after having noted where to resume."""
-        fresh = [message for message in response.messages.messages if self._seen.add(message)]
-        self.request.next = response.next
+        fresh = [message for message in response.batch.messages if self._seen.add(message)]
+        self.request.resume_token = response.resume_token
         if fresh:
             self.pause = FIRST_PAUSE
         return fresh
@@ -53,7 +53,7 @@ class Resume:
 
 
 _Key = tuple[str, int, str]
-"""A node, and a numbering of an origin: in the stream of all nodes each of them has a vector of its own, and so has each numbering."""
+"""A node, and an epoch of an origin: in the stream of all nodes each of them has a vector of its own, and so has each epoch."""
 
 
 class Seen:
@@ -67,29 +67,29 @@ class Seen:
         self._highest: dict[_Key, int] = {}
         self._earlier: dict[_Key, int] = {}
         self._first: dict[_Key, pb.NodeMessage] = {}
-        self._numberings: dict[str, int] = {}
+        self._epochs: dict[str, int] = {}
         """That of each origin when the watch began: those before it are old."""
 
     def restart(self) -> None:
         """Another log begins."""
         self._earlier = dict(self._highest)
 
-    def before(self, origins: Iterable[pb.OriginStatus]) -> None:
+    def before(self, origins: Iterable[pb.VersionVectorEntry]) -> None:
         """Counts as seen whatever a vector holds."""
         for each in origins:
-            self._numberings[each.origin] = each.numbering
-            self._note(("", each.numbering, each.origin), each.last_id)
+            self._epochs[each.origin] = each.epoch
+            self._note(("", each.epoch, each.origin), each.last_id)
 
     def add(self, message: pb.NodeMessage) -> bool:
         """Notes a message. Whether it is new."""
         if message.kind != pb.MESSAGE_KIND_RUMOR:
             return True
-        key = (message.node, message.numbering, message.origin)
+        key = (message.node, message.epoch, message.origin)
         # What was published on the node itself after its restart is new, even where it could not know that the id was taken.
         is_own = message.received_from == ""
         if not is_own:
             self._note_first(key, message)
-        is_old = message.numbering < self._numberings.get(message.origin, 0)
+        is_old = message.epoch < self._epochs.get(message.origin, 0)
         is_new = is_own or (not is_old and message.id > self._earlier.get(key, 0))
         self._note(key, message.id)
         return is_new

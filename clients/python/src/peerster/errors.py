@@ -28,15 +28,15 @@ class PeersterError(Exception):
 
     ``code`` is the canonical gRPC code, ``reason`` the node's own (``TEXT_TOO_LONG``, ``UNKNOWN_NODE``, …; docs/api.md has the list;
     ``INVALID_CREDENTIALS`` where the certificates or the token of this client cannot be used, ``UNTRUSTED_SERVER`` where they do not vouch for
-    who answers; empty where no node answered), ``facts`` what a program may want to know, such as ``missing`` of ``TIMED_OUT``.
+    who answers; empty where no node answered), ``metadata`` what a program may want to know, such as ``missing`` of ``TIMED_OUT``.
     """
 
-    def __init__(self, code: grpc.StatusCode, message: str, reason: str = "", facts: Mapping[str, str] | None = None) -> None:
+    def __init__(self, code: grpc.StatusCode, message: str, reason: str = "", metadata: Mapping[str, str] | None = None) -> None:
         super().__init__(f"{reason or code.name}: {message}")
         self.code = code
         self.message = message
         self.reason = reason
-        self.facts = dict(facts or {})
+        self.metadata = dict(metadata or {})
 
     @property
     def is_cut(self) -> bool:
@@ -50,7 +50,7 @@ class PeersterError(Exception):
 
 
 _OF_NODES = frozenset(
-    {"TIMED_OUT", "PROGRAM_FAILED", "CLOSED", "NO_ROUTE", "NO_SOURCE", "SOURCES_SILENT", "CORRUPT_FILE"}
+    {"TIMED_OUT", "PROGRAM_FAILED", "CLOSED", "NO_ROUTE", "NO_SOURCE", "SOURCES_UNRESPONSIVE", "CORRUPT_FILE"}
 )
 _CUTS = frozenset(
     {grpc.StatusCode.UNAVAILABLE, grpc.StatusCode.UNKNOWN, grpc.StatusCode.INTERNAL, grpc.StatusCode.CANCELLED}
@@ -82,7 +82,7 @@ def timed_out(limit: Limit) -> PeersterError:
 
 _READING = ("Get", "List", "Watch", "Await", "Explain")
 """How the names of methods begin that change nothing."""
-_ADDING = frozenset({"CreateNetwork", "AddNodes", "AddFaults", "PlayTimeline", "Advance", "RunUntil"})
+_ADDING = frozenset({"CreateNetwork", "AddNodes", "AddFaults", "RunTimeline", "Advance", "RunUntil"})
 """They do more where they are repeated. All others leave as it is what is so already."""
 
 

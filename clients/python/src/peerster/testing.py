@@ -44,10 +44,10 @@ def _of_network(network: Network) -> list[tuple[str, str]]:
     shown = told.nodes[:_NODES]
     printed = [(f"{title}, last lines of {each.name}", _lines_of(network, each.name)) for each in shown]
     lines = [(heading, text) for heading, text in printed if text]
-    left_out = told.network.nodes - len(shown)
+    left_out = told.network.node_count - len(shown)
     more = [(f"{title}, last lines", f"those of {left_out} more nodes are left out")] if left_out > 0 else []
     explanation = network.explain()
-    missing = [] if explanation.converged else [(f"{title}, what is missing", explanation.text)]
+    missing = [] if explanation.converged else [(f"{title}, what is missing", explanation.description)]
     return [*_of_program(network, network.address), *lines, *more, *missing]
 
 

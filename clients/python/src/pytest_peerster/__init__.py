@@ -93,7 +93,7 @@ def _peerster_network_options(pytestconfig: pytest.Config, tmp_path_factory: pyt
         return {
             "engine": None if given.get("external") else pytestconfig.getoption("--peerster-engine"),
             "seed": seed,
-            "keep_lines": KEPT_LINES,
+            "max_output_lines": KEPT_LINES,
             "directory": tmp_path_factory.mktemp("peerster"),
             "program_path": pytestconfig.getoption("--peerster-program"),
             **given,

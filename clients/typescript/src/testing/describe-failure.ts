@@ -28,8 +28,8 @@ async function describeNetwork(network: Network): Promise<string> {
     const lines = await network.lines(name, SHOWN.lines, { notable: true, ...until }).catch(() => []); // perhaps none are kept
     parts.push(...printed(name, lines));
   }
-  const { converged, text } = await network.explain(undefined, until);
-  if (!converged) parts.push('what is missing:', `  ${text.replaceAll('\n', '\n  ')}`);
+  const { converged, description } = await network.explain(undefined, until);
+  if (!converged) parts.push('what is missing:', `  ${description.replaceAll('\n', '\n  ')}`);
   const engine = NetworkEngine[summary?.engine ?? 0];
   return [...parts, `the same network again: engine: NetworkEngine.${engine}, seed: ${summary?.seed}n`].join('\n');
 }

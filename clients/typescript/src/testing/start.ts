@@ -83,7 +83,7 @@ export async function startNetwork(
   const program = new Program(['network', 'serve', '--port', '0', '--ready', ...secured, ...programs]);
   const ready = await program.ready();
   const server = await connectTo(program, ready['address'] as string, ready);
-  return Object.assign(await Network.create(server, { keepLines: SHOWN.lines, ...request }), { program });
+  return Object.assign(await Network.create(server, { maxOutputLines: SHOWN.lines, ...request }), { program });
 }
 
 /** A connection whose end is that of the program, too. */

@@ -63,12 +63,12 @@ export async function callServer(
 
 /** Without a reason the error comes from a server that does not know the method. */
 function describeFailure(error: CallError, { address }: NetworkClientFlags): string {
-  const { code, details, reason, facts } = error;
+  const { code, details, reason, metadata } = error;
   if (isUnanswered(error))
     return `no network is served at ${address}; start a server with peerster network serve, or say where it is with --address`;
   if (code === Status.UNIMPLEMENTED && reason === '')
     return `there is a node at ${address}, and no server of networks; start one with peerster network serve, or say where it is with --address`;
-  return (facts['commandLine'] ?? details) || Status[code];
+  return (metadata['commandLine'] ?? details) || Status[code];
 }
 
 function formatMs(time: Duration | undefined): string {
@@ -130,8 +130,8 @@ export async function create(
   for (const note of answer.notes) io.err(`note: ${note}\n`);
   const created = answer.network as api.Network;
   const facts = [
-    formatCount(created.nodes, 'node'),
-    formatCount(Number(created.links), 'link'),
+    formatCount(created.nodeCount, 'node'),
+    formatCount(Number(created.linkCount), 'link'),
     toWord(api.NetworkEngine, created.engine),
   ];
   return [api.Network.toJSON(created), `${created.name}: ${facts.join(', ')}, seed ${created.seed}`];
@@ -141,7 +141,7 @@ export async function create(
 async function readShape(file: string, io: Io): Promise<Pick<api.CreateNetworkRequest, 'shape' | 'files'>> {
   const source = await readNetworkText(file, io);
   await parseScenario(source, [], io);
-  return { shape: { $case: 'file', value: source.text }, files: Object.fromEntries(source.sources.slice(1)) };
+  return { shape: { $case: 'networkFile', value: source.text }, files: Object.fromEntries(source.sources.slice(1)) };
 }
 
 /** Deletes a network, or cancels one that is being set up. */
@@ -194,26 +194,26 @@ export async function runUntil(
 ): Promise<void> {
   const condition = readCondition(words, flags.at);
   const limit = toDuration(parseMs(flags.timeout, '--timeout'));
-  const answer = await networks.runUntil({ network, condition, limit }, { signal: io.stopSignal() });
+  const answer = await networks.runUntil({ network, condition, timeout: limit }, { signal: io.stopSignal() });
   if (flags.json) io.out(formatJsonLine(api.RunUntilResponse.toJSON(answer)));
   else if (answer.conditionMet) io.out(`holds, at ${formatMs(answer.time)} of the network's time\n`);
   if (answer.conditionMet) return;
-  const { text, totalMissing } = await networks.explain({ network });
+  const { description, missingCount } = await networks.explain({ network });
   // The rumor of the condition may be one that was never published.
-  const isUnpublished = condition.$case === 'vector' && totalMissing === 0n;
+  const isUnpublished = condition.$case === 'delivered' && missingCount === 0n;
   throw new ExplainedError(
     `the condition does not hold within ${flags.timeout}`,
-    isUnpublished ? `no node holds rumor ${words[2]} of ${words[1]}` : text,
+    isUnpublished ? `no node holds rumor ${words[2]} of ${words[1]}` : description,
   );
 }
 
 type Condition =
   | { readonly $case: 'converged'; readonly value: object }
   | {
-      readonly $case: 'vector';
+      readonly $case: 'delivered';
       readonly value: {
         readonly nodes?: api.DeepPartial<api.NodeSelection>;
-        readonly origins: { readonly origin: string; readonly lastId: number }[];
+        readonly versionVector: { readonly origin: string; readonly lastId: number }[];
       };
     };
 
@@ -224,7 +224,7 @@ function readCondition([kind, origin, id = '']: readonly string[], at: string | 
       'give a condition: run-until converged, or run-until rumor ORIGIN NUMBER, as run-until rumor alice 1',
     );
   const nodes = at === undefined ? {} : { nodes: named(at.split(',')) };
-  return { $case: 'vector', value: { ...nodes, origins: [{ origin, lastId: Number(id) }] } };
+  return { $case: 'delivered', value: { ...nodes, versionVector: [{ origin, lastId: Number(id) }] } };
 }
 
 /** How long a fault lasts, and its name. */
@@ -304,10 +304,10 @@ export async function list({ networks, flags, io }: Context): Promise<void> {
   const rows = all.map((each) => [
     each.name,
     toWord(api.NetworkEngine, each.engine),
-    `${formatNumber(each.nodesUp)} of ${formatNumber(each.nodes)} up`,
-    formatNumber(Number(each.links)),
+    `${formatNumber(each.upNodeCount)} of ${formatNumber(each.nodeCount)} up`,
+    formatNumber(Number(each.linkCount)),
     formatMs(each.time),
-    String(each.faults),
+    String(each.activeFaultCount),
     String(each.seed),
   ]);
   const hint = 'no networks yet; create one with peerster network create --topology ring --nodes 10';
@@ -327,9 +327,9 @@ export async function get({ networks, network, flags, io }: Context<{ readonly n
   const summary = answer.network as api.Network;
   const lines = [
     `${summary.name}: ${toWord(api.NetworkEngine, summary.engine)}, strategy ${summary.strategy}, seed ${summary.seed}, ${formatMs(summary.time)} old${formatSpeed(summary.speed)}`,
-    `${formatNumber(summary.nodesUp)} of ${formatCount(summary.nodes, 'node')} up, ${formatCount(Number(summary.links), 'link')}, ${formatCount(summary.planned, 'command')} planned`,
+    `${formatNumber(summary.upNodeCount)} of ${formatCount(summary.nodeCount, 'node')} up, ${formatCount(Number(summary.linkCount), 'link')}, ${formatCount(summary.scheduledActionCount, 'command')} planned`,
     ...(summary.failure === '' ? [] : [`failed: ${summary.failure}`]),
-    ...answer.faults.map((fault) => `fault ${fault.id}: ${fault.text}`),
+    ...answer.faults.map((fault) => `fault ${fault.id}: ${fault.description}`),
   ];
   return [api.GetNetworkResponse.toJSON(answer), lines.join('\n')];
 }
@@ -341,10 +341,10 @@ async function listNodes({ networks, network, flags, io }: Context): Promise<und
     else all.push(...answer.nodes);
   }
   if (flags.json) return;
-  const rows = all.map(({ name, state, links, gossipAddress, uiAddress }) => [
+  const rows = all.map(({ name, state, linkCount, gossipAddress, uiAddress }) => [
     name,
     toWord(api.NodeState, state),
-    String(links),
+    String(linkCount),
     gossipAddress || '-',
     uiAddress || '-',
   ]);
@@ -363,7 +363,7 @@ export async function explain({ networks, network }: Context, words: readonly st
     throw new UsageError('give ORIGIN NUMBER NODE, as explain alice 1 n7, or nothing for the whole network');
   const rumor = words.length === 0 ? undefined : { origin, id: Number(id), node };
   const answer = await networks.explain({ network, rumor });
-  return [api.ExplainResponse.toJSON(answer), answer.text];
+  return [api.ExplainResponse.toJSON(answer), answer.description];
 }
 
 /** Prints the report of a network. Its JSON is that of `peerster network run --json`. */
@@ -374,15 +374,15 @@ export async function report({ networks, network, flags, io }: Context): Promise
 
 function formatReport(networkReport: api.NetworkReport): string {
   const rows = [
-    ['nodes up', formatNumber(networkReport.nodes), ''],
-    ['rumors', formatNumber(Number(networkReport.rumors)), ''],
+    ['nodes up', formatNumber(networkReport.upNodeCount), ''],
+    ['rumors', formatNumber(Number(networkReport.rumorCount)), ''],
     [
       'deliveries',
-      formatNumber(Number(networkReport.deliveries)),
+      formatNumber(Number(networkReport.deliveryCount)),
       `lower bound ${formatNumber(Number(networkReport.lowerBoundPayloads))}`,
     ],
-    ...networkReport.coverage.map(({ share, time }) => [
-      `time to ${formatPercent(share)}`,
+    ...networkReport.coverage.map(({ fraction, time }) => [
+      `time to ${formatPercent(fraction)}`,
       time === undefined ? 'not yet' : formatMs(time),
       '',
     ]),
@@ -400,12 +400,12 @@ function formatReport(networkReport: api.NetworkReport): string {
       `${formatDecimal(networkReport.bytesWithHeadersPerDelivery)} with headers`,
     ],
     ['redundancy', formatDecimal(networkReport.redundancy), ''],
-    ...networkReport.packets.map(({ kind, packets, bytes }) => [
+    ...networkReport.packets.map(({ kind, packetCount, totalBytes }) => [
       `sent: ${kind}`,
-      formatNumber(Number(packets)),
-      `${formatNumber(Number(bytes))} bytes`,
+      formatNumber(Number(packetCount)),
+      `${formatNumber(Number(totalBytes))} bytes`,
     ]),
-    ['lost', formatNumber(Number(networkReport.lost)), ''],
+    ['lost', formatNumber(Number(networkReport.lostPacketCount)), ''],
   ];
   return formatTable(['', formatMs(networkReport.time), ''], rows);
 }
@@ -413,7 +413,7 @@ function formatReport(networkReport: api.NetworkReport): string {
 interface WatchFlags {
   readonly node?: string;
   readonly kind?: string;
-  readonly fromStart?: boolean;
+  readonly fromBeginning?: boolean;
   readonly aggregate?: string;
 }
 
@@ -421,21 +421,21 @@ const KINDS = ['packet', 'accepted', 'node', 'link', 'fault'];
 
 /** Prints the events of a network, one per line, until Ctrl-C or the end of the network. */
 export async function watch({ networks, network, flags, io }: Context<WatchFlags>): Promise<void> {
-  const { node, kind, fromStart, aggregate, json } = flags;
+  const { node, kind, fromBeginning, aggregate, json } = flags;
   const signal = io.stopSignal();
   const filter = { nodes: node?.split(',') ?? [], kinds: kind?.split(',').map(readKind) ?? [] };
   const stream = networks.watchNetwork(
     {
       network,
       filter,
-      beginning: fromStart === true,
+      fromBeginning: fromBeginning === true,
       ...(aggregate !== undefined && { aggregateInterval: toDuration(parseMs(aggregate, '--aggregate')) }),
     },
     { signal },
   );
   try {
     for await (const response of stream) {
-      if (response.item?.$case === 'subscribed') io.err(`peerster network watch: watching ${flags.address}\n`);
+      if (response.event?.$case === 'subscribed') io.err(`peerster network watch: watching ${flags.address}\n`);
       io.out((json ? formatJson : formatText)(response).join(''));
     }
   } catch (error) {
@@ -448,45 +448,51 @@ function readKind(name: string): api.NetworkEventKind {
   return toEnum(api.NetworkEventKind, name);
 }
 
-function formatJson({ item }: api.WatchNetworkResponse): string[] {
-  if (item?.$case === 'events') return item.value.events.map((event) => formatJsonLine(api.NetworkEvent.toJSON(event)));
+function formatJson({ event: item }: api.WatchNetworkResponse): string[] {
+  if (item?.$case === 'batch') return item.value.events.map((event) => formatJsonLine(api.NetworkEvent.toJSON(event)));
   if (item?.$case === 'aggregate') return [formatJsonLine(api.NetworkAggregate.toJSON(item.value))];
-  return item?.$case === 'missed' ? [formatJsonLine({ missed: String(item.value) })] : [];
+  return item?.$case === 'missedEventCount' ? [formatJsonLine({ missedEventCount: String(item.value) })] : [];
 }
 
-function formatText({ item }: api.WatchNetworkResponse): string[] {
-  if (item?.$case === 'events')
+function formatText({ event: item }: api.WatchNetworkResponse): string[] {
+  if (item?.$case === 'batch')
     return item.value.events.map((event) => `${formatTime(event.time)}  ${formatEvent(event)}\n`);
-  if (item?.$case === 'aggregate') return [`${formatTime(item.value.end)}  ${formatAggregate(item.value)}\n`];
-  return item?.$case === 'missed' ? [`${' '.repeat(11)}  ${item.value} events came too fast\n`] : [];
+  if (item?.$case === 'aggregate') return [`${formatTime(item.value.endTime)}  ${formatAggregate(item.value)}\n`];
+  return item?.$case === 'missedEventCount' ? [`${' '.repeat(11)}  ${item.value} events came too fast\n`] : [];
 }
 
 function formatTime(time: api.NetworkEvent['time']): string {
   return `${formatNumber(Math.round(fromDuration(time)))} ms`.padStart(11);
 }
 
-function formatEvent({ node: name, what }: api.NetworkEvent): string {
+function formatEvent({ node: name, payload }: api.NetworkEvent): string {
   const node = shownName(name);
-  switch (what?.$case) {
+  switch (payload?.$case) {
     case 'packet': {
-      const { receiver, kind, bytes, lost, delay } = what.value;
-      return `${node} → ${shownName(receiver)}  ${kind}, ${bytes} bytes, ${lost ? 'lost' : `${Math.round(fromDuration(delay))} ms`}`;
+      const { receiver, kind, sizeBytes, lost, delay } = payload.value;
+      return `${node} → ${shownName(receiver)}  ${kind}, ${sizeBytes} bytes, ${lost ? 'lost' : `${Math.round(fromDuration(delay))} ms`}`;
     }
     case 'accepted':
-      return `${node} holds rumor ${what.value.id} of ${shownName(what.value.origin)}${what.value.sender === '' ? '' : `, from ${shownName(what.value.sender)}`}`;
+      return `${node} holds rumor ${payload.value.id} of ${shownName(payload.value.origin)}${payload.value.sender === '' ? '' : `, from ${shownName(payload.value.sender)}`}`;
     case 'change':
-      return `${node} ${toWord(api.NodeChange, what.value)}`;
+      return `${node} ${toWord(api.NodeChange, payload.value)}`;
     case 'link':
-      return `${node} and ${shownName(what.value.other)} ${what.value.up ? 'linked' : 'unlinked'}`;
+      return `${node} and ${shownName(payload.value.peer)} ${payload.value.up ? 'linked' : 'unlinked'}`;
     case 'fault':
-      return `fault ${shownName(what.value.id)} ${what.value.inForce ? 'begins' : 'ends'}`;
+      return `fault ${shownName(payload.value.id)} ${payload.value.active ? 'begins' : 'ends'}`;
     case 'trace':
     case undefined:
       return node;
   }
 }
 
-function formatAggregate({ packets, published, deliveries, lost, nodesUp }: api.NetworkAggregate): string {
-  const sent = packets.map(({ kind, packets: count }) => `${formatNumber(Number(count))} ${kind}`).join(', ');
-  return `${sent || 'nothing'} sent, ${formatNumber(Number(lost))} lost, ${published} published, ${formatNumber(Number(deliveries))} deliveries, ${formatNumber(nodesUp)} up`;
+function formatAggregate({
+  packets,
+  publishedCount,
+  deliveryCount,
+  lostPacketCount,
+  upNodeCount,
+}: api.NetworkAggregate): string {
+  const sent = packets.map(({ kind, packetCount: count }) => `${formatNumber(Number(count))} ${kind}`).join(', ');
+  return `${sent || 'nothing'} sent, ${formatNumber(Number(lostPacketCount))} lost, ${publishedCount} published, ${formatNumber(Number(deliveryCount))} deliveries, ${formatNumber(upNodeCount)} up`;
 }

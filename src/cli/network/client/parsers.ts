@@ -98,7 +98,7 @@ const COMMANDS: readonly CommandDefinition[] = [
     options: [
       new Option('--node <nodes>', 'only events at these nodes, as n1,n2'),
       new Option('--kind <kinds>', 'only these kinds: packet, accepted, node, link or fault'),
-      new Option('--from-start', 'start with the oldest event that is kept'),
+      new Option('--from-beginning', 'start with the oldest event that is kept'),
       new Option('--aggregate <duration>', 'sums over intervals of this length in place of events, as 1s'),
     ],
     examples: ['watch --kind accepted,fault', 'watch --aggregate 1s'],

@@ -264,7 +264,11 @@ export async function linkToReplay(
   const { programs, pcap, warmUp } = scenario;
   if (programs.length > 0 || !strategiesOf(scenario).every(isStrategyName) || pcap !== undefined) return undefined;
   const end = toDuration(warmUp + run.report.durationMs);
-  const replay = Replay.fromPartial({ network: toRequest(scenario, files, run), end, digest: run.digest ?? '' });
+  const replay = Replay.fromPartial({
+    network: toRequest(scenario, files, run),
+    endTime: end,
+    digest: run.digest ?? '',
+  });
   const link = `${page}${await encodeReplay(Replay.encode(replay).finish())}`;
   return link.length > LONGEST_LINK ? undefined : link;
 }
@@ -280,7 +284,7 @@ function toRequest(
     engine: NetworkEngine.NETWORK_ENGINE_EMULATED,
     seed: BigInt(seed),
     ...(strategy !== undefined && { strategy }),
-    shape: { $case: 'file', value: decodeText(file) },
+    shape: { $case: 'networkFile', value: decodeText(file) },
     files: Object.fromEntries(named),
     digest: digest !== undefined,
   };

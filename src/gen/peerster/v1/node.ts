@@ -22,20 +22,20 @@ export const protobufFileName = "peerster/v1/node.proto";
  *
  * - INVALID_ARGUMENT: INVALID_TEXT, TEXT_TOO_LONG, INVALID_ADDRESS, INVALID_REQUEST, REQUEST_ID_REUSED, INVALID_FILE
  * - NOT_FOUND: NO_ROUTE (metadata: destination), UNKNOWN_FILE, NO_SOURCE, UNKNOWN_SEARCH
- * - OUT_OF_RANGE: POSITION_GONE (metadata: oldest)
+ * - OUT_OF_RANGE: RESUME_TOKEN_EXPIRED (metadata: oldestOffset)
  * - RESOURCE_EXHAUSTED: TOO_MANY_PEERS, IDS_EXHAUSTED, TOO_MANY_FILES, TOO_MANY_SEARCHES
- * - FAILED_PRECONDITION: UNREADABLE_FILE, WRONG_STATE, TOO_FEW_PEERS (metadata: peers), DISK_FAILED, PROGRAM_FAILED (the node is an external program)
+ * - FAILED_PRECONDITION: UNREADABLE_FILE, INVALID_STATE, TOO_FEW_PEERS (metadata: peerCount), DISK_FAILED, PROGRAM_FAILED (the node is an external program)
  * - ABORTED: FILE_CHANGED, DOWNLOAD_CANCELED
  * - DATA_LOSS: CORRUPT_FILE
- * - DEADLINE_EXCEEDED: TIMED_OUT (metadata: missing, missingOrigins; of SendMessage: copies, id), SOURCES_SILENT
+ * - DEADLINE_EXCEEDED: TIMED_OUT (metadata: missing, missingOriginCount; of SendMessage: replicaCount, id), SOURCES_UNRESPONSIVE
  * - UNIMPLEMENTED: UNSUPPORTED
  * - UNAVAILABLE: CLOSED
- * - UNAUTHENTICATED: UNAUTHENTICATED, and PERMISSION_DENIED: MISSING_SCOPE (metadata: needed, scope), where the node asks for certificates or tokens
- * - UNKNOWN: SAVE_FAILED (the disk of the node's log fails, and the node stops; or it is full, and this is saved once there is room)
+ * - UNAUTHENTICATED: UNAUTHENTICATED, and PERMISSION_DENIED: MISSING_SCOPE (metadata: requiredScope, scope), where the node asks for certificates or tokens
+ * - UNKNOWN: WRITE_FAILED (the disk of the node's log fails, and the node stops; or it is full, and this is saved once there is room)
  * - INTERNAL: INTERNAL, a fault of the node
  *
- * With all of these but INTERNAL, SAVE_FAILED and PROGRAM_FAILED the operation certainly did not happen. One exception: where SendMessage has waited in
- * vain for copies, its text is published unless `copies` is 0. Where no answer came, give SendMessage a request_id and repeat it.
+ * With all of these but INTERNAL, WRITE_FAILED and PROGRAM_FAILED the operation certainly did not happen. One exception: where SendMessage has waited in
+ * vain for copies, its text is published unless `min_replicas` is 0. Where no answer came, give SendMessage a request_id and repeat it.
  *
  * The value UNSPECIFIED of an enumeration means that the field is unset, and nothing else. What is then so, the field says.
  */
@@ -433,28 +433,28 @@ export interface NodeMessage {
     | Timestamp
     | undefined;
   /** Its place in this node's log, from 1. */
-  number: bigint;
+  offset: bigint;
   /** For a private message: whom it is for. */
   destination: string;
-  /** For whoever goes on after this message: `next` of WatchRumors, and `page_token` of ListMessages. */
-  next: string;
+  /** For whoever goes on after this message: `resume_token` of WatchRumors, and `page_token` of ListMessages. */
+  resumeToken: string;
   /** Which node has accepted it, where the call is about all nodes of a network; else empty. */
   node: string;
   /**
-   * In networks of a server: another number where the origin gives out ids again, because no node has kept the earlier texts. Origin, numbering and id are
+   * In networks of a server: another number where the origin gives out ids again, because no node has kept the earlier texts. Origin, epoch and id are
    * those of one text. Not set by a node that is called without a server.
    */
-  numbering?: number | undefined;
+  epoch?: number | undefined;
 }
 
 /** One entry of a vector. */
-export interface OriginStatus {
+export interface VersionVectorEntry {
   /** Name of the node that publishes. */
   origin: string;
   /** All its rumors up to this id are held; 0: not the first one. */
   lastId: number;
-  /** That of the last id, as in NodeMessage. Only GetStatus returns it. */
-  numbering?: number | undefined;
+  /** That of the last id, as in NodeMessage. Only GetVersionVector returns it. */
+  epoch?: number | undefined;
 }
 
 /** Counts of one kind of packet. */
@@ -486,12 +486,12 @@ export interface Counters {
   /** By reason, only reasons that occurred. */
   drops: DropCount[];
   /** Datagrams the socket could not send. */
-  sendErrors: bigint;
+  sendErrorCount: bigint;
   /**
    * Datagrams lost in this machine's UDP receive buffers since the node started, over all its processes; absent where the system
    * does not report them.
    */
-  receiveBufferErrors?: bigint | undefined;
+  receiveBufferErrorCount?: bigint | undefined;
 }
 
 /** A protocol constant. */
@@ -539,9 +539,9 @@ export interface Node {
     | Counters
     | undefined;
   /** After the last message of its log: WatchRumors goes on from here. */
-  next: string;
+  resumeToken: string;
   /** Number of the oldest message that its log still has, or will have. */
-  oldestNumber: bigint;
+  oldestOffset: bigint;
   /** Its log on disk; not set where its messages end with it. */
   storage:
     | NodeStorage
@@ -553,7 +553,7 @@ export interface Node {
 /** The signatures of a node. */
 export interface Signing {
   /** Its public key (Ed25519, 32 bytes) in hex. With a blank and the name behind it, it is a line of the list of keys of other nodes. */
-  key: string;
+  publicKey: string;
   /** Names of the origins that have signed two messages where there can only be one. */
   forkedOrigins: string[];
 }
@@ -563,7 +563,7 @@ export interface NodeStorage {
   /** The node's data directory. */
   dataDirectory: string;
   /** When SendMessage is answered, and when readers see a message. */
-  sync: SyncMode;
+  syncMode: SyncMode;
 }
 
 /** A text to publish. */
@@ -578,7 +578,7 @@ export interface SendMessageRequest {
    */
   requestId: string;
   /** How many nodes are to hold the text before the call returns: this one, and neighbors. 0 and 1: this one alone. Only for rumors. */
-  copies: number;
+  minReplicas: number;
   /** How long to wait for the copies; unset: the call's own deadline. */
   timeout: Duration | undefined;
 }
@@ -590,7 +590,7 @@ export interface SendMessageResponse {
   /** The id it was given; 0 in simple mode and for a private message. */
   id: number;
   /** Give it to WatchRumors to go on after this message. */
-  next: string;
+  resumeToken: string;
 }
 
 /** Which messages a call is about. Empty fields do not restrict. */
@@ -607,7 +607,7 @@ export interface MessageFilter {
 export interface ListMessagesRequest {
   /** Messages at the most: 1 to 1,000; 0 means 100. A page is also cut at about 1 MiB. */
   pageSize: number;
-  /** `next_page_token` of the last response, or any `next`: the page goes on after that message. Empty for the first page. */
+  /** `next_page_token` of the last response, or any `resume_token`: the page goes on after that message. Empty for the first page. */
   pageToken: string;
   /** Which messages. */
   filter:
@@ -619,7 +619,7 @@ export interface ListMessagesRequest {
    * Where nothing follows yet, returns once something does, or empty after this time. It is that of the network: an emulated one runs
    * meanwhile, and no further. Unset: returns at once.
    */
-  wait: Duration | undefined;
+  waitTimeout: Duration | undefined;
 }
 
 /** A page of the log. */
@@ -629,15 +629,15 @@ export interface ListMessagesResponse {
   /** For the next page; empty after the last. */
   nextPageToken: string;
   /** Give it to WatchRumors to go on after what has been read; with `newest_first` after the first message of this page. */
-  next: string;
+  resumeToken: string;
 }
 
 /** A subscription. */
 export interface WatchRumorsRequest {
-  /** Begins after this message: `next` of any earlier response. Empty: with the first message accepted after the subscription. */
-  next: string;
-  /** Without `next`: begins with the oldest message kept. */
-  beginning: boolean;
+  /** Begins after this message: `resume_token` of any earlier response. Empty: with the first message accepted after the subscription. */
+  resumeToken: string;
+  /** Without `resume_token`: begins with the oldest message kept. */
+  fromBeginning: boolean;
   /** Which messages. */
   filter:
     | MessageFilter
@@ -650,7 +650,7 @@ export interface WatchRumorsRequest {
    * Lets the time of an emulated network pass while this watch has nothing to return, a minute at the most after its last message. Without it such a
    * network stands still between calls.
    */
-  runNetwork: boolean;
+  advanceTime: boolean;
 }
 
 /** First `subscribed`; then messages, or a mark of progress. */
@@ -662,28 +662,28 @@ export interface WatchRumorsResponse {
     { $case: "subscribed"; value: Subscribed }
     | //
     /** Messages in log order: one when live, several when catching up. */
-    { $case: "messages"; value: NodeMessages }
+    { $case: "batch"; value: MessageBatch }
     | //
-    /** Nothing new for this subscription up to `next`. */
+    /** Nothing new for this subscription up to `resume_token`. */
     { $case: "progress"; value: WatchProgress }
     | undefined;
   /** Give it back to go on after this response. */
-  next: string;
+  resumeToken: string;
 }
 
 /** The first response of a watch. */
 export interface Subscribed {
-  /** The log is another one than that of `next`, as after a restart without it or from a backup: it is read from its beginning. */
-  restarted: boolean;
+  /** The log is another one than that of `resume_token`, as after a restart without it or from a backup: it is read from its beginning. */
+  logReset: boolean;
   /**
-   * The node is emulated, and its time passes only during calls that wait for something, as ListMessages with `wait`, AwaitRumors, or
-   * WatchRumors with `run_network`.
+   * The node is emulated, and its time passes only during calls that wait for something, as ListMessages with `wait_timeout`, AwaitRumors, or
+   * WatchRumors with `advance_time`.
    */
   virtualTime: boolean;
 }
 
 /** Some messages. */
-export interface NodeMessages {
+export interface MessageBatch {
   /** In log order. */
   messages: NodeMessage[];
 }
@@ -795,7 +795,7 @@ export interface SearchEnded {
   /** Why it ended. */
   reason: SearchEndReason;
   /** Pairs of a file and a node that has all of it; a file that is complete only over several nodes counts as one. */
-  fullMatches: number;
+  fullMatchCount: number;
 }
 
 /** A search to end. */
@@ -839,7 +839,7 @@ export interface Route {
   /** host:port of the neighbor that delivered its newest rumor or, while there is none, other packets of it. */
   nextHop: string;
   /** Of that rumor; 0 while there is none. */
-  id: number;
+  rumorId: number;
 }
 
 /** A file to share: `path` alone, or `name` and then any number of `data`. */
@@ -875,7 +875,7 @@ export interface NodeFile {
   /** Of 8,192 bytes each, but for the last one. */
   chunkCount: bigint;
   /** Chunks that the node holds and serves. */
-  chunksHeld: bigint;
+  storedChunkCount: bigint;
 }
 
 /** Asks for files. */
@@ -929,11 +929,11 @@ export interface DownloadStarted {
 /** Progress of a download. */
 export interface DownloadProgress {
   /** Chunks received. */
-  chunksHeld: bigint;
+  storedChunkCount: bigint;
   /** Chunks of the file; 0 until the metafile has arrived. */
   chunkCount: bigint;
   /** Bytes received. */
-  bytesHeld: bigint;
+  receivedBytes: bigint;
   /** Since the last response. */
   bytesPerSecond: number;
   /** Who is asked. */
@@ -945,9 +945,9 @@ export interface DownloadSource {
   /** Its name. */
   name: string;
   /** Blocks that came from it: chunks, metafiles. */
-  blocks: bigint;
+  blockCount: bigint;
   /** It has not answered for a while. */
-  silent: boolean;
+  unresponsive: boolean;
 }
 
 /** A file to read. */
@@ -973,19 +973,19 @@ export interface CancelDownloadResponse {
 }
 
 /** Asks for the vector. */
-export interface GetStatusRequest {
+export interface GetVersionVectorRequest {
 }
 
 /** The vector. */
-export interface GetStatusResponse {
+export interface GetVersionVectorResponse {
   /** In order of first appearance. */
-  origins: OriginStatus[];
+  versionVector: VersionVectorEntry[];
 }
 
 /** A vector to wait for. */
 export interface AwaitRumorsRequest {
   /** The node must hold at least these: of a message that SendMessage returned, its origin and its id. */
-  origins: OriginStatus[];
+  versionVector: VersionVectorEntry[];
   /** How long to wait; unset: the call's own deadline. */
   timeout: Duration | undefined;
 }
@@ -993,7 +993,7 @@ export interface AwaitRumorsRequest {
 /** The vector is there. */
 export interface AwaitRumorsResponse {
   /** What the node holds of the origins asked for. */
-  origins: OriginStatus[];
+  versionVector: VersionVectorEntry[];
 }
 
 /** A subscription to the trace. */
@@ -1005,7 +1005,7 @@ export interface WatchEventsRequest {
 /** First `subscribed`, then events. */
 export interface WatchEventsResponse {
   /** What this response is. */
-  item:
+  payload:
     | //
     /** The subscription stands. */
     { $case: "subscribed"; value: Subscribed }
@@ -1014,7 +1014,7 @@ export interface WatchEventsResponse {
     { $case: "event"; value: TraceEvent }
     | //
     /** So many events were left out here because the watcher was slow. */
-    { $case: "missed"; value: bigint }
+    { $case: "missedEventCount"; value: bigint }
     | undefined;
 }
 
@@ -1039,11 +1039,11 @@ export interface TraceEvent {
   /** EVENT_KIND_COIN: mongering goes on. */
   heads: boolean;
   /** EVENT_KIND_STATUS: the vector that came. */
-  status: OriginStatus[];
+  versionVector: VersionVectorEntry[];
   /** EVENT_KIND_DROPPED: why. */
   reason: string;
   /** EVENT_KIND_DROPPED: of the datagram. */
-  bytes: number;
+  sizeBytes: number;
   /** EVENT_KIND_CLIENT: whom the text is for; empty for everybody. */
   destination: string;
   /** EVENT_KIND_PRIVATE: hops that were left. */
@@ -1080,11 +1080,11 @@ function createBaseNodeMessage(): NodeMessage {
     text: "",
     receivedFrom: "",
     acceptTime: undefined,
-    number: 0n,
+    offset: 0n,
     destination: "",
-    next: "",
+    resumeToken: "",
     node: "",
-    numbering: undefined,
+    epoch: undefined,
   };
 }
 
@@ -1108,23 +1108,23 @@ export const NodeMessage: MessageFns<NodeMessage> = {
     if (message.acceptTime !== undefined) {
       Timestamp.encode(message.acceptTime, writer.uint32(50).fork()).join();
     }
-    if (message.number !== 0n) {
-      if (BigInt.asUintN(64, message.number) !== message.number) {
-        throw new globalThis.Error("value provided for field message.number of type uint64 too large");
+    if (message.offset !== 0n) {
+      if (BigInt.asUintN(64, message.offset) !== message.offset) {
+        throw new globalThis.Error("value provided for field message.offset of type uint64 too large");
       }
-      writer.uint32(56).uint64(message.number);
+      writer.uint32(56).uint64(message.offset);
     }
     if (message.destination !== "") {
       writer.uint32(66).string(message.destination);
     }
-    if (message.next !== "") {
-      writer.uint32(74).string(message.next);
+    if (message.resumeToken !== "") {
+      writer.uint32(74).string(message.resumeToken);
     }
     if (message.node !== "") {
       writer.uint32(82).string(message.node);
     }
-    if (message.numbering !== undefined) {
-      writer.uint32(88).uint32(message.numbering);
+    if (message.epoch !== undefined) {
+      writer.uint32(88).uint32(message.epoch);
     }
     return writer;
   },
@@ -1195,7 +1195,7 @@ export const NodeMessage: MessageFns<NodeMessage> = {
               break;
             }
 
-            message.number = reader.uint64() as bigint;
+            message.offset = reader.uint64() as bigint;
             continue;
           }
           case 8: {
@@ -1211,7 +1211,7 @@ export const NodeMessage: MessageFns<NodeMessage> = {
               break;
             }
 
-            message.next = reader.string();
+            message.resumeToken = reader.string();
             continue;
           }
           case 10: {
@@ -1227,7 +1227,7 @@ export const NodeMessage: MessageFns<NodeMessage> = {
               break;
             }
 
-            message.numbering = reader.uint32();
+            message.epoch = reader.uint32();
             continue;
           }
         }
@@ -1258,11 +1258,15 @@ export const NodeMessage: MessageFns<NodeMessage> = {
         : isSet(object.accept_time)
         ? fromJsonTimestamp(object.accept_time)
         : undefined,
-      number: isSet(object.number) ? BigInt(object.number) : 0n,
+      offset: isSet(object.offset) ? BigInt(object.offset) : 0n,
       destination: isSet(object.destination) ? globalThis.String(object.destination) : "",
-      next: isSet(object.next) ? globalThis.String(object.next) : "",
+      resumeToken: isSet(object.resumeToken)
+        ? globalThis.String(object.resumeToken)
+        : isSet(object.resume_token)
+        ? globalThis.String(object.resume_token)
+        : "",
       node: isSet(object.node) ? globalThis.String(object.node) : "",
-      numbering: isSet(object.numbering) ? globalThis.Number(object.numbering) : undefined,
+      epoch: isSet(object.epoch) ? globalThis.Number(object.epoch) : undefined,
     };
   },
 
@@ -1286,20 +1290,20 @@ export const NodeMessage: MessageFns<NodeMessage> = {
     if (message.acceptTime !== undefined) {
       obj.acceptTime = fromTimestamp(message.acceptTime).toISOString();
     }
-    if (message.number !== 0n) {
-      obj.number = message.number.toString();
+    if (message.offset !== 0n) {
+      obj.offset = message.offset.toString();
     }
     if (message.destination !== "") {
       obj.destination = message.destination;
     }
-    if (message.next !== "") {
-      obj.next = message.next;
+    if (message.resumeToken !== "") {
+      obj.resumeToken = message.resumeToken;
     }
     if (message.node !== "") {
       obj.node = message.node;
     }
-    if (message.numbering !== undefined) {
-      obj.numbering = Math.round(message.numbering);
+    if (message.epoch !== undefined) {
+      obj.epoch = Math.round(message.epoch);
     }
     return obj;
   },
@@ -1317,34 +1321,34 @@ export const NodeMessage: MessageFns<NodeMessage> = {
     message.acceptTime = (object.acceptTime !== undefined && object.acceptTime !== null)
       ? Timestamp.fromPartial(object.acceptTime)
       : undefined;
-    message.number = (object.number !== undefined && object.number !== null) ? BigInt(object.number) : 0n;
+    message.offset = (object.offset !== undefined && object.offset !== null) ? BigInt(object.offset) : 0n;
     message.destination = object.destination ?? "";
-    message.next = object.next ?? "";
+    message.resumeToken = object.resumeToken ?? "";
     message.node = object.node ?? "";
-    message.numbering = object.numbering ?? undefined;
+    message.epoch = object.epoch ?? undefined;
     return message;
   },
 };
 
-function createBaseOriginStatus(): OriginStatus {
-  return { origin: "", lastId: 0, numbering: undefined };
+function createBaseVersionVectorEntry(): VersionVectorEntry {
+  return { origin: "", lastId: 0, epoch: undefined };
 }
 
-export const OriginStatus: MessageFns<OriginStatus> = {
-  encode(message: OriginStatus, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+export const VersionVectorEntry: MessageFns<VersionVectorEntry> = {
+  encode(message: VersionVectorEntry, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.origin !== "") {
       writer.uint32(10).string(message.origin);
     }
     if (message.lastId !== 0) {
       writer.uint32(16).uint32(message.lastId);
     }
-    if (message.numbering !== undefined) {
-      writer.uint32(24).uint32(message.numbering);
+    if (message.epoch !== undefined) {
+      writer.uint32(24).uint32(message.epoch);
     }
     return writer;
   },
 
-  decode(input: BinaryReader | Uint8Array, length?: number): OriginStatus {
+  decode(input: BinaryReader | Uint8Array, length?: number): VersionVectorEntry {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
@@ -1353,7 +1357,7 @@ export const OriginStatus: MessageFns<OriginStatus> = {
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
-      const message = createBaseOriginStatus();
+      const message = createBaseVersionVectorEntry();
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
@@ -1378,7 +1382,7 @@ export const OriginStatus: MessageFns<OriginStatus> = {
               break;
             }
 
-            message.numbering = reader.uint32();
+            message.epoch = reader.uint32();
             continue;
           }
         }
@@ -1393,7 +1397,7 @@ export const OriginStatus: MessageFns<OriginStatus> = {
     }
   },
 
-  fromJSON(object: any): OriginStatus {
+  fromJSON(object: any): VersionVectorEntry {
     return {
       origin: isSet(object.origin) ? globalThis.String(object.origin) : "",
       lastId: isSet(object.lastId)
@@ -1401,11 +1405,11 @@ export const OriginStatus: MessageFns<OriginStatus> = {
         : isSet(object.last_id)
         ? globalThis.Number(object.last_id)
         : 0,
-      numbering: isSet(object.numbering) ? globalThis.Number(object.numbering) : undefined,
+      epoch: isSet(object.epoch) ? globalThis.Number(object.epoch) : undefined,
     };
   },
 
-  toJSON(message: OriginStatus): unknown {
+  toJSON(message: VersionVectorEntry): unknown {
     const obj: any = {};
     if (message.origin !== "") {
       obj.origin = message.origin;
@@ -1413,20 +1417,20 @@ export const OriginStatus: MessageFns<OriginStatus> = {
     if (message.lastId !== 0) {
       obj.lastId = Math.round(message.lastId);
     }
-    if (message.numbering !== undefined) {
-      obj.numbering = Math.round(message.numbering);
+    if (message.epoch !== undefined) {
+      obj.epoch = Math.round(message.epoch);
     }
     return obj;
   },
 
-  create(base?: DeepPartial<OriginStatus>): OriginStatus {
-    return OriginStatus.fromPartial(base ?? {});
+  create(base?: DeepPartial<VersionVectorEntry>): VersionVectorEntry {
+    return VersionVectorEntry.fromPartial(base ?? {});
   },
-  fromPartial(object: DeepPartial<OriginStatus>): OriginStatus {
-    const message = createBaseOriginStatus();
+  fromPartial(object: DeepPartial<VersionVectorEntry>): VersionVectorEntry {
+    const message = createBaseVersionVectorEntry();
     message.origin = object.origin ?? "";
     message.lastId = object.lastId ?? 0;
-    message.numbering = object.numbering ?? undefined;
+    message.epoch = object.epoch ?? undefined;
     return message;
   },
 };
@@ -1679,7 +1683,7 @@ export const DropCount: MessageFns<DropCount> = {
 };
 
 function createBaseCounters(): Counters {
-  return { packets: [], drops: [], sendErrors: 0n, receiveBufferErrors: undefined };
+  return { packets: [], drops: [], sendErrorCount: 0n, receiveBufferErrorCount: undefined };
 }
 
 export const Counters: MessageFns<Counters> = {
@@ -1690,17 +1694,17 @@ export const Counters: MessageFns<Counters> = {
     for (const v of message.drops) {
       DropCount.encode(v!, writer.uint32(18).fork()).join();
     }
-    if (message.sendErrors !== 0n) {
-      if (BigInt.asUintN(64, message.sendErrors) !== message.sendErrors) {
-        throw new globalThis.Error("value provided for field message.sendErrors of type uint64 too large");
+    if (message.sendErrorCount !== 0n) {
+      if (BigInt.asUintN(64, message.sendErrorCount) !== message.sendErrorCount) {
+        throw new globalThis.Error("value provided for field message.sendErrorCount of type uint64 too large");
       }
-      writer.uint32(24).uint64(message.sendErrors);
+      writer.uint32(24).uint64(message.sendErrorCount);
     }
-    if (message.receiveBufferErrors !== undefined) {
-      if (BigInt.asUintN(64, message.receiveBufferErrors) !== message.receiveBufferErrors) {
-        throw new globalThis.Error("value provided for field message.receiveBufferErrors of type uint64 too large");
+    if (message.receiveBufferErrorCount !== undefined) {
+      if (BigInt.asUintN(64, message.receiveBufferErrorCount) !== message.receiveBufferErrorCount) {
+        throw new globalThis.Error("value provided for field message.receiveBufferErrorCount of type uint64 too large");
       }
-      writer.uint32(32).uint64(message.receiveBufferErrors);
+      writer.uint32(32).uint64(message.receiveBufferErrorCount);
     }
     return writer;
   },
@@ -1739,7 +1743,7 @@ export const Counters: MessageFns<Counters> = {
               break;
             }
 
-            message.sendErrors = reader.uint64() as bigint;
+            message.sendErrorCount = reader.uint64() as bigint;
             continue;
           }
           case 4: {
@@ -1747,7 +1751,7 @@ export const Counters: MessageFns<Counters> = {
               break;
             }
 
-            message.receiveBufferErrors = reader.uint64() as bigint;
+            message.receiveBufferErrorCount = reader.uint64() as bigint;
             continue;
           }
         }
@@ -1766,15 +1770,15 @@ export const Counters: MessageFns<Counters> = {
     return {
       packets: globalThis.Array.isArray(object?.packets) ? object.packets.map((e: any) => PacketCount.fromJSON(e)) : [],
       drops: globalThis.Array.isArray(object?.drops) ? object.drops.map((e: any) => DropCount.fromJSON(e)) : [],
-      sendErrors: isSet(object.sendErrors)
-        ? BigInt(object.sendErrors)
-        : isSet(object.send_errors)
-        ? BigInt(object.send_errors)
+      sendErrorCount: isSet(object.sendErrorCount)
+        ? BigInt(object.sendErrorCount)
+        : isSet(object.send_error_count)
+        ? BigInt(object.send_error_count)
         : 0n,
-      receiveBufferErrors: isSet(object.receiveBufferErrors)
-        ? BigInt(object.receiveBufferErrors)
-        : isSet(object.receive_buffer_errors)
-        ? BigInt(object.receive_buffer_errors)
+      receiveBufferErrorCount: isSet(object.receiveBufferErrorCount)
+        ? BigInt(object.receiveBufferErrorCount)
+        : isSet(object.receive_buffer_error_count)
+        ? BigInt(object.receive_buffer_error_count)
         : undefined,
     };
   },
@@ -1787,11 +1791,11 @@ export const Counters: MessageFns<Counters> = {
     if (message.drops?.length) {
       obj.drops = message.drops.map((e) => DropCount.toJSON(e));
     }
-    if (message.sendErrors !== 0n) {
-      obj.sendErrors = message.sendErrors.toString();
+    if (message.sendErrorCount !== 0n) {
+      obj.sendErrorCount = message.sendErrorCount.toString();
     }
-    if (message.receiveBufferErrors !== undefined) {
-      obj.receiveBufferErrors = message.receiveBufferErrors.toString();
+    if (message.receiveBufferErrorCount !== undefined) {
+      obj.receiveBufferErrorCount = message.receiveBufferErrorCount.toString();
     }
     return obj;
   },
@@ -1803,12 +1807,13 @@ export const Counters: MessageFns<Counters> = {
     const message = createBaseCounters();
     message.packets = object.packets?.map((e) => PacketCount.fromPartial(e)) || [];
     message.drops = object.drops?.map((e) => DropCount.fromPartial(e)) || [];
-    message.sendErrors = (object.sendErrors !== undefined && object.sendErrors !== null)
-      ? BigInt(object.sendErrors)
+    message.sendErrorCount = (object.sendErrorCount !== undefined && object.sendErrorCount !== null)
+      ? BigInt(object.sendErrorCount)
       : 0n;
-    message.receiveBufferErrors = (object.receiveBufferErrors !== undefined && object.receiveBufferErrors !== null)
-      ? BigInt(object.receiveBufferErrors)
-      : undefined;
+    message.receiveBufferErrorCount =
+      (object.receiveBufferErrorCount !== undefined && object.receiveBufferErrorCount !== null)
+        ? BigInt(object.receiveBufferErrorCount)
+        : undefined;
     return message;
   },
 };
@@ -2044,8 +2049,8 @@ function createBaseNode(): Node {
     settings: [],
     startTime: undefined,
     counters: undefined,
-    next: "",
-    oldestNumber: 0n,
+    resumeToken: "",
+    oldestOffset: 0n,
     storage: undefined,
     signing: undefined,
   };
@@ -2080,14 +2085,14 @@ export const Node: MessageFns<Node> = {
     if (message.counters !== undefined) {
       Counters.encode(message.counters, writer.uint32(74).fork()).join();
     }
-    if (message.next !== "") {
-      writer.uint32(82).string(message.next);
+    if (message.resumeToken !== "") {
+      writer.uint32(82).string(message.resumeToken);
     }
-    if (message.oldestNumber !== 0n) {
-      if (BigInt.asUintN(64, message.oldestNumber) !== message.oldestNumber) {
-        throw new globalThis.Error("value provided for field message.oldestNumber of type uint64 too large");
+    if (message.oldestOffset !== 0n) {
+      if (BigInt.asUintN(64, message.oldestOffset) !== message.oldestOffset) {
+        throw new globalThis.Error("value provided for field message.oldestOffset of type uint64 too large");
       }
-      writer.uint32(88).uint64(message.oldestNumber);
+      writer.uint32(88).uint64(message.oldestOffset);
     }
     if (message.storage !== undefined) {
       NodeStorage.encode(message.storage, writer.uint32(98).fork()).join();
@@ -2188,7 +2193,7 @@ export const Node: MessageFns<Node> = {
               break;
             }
 
-            message.next = reader.string();
+            message.resumeToken = reader.string();
             continue;
           }
           case 11: {
@@ -2196,7 +2201,7 @@ export const Node: MessageFns<Node> = {
               break;
             }
 
-            message.oldestNumber = reader.uint64() as bigint;
+            message.oldestOffset = reader.uint64() as bigint;
             continue;
           }
           case 12: {
@@ -2250,11 +2255,15 @@ export const Node: MessageFns<Node> = {
         ? fromJsonTimestamp(object.start_time)
         : undefined,
       counters: isSet(object.counters) ? Counters.fromJSON(object.counters) : undefined,
-      next: isSet(object.next) ? globalThis.String(object.next) : "",
-      oldestNumber: isSet(object.oldestNumber)
-        ? BigInt(object.oldestNumber)
-        : isSet(object.oldest_number)
-        ? BigInt(object.oldest_number)
+      resumeToken: isSet(object.resumeToken)
+        ? globalThis.String(object.resumeToken)
+        : isSet(object.resume_token)
+        ? globalThis.String(object.resume_token)
+        : "",
+      oldestOffset: isSet(object.oldestOffset)
+        ? BigInt(object.oldestOffset)
+        : isSet(object.oldest_offset)
+        ? BigInt(object.oldest_offset)
         : 0n,
       storage: isSet(object.storage) ? NodeStorage.fromJSON(object.storage) : undefined,
       signing: isSet(object.signing) ? Signing.fromJSON(object.signing) : undefined,
@@ -2290,11 +2299,11 @@ export const Node: MessageFns<Node> = {
     if (message.counters !== undefined) {
       obj.counters = Counters.toJSON(message.counters);
     }
-    if (message.next !== "") {
-      obj.next = message.next;
+    if (message.resumeToken !== "") {
+      obj.resumeToken = message.resumeToken;
     }
-    if (message.oldestNumber !== 0n) {
-      obj.oldestNumber = message.oldestNumber.toString();
+    if (message.oldestOffset !== 0n) {
+      obj.oldestOffset = message.oldestOffset.toString();
     }
     if (message.storage !== undefined) {
       obj.storage = NodeStorage.toJSON(message.storage);
@@ -2323,9 +2332,9 @@ export const Node: MessageFns<Node> = {
     message.counters = (object.counters !== undefined && object.counters !== null)
       ? Counters.fromPartial(object.counters)
       : undefined;
-    message.next = object.next ?? "";
-    message.oldestNumber = (object.oldestNumber !== undefined && object.oldestNumber !== null)
-      ? BigInt(object.oldestNumber)
+    message.resumeToken = object.resumeToken ?? "";
+    message.oldestOffset = (object.oldestOffset !== undefined && object.oldestOffset !== null)
+      ? BigInt(object.oldestOffset)
       : 0n;
     message.storage = (object.storage !== undefined && object.storage !== null)
       ? NodeStorage.fromPartial(object.storage)
@@ -2338,13 +2347,13 @@ export const Node: MessageFns<Node> = {
 };
 
 function createBaseSigning(): Signing {
-  return { key: "", forkedOrigins: [] };
+  return { publicKey: "", forkedOrigins: [] };
 }
 
 export const Signing: MessageFns<Signing> = {
   encode(message: Signing, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.key !== "") {
-      writer.uint32(10).string(message.key);
+    if (message.publicKey !== "") {
+      writer.uint32(10).string(message.publicKey);
     }
     for (const v of message.forkedOrigins) {
       writer.uint32(18).string(v!);
@@ -2370,7 +2379,7 @@ export const Signing: MessageFns<Signing> = {
               break;
             }
 
-            message.key = reader.string();
+            message.publicKey = reader.string();
             continue;
           }
           case 2: {
@@ -2395,7 +2404,11 @@ export const Signing: MessageFns<Signing> = {
 
   fromJSON(object: any): Signing {
     return {
-      key: isSet(object.key) ? globalThis.String(object.key) : "",
+      publicKey: isSet(object.publicKey)
+        ? globalThis.String(object.publicKey)
+        : isSet(object.public_key)
+        ? globalThis.String(object.public_key)
+        : "",
       forkedOrigins: globalThis.Array.isArray(object?.forkedOrigins)
         ? object.forkedOrigins.map((e: any) => globalThis.String(e))
         : globalThis.Array.isArray(object?.forked_origins)
@@ -2406,8 +2419,8 @@ export const Signing: MessageFns<Signing> = {
 
   toJSON(message: Signing): unknown {
     const obj: any = {};
-    if (message.key !== "") {
-      obj.key = message.key;
+    if (message.publicKey !== "") {
+      obj.publicKey = message.publicKey;
     }
     if (message.forkedOrigins?.length) {
       obj.forkedOrigins = message.forkedOrigins;
@@ -2420,14 +2433,14 @@ export const Signing: MessageFns<Signing> = {
   },
   fromPartial(object: DeepPartial<Signing>): Signing {
     const message = createBaseSigning();
-    message.key = object.key ?? "";
+    message.publicKey = object.publicKey ?? "";
     message.forkedOrigins = object.forkedOrigins?.map((e) => e) || [];
     return message;
   },
 };
 
 function createBaseNodeStorage(): NodeStorage {
-  return { dataDirectory: "", sync: 0 };
+  return { dataDirectory: "", syncMode: 0 };
 }
 
 export const NodeStorage: MessageFns<NodeStorage> = {
@@ -2435,8 +2448,8 @@ export const NodeStorage: MessageFns<NodeStorage> = {
     if (message.dataDirectory !== "") {
       writer.uint32(10).string(message.dataDirectory);
     }
-    if (message.sync !== 0) {
-      writer.uint32(16).int32(message.sync);
+    if (message.syncMode !== 0) {
+      writer.uint32(16).int32(message.syncMode);
     }
     return writer;
   },
@@ -2467,7 +2480,7 @@ export const NodeStorage: MessageFns<NodeStorage> = {
               break;
             }
 
-            message.sync = reader.int32() as any;
+            message.syncMode = reader.int32() as any;
             continue;
           }
         }
@@ -2489,7 +2502,11 @@ export const NodeStorage: MessageFns<NodeStorage> = {
         : isSet(object.data_directory)
         ? globalThis.String(object.data_directory)
         : "",
-      sync: isSet(object.sync) ? syncModeFromJSON(object.sync) : 0,
+      syncMode: isSet(object.syncMode)
+        ? syncModeFromJSON(object.syncMode)
+        : isSet(object.sync_mode)
+        ? syncModeFromJSON(object.sync_mode)
+        : 0,
     };
   },
 
@@ -2498,8 +2515,8 @@ export const NodeStorage: MessageFns<NodeStorage> = {
     if (message.dataDirectory !== "") {
       obj.dataDirectory = message.dataDirectory;
     }
-    if (message.sync !== 0) {
-      obj.sync = syncModeToJSON(message.sync);
+    if (message.syncMode !== 0) {
+      obj.syncMode = syncModeToJSON(message.syncMode);
     }
     return obj;
   },
@@ -2510,13 +2527,13 @@ export const NodeStorage: MessageFns<NodeStorage> = {
   fromPartial(object: DeepPartial<NodeStorage>): NodeStorage {
     const message = createBaseNodeStorage();
     message.dataDirectory = object.dataDirectory ?? "";
-    message.sync = object.sync ?? 0;
+    message.syncMode = object.syncMode ?? 0;
     return message;
   },
 };
 
 function createBaseSendMessageRequest(): SendMessageRequest {
-  return { text: "", destination: "", requestId: "", copies: 0, timeout: undefined };
+  return { text: "", destination: "", requestId: "", minReplicas: 0, timeout: undefined };
 }
 
 export const SendMessageRequest: MessageFns<SendMessageRequest> = {
@@ -2530,8 +2547,8 @@ export const SendMessageRequest: MessageFns<SendMessageRequest> = {
     if (message.requestId !== "") {
       writer.uint32(26).string(message.requestId);
     }
-    if (message.copies !== 0) {
-      writer.uint32(32).uint32(message.copies);
+    if (message.minReplicas !== 0) {
+      writer.uint32(32).uint32(message.minReplicas);
     }
     if (message.timeout !== undefined) {
       Duration.encode(message.timeout, writer.uint32(42).fork()).join();
@@ -2581,7 +2598,7 @@ export const SendMessageRequest: MessageFns<SendMessageRequest> = {
               break;
             }
 
-            message.copies = reader.uint32();
+            message.minReplicas = reader.uint32();
             continue;
           }
           case 5: {
@@ -2613,7 +2630,11 @@ export const SendMessageRequest: MessageFns<SendMessageRequest> = {
         : isSet(object.request_id)
         ? globalThis.String(object.request_id)
         : "",
-      copies: isSet(object.copies) ? globalThis.Number(object.copies) : 0,
+      minReplicas: isSet(object.minReplicas)
+        ? globalThis.Number(object.minReplicas)
+        : isSet(object.min_replicas)
+        ? globalThis.Number(object.min_replicas)
+        : 0,
       timeout: isSet(object.timeout) ? Duration.fromJSON(object.timeout) : undefined,
     };
   },
@@ -2629,8 +2650,8 @@ export const SendMessageRequest: MessageFns<SendMessageRequest> = {
     if (message.requestId !== "") {
       obj.requestId = message.requestId;
     }
-    if (message.copies !== 0) {
-      obj.copies = Math.round(message.copies);
+    if (message.minReplicas !== 0) {
+      obj.minReplicas = Math.round(message.minReplicas);
     }
     if (message.timeout !== undefined) {
       obj.timeout = Duration.toJSON(message.timeout);
@@ -2646,7 +2667,7 @@ export const SendMessageRequest: MessageFns<SendMessageRequest> = {
     message.text = object.text ?? "";
     message.destination = object.destination ?? "";
     message.requestId = object.requestId ?? "";
-    message.copies = object.copies ?? 0;
+    message.minReplicas = object.minReplicas ?? 0;
     message.timeout = (object.timeout !== undefined && object.timeout !== null)
       ? Duration.fromPartial(object.timeout)
       : undefined;
@@ -2655,7 +2676,7 @@ export const SendMessageRequest: MessageFns<SendMessageRequest> = {
 };
 
 function createBaseSendMessageResponse(): SendMessageResponse {
-  return { origin: "", id: 0, next: "" };
+  return { origin: "", id: 0, resumeToken: "" };
 }
 
 export const SendMessageResponse: MessageFns<SendMessageResponse> = {
@@ -2666,8 +2687,8 @@ export const SendMessageResponse: MessageFns<SendMessageResponse> = {
     if (message.id !== 0) {
       writer.uint32(16).uint32(message.id);
     }
-    if (message.next !== "") {
-      writer.uint32(26).string(message.next);
+    if (message.resumeToken !== "") {
+      writer.uint32(26).string(message.resumeToken);
     }
     return writer;
   },
@@ -2706,7 +2727,7 @@ export const SendMessageResponse: MessageFns<SendMessageResponse> = {
               break;
             }
 
-            message.next = reader.string();
+            message.resumeToken = reader.string();
             continue;
           }
         }
@@ -2725,7 +2746,11 @@ export const SendMessageResponse: MessageFns<SendMessageResponse> = {
     return {
       origin: isSet(object.origin) ? globalThis.String(object.origin) : "",
       id: isSet(object.id) ? globalThis.Number(object.id) : 0,
-      next: isSet(object.next) ? globalThis.String(object.next) : "",
+      resumeToken: isSet(object.resumeToken)
+        ? globalThis.String(object.resumeToken)
+        : isSet(object.resume_token)
+        ? globalThis.String(object.resume_token)
+        : "",
     };
   },
 
@@ -2737,8 +2762,8 @@ export const SendMessageResponse: MessageFns<SendMessageResponse> = {
     if (message.id !== 0) {
       obj.id = Math.round(message.id);
     }
-    if (message.next !== "") {
-      obj.next = message.next;
+    if (message.resumeToken !== "") {
+      obj.resumeToken = message.resumeToken;
     }
     return obj;
   },
@@ -2750,7 +2775,7 @@ export const SendMessageResponse: MessageFns<SendMessageResponse> = {
     const message = createBaseSendMessageResponse();
     message.origin = object.origin ?? "";
     message.id = object.id ?? 0;
-    message.next = object.next ?? "";
+    message.resumeToken = object.resumeToken ?? "";
     return message;
   },
 };
@@ -2857,7 +2882,7 @@ export const MessageFilter: MessageFns<MessageFilter> = {
 };
 
 function createBaseListMessagesRequest(): ListMessagesRequest {
-  return { pageSize: 0, pageToken: "", filter: undefined, newestFirst: false, wait: undefined };
+  return { pageSize: 0, pageToken: "", filter: undefined, newestFirst: false, waitTimeout: undefined };
 }
 
 export const ListMessagesRequest: MessageFns<ListMessagesRequest> = {
@@ -2874,8 +2899,8 @@ export const ListMessagesRequest: MessageFns<ListMessagesRequest> = {
     if (message.newestFirst !== false) {
       writer.uint32(32).bool(message.newestFirst);
     }
-    if (message.wait !== undefined) {
-      Duration.encode(message.wait, writer.uint32(42).fork()).join();
+    if (message.waitTimeout !== undefined) {
+      Duration.encode(message.waitTimeout, writer.uint32(42).fork()).join();
     }
     return writer;
   },
@@ -2930,7 +2955,7 @@ export const ListMessagesRequest: MessageFns<ListMessagesRequest> = {
               break;
             }
 
-            message.wait = Duration.decode(reader, reader.uint32());
+            message.waitTimeout = Duration.decode(reader, reader.uint32());
             continue;
           }
         }
@@ -2963,7 +2988,11 @@ export const ListMessagesRequest: MessageFns<ListMessagesRequest> = {
         : isSet(object.newest_first)
         ? globalThis.Boolean(object.newest_first)
         : false,
-      wait: isSet(object.wait) ? Duration.fromJSON(object.wait) : undefined,
+      waitTimeout: isSet(object.waitTimeout)
+        ? Duration.fromJSON(object.waitTimeout)
+        : isSet(object.wait_timeout)
+        ? Duration.fromJSON(object.wait_timeout)
+        : undefined,
     };
   },
 
@@ -2981,8 +3010,8 @@ export const ListMessagesRequest: MessageFns<ListMessagesRequest> = {
     if (message.newestFirst !== false) {
       obj.newestFirst = message.newestFirst;
     }
-    if (message.wait !== undefined) {
-      obj.wait = Duration.toJSON(message.wait);
+    if (message.waitTimeout !== undefined) {
+      obj.waitTimeout = Duration.toJSON(message.waitTimeout);
     }
     return obj;
   },
@@ -2998,13 +3027,15 @@ export const ListMessagesRequest: MessageFns<ListMessagesRequest> = {
       ? MessageFilter.fromPartial(object.filter)
       : undefined;
     message.newestFirst = object.newestFirst ?? false;
-    message.wait = (object.wait !== undefined && object.wait !== null) ? Duration.fromPartial(object.wait) : undefined;
+    message.waitTimeout = (object.waitTimeout !== undefined && object.waitTimeout !== null)
+      ? Duration.fromPartial(object.waitTimeout)
+      : undefined;
     return message;
   },
 };
 
 function createBaseListMessagesResponse(): ListMessagesResponse {
-  return { messages: [], nextPageToken: "", next: "" };
+  return { messages: [], nextPageToken: "", resumeToken: "" };
 }
 
 export const ListMessagesResponse: MessageFns<ListMessagesResponse> = {
@@ -3015,8 +3046,8 @@ export const ListMessagesResponse: MessageFns<ListMessagesResponse> = {
     if (message.nextPageToken !== "") {
       writer.uint32(18).string(message.nextPageToken);
     }
-    if (message.next !== "") {
-      writer.uint32(26).string(message.next);
+    if (message.resumeToken !== "") {
+      writer.uint32(26).string(message.resumeToken);
     }
     return writer;
   },
@@ -3055,7 +3086,7 @@ export const ListMessagesResponse: MessageFns<ListMessagesResponse> = {
               break;
             }
 
-            message.next = reader.string();
+            message.resumeToken = reader.string();
             continue;
           }
         }
@@ -3080,7 +3111,11 @@ export const ListMessagesResponse: MessageFns<ListMessagesResponse> = {
         : isSet(object.next_page_token)
         ? globalThis.String(object.next_page_token)
         : "",
-      next: isSet(object.next) ? globalThis.String(object.next) : "",
+      resumeToken: isSet(object.resumeToken)
+        ? globalThis.String(object.resumeToken)
+        : isSet(object.resume_token)
+        ? globalThis.String(object.resume_token)
+        : "",
     };
   },
 
@@ -3092,8 +3127,8 @@ export const ListMessagesResponse: MessageFns<ListMessagesResponse> = {
     if (message.nextPageToken !== "") {
       obj.nextPageToken = message.nextPageToken;
     }
-    if (message.next !== "") {
-      obj.next = message.next;
+    if (message.resumeToken !== "") {
+      obj.resumeToken = message.resumeToken;
     }
     return obj;
   },
@@ -3105,22 +3140,22 @@ export const ListMessagesResponse: MessageFns<ListMessagesResponse> = {
     const message = createBaseListMessagesResponse();
     message.messages = object.messages?.map((e) => NodeMessage.fromPartial(e)) || [];
     message.nextPageToken = object.nextPageToken ?? "";
-    message.next = object.next ?? "";
+    message.resumeToken = object.resumeToken ?? "";
     return message;
   },
 };
 
 function createBaseWatchRumorsRequest(): WatchRumorsRequest {
-  return { next: "", beginning: false, filter: undefined, progressInterval: undefined, runNetwork: false };
+  return { resumeToken: "", fromBeginning: false, filter: undefined, progressInterval: undefined, advanceTime: false };
 }
 
 export const WatchRumorsRequest: MessageFns<WatchRumorsRequest> = {
   encode(message: WatchRumorsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.next !== "") {
-      writer.uint32(10).string(message.next);
+    if (message.resumeToken !== "") {
+      writer.uint32(10).string(message.resumeToken);
     }
-    if (message.beginning !== false) {
-      writer.uint32(16).bool(message.beginning);
+    if (message.fromBeginning !== false) {
+      writer.uint32(16).bool(message.fromBeginning);
     }
     if (message.filter !== undefined) {
       MessageFilter.encode(message.filter, writer.uint32(26).fork()).join();
@@ -3128,8 +3163,8 @@ export const WatchRumorsRequest: MessageFns<WatchRumorsRequest> = {
     if (message.progressInterval !== undefined) {
       Duration.encode(message.progressInterval, writer.uint32(34).fork()).join();
     }
-    if (message.runNetwork !== false) {
-      writer.uint32(40).bool(message.runNetwork);
+    if (message.advanceTime !== false) {
+      writer.uint32(40).bool(message.advanceTime);
     }
     return writer;
   },
@@ -3152,7 +3187,7 @@ export const WatchRumorsRequest: MessageFns<WatchRumorsRequest> = {
               break;
             }
 
-            message.next = reader.string();
+            message.resumeToken = reader.string();
             continue;
           }
           case 2: {
@@ -3160,7 +3195,7 @@ export const WatchRumorsRequest: MessageFns<WatchRumorsRequest> = {
               break;
             }
 
-            message.beginning = reader.bool();
+            message.fromBeginning = reader.bool();
             continue;
           }
           case 3: {
@@ -3184,7 +3219,7 @@ export const WatchRumorsRequest: MessageFns<WatchRumorsRequest> = {
               break;
             }
 
-            message.runNetwork = reader.bool();
+            message.advanceTime = reader.bool();
             continue;
           }
         }
@@ -3201,29 +3236,37 @@ export const WatchRumorsRequest: MessageFns<WatchRumorsRequest> = {
 
   fromJSON(object: any): WatchRumorsRequest {
     return {
-      next: isSet(object.next) ? globalThis.String(object.next) : "",
-      beginning: isSet(object.beginning) ? globalThis.Boolean(object.beginning) : false,
+      resumeToken: isSet(object.resumeToken)
+        ? globalThis.String(object.resumeToken)
+        : isSet(object.resume_token)
+        ? globalThis.String(object.resume_token)
+        : "",
+      fromBeginning: isSet(object.fromBeginning)
+        ? globalThis.Boolean(object.fromBeginning)
+        : isSet(object.from_beginning)
+        ? globalThis.Boolean(object.from_beginning)
+        : false,
       filter: isSet(object.filter) ? MessageFilter.fromJSON(object.filter) : undefined,
       progressInterval: isSet(object.progressInterval)
         ? Duration.fromJSON(object.progressInterval)
         : isSet(object.progress_interval)
         ? Duration.fromJSON(object.progress_interval)
         : undefined,
-      runNetwork: isSet(object.runNetwork)
-        ? globalThis.Boolean(object.runNetwork)
-        : isSet(object.run_network)
-        ? globalThis.Boolean(object.run_network)
+      advanceTime: isSet(object.advanceTime)
+        ? globalThis.Boolean(object.advanceTime)
+        : isSet(object.advance_time)
+        ? globalThis.Boolean(object.advance_time)
         : false,
     };
   },
 
   toJSON(message: WatchRumorsRequest): unknown {
     const obj: any = {};
-    if (message.next !== "") {
-      obj.next = message.next;
+    if (message.resumeToken !== "") {
+      obj.resumeToken = message.resumeToken;
     }
-    if (message.beginning !== false) {
-      obj.beginning = message.beginning;
+    if (message.fromBeginning !== false) {
+      obj.fromBeginning = message.fromBeginning;
     }
     if (message.filter !== undefined) {
       obj.filter = MessageFilter.toJSON(message.filter);
@@ -3231,8 +3274,8 @@ export const WatchRumorsRequest: MessageFns<WatchRumorsRequest> = {
     if (message.progressInterval !== undefined) {
       obj.progressInterval = Duration.toJSON(message.progressInterval);
     }
-    if (message.runNetwork !== false) {
-      obj.runNetwork = message.runNetwork;
+    if (message.advanceTime !== false) {
+      obj.advanceTime = message.advanceTime;
     }
     return obj;
   },
@@ -3242,21 +3285,21 @@ export const WatchRumorsRequest: MessageFns<WatchRumorsRequest> = {
   },
   fromPartial(object: DeepPartial<WatchRumorsRequest>): WatchRumorsRequest {
     const message = createBaseWatchRumorsRequest();
-    message.next = object.next ?? "";
-    message.beginning = object.beginning ?? false;
+    message.resumeToken = object.resumeToken ?? "";
+    message.fromBeginning = object.fromBeginning ?? false;
     message.filter = (object.filter !== undefined && object.filter !== null)
       ? MessageFilter.fromPartial(object.filter)
       : undefined;
     message.progressInterval = (object.progressInterval !== undefined && object.progressInterval !== null)
       ? Duration.fromPartial(object.progressInterval)
       : undefined;
-    message.runNetwork = object.runNetwork ?? false;
+    message.advanceTime = object.advanceTime ?? false;
     return message;
   },
 };
 
 function createBaseWatchRumorsResponse(): WatchRumorsResponse {
-  return { event: undefined, next: "" };
+  return { event: undefined, resumeToken: "" };
 }
 
 export const WatchRumorsResponse: MessageFns<WatchRumorsResponse> = {
@@ -3265,15 +3308,15 @@ export const WatchRumorsResponse: MessageFns<WatchRumorsResponse> = {
       case "subscribed":
         Subscribed.encode(message.event.value, writer.uint32(10).fork()).join();
         break;
-      case "messages":
-        NodeMessages.encode(message.event.value, writer.uint32(18).fork()).join();
+      case "batch":
+        MessageBatch.encode(message.event.value, writer.uint32(18).fork()).join();
         break;
       case "progress":
         WatchProgress.encode(message.event.value, writer.uint32(26).fork()).join();
         break;
     }
-    if (message.next !== "") {
-      writer.uint32(34).string(message.next);
+    if (message.resumeToken !== "") {
+      writer.uint32(34).string(message.resumeToken);
     }
     return writer;
   },
@@ -3304,7 +3347,7 @@ export const WatchRumorsResponse: MessageFns<WatchRumorsResponse> = {
               break;
             }
 
-            message.event = { $case: "messages", value: NodeMessages.decode(reader, reader.uint32()) };
+            message.event = { $case: "batch", value: MessageBatch.decode(reader, reader.uint32()) };
             continue;
           }
           case 3: {
@@ -3320,7 +3363,7 @@ export const WatchRumorsResponse: MessageFns<WatchRumorsResponse> = {
               break;
             }
 
-            message.next = reader.string();
+            message.resumeToken = reader.string();
             continue;
           }
         }
@@ -3339,12 +3382,16 @@ export const WatchRumorsResponse: MessageFns<WatchRumorsResponse> = {
     return {
       event: isSet(object.subscribed)
         ? { $case: "subscribed", value: Subscribed.fromJSON(object.subscribed) }
-        : isSet(object.messages)
-        ? { $case: "messages", value: NodeMessages.fromJSON(object.messages) }
+        : isSet(object.batch)
+        ? { $case: "batch", value: MessageBatch.fromJSON(object.batch) }
         : isSet(object.progress)
         ? { $case: "progress", value: WatchProgress.fromJSON(object.progress) }
         : undefined,
-      next: isSet(object.next) ? globalThis.String(object.next) : "",
+      resumeToken: isSet(object.resumeToken)
+        ? globalThis.String(object.resumeToken)
+        : isSet(object.resume_token)
+        ? globalThis.String(object.resume_token)
+        : "",
     };
   },
 
@@ -3352,13 +3399,13 @@ export const WatchRumorsResponse: MessageFns<WatchRumorsResponse> = {
     const obj: any = {};
     if (message.event?.$case === "subscribed") {
       obj.subscribed = Subscribed.toJSON(message.event.value);
-    } else if (message.event?.$case === "messages") {
-      obj.messages = NodeMessages.toJSON(message.event.value);
+    } else if (message.event?.$case === "batch") {
+      obj.batch = MessageBatch.toJSON(message.event.value);
     } else if (message.event?.$case === "progress") {
       obj.progress = WatchProgress.toJSON(message.event.value);
     }
-    if (message.next !== "") {
-      obj.next = message.next;
+    if (message.resumeToken !== "") {
+      obj.resumeToken = message.resumeToken;
     }
     return obj;
   },
@@ -3375,9 +3422,9 @@ export const WatchRumorsResponse: MessageFns<WatchRumorsResponse> = {
         }
         break;
       }
-      case "messages": {
+      case "batch": {
         if (object.event?.value !== undefined && object.event?.value !== null) {
-          message.event = { $case: "messages", value: NodeMessages.fromPartial(object.event.value) };
+          message.event = { $case: "batch", value: MessageBatch.fromPartial(object.event.value) };
         }
         break;
       }
@@ -3388,19 +3435,19 @@ export const WatchRumorsResponse: MessageFns<WatchRumorsResponse> = {
         break;
       }
     }
-    message.next = object.next ?? "";
+    message.resumeToken = object.resumeToken ?? "";
     return message;
   },
 };
 
 function createBaseSubscribed(): Subscribed {
-  return { restarted: false, virtualTime: false };
+  return { logReset: false, virtualTime: false };
 }
 
 export const Subscribed: MessageFns<Subscribed> = {
   encode(message: Subscribed, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.restarted !== false) {
-      writer.uint32(8).bool(message.restarted);
+    if (message.logReset !== false) {
+      writer.uint32(8).bool(message.logReset);
     }
     if (message.virtualTime !== false) {
       writer.uint32(16).bool(message.virtualTime);
@@ -3426,7 +3473,7 @@ export const Subscribed: MessageFns<Subscribed> = {
               break;
             }
 
-            message.restarted = reader.bool();
+            message.logReset = reader.bool();
             continue;
           }
           case 2: {
@@ -3451,7 +3498,11 @@ export const Subscribed: MessageFns<Subscribed> = {
 
   fromJSON(object: any): Subscribed {
     return {
-      restarted: isSet(object.restarted) ? globalThis.Boolean(object.restarted) : false,
+      logReset: isSet(object.logReset)
+        ? globalThis.Boolean(object.logReset)
+        : isSet(object.log_reset)
+        ? globalThis.Boolean(object.log_reset)
+        : false,
       virtualTime: isSet(object.virtualTime)
         ? globalThis.Boolean(object.virtualTime)
         : isSet(object.virtual_time)
@@ -3462,8 +3513,8 @@ export const Subscribed: MessageFns<Subscribed> = {
 
   toJSON(message: Subscribed): unknown {
     const obj: any = {};
-    if (message.restarted !== false) {
-      obj.restarted = message.restarted;
+    if (message.logReset !== false) {
+      obj.logReset = message.logReset;
     }
     if (message.virtualTime !== false) {
       obj.virtualTime = message.virtualTime;
@@ -3476,25 +3527,25 @@ export const Subscribed: MessageFns<Subscribed> = {
   },
   fromPartial(object: DeepPartial<Subscribed>): Subscribed {
     const message = createBaseSubscribed();
-    message.restarted = object.restarted ?? false;
+    message.logReset = object.logReset ?? false;
     message.virtualTime = object.virtualTime ?? false;
     return message;
   },
 };
 
-function createBaseNodeMessages(): NodeMessages {
+function createBaseMessageBatch(): MessageBatch {
   return { messages: [] };
 }
 
-export const NodeMessages: MessageFns<NodeMessages> = {
-  encode(message: NodeMessages, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+export const MessageBatch: MessageFns<MessageBatch> = {
+  encode(message: MessageBatch, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     for (const v of message.messages) {
       NodeMessage.encode(v!, writer.uint32(10).fork()).join();
     }
     return writer;
   },
 
-  decode(input: BinaryReader | Uint8Array, length?: number): NodeMessages {
+  decode(input: BinaryReader | Uint8Array, length?: number): MessageBatch {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
@@ -3503,7 +3554,7 @@ export const NodeMessages: MessageFns<NodeMessages> = {
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
-      const message = createBaseNodeMessages();
+      const message = createBaseMessageBatch();
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
@@ -3527,7 +3578,7 @@ export const NodeMessages: MessageFns<NodeMessages> = {
     }
   },
 
-  fromJSON(object: any): NodeMessages {
+  fromJSON(object: any): MessageBatch {
     return {
       messages: globalThis.Array.isArray(object?.messages)
         ? object.messages.map((e: any) => NodeMessage.fromJSON(e))
@@ -3535,7 +3586,7 @@ export const NodeMessages: MessageFns<NodeMessages> = {
     };
   },
 
-  toJSON(message: NodeMessages): unknown {
+  toJSON(message: MessageBatch): unknown {
     const obj: any = {};
     if (message.messages?.length) {
       obj.messages = message.messages.map((e) => NodeMessage.toJSON(e));
@@ -3543,11 +3594,11 @@ export const NodeMessages: MessageFns<NodeMessages> = {
     return obj;
   },
 
-  create(base?: DeepPartial<NodeMessages>): NodeMessages {
-    return NodeMessages.fromPartial(base ?? {});
+  create(base?: DeepPartial<MessageBatch>): MessageBatch {
+    return MessageBatch.fromPartial(base ?? {});
   },
-  fromPartial(object: DeepPartial<NodeMessages>): NodeMessages {
-    const message = createBaseNodeMessages();
+  fromPartial(object: DeepPartial<MessageBatch>): MessageBatch {
+    const message = createBaseMessageBatch();
     message.messages = object.messages?.map((e) => NodeMessage.fromPartial(e)) || [];
     return message;
   },
@@ -4627,7 +4678,7 @@ export const SearchMatch: MessageFns<SearchMatch> = {
 };
 
 function createBaseSearchEnded(): SearchEnded {
-  return { reason: 0, fullMatches: 0 };
+  return { reason: 0, fullMatchCount: 0 };
 }
 
 export const SearchEnded: MessageFns<SearchEnded> = {
@@ -4635,8 +4686,8 @@ export const SearchEnded: MessageFns<SearchEnded> = {
     if (message.reason !== 0) {
       writer.uint32(8).int32(message.reason);
     }
-    if (message.fullMatches !== 0) {
-      writer.uint32(16).uint32(message.fullMatches);
+    if (message.fullMatchCount !== 0) {
+      writer.uint32(16).uint32(message.fullMatchCount);
     }
     return writer;
   },
@@ -4667,7 +4718,7 @@ export const SearchEnded: MessageFns<SearchEnded> = {
               break;
             }
 
-            message.fullMatches = reader.uint32();
+            message.fullMatchCount = reader.uint32();
             continue;
           }
         }
@@ -4685,10 +4736,10 @@ export const SearchEnded: MessageFns<SearchEnded> = {
   fromJSON(object: any): SearchEnded {
     return {
       reason: isSet(object.reason) ? searchEndReasonFromJSON(object.reason) : 0,
-      fullMatches: isSet(object.fullMatches)
-        ? globalThis.Number(object.fullMatches)
-        : isSet(object.full_matches)
-        ? globalThis.Number(object.full_matches)
+      fullMatchCount: isSet(object.fullMatchCount)
+        ? globalThis.Number(object.fullMatchCount)
+        : isSet(object.full_match_count)
+        ? globalThis.Number(object.full_match_count)
         : 0,
     };
   },
@@ -4698,8 +4749,8 @@ export const SearchEnded: MessageFns<SearchEnded> = {
     if (message.reason !== 0) {
       obj.reason = searchEndReasonToJSON(message.reason);
     }
-    if (message.fullMatches !== 0) {
-      obj.fullMatches = Math.round(message.fullMatches);
+    if (message.fullMatchCount !== 0) {
+      obj.fullMatchCount = Math.round(message.fullMatchCount);
     }
     return obj;
   },
@@ -4710,7 +4761,7 @@ export const SearchEnded: MessageFns<SearchEnded> = {
   fromPartial(object: DeepPartial<SearchEnded>): SearchEnded {
     const message = createBaseSearchEnded();
     message.reason = object.reason ?? 0;
-    message.fullMatches = object.fullMatches ?? 0;
+    message.fullMatchCount = object.fullMatchCount ?? 0;
     return message;
   },
 };
@@ -5127,7 +5178,7 @@ export const AnnounceRouteResponse: MessageFns<AnnounceRouteResponse> = {
 };
 
 function createBaseRoute(): Route {
-  return { destination: "", nextHop: "", id: 0 };
+  return { destination: "", nextHop: "", rumorId: 0 };
 }
 
 export const Route: MessageFns<Route> = {
@@ -5138,8 +5189,8 @@ export const Route: MessageFns<Route> = {
     if (message.nextHop !== "") {
       writer.uint32(18).string(message.nextHop);
     }
-    if (message.id !== 0) {
-      writer.uint32(24).uint32(message.id);
+    if (message.rumorId !== 0) {
+      writer.uint32(24).uint32(message.rumorId);
     }
     return writer;
   },
@@ -5178,7 +5229,7 @@ export const Route: MessageFns<Route> = {
               break;
             }
 
-            message.id = reader.uint32();
+            message.rumorId = reader.uint32();
             continue;
           }
         }
@@ -5201,7 +5252,11 @@ export const Route: MessageFns<Route> = {
         : isSet(object.next_hop)
         ? globalThis.String(object.next_hop)
         : "",
-      id: isSet(object.id) ? globalThis.Number(object.id) : 0,
+      rumorId: isSet(object.rumorId)
+        ? globalThis.Number(object.rumorId)
+        : isSet(object.rumor_id)
+        ? globalThis.Number(object.rumor_id)
+        : 0,
     };
   },
 
@@ -5213,8 +5268,8 @@ export const Route: MessageFns<Route> = {
     if (message.nextHop !== "") {
       obj.nextHop = message.nextHop;
     }
-    if (message.id !== 0) {
-      obj.id = Math.round(message.id);
+    if (message.rumorId !== 0) {
+      obj.rumorId = Math.round(message.rumorId);
     }
     return obj;
   },
@@ -5226,7 +5281,7 @@ export const Route: MessageFns<Route> = {
     const message = createBaseRoute();
     message.destination = object.destination ?? "";
     message.nextHop = object.nextHop ?? "";
-    message.id = object.id ?? 0;
+    message.rumorId = object.rumorId ?? 0;
     return message;
   },
 };
@@ -5421,7 +5476,7 @@ export const ShareFileResponse: MessageFns<ShareFileResponse> = {
 };
 
 function createBaseNodeFile(): NodeFile {
-  return { name: "", metahash: "", sizeBytes: 0n, chunkCount: 0n, chunksHeld: 0n };
+  return { name: "", metahash: "", sizeBytes: 0n, chunkCount: 0n, storedChunkCount: 0n };
 }
 
 export const NodeFile: MessageFns<NodeFile> = {
@@ -5444,11 +5499,11 @@ export const NodeFile: MessageFns<NodeFile> = {
       }
       writer.uint32(32).uint64(message.chunkCount);
     }
-    if (message.chunksHeld !== 0n) {
-      if (BigInt.asUintN(64, message.chunksHeld) !== message.chunksHeld) {
-        throw new globalThis.Error("value provided for field message.chunksHeld of type uint64 too large");
+    if (message.storedChunkCount !== 0n) {
+      if (BigInt.asUintN(64, message.storedChunkCount) !== message.storedChunkCount) {
+        throw new globalThis.Error("value provided for field message.storedChunkCount of type uint64 too large");
       }
-      writer.uint32(40).uint64(message.chunksHeld);
+      writer.uint32(40).uint64(message.storedChunkCount);
     }
     return writer;
   },
@@ -5503,7 +5558,7 @@ export const NodeFile: MessageFns<NodeFile> = {
               break;
             }
 
-            message.chunksHeld = reader.uint64() as bigint;
+            message.storedChunkCount = reader.uint64() as bigint;
             continue;
           }
         }
@@ -5532,10 +5587,10 @@ export const NodeFile: MessageFns<NodeFile> = {
         : isSet(object.chunk_count)
         ? BigInt(object.chunk_count)
         : 0n,
-      chunksHeld: isSet(object.chunksHeld)
-        ? BigInt(object.chunksHeld)
-        : isSet(object.chunks_held)
-        ? BigInt(object.chunks_held)
+      storedChunkCount: isSet(object.storedChunkCount)
+        ? BigInt(object.storedChunkCount)
+        : isSet(object.stored_chunk_count)
+        ? BigInt(object.stored_chunk_count)
         : 0n,
     };
   },
@@ -5554,8 +5609,8 @@ export const NodeFile: MessageFns<NodeFile> = {
     if (message.chunkCount !== 0n) {
       obj.chunkCount = message.chunkCount.toString();
     }
-    if (message.chunksHeld !== 0n) {
-      obj.chunksHeld = message.chunksHeld.toString();
+    if (message.storedChunkCount !== 0n) {
+      obj.storedChunkCount = message.storedChunkCount.toString();
     }
     return obj;
   },
@@ -5571,8 +5626,8 @@ export const NodeFile: MessageFns<NodeFile> = {
     message.chunkCount = (object.chunkCount !== undefined && object.chunkCount !== null)
       ? BigInt(object.chunkCount)
       : 0n;
-    message.chunksHeld = (object.chunksHeld !== undefined && object.chunksHeld !== null)
-      ? BigInt(object.chunksHeld)
+    message.storedChunkCount = (object.storedChunkCount !== undefined && object.storedChunkCount !== null)
+      ? BigInt(object.storedChunkCount)
       : 0n;
     return message;
   },
@@ -6051,16 +6106,16 @@ export const DownloadStarted: MessageFns<DownloadStarted> = {
 };
 
 function createBaseDownloadProgress(): DownloadProgress {
-  return { chunksHeld: 0n, chunkCount: 0n, bytesHeld: 0n, bytesPerSecond: 0, sources: [] };
+  return { storedChunkCount: 0n, chunkCount: 0n, receivedBytes: 0n, bytesPerSecond: 0, sources: [] };
 }
 
 export const DownloadProgress: MessageFns<DownloadProgress> = {
   encode(message: DownloadProgress, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.chunksHeld !== 0n) {
-      if (BigInt.asUintN(64, message.chunksHeld) !== message.chunksHeld) {
-        throw new globalThis.Error("value provided for field message.chunksHeld of type uint64 too large");
+    if (message.storedChunkCount !== 0n) {
+      if (BigInt.asUintN(64, message.storedChunkCount) !== message.storedChunkCount) {
+        throw new globalThis.Error("value provided for field message.storedChunkCount of type uint64 too large");
       }
-      writer.uint32(8).uint64(message.chunksHeld);
+      writer.uint32(8).uint64(message.storedChunkCount);
     }
     if (message.chunkCount !== 0n) {
       if (BigInt.asUintN(64, message.chunkCount) !== message.chunkCount) {
@@ -6068,11 +6123,11 @@ export const DownloadProgress: MessageFns<DownloadProgress> = {
       }
       writer.uint32(16).uint64(message.chunkCount);
     }
-    if (message.bytesHeld !== 0n) {
-      if (BigInt.asUintN(64, message.bytesHeld) !== message.bytesHeld) {
-        throw new globalThis.Error("value provided for field message.bytesHeld of type uint64 too large");
+    if (message.receivedBytes !== 0n) {
+      if (BigInt.asUintN(64, message.receivedBytes) !== message.receivedBytes) {
+        throw new globalThis.Error("value provided for field message.receivedBytes of type uint64 too large");
       }
-      writer.uint32(24).uint64(message.bytesHeld);
+      writer.uint32(24).uint64(message.receivedBytes);
     }
     if (message.bytesPerSecond !== 0) {
       writer.uint32(33).double(message.bytesPerSecond);
@@ -6101,7 +6156,7 @@ export const DownloadProgress: MessageFns<DownloadProgress> = {
               break;
             }
 
-            message.chunksHeld = reader.uint64() as bigint;
+            message.storedChunkCount = reader.uint64() as bigint;
             continue;
           }
           case 2: {
@@ -6117,7 +6172,7 @@ export const DownloadProgress: MessageFns<DownloadProgress> = {
               break;
             }
 
-            message.bytesHeld = reader.uint64() as bigint;
+            message.receivedBytes = reader.uint64() as bigint;
             continue;
           }
           case 4: {
@@ -6150,20 +6205,20 @@ export const DownloadProgress: MessageFns<DownloadProgress> = {
 
   fromJSON(object: any): DownloadProgress {
     return {
-      chunksHeld: isSet(object.chunksHeld)
-        ? BigInt(object.chunksHeld)
-        : isSet(object.chunks_held)
-        ? BigInt(object.chunks_held)
+      storedChunkCount: isSet(object.storedChunkCount)
+        ? BigInt(object.storedChunkCount)
+        : isSet(object.stored_chunk_count)
+        ? BigInt(object.stored_chunk_count)
         : 0n,
       chunkCount: isSet(object.chunkCount)
         ? BigInt(object.chunkCount)
         : isSet(object.chunk_count)
         ? BigInt(object.chunk_count)
         : 0n,
-      bytesHeld: isSet(object.bytesHeld)
-        ? BigInt(object.bytesHeld)
-        : isSet(object.bytes_held)
-        ? BigInt(object.bytes_held)
+      receivedBytes: isSet(object.receivedBytes)
+        ? BigInt(object.receivedBytes)
+        : isSet(object.received_bytes)
+        ? BigInt(object.received_bytes)
         : 0n,
       bytesPerSecond: isSet(object.bytesPerSecond)
         ? globalThis.Number(object.bytesPerSecond)
@@ -6178,14 +6233,14 @@ export const DownloadProgress: MessageFns<DownloadProgress> = {
 
   toJSON(message: DownloadProgress): unknown {
     const obj: any = {};
-    if (message.chunksHeld !== 0n) {
-      obj.chunksHeld = message.chunksHeld.toString();
+    if (message.storedChunkCount !== 0n) {
+      obj.storedChunkCount = message.storedChunkCount.toString();
     }
     if (message.chunkCount !== 0n) {
       obj.chunkCount = message.chunkCount.toString();
     }
-    if (message.bytesHeld !== 0n) {
-      obj.bytesHeld = message.bytesHeld.toString();
+    if (message.receivedBytes !== 0n) {
+      obj.receivedBytes = message.receivedBytes.toString();
     }
     if (message.bytesPerSecond !== 0) {
       obj.bytesPerSecond = floatToJson(message.bytesPerSecond);
@@ -6201,13 +6256,15 @@ export const DownloadProgress: MessageFns<DownloadProgress> = {
   },
   fromPartial(object: DeepPartial<DownloadProgress>): DownloadProgress {
     const message = createBaseDownloadProgress();
-    message.chunksHeld = (object.chunksHeld !== undefined && object.chunksHeld !== null)
-      ? BigInt(object.chunksHeld)
+    message.storedChunkCount = (object.storedChunkCount !== undefined && object.storedChunkCount !== null)
+      ? BigInt(object.storedChunkCount)
       : 0n;
     message.chunkCount = (object.chunkCount !== undefined && object.chunkCount !== null)
       ? BigInt(object.chunkCount)
       : 0n;
-    message.bytesHeld = (object.bytesHeld !== undefined && object.bytesHeld !== null) ? BigInt(object.bytesHeld) : 0n;
+    message.receivedBytes = (object.receivedBytes !== undefined && object.receivedBytes !== null)
+      ? BigInt(object.receivedBytes)
+      : 0n;
     message.bytesPerSecond = object.bytesPerSecond ?? 0;
     message.sources = object.sources?.map((e) => DownloadSource.fromPartial(e)) || [];
     return message;
@@ -6215,7 +6272,7 @@ export const DownloadProgress: MessageFns<DownloadProgress> = {
 };
 
 function createBaseDownloadSource(): DownloadSource {
-  return { name: "", blocks: 0n, silent: false };
+  return { name: "", blockCount: 0n, unresponsive: false };
 }
 
 export const DownloadSource: MessageFns<DownloadSource> = {
@@ -6223,14 +6280,14 @@ export const DownloadSource: MessageFns<DownloadSource> = {
     if (message.name !== "") {
       writer.uint32(10).string(message.name);
     }
-    if (message.blocks !== 0n) {
-      if (BigInt.asUintN(64, message.blocks) !== message.blocks) {
-        throw new globalThis.Error("value provided for field message.blocks of type uint64 too large");
+    if (message.blockCount !== 0n) {
+      if (BigInt.asUintN(64, message.blockCount) !== message.blockCount) {
+        throw new globalThis.Error("value provided for field message.blockCount of type uint64 too large");
       }
-      writer.uint32(16).uint64(message.blocks);
+      writer.uint32(16).uint64(message.blockCount);
     }
-    if (message.silent !== false) {
-      writer.uint32(24).bool(message.silent);
+    if (message.unresponsive !== false) {
+      writer.uint32(24).bool(message.unresponsive);
     }
     return writer;
   },
@@ -6261,7 +6318,7 @@ export const DownloadSource: MessageFns<DownloadSource> = {
               break;
             }
 
-            message.blocks = reader.uint64() as bigint;
+            message.blockCount = reader.uint64() as bigint;
             continue;
           }
           case 3: {
@@ -6269,7 +6326,7 @@ export const DownloadSource: MessageFns<DownloadSource> = {
               break;
             }
 
-            message.silent = reader.bool();
+            message.unresponsive = reader.bool();
             continue;
           }
         }
@@ -6287,8 +6344,12 @@ export const DownloadSource: MessageFns<DownloadSource> = {
   fromJSON(object: any): DownloadSource {
     return {
       name: isSet(object.name) ? globalThis.String(object.name) : "",
-      blocks: isSet(object.blocks) ? BigInt(object.blocks) : 0n,
-      silent: isSet(object.silent) ? globalThis.Boolean(object.silent) : false,
+      blockCount: isSet(object.blockCount)
+        ? BigInt(object.blockCount)
+        : isSet(object.block_count)
+        ? BigInt(object.block_count)
+        : 0n,
+      unresponsive: isSet(object.unresponsive) ? globalThis.Boolean(object.unresponsive) : false,
     };
   },
 
@@ -6297,11 +6358,11 @@ export const DownloadSource: MessageFns<DownloadSource> = {
     if (message.name !== "") {
       obj.name = message.name;
     }
-    if (message.blocks !== 0n) {
-      obj.blocks = message.blocks.toString();
+    if (message.blockCount !== 0n) {
+      obj.blockCount = message.blockCount.toString();
     }
-    if (message.silent !== false) {
-      obj.silent = message.silent;
+    if (message.unresponsive !== false) {
+      obj.unresponsive = message.unresponsive;
     }
     return obj;
   },
@@ -6312,8 +6373,10 @@ export const DownloadSource: MessageFns<DownloadSource> = {
   fromPartial(object: DeepPartial<DownloadSource>): DownloadSource {
     const message = createBaseDownloadSource();
     message.name = object.name ?? "";
-    message.blocks = (object.blocks !== undefined && object.blocks !== null) ? BigInt(object.blocks) : 0n;
-    message.silent = object.silent ?? false;
+    message.blockCount = (object.blockCount !== undefined && object.blockCount !== null)
+      ? BigInt(object.blockCount)
+      : 0n;
+    message.unresponsive = object.unresponsive ?? false;
     return message;
   },
 };
@@ -6571,16 +6634,16 @@ export const CancelDownloadResponse: MessageFns<CancelDownloadResponse> = {
   },
 };
 
-function createBaseGetStatusRequest(): GetStatusRequest {
+function createBaseGetVersionVectorRequest(): GetVersionVectorRequest {
   return {};
 }
 
-export const GetStatusRequest: MessageFns<GetStatusRequest> = {
-  encode(_: GetStatusRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+export const GetVersionVectorRequest: MessageFns<GetVersionVectorRequest> = {
+  encode(_: GetVersionVectorRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     return writer;
   },
 
-  decode(input: BinaryReader | Uint8Array, length?: number): GetStatusRequest {
+  decode(input: BinaryReader | Uint8Array, length?: number): GetVersionVectorRequest {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
@@ -6589,7 +6652,7 @@ export const GetStatusRequest: MessageFns<GetStatusRequest> = {
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
-      const message = createBaseGetStatusRequest();
+      const message = createBaseGetVersionVectorRequest();
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
@@ -6605,37 +6668,37 @@ export const GetStatusRequest: MessageFns<GetStatusRequest> = {
     }
   },
 
-  fromJSON(_: any): GetStatusRequest {
+  fromJSON(_: any): GetVersionVectorRequest {
     return {};
   },
 
-  toJSON(_: GetStatusRequest): unknown {
+  toJSON(_: GetVersionVectorRequest): unknown {
     const obj: any = {};
     return obj;
   },
 
-  create(base?: DeepPartial<GetStatusRequest>): GetStatusRequest {
-    return GetStatusRequest.fromPartial(base ?? {});
+  create(base?: DeepPartial<GetVersionVectorRequest>): GetVersionVectorRequest {
+    return GetVersionVectorRequest.fromPartial(base ?? {});
   },
-  fromPartial(_: DeepPartial<GetStatusRequest>): GetStatusRequest {
-    const message = createBaseGetStatusRequest();
+  fromPartial(_: DeepPartial<GetVersionVectorRequest>): GetVersionVectorRequest {
+    const message = createBaseGetVersionVectorRequest();
     return message;
   },
 };
 
-function createBaseGetStatusResponse(): GetStatusResponse {
-  return { origins: [] };
+function createBaseGetVersionVectorResponse(): GetVersionVectorResponse {
+  return { versionVector: [] };
 }
 
-export const GetStatusResponse: MessageFns<GetStatusResponse> = {
-  encode(message: GetStatusResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.origins) {
-      OriginStatus.encode(v!, writer.uint32(10).fork()).join();
+export const GetVersionVectorResponse: MessageFns<GetVersionVectorResponse> = {
+  encode(message: GetVersionVectorResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.versionVector) {
+      VersionVectorEntry.encode(v!, writer.uint32(10).fork()).join();
     }
     return writer;
   },
 
-  decode(input: BinaryReader | Uint8Array, length?: number): GetStatusResponse {
+  decode(input: BinaryReader | Uint8Array, length?: number): GetVersionVectorResponse {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
@@ -6644,7 +6707,7 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
-      const message = createBaseGetStatusResponse();
+      const message = createBaseGetVersionVectorResponse();
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
@@ -6653,7 +6716,7 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
               break;
             }
 
-            message.origins.push(OriginStatus.decode(reader, reader.uint32()));
+            message.versionVector.push(VersionVectorEntry.decode(reader, reader.uint32()));
             continue;
           }
         }
@@ -6668,40 +6731,42 @@ export const GetStatusResponse: MessageFns<GetStatusResponse> = {
     }
   },
 
-  fromJSON(object: any): GetStatusResponse {
+  fromJSON(object: any): GetVersionVectorResponse {
     return {
-      origins: globalThis.Array.isArray(object?.origins)
-        ? object.origins.map((e: any) => OriginStatus.fromJSON(e))
+      versionVector: globalThis.Array.isArray(object?.versionVector)
+        ? object.versionVector.map((e: any) => VersionVectorEntry.fromJSON(e))
+        : globalThis.Array.isArray(object?.version_vector)
+        ? object.version_vector.map((e: any) => VersionVectorEntry.fromJSON(e))
         : [],
     };
   },
 
-  toJSON(message: GetStatusResponse): unknown {
+  toJSON(message: GetVersionVectorResponse): unknown {
     const obj: any = {};
-    if (message.origins?.length) {
-      obj.origins = message.origins.map((e) => OriginStatus.toJSON(e));
+    if (message.versionVector?.length) {
+      obj.versionVector = message.versionVector.map((e) => VersionVectorEntry.toJSON(e));
     }
     return obj;
   },
 
-  create(base?: DeepPartial<GetStatusResponse>): GetStatusResponse {
-    return GetStatusResponse.fromPartial(base ?? {});
+  create(base?: DeepPartial<GetVersionVectorResponse>): GetVersionVectorResponse {
+    return GetVersionVectorResponse.fromPartial(base ?? {});
   },
-  fromPartial(object: DeepPartial<GetStatusResponse>): GetStatusResponse {
-    const message = createBaseGetStatusResponse();
-    message.origins = object.origins?.map((e) => OriginStatus.fromPartial(e)) || [];
+  fromPartial(object: DeepPartial<GetVersionVectorResponse>): GetVersionVectorResponse {
+    const message = createBaseGetVersionVectorResponse();
+    message.versionVector = object.versionVector?.map((e) => VersionVectorEntry.fromPartial(e)) || [];
     return message;
   },
 };
 
 function createBaseAwaitRumorsRequest(): AwaitRumorsRequest {
-  return { origins: [], timeout: undefined };
+  return { versionVector: [], timeout: undefined };
 }
 
 export const AwaitRumorsRequest: MessageFns<AwaitRumorsRequest> = {
   encode(message: AwaitRumorsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.origins) {
-      OriginStatus.encode(v!, writer.uint32(10).fork()).join();
+    for (const v of message.versionVector) {
+      VersionVectorEntry.encode(v!, writer.uint32(10).fork()).join();
     }
     if (message.timeout !== undefined) {
       Duration.encode(message.timeout, writer.uint32(18).fork()).join();
@@ -6727,7 +6792,7 @@ export const AwaitRumorsRequest: MessageFns<AwaitRumorsRequest> = {
               break;
             }
 
-            message.origins.push(OriginStatus.decode(reader, reader.uint32()));
+            message.versionVector.push(VersionVectorEntry.decode(reader, reader.uint32()));
             continue;
           }
           case 2: {
@@ -6752,8 +6817,10 @@ export const AwaitRumorsRequest: MessageFns<AwaitRumorsRequest> = {
 
   fromJSON(object: any): AwaitRumorsRequest {
     return {
-      origins: globalThis.Array.isArray(object?.origins)
-        ? object.origins.map((e: any) => OriginStatus.fromJSON(e))
+      versionVector: globalThis.Array.isArray(object?.versionVector)
+        ? object.versionVector.map((e: any) => VersionVectorEntry.fromJSON(e))
+        : globalThis.Array.isArray(object?.version_vector)
+        ? object.version_vector.map((e: any) => VersionVectorEntry.fromJSON(e))
         : [],
       timeout: isSet(object.timeout) ? Duration.fromJSON(object.timeout) : undefined,
     };
@@ -6761,8 +6828,8 @@ export const AwaitRumorsRequest: MessageFns<AwaitRumorsRequest> = {
 
   toJSON(message: AwaitRumorsRequest): unknown {
     const obj: any = {};
-    if (message.origins?.length) {
-      obj.origins = message.origins.map((e) => OriginStatus.toJSON(e));
+    if (message.versionVector?.length) {
+      obj.versionVector = message.versionVector.map((e) => VersionVectorEntry.toJSON(e));
     }
     if (message.timeout !== undefined) {
       obj.timeout = Duration.toJSON(message.timeout);
@@ -6775,7 +6842,7 @@ export const AwaitRumorsRequest: MessageFns<AwaitRumorsRequest> = {
   },
   fromPartial(object: DeepPartial<AwaitRumorsRequest>): AwaitRumorsRequest {
     const message = createBaseAwaitRumorsRequest();
-    message.origins = object.origins?.map((e) => OriginStatus.fromPartial(e)) || [];
+    message.versionVector = object.versionVector?.map((e) => VersionVectorEntry.fromPartial(e)) || [];
     message.timeout = (object.timeout !== undefined && object.timeout !== null)
       ? Duration.fromPartial(object.timeout)
       : undefined;
@@ -6784,13 +6851,13 @@ export const AwaitRumorsRequest: MessageFns<AwaitRumorsRequest> = {
 };
 
 function createBaseAwaitRumorsResponse(): AwaitRumorsResponse {
-  return { origins: [] };
+  return { versionVector: [] };
 }
 
 export const AwaitRumorsResponse: MessageFns<AwaitRumorsResponse> = {
   encode(message: AwaitRumorsResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    for (const v of message.origins) {
-      OriginStatus.encode(v!, writer.uint32(10).fork()).join();
+    for (const v of message.versionVector) {
+      VersionVectorEntry.encode(v!, writer.uint32(10).fork()).join();
     }
     return writer;
   },
@@ -6813,7 +6880,7 @@ export const AwaitRumorsResponse: MessageFns<AwaitRumorsResponse> = {
               break;
             }
 
-            message.origins.push(OriginStatus.decode(reader, reader.uint32()));
+            message.versionVector.push(VersionVectorEntry.decode(reader, reader.uint32()));
             continue;
           }
         }
@@ -6830,16 +6897,18 @@ export const AwaitRumorsResponse: MessageFns<AwaitRumorsResponse> = {
 
   fromJSON(object: any): AwaitRumorsResponse {
     return {
-      origins: globalThis.Array.isArray(object?.origins)
-        ? object.origins.map((e: any) => OriginStatus.fromJSON(e))
+      versionVector: globalThis.Array.isArray(object?.versionVector)
+        ? object.versionVector.map((e: any) => VersionVectorEntry.fromJSON(e))
+        : globalThis.Array.isArray(object?.version_vector)
+        ? object.version_vector.map((e: any) => VersionVectorEntry.fromJSON(e))
         : [],
     };
   },
 
   toJSON(message: AwaitRumorsResponse): unknown {
     const obj: any = {};
-    if (message.origins?.length) {
-      obj.origins = message.origins.map((e) => OriginStatus.toJSON(e));
+    if (message.versionVector?.length) {
+      obj.versionVector = message.versionVector.map((e) => VersionVectorEntry.toJSON(e));
     }
     return obj;
   },
@@ -6849,7 +6918,7 @@ export const AwaitRumorsResponse: MessageFns<AwaitRumorsResponse> = {
   },
   fromPartial(object: DeepPartial<AwaitRumorsResponse>): AwaitRumorsResponse {
     const message = createBaseAwaitRumorsResponse();
-    message.origins = object.origins?.map((e) => OriginStatus.fromPartial(e)) || [];
+    message.versionVector = object.versionVector?.map((e) => VersionVectorEntry.fromPartial(e)) || [];
     return message;
   },
 };
@@ -6936,23 +7005,23 @@ export const WatchEventsRequest: MessageFns<WatchEventsRequest> = {
 };
 
 function createBaseWatchEventsResponse(): WatchEventsResponse {
-  return { item: undefined };
+  return { payload: undefined };
 }
 
 export const WatchEventsResponse: MessageFns<WatchEventsResponse> = {
   encode(message: WatchEventsResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    switch (message.item?.$case) {
+    switch (message.payload?.$case) {
       case "subscribed":
-        Subscribed.encode(message.item.value, writer.uint32(10).fork()).join();
+        Subscribed.encode(message.payload.value, writer.uint32(10).fork()).join();
         break;
       case "event":
-        TraceEvent.encode(message.item.value, writer.uint32(18).fork()).join();
+        TraceEvent.encode(message.payload.value, writer.uint32(18).fork()).join();
         break;
-      case "missed":
-        if (BigInt.asUintN(64, message.item.value) !== message.item.value) {
-          throw new globalThis.Error("value provided for field message.item.value of type uint64 too large");
+      case "missedEventCount":
+        if (BigInt.asUintN(64, message.payload.value) !== message.payload.value) {
+          throw new globalThis.Error("value provided for field message.payload.value of type uint64 too large");
         }
-        writer.uint32(24).uint64(message.item.value);
+        writer.uint32(24).uint64(message.payload.value);
         break;
     }
     return writer;
@@ -6976,7 +7045,7 @@ export const WatchEventsResponse: MessageFns<WatchEventsResponse> = {
               break;
             }
 
-            message.item = { $case: "subscribed", value: Subscribed.decode(reader, reader.uint32()) };
+            message.payload = { $case: "subscribed", value: Subscribed.decode(reader, reader.uint32()) };
             continue;
           }
           case 2: {
@@ -6984,7 +7053,7 @@ export const WatchEventsResponse: MessageFns<WatchEventsResponse> = {
               break;
             }
 
-            message.item = { $case: "event", value: TraceEvent.decode(reader, reader.uint32()) };
+            message.payload = { $case: "event", value: TraceEvent.decode(reader, reader.uint32()) };
             continue;
           }
           case 3: {
@@ -6992,7 +7061,7 @@ export const WatchEventsResponse: MessageFns<WatchEventsResponse> = {
               break;
             }
 
-            message.item = { $case: "missed", value: reader.uint64() as bigint };
+            message.payload = { $case: "missedEventCount", value: reader.uint64() as bigint };
             continue;
           }
         }
@@ -7009,24 +7078,26 @@ export const WatchEventsResponse: MessageFns<WatchEventsResponse> = {
 
   fromJSON(object: any): WatchEventsResponse {
     return {
-      item: isSet(object.subscribed)
+      payload: isSet(object.subscribed)
         ? { $case: "subscribed", value: Subscribed.fromJSON(object.subscribed) }
         : isSet(object.event)
         ? { $case: "event", value: TraceEvent.fromJSON(object.event) }
-        : isSet(object.missed)
-        ? { $case: "missed", value: BigInt(object.missed) }
+        : isSet(object.missedEventCount)
+        ? { $case: "missedEventCount", value: BigInt(object.missedEventCount) }
+        : isSet(object.missed_event_count)
+        ? { $case: "missedEventCount", value: BigInt(object.missed_event_count) }
         : undefined,
     };
   },
 
   toJSON(message: WatchEventsResponse): unknown {
     const obj: any = {};
-    if (message.item?.$case === "subscribed") {
-      obj.subscribed = Subscribed.toJSON(message.item.value);
-    } else if (message.item?.$case === "event") {
-      obj.event = TraceEvent.toJSON(message.item.value);
-    } else if (message.item?.$case === "missed") {
-      obj.missed = message.item.value.toString();
+    if (message.payload?.$case === "subscribed") {
+      obj.subscribed = Subscribed.toJSON(message.payload.value);
+    } else if (message.payload?.$case === "event") {
+      obj.event = TraceEvent.toJSON(message.payload.value);
+    } else if (message.payload?.$case === "missedEventCount") {
+      obj.missedEventCount = message.payload.value.toString();
     }
     return obj;
   },
@@ -7036,22 +7107,22 @@ export const WatchEventsResponse: MessageFns<WatchEventsResponse> = {
   },
   fromPartial(object: DeepPartial<WatchEventsResponse>): WatchEventsResponse {
     const message = createBaseWatchEventsResponse();
-    switch (object.item?.$case) {
+    switch (object.payload?.$case) {
       case "subscribed": {
-        if (object.item?.value !== undefined && object.item?.value !== null) {
-          message.item = { $case: "subscribed", value: Subscribed.fromPartial(object.item.value) };
+        if (object.payload?.value !== undefined && object.payload?.value !== null) {
+          message.payload = { $case: "subscribed", value: Subscribed.fromPartial(object.payload.value) };
         }
         break;
       }
       case "event": {
-        if (object.item?.value !== undefined && object.item?.value !== null) {
-          message.item = { $case: "event", value: TraceEvent.fromPartial(object.item.value) };
+        if (object.payload?.value !== undefined && object.payload?.value !== null) {
+          message.payload = { $case: "event", value: TraceEvent.fromPartial(object.payload.value) };
         }
         break;
       }
-      case "missed": {
-        if (object.item?.value !== undefined && object.item?.value !== null) {
-          message.item = { $case: "missed", value: BigInt(object.item.value) };
+      case "missedEventCount": {
+        if (object.payload?.value !== undefined && object.payload?.value !== null) {
+          message.payload = { $case: "missedEventCount", value: BigInt(object.payload.value) };
         }
         break;
       }
@@ -7070,9 +7141,9 @@ function createBaseTraceEvent(): TraceEvent {
     text: "",
     accepted: false,
     heads: false,
-    status: [],
+    versionVector: [],
     reason: "",
-    bytes: 0,
+    sizeBytes: 0,
     destination: "",
     hopLimit: 0,
     fileName: "",
@@ -7110,14 +7181,14 @@ export const TraceEvent: MessageFns<TraceEvent> = {
     if (message.heads !== false) {
       writer.uint32(64).bool(message.heads);
     }
-    for (const v of message.status) {
-      OriginStatus.encode(v!, writer.uint32(74).fork()).join();
+    for (const v of message.versionVector) {
+      VersionVectorEntry.encode(v!, writer.uint32(74).fork()).join();
     }
     if (message.reason !== "") {
       writer.uint32(82).string(message.reason);
     }
-    if (message.bytes !== 0) {
-      writer.uint32(88).uint32(message.bytes);
+    if (message.sizeBytes !== 0) {
+      writer.uint32(88).uint32(message.sizeBytes);
     }
     if (message.destination !== "") {
       writer.uint32(98).string(message.destination);
@@ -7231,7 +7302,7 @@ export const TraceEvent: MessageFns<TraceEvent> = {
               break;
             }
 
-            message.status.push(OriginStatus.decode(reader, reader.uint32()));
+            message.versionVector.push(VersionVectorEntry.decode(reader, reader.uint32()));
             continue;
           }
           case 10: {
@@ -7247,7 +7318,7 @@ export const TraceEvent: MessageFns<TraceEvent> = {
               break;
             }
 
-            message.bytes = reader.uint32();
+            message.sizeBytes = reader.uint32();
             continue;
           }
           case 12: {
@@ -7336,9 +7407,17 @@ export const TraceEvent: MessageFns<TraceEvent> = {
       text: isSet(object.text) ? globalThis.String(object.text) : "",
       accepted: isSet(object.accepted) ? globalThis.Boolean(object.accepted) : false,
       heads: isSet(object.heads) ? globalThis.Boolean(object.heads) : false,
-      status: globalThis.Array.isArray(object?.status) ? object.status.map((e: any) => OriginStatus.fromJSON(e)) : [],
+      versionVector: globalThis.Array.isArray(object?.versionVector)
+        ? object.versionVector.map((e: any) => VersionVectorEntry.fromJSON(e))
+        : globalThis.Array.isArray(object?.version_vector)
+        ? object.version_vector.map((e: any) => VersionVectorEntry.fromJSON(e))
+        : [],
       reason: isSet(object.reason) ? globalThis.String(object.reason) : "",
-      bytes: isSet(object.bytes) ? globalThis.Number(object.bytes) : 0,
+      sizeBytes: isSet(object.sizeBytes)
+        ? globalThis.Number(object.sizeBytes)
+        : isSet(object.size_bytes)
+        ? globalThis.Number(object.size_bytes)
+        : 0,
       destination: isSet(object.destination) ? globalThis.String(object.destination) : "",
       hopLimit: isSet(object.hopLimit)
         ? globalThis.Number(object.hopLimit)
@@ -7392,14 +7471,14 @@ export const TraceEvent: MessageFns<TraceEvent> = {
     if (message.heads !== false) {
       obj.heads = message.heads;
     }
-    if (message.status?.length) {
-      obj.status = message.status.map((e) => OriginStatus.toJSON(e));
+    if (message.versionVector?.length) {
+      obj.versionVector = message.versionVector.map((e) => VersionVectorEntry.toJSON(e));
     }
     if (message.reason !== "") {
       obj.reason = message.reason;
     }
-    if (message.bytes !== 0) {
-      obj.bytes = Math.round(message.bytes);
+    if (message.sizeBytes !== 0) {
+      obj.sizeBytes = Math.round(message.sizeBytes);
     }
     if (message.destination !== "") {
       obj.destination = message.destination;
@@ -7441,9 +7520,9 @@ export const TraceEvent: MessageFns<TraceEvent> = {
     message.text = object.text ?? "";
     message.accepted = object.accepted ?? false;
     message.heads = object.heads ?? false;
-    message.status = object.status?.map((e) => OriginStatus.fromPartial(e)) || [];
+    message.versionVector = object.versionVector?.map((e) => VersionVectorEntry.fromPartial(e)) || [];
     message.reason = object.reason ?? "";
-    message.bytes = object.bytes ?? 0;
+    message.sizeBytes = object.sizeBytes ?? 0;
     message.destination = object.destination ?? "";
     message.hopLimit = object.hopLimit ?? 0;
     message.fileName = object.fileName ?? "";
@@ -7582,7 +7661,7 @@ export const NodeServiceDefinition = {
      * it, and saved it where it has a log on disk (Node.storage): synced, or with SYNC_MODE_INTERVAL only written, so that a
      * crash of the machine may take the texts of the last 100 ms. INVALID_ARGUMENT: empty or too long (bytes over 8,192). NOT_FOUND: no route to the destination, nothing was sent; between
      * nodes of one network it waits for a route until the call's deadline. A private message that was sent may still be lost on its way: nothing acknowledges it.
-     * With `copies` it returns once so many nodes hold the text. FAILED_PRECONDITION: there are not so many. DEADLINE_EXCEEDED: there was no time for it; the
+     * With `min_replicas` it returns once so many nodes hold the text. FAILED_PRECONDITION: there are not so many. DEADLINE_EXCEEDED: there was no time for it; the
      * error says how many hold the text, and a repeat with the same request_id goes on waiting.
      */
     sendMessage: {
@@ -7635,7 +7714,7 @@ export const NodeServiceDefinition = {
     },
     /**
      * A page of the peers, configured ones first. INVALID_ARGUMENT here and in other lists: the page token is of another list or filter
-     * (ListMessages takes any `next`).
+     * (ListMessages takes any `resume_token`).
      */
     listPeers: {
       name: "ListPeers",
@@ -7744,11 +7823,11 @@ export const NodeServiceDefinition = {
       options: {},
     },
     /** The vector: for each origin the last id up to which all its rumors are held. */
-    getStatus: {
-      name: "GetStatus",
-      requestType: GetStatusRequest as typeof GetStatusRequest,
+    getVersionVector: {
+      name: "GetVersionVector",
+      requestType: GetVersionVectorRequest as typeof GetVersionVectorRequest,
       requestStream: false,
-      responseType: GetStatusResponse as typeof GetStatusResponse,
+      responseType: GetVersionVectorResponse as typeof GetVersionVectorResponse,
       responseStream: false,
       options: {},
     },
@@ -7793,7 +7872,7 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
    * it, and saved it where it has a log on disk (Node.storage): synced, or with SYNC_MODE_INTERVAL only written, so that a
    * crash of the machine may take the texts of the last 100 ms. INVALID_ARGUMENT: empty or too long (bytes over 8,192). NOT_FOUND: no route to the destination, nothing was sent; between
    * nodes of one network it waits for a route until the call's deadline. A private message that was sent may still be lost on its way: nothing acknowledges it.
-   * With `copies` it returns once so many nodes hold the text. FAILED_PRECONDITION: there are not so many. DEADLINE_EXCEEDED: there was no time for it; the
+   * With `min_replicas` it returns once so many nodes hold the text. FAILED_PRECONDITION: there are not so many. DEADLINE_EXCEEDED: there was no time for it; the
    * error says how many hold the text, and a repeat with the same request_id goes on waiting.
    */
   sendMessage(
@@ -7823,7 +7902,7 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
   ): Promise<DeepPartial<RemovePeerResponse>>;
   /**
    * A page of the peers, configured ones first. INVALID_ARGUMENT here and in other lists: the page token is of another list or filter
-   * (ListMessages takes any `next`).
+   * (ListMessages takes any `resume_token`).
    */
   listPeers(request: ListPeersRequest, context: CallContext & CallContextExt): Promise<DeepPartial<ListPeersResponse>>;
   /**
@@ -7886,7 +7965,10 @@ export interface NodeServiceImplementation<CallContextExt = {}> {
     context: CallContext & CallContextExt,
   ): Promise<DeepPartial<CancelDownloadResponse>>;
   /** The vector: for each origin the last id up to which all its rumors are held. */
-  getStatus(request: GetStatusRequest, context: CallContext & CallContextExt): Promise<DeepPartial<GetStatusResponse>>;
+  getVersionVector(
+    request: GetVersionVectorRequest,
+    context: CallContext & CallContextExt,
+  ): Promise<DeepPartial<GetVersionVectorResponse>>;
   /**
    * Returns once the node holds at least the vector asked for. DEADLINE_EXCEEDED says in words and as ErrorInfo which origins
    * and ids are missing.
@@ -7912,7 +7994,7 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
    * it, and saved it where it has a log on disk (Node.storage): synced, or with SYNC_MODE_INTERVAL only written, so that a
    * crash of the machine may take the texts of the last 100 ms. INVALID_ARGUMENT: empty or too long (bytes over 8,192). NOT_FOUND: no route to the destination, nothing was sent; between
    * nodes of one network it waits for a route until the call's deadline. A private message that was sent may still be lost on its way: nothing acknowledges it.
-   * With `copies` it returns once so many nodes hold the text. FAILED_PRECONDITION: there are not so many. DEADLINE_EXCEEDED: there was no time for it; the
+   * With `min_replicas` it returns once so many nodes hold the text. FAILED_PRECONDITION: there are not so many. DEADLINE_EXCEEDED: there was no time for it; the
    * error says how many hold the text, and a repeat with the same request_id goes on waiting.
    */
   sendMessage(
@@ -7942,7 +8024,7 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
   ): Promise<RemovePeerResponse>;
   /**
    * A page of the peers, configured ones first. INVALID_ARGUMENT here and in other lists: the page token is of another list or filter
-   * (ListMessages takes any `next`).
+   * (ListMessages takes any `resume_token`).
    */
   listPeers(request: DeepPartial<ListPeersRequest>, options?: CallOptions & CallOptionsExt): Promise<ListPeersResponse>;
   /**
@@ -8005,7 +8087,10 @@ export interface NodeServiceClient<CallOptionsExt = {}> {
     options?: CallOptions & CallOptionsExt,
   ): Promise<CancelDownloadResponse>;
   /** The vector: for each origin the last id up to which all its rumors are held. */
-  getStatus(request: DeepPartial<GetStatusRequest>, options?: CallOptions & CallOptionsExt): Promise<GetStatusResponse>;
+  getVersionVector(
+    request: DeepPartial<GetVersionVectorRequest>,
+    options?: CallOptions & CallOptionsExt,
+  ): Promise<GetVersionVectorResponse>;
   /**
    * Returns once the node holds at least the vector asked for. DEADLINE_EXCEEDED says in words and as ErrorInfo which origins
    * and ids are missing.

@@ -35,7 +35,7 @@ export const protobufFileName = "peerster/v1alpha/attachment.proto";
  * Errors are canonical gRPC codes, each with one google.rpc.ErrorInfo (domain "peerster"). The codes and their reasons:
  *
  * - INVALID_ARGUMENT: INVALID_REQUEST, INVALID_SETTING, INVALID_ADDRESS
- * - FAILED_PRECONDITION: WRONG_STATE (metadata: seconds, after which another run lets the node go unless it renews its lease)
+ * - FAILED_PRECONDITION: INVALID_STATE (metadata: retryAfterSeconds, after which another run lets the node go unless it renews its lease)
  * - UNIMPLEMENTED: UNSUPPORTED, the node was started without `-allow-attach`
  * - UNAVAILABLE: CLOSED, the node is beginning again, or is closing
  * - UNAUTHENTICATED: UNAUTHENTICATED, and PERMISSION_DENIED: MISSING_SCOPE, as for NodeService; everything here needs the scope `admin`
@@ -44,11 +44,11 @@ export const protobufFileName = "peerster/v1alpha/attachment.proto";
 /** A run, and what the node is to be in it. */
 export interface AttachRequest {
   /** Unique: whoever knows it may control the node until the run ends. */
-  run: string;
+  runId: string;
   /** Who runs it, for the error that others get meanwhile. */
   holder: string;
   /** The node leaves the run if no call names the run for so long; 1 s to 10 min. */
-  lease:
+  leaseDuration:
     | Duration
     | undefined;
   /** Protocol constants by the names of docs/settings.md; the others have their defaults. */
@@ -96,7 +96,7 @@ export interface AttachedLinks {
 /** A call that at least renews the lease. */
 export interface UpdateAttachmentRequest {
   /** As in AttachRequest. */
-  run: string;
+  runId: string;
   /** Unset: as before. */
   links: AttachedLinks | undefined;
 }
@@ -124,13 +124,13 @@ export interface AttachedNeighborState {
   /** The address at which it is reached, ip:port: names are resolved. */
   address: string;
   /** The name by which it has answered there; empty: it has not answered yet. */
-  heardName: string;
+  reportedName: string;
 }
 
 /** What the node is to do. */
 export interface SetNodeStateRequest {
   /** As in AttachRequest. */
-  run: string;
+  runId: string;
   /** UP, PAUSED or DOWN. */
   state: NodeState;
   /** With UP, of a node that is down: what it remembers; unset: all that it held. One that has lost its memory goes on with its log on disk, if it has one. */
@@ -144,7 +144,7 @@ export interface SetNodeStateResponse {
 /** A subscription to the datagrams of a node. */
 export interface WatchDatagramsRequest {
   /** As in AttachRequest. */
-  run: string;
+  runId: string;
 }
 
 /** Some datagrams. */
@@ -160,23 +160,23 @@ export interface SentDatagram {
     | Timestamp
     | undefined;
   /** The number of the receiver: its place in AttachedLinks.names. */
-  to: number;
+  receiverIndex: number;
   /** Its kind, as counters name it. */
   kind: string;
   /** Without headers. */
-  bytes: number;
+  sizeBytes: number;
   /** What the faults add to its way; unset: it is lost. */
   delay:
     | Duration
     | undefined;
   /** How many rumors it holds. */
-  rumors: number;
+  rumorCount: number;
 }
 
 /** The end of a run for a node. */
 export interface DetachRequest {
   /** As in AttachRequest. */
-  run: string;
+  runId: string;
 }
 
 /** It has ended. */
@@ -184,19 +184,19 @@ export interface DetachResponse {
 }
 
 function createBaseAttachRequest(): AttachRequest {
-  return { run: "", holder: "", lease: undefined, settings: {}, strategy: "", storage: false, seed: 0n };
+  return { runId: "", holder: "", leaseDuration: undefined, settings: {}, strategy: "", storage: false, seed: 0n };
 }
 
 export const AttachRequest: MessageFns<AttachRequest> = {
   encode(message: AttachRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.run !== "") {
-      writer.uint32(10).string(message.run);
+    if (message.runId !== "") {
+      writer.uint32(10).string(message.runId);
     }
     if (message.holder !== "") {
       writer.uint32(18).string(message.holder);
     }
-    if (message.lease !== undefined) {
-      Duration.encode(message.lease, writer.uint32(26).fork()).join();
+    if (message.leaseDuration !== undefined) {
+      Duration.encode(message.leaseDuration, writer.uint32(26).fork()).join();
     }
     globalThis.Object.entries(message.settings).forEach(([key, value]: [string, number]) => {
       AttachRequest_SettingsEntry.encode({ key: key as any, value }, writer.uint32(34).fork()).join();
@@ -234,7 +234,7 @@ export const AttachRequest: MessageFns<AttachRequest> = {
               break;
             }
 
-            message.run = reader.string();
+            message.runId = reader.string();
             continue;
           }
           case 2: {
@@ -250,7 +250,7 @@ export const AttachRequest: MessageFns<AttachRequest> = {
               break;
             }
 
-            message.lease = Duration.decode(reader, reader.uint32());
+            message.leaseDuration = Duration.decode(reader, reader.uint32());
             continue;
           }
           case 4: {
@@ -302,9 +302,17 @@ export const AttachRequest: MessageFns<AttachRequest> = {
 
   fromJSON(object: any): AttachRequest {
     return {
-      run: isSet(object.run) ? globalThis.String(object.run) : "",
+      runId: isSet(object.runId)
+        ? globalThis.String(object.runId)
+        : isSet(object.run_id)
+        ? globalThis.String(object.run_id)
+        : "",
       holder: isSet(object.holder) ? globalThis.String(object.holder) : "",
-      lease: isSet(object.lease) ? Duration.fromJSON(object.lease) : undefined,
+      leaseDuration: isSet(object.leaseDuration)
+        ? Duration.fromJSON(object.leaseDuration)
+        : isSet(object.lease_duration)
+        ? Duration.fromJSON(object.lease_duration)
+        : undefined,
       settings: isObject(object.settings)
         ? (globalThis.Object.entries(object.settings) as [string, any][]).reduce(
           (acc: { [key: string]: number }, [key, value]: [string, any]) => {
@@ -327,14 +335,14 @@ export const AttachRequest: MessageFns<AttachRequest> = {
 
   toJSON(message: AttachRequest): unknown {
     const obj: any = {};
-    if (message.run !== "") {
-      obj.run = message.run;
+    if (message.runId !== "") {
+      obj.runId = message.runId;
     }
     if (message.holder !== "") {
       obj.holder = message.holder;
     }
-    if (message.lease !== undefined) {
-      obj.lease = Duration.toJSON(message.lease);
+    if (message.leaseDuration !== undefined) {
+      obj.leaseDuration = Duration.toJSON(message.leaseDuration);
     }
     if (message.settings) {
       const entries = globalThis.Object.entries(message.settings) as [string, number][];
@@ -362,10 +370,10 @@ export const AttachRequest: MessageFns<AttachRequest> = {
   },
   fromPartial(object: DeepPartial<AttachRequest>): AttachRequest {
     const message = createBaseAttachRequest();
-    message.run = object.run ?? "";
+    message.runId = object.runId ?? "";
     message.holder = object.holder ?? "";
-    message.lease = (object.lease !== undefined && object.lease !== null)
-      ? Duration.fromPartial(object.lease)
+    message.leaseDuration = (object.leaseDuration !== undefined && object.leaseDuration !== null)
+      ? Duration.fromPartial(object.leaseDuration)
       : undefined;
     message.settings = (globalThis.Object.entries(object.settings ?? {}) as [string, number][]).reduce(
       (acc: { [key: string]: number }, [key, value]: [string, number]) => {
@@ -724,13 +732,13 @@ export const AttachedLinks: MessageFns<AttachedLinks> = {
 };
 
 function createBaseUpdateAttachmentRequest(): UpdateAttachmentRequest {
-  return { run: "", links: undefined };
+  return { runId: "", links: undefined };
 }
 
 export const UpdateAttachmentRequest: MessageFns<UpdateAttachmentRequest> = {
   encode(message: UpdateAttachmentRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.run !== "") {
-      writer.uint32(10).string(message.run);
+    if (message.runId !== "") {
+      writer.uint32(10).string(message.runId);
     }
     if (message.links !== undefined) {
       AttachedLinks.encode(message.links, writer.uint32(18).fork()).join();
@@ -756,7 +764,7 @@ export const UpdateAttachmentRequest: MessageFns<UpdateAttachmentRequest> = {
               break;
             }
 
-            message.run = reader.string();
+            message.runId = reader.string();
             continue;
           }
           case 2: {
@@ -781,15 +789,19 @@ export const UpdateAttachmentRequest: MessageFns<UpdateAttachmentRequest> = {
 
   fromJSON(object: any): UpdateAttachmentRequest {
     return {
-      run: isSet(object.run) ? globalThis.String(object.run) : "",
+      runId: isSet(object.runId)
+        ? globalThis.String(object.runId)
+        : isSet(object.run_id)
+        ? globalThis.String(object.run_id)
+        : "",
       links: isSet(object.links) ? AttachedLinks.fromJSON(object.links) : undefined,
     };
   },
 
   toJSON(message: UpdateAttachmentRequest): unknown {
     const obj: any = {};
-    if (message.run !== "") {
-      obj.run = message.run;
+    if (message.runId !== "") {
+      obj.runId = message.runId;
     }
     if (message.links !== undefined) {
       obj.links = AttachedLinks.toJSON(message.links);
@@ -802,7 +814,7 @@ export const UpdateAttachmentRequest: MessageFns<UpdateAttachmentRequest> = {
   },
   fromPartial(object: DeepPartial<UpdateAttachmentRequest>): UpdateAttachmentRequest {
     const message = createBaseUpdateAttachmentRequest();
-    message.run = object.run ?? "";
+    message.runId = object.runId ?? "";
     message.links = (object.links !== undefined && object.links !== null)
       ? AttachedLinks.fromPartial(object.links)
       : undefined;
@@ -970,7 +982,7 @@ export const UpdateAttachmentResponse: MessageFns<UpdateAttachmentResponse> = {
 };
 
 function createBaseAttachedNeighborState(): AttachedNeighborState {
-  return { address: "", heardName: "" };
+  return { address: "", reportedName: "" };
 }
 
 export const AttachedNeighborState: MessageFns<AttachedNeighborState> = {
@@ -978,8 +990,8 @@ export const AttachedNeighborState: MessageFns<AttachedNeighborState> = {
     if (message.address !== "") {
       writer.uint32(10).string(message.address);
     }
-    if (message.heardName !== "") {
-      writer.uint32(18).string(message.heardName);
+    if (message.reportedName !== "") {
+      writer.uint32(18).string(message.reportedName);
     }
     return writer;
   },
@@ -1010,7 +1022,7 @@ export const AttachedNeighborState: MessageFns<AttachedNeighborState> = {
               break;
             }
 
-            message.heardName = reader.string();
+            message.reportedName = reader.string();
             continue;
           }
         }
@@ -1028,10 +1040,10 @@ export const AttachedNeighborState: MessageFns<AttachedNeighborState> = {
   fromJSON(object: any): AttachedNeighborState {
     return {
       address: isSet(object.address) ? globalThis.String(object.address) : "",
-      heardName: isSet(object.heardName)
-        ? globalThis.String(object.heardName)
-        : isSet(object.heard_name)
-        ? globalThis.String(object.heard_name)
+      reportedName: isSet(object.reportedName)
+        ? globalThis.String(object.reportedName)
+        : isSet(object.reported_name)
+        ? globalThis.String(object.reported_name)
         : "",
     };
   },
@@ -1041,8 +1053,8 @@ export const AttachedNeighborState: MessageFns<AttachedNeighborState> = {
     if (message.address !== "") {
       obj.address = message.address;
     }
-    if (message.heardName !== "") {
-      obj.heardName = message.heardName;
+    if (message.reportedName !== "") {
+      obj.reportedName = message.reportedName;
     }
     return obj;
   },
@@ -1053,19 +1065,19 @@ export const AttachedNeighborState: MessageFns<AttachedNeighborState> = {
   fromPartial(object: DeepPartial<AttachedNeighborState>): AttachedNeighborState {
     const message = createBaseAttachedNeighborState();
     message.address = object.address ?? "";
-    message.heardName = object.heardName ?? "";
+    message.reportedName = object.reportedName ?? "";
     return message;
   },
 };
 
 function createBaseSetNodeStateRequest(): SetNodeStateRequest {
-  return { run: "", state: 0, memory: 0 };
+  return { runId: "", state: 0, memory: 0 };
 }
 
 export const SetNodeStateRequest: MessageFns<SetNodeStateRequest> = {
   encode(message: SetNodeStateRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.run !== "") {
-      writer.uint32(10).string(message.run);
+    if (message.runId !== "") {
+      writer.uint32(10).string(message.runId);
     }
     if (message.state !== 0) {
       writer.uint32(16).int32(message.state);
@@ -1094,7 +1106,7 @@ export const SetNodeStateRequest: MessageFns<SetNodeStateRequest> = {
               break;
             }
 
-            message.run = reader.string();
+            message.runId = reader.string();
             continue;
           }
           case 2: {
@@ -1127,7 +1139,11 @@ export const SetNodeStateRequest: MessageFns<SetNodeStateRequest> = {
 
   fromJSON(object: any): SetNodeStateRequest {
     return {
-      run: isSet(object.run) ? globalThis.String(object.run) : "",
+      runId: isSet(object.runId)
+        ? globalThis.String(object.runId)
+        : isSet(object.run_id)
+        ? globalThis.String(object.run_id)
+        : "",
       state: isSet(object.state) ? nodeStateFromJSON(object.state) : 0,
       memory: isSet(object.memory) ? nodeMemoryFromJSON(object.memory) : 0,
     };
@@ -1135,8 +1151,8 @@ export const SetNodeStateRequest: MessageFns<SetNodeStateRequest> = {
 
   toJSON(message: SetNodeStateRequest): unknown {
     const obj: any = {};
-    if (message.run !== "") {
-      obj.run = message.run;
+    if (message.runId !== "") {
+      obj.runId = message.runId;
     }
     if (message.state !== 0) {
       obj.state = nodeStateToJSON(message.state);
@@ -1152,7 +1168,7 @@ export const SetNodeStateRequest: MessageFns<SetNodeStateRequest> = {
   },
   fromPartial(object: DeepPartial<SetNodeStateRequest>): SetNodeStateRequest {
     const message = createBaseSetNodeStateRequest();
-    message.run = object.run ?? "";
+    message.runId = object.runId ?? "";
     message.state = object.state ?? 0;
     message.memory = object.memory ?? 0;
     return message;
@@ -1212,13 +1228,13 @@ export const SetNodeStateResponse: MessageFns<SetNodeStateResponse> = {
 };
 
 function createBaseWatchDatagramsRequest(): WatchDatagramsRequest {
-  return { run: "" };
+  return { runId: "" };
 }
 
 export const WatchDatagramsRequest: MessageFns<WatchDatagramsRequest> = {
   encode(message: WatchDatagramsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.run !== "") {
-      writer.uint32(10).string(message.run);
+    if (message.runId !== "") {
+      writer.uint32(10).string(message.runId);
     }
     return writer;
   },
@@ -1241,7 +1257,7 @@ export const WatchDatagramsRequest: MessageFns<WatchDatagramsRequest> = {
               break;
             }
 
-            message.run = reader.string();
+            message.runId = reader.string();
             continue;
           }
         }
@@ -1257,13 +1273,19 @@ export const WatchDatagramsRequest: MessageFns<WatchDatagramsRequest> = {
   },
 
   fromJSON(object: any): WatchDatagramsRequest {
-    return { run: isSet(object.run) ? globalThis.String(object.run) : "" };
+    return {
+      runId: isSet(object.runId)
+        ? globalThis.String(object.runId)
+        : isSet(object.run_id)
+        ? globalThis.String(object.run_id)
+        : "",
+    };
   },
 
   toJSON(message: WatchDatagramsRequest): unknown {
     const obj: any = {};
-    if (message.run !== "") {
-      obj.run = message.run;
+    if (message.runId !== "") {
+      obj.runId = message.runId;
     }
     return obj;
   },
@@ -1273,7 +1295,7 @@ export const WatchDatagramsRequest: MessageFns<WatchDatagramsRequest> = {
   },
   fromPartial(object: DeepPartial<WatchDatagramsRequest>): WatchDatagramsRequest {
     const message = createBaseWatchDatagramsRequest();
-    message.run = object.run ?? "";
+    message.runId = object.runId ?? "";
     return message;
   },
 };
@@ -1350,7 +1372,7 @@ export const WatchDatagramsResponse: MessageFns<WatchDatagramsResponse> = {
 };
 
 function createBaseSentDatagram(): SentDatagram {
-  return { time: undefined, to: 0, kind: "", bytes: 0, delay: undefined, rumors: 0 };
+  return { time: undefined, receiverIndex: 0, kind: "", sizeBytes: 0, delay: undefined, rumorCount: 0 };
 }
 
 export const SentDatagram: MessageFns<SentDatagram> = {
@@ -1358,20 +1380,20 @@ export const SentDatagram: MessageFns<SentDatagram> = {
     if (message.time !== undefined) {
       Timestamp.encode(message.time, writer.uint32(10).fork()).join();
     }
-    if (message.to !== 0) {
-      writer.uint32(16).uint32(message.to);
+    if (message.receiverIndex !== 0) {
+      writer.uint32(16).uint32(message.receiverIndex);
     }
     if (message.kind !== "") {
       writer.uint32(26).string(message.kind);
     }
-    if (message.bytes !== 0) {
-      writer.uint32(32).uint32(message.bytes);
+    if (message.sizeBytes !== 0) {
+      writer.uint32(32).uint32(message.sizeBytes);
     }
     if (message.delay !== undefined) {
       Duration.encode(message.delay, writer.uint32(42).fork()).join();
     }
-    if (message.rumors !== 0) {
-      writer.uint32(48).uint32(message.rumors);
+    if (message.rumorCount !== 0) {
+      writer.uint32(48).uint32(message.rumorCount);
     }
     return writer;
   },
@@ -1402,7 +1424,7 @@ export const SentDatagram: MessageFns<SentDatagram> = {
               break;
             }
 
-            message.to = reader.uint32();
+            message.receiverIndex = reader.uint32();
             continue;
           }
           case 3: {
@@ -1418,7 +1440,7 @@ export const SentDatagram: MessageFns<SentDatagram> = {
               break;
             }
 
-            message.bytes = reader.uint32();
+            message.sizeBytes = reader.uint32();
             continue;
           }
           case 5: {
@@ -1434,7 +1456,7 @@ export const SentDatagram: MessageFns<SentDatagram> = {
               break;
             }
 
-            message.rumors = reader.uint32();
+            message.rumorCount = reader.uint32();
             continue;
           }
         }
@@ -1452,11 +1474,23 @@ export const SentDatagram: MessageFns<SentDatagram> = {
   fromJSON(object: any): SentDatagram {
     return {
       time: isSet(object.time) ? fromJsonTimestamp(object.time) : undefined,
-      to: isSet(object.to) ? globalThis.Number(object.to) : 0,
+      receiverIndex: isSet(object.receiverIndex)
+        ? globalThis.Number(object.receiverIndex)
+        : isSet(object.receiver_index)
+        ? globalThis.Number(object.receiver_index)
+        : 0,
       kind: isSet(object.kind) ? globalThis.String(object.kind) : "",
-      bytes: isSet(object.bytes) ? globalThis.Number(object.bytes) : 0,
+      sizeBytes: isSet(object.sizeBytes)
+        ? globalThis.Number(object.sizeBytes)
+        : isSet(object.size_bytes)
+        ? globalThis.Number(object.size_bytes)
+        : 0,
       delay: isSet(object.delay) ? Duration.fromJSON(object.delay) : undefined,
-      rumors: isSet(object.rumors) ? globalThis.Number(object.rumors) : 0,
+      rumorCount: isSet(object.rumorCount)
+        ? globalThis.Number(object.rumorCount)
+        : isSet(object.rumor_count)
+        ? globalThis.Number(object.rumor_count)
+        : 0,
     };
   },
 
@@ -1465,20 +1499,20 @@ export const SentDatagram: MessageFns<SentDatagram> = {
     if (message.time !== undefined) {
       obj.time = fromTimestamp(message.time).toISOString();
     }
-    if (message.to !== 0) {
-      obj.to = Math.round(message.to);
+    if (message.receiverIndex !== 0) {
+      obj.receiverIndex = Math.round(message.receiverIndex);
     }
     if (message.kind !== "") {
       obj.kind = message.kind;
     }
-    if (message.bytes !== 0) {
-      obj.bytes = Math.round(message.bytes);
+    if (message.sizeBytes !== 0) {
+      obj.sizeBytes = Math.round(message.sizeBytes);
     }
     if (message.delay !== undefined) {
       obj.delay = Duration.toJSON(message.delay);
     }
-    if (message.rumors !== 0) {
-      obj.rumors = Math.round(message.rumors);
+    if (message.rumorCount !== 0) {
+      obj.rumorCount = Math.round(message.rumorCount);
     }
     return obj;
   },
@@ -1489,25 +1523,25 @@ export const SentDatagram: MessageFns<SentDatagram> = {
   fromPartial(object: DeepPartial<SentDatagram>): SentDatagram {
     const message = createBaseSentDatagram();
     message.time = (object.time !== undefined && object.time !== null) ? Timestamp.fromPartial(object.time) : undefined;
-    message.to = object.to ?? 0;
+    message.receiverIndex = object.receiverIndex ?? 0;
     message.kind = object.kind ?? "";
-    message.bytes = object.bytes ?? 0;
+    message.sizeBytes = object.sizeBytes ?? 0;
     message.delay = (object.delay !== undefined && object.delay !== null)
       ? Duration.fromPartial(object.delay)
       : undefined;
-    message.rumors = object.rumors ?? 0;
+    message.rumorCount = object.rumorCount ?? 0;
     return message;
   },
 };
 
 function createBaseDetachRequest(): DetachRequest {
-  return { run: "" };
+  return { runId: "" };
 }
 
 export const DetachRequest: MessageFns<DetachRequest> = {
   encode(message: DetachRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.run !== "") {
-      writer.uint32(10).string(message.run);
+    if (message.runId !== "") {
+      writer.uint32(10).string(message.runId);
     }
     return writer;
   },
@@ -1530,7 +1564,7 @@ export const DetachRequest: MessageFns<DetachRequest> = {
               break;
             }
 
-            message.run = reader.string();
+            message.runId = reader.string();
             continue;
           }
         }
@@ -1546,13 +1580,19 @@ export const DetachRequest: MessageFns<DetachRequest> = {
   },
 
   fromJSON(object: any): DetachRequest {
-    return { run: isSet(object.run) ? globalThis.String(object.run) : "" };
+    return {
+      runId: isSet(object.runId)
+        ? globalThis.String(object.runId)
+        : isSet(object.run_id)
+        ? globalThis.String(object.run_id)
+        : "",
+    };
   },
 
   toJSON(message: DetachRequest): unknown {
     const obj: any = {};
-    if (message.run !== "") {
-      obj.run = message.run;
+    if (message.runId !== "") {
+      obj.runId = message.runId;
     }
     return obj;
   },
@@ -1562,7 +1602,7 @@ export const DetachRequest: MessageFns<DetachRequest> = {
   },
   fromPartial(object: DeepPartial<DetachRequest>): DetachRequest {
     const message = createBaseDetachRequest();
-    message.run = object.run ?? "";
+    message.runId = object.runId ?? "";
     return message;
   },
 };

@@ -13,10 +13,10 @@ import {
   EventKind,
   eventKindFromJSON,
   eventKindToJSON,
-  OriginStatus,
   Setting,
   Subscribed,
   TraceEvent,
+  VersionVectorEntry,
 } from "../v1/node.js";
 
 export const protobufPackage = "peerster.v1alpha";
@@ -42,9 +42,9 @@ export const protobufFileName = "peerster/v1alpha/network.proto";
  *
  * - INVALID_ARGUMENT: INVALID_REQUEST, INVALID_SETTING, INVALID_NAME, INVALID_TEXT, TEXT_TOO_LONG
  * - NOT_FOUND: UNKNOWN_NETWORK, UNKNOWN_NODE, UNKNOWN_FAULT
- * - ALREADY_EXISTS: NAME_TAKEN
- * - FAILED_PRECONDITION: WRONG_STATE, PROGRAM_FAILED (an external program did not build, start or do what it was told)
- * - OUT_OF_RANGE: POSITION_GONE (metadata: oldest)
+ * - ALREADY_EXISTS: NAME_IN_USE
+ * - FAILED_PRECONDITION: INVALID_STATE, PROGRAM_FAILED (an external program did not build, start or do what it was told)
+ * - OUT_OF_RANGE: RESUME_TOKEN_EXPIRED (metadata: oldestOffset)
  * - DEADLINE_EXCEEDED: TIMED_OUT
  * - UNIMPLEMENTED: UNSUPPORTED, what this engine or version cannot do
  * - UNAVAILABLE: CLOSED, the network or its server is closing, or a node is down
@@ -121,8 +121,8 @@ export enum NodeState {
   NODE_STATE_PAUSED = 2,
   /** NODE_STATE_DOWN - It has crashed and may be restarted. */
   NODE_STATE_DOWN = 3,
-  /** NODE_STATE_GONE - It has been removed. */
-  NODE_STATE_GONE = 4,
+  /** NODE_STATE_REMOVED - It has been removed. */
+  NODE_STATE_REMOVED = 4,
   UNRECOGNIZED = -1,
 }
 
@@ -141,8 +141,8 @@ export function nodeStateFromJSON(object: any): NodeState {
     case "NODE_STATE_DOWN":
       return NodeState.NODE_STATE_DOWN;
     case 4:
-    case "NODE_STATE_GONE":
-      return NodeState.NODE_STATE_GONE;
+    case "NODE_STATE_REMOVED":
+      return NodeState.NODE_STATE_REMOVED;
     case -1:
     case "UNRECOGNIZED":
     default:
@@ -160,8 +160,8 @@ export function nodeStateToJSON(object: NodeState): string {
       return "NODE_STATE_PAUSED";
     case NodeState.NODE_STATE_DOWN:
       return "NODE_STATE_DOWN";
-    case NodeState.NODE_STATE_GONE:
-      return "NODE_STATE_GONE";
+    case NodeState.NODE_STATE_REMOVED:
+      return "NODE_STATE_REMOVED";
     case NodeState.UNRECOGNIZED:
     default:
       return "UNRECOGNIZED";
@@ -227,8 +227,8 @@ export enum NodeChange {
   NODE_CHANGE_RESUMED = 5,
   /** NODE_CHANGE_REMOVED - It is gone. */
   NODE_CHANGE_REMOVED = 6,
-  /** NODE_CHANGE_REBORN - It is there again, as a new node under its old name. */
-  NODE_CHANGE_REBORN = 7,
+  /** NODE_CHANGE_RESTARTED_WITHOUT_STATE - It is there again, as a new node under its old name. */
+  NODE_CHANGE_RESTARTED_WITHOUT_STATE = 7,
   UNRECOGNIZED = -1,
 }
 
@@ -256,8 +256,8 @@ export function nodeChangeFromJSON(object: any): NodeChange {
     case "NODE_CHANGE_REMOVED":
       return NodeChange.NODE_CHANGE_REMOVED;
     case 7:
-    case "NODE_CHANGE_REBORN":
-      return NodeChange.NODE_CHANGE_REBORN;
+    case "NODE_CHANGE_RESTARTED_WITHOUT_STATE":
+      return NodeChange.NODE_CHANGE_RESTARTED_WITHOUT_STATE;
     case -1:
     case "UNRECOGNIZED":
     default:
@@ -281,8 +281,8 @@ export function nodeChangeToJSON(object: NodeChange): string {
       return "NODE_CHANGE_RESUMED";
     case NodeChange.NODE_CHANGE_REMOVED:
       return "NODE_CHANGE_REMOVED";
-    case NodeChange.NODE_CHANGE_REBORN:
-      return "NODE_CHANGE_REBORN";
+    case NodeChange.NODE_CHANGE_RESTARTED_WITHOUT_STATE:
+      return "NODE_CHANGE_RESTARTED_WITHOUT_STATE";
     case NodeChange.UNRECOGNIZED:
     default:
       return "UNRECOGNIZED";
@@ -418,18 +418,18 @@ export enum ObstacleKind {
   OBSTACLE_KIND_NODE_DOWN = 1,
   /** OBSTACLE_KIND_NODE_PAUSED - The node that does not hold it is paused. */
   OBSTACLE_KIND_NODE_PAUSED = 2,
-  /** OBSTACLE_KIND_NO_HOLDER - No node that is up holds it. */
-  OBSTACLE_KIND_NO_HOLDER = 3,
+  /** OBSTACLE_KIND_NO_REPLICA - No node that is up holds it. */
+  OBSTACLE_KIND_NO_REPLICA = 3,
   /** OBSTACLE_KIND_NO_PATH - No path of links and running nodes leads from a holder to the node. */
   OBSTACLE_KIND_NO_PATH = 4,
-  /** OBSTACLE_KIND_CUT - A fault drops everything on a link over which it could come. */
-  OBSTACLE_KIND_CUT = 5,
-  /** OBSTACLE_KIND_LOSSY - A fault drops a part of what travels on a link over which it could come. */
-  OBSTACLE_KIND_LOSSY = 6,
+  /** OBSTACLE_KIND_LINK_FAILURE - A fault drops everything on a link over which it could come. */
+  OBSTACLE_KIND_LINK_FAILURE = 5,
+  /** OBSTACLE_KIND_PACKET_LOSS - A fault drops a part of what travels on a link over which it could come. */
+  OBSTACLE_KIND_PACKET_LOSS = 6,
   /** OBSTACLE_KIND_WAITING - A neighbor holds it: it comes with that one's next anti-entropy at the latest. */
   OBSTACLE_KIND_WAITING = 7,
-  /** OBSTACLE_KIND_ON_ITS_WAY - It is on its way: nodes between the node and the holders are still to get it. */
-  OBSTACLE_KIND_ON_ITS_WAY = 8,
+  /** OBSTACLE_KIND_IN_FLIGHT - It is on its way: nodes between the node and the holders are still to get it. */
+  OBSTACLE_KIND_IN_FLIGHT = 8,
   UNRECOGNIZED = -1,
 }
 
@@ -445,23 +445,23 @@ export function obstacleKindFromJSON(object: any): ObstacleKind {
     case "OBSTACLE_KIND_NODE_PAUSED":
       return ObstacleKind.OBSTACLE_KIND_NODE_PAUSED;
     case 3:
-    case "OBSTACLE_KIND_NO_HOLDER":
-      return ObstacleKind.OBSTACLE_KIND_NO_HOLDER;
+    case "OBSTACLE_KIND_NO_REPLICA":
+      return ObstacleKind.OBSTACLE_KIND_NO_REPLICA;
     case 4:
     case "OBSTACLE_KIND_NO_PATH":
       return ObstacleKind.OBSTACLE_KIND_NO_PATH;
     case 5:
-    case "OBSTACLE_KIND_CUT":
-      return ObstacleKind.OBSTACLE_KIND_CUT;
+    case "OBSTACLE_KIND_LINK_FAILURE":
+      return ObstacleKind.OBSTACLE_KIND_LINK_FAILURE;
     case 6:
-    case "OBSTACLE_KIND_LOSSY":
-      return ObstacleKind.OBSTACLE_KIND_LOSSY;
+    case "OBSTACLE_KIND_PACKET_LOSS":
+      return ObstacleKind.OBSTACLE_KIND_PACKET_LOSS;
     case 7:
     case "OBSTACLE_KIND_WAITING":
       return ObstacleKind.OBSTACLE_KIND_WAITING;
     case 8:
-    case "OBSTACLE_KIND_ON_ITS_WAY":
-      return ObstacleKind.OBSTACLE_KIND_ON_ITS_WAY;
+    case "OBSTACLE_KIND_IN_FLIGHT":
+      return ObstacleKind.OBSTACLE_KIND_IN_FLIGHT;
     case -1:
     case "UNRECOGNIZED":
     default:
@@ -477,18 +477,18 @@ export function obstacleKindToJSON(object: ObstacleKind): string {
       return "OBSTACLE_KIND_NODE_DOWN";
     case ObstacleKind.OBSTACLE_KIND_NODE_PAUSED:
       return "OBSTACLE_KIND_NODE_PAUSED";
-    case ObstacleKind.OBSTACLE_KIND_NO_HOLDER:
-      return "OBSTACLE_KIND_NO_HOLDER";
+    case ObstacleKind.OBSTACLE_KIND_NO_REPLICA:
+      return "OBSTACLE_KIND_NO_REPLICA";
     case ObstacleKind.OBSTACLE_KIND_NO_PATH:
       return "OBSTACLE_KIND_NO_PATH";
-    case ObstacleKind.OBSTACLE_KIND_CUT:
-      return "OBSTACLE_KIND_CUT";
-    case ObstacleKind.OBSTACLE_KIND_LOSSY:
-      return "OBSTACLE_KIND_LOSSY";
+    case ObstacleKind.OBSTACLE_KIND_LINK_FAILURE:
+      return "OBSTACLE_KIND_LINK_FAILURE";
+    case ObstacleKind.OBSTACLE_KIND_PACKET_LOSS:
+      return "OBSTACLE_KIND_PACKET_LOSS";
     case ObstacleKind.OBSTACLE_KIND_WAITING:
       return "OBSTACLE_KIND_WAITING";
-    case ObstacleKind.OBSTACLE_KIND_ON_ITS_WAY:
-      return "OBSTACLE_KIND_ON_ITS_WAY";
+    case ObstacleKind.OBSTACLE_KIND_IN_FLIGHT:
+      return "OBSTACLE_KIND_IN_FLIGHT";
     case ObstacleKind.UNRECOGNIZED:
     default:
       return "UNRECOGNIZED";
@@ -562,15 +562,15 @@ export interface Network {
     | Timestamp
     | undefined;
   /** Nodes that are not gone. */
-  nodes: number;
+  nodeCount: number;
   /** Nodes that are up. */
-  nodesUp: number;
+  upNodeCount: number;
   /** Links. */
-  links: bigint;
+  linkCount: bigint;
   /** Faults in force. */
-  faults: number;
+  activeFaultCount: number;
   /** Commands of timelines that are still to come. */
-  planned: number;
+  scheduledActionCount: number;
   /** How many times as fast as real time its virtual time passes; 0: as fast as it can, while a call waits. 1 for real time. */
   speed: number;
   /** In words: the first thing planned, by a timeline or a file, that could not be done; empty: all could. */
@@ -590,7 +590,7 @@ export interface NetworkNode {
   /** ip:port of its own UIPort; empty where it has none. */
   uiAddress: string;
   /** How many links it has. */
-  links: number;
+  linkCount: number;
 }
 
 /** An undirected link between two nodes. */
@@ -758,7 +758,7 @@ export interface Fault {
     | Duration
     | undefined;
   /** In an answer: what it does and where, in words, as "loss of 20% on all links". */
-  text: string;
+  description: string;
 }
 
 /** Limits of one external node. Unset or 0: the default. */
@@ -895,7 +895,7 @@ export interface CreateNetworkRequest {
      * The text of a network file, in place of everything but name, engine, seed and strategy, which outrank it. What it plans begins after
      * its warm-up, as time passes. UNIMPLEMENTED: it has a strategy of its own, and the server was not told to run such code (`--allow-strategies`).
      */
-    { $case: "file"; value: string }
+    { $case: "networkFile"; value: string }
     | undefined;
   /** Names for the nodes of `topology`, in order; n1, n2, … for the rest. */
   names: string[];
@@ -917,15 +917,15 @@ export interface CreateNetworkRequest {
     | LinkSettings
     | undefined;
   /**
-   * So many of the last lines of each node are kept for ListLines, from the beginning on; fewer where that would be more than 100,000 over
+   * So many of the last lines of each node are kept for ListOutputLines, from the beginning on; fewer where that would be more than 100,000 over
    * all nodes. Processes keep the last 16 KiB of what they print whether asked to or not. Goes with a file too.
    */
-  keepLines: number;
+  maxOutputLines: number;
   /** An external program for all nodes that have none of their own; see NewNode.program. */
   program:
     | ExternalProgram
     | undefined;
-  /** With `file`: the content of the files that it names, by their paths there. */
+  /** With `network_file`: the content of the files that it names, by their paths there. */
   files: { [key: string]: Uint8Array };
   /** Whether GetReport shows a digest of the run. It costs speed. Outside virtual time there is none. */
   digest: boolean;
@@ -1262,7 +1262,7 @@ export interface TimelineEntry {
     | Duration
     | undefined;
   /** What is done then. */
-  command:
+  action:
     | //
     /** A fault begins. */
     { $case: "fault"; value: Fault }
@@ -1299,29 +1299,29 @@ export interface TimelineEntry {
     | //
     /**
      * Nothing more: the entries after it wait until all that was caused at this very time has happened. In a replay it stands between commands of one
-     * time, and only PlayTimeline with `check_when_due` takes it.
+     * time, and only RunTimeline with `defer_validation` takes it.
      */
     { $case: "settle"; value: boolean }
     | undefined;
 }
 
 /** Commands for later. */
-export interface PlayTimelineRequest {
+export interface RunTimelineRequest {
   /** For which network. */
   network: string;
-  /** In any order; with `check_when_due` those of one time are done in this one. */
+  /** In any order; with `defer_validation` those of one time are done in this one. */
   entries: TimelineEntry[];
   /**
    * Entries are not checked now, but only when they are due: other plans may have changed the network by then. That is what a replay needs. `failure`
    * of the network has the first one that could not be done.
    */
-  checkWhenDue: boolean;
+  deferValidation: boolean;
 }
 
 /** They are planned. */
-export interface PlayTimelineResponse {
+export interface RunTimelineResponse {
   /** When the last one is due, in the network's time. */
-  end: Duration | undefined;
+  endTime: Duration | undefined;
 }
 
 /** Time to pass. */
@@ -1343,13 +1343,13 @@ export interface ConvergedCondition {
 }
 
 /** Nodes that hold something. */
-export interface VectorCondition {
+export interface DeliveredCondition {
   /** Which; unset: all that are up. */
   nodes:
     | NodeSelection
     | undefined;
   /** What each of them must hold at least. */
-  origins: OriginStatus[];
+  versionVector: VersionVectorEntry[];
 }
 
 /** Something that happens. */
@@ -1359,7 +1359,7 @@ export interface EventCondition {
     | NetworkEventFilter
     | undefined;
   /** How many times; 0 means once. */
-  times: number;
+  count: number;
 }
 
 /** Something to run to. */
@@ -1373,13 +1373,13 @@ export interface RunUntilRequest {
     { $case: "converged"; value: ConvergedCondition }
     | //
     /** Nodes hold a vector. */
-    { $case: "vector"; value: VectorCondition }
+    { $case: "delivered"; value: DeliveredCondition }
     | //
     /** Something has happened since the call began. */
     { $case: "event"; value: EventCondition }
     | undefined;
   /** How much time may pass; unset: an hour. */
-  limit: Duration | undefined;
+  timeout: Duration | undefined;
 }
 
 /** Whether the condition was met. */
@@ -1417,7 +1417,7 @@ export interface AwaitConvergedResponse {
     | Duration
     | undefined;
   /** What every such node holds, up to the last rumor with a text of each origin. */
-  origins: OriginStatus[];
+  versionVector: VersionVectorEntry[];
 }
 
 /** Which events are meant. Empty fields do not restrict. */
@@ -1436,10 +1436,10 @@ export interface NetworkEventFilter {
 export interface WatchNetworkRequest {
   /** To which network. */
   network: string;
-  /** Begins after this event: `next` of an earlier response. Empty: with what happens after the subscription. */
-  next: string;
-  /** Without `next`: begins with the oldest event kept. After those of the past comes a response without events. */
-  beginning: boolean;
+  /** Begins after this event: `resume_token` of an earlier response. Empty: with what happens after the subscription. */
+  resumeToken: string;
+  /** Without `resume_token`: begins with the oldest event kept. After those of the past comes a response without events. */
+  fromBeginning: boolean;
   /** Which events. */
   filter:
     | NetworkEventFilter
@@ -1451,26 +1451,26 @@ export interface WatchNetworkRequest {
 /** First `subscribed`, then what happens. */
 export interface WatchNetworkResponse {
   /** What this response is. */
-  item:
+  event:
     | //
     /** The subscription stands. */
     { $case: "subscribed"; value: Subscribed }
     | //
     /** Some events, in order. */
-    { $case: "events"; value: NetworkEvents }
+    { $case: "batch"; value: NetworkEventBatch }
     | //
     /** So many events came too fast for this watcher; it goes on after them. */
-    { $case: "missed"; value: bigint }
+    { $case: "missedEventCount"; value: bigint }
     | //
     /** Sums of an interval. */
     { $case: "aggregate"; value: NetworkAggregate }
     | undefined;
   /** Give it back to go on after this response. */
-  next: string;
+  resumeToken: string;
 }
 
 /** Some events. */
-export interface NetworkEvents {
+export interface NetworkEventBatch {
   /** In order. */
   events: NetworkEvent[];
 }
@@ -1478,7 +1478,7 @@ export interface NetworkEvents {
 /** Something that happened. */
 export interface NetworkEvent {
   /** Its place among the network's events, from 1. */
-  number: bigint;
+  offset: bigint;
   /** When, in the network's time. */
   time:
     | Duration
@@ -1486,7 +1486,7 @@ export interface NetworkEvent {
   /** Name of the node where: the sender of a datagram, one end of a link; empty for a fault. */
   node: string;
   /** What. */
-  what:
+  payload:
     | //
     /** A datagram left. */
     { $case: "packet"; value: PacketEvent }
@@ -1515,7 +1515,7 @@ export interface PacketEvent {
   /** As in PacketCount. */
   kind: string;
   /** Without headers. */
-  bytes: number;
+  sizeBytes: number;
   /** The link drops it. */
   lost: boolean;
   /** How long it takes, where it is not lost; 0 where that is not known. */
@@ -1535,7 +1535,7 @@ export interface AcceptedEvent {
 /** A link that came or went. */
 export interface LinkEvent {
   /** Name of the other end. */
-  other: string;
+  peer: string;
   /** Whether it is there now. */
   up: boolean;
 }
@@ -1545,7 +1545,7 @@ export interface FaultEvent {
   /** Its id. */
   id: string;
   /** Whether it is in force now. */
-  inForce: boolean;
+  active: boolean;
 }
 
 /** Datagrams of a kind. */
@@ -1553,33 +1553,33 @@ export interface PacketTotal {
   /** As in PacketCount. */
   kind: string;
   /** Datagrams sent. */
-  packets: bigint;
+  packetCount: bigint;
   /** Their bytes, without headers. */
-  bytes: bigint;
+  totalBytes: bigint;
 }
 
 /** Sums of what happened in an interval, over the nodes of the filter. */
 export interface NetworkAggregate {
   /** The interval's beginning, in the network's time. */
-  begin:
+  startTime:
     | Duration
     | undefined;
   /** Its end. */
-  end:
+  endTime:
     | Duration
     | undefined;
   /** By kind, only kinds that were seen. */
   packets: PacketTotal[];
   /** Rumors published. */
-  published: bigint;
+  publishedCount: bigint;
   /** Rumors that nodes accepted from others. */
-  deliveries: bigint;
+  deliveryCount: bigint;
   /** Changes of nodes, of links and of faults. */
-  changes: bigint;
+  changeCount: bigint;
   /** Nodes up at its end. */
-  nodesUp: number;
+  upNodeCount: number;
   /** Datagrams that the links dropped. */
-  lost: bigint;
+  lostPacketCount: bigint;
 }
 
 /** A rumor at a node. */
@@ -1605,11 +1605,11 @@ export interface ExplainResponse {
   /** No rumor is missing. */
   converged: boolean;
   /** In words: a line for each range of missing rumors and its obstacles. */
-  text: string;
+  description: string;
   /** As data; of many the first 100. */
   missing: MissingRumors[];
   /** How many there are. */
-  totalMissing: bigint;
+  missingCount: bigint;
 }
 
 /** Rumors of one origin that a node does not hold. */
@@ -1619,13 +1619,13 @@ export interface MissingRumors {
   /** Name of the origin. */
   origin: string;
   /** The first missing id. */
-  first: number;
+  firstId: number;
   /** The last missing id. */
-  last: number;
+  lastId: number;
   /** Names of nodes that are up and hold the first one; of many the first 10. */
-  holders: string[];
+  replicas: string[];
   /** How many nodes that are up hold it. */
-  totalHolders: number;
+  replicaCount: number;
   /** Why they are missing; of many the first 10. */
   obstacles: Obstacle[];
 }
@@ -1635,14 +1635,14 @@ export interface Obstacle {
   /** Which reason. */
   kind: ObstacleKind;
   /** In words. */
-  text: string;
+  description: string;
   /** The link that it is about, from the holder's side to the other. */
   link:
     | NetworkLink
     | undefined;
   /** The fault that it comes from. */
-  fault: string;
-  /** OBSTACLE_KIND_LOSSY: the share that is lost. */
+  faultId: string;
+  /** OBSTACLE_KIND_PACKET_LOSS: the share that is lost. */
   loss: number;
   /** When anti-entropy is due at the end of the link that holds it, from now on; unset where it is not known. */
   nextAntiEntropy: Duration | undefined;
@@ -1663,7 +1663,7 @@ export interface NetworkRumor {
     | Duration
     | undefined;
   /** Nodes that are up and hold it. */
-  holders: number;
+  replicaCount: number;
 }
 
 /** Asks for rumors. */
@@ -1721,13 +1721,13 @@ export interface RumorArrival {
     | Duration
     | undefined;
   /** Links on its way from the source; 0 also where that is not known. */
-  hops: number;
+  hopCount: number;
   /** Lower bound of the time of arrival, by the links as they came and went; unset: there is no way. */
   earliestTime: Duration | undefined;
 }
 
 /** Whose lines, and how many. */
-export interface ListLinesRequest {
+export interface ListOutputLinesRequest {
   /** In which network. */
   network: string;
   /** Its name. It may be down. */
@@ -1742,7 +1742,7 @@ export interface ListLinesRequest {
 }
 
 /** What a node has printed. */
-export interface ListLinesResponse {
+export interface ListOutputLinesResponse {
   /** Oldest first, without line breaks. Of a process that was restarted: those since the restart. */
   lines: string[];
 }
@@ -1783,12 +1783,12 @@ export interface RunResult {
   /** Requirements that nodes broke. Empty in virtual time, where no traffic is checked. */
   violations: Violation[];
   /** For each requirement, how often it could have been broken and was not. */
-  checked: { [key: string]: bigint };
+  checkCounts: { [key: string]: bigint };
   /** Why the machine was not fit to decide, in words. Empty: it was fit; it always is in virtual time. */
   machineProblems: string[];
 }
 
-export interface RunResult_CheckedEntry {
+export interface RunResult_CheckCountsEntry {
   key: string;
   value: bigint;
 }
@@ -1815,11 +1815,11 @@ export interface Violation {
    * A few lines that the node printed around the last of these, oldest first; of a node in the server's process those that it would have
    * printed.
    */
-  printed: PrintedLine[];
+  outputLines: OutputLine[];
 }
 
 /** A line that a node has printed. */
-export interface PrintedLine {
+export interface OutputLine {
   /** When, in the network's time. */
   time:
     | Duration
@@ -1841,7 +1841,7 @@ export interface Evidence {
   /** Its content in words. */
   summary: string;
   /** In hex, the first bytes of a long one. */
-  bytes: string;
+  payloadHex: string;
 }
 
 /** The numbers of a network since its creation, or since the end of its file's warm-up. */
@@ -1857,11 +1857,11 @@ export interface NetworkReport {
     | Duration
     | undefined;
   /** Nodes that are up. */
-  nodes: number;
+  upNodeCount: number;
   /** Rumors published. */
-  rumors: bigint;
+  rumorCount: bigint;
   /** Rumors that nodes accepted from others. */
-  deliveries: bigint;
+  deliveryCount: bigint;
   /** When shares of all pairs of a rumor and a running node were delivered, each measured from its rumor's publication. */
   coverage: CoverageTime[];
   /** The share of these pairs that is missing. */
@@ -1869,7 +1869,7 @@ export interface NetworkReport {
   /** Datagrams sent, by kind. */
   packets: PacketTotal[];
   /** Datagrams that the links dropped. */
-  lost: bigint;
+  lostPacketCount: bigint;
   /** Datagrams per delivery. Without a delivery, this and whatever else is per delivery is infinite. */
   packetsPerDelivery: number;
   /** Bytes per delivery, without headers. */
@@ -1891,13 +1891,13 @@ export interface NetworkReport {
   /** Rumors sent per delivery. One datagram may have several. */
   rumorsPerDelivery: number;
   /** Datagrams sent by the node that sent the most. */
-  mostPacketsOfANode: bigint;
+  maxPacketsPerNode: bigint;
 }
 
 /** When a share of the deliveries was made. */
 export interface CoverageTime {
   /** 0 to 1. */
-  share: number;
+  fraction: number;
   /** Unset: not yet. */
   time: Duration | undefined;
 }
@@ -1919,7 +1919,7 @@ export interface GetReplayResponse {
 }
 
 /**
- * What makes a run in virtual time: CreateNetwork with `network`, then PlayTimeline with `commands` and `check_when_due`, and Advance to `end` give the
+ * What makes a run in virtual time: CreateNetwork with `network`, then RunTimeline with `actions` and `defer_validation`, and Advance to `end_time` give the
  * same run.
  */
 export interface Replay {
@@ -1928,9 +1928,9 @@ export interface Replay {
     | CreateNetworkRequest
     | undefined;
   /** What was done to it since, by time from its creation. */
-  commands: TimelineEntry[];
+  actions: TimelineEntry[];
   /** How far it went, in the network's time. */
-  end:
+  endTime:
     | Duration
     | undefined;
   /** Of the run up to then; empty: none was made. */
@@ -1944,11 +1944,11 @@ function createBaseNetwork(): Network {
     seed: 0n,
     time: undefined,
     createTime: undefined,
-    nodes: 0,
-    nodesUp: 0,
-    links: 0n,
-    faults: 0,
-    planned: 0,
+    nodeCount: 0,
+    upNodeCount: 0,
+    linkCount: 0n,
+    activeFaultCount: 0,
+    scheduledActionCount: 0,
     speed: 0,
     failure: "",
     strategy: "",
@@ -1975,23 +1975,23 @@ export const Network: MessageFns<Network> = {
     if (message.createTime !== undefined) {
       Timestamp.encode(message.createTime, writer.uint32(42).fork()).join();
     }
-    if (message.nodes !== 0) {
-      writer.uint32(48).uint32(message.nodes);
+    if (message.nodeCount !== 0) {
+      writer.uint32(48).uint32(message.nodeCount);
     }
-    if (message.nodesUp !== 0) {
-      writer.uint32(56).uint32(message.nodesUp);
+    if (message.upNodeCount !== 0) {
+      writer.uint32(56).uint32(message.upNodeCount);
     }
-    if (message.links !== 0n) {
-      if (BigInt.asUintN(64, message.links) !== message.links) {
-        throw new globalThis.Error("value provided for field message.links of type uint64 too large");
+    if (message.linkCount !== 0n) {
+      if (BigInt.asUintN(64, message.linkCount) !== message.linkCount) {
+        throw new globalThis.Error("value provided for field message.linkCount of type uint64 too large");
       }
-      writer.uint32(64).uint64(message.links);
+      writer.uint32(64).uint64(message.linkCount);
     }
-    if (message.faults !== 0) {
-      writer.uint32(72).uint32(message.faults);
+    if (message.activeFaultCount !== 0) {
+      writer.uint32(72).uint32(message.activeFaultCount);
     }
-    if (message.planned !== 0) {
-      writer.uint32(80).uint32(message.planned);
+    if (message.scheduledActionCount !== 0) {
+      writer.uint32(80).uint32(message.scheduledActionCount);
     }
     if (message.speed !== 0) {
       writer.uint32(89).double(message.speed);
@@ -2063,7 +2063,7 @@ export const Network: MessageFns<Network> = {
               break;
             }
 
-            message.nodes = reader.uint32();
+            message.nodeCount = reader.uint32();
             continue;
           }
           case 7: {
@@ -2071,7 +2071,7 @@ export const Network: MessageFns<Network> = {
               break;
             }
 
-            message.nodesUp = reader.uint32();
+            message.upNodeCount = reader.uint32();
             continue;
           }
           case 8: {
@@ -2079,7 +2079,7 @@ export const Network: MessageFns<Network> = {
               break;
             }
 
-            message.links = reader.uint64() as bigint;
+            message.linkCount = reader.uint64() as bigint;
             continue;
           }
           case 9: {
@@ -2087,7 +2087,7 @@ export const Network: MessageFns<Network> = {
               break;
             }
 
-            message.faults = reader.uint32();
+            message.activeFaultCount = reader.uint32();
             continue;
           }
           case 10: {
@@ -2095,7 +2095,7 @@ export const Network: MessageFns<Network> = {
               break;
             }
 
-            message.planned = reader.uint32();
+            message.scheduledActionCount = reader.uint32();
             continue;
           }
           case 11: {
@@ -2145,15 +2145,31 @@ export const Network: MessageFns<Network> = {
         : isSet(object.create_time)
         ? fromJsonTimestamp(object.create_time)
         : undefined,
-      nodes: isSet(object.nodes) ? globalThis.Number(object.nodes) : 0,
-      nodesUp: isSet(object.nodesUp)
-        ? globalThis.Number(object.nodesUp)
-        : isSet(object.nodes_up)
-        ? globalThis.Number(object.nodes_up)
+      nodeCount: isSet(object.nodeCount)
+        ? globalThis.Number(object.nodeCount)
+        : isSet(object.node_count)
+        ? globalThis.Number(object.node_count)
         : 0,
-      links: isSet(object.links) ? BigInt(object.links) : 0n,
-      faults: isSet(object.faults) ? globalThis.Number(object.faults) : 0,
-      planned: isSet(object.planned) ? globalThis.Number(object.planned) : 0,
+      upNodeCount: isSet(object.upNodeCount)
+        ? globalThis.Number(object.upNodeCount)
+        : isSet(object.up_node_count)
+        ? globalThis.Number(object.up_node_count)
+        : 0,
+      linkCount: isSet(object.linkCount)
+        ? BigInt(object.linkCount)
+        : isSet(object.link_count)
+        ? BigInt(object.link_count)
+        : 0n,
+      activeFaultCount: isSet(object.activeFaultCount)
+        ? globalThis.Number(object.activeFaultCount)
+        : isSet(object.active_fault_count)
+        ? globalThis.Number(object.active_fault_count)
+        : 0,
+      scheduledActionCount: isSet(object.scheduledActionCount)
+        ? globalThis.Number(object.scheduledActionCount)
+        : isSet(object.scheduled_action_count)
+        ? globalThis.Number(object.scheduled_action_count)
+        : 0,
       speed: isSet(object.speed) ? globalThis.Number(object.speed) : 0,
       failure: isSet(object.failure) ? globalThis.String(object.failure) : "",
       strategy: isSet(object.strategy) ? globalThis.String(object.strategy) : "",
@@ -2177,20 +2193,20 @@ export const Network: MessageFns<Network> = {
     if (message.createTime !== undefined) {
       obj.createTime = fromTimestamp(message.createTime).toISOString();
     }
-    if (message.nodes !== 0) {
-      obj.nodes = Math.round(message.nodes);
+    if (message.nodeCount !== 0) {
+      obj.nodeCount = Math.round(message.nodeCount);
     }
-    if (message.nodesUp !== 0) {
-      obj.nodesUp = Math.round(message.nodesUp);
+    if (message.upNodeCount !== 0) {
+      obj.upNodeCount = Math.round(message.upNodeCount);
     }
-    if (message.links !== 0n) {
-      obj.links = message.links.toString();
+    if (message.linkCount !== 0n) {
+      obj.linkCount = message.linkCount.toString();
     }
-    if (message.faults !== 0) {
-      obj.faults = Math.round(message.faults);
+    if (message.activeFaultCount !== 0) {
+      obj.activeFaultCount = Math.round(message.activeFaultCount);
     }
-    if (message.planned !== 0) {
-      obj.planned = Math.round(message.planned);
+    if (message.scheduledActionCount !== 0) {
+      obj.scheduledActionCount = Math.round(message.scheduledActionCount);
     }
     if (message.speed !== 0) {
       obj.speed = floatToJson(message.speed);
@@ -2216,11 +2232,11 @@ export const Network: MessageFns<Network> = {
     message.createTime = (object.createTime !== undefined && object.createTime !== null)
       ? Timestamp.fromPartial(object.createTime)
       : undefined;
-    message.nodes = object.nodes ?? 0;
-    message.nodesUp = object.nodesUp ?? 0;
-    message.links = (object.links !== undefined && object.links !== null) ? BigInt(object.links) : 0n;
-    message.faults = object.faults ?? 0;
-    message.planned = object.planned ?? 0;
+    message.nodeCount = object.nodeCount ?? 0;
+    message.upNodeCount = object.upNodeCount ?? 0;
+    message.linkCount = (object.linkCount !== undefined && object.linkCount !== null) ? BigInt(object.linkCount) : 0n;
+    message.activeFaultCount = object.activeFaultCount ?? 0;
+    message.scheduledActionCount = object.scheduledActionCount ?? 0;
     message.speed = object.speed ?? 0;
     message.failure = object.failure ?? "";
     message.strategy = object.strategy ?? "";
@@ -2229,7 +2245,7 @@ export const Network: MessageFns<Network> = {
 };
 
 function createBaseNetworkNode(): NetworkNode {
-  return { name: "", state: 0, gossipAddress: "", uiAddress: "", links: 0 };
+  return { name: "", state: 0, gossipAddress: "", uiAddress: "", linkCount: 0 };
 }
 
 export const NetworkNode: MessageFns<NetworkNode> = {
@@ -2246,8 +2262,8 @@ export const NetworkNode: MessageFns<NetworkNode> = {
     if (message.uiAddress !== "") {
       writer.uint32(34).string(message.uiAddress);
     }
-    if (message.links !== 0) {
-      writer.uint32(40).uint32(message.links);
+    if (message.linkCount !== 0) {
+      writer.uint32(40).uint32(message.linkCount);
     }
     return writer;
   },
@@ -2302,7 +2318,7 @@ export const NetworkNode: MessageFns<NetworkNode> = {
               break;
             }
 
-            message.links = reader.uint32();
+            message.linkCount = reader.uint32();
             continue;
           }
         }
@@ -2331,7 +2347,11 @@ export const NetworkNode: MessageFns<NetworkNode> = {
         : isSet(object.ui_address)
         ? globalThis.String(object.ui_address)
         : "",
-      links: isSet(object.links) ? globalThis.Number(object.links) : 0,
+      linkCount: isSet(object.linkCount)
+        ? globalThis.Number(object.linkCount)
+        : isSet(object.link_count)
+        ? globalThis.Number(object.link_count)
+        : 0,
     };
   },
 
@@ -2349,8 +2369,8 @@ export const NetworkNode: MessageFns<NetworkNode> = {
     if (message.uiAddress !== "") {
       obj.uiAddress = message.uiAddress;
     }
-    if (message.links !== 0) {
-      obj.links = Math.round(message.links);
+    if (message.linkCount !== 0) {
+      obj.linkCount = Math.round(message.linkCount);
     }
     return obj;
   },
@@ -2364,7 +2384,7 @@ export const NetworkNode: MessageFns<NetworkNode> = {
     message.state = object.state ?? 0;
     message.gossipAddress = object.gossipAddress ?? "";
     message.uiAddress = object.uiAddress ?? "";
-    message.links = object.links ?? 0;
+    message.linkCount = object.linkCount ?? 0;
     return message;
   },
 };
@@ -3485,7 +3505,7 @@ export const SlowFault: MessageFns<SlowFault> = {
 };
 
 function createBaseFault(): Fault {
-  return { id: "", selection: undefined, kind: undefined, duration: undefined, text: "" };
+  return { id: "", selection: undefined, kind: undefined, duration: undefined, description: "" };
 }
 
 export const Fault: MessageFns<Fault> = {
@@ -3525,8 +3545,8 @@ export const Fault: MessageFns<Fault> = {
     if (message.duration !== undefined) {
       Duration.encode(message.duration, writer.uint32(90).fork()).join();
     }
-    if (message.text !== "") {
-      writer.uint32(98).string(message.text);
+    if (message.description !== "") {
+      writer.uint32(98).string(message.description);
     }
     return writer;
   },
@@ -3637,7 +3657,7 @@ export const Fault: MessageFns<Fault> = {
               break;
             }
 
-            message.text = reader.string();
+            message.description = reader.string();
             continue;
           }
         }
@@ -3678,7 +3698,7 @@ export const Fault: MessageFns<Fault> = {
         ? { $case: "slow", value: SlowFault.fromJSON(object.slow) }
         : undefined,
       duration: isSet(object.duration) ? Duration.fromJSON(object.duration) : undefined,
-      text: isSet(object.text) ? globalThis.String(object.text) : "",
+      description: isSet(object.description) ? globalThis.String(object.description) : "",
     };
   },
 
@@ -3710,8 +3730,8 @@ export const Fault: MessageFns<Fault> = {
     if (message.duration !== undefined) {
       obj.duration = Duration.toJSON(message.duration);
     }
-    if (message.text !== "") {
-      obj.text = message.text;
+    if (message.description !== "") {
+      obj.description = message.description;
     }
     return obj;
   },
@@ -3778,7 +3798,7 @@ export const Fault: MessageFns<Fault> = {
     message.duration = (object.duration !== undefined && object.duration !== null)
       ? Duration.fromPartial(object.duration)
       : undefined;
-    message.text = object.text ?? "";
+    message.description = object.description ?? "";
     return message;
   },
 };
@@ -4754,7 +4774,7 @@ function createBaseCreateNetworkRequest(): CreateNetworkRequest {
     settings: {},
     strategy: "",
     links: undefined,
-    keepLines: 0,
+    maxOutputLines: 0,
     program: undefined,
     files: {},
     digest: false,
@@ -4789,7 +4809,7 @@ export const CreateNetworkRequest: MessageFns<CreateNetworkRequest> = {
       case "graphml":
         writer.uint32(50).string(message.shape.value);
         break;
-      case "file":
+      case "networkFile":
         writer.uint32(58).string(message.shape.value);
         break;
     }
@@ -4808,8 +4828,8 @@ export const CreateNetworkRequest: MessageFns<CreateNetworkRequest> = {
     if (message.links !== undefined) {
       LinkSettings.encode(message.links, writer.uint32(98).fork()).join();
     }
-    if (message.keepLines !== 0) {
-      writer.uint32(104).uint32(message.keepLines);
+    if (message.maxOutputLines !== 0) {
+      writer.uint32(104).uint32(message.maxOutputLines);
     }
     if (message.program !== undefined) {
       ExternalProgram.encode(message.program, writer.uint32(114).fork()).join();
@@ -4901,7 +4921,7 @@ export const CreateNetworkRequest: MessageFns<CreateNetworkRequest> = {
               break;
             }
 
-            message.shape = { $case: "file", value: reader.string() };
+            message.shape = { $case: "networkFile", value: reader.string() };
             continue;
           }
           case 8: {
@@ -4952,7 +4972,7 @@ export const CreateNetworkRequest: MessageFns<CreateNetworkRequest> = {
               break;
             }
 
-            message.keepLines = reader.uint32();
+            message.maxOutputLines = reader.uint32();
             continue;
           }
           case 14: {
@@ -5037,8 +5057,10 @@ export const CreateNetworkRequest: MessageFns<CreateNetworkRequest> = {
         ? { $case: "edges", value: EdgeList.fromJSON(object.edges) }
         : isSet(object.graphml)
         ? { $case: "graphml", value: globalThis.String(object.graphml) }
-        : isSet(object.file)
-        ? { $case: "file", value: globalThis.String(object.file) }
+        : isSet(object.networkFile)
+        ? { $case: "networkFile", value: globalThis.String(object.networkFile) }
+        : isSet(object.network_file)
+        ? { $case: "networkFile", value: globalThis.String(object.network_file) }
         : undefined,
       names: globalThis.Array.isArray(object?.names) ? object.names.map((e: any) => globalThis.String(e)) : [],
       nodes: globalThis.Array.isArray(object?.nodes) ? object.nodes.map((e: any) => NewNode.fromJSON(e)) : [],
@@ -5058,10 +5080,10 @@ export const CreateNetworkRequest: MessageFns<CreateNetworkRequest> = {
         : {},
       strategy: isSet(object.strategy) ? globalThis.String(object.strategy) : "",
       links: isSet(object.links) ? LinkSettings.fromJSON(object.links) : undefined,
-      keepLines: isSet(object.keepLines)
-        ? globalThis.Number(object.keepLines)
-        : isSet(object.keep_lines)
-        ? globalThis.Number(object.keep_lines)
+      maxOutputLines: isSet(object.maxOutputLines)
+        ? globalThis.Number(object.maxOutputLines)
+        : isSet(object.max_output_lines)
+        ? globalThis.Number(object.max_output_lines)
         : 0,
       program: isSet(object.program) ? ExternalProgram.fromJSON(object.program) : undefined,
       files: isObject(object.files)
@@ -5109,8 +5131,8 @@ export const CreateNetworkRequest: MessageFns<CreateNetworkRequest> = {
       obj.edges = EdgeList.toJSON(message.shape.value);
     } else if (message.shape?.$case === "graphml") {
       obj.graphml = message.shape.value;
-    } else if (message.shape?.$case === "file") {
-      obj.file = message.shape.value;
+    } else if (message.shape?.$case === "networkFile") {
+      obj.networkFile = message.shape.value;
     }
     if (message.names?.length) {
       obj.names = message.names;
@@ -5133,8 +5155,8 @@ export const CreateNetworkRequest: MessageFns<CreateNetworkRequest> = {
     if (message.links !== undefined) {
       obj.links = LinkSettings.toJSON(message.links);
     }
-    if (message.keepLines !== 0) {
-      obj.keepLines = Math.round(message.keepLines);
+    if (message.maxOutputLines !== 0) {
+      obj.maxOutputLines = Math.round(message.maxOutputLines);
     }
     if (message.program !== undefined) {
       obj.program = ExternalProgram.toJSON(message.program);
@@ -5193,9 +5215,9 @@ export const CreateNetworkRequest: MessageFns<CreateNetworkRequest> = {
         }
         break;
       }
-      case "file": {
+      case "networkFile": {
         if (object.shape?.value !== undefined && object.shape?.value !== null) {
-          message.shape = { $case: "file", value: object.shape.value };
+          message.shape = { $case: "networkFile", value: object.shape.value };
         }
         break;
       }
@@ -5215,7 +5237,7 @@ export const CreateNetworkRequest: MessageFns<CreateNetworkRequest> = {
     message.links = (object.links !== undefined && object.links !== null)
       ? LinkSettings.fromPartial(object.links)
       : undefined;
-    message.keepLines = object.keepLines ?? 0;
+    message.maxOutputLines = object.maxOutputLines ?? 0;
     message.program = (object.program !== undefined && object.program !== null)
       ? ExternalProgram.fromPartial(object.program)
       : undefined;
@@ -8528,7 +8550,7 @@ export const RestartAction: MessageFns<RestartAction> = {
 };
 
 function createBaseTimelineEntry(): TimelineEntry {
-  return { at: undefined, command: undefined };
+  return { at: undefined, action: undefined };
 }
 
 export const TimelineEntry: MessageFns<TimelineEntry> = {
@@ -8536,42 +8558,42 @@ export const TimelineEntry: MessageFns<TimelineEntry> = {
     if (message.at !== undefined) {
       Duration.encode(message.at, writer.uint32(10).fork()).join();
     }
-    switch (message.command?.$case) {
+    switch (message.action?.$case) {
       case "fault":
-        Fault.encode(message.command.value, writer.uint32(18).fork()).join();
+        Fault.encode(message.action.value, writer.uint32(18).fork()).join();
         break;
       case "heal":
-        HealAction.encode(message.command.value, writer.uint32(26).fork()).join();
+        HealAction.encode(message.action.value, writer.uint32(26).fork()).join();
         break;
       case "crash":
-        NodeSelection.encode(message.command.value, writer.uint32(34).fork()).join();
+        NodeSelection.encode(message.action.value, writer.uint32(34).fork()).join();
         break;
       case "restart":
-        RestartAction.encode(message.command.value, writer.uint32(42).fork()).join();
+        RestartAction.encode(message.action.value, writer.uint32(42).fork()).join();
         break;
       case "pause":
-        NodeSelection.encode(message.command.value, writer.uint32(50).fork()).join();
+        NodeSelection.encode(message.action.value, writer.uint32(50).fork()).join();
         break;
       case "resume":
-        NodeSelection.encode(message.command.value, writer.uint32(58).fork()).join();
+        NodeSelection.encode(message.action.value, writer.uint32(58).fork()).join();
         break;
       case "add":
-        NewNode.encode(message.command.value, writer.uint32(66).fork()).join();
+        NewNode.encode(message.action.value, writer.uint32(66).fork()).join();
         break;
       case "remove":
-        NodeSelection.encode(message.command.value, writer.uint32(74).fork()).join();
+        NodeSelection.encode(message.action.value, writer.uint32(74).fork()).join();
         break;
       case "link":
-        NetworkLink.encode(message.command.value, writer.uint32(82).fork()).join();
+        NetworkLink.encode(message.action.value, writer.uint32(82).fork()).join();
         break;
       case "unlink":
-        NetworkLink.encode(message.command.value, writer.uint32(90).fork()).join();
+        NetworkLink.encode(message.action.value, writer.uint32(90).fork()).join();
         break;
       case "publish":
-        PublishAction.encode(message.command.value, writer.uint32(98).fork()).join();
+        PublishAction.encode(message.action.value, writer.uint32(98).fork()).join();
         break;
       case "settle":
-        writer.uint32(104).bool(message.command.value);
+        writer.uint32(104).bool(message.action.value);
         break;
     }
     return writer;
@@ -8603,7 +8625,7 @@ export const TimelineEntry: MessageFns<TimelineEntry> = {
               break;
             }
 
-            message.command = { $case: "fault", value: Fault.decode(reader, reader.uint32()) };
+            message.action = { $case: "fault", value: Fault.decode(reader, reader.uint32()) };
             continue;
           }
           case 3: {
@@ -8611,7 +8633,7 @@ export const TimelineEntry: MessageFns<TimelineEntry> = {
               break;
             }
 
-            message.command = { $case: "heal", value: HealAction.decode(reader, reader.uint32()) };
+            message.action = { $case: "heal", value: HealAction.decode(reader, reader.uint32()) };
             continue;
           }
           case 4: {
@@ -8619,7 +8641,7 @@ export const TimelineEntry: MessageFns<TimelineEntry> = {
               break;
             }
 
-            message.command = { $case: "crash", value: NodeSelection.decode(reader, reader.uint32()) };
+            message.action = { $case: "crash", value: NodeSelection.decode(reader, reader.uint32()) };
             continue;
           }
           case 5: {
@@ -8627,7 +8649,7 @@ export const TimelineEntry: MessageFns<TimelineEntry> = {
               break;
             }
 
-            message.command = { $case: "restart", value: RestartAction.decode(reader, reader.uint32()) };
+            message.action = { $case: "restart", value: RestartAction.decode(reader, reader.uint32()) };
             continue;
           }
           case 6: {
@@ -8635,7 +8657,7 @@ export const TimelineEntry: MessageFns<TimelineEntry> = {
               break;
             }
 
-            message.command = { $case: "pause", value: NodeSelection.decode(reader, reader.uint32()) };
+            message.action = { $case: "pause", value: NodeSelection.decode(reader, reader.uint32()) };
             continue;
           }
           case 7: {
@@ -8643,7 +8665,7 @@ export const TimelineEntry: MessageFns<TimelineEntry> = {
               break;
             }
 
-            message.command = { $case: "resume", value: NodeSelection.decode(reader, reader.uint32()) };
+            message.action = { $case: "resume", value: NodeSelection.decode(reader, reader.uint32()) };
             continue;
           }
           case 8: {
@@ -8651,7 +8673,7 @@ export const TimelineEntry: MessageFns<TimelineEntry> = {
               break;
             }
 
-            message.command = { $case: "add", value: NewNode.decode(reader, reader.uint32()) };
+            message.action = { $case: "add", value: NewNode.decode(reader, reader.uint32()) };
             continue;
           }
           case 9: {
@@ -8659,7 +8681,7 @@ export const TimelineEntry: MessageFns<TimelineEntry> = {
               break;
             }
 
-            message.command = { $case: "remove", value: NodeSelection.decode(reader, reader.uint32()) };
+            message.action = { $case: "remove", value: NodeSelection.decode(reader, reader.uint32()) };
             continue;
           }
           case 10: {
@@ -8667,7 +8689,7 @@ export const TimelineEntry: MessageFns<TimelineEntry> = {
               break;
             }
 
-            message.command = { $case: "link", value: NetworkLink.decode(reader, reader.uint32()) };
+            message.action = { $case: "link", value: NetworkLink.decode(reader, reader.uint32()) };
             continue;
           }
           case 11: {
@@ -8675,7 +8697,7 @@ export const TimelineEntry: MessageFns<TimelineEntry> = {
               break;
             }
 
-            message.command = { $case: "unlink", value: NetworkLink.decode(reader, reader.uint32()) };
+            message.action = { $case: "unlink", value: NetworkLink.decode(reader, reader.uint32()) };
             continue;
           }
           case 12: {
@@ -8683,7 +8705,7 @@ export const TimelineEntry: MessageFns<TimelineEntry> = {
               break;
             }
 
-            message.command = { $case: "publish", value: PublishAction.decode(reader, reader.uint32()) };
+            message.action = { $case: "publish", value: PublishAction.decode(reader, reader.uint32()) };
             continue;
           }
           case 13: {
@@ -8691,7 +8713,7 @@ export const TimelineEntry: MessageFns<TimelineEntry> = {
               break;
             }
 
-            message.command = { $case: "settle", value: reader.bool() };
+            message.action = { $case: "settle", value: reader.bool() };
             continue;
           }
         }
@@ -8709,7 +8731,7 @@ export const TimelineEntry: MessageFns<TimelineEntry> = {
   fromJSON(object: any): TimelineEntry {
     return {
       at: isSet(object.at) ? Duration.fromJSON(object.at) : undefined,
-      command: isSet(object.fault)
+      action: isSet(object.fault)
         ? { $case: "fault", value: Fault.fromJSON(object.fault) }
         : isSet(object.heal)
         ? { $case: "heal", value: HealAction.fromJSON(object.heal) }
@@ -8742,30 +8764,30 @@ export const TimelineEntry: MessageFns<TimelineEntry> = {
     if (message.at !== undefined) {
       obj.at = Duration.toJSON(message.at);
     }
-    if (message.command?.$case === "fault") {
-      obj.fault = Fault.toJSON(message.command.value);
-    } else if (message.command?.$case === "heal") {
-      obj.heal = HealAction.toJSON(message.command.value);
-    } else if (message.command?.$case === "crash") {
-      obj.crash = NodeSelection.toJSON(message.command.value);
-    } else if (message.command?.$case === "restart") {
-      obj.restart = RestartAction.toJSON(message.command.value);
-    } else if (message.command?.$case === "pause") {
-      obj.pause = NodeSelection.toJSON(message.command.value);
-    } else if (message.command?.$case === "resume") {
-      obj.resume = NodeSelection.toJSON(message.command.value);
-    } else if (message.command?.$case === "add") {
-      obj.add = NewNode.toJSON(message.command.value);
-    } else if (message.command?.$case === "remove") {
-      obj.remove = NodeSelection.toJSON(message.command.value);
-    } else if (message.command?.$case === "link") {
-      obj.link = NetworkLink.toJSON(message.command.value);
-    } else if (message.command?.$case === "unlink") {
-      obj.unlink = NetworkLink.toJSON(message.command.value);
-    } else if (message.command?.$case === "publish") {
-      obj.publish = PublishAction.toJSON(message.command.value);
-    } else if (message.command?.$case === "settle") {
-      obj.settle = message.command.value;
+    if (message.action?.$case === "fault") {
+      obj.fault = Fault.toJSON(message.action.value);
+    } else if (message.action?.$case === "heal") {
+      obj.heal = HealAction.toJSON(message.action.value);
+    } else if (message.action?.$case === "crash") {
+      obj.crash = NodeSelection.toJSON(message.action.value);
+    } else if (message.action?.$case === "restart") {
+      obj.restart = RestartAction.toJSON(message.action.value);
+    } else if (message.action?.$case === "pause") {
+      obj.pause = NodeSelection.toJSON(message.action.value);
+    } else if (message.action?.$case === "resume") {
+      obj.resume = NodeSelection.toJSON(message.action.value);
+    } else if (message.action?.$case === "add") {
+      obj.add = NewNode.toJSON(message.action.value);
+    } else if (message.action?.$case === "remove") {
+      obj.remove = NodeSelection.toJSON(message.action.value);
+    } else if (message.action?.$case === "link") {
+      obj.link = NetworkLink.toJSON(message.action.value);
+    } else if (message.action?.$case === "unlink") {
+      obj.unlink = NetworkLink.toJSON(message.action.value);
+    } else if (message.action?.$case === "publish") {
+      obj.publish = PublishAction.toJSON(message.action.value);
+    } else if (message.action?.$case === "settle") {
+      obj.settle = message.action.value;
     }
     return obj;
   },
@@ -8776,76 +8798,76 @@ export const TimelineEntry: MessageFns<TimelineEntry> = {
   fromPartial(object: DeepPartial<TimelineEntry>): TimelineEntry {
     const message = createBaseTimelineEntry();
     message.at = (object.at !== undefined && object.at !== null) ? Duration.fromPartial(object.at) : undefined;
-    switch (object.command?.$case) {
+    switch (object.action?.$case) {
       case "fault": {
-        if (object.command?.value !== undefined && object.command?.value !== null) {
-          message.command = { $case: "fault", value: Fault.fromPartial(object.command.value) };
+        if (object.action?.value !== undefined && object.action?.value !== null) {
+          message.action = { $case: "fault", value: Fault.fromPartial(object.action.value) };
         }
         break;
       }
       case "heal": {
-        if (object.command?.value !== undefined && object.command?.value !== null) {
-          message.command = { $case: "heal", value: HealAction.fromPartial(object.command.value) };
+        if (object.action?.value !== undefined && object.action?.value !== null) {
+          message.action = { $case: "heal", value: HealAction.fromPartial(object.action.value) };
         }
         break;
       }
       case "crash": {
-        if (object.command?.value !== undefined && object.command?.value !== null) {
-          message.command = { $case: "crash", value: NodeSelection.fromPartial(object.command.value) };
+        if (object.action?.value !== undefined && object.action?.value !== null) {
+          message.action = { $case: "crash", value: NodeSelection.fromPartial(object.action.value) };
         }
         break;
       }
       case "restart": {
-        if (object.command?.value !== undefined && object.command?.value !== null) {
-          message.command = { $case: "restart", value: RestartAction.fromPartial(object.command.value) };
+        if (object.action?.value !== undefined && object.action?.value !== null) {
+          message.action = { $case: "restart", value: RestartAction.fromPartial(object.action.value) };
         }
         break;
       }
       case "pause": {
-        if (object.command?.value !== undefined && object.command?.value !== null) {
-          message.command = { $case: "pause", value: NodeSelection.fromPartial(object.command.value) };
+        if (object.action?.value !== undefined && object.action?.value !== null) {
+          message.action = { $case: "pause", value: NodeSelection.fromPartial(object.action.value) };
         }
         break;
       }
       case "resume": {
-        if (object.command?.value !== undefined && object.command?.value !== null) {
-          message.command = { $case: "resume", value: NodeSelection.fromPartial(object.command.value) };
+        if (object.action?.value !== undefined && object.action?.value !== null) {
+          message.action = { $case: "resume", value: NodeSelection.fromPartial(object.action.value) };
         }
         break;
       }
       case "add": {
-        if (object.command?.value !== undefined && object.command?.value !== null) {
-          message.command = { $case: "add", value: NewNode.fromPartial(object.command.value) };
+        if (object.action?.value !== undefined && object.action?.value !== null) {
+          message.action = { $case: "add", value: NewNode.fromPartial(object.action.value) };
         }
         break;
       }
       case "remove": {
-        if (object.command?.value !== undefined && object.command?.value !== null) {
-          message.command = { $case: "remove", value: NodeSelection.fromPartial(object.command.value) };
+        if (object.action?.value !== undefined && object.action?.value !== null) {
+          message.action = { $case: "remove", value: NodeSelection.fromPartial(object.action.value) };
         }
         break;
       }
       case "link": {
-        if (object.command?.value !== undefined && object.command?.value !== null) {
-          message.command = { $case: "link", value: NetworkLink.fromPartial(object.command.value) };
+        if (object.action?.value !== undefined && object.action?.value !== null) {
+          message.action = { $case: "link", value: NetworkLink.fromPartial(object.action.value) };
         }
         break;
       }
       case "unlink": {
-        if (object.command?.value !== undefined && object.command?.value !== null) {
-          message.command = { $case: "unlink", value: NetworkLink.fromPartial(object.command.value) };
+        if (object.action?.value !== undefined && object.action?.value !== null) {
+          message.action = { $case: "unlink", value: NetworkLink.fromPartial(object.action.value) };
         }
         break;
       }
       case "publish": {
-        if (object.command?.value !== undefined && object.command?.value !== null) {
-          message.command = { $case: "publish", value: PublishAction.fromPartial(object.command.value) };
+        if (object.action?.value !== undefined && object.action?.value !== null) {
+          message.action = { $case: "publish", value: PublishAction.fromPartial(object.action.value) };
         }
         break;
       }
       case "settle": {
-        if (object.command?.value !== undefined && object.command?.value !== null) {
-          message.command = { $case: "settle", value: object.command.value };
+        if (object.action?.value !== undefined && object.action?.value !== null) {
+          message.action = { $case: "settle", value: object.action.value };
         }
         break;
       }
@@ -8854,25 +8876,25 @@ export const TimelineEntry: MessageFns<TimelineEntry> = {
   },
 };
 
-function createBasePlayTimelineRequest(): PlayTimelineRequest {
-  return { network: "", entries: [], checkWhenDue: false };
+function createBaseRunTimelineRequest(): RunTimelineRequest {
+  return { network: "", entries: [], deferValidation: false };
 }
 
-export const PlayTimelineRequest: MessageFns<PlayTimelineRequest> = {
-  encode(message: PlayTimelineRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+export const RunTimelineRequest: MessageFns<RunTimelineRequest> = {
+  encode(message: RunTimelineRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.network !== "") {
       writer.uint32(10).string(message.network);
     }
     for (const v of message.entries) {
       TimelineEntry.encode(v!, writer.uint32(18).fork()).join();
     }
-    if (message.checkWhenDue !== false) {
-      writer.uint32(24).bool(message.checkWhenDue);
+    if (message.deferValidation !== false) {
+      writer.uint32(24).bool(message.deferValidation);
     }
     return writer;
   },
 
-  decode(input: BinaryReader | Uint8Array, length?: number): PlayTimelineRequest {
+  decode(input: BinaryReader | Uint8Array, length?: number): RunTimelineRequest {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
@@ -8881,7 +8903,7 @@ export const PlayTimelineRequest: MessageFns<PlayTimelineRequest> = {
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
-      const message = createBasePlayTimelineRequest();
+      const message = createBaseRunTimelineRequest();
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
@@ -8906,7 +8928,7 @@ export const PlayTimelineRequest: MessageFns<PlayTimelineRequest> = {
               break;
             }
 
-            message.checkWhenDue = reader.bool();
+            message.deferValidation = reader.bool();
             continue;
           }
         }
@@ -8921,21 +8943,21 @@ export const PlayTimelineRequest: MessageFns<PlayTimelineRequest> = {
     }
   },
 
-  fromJSON(object: any): PlayTimelineRequest {
+  fromJSON(object: any): RunTimelineRequest {
     return {
       network: isSet(object.network) ? globalThis.String(object.network) : "",
       entries: globalThis.Array.isArray(object?.entries)
         ? object.entries.map((e: any) => TimelineEntry.fromJSON(e))
         : [],
-      checkWhenDue: isSet(object.checkWhenDue)
-        ? globalThis.Boolean(object.checkWhenDue)
-        : isSet(object.check_when_due)
-        ? globalThis.Boolean(object.check_when_due)
+      deferValidation: isSet(object.deferValidation)
+        ? globalThis.Boolean(object.deferValidation)
+        : isSet(object.defer_validation)
+        ? globalThis.Boolean(object.defer_validation)
         : false,
     };
   },
 
-  toJSON(message: PlayTimelineRequest): unknown {
+  toJSON(message: RunTimelineRequest): unknown {
     const obj: any = {};
     if (message.network !== "") {
       obj.network = message.network;
@@ -8943,37 +8965,37 @@ export const PlayTimelineRequest: MessageFns<PlayTimelineRequest> = {
     if (message.entries?.length) {
       obj.entries = message.entries.map((e) => TimelineEntry.toJSON(e));
     }
-    if (message.checkWhenDue !== false) {
-      obj.checkWhenDue = message.checkWhenDue;
+    if (message.deferValidation !== false) {
+      obj.deferValidation = message.deferValidation;
     }
     return obj;
   },
 
-  create(base?: DeepPartial<PlayTimelineRequest>): PlayTimelineRequest {
-    return PlayTimelineRequest.fromPartial(base ?? {});
+  create(base?: DeepPartial<RunTimelineRequest>): RunTimelineRequest {
+    return RunTimelineRequest.fromPartial(base ?? {});
   },
-  fromPartial(object: DeepPartial<PlayTimelineRequest>): PlayTimelineRequest {
-    const message = createBasePlayTimelineRequest();
+  fromPartial(object: DeepPartial<RunTimelineRequest>): RunTimelineRequest {
+    const message = createBaseRunTimelineRequest();
     message.network = object.network ?? "";
     message.entries = object.entries?.map((e) => TimelineEntry.fromPartial(e)) || [];
-    message.checkWhenDue = object.checkWhenDue ?? false;
+    message.deferValidation = object.deferValidation ?? false;
     return message;
   },
 };
 
-function createBasePlayTimelineResponse(): PlayTimelineResponse {
-  return { end: undefined };
+function createBaseRunTimelineResponse(): RunTimelineResponse {
+  return { endTime: undefined };
 }
 
-export const PlayTimelineResponse: MessageFns<PlayTimelineResponse> = {
-  encode(message: PlayTimelineResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.end !== undefined) {
-      Duration.encode(message.end, writer.uint32(10).fork()).join();
+export const RunTimelineResponse: MessageFns<RunTimelineResponse> = {
+  encode(message: RunTimelineResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.endTime !== undefined) {
+      Duration.encode(message.endTime, writer.uint32(10).fork()).join();
     }
     return writer;
   },
 
-  decode(input: BinaryReader | Uint8Array, length?: number): PlayTimelineResponse {
+  decode(input: BinaryReader | Uint8Array, length?: number): RunTimelineResponse {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
@@ -8982,7 +9004,7 @@ export const PlayTimelineResponse: MessageFns<PlayTimelineResponse> = {
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
-      const message = createBasePlayTimelineResponse();
+      const message = createBaseRunTimelineResponse();
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
@@ -8991,7 +9013,7 @@ export const PlayTimelineResponse: MessageFns<PlayTimelineResponse> = {
               break;
             }
 
-            message.end = Duration.decode(reader, reader.uint32());
+            message.endTime = Duration.decode(reader, reader.uint32());
             continue;
           }
         }
@@ -9006,24 +9028,32 @@ export const PlayTimelineResponse: MessageFns<PlayTimelineResponse> = {
     }
   },
 
-  fromJSON(object: any): PlayTimelineResponse {
-    return { end: isSet(object.end) ? Duration.fromJSON(object.end) : undefined };
+  fromJSON(object: any): RunTimelineResponse {
+    return {
+      endTime: isSet(object.endTime)
+        ? Duration.fromJSON(object.endTime)
+        : isSet(object.end_time)
+        ? Duration.fromJSON(object.end_time)
+        : undefined,
+    };
   },
 
-  toJSON(message: PlayTimelineResponse): unknown {
+  toJSON(message: RunTimelineResponse): unknown {
     const obj: any = {};
-    if (message.end !== undefined) {
-      obj.end = Duration.toJSON(message.end);
+    if (message.endTime !== undefined) {
+      obj.endTime = Duration.toJSON(message.endTime);
     }
     return obj;
   },
 
-  create(base?: DeepPartial<PlayTimelineResponse>): PlayTimelineResponse {
-    return PlayTimelineResponse.fromPartial(base ?? {});
+  create(base?: DeepPartial<RunTimelineResponse>): RunTimelineResponse {
+    return RunTimelineResponse.fromPartial(base ?? {});
   },
-  fromPartial(object: DeepPartial<PlayTimelineResponse>): PlayTimelineResponse {
-    const message = createBasePlayTimelineResponse();
-    message.end = (object.end !== undefined && object.end !== null) ? Duration.fromPartial(object.end) : undefined;
+  fromPartial(object: DeepPartial<RunTimelineResponse>): RunTimelineResponse {
+    const message = createBaseRunTimelineResponse();
+    message.endTime = (object.endTime !== undefined && object.endTime !== null)
+      ? Duration.fromPartial(object.endTime)
+      : undefined;
     return message;
   },
 };
@@ -9234,22 +9264,22 @@ export const ConvergedCondition: MessageFns<ConvergedCondition> = {
   },
 };
 
-function createBaseVectorCondition(): VectorCondition {
-  return { nodes: undefined, origins: [] };
+function createBaseDeliveredCondition(): DeliveredCondition {
+  return { nodes: undefined, versionVector: [] };
 }
 
-export const VectorCondition: MessageFns<VectorCondition> = {
-  encode(message: VectorCondition, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+export const DeliveredCondition: MessageFns<DeliveredCondition> = {
+  encode(message: DeliveredCondition, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.nodes !== undefined) {
       NodeSelection.encode(message.nodes, writer.uint32(10).fork()).join();
     }
-    for (const v of message.origins) {
-      OriginStatus.encode(v!, writer.uint32(18).fork()).join();
+    for (const v of message.versionVector) {
+      VersionVectorEntry.encode(v!, writer.uint32(18).fork()).join();
     }
     return writer;
   },
 
-  decode(input: BinaryReader | Uint8Array, length?: number): VectorCondition {
+  decode(input: BinaryReader | Uint8Array, length?: number): DeliveredCondition {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
@@ -9258,7 +9288,7 @@ export const VectorCondition: MessageFns<VectorCondition> = {
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
-      const message = createBaseVectorCondition();
+      const message = createBaseDeliveredCondition();
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
@@ -9275,7 +9305,7 @@ export const VectorCondition: MessageFns<VectorCondition> = {
               break;
             }
 
-            message.origins.push(OriginStatus.decode(reader, reader.uint32()));
+            message.versionVector.push(VersionVectorEntry.decode(reader, reader.uint32()));
             continue;
           }
         }
@@ -9290,41 +9320,43 @@ export const VectorCondition: MessageFns<VectorCondition> = {
     }
   },
 
-  fromJSON(object: any): VectorCondition {
+  fromJSON(object: any): DeliveredCondition {
     return {
       nodes: isSet(object.nodes) ? NodeSelection.fromJSON(object.nodes) : undefined,
-      origins: globalThis.Array.isArray(object?.origins)
-        ? object.origins.map((e: any) => OriginStatus.fromJSON(e))
+      versionVector: globalThis.Array.isArray(object?.versionVector)
+        ? object.versionVector.map((e: any) => VersionVectorEntry.fromJSON(e))
+        : globalThis.Array.isArray(object?.version_vector)
+        ? object.version_vector.map((e: any) => VersionVectorEntry.fromJSON(e))
         : [],
     };
   },
 
-  toJSON(message: VectorCondition): unknown {
+  toJSON(message: DeliveredCondition): unknown {
     const obj: any = {};
     if (message.nodes !== undefined) {
       obj.nodes = NodeSelection.toJSON(message.nodes);
     }
-    if (message.origins?.length) {
-      obj.origins = message.origins.map((e) => OriginStatus.toJSON(e));
+    if (message.versionVector?.length) {
+      obj.versionVector = message.versionVector.map((e) => VersionVectorEntry.toJSON(e));
     }
     return obj;
   },
 
-  create(base?: DeepPartial<VectorCondition>): VectorCondition {
-    return VectorCondition.fromPartial(base ?? {});
+  create(base?: DeepPartial<DeliveredCondition>): DeliveredCondition {
+    return DeliveredCondition.fromPartial(base ?? {});
   },
-  fromPartial(object: DeepPartial<VectorCondition>): VectorCondition {
-    const message = createBaseVectorCondition();
+  fromPartial(object: DeepPartial<DeliveredCondition>): DeliveredCondition {
+    const message = createBaseDeliveredCondition();
     message.nodes = (object.nodes !== undefined && object.nodes !== null)
       ? NodeSelection.fromPartial(object.nodes)
       : undefined;
-    message.origins = object.origins?.map((e) => OriginStatus.fromPartial(e)) || [];
+    message.versionVector = object.versionVector?.map((e) => VersionVectorEntry.fromPartial(e)) || [];
     return message;
   },
 };
 
 function createBaseEventCondition(): EventCondition {
-  return { filter: undefined, times: 0 };
+  return { filter: undefined, count: 0 };
 }
 
 export const EventCondition: MessageFns<EventCondition> = {
@@ -9332,8 +9364,8 @@ export const EventCondition: MessageFns<EventCondition> = {
     if (message.filter !== undefined) {
       NetworkEventFilter.encode(message.filter, writer.uint32(10).fork()).join();
     }
-    if (message.times !== 0) {
-      writer.uint32(16).uint32(message.times);
+    if (message.count !== 0) {
+      writer.uint32(16).uint32(message.count);
     }
     return writer;
   },
@@ -9364,7 +9396,7 @@ export const EventCondition: MessageFns<EventCondition> = {
               break;
             }
 
-            message.times = reader.uint32();
+            message.count = reader.uint32();
             continue;
           }
         }
@@ -9382,7 +9414,7 @@ export const EventCondition: MessageFns<EventCondition> = {
   fromJSON(object: any): EventCondition {
     return {
       filter: isSet(object.filter) ? NetworkEventFilter.fromJSON(object.filter) : undefined,
-      times: isSet(object.times) ? globalThis.Number(object.times) : 0,
+      count: isSet(object.count) ? globalThis.Number(object.count) : 0,
     };
   },
 
@@ -9391,8 +9423,8 @@ export const EventCondition: MessageFns<EventCondition> = {
     if (message.filter !== undefined) {
       obj.filter = NetworkEventFilter.toJSON(message.filter);
     }
-    if (message.times !== 0) {
-      obj.times = Math.round(message.times);
+    if (message.count !== 0) {
+      obj.count = Math.round(message.count);
     }
     return obj;
   },
@@ -9405,13 +9437,13 @@ export const EventCondition: MessageFns<EventCondition> = {
     message.filter = (object.filter !== undefined && object.filter !== null)
       ? NetworkEventFilter.fromPartial(object.filter)
       : undefined;
-    message.times = object.times ?? 0;
+    message.count = object.count ?? 0;
     return message;
   },
 };
 
 function createBaseRunUntilRequest(): RunUntilRequest {
-  return { network: "", condition: undefined, limit: undefined };
+  return { network: "", condition: undefined, timeout: undefined };
 }
 
 export const RunUntilRequest: MessageFns<RunUntilRequest> = {
@@ -9423,15 +9455,15 @@ export const RunUntilRequest: MessageFns<RunUntilRequest> = {
       case "converged":
         ConvergedCondition.encode(message.condition.value, writer.uint32(18).fork()).join();
         break;
-      case "vector":
-        VectorCondition.encode(message.condition.value, writer.uint32(26).fork()).join();
+      case "delivered":
+        DeliveredCondition.encode(message.condition.value, writer.uint32(26).fork()).join();
         break;
       case "event":
         EventCondition.encode(message.condition.value, writer.uint32(34).fork()).join();
         break;
     }
-    if (message.limit !== undefined) {
-      Duration.encode(message.limit, writer.uint32(42).fork()).join();
+    if (message.timeout !== undefined) {
+      Duration.encode(message.timeout, writer.uint32(42).fork()).join();
     }
     return writer;
   },
@@ -9470,7 +9502,7 @@ export const RunUntilRequest: MessageFns<RunUntilRequest> = {
               break;
             }
 
-            message.condition = { $case: "vector", value: VectorCondition.decode(reader, reader.uint32()) };
+            message.condition = { $case: "delivered", value: DeliveredCondition.decode(reader, reader.uint32()) };
             continue;
           }
           case 4: {
@@ -9486,7 +9518,7 @@ export const RunUntilRequest: MessageFns<RunUntilRequest> = {
               break;
             }
 
-            message.limit = Duration.decode(reader, reader.uint32());
+            message.timeout = Duration.decode(reader, reader.uint32());
             continue;
           }
         }
@@ -9506,12 +9538,12 @@ export const RunUntilRequest: MessageFns<RunUntilRequest> = {
       network: isSet(object.network) ? globalThis.String(object.network) : "",
       condition: isSet(object.converged)
         ? { $case: "converged", value: ConvergedCondition.fromJSON(object.converged) }
-        : isSet(object.vector)
-        ? { $case: "vector", value: VectorCondition.fromJSON(object.vector) }
+        : isSet(object.delivered)
+        ? { $case: "delivered", value: DeliveredCondition.fromJSON(object.delivered) }
         : isSet(object.event)
         ? { $case: "event", value: EventCondition.fromJSON(object.event) }
         : undefined,
-      limit: isSet(object.limit) ? Duration.fromJSON(object.limit) : undefined,
+      timeout: isSet(object.timeout) ? Duration.fromJSON(object.timeout) : undefined,
     };
   },
 
@@ -9522,13 +9554,13 @@ export const RunUntilRequest: MessageFns<RunUntilRequest> = {
     }
     if (message.condition?.$case === "converged") {
       obj.converged = ConvergedCondition.toJSON(message.condition.value);
-    } else if (message.condition?.$case === "vector") {
-      obj.vector = VectorCondition.toJSON(message.condition.value);
+    } else if (message.condition?.$case === "delivered") {
+      obj.delivered = DeliveredCondition.toJSON(message.condition.value);
     } else if (message.condition?.$case === "event") {
       obj.event = EventCondition.toJSON(message.condition.value);
     }
-    if (message.limit !== undefined) {
-      obj.limit = Duration.toJSON(message.limit);
+    if (message.timeout !== undefined) {
+      obj.timeout = Duration.toJSON(message.timeout);
     }
     return obj;
   },
@@ -9546,9 +9578,9 @@ export const RunUntilRequest: MessageFns<RunUntilRequest> = {
         }
         break;
       }
-      case "vector": {
+      case "delivered": {
         if (object.condition?.value !== undefined && object.condition?.value !== null) {
-          message.condition = { $case: "vector", value: VectorCondition.fromPartial(object.condition.value) };
+          message.condition = { $case: "delivered", value: DeliveredCondition.fromPartial(object.condition.value) };
         }
         break;
       }
@@ -9559,8 +9591,8 @@ export const RunUntilRequest: MessageFns<RunUntilRequest> = {
         break;
       }
     }
-    message.limit = (object.limit !== undefined && object.limit !== null)
-      ? Duration.fromPartial(object.limit)
+    message.timeout = (object.timeout !== undefined && object.timeout !== null)
+      ? Duration.fromPartial(object.timeout)
       : undefined;
     return message;
   },
@@ -9880,7 +9912,7 @@ export const AwaitConvergedRequest: MessageFns<AwaitConvergedRequest> = {
 };
 
 function createBaseAwaitConvergedResponse(): AwaitConvergedResponse {
-  return { time: undefined, origins: [] };
+  return { time: undefined, versionVector: [] };
 }
 
 export const AwaitConvergedResponse: MessageFns<AwaitConvergedResponse> = {
@@ -9888,8 +9920,8 @@ export const AwaitConvergedResponse: MessageFns<AwaitConvergedResponse> = {
     if (message.time !== undefined) {
       Duration.encode(message.time, writer.uint32(10).fork()).join();
     }
-    for (const v of message.origins) {
-      OriginStatus.encode(v!, writer.uint32(18).fork()).join();
+    for (const v of message.versionVector) {
+      VersionVectorEntry.encode(v!, writer.uint32(18).fork()).join();
     }
     return writer;
   },
@@ -9920,7 +9952,7 @@ export const AwaitConvergedResponse: MessageFns<AwaitConvergedResponse> = {
               break;
             }
 
-            message.origins.push(OriginStatus.decode(reader, reader.uint32()));
+            message.versionVector.push(VersionVectorEntry.decode(reader, reader.uint32()));
             continue;
           }
         }
@@ -9938,8 +9970,10 @@ export const AwaitConvergedResponse: MessageFns<AwaitConvergedResponse> = {
   fromJSON(object: any): AwaitConvergedResponse {
     return {
       time: isSet(object.time) ? Duration.fromJSON(object.time) : undefined,
-      origins: globalThis.Array.isArray(object?.origins)
-        ? object.origins.map((e: any) => OriginStatus.fromJSON(e))
+      versionVector: globalThis.Array.isArray(object?.versionVector)
+        ? object.versionVector.map((e: any) => VersionVectorEntry.fromJSON(e))
+        : globalThis.Array.isArray(object?.version_vector)
+        ? object.version_vector.map((e: any) => VersionVectorEntry.fromJSON(e))
         : [],
     };
   },
@@ -9949,8 +9983,8 @@ export const AwaitConvergedResponse: MessageFns<AwaitConvergedResponse> = {
     if (message.time !== undefined) {
       obj.time = Duration.toJSON(message.time);
     }
-    if (message.origins?.length) {
-      obj.origins = message.origins.map((e) => OriginStatus.toJSON(e));
+    if (message.versionVector?.length) {
+      obj.versionVector = message.versionVector.map((e) => VersionVectorEntry.toJSON(e));
     }
     return obj;
   },
@@ -9961,7 +9995,7 @@ export const AwaitConvergedResponse: MessageFns<AwaitConvergedResponse> = {
   fromPartial(object: DeepPartial<AwaitConvergedResponse>): AwaitConvergedResponse {
     const message = createBaseAwaitConvergedResponse();
     message.time = (object.time !== undefined && object.time !== null) ? Duration.fromPartial(object.time) : undefined;
-    message.origins = object.origins?.map((e) => OriginStatus.fromPartial(e)) || [];
+    message.versionVector = object.versionVector?.map((e) => VersionVectorEntry.fromPartial(e)) || [];
     return message;
   },
 };
@@ -10116,7 +10150,7 @@ export const NetworkEventFilter: MessageFns<NetworkEventFilter> = {
 };
 
 function createBaseWatchNetworkRequest(): WatchNetworkRequest {
-  return { network: "", next: "", beginning: false, filter: undefined, aggregateInterval: undefined };
+  return { network: "", resumeToken: "", fromBeginning: false, filter: undefined, aggregateInterval: undefined };
 }
 
 export const WatchNetworkRequest: MessageFns<WatchNetworkRequest> = {
@@ -10124,11 +10158,11 @@ export const WatchNetworkRequest: MessageFns<WatchNetworkRequest> = {
     if (message.network !== "") {
       writer.uint32(10).string(message.network);
     }
-    if (message.next !== "") {
-      writer.uint32(18).string(message.next);
+    if (message.resumeToken !== "") {
+      writer.uint32(18).string(message.resumeToken);
     }
-    if (message.beginning !== false) {
-      writer.uint32(24).bool(message.beginning);
+    if (message.fromBeginning !== false) {
+      writer.uint32(24).bool(message.fromBeginning);
     }
     if (message.filter !== undefined) {
       NetworkEventFilter.encode(message.filter, writer.uint32(34).fork()).join();
@@ -10165,7 +10199,7 @@ export const WatchNetworkRequest: MessageFns<WatchNetworkRequest> = {
               break;
             }
 
-            message.next = reader.string();
+            message.resumeToken = reader.string();
             continue;
           }
           case 3: {
@@ -10173,7 +10207,7 @@ export const WatchNetworkRequest: MessageFns<WatchNetworkRequest> = {
               break;
             }
 
-            message.beginning = reader.bool();
+            message.fromBeginning = reader.bool();
             continue;
           }
           case 4: {
@@ -10207,8 +10241,16 @@ export const WatchNetworkRequest: MessageFns<WatchNetworkRequest> = {
   fromJSON(object: any): WatchNetworkRequest {
     return {
       network: isSet(object.network) ? globalThis.String(object.network) : "",
-      next: isSet(object.next) ? globalThis.String(object.next) : "",
-      beginning: isSet(object.beginning) ? globalThis.Boolean(object.beginning) : false,
+      resumeToken: isSet(object.resumeToken)
+        ? globalThis.String(object.resumeToken)
+        : isSet(object.resume_token)
+        ? globalThis.String(object.resume_token)
+        : "",
+      fromBeginning: isSet(object.fromBeginning)
+        ? globalThis.Boolean(object.fromBeginning)
+        : isSet(object.from_beginning)
+        ? globalThis.Boolean(object.from_beginning)
+        : false,
       filter: isSet(object.filter) ? NetworkEventFilter.fromJSON(object.filter) : undefined,
       aggregateInterval: isSet(object.aggregateInterval)
         ? Duration.fromJSON(object.aggregateInterval)
@@ -10223,11 +10265,11 @@ export const WatchNetworkRequest: MessageFns<WatchNetworkRequest> = {
     if (message.network !== "") {
       obj.network = message.network;
     }
-    if (message.next !== "") {
-      obj.next = message.next;
+    if (message.resumeToken !== "") {
+      obj.resumeToken = message.resumeToken;
     }
-    if (message.beginning !== false) {
-      obj.beginning = message.beginning;
+    if (message.fromBeginning !== false) {
+      obj.fromBeginning = message.fromBeginning;
     }
     if (message.filter !== undefined) {
       obj.filter = NetworkEventFilter.toJSON(message.filter);
@@ -10244,8 +10286,8 @@ export const WatchNetworkRequest: MessageFns<WatchNetworkRequest> = {
   fromPartial(object: DeepPartial<WatchNetworkRequest>): WatchNetworkRequest {
     const message = createBaseWatchNetworkRequest();
     message.network = object.network ?? "";
-    message.next = object.next ?? "";
-    message.beginning = object.beginning ?? false;
+    message.resumeToken = object.resumeToken ?? "";
+    message.fromBeginning = object.fromBeginning ?? false;
     message.filter = (object.filter !== undefined && object.filter !== null)
       ? NetworkEventFilter.fromPartial(object.filter)
       : undefined;
@@ -10257,30 +10299,30 @@ export const WatchNetworkRequest: MessageFns<WatchNetworkRequest> = {
 };
 
 function createBaseWatchNetworkResponse(): WatchNetworkResponse {
-  return { item: undefined, next: "" };
+  return { event: undefined, resumeToken: "" };
 }
 
 export const WatchNetworkResponse: MessageFns<WatchNetworkResponse> = {
   encode(message: WatchNetworkResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    switch (message.item?.$case) {
+    switch (message.event?.$case) {
       case "subscribed":
-        Subscribed.encode(message.item.value, writer.uint32(10).fork()).join();
+        Subscribed.encode(message.event.value, writer.uint32(10).fork()).join();
         break;
-      case "events":
-        NetworkEvents.encode(message.item.value, writer.uint32(18).fork()).join();
+      case "batch":
+        NetworkEventBatch.encode(message.event.value, writer.uint32(18).fork()).join();
         break;
-      case "missed":
-        if (BigInt.asUintN(64, message.item.value) !== message.item.value) {
-          throw new globalThis.Error("value provided for field message.item.value of type uint64 too large");
+      case "missedEventCount":
+        if (BigInt.asUintN(64, message.event.value) !== message.event.value) {
+          throw new globalThis.Error("value provided for field message.event.value of type uint64 too large");
         }
-        writer.uint32(24).uint64(message.item.value);
+        writer.uint32(24).uint64(message.event.value);
         break;
       case "aggregate":
-        NetworkAggregate.encode(message.item.value, writer.uint32(34).fork()).join();
+        NetworkAggregate.encode(message.event.value, writer.uint32(34).fork()).join();
         break;
     }
-    if (message.next !== "") {
-      writer.uint32(42).string(message.next);
+    if (message.resumeToken !== "") {
+      writer.uint32(42).string(message.resumeToken);
     }
     return writer;
   },
@@ -10303,7 +10345,7 @@ export const WatchNetworkResponse: MessageFns<WatchNetworkResponse> = {
               break;
             }
 
-            message.item = { $case: "subscribed", value: Subscribed.decode(reader, reader.uint32()) };
+            message.event = { $case: "subscribed", value: Subscribed.decode(reader, reader.uint32()) };
             continue;
           }
           case 2: {
@@ -10311,7 +10353,7 @@ export const WatchNetworkResponse: MessageFns<WatchNetworkResponse> = {
               break;
             }
 
-            message.item = { $case: "events", value: NetworkEvents.decode(reader, reader.uint32()) };
+            message.event = { $case: "batch", value: NetworkEventBatch.decode(reader, reader.uint32()) };
             continue;
           }
           case 3: {
@@ -10319,7 +10361,7 @@ export const WatchNetworkResponse: MessageFns<WatchNetworkResponse> = {
               break;
             }
 
-            message.item = { $case: "missed", value: reader.uint64() as bigint };
+            message.event = { $case: "missedEventCount", value: reader.uint64() as bigint };
             continue;
           }
           case 4: {
@@ -10327,7 +10369,7 @@ export const WatchNetworkResponse: MessageFns<WatchNetworkResponse> = {
               break;
             }
 
-            message.item = { $case: "aggregate", value: NetworkAggregate.decode(reader, reader.uint32()) };
+            message.event = { $case: "aggregate", value: NetworkAggregate.decode(reader, reader.uint32()) };
             continue;
           }
           case 5: {
@@ -10335,7 +10377,7 @@ export const WatchNetworkResponse: MessageFns<WatchNetworkResponse> = {
               break;
             }
 
-            message.next = reader.string();
+            message.resumeToken = reader.string();
             continue;
           }
         }
@@ -10352,32 +10394,38 @@ export const WatchNetworkResponse: MessageFns<WatchNetworkResponse> = {
 
   fromJSON(object: any): WatchNetworkResponse {
     return {
-      item: isSet(object.subscribed)
+      event: isSet(object.subscribed)
         ? { $case: "subscribed", value: Subscribed.fromJSON(object.subscribed) }
-        : isSet(object.events)
-        ? { $case: "events", value: NetworkEvents.fromJSON(object.events) }
-        : isSet(object.missed)
-        ? { $case: "missed", value: BigInt(object.missed) }
+        : isSet(object.batch)
+        ? { $case: "batch", value: NetworkEventBatch.fromJSON(object.batch) }
+        : isSet(object.missedEventCount)
+        ? { $case: "missedEventCount", value: BigInt(object.missedEventCount) }
+        : isSet(object.missed_event_count)
+        ? { $case: "missedEventCount", value: BigInt(object.missed_event_count) }
         : isSet(object.aggregate)
         ? { $case: "aggregate", value: NetworkAggregate.fromJSON(object.aggregate) }
         : undefined,
-      next: isSet(object.next) ? globalThis.String(object.next) : "",
+      resumeToken: isSet(object.resumeToken)
+        ? globalThis.String(object.resumeToken)
+        : isSet(object.resume_token)
+        ? globalThis.String(object.resume_token)
+        : "",
     };
   },
 
   toJSON(message: WatchNetworkResponse): unknown {
     const obj: any = {};
-    if (message.item?.$case === "subscribed") {
-      obj.subscribed = Subscribed.toJSON(message.item.value);
-    } else if (message.item?.$case === "events") {
-      obj.events = NetworkEvents.toJSON(message.item.value);
-    } else if (message.item?.$case === "missed") {
-      obj.missed = message.item.value.toString();
-    } else if (message.item?.$case === "aggregate") {
-      obj.aggregate = NetworkAggregate.toJSON(message.item.value);
+    if (message.event?.$case === "subscribed") {
+      obj.subscribed = Subscribed.toJSON(message.event.value);
+    } else if (message.event?.$case === "batch") {
+      obj.batch = NetworkEventBatch.toJSON(message.event.value);
+    } else if (message.event?.$case === "missedEventCount") {
+      obj.missedEventCount = message.event.value.toString();
+    } else if (message.event?.$case === "aggregate") {
+      obj.aggregate = NetworkAggregate.toJSON(message.event.value);
     }
-    if (message.next !== "") {
-      obj.next = message.next;
+    if (message.resumeToken !== "") {
+      obj.resumeToken = message.resumeToken;
     }
     return obj;
   },
@@ -10387,50 +10435,50 @@ export const WatchNetworkResponse: MessageFns<WatchNetworkResponse> = {
   },
   fromPartial(object: DeepPartial<WatchNetworkResponse>): WatchNetworkResponse {
     const message = createBaseWatchNetworkResponse();
-    switch (object.item?.$case) {
+    switch (object.event?.$case) {
       case "subscribed": {
-        if (object.item?.value !== undefined && object.item?.value !== null) {
-          message.item = { $case: "subscribed", value: Subscribed.fromPartial(object.item.value) };
+        if (object.event?.value !== undefined && object.event?.value !== null) {
+          message.event = { $case: "subscribed", value: Subscribed.fromPartial(object.event.value) };
         }
         break;
       }
-      case "events": {
-        if (object.item?.value !== undefined && object.item?.value !== null) {
-          message.item = { $case: "events", value: NetworkEvents.fromPartial(object.item.value) };
+      case "batch": {
+        if (object.event?.value !== undefined && object.event?.value !== null) {
+          message.event = { $case: "batch", value: NetworkEventBatch.fromPartial(object.event.value) };
         }
         break;
       }
-      case "missed": {
-        if (object.item?.value !== undefined && object.item?.value !== null) {
-          message.item = { $case: "missed", value: BigInt(object.item.value) };
+      case "missedEventCount": {
+        if (object.event?.value !== undefined && object.event?.value !== null) {
+          message.event = { $case: "missedEventCount", value: BigInt(object.event.value) };
         }
         break;
       }
       case "aggregate": {
-        if (object.item?.value !== undefined && object.item?.value !== null) {
-          message.item = { $case: "aggregate", value: NetworkAggregate.fromPartial(object.item.value) };
+        if (object.event?.value !== undefined && object.event?.value !== null) {
+          message.event = { $case: "aggregate", value: NetworkAggregate.fromPartial(object.event.value) };
         }
         break;
       }
     }
-    message.next = object.next ?? "";
+    message.resumeToken = object.resumeToken ?? "";
     return message;
   },
 };
 
-function createBaseNetworkEvents(): NetworkEvents {
+function createBaseNetworkEventBatch(): NetworkEventBatch {
   return { events: [] };
 }
 
-export const NetworkEvents: MessageFns<NetworkEvents> = {
-  encode(message: NetworkEvents, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+export const NetworkEventBatch: MessageFns<NetworkEventBatch> = {
+  encode(message: NetworkEventBatch, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     for (const v of message.events) {
       NetworkEvent.encode(v!, writer.uint32(10).fork()).join();
     }
     return writer;
   },
 
-  decode(input: BinaryReader | Uint8Array, length?: number): NetworkEvents {
+  decode(input: BinaryReader | Uint8Array, length?: number): NetworkEventBatch {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
@@ -10439,7 +10487,7 @@ export const NetworkEvents: MessageFns<NetworkEvents> = {
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
-      const message = createBaseNetworkEvents();
+      const message = createBaseNetworkEventBatch();
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
@@ -10463,13 +10511,13 @@ export const NetworkEvents: MessageFns<NetworkEvents> = {
     }
   },
 
-  fromJSON(object: any): NetworkEvents {
+  fromJSON(object: any): NetworkEventBatch {
     return {
       events: globalThis.Array.isArray(object?.events) ? object.events.map((e: any) => NetworkEvent.fromJSON(e)) : [],
     };
   },
 
-  toJSON(message: NetworkEvents): unknown {
+  toJSON(message: NetworkEventBatch): unknown {
     const obj: any = {};
     if (message.events?.length) {
       obj.events = message.events.map((e) => NetworkEvent.toJSON(e));
@@ -10477,27 +10525,27 @@ export const NetworkEvents: MessageFns<NetworkEvents> = {
     return obj;
   },
 
-  create(base?: DeepPartial<NetworkEvents>): NetworkEvents {
-    return NetworkEvents.fromPartial(base ?? {});
+  create(base?: DeepPartial<NetworkEventBatch>): NetworkEventBatch {
+    return NetworkEventBatch.fromPartial(base ?? {});
   },
-  fromPartial(object: DeepPartial<NetworkEvents>): NetworkEvents {
-    const message = createBaseNetworkEvents();
+  fromPartial(object: DeepPartial<NetworkEventBatch>): NetworkEventBatch {
+    const message = createBaseNetworkEventBatch();
     message.events = object.events?.map((e) => NetworkEvent.fromPartial(e)) || [];
     return message;
   },
 };
 
 function createBaseNetworkEvent(): NetworkEvent {
-  return { number: 0n, time: undefined, node: "", what: undefined };
+  return { offset: 0n, time: undefined, node: "", payload: undefined };
 }
 
 export const NetworkEvent: MessageFns<NetworkEvent> = {
   encode(message: NetworkEvent, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.number !== 0n) {
-      if (BigInt.asUintN(64, message.number) !== message.number) {
-        throw new globalThis.Error("value provided for field message.number of type uint64 too large");
+    if (message.offset !== 0n) {
+      if (BigInt.asUintN(64, message.offset) !== message.offset) {
+        throw new globalThis.Error("value provided for field message.offset of type uint64 too large");
       }
-      writer.uint32(8).uint64(message.number);
+      writer.uint32(8).uint64(message.offset);
     }
     if (message.time !== undefined) {
       Duration.encode(message.time, writer.uint32(18).fork()).join();
@@ -10505,24 +10553,24 @@ export const NetworkEvent: MessageFns<NetworkEvent> = {
     if (message.node !== "") {
       writer.uint32(26).string(message.node);
     }
-    switch (message.what?.$case) {
+    switch (message.payload?.$case) {
       case "packet":
-        PacketEvent.encode(message.what.value, writer.uint32(34).fork()).join();
+        PacketEvent.encode(message.payload.value, writer.uint32(34).fork()).join();
         break;
       case "accepted":
-        AcceptedEvent.encode(message.what.value, writer.uint32(42).fork()).join();
+        AcceptedEvent.encode(message.payload.value, writer.uint32(42).fork()).join();
         break;
       case "change":
-        writer.uint32(48).int32(message.what.value);
+        writer.uint32(48).int32(message.payload.value);
         break;
       case "link":
-        LinkEvent.encode(message.what.value, writer.uint32(58).fork()).join();
+        LinkEvent.encode(message.payload.value, writer.uint32(58).fork()).join();
         break;
       case "fault":
-        FaultEvent.encode(message.what.value, writer.uint32(66).fork()).join();
+        FaultEvent.encode(message.payload.value, writer.uint32(66).fork()).join();
         break;
       case "trace":
-        TraceEvent.encode(message.what.value, writer.uint32(74).fork()).join();
+        TraceEvent.encode(message.payload.value, writer.uint32(74).fork()).join();
         break;
     }
     return writer;
@@ -10546,7 +10594,7 @@ export const NetworkEvent: MessageFns<NetworkEvent> = {
               break;
             }
 
-            message.number = reader.uint64() as bigint;
+            message.offset = reader.uint64() as bigint;
             continue;
           }
           case 2: {
@@ -10570,7 +10618,7 @@ export const NetworkEvent: MessageFns<NetworkEvent> = {
               break;
             }
 
-            message.what = { $case: "packet", value: PacketEvent.decode(reader, reader.uint32()) };
+            message.payload = { $case: "packet", value: PacketEvent.decode(reader, reader.uint32()) };
             continue;
           }
           case 5: {
@@ -10578,7 +10626,7 @@ export const NetworkEvent: MessageFns<NetworkEvent> = {
               break;
             }
 
-            message.what = { $case: "accepted", value: AcceptedEvent.decode(reader, reader.uint32()) };
+            message.payload = { $case: "accepted", value: AcceptedEvent.decode(reader, reader.uint32()) };
             continue;
           }
           case 6: {
@@ -10586,7 +10634,7 @@ export const NetworkEvent: MessageFns<NetworkEvent> = {
               break;
             }
 
-            message.what = { $case: "change", value: reader.int32() as any };
+            message.payload = { $case: "change", value: reader.int32() as any };
             continue;
           }
           case 7: {
@@ -10594,7 +10642,7 @@ export const NetworkEvent: MessageFns<NetworkEvent> = {
               break;
             }
 
-            message.what = { $case: "link", value: LinkEvent.decode(reader, reader.uint32()) };
+            message.payload = { $case: "link", value: LinkEvent.decode(reader, reader.uint32()) };
             continue;
           }
           case 8: {
@@ -10602,7 +10650,7 @@ export const NetworkEvent: MessageFns<NetworkEvent> = {
               break;
             }
 
-            message.what = { $case: "fault", value: FaultEvent.decode(reader, reader.uint32()) };
+            message.payload = { $case: "fault", value: FaultEvent.decode(reader, reader.uint32()) };
             continue;
           }
           case 9: {
@@ -10610,7 +10658,7 @@ export const NetworkEvent: MessageFns<NetworkEvent> = {
               break;
             }
 
-            message.what = { $case: "trace", value: TraceEvent.decode(reader, reader.uint32()) };
+            message.payload = { $case: "trace", value: TraceEvent.decode(reader, reader.uint32()) };
             continue;
           }
         }
@@ -10627,10 +10675,10 @@ export const NetworkEvent: MessageFns<NetworkEvent> = {
 
   fromJSON(object: any): NetworkEvent {
     return {
-      number: isSet(object.number) ? BigInt(object.number) : 0n,
+      offset: isSet(object.offset) ? BigInt(object.offset) : 0n,
       time: isSet(object.time) ? Duration.fromJSON(object.time) : undefined,
       node: isSet(object.node) ? globalThis.String(object.node) : "",
-      what: isSet(object.packet)
+      payload: isSet(object.packet)
         ? { $case: "packet", value: PacketEvent.fromJSON(object.packet) }
         : isSet(object.accepted)
         ? { $case: "accepted", value: AcceptedEvent.fromJSON(object.accepted) }
@@ -10648,8 +10696,8 @@ export const NetworkEvent: MessageFns<NetworkEvent> = {
 
   toJSON(message: NetworkEvent): unknown {
     const obj: any = {};
-    if (message.number !== 0n) {
-      obj.number = message.number.toString();
+    if (message.offset !== 0n) {
+      obj.offset = message.offset.toString();
     }
     if (message.time !== undefined) {
       obj.time = Duration.toJSON(message.time);
@@ -10657,18 +10705,18 @@ export const NetworkEvent: MessageFns<NetworkEvent> = {
     if (message.node !== "") {
       obj.node = message.node;
     }
-    if (message.what?.$case === "packet") {
-      obj.packet = PacketEvent.toJSON(message.what.value);
-    } else if (message.what?.$case === "accepted") {
-      obj.accepted = AcceptedEvent.toJSON(message.what.value);
-    } else if (message.what?.$case === "change") {
-      obj.change = nodeChangeToJSON(message.what.value);
-    } else if (message.what?.$case === "link") {
-      obj.link = LinkEvent.toJSON(message.what.value);
-    } else if (message.what?.$case === "fault") {
-      obj.fault = FaultEvent.toJSON(message.what.value);
-    } else if (message.what?.$case === "trace") {
-      obj.trace = TraceEvent.toJSON(message.what.value);
+    if (message.payload?.$case === "packet") {
+      obj.packet = PacketEvent.toJSON(message.payload.value);
+    } else if (message.payload?.$case === "accepted") {
+      obj.accepted = AcceptedEvent.toJSON(message.payload.value);
+    } else if (message.payload?.$case === "change") {
+      obj.change = nodeChangeToJSON(message.payload.value);
+    } else if (message.payload?.$case === "link") {
+      obj.link = LinkEvent.toJSON(message.payload.value);
+    } else if (message.payload?.$case === "fault") {
+      obj.fault = FaultEvent.toJSON(message.payload.value);
+    } else if (message.payload?.$case === "trace") {
+      obj.trace = TraceEvent.toJSON(message.payload.value);
     }
     return obj;
   },
@@ -10678,43 +10726,43 @@ export const NetworkEvent: MessageFns<NetworkEvent> = {
   },
   fromPartial(object: DeepPartial<NetworkEvent>): NetworkEvent {
     const message = createBaseNetworkEvent();
-    message.number = (object.number !== undefined && object.number !== null) ? BigInt(object.number) : 0n;
+    message.offset = (object.offset !== undefined && object.offset !== null) ? BigInt(object.offset) : 0n;
     message.time = (object.time !== undefined && object.time !== null) ? Duration.fromPartial(object.time) : undefined;
     message.node = object.node ?? "";
-    switch (object.what?.$case) {
+    switch (object.payload?.$case) {
       case "packet": {
-        if (object.what?.value !== undefined && object.what?.value !== null) {
-          message.what = { $case: "packet", value: PacketEvent.fromPartial(object.what.value) };
+        if (object.payload?.value !== undefined && object.payload?.value !== null) {
+          message.payload = { $case: "packet", value: PacketEvent.fromPartial(object.payload.value) };
         }
         break;
       }
       case "accepted": {
-        if (object.what?.value !== undefined && object.what?.value !== null) {
-          message.what = { $case: "accepted", value: AcceptedEvent.fromPartial(object.what.value) };
+        if (object.payload?.value !== undefined && object.payload?.value !== null) {
+          message.payload = { $case: "accepted", value: AcceptedEvent.fromPartial(object.payload.value) };
         }
         break;
       }
       case "change": {
-        if (object.what?.value !== undefined && object.what?.value !== null) {
-          message.what = { $case: "change", value: object.what.value };
+        if (object.payload?.value !== undefined && object.payload?.value !== null) {
+          message.payload = { $case: "change", value: object.payload.value };
         }
         break;
       }
       case "link": {
-        if (object.what?.value !== undefined && object.what?.value !== null) {
-          message.what = { $case: "link", value: LinkEvent.fromPartial(object.what.value) };
+        if (object.payload?.value !== undefined && object.payload?.value !== null) {
+          message.payload = { $case: "link", value: LinkEvent.fromPartial(object.payload.value) };
         }
         break;
       }
       case "fault": {
-        if (object.what?.value !== undefined && object.what?.value !== null) {
-          message.what = { $case: "fault", value: FaultEvent.fromPartial(object.what.value) };
+        if (object.payload?.value !== undefined && object.payload?.value !== null) {
+          message.payload = { $case: "fault", value: FaultEvent.fromPartial(object.payload.value) };
         }
         break;
       }
       case "trace": {
-        if (object.what?.value !== undefined && object.what?.value !== null) {
-          message.what = { $case: "trace", value: TraceEvent.fromPartial(object.what.value) };
+        if (object.payload?.value !== undefined && object.payload?.value !== null) {
+          message.payload = { $case: "trace", value: TraceEvent.fromPartial(object.payload.value) };
         }
         break;
       }
@@ -10724,7 +10772,7 @@ export const NetworkEvent: MessageFns<NetworkEvent> = {
 };
 
 function createBasePacketEvent(): PacketEvent {
-  return { receiver: "", kind: "", bytes: 0, lost: false, delay: undefined };
+  return { receiver: "", kind: "", sizeBytes: 0, lost: false, delay: undefined };
 }
 
 export const PacketEvent: MessageFns<PacketEvent> = {
@@ -10735,8 +10783,8 @@ export const PacketEvent: MessageFns<PacketEvent> = {
     if (message.kind !== "") {
       writer.uint32(18).string(message.kind);
     }
-    if (message.bytes !== 0) {
-      writer.uint32(24).uint32(message.bytes);
+    if (message.sizeBytes !== 0) {
+      writer.uint32(24).uint32(message.sizeBytes);
     }
     if (message.lost !== false) {
       writer.uint32(32).bool(message.lost);
@@ -10781,7 +10829,7 @@ export const PacketEvent: MessageFns<PacketEvent> = {
               break;
             }
 
-            message.bytes = reader.uint32();
+            message.sizeBytes = reader.uint32();
             continue;
           }
           case 4: {
@@ -10816,7 +10864,11 @@ export const PacketEvent: MessageFns<PacketEvent> = {
     return {
       receiver: isSet(object.receiver) ? globalThis.String(object.receiver) : "",
       kind: isSet(object.kind) ? globalThis.String(object.kind) : "",
-      bytes: isSet(object.bytes) ? globalThis.Number(object.bytes) : 0,
+      sizeBytes: isSet(object.sizeBytes)
+        ? globalThis.Number(object.sizeBytes)
+        : isSet(object.size_bytes)
+        ? globalThis.Number(object.size_bytes)
+        : 0,
       lost: isSet(object.lost) ? globalThis.Boolean(object.lost) : false,
       delay: isSet(object.delay) ? Duration.fromJSON(object.delay) : undefined,
     };
@@ -10830,8 +10882,8 @@ export const PacketEvent: MessageFns<PacketEvent> = {
     if (message.kind !== "") {
       obj.kind = message.kind;
     }
-    if (message.bytes !== 0) {
-      obj.bytes = Math.round(message.bytes);
+    if (message.sizeBytes !== 0) {
+      obj.sizeBytes = Math.round(message.sizeBytes);
     }
     if (message.lost !== false) {
       obj.lost = message.lost;
@@ -10849,7 +10901,7 @@ export const PacketEvent: MessageFns<PacketEvent> = {
     const message = createBasePacketEvent();
     message.receiver = object.receiver ?? "";
     message.kind = object.kind ?? "";
-    message.bytes = object.bytes ?? 0;
+    message.sizeBytes = object.sizeBytes ?? 0;
     message.lost = object.lost ?? false;
     message.delay = (object.delay !== undefined && object.delay !== null)
       ? Duration.fromPartial(object.delay)
@@ -10960,13 +11012,13 @@ export const AcceptedEvent: MessageFns<AcceptedEvent> = {
 };
 
 function createBaseLinkEvent(): LinkEvent {
-  return { other: "", up: false };
+  return { peer: "", up: false };
 }
 
 export const LinkEvent: MessageFns<LinkEvent> = {
   encode(message: LinkEvent, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.other !== "") {
-      writer.uint32(10).string(message.other);
+    if (message.peer !== "") {
+      writer.uint32(10).string(message.peer);
     }
     if (message.up !== false) {
       writer.uint32(16).bool(message.up);
@@ -10992,7 +11044,7 @@ export const LinkEvent: MessageFns<LinkEvent> = {
               break;
             }
 
-            message.other = reader.string();
+            message.peer = reader.string();
             continue;
           }
           case 2: {
@@ -11017,15 +11069,15 @@ export const LinkEvent: MessageFns<LinkEvent> = {
 
   fromJSON(object: any): LinkEvent {
     return {
-      other: isSet(object.other) ? globalThis.String(object.other) : "",
+      peer: isSet(object.peer) ? globalThis.String(object.peer) : "",
       up: isSet(object.up) ? globalThis.Boolean(object.up) : false,
     };
   },
 
   toJSON(message: LinkEvent): unknown {
     const obj: any = {};
-    if (message.other !== "") {
-      obj.other = message.other;
+    if (message.peer !== "") {
+      obj.peer = message.peer;
     }
     if (message.up !== false) {
       obj.up = message.up;
@@ -11038,14 +11090,14 @@ export const LinkEvent: MessageFns<LinkEvent> = {
   },
   fromPartial(object: DeepPartial<LinkEvent>): LinkEvent {
     const message = createBaseLinkEvent();
-    message.other = object.other ?? "";
+    message.peer = object.peer ?? "";
     message.up = object.up ?? false;
     return message;
   },
 };
 
 function createBaseFaultEvent(): FaultEvent {
-  return { id: "", inForce: false };
+  return { id: "", active: false };
 }
 
 export const FaultEvent: MessageFns<FaultEvent> = {
@@ -11053,8 +11105,8 @@ export const FaultEvent: MessageFns<FaultEvent> = {
     if (message.id !== "") {
       writer.uint32(10).string(message.id);
     }
-    if (message.inForce !== false) {
-      writer.uint32(16).bool(message.inForce);
+    if (message.active !== false) {
+      writer.uint32(16).bool(message.active);
     }
     return writer;
   },
@@ -11085,7 +11137,7 @@ export const FaultEvent: MessageFns<FaultEvent> = {
               break;
             }
 
-            message.inForce = reader.bool();
+            message.active = reader.bool();
             continue;
           }
         }
@@ -11103,11 +11155,7 @@ export const FaultEvent: MessageFns<FaultEvent> = {
   fromJSON(object: any): FaultEvent {
     return {
       id: isSet(object.id) ? globalThis.String(object.id) : "",
-      inForce: isSet(object.inForce)
-        ? globalThis.Boolean(object.inForce)
-        : isSet(object.in_force)
-        ? globalThis.Boolean(object.in_force)
-        : false,
+      active: isSet(object.active) ? globalThis.Boolean(object.active) : false,
     };
   },
 
@@ -11116,8 +11164,8 @@ export const FaultEvent: MessageFns<FaultEvent> = {
     if (message.id !== "") {
       obj.id = message.id;
     }
-    if (message.inForce !== false) {
-      obj.inForce = message.inForce;
+    if (message.active !== false) {
+      obj.active = message.active;
     }
     return obj;
   },
@@ -11128,13 +11176,13 @@ export const FaultEvent: MessageFns<FaultEvent> = {
   fromPartial(object: DeepPartial<FaultEvent>): FaultEvent {
     const message = createBaseFaultEvent();
     message.id = object.id ?? "";
-    message.inForce = object.inForce ?? false;
+    message.active = object.active ?? false;
     return message;
   },
 };
 
 function createBasePacketTotal(): PacketTotal {
-  return { kind: "", packets: 0n, bytes: 0n };
+  return { kind: "", packetCount: 0n, totalBytes: 0n };
 }
 
 export const PacketTotal: MessageFns<PacketTotal> = {
@@ -11142,17 +11190,17 @@ export const PacketTotal: MessageFns<PacketTotal> = {
     if (message.kind !== "") {
       writer.uint32(10).string(message.kind);
     }
-    if (message.packets !== 0n) {
-      if (BigInt.asUintN(64, message.packets) !== message.packets) {
-        throw new globalThis.Error("value provided for field message.packets of type uint64 too large");
+    if (message.packetCount !== 0n) {
+      if (BigInt.asUintN(64, message.packetCount) !== message.packetCount) {
+        throw new globalThis.Error("value provided for field message.packetCount of type uint64 too large");
       }
-      writer.uint32(16).uint64(message.packets);
+      writer.uint32(16).uint64(message.packetCount);
     }
-    if (message.bytes !== 0n) {
-      if (BigInt.asUintN(64, message.bytes) !== message.bytes) {
-        throw new globalThis.Error("value provided for field message.bytes of type uint64 too large");
+    if (message.totalBytes !== 0n) {
+      if (BigInt.asUintN(64, message.totalBytes) !== message.totalBytes) {
+        throw new globalThis.Error("value provided for field message.totalBytes of type uint64 too large");
       }
-      writer.uint32(24).uint64(message.bytes);
+      writer.uint32(24).uint64(message.totalBytes);
     }
     return writer;
   },
@@ -11183,7 +11231,7 @@ export const PacketTotal: MessageFns<PacketTotal> = {
               break;
             }
 
-            message.packets = reader.uint64() as bigint;
+            message.packetCount = reader.uint64() as bigint;
             continue;
           }
           case 3: {
@@ -11191,7 +11239,7 @@ export const PacketTotal: MessageFns<PacketTotal> = {
               break;
             }
 
-            message.bytes = reader.uint64() as bigint;
+            message.totalBytes = reader.uint64() as bigint;
             continue;
           }
         }
@@ -11209,8 +11257,16 @@ export const PacketTotal: MessageFns<PacketTotal> = {
   fromJSON(object: any): PacketTotal {
     return {
       kind: isSet(object.kind) ? globalThis.String(object.kind) : "",
-      packets: isSet(object.packets) ? BigInt(object.packets) : 0n,
-      bytes: isSet(object.bytes) ? BigInt(object.bytes) : 0n,
+      packetCount: isSet(object.packetCount)
+        ? BigInt(object.packetCount)
+        : isSet(object.packet_count)
+        ? BigInt(object.packet_count)
+        : 0n,
+      totalBytes: isSet(object.totalBytes)
+        ? BigInt(object.totalBytes)
+        : isSet(object.total_bytes)
+        ? BigInt(object.total_bytes)
+        : 0n,
     };
   },
 
@@ -11219,11 +11275,11 @@ export const PacketTotal: MessageFns<PacketTotal> = {
     if (message.kind !== "") {
       obj.kind = message.kind;
     }
-    if (message.packets !== 0n) {
-      obj.packets = message.packets.toString();
+    if (message.packetCount !== 0n) {
+      obj.packetCount = message.packetCount.toString();
     }
-    if (message.bytes !== 0n) {
-      obj.bytes = message.bytes.toString();
+    if (message.totalBytes !== 0n) {
+      obj.totalBytes = message.totalBytes.toString();
     }
     return obj;
   },
@@ -11234,62 +11290,66 @@ export const PacketTotal: MessageFns<PacketTotal> = {
   fromPartial(object: DeepPartial<PacketTotal>): PacketTotal {
     const message = createBasePacketTotal();
     message.kind = object.kind ?? "";
-    message.packets = (object.packets !== undefined && object.packets !== null) ? BigInt(object.packets) : 0n;
-    message.bytes = (object.bytes !== undefined && object.bytes !== null) ? BigInt(object.bytes) : 0n;
+    message.packetCount = (object.packetCount !== undefined && object.packetCount !== null)
+      ? BigInt(object.packetCount)
+      : 0n;
+    message.totalBytes = (object.totalBytes !== undefined && object.totalBytes !== null)
+      ? BigInt(object.totalBytes)
+      : 0n;
     return message;
   },
 };
 
 function createBaseNetworkAggregate(): NetworkAggregate {
   return {
-    begin: undefined,
-    end: undefined,
+    startTime: undefined,
+    endTime: undefined,
     packets: [],
-    published: 0n,
-    deliveries: 0n,
-    changes: 0n,
-    nodesUp: 0,
-    lost: 0n,
+    publishedCount: 0n,
+    deliveryCount: 0n,
+    changeCount: 0n,
+    upNodeCount: 0,
+    lostPacketCount: 0n,
   };
 }
 
 export const NetworkAggregate: MessageFns<NetworkAggregate> = {
   encode(message: NetworkAggregate, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.begin !== undefined) {
-      Duration.encode(message.begin, writer.uint32(10).fork()).join();
+    if (message.startTime !== undefined) {
+      Duration.encode(message.startTime, writer.uint32(10).fork()).join();
     }
-    if (message.end !== undefined) {
-      Duration.encode(message.end, writer.uint32(18).fork()).join();
+    if (message.endTime !== undefined) {
+      Duration.encode(message.endTime, writer.uint32(18).fork()).join();
     }
     for (const v of message.packets) {
       PacketTotal.encode(v!, writer.uint32(26).fork()).join();
     }
-    if (message.published !== 0n) {
-      if (BigInt.asUintN(64, message.published) !== message.published) {
-        throw new globalThis.Error("value provided for field message.published of type uint64 too large");
+    if (message.publishedCount !== 0n) {
+      if (BigInt.asUintN(64, message.publishedCount) !== message.publishedCount) {
+        throw new globalThis.Error("value provided for field message.publishedCount of type uint64 too large");
       }
-      writer.uint32(32).uint64(message.published);
+      writer.uint32(32).uint64(message.publishedCount);
     }
-    if (message.deliveries !== 0n) {
-      if (BigInt.asUintN(64, message.deliveries) !== message.deliveries) {
-        throw new globalThis.Error("value provided for field message.deliveries of type uint64 too large");
+    if (message.deliveryCount !== 0n) {
+      if (BigInt.asUintN(64, message.deliveryCount) !== message.deliveryCount) {
+        throw new globalThis.Error("value provided for field message.deliveryCount of type uint64 too large");
       }
-      writer.uint32(40).uint64(message.deliveries);
+      writer.uint32(40).uint64(message.deliveryCount);
     }
-    if (message.changes !== 0n) {
-      if (BigInt.asUintN(64, message.changes) !== message.changes) {
-        throw new globalThis.Error("value provided for field message.changes of type uint64 too large");
+    if (message.changeCount !== 0n) {
+      if (BigInt.asUintN(64, message.changeCount) !== message.changeCount) {
+        throw new globalThis.Error("value provided for field message.changeCount of type uint64 too large");
       }
-      writer.uint32(48).uint64(message.changes);
+      writer.uint32(48).uint64(message.changeCount);
     }
-    if (message.nodesUp !== 0) {
-      writer.uint32(56).uint32(message.nodesUp);
+    if (message.upNodeCount !== 0) {
+      writer.uint32(56).uint32(message.upNodeCount);
     }
-    if (message.lost !== 0n) {
-      if (BigInt.asUintN(64, message.lost) !== message.lost) {
-        throw new globalThis.Error("value provided for field message.lost of type uint64 too large");
+    if (message.lostPacketCount !== 0n) {
+      if (BigInt.asUintN(64, message.lostPacketCount) !== message.lostPacketCount) {
+        throw new globalThis.Error("value provided for field message.lostPacketCount of type uint64 too large");
       }
-      writer.uint32(64).uint64(message.lost);
+      writer.uint32(64).uint64(message.lostPacketCount);
     }
     return writer;
   },
@@ -11312,7 +11372,7 @@ export const NetworkAggregate: MessageFns<NetworkAggregate> = {
               break;
             }
 
-            message.begin = Duration.decode(reader, reader.uint32());
+            message.startTime = Duration.decode(reader, reader.uint32());
             continue;
           }
           case 2: {
@@ -11320,7 +11380,7 @@ export const NetworkAggregate: MessageFns<NetworkAggregate> = {
               break;
             }
 
-            message.end = Duration.decode(reader, reader.uint32());
+            message.endTime = Duration.decode(reader, reader.uint32());
             continue;
           }
           case 3: {
@@ -11336,7 +11396,7 @@ export const NetworkAggregate: MessageFns<NetworkAggregate> = {
               break;
             }
 
-            message.published = reader.uint64() as bigint;
+            message.publishedCount = reader.uint64() as bigint;
             continue;
           }
           case 5: {
@@ -11344,7 +11404,7 @@ export const NetworkAggregate: MessageFns<NetworkAggregate> = {
               break;
             }
 
-            message.deliveries = reader.uint64() as bigint;
+            message.deliveryCount = reader.uint64() as bigint;
             continue;
           }
           case 6: {
@@ -11352,7 +11412,7 @@ export const NetworkAggregate: MessageFns<NetworkAggregate> = {
               break;
             }
 
-            message.changes = reader.uint64() as bigint;
+            message.changeCount = reader.uint64() as bigint;
             continue;
           }
           case 7: {
@@ -11360,7 +11420,7 @@ export const NetworkAggregate: MessageFns<NetworkAggregate> = {
               break;
             }
 
-            message.nodesUp = reader.uint32();
+            message.upNodeCount = reader.uint32();
             continue;
           }
           case 8: {
@@ -11368,7 +11428,7 @@ export const NetworkAggregate: MessageFns<NetworkAggregate> = {
               break;
             }
 
-            message.lost = reader.uint64() as bigint;
+            message.lostPacketCount = reader.uint64() as bigint;
             continue;
           }
         }
@@ -11385,46 +11445,70 @@ export const NetworkAggregate: MessageFns<NetworkAggregate> = {
 
   fromJSON(object: any): NetworkAggregate {
     return {
-      begin: isSet(object.begin) ? Duration.fromJSON(object.begin) : undefined,
-      end: isSet(object.end) ? Duration.fromJSON(object.end) : undefined,
+      startTime: isSet(object.startTime)
+        ? Duration.fromJSON(object.startTime)
+        : isSet(object.start_time)
+        ? Duration.fromJSON(object.start_time)
+        : undefined,
+      endTime: isSet(object.endTime)
+        ? Duration.fromJSON(object.endTime)
+        : isSet(object.end_time)
+        ? Duration.fromJSON(object.end_time)
+        : undefined,
       packets: globalThis.Array.isArray(object?.packets) ? object.packets.map((e: any) => PacketTotal.fromJSON(e)) : [],
-      published: isSet(object.published) ? BigInt(object.published) : 0n,
-      deliveries: isSet(object.deliveries) ? BigInt(object.deliveries) : 0n,
-      changes: isSet(object.changes) ? BigInt(object.changes) : 0n,
-      nodesUp: isSet(object.nodesUp)
-        ? globalThis.Number(object.nodesUp)
-        : isSet(object.nodes_up)
-        ? globalThis.Number(object.nodes_up)
+      publishedCount: isSet(object.publishedCount)
+        ? BigInt(object.publishedCount)
+        : isSet(object.published_count)
+        ? BigInt(object.published_count)
+        : 0n,
+      deliveryCount: isSet(object.deliveryCount)
+        ? BigInt(object.deliveryCount)
+        : isSet(object.delivery_count)
+        ? BigInt(object.delivery_count)
+        : 0n,
+      changeCount: isSet(object.changeCount)
+        ? BigInt(object.changeCount)
+        : isSet(object.change_count)
+        ? BigInt(object.change_count)
+        : 0n,
+      upNodeCount: isSet(object.upNodeCount)
+        ? globalThis.Number(object.upNodeCount)
+        : isSet(object.up_node_count)
+        ? globalThis.Number(object.up_node_count)
         : 0,
-      lost: isSet(object.lost) ? BigInt(object.lost) : 0n,
+      lostPacketCount: isSet(object.lostPacketCount)
+        ? BigInt(object.lostPacketCount)
+        : isSet(object.lost_packet_count)
+        ? BigInt(object.lost_packet_count)
+        : 0n,
     };
   },
 
   toJSON(message: NetworkAggregate): unknown {
     const obj: any = {};
-    if (message.begin !== undefined) {
-      obj.begin = Duration.toJSON(message.begin);
+    if (message.startTime !== undefined) {
+      obj.startTime = Duration.toJSON(message.startTime);
     }
-    if (message.end !== undefined) {
-      obj.end = Duration.toJSON(message.end);
+    if (message.endTime !== undefined) {
+      obj.endTime = Duration.toJSON(message.endTime);
     }
     if (message.packets?.length) {
       obj.packets = message.packets.map((e) => PacketTotal.toJSON(e));
     }
-    if (message.published !== 0n) {
-      obj.published = message.published.toString();
+    if (message.publishedCount !== 0n) {
+      obj.publishedCount = message.publishedCount.toString();
     }
-    if (message.deliveries !== 0n) {
-      obj.deliveries = message.deliveries.toString();
+    if (message.deliveryCount !== 0n) {
+      obj.deliveryCount = message.deliveryCount.toString();
     }
-    if (message.changes !== 0n) {
-      obj.changes = message.changes.toString();
+    if (message.changeCount !== 0n) {
+      obj.changeCount = message.changeCount.toString();
     }
-    if (message.nodesUp !== 0) {
-      obj.nodesUp = Math.round(message.nodesUp);
+    if (message.upNodeCount !== 0) {
+      obj.upNodeCount = Math.round(message.upNodeCount);
     }
-    if (message.lost !== 0n) {
-      obj.lost = message.lost.toString();
+    if (message.lostPacketCount !== 0n) {
+      obj.lostPacketCount = message.lostPacketCount.toString();
     }
     return obj;
   },
@@ -11434,18 +11518,26 @@ export const NetworkAggregate: MessageFns<NetworkAggregate> = {
   },
   fromPartial(object: DeepPartial<NetworkAggregate>): NetworkAggregate {
     const message = createBaseNetworkAggregate();
-    message.begin = (object.begin !== undefined && object.begin !== null)
-      ? Duration.fromPartial(object.begin)
+    message.startTime = (object.startTime !== undefined && object.startTime !== null)
+      ? Duration.fromPartial(object.startTime)
       : undefined;
-    message.end = (object.end !== undefined && object.end !== null) ? Duration.fromPartial(object.end) : undefined;
+    message.endTime = (object.endTime !== undefined && object.endTime !== null)
+      ? Duration.fromPartial(object.endTime)
+      : undefined;
     message.packets = object.packets?.map((e) => PacketTotal.fromPartial(e)) || [];
-    message.published = (object.published !== undefined && object.published !== null) ? BigInt(object.published) : 0n;
-    message.deliveries = (object.deliveries !== undefined && object.deliveries !== null)
-      ? BigInt(object.deliveries)
+    message.publishedCount = (object.publishedCount !== undefined && object.publishedCount !== null)
+      ? BigInt(object.publishedCount)
       : 0n;
-    message.changes = (object.changes !== undefined && object.changes !== null) ? BigInt(object.changes) : 0n;
-    message.nodesUp = object.nodesUp ?? 0;
-    message.lost = (object.lost !== undefined && object.lost !== null) ? BigInt(object.lost) : 0n;
+    message.deliveryCount = (object.deliveryCount !== undefined && object.deliveryCount !== null)
+      ? BigInt(object.deliveryCount)
+      : 0n;
+    message.changeCount = (object.changeCount !== undefined && object.changeCount !== null)
+      ? BigInt(object.changeCount)
+      : 0n;
+    message.upNodeCount = object.upNodeCount ?? 0;
+    message.lostPacketCount = (object.lostPacketCount !== undefined && object.lostPacketCount !== null)
+      ? BigInt(object.lostPacketCount)
+      : 0n;
     return message;
   },
 };
@@ -11639,7 +11731,7 @@ export const ExplainRequest: MessageFns<ExplainRequest> = {
 };
 
 function createBaseExplainResponse(): ExplainResponse {
-  return { converged: false, text: "", missing: [], totalMissing: 0n };
+  return { converged: false, description: "", missing: [], missingCount: 0n };
 }
 
 export const ExplainResponse: MessageFns<ExplainResponse> = {
@@ -11647,17 +11739,17 @@ export const ExplainResponse: MessageFns<ExplainResponse> = {
     if (message.converged !== false) {
       writer.uint32(8).bool(message.converged);
     }
-    if (message.text !== "") {
-      writer.uint32(18).string(message.text);
+    if (message.description !== "") {
+      writer.uint32(18).string(message.description);
     }
     for (const v of message.missing) {
       MissingRumors.encode(v!, writer.uint32(26).fork()).join();
     }
-    if (message.totalMissing !== 0n) {
-      if (BigInt.asUintN(64, message.totalMissing) !== message.totalMissing) {
-        throw new globalThis.Error("value provided for field message.totalMissing of type uint64 too large");
+    if (message.missingCount !== 0n) {
+      if (BigInt.asUintN(64, message.missingCount) !== message.missingCount) {
+        throw new globalThis.Error("value provided for field message.missingCount of type uint64 too large");
       }
-      writer.uint32(32).uint64(message.totalMissing);
+      writer.uint32(32).uint64(message.missingCount);
     }
     return writer;
   },
@@ -11688,7 +11780,7 @@ export const ExplainResponse: MessageFns<ExplainResponse> = {
               break;
             }
 
-            message.text = reader.string();
+            message.description = reader.string();
             continue;
           }
           case 3: {
@@ -11704,7 +11796,7 @@ export const ExplainResponse: MessageFns<ExplainResponse> = {
               break;
             }
 
-            message.totalMissing = reader.uint64() as bigint;
+            message.missingCount = reader.uint64() as bigint;
             continue;
           }
         }
@@ -11722,14 +11814,14 @@ export const ExplainResponse: MessageFns<ExplainResponse> = {
   fromJSON(object: any): ExplainResponse {
     return {
       converged: isSet(object.converged) ? globalThis.Boolean(object.converged) : false,
-      text: isSet(object.text) ? globalThis.String(object.text) : "",
+      description: isSet(object.description) ? globalThis.String(object.description) : "",
       missing: globalThis.Array.isArray(object?.missing)
         ? object.missing.map((e: any) => MissingRumors.fromJSON(e))
         : [],
-      totalMissing: isSet(object.totalMissing)
-        ? BigInt(object.totalMissing)
-        : isSet(object.total_missing)
-        ? BigInt(object.total_missing)
+      missingCount: isSet(object.missingCount)
+        ? BigInt(object.missingCount)
+        : isSet(object.missing_count)
+        ? BigInt(object.missing_count)
         : 0n,
     };
   },
@@ -11739,14 +11831,14 @@ export const ExplainResponse: MessageFns<ExplainResponse> = {
     if (message.converged !== false) {
       obj.converged = message.converged;
     }
-    if (message.text !== "") {
-      obj.text = message.text;
+    if (message.description !== "") {
+      obj.description = message.description;
     }
     if (message.missing?.length) {
       obj.missing = message.missing.map((e) => MissingRumors.toJSON(e));
     }
-    if (message.totalMissing !== 0n) {
-      obj.totalMissing = message.totalMissing.toString();
+    if (message.missingCount !== 0n) {
+      obj.missingCount = message.missingCount.toString();
     }
     return obj;
   },
@@ -11757,17 +11849,17 @@ export const ExplainResponse: MessageFns<ExplainResponse> = {
   fromPartial(object: DeepPartial<ExplainResponse>): ExplainResponse {
     const message = createBaseExplainResponse();
     message.converged = object.converged ?? false;
-    message.text = object.text ?? "";
+    message.description = object.description ?? "";
     message.missing = object.missing?.map((e) => MissingRumors.fromPartial(e)) || [];
-    message.totalMissing = (object.totalMissing !== undefined && object.totalMissing !== null)
-      ? BigInt(object.totalMissing)
+    message.missingCount = (object.missingCount !== undefined && object.missingCount !== null)
+      ? BigInt(object.missingCount)
       : 0n;
     return message;
   },
 };
 
 function createBaseMissingRumors(): MissingRumors {
-  return { node: "", origin: "", first: 0, last: 0, holders: [], totalHolders: 0, obstacles: [] };
+  return { node: "", origin: "", firstId: 0, lastId: 0, replicas: [], replicaCount: 0, obstacles: [] };
 }
 
 export const MissingRumors: MessageFns<MissingRumors> = {
@@ -11778,17 +11870,17 @@ export const MissingRumors: MessageFns<MissingRumors> = {
     if (message.origin !== "") {
       writer.uint32(18).string(message.origin);
     }
-    if (message.first !== 0) {
-      writer.uint32(24).uint32(message.first);
+    if (message.firstId !== 0) {
+      writer.uint32(24).uint32(message.firstId);
     }
-    if (message.last !== 0) {
-      writer.uint32(32).uint32(message.last);
+    if (message.lastId !== 0) {
+      writer.uint32(32).uint32(message.lastId);
     }
-    for (const v of message.holders) {
+    for (const v of message.replicas) {
       writer.uint32(42).string(v!);
     }
-    if (message.totalHolders !== 0) {
-      writer.uint32(48).uint32(message.totalHolders);
+    if (message.replicaCount !== 0) {
+      writer.uint32(48).uint32(message.replicaCount);
     }
     for (const v of message.obstacles) {
       Obstacle.encode(v!, writer.uint32(58).fork()).join();
@@ -11830,7 +11922,7 @@ export const MissingRumors: MessageFns<MissingRumors> = {
               break;
             }
 
-            message.first = reader.uint32();
+            message.firstId = reader.uint32();
             continue;
           }
           case 4: {
@@ -11838,7 +11930,7 @@ export const MissingRumors: MessageFns<MissingRumors> = {
               break;
             }
 
-            message.last = reader.uint32();
+            message.lastId = reader.uint32();
             continue;
           }
           case 5: {
@@ -11846,7 +11938,7 @@ export const MissingRumors: MessageFns<MissingRumors> = {
               break;
             }
 
-            message.holders.push(reader.string());
+            message.replicas.push(reader.string());
             continue;
           }
           case 6: {
@@ -11854,7 +11946,7 @@ export const MissingRumors: MessageFns<MissingRumors> = {
               break;
             }
 
-            message.totalHolders = reader.uint32();
+            message.replicaCount = reader.uint32();
             continue;
           }
           case 7: {
@@ -11881,13 +11973,21 @@ export const MissingRumors: MessageFns<MissingRumors> = {
     return {
       node: isSet(object.node) ? globalThis.String(object.node) : "",
       origin: isSet(object.origin) ? globalThis.String(object.origin) : "",
-      first: isSet(object.first) ? globalThis.Number(object.first) : 0,
-      last: isSet(object.last) ? globalThis.Number(object.last) : 0,
-      holders: globalThis.Array.isArray(object?.holders) ? object.holders.map((e: any) => globalThis.String(e)) : [],
-      totalHolders: isSet(object.totalHolders)
-        ? globalThis.Number(object.totalHolders)
-        : isSet(object.total_holders)
-        ? globalThis.Number(object.total_holders)
+      firstId: isSet(object.firstId)
+        ? globalThis.Number(object.firstId)
+        : isSet(object.first_id)
+        ? globalThis.Number(object.first_id)
+        : 0,
+      lastId: isSet(object.lastId)
+        ? globalThis.Number(object.lastId)
+        : isSet(object.last_id)
+        ? globalThis.Number(object.last_id)
+        : 0,
+      replicas: globalThis.Array.isArray(object?.replicas) ? object.replicas.map((e: any) => globalThis.String(e)) : [],
+      replicaCount: isSet(object.replicaCount)
+        ? globalThis.Number(object.replicaCount)
+        : isSet(object.replica_count)
+        ? globalThis.Number(object.replica_count)
         : 0,
       obstacles: globalThis.Array.isArray(object?.obstacles)
         ? object.obstacles.map((e: any) => Obstacle.fromJSON(e))
@@ -11903,17 +12003,17 @@ export const MissingRumors: MessageFns<MissingRumors> = {
     if (message.origin !== "") {
       obj.origin = message.origin;
     }
-    if (message.first !== 0) {
-      obj.first = Math.round(message.first);
+    if (message.firstId !== 0) {
+      obj.firstId = Math.round(message.firstId);
     }
-    if (message.last !== 0) {
-      obj.last = Math.round(message.last);
+    if (message.lastId !== 0) {
+      obj.lastId = Math.round(message.lastId);
     }
-    if (message.holders?.length) {
-      obj.holders = message.holders;
+    if (message.replicas?.length) {
+      obj.replicas = message.replicas;
     }
-    if (message.totalHolders !== 0) {
-      obj.totalHolders = Math.round(message.totalHolders);
+    if (message.replicaCount !== 0) {
+      obj.replicaCount = Math.round(message.replicaCount);
     }
     if (message.obstacles?.length) {
       obj.obstacles = message.obstacles.map((e) => Obstacle.toJSON(e));
@@ -11928,17 +12028,17 @@ export const MissingRumors: MessageFns<MissingRumors> = {
     const message = createBaseMissingRumors();
     message.node = object.node ?? "";
     message.origin = object.origin ?? "";
-    message.first = object.first ?? 0;
-    message.last = object.last ?? 0;
-    message.holders = object.holders?.map((e) => e) || [];
-    message.totalHolders = object.totalHolders ?? 0;
+    message.firstId = object.firstId ?? 0;
+    message.lastId = object.lastId ?? 0;
+    message.replicas = object.replicas?.map((e) => e) || [];
+    message.replicaCount = object.replicaCount ?? 0;
     message.obstacles = object.obstacles?.map((e) => Obstacle.fromPartial(e)) || [];
     return message;
   },
 };
 
 function createBaseObstacle(): Obstacle {
-  return { kind: 0, text: "", link: undefined, fault: "", loss: 0, nextAntiEntropy: undefined };
+  return { kind: 0, description: "", link: undefined, faultId: "", loss: 0, nextAntiEntropy: undefined };
 }
 
 export const Obstacle: MessageFns<Obstacle> = {
@@ -11946,14 +12046,14 @@ export const Obstacle: MessageFns<Obstacle> = {
     if (message.kind !== 0) {
       writer.uint32(8).int32(message.kind);
     }
-    if (message.text !== "") {
-      writer.uint32(18).string(message.text);
+    if (message.description !== "") {
+      writer.uint32(18).string(message.description);
     }
     if (message.link !== undefined) {
       NetworkLink.encode(message.link, writer.uint32(26).fork()).join();
     }
-    if (message.fault !== "") {
-      writer.uint32(34).string(message.fault);
+    if (message.faultId !== "") {
+      writer.uint32(34).string(message.faultId);
     }
     if (message.loss !== 0) {
       writer.uint32(41).double(message.loss);
@@ -11990,7 +12090,7 @@ export const Obstacle: MessageFns<Obstacle> = {
               break;
             }
 
-            message.text = reader.string();
+            message.description = reader.string();
             continue;
           }
           case 3: {
@@ -12006,7 +12106,7 @@ export const Obstacle: MessageFns<Obstacle> = {
               break;
             }
 
-            message.fault = reader.string();
+            message.faultId = reader.string();
             continue;
           }
           case 5: {
@@ -12040,9 +12140,13 @@ export const Obstacle: MessageFns<Obstacle> = {
   fromJSON(object: any): Obstacle {
     return {
       kind: isSet(object.kind) ? obstacleKindFromJSON(object.kind) : 0,
-      text: isSet(object.text) ? globalThis.String(object.text) : "",
+      description: isSet(object.description) ? globalThis.String(object.description) : "",
       link: isSet(object.link) ? NetworkLink.fromJSON(object.link) : undefined,
-      fault: isSet(object.fault) ? globalThis.String(object.fault) : "",
+      faultId: isSet(object.faultId)
+        ? globalThis.String(object.faultId)
+        : isSet(object.fault_id)
+        ? globalThis.String(object.fault_id)
+        : "",
       loss: isSet(object.loss) ? globalThis.Number(object.loss) : 0,
       nextAntiEntropy: isSet(object.nextAntiEntropy)
         ? Duration.fromJSON(object.nextAntiEntropy)
@@ -12057,14 +12161,14 @@ export const Obstacle: MessageFns<Obstacle> = {
     if (message.kind !== 0) {
       obj.kind = obstacleKindToJSON(message.kind);
     }
-    if (message.text !== "") {
-      obj.text = message.text;
+    if (message.description !== "") {
+      obj.description = message.description;
     }
     if (message.link !== undefined) {
       obj.link = NetworkLink.toJSON(message.link);
     }
-    if (message.fault !== "") {
-      obj.fault = message.fault;
+    if (message.faultId !== "") {
+      obj.faultId = message.faultId;
     }
     if (message.loss !== 0) {
       obj.loss = floatToJson(message.loss);
@@ -12081,11 +12185,11 @@ export const Obstacle: MessageFns<Obstacle> = {
   fromPartial(object: DeepPartial<Obstacle>): Obstacle {
     const message = createBaseObstacle();
     message.kind = object.kind ?? 0;
-    message.text = object.text ?? "";
+    message.description = object.description ?? "";
     message.link = (object.link !== undefined && object.link !== null)
       ? NetworkLink.fromPartial(object.link)
       : undefined;
-    message.fault = object.fault ?? "";
+    message.faultId = object.faultId ?? "";
     message.loss = object.loss ?? 0;
     message.nextAntiEntropy = (object.nextAntiEntropy !== undefined && object.nextAntiEntropy !== null)
       ? Duration.fromPartial(object.nextAntiEntropy)
@@ -12095,7 +12199,7 @@ export const Obstacle: MessageFns<Obstacle> = {
 };
 
 function createBaseNetworkRumor(): NetworkRumor {
-  return { origin: "", id: 0, node: "", text: "", publishTime: undefined, holders: 0 };
+  return { origin: "", id: 0, node: "", text: "", publishTime: undefined, replicaCount: 0 };
 }
 
 export const NetworkRumor: MessageFns<NetworkRumor> = {
@@ -12115,8 +12219,8 @@ export const NetworkRumor: MessageFns<NetworkRumor> = {
     if (message.publishTime !== undefined) {
       Duration.encode(message.publishTime, writer.uint32(42).fork()).join();
     }
-    if (message.holders !== 0) {
-      writer.uint32(48).uint32(message.holders);
+    if (message.replicaCount !== 0) {
+      writer.uint32(48).uint32(message.replicaCount);
     }
     return writer;
   },
@@ -12179,7 +12283,7 @@ export const NetworkRumor: MessageFns<NetworkRumor> = {
               break;
             }
 
-            message.holders = reader.uint32();
+            message.replicaCount = reader.uint32();
             continue;
           }
         }
@@ -12205,7 +12309,11 @@ export const NetworkRumor: MessageFns<NetworkRumor> = {
         : isSet(object.publish_time)
         ? Duration.fromJSON(object.publish_time)
         : undefined,
-      holders: isSet(object.holders) ? globalThis.Number(object.holders) : 0,
+      replicaCount: isSet(object.replicaCount)
+        ? globalThis.Number(object.replicaCount)
+        : isSet(object.replica_count)
+        ? globalThis.Number(object.replica_count)
+        : 0,
     };
   },
 
@@ -12226,8 +12334,8 @@ export const NetworkRumor: MessageFns<NetworkRumor> = {
     if (message.publishTime !== undefined) {
       obj.publishTime = Duration.toJSON(message.publishTime);
     }
-    if (message.holders !== 0) {
-      obj.holders = Math.round(message.holders);
+    if (message.replicaCount !== 0) {
+      obj.replicaCount = Math.round(message.replicaCount);
     }
     return obj;
   },
@@ -12244,7 +12352,7 @@ export const NetworkRumor: MessageFns<NetworkRumor> = {
     message.publishTime = (object.publishTime !== undefined && object.publishTime !== null)
       ? Duration.fromPartial(object.publishTime)
       : undefined;
-    message.holders = object.holders ?? 0;
+    message.replicaCount = object.replicaCount ?? 0;
     return message;
   },
 };
@@ -12698,7 +12806,7 @@ export const GetRumorResponse: MessageFns<GetRumorResponse> = {
 };
 
 function createBaseRumorArrival(): RumorArrival {
-  return { node: "", sender: "", time: undefined, hops: 0, earliestTime: undefined };
+  return { node: "", sender: "", time: undefined, hopCount: 0, earliestTime: undefined };
 }
 
 export const RumorArrival: MessageFns<RumorArrival> = {
@@ -12712,8 +12820,8 @@ export const RumorArrival: MessageFns<RumorArrival> = {
     if (message.time !== undefined) {
       Duration.encode(message.time, writer.uint32(26).fork()).join();
     }
-    if (message.hops !== 0) {
-      writer.uint32(32).uint32(message.hops);
+    if (message.hopCount !== 0) {
+      writer.uint32(32).uint32(message.hopCount);
     }
     if (message.earliestTime !== undefined) {
       Duration.encode(message.earliestTime, writer.uint32(42).fork()).join();
@@ -12763,7 +12871,7 @@ export const RumorArrival: MessageFns<RumorArrival> = {
               break;
             }
 
-            message.hops = reader.uint32();
+            message.hopCount = reader.uint32();
             continue;
           }
           case 5: {
@@ -12791,7 +12899,11 @@ export const RumorArrival: MessageFns<RumorArrival> = {
       node: isSet(object.node) ? globalThis.String(object.node) : "",
       sender: isSet(object.sender) ? globalThis.String(object.sender) : "",
       time: isSet(object.time) ? Duration.fromJSON(object.time) : undefined,
-      hops: isSet(object.hops) ? globalThis.Number(object.hops) : 0,
+      hopCount: isSet(object.hopCount)
+        ? globalThis.Number(object.hopCount)
+        : isSet(object.hop_count)
+        ? globalThis.Number(object.hop_count)
+        : 0,
       earliestTime: isSet(object.earliestTime)
         ? Duration.fromJSON(object.earliestTime)
         : isSet(object.earliest_time)
@@ -12811,8 +12923,8 @@ export const RumorArrival: MessageFns<RumorArrival> = {
     if (message.time !== undefined) {
       obj.time = Duration.toJSON(message.time);
     }
-    if (message.hops !== 0) {
-      obj.hops = Math.round(message.hops);
+    if (message.hopCount !== 0) {
+      obj.hopCount = Math.round(message.hopCount);
     }
     if (message.earliestTime !== undefined) {
       obj.earliestTime = Duration.toJSON(message.earliestTime);
@@ -12828,7 +12940,7 @@ export const RumorArrival: MessageFns<RumorArrival> = {
     message.node = object.node ?? "";
     message.sender = object.sender ?? "";
     message.time = (object.time !== undefined && object.time !== null) ? Duration.fromPartial(object.time) : undefined;
-    message.hops = object.hops ?? 0;
+    message.hopCount = object.hopCount ?? 0;
     message.earliestTime = (object.earliestTime !== undefined && object.earliestTime !== null)
       ? Duration.fromPartial(object.earliestTime)
       : undefined;
@@ -12836,12 +12948,12 @@ export const RumorArrival: MessageFns<RumorArrival> = {
   },
 };
 
-function createBaseListLinesRequest(): ListLinesRequest {
+function createBaseListOutputLinesRequest(): ListOutputLinesRequest {
   return { network: "", node: "", limit: 0, notable: false };
 }
 
-export const ListLinesRequest: MessageFns<ListLinesRequest> = {
-  encode(message: ListLinesRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+export const ListOutputLinesRequest: MessageFns<ListOutputLinesRequest> = {
+  encode(message: ListOutputLinesRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.network !== "") {
       writer.uint32(10).string(message.network);
     }
@@ -12857,7 +12969,7 @@ export const ListLinesRequest: MessageFns<ListLinesRequest> = {
     return writer;
   },
 
-  decode(input: BinaryReader | Uint8Array, length?: number): ListLinesRequest {
+  decode(input: BinaryReader | Uint8Array, length?: number): ListOutputLinesRequest {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
@@ -12866,7 +12978,7 @@ export const ListLinesRequest: MessageFns<ListLinesRequest> = {
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
-      const message = createBaseListLinesRequest();
+      const message = createBaseListOutputLinesRequest();
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
@@ -12914,7 +13026,7 @@ export const ListLinesRequest: MessageFns<ListLinesRequest> = {
     }
   },
 
-  fromJSON(object: any): ListLinesRequest {
+  fromJSON(object: any): ListOutputLinesRequest {
     return {
       network: isSet(object.network) ? globalThis.String(object.network) : "",
       node: isSet(object.node) ? globalThis.String(object.node) : "",
@@ -12923,7 +13035,7 @@ export const ListLinesRequest: MessageFns<ListLinesRequest> = {
     };
   },
 
-  toJSON(message: ListLinesRequest): unknown {
+  toJSON(message: ListOutputLinesRequest): unknown {
     const obj: any = {};
     if (message.network !== "") {
       obj.network = message.network;
@@ -12940,11 +13052,11 @@ export const ListLinesRequest: MessageFns<ListLinesRequest> = {
     return obj;
   },
 
-  create(base?: DeepPartial<ListLinesRequest>): ListLinesRequest {
-    return ListLinesRequest.fromPartial(base ?? {});
+  create(base?: DeepPartial<ListOutputLinesRequest>): ListOutputLinesRequest {
+    return ListOutputLinesRequest.fromPartial(base ?? {});
   },
-  fromPartial(object: DeepPartial<ListLinesRequest>): ListLinesRequest {
-    const message = createBaseListLinesRequest();
+  fromPartial(object: DeepPartial<ListOutputLinesRequest>): ListOutputLinesRequest {
+    const message = createBaseListOutputLinesRequest();
     message.network = object.network ?? "";
     message.node = object.node ?? "";
     message.limit = object.limit ?? 0;
@@ -12953,19 +13065,19 @@ export const ListLinesRequest: MessageFns<ListLinesRequest> = {
   },
 };
 
-function createBaseListLinesResponse(): ListLinesResponse {
+function createBaseListOutputLinesResponse(): ListOutputLinesResponse {
   return { lines: [] };
 }
 
-export const ListLinesResponse: MessageFns<ListLinesResponse> = {
-  encode(message: ListLinesResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+export const ListOutputLinesResponse: MessageFns<ListOutputLinesResponse> = {
+  encode(message: ListOutputLinesResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     for (const v of message.lines) {
       writer.uint32(10).string(v!);
     }
     return writer;
   },
 
-  decode(input: BinaryReader | Uint8Array, length?: number): ListLinesResponse {
+  decode(input: BinaryReader | Uint8Array, length?: number): ListOutputLinesResponse {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
@@ -12974,7 +13086,7 @@ export const ListLinesResponse: MessageFns<ListLinesResponse> = {
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
-      const message = createBaseListLinesResponse();
+      const message = createBaseListOutputLinesResponse();
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
@@ -12998,11 +13110,11 @@ export const ListLinesResponse: MessageFns<ListLinesResponse> = {
     }
   },
 
-  fromJSON(object: any): ListLinesResponse {
+  fromJSON(object: any): ListOutputLinesResponse {
     return { lines: globalThis.Array.isArray(object?.lines) ? object.lines.map((e: any) => globalThis.String(e)) : [] };
   },
 
-  toJSON(message: ListLinesResponse): unknown {
+  toJSON(message: ListOutputLinesResponse): unknown {
     const obj: any = {};
     if (message.lines?.length) {
       obj.lines = message.lines;
@@ -13010,11 +13122,11 @@ export const ListLinesResponse: MessageFns<ListLinesResponse> = {
     return obj;
   },
 
-  create(base?: DeepPartial<ListLinesResponse>): ListLinesResponse {
-    return ListLinesResponse.fromPartial(base ?? {});
+  create(base?: DeepPartial<ListOutputLinesResponse>): ListOutputLinesResponse {
+    return ListOutputLinesResponse.fromPartial(base ?? {});
   },
-  fromPartial(object: DeepPartial<ListLinesResponse>): ListLinesResponse {
-    const message = createBaseListLinesResponse();
+  fromPartial(object: DeepPartial<ListOutputLinesResponse>): ListOutputLinesResponse {
+    const message = createBaseListOutputLinesResponse();
     message.lines = object.lines?.map((e) => e) || [];
     return message;
   },
@@ -13227,7 +13339,7 @@ export const GetReportResponse: MessageFns<GetReportResponse> = {
 };
 
 function createBaseRunResult(): RunResult {
-  return { outcome: 0, reasons: [], violations: [], checked: {}, machineProblems: [] };
+  return { outcome: 0, reasons: [], violations: [], checkCounts: {}, machineProblems: [] };
 }
 
 export const RunResult: MessageFns<RunResult> = {
@@ -13241,8 +13353,8 @@ export const RunResult: MessageFns<RunResult> = {
     for (const v of message.violations) {
       Violation.encode(v!, writer.uint32(26).fork()).join();
     }
-    globalThis.Object.entries(message.checked).forEach(([key, value]: [string, bigint]) => {
-      RunResult_CheckedEntry.encode({ key: key as any, value }, writer.uint32(34).fork()).join();
+    globalThis.Object.entries(message.checkCounts).forEach(([key, value]: [string, bigint]) => {
+      RunResult_CheckCountsEntry.encode({ key: key as any, value }, writer.uint32(34).fork()).join();
     });
     for (const v of message.machineProblems) {
       writer.uint32(42).string(v!);
@@ -13292,9 +13404,9 @@ export const RunResult: MessageFns<RunResult> = {
               break;
             }
 
-            const entry4 = RunResult_CheckedEntry.decode(reader, reader.uint32());
+            const entry4 = RunResult_CheckCountsEntry.decode(reader, reader.uint32());
             if (entry4.value !== undefined) {
-              message.checked[entry4.key] = entry4.value;
+              message.checkCounts[entry4.key] = entry4.value;
             }
             continue;
           }
@@ -13325,8 +13437,21 @@ export const RunResult: MessageFns<RunResult> = {
       violations: globalThis.Array.isArray(object?.violations)
         ? object.violations.map((e: any) => Violation.fromJSON(e))
         : [],
-      checked: isObject(object.checked)
-        ? (globalThis.Object.entries(object.checked) as [string, any][]).reduce(
+      checkCounts: isObject(object.checkCounts)
+        ? (globalThis.Object.entries(object.checkCounts) as [string, any][]).reduce(
+          (acc: { [key: string]: bigint }, [key, value]: [string, any]) => {
+            globalThis.Object.defineProperty(acc, key, {
+              value: BigInt(value as string | number | bigint | boolean),
+              enumerable: true,
+              configurable: true,
+              writable: true,
+            });
+            return acc;
+          },
+          {},
+        )
+        : isObject(object.check_counts)
+        ? (globalThis.Object.entries(object.check_counts) as [string, any][]).reduce(
           (acc: { [key: string]: bigint }, [key, value]: [string, any]) => {
             globalThis.Object.defineProperty(acc, key, {
               value: BigInt(value as string | number | bigint | boolean),
@@ -13358,12 +13483,12 @@ export const RunResult: MessageFns<RunResult> = {
     if (message.violations?.length) {
       obj.violations = message.violations.map((e) => Violation.toJSON(e));
     }
-    if (message.checked) {
-      const entries = globalThis.Object.entries(message.checked) as [string, bigint][];
+    if (message.checkCounts) {
+      const entries = globalThis.Object.entries(message.checkCounts) as [string, bigint][];
       if (entries.length > 0) {
-        obj.checked = {};
+        obj.checkCounts = {};
         entries.forEach(([k, v]) => {
-          obj.checked[k] = v.toString();
+          obj.checkCounts[k] = v.toString();
         });
       }
     }
@@ -13381,7 +13506,7 @@ export const RunResult: MessageFns<RunResult> = {
     message.outcome = object.outcome ?? 0;
     message.reasons = object.reasons?.map((e) => e) || [];
     message.violations = object.violations?.map((e) => Violation.fromPartial(e)) || [];
-    message.checked = (globalThis.Object.entries(object.checked ?? {}) as [string, bigint][]).reduce(
+    message.checkCounts = (globalThis.Object.entries(object.checkCounts ?? {}) as [string, bigint][]).reduce(
       (acc: { [key: string]: bigint }, [key, value]: [string, bigint]) => {
         if (value !== undefined) {
           acc[key] = BigInt(value as string | number | bigint | boolean);
@@ -13395,12 +13520,12 @@ export const RunResult: MessageFns<RunResult> = {
   },
 };
 
-function createBaseRunResult_CheckedEntry(): RunResult_CheckedEntry {
+function createBaseRunResult_CheckCountsEntry(): RunResult_CheckCountsEntry {
   return { key: "", value: 0n };
 }
 
-export const RunResult_CheckedEntry: MessageFns<RunResult_CheckedEntry> = {
-  encode(message: RunResult_CheckedEntry, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+export const RunResult_CheckCountsEntry: MessageFns<RunResult_CheckCountsEntry> = {
+  encode(message: RunResult_CheckCountsEntry, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.key !== "") {
       writer.uint32(10).string(message.key);
     }
@@ -13413,7 +13538,7 @@ export const RunResult_CheckedEntry: MessageFns<RunResult_CheckedEntry> = {
     return writer;
   },
 
-  decode(input: BinaryReader | Uint8Array, length?: number): RunResult_CheckedEntry {
+  decode(input: BinaryReader | Uint8Array, length?: number): RunResult_CheckCountsEntry {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
@@ -13422,7 +13547,7 @@ export const RunResult_CheckedEntry: MessageFns<RunResult_CheckedEntry> = {
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
-      const message = createBaseRunResult_CheckedEntry();
+      const message = createBaseRunResult_CheckCountsEntry();
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
@@ -13454,14 +13579,14 @@ export const RunResult_CheckedEntry: MessageFns<RunResult_CheckedEntry> = {
     }
   },
 
-  fromJSON(object: any): RunResult_CheckedEntry {
+  fromJSON(object: any): RunResult_CheckCountsEntry {
     return {
       key: isSet(object.key) ? globalThis.String(object.key) : "",
       value: isSet(object.value) ? BigInt(object.value) : 0n,
     };
   },
 
-  toJSON(message: RunResult_CheckedEntry): unknown {
+  toJSON(message: RunResult_CheckCountsEntry): unknown {
     const obj: any = {};
     if (message.key !== "") {
       obj.key = message.key;
@@ -13472,11 +13597,11 @@ export const RunResult_CheckedEntry: MessageFns<RunResult_CheckedEntry> = {
     return obj;
   },
 
-  create(base?: DeepPartial<RunResult_CheckedEntry>): RunResult_CheckedEntry {
-    return RunResult_CheckedEntry.fromPartial(base ?? {});
+  create(base?: DeepPartial<RunResult_CheckCountsEntry>): RunResult_CheckCountsEntry {
+    return RunResult_CheckCountsEntry.fromPartial(base ?? {});
   },
-  fromPartial(object: DeepPartial<RunResult_CheckedEntry>): RunResult_CheckedEntry {
-    const message = createBaseRunResult_CheckedEntry();
+  fromPartial(object: DeepPartial<RunResult_CheckCountsEntry>): RunResult_CheckCountsEntry {
+    const message = createBaseRunResult_CheckCountsEntry();
     message.key = object.key ?? "";
     message.value = (object.value !== undefined && object.value !== null) ? BigInt(object.value) : 0n;
     return message;
@@ -13492,7 +13617,7 @@ function createBaseViolation(): Violation {
     description: "",
     count: 0,
     evidence: [],
-    printed: [],
+    outputLines: [],
   };
 }
 
@@ -13519,8 +13644,8 @@ export const Violation: MessageFns<Violation> = {
     for (const v of message.evidence) {
       Evidence.encode(v!, writer.uint32(58).fork()).join();
     }
-    for (const v of message.printed) {
-      PrintedLine.encode(v!, writer.uint32(66).fork()).join();
+    for (const v of message.outputLines) {
+      OutputLine.encode(v!, writer.uint32(66).fork()).join();
     }
     return writer;
   },
@@ -13599,7 +13724,7 @@ export const Violation: MessageFns<Violation> = {
               break;
             }
 
-            message.printed.push(PrintedLine.decode(reader, reader.uint32()));
+            message.outputLines.push(OutputLine.decode(reader, reader.uint32()));
             continue;
           }
         }
@@ -13623,7 +13748,11 @@ export const Violation: MessageFns<Violation> = {
       description: isSet(object.description) ? globalThis.String(object.description) : "",
       count: isSet(object.count) ? globalThis.Number(object.count) : 0,
       evidence: globalThis.Array.isArray(object?.evidence) ? object.evidence.map((e: any) => Evidence.fromJSON(e)) : [],
-      printed: globalThis.Array.isArray(object?.printed) ? object.printed.map((e: any) => PrintedLine.fromJSON(e)) : [],
+      outputLines: globalThis.Array.isArray(object?.outputLines)
+        ? object.outputLines.map((e: any) => OutputLine.fromJSON(e))
+        : globalThis.Array.isArray(object?.output_lines)
+        ? object.output_lines.map((e: any) => OutputLine.fromJSON(e))
+        : [],
     };
   },
 
@@ -13650,8 +13779,8 @@ export const Violation: MessageFns<Violation> = {
     if (message.evidence?.length) {
       obj.evidence = message.evidence.map((e) => Evidence.toJSON(e));
     }
-    if (message.printed?.length) {
-      obj.printed = message.printed.map((e) => PrintedLine.toJSON(e));
+    if (message.outputLines?.length) {
+      obj.outputLines = message.outputLines.map((e) => OutputLine.toJSON(e));
     }
     return obj;
   },
@@ -13668,17 +13797,17 @@ export const Violation: MessageFns<Violation> = {
     message.description = object.description ?? "";
     message.count = object.count ?? 0;
     message.evidence = object.evidence?.map((e) => Evidence.fromPartial(e)) || [];
-    message.printed = object.printed?.map((e) => PrintedLine.fromPartial(e)) || [];
+    message.outputLines = object.outputLines?.map((e) => OutputLine.fromPartial(e)) || [];
     return message;
   },
 };
 
-function createBasePrintedLine(): PrintedLine {
+function createBaseOutputLine(): OutputLine {
   return { time: undefined, text: "" };
 }
 
-export const PrintedLine: MessageFns<PrintedLine> = {
-  encode(message: PrintedLine, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+export const OutputLine: MessageFns<OutputLine> = {
+  encode(message: OutputLine, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.time !== undefined) {
       Duration.encode(message.time, writer.uint32(10).fork()).join();
     }
@@ -13688,7 +13817,7 @@ export const PrintedLine: MessageFns<PrintedLine> = {
     return writer;
   },
 
-  decode(input: BinaryReader | Uint8Array, length?: number): PrintedLine {
+  decode(input: BinaryReader | Uint8Array, length?: number): OutputLine {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
@@ -13697,7 +13826,7 @@ export const PrintedLine: MessageFns<PrintedLine> = {
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
-      const message = createBasePrintedLine();
+      const message = createBaseOutputLine();
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
@@ -13729,14 +13858,14 @@ export const PrintedLine: MessageFns<PrintedLine> = {
     }
   },
 
-  fromJSON(object: any): PrintedLine {
+  fromJSON(object: any): OutputLine {
     return {
       time: isSet(object.time) ? Duration.fromJSON(object.time) : undefined,
       text: isSet(object.text) ? globalThis.String(object.text) : "",
     };
   },
 
-  toJSON(message: PrintedLine): unknown {
+  toJSON(message: OutputLine): unknown {
     const obj: any = {};
     if (message.time !== undefined) {
       obj.time = Duration.toJSON(message.time);
@@ -13747,11 +13876,11 @@ export const PrintedLine: MessageFns<PrintedLine> = {
     return obj;
   },
 
-  create(base?: DeepPartial<PrintedLine>): PrintedLine {
-    return PrintedLine.fromPartial(base ?? {});
+  create(base?: DeepPartial<OutputLine>): OutputLine {
+    return OutputLine.fromPartial(base ?? {});
   },
-  fromPartial(object: DeepPartial<PrintedLine>): PrintedLine {
-    const message = createBasePrintedLine();
+  fromPartial(object: DeepPartial<OutputLine>): OutputLine {
+    const message = createBaseOutputLine();
     message.time = (object.time !== undefined && object.time !== null) ? Duration.fromPartial(object.time) : undefined;
     message.text = object.text ?? "";
     return message;
@@ -13759,7 +13888,7 @@ export const PrintedLine: MessageFns<PrintedLine> = {
 };
 
 function createBaseEvidence(): Evidence {
-  return { time: undefined, sender: "", receiver: "", summary: "", bytes: "" };
+  return { time: undefined, sender: "", receiver: "", summary: "", payloadHex: "" };
 }
 
 export const Evidence: MessageFns<Evidence> = {
@@ -13776,8 +13905,8 @@ export const Evidence: MessageFns<Evidence> = {
     if (message.summary !== "") {
       writer.uint32(34).string(message.summary);
     }
-    if (message.bytes !== "") {
-      writer.uint32(42).string(message.bytes);
+    if (message.payloadHex !== "") {
+      writer.uint32(42).string(message.payloadHex);
     }
     return writer;
   },
@@ -13832,7 +13961,7 @@ export const Evidence: MessageFns<Evidence> = {
               break;
             }
 
-            message.bytes = reader.string();
+            message.payloadHex = reader.string();
             continue;
           }
         }
@@ -13853,7 +13982,11 @@ export const Evidence: MessageFns<Evidence> = {
       sender: isSet(object.sender) ? globalThis.String(object.sender) : "",
       receiver: isSet(object.receiver) ? globalThis.String(object.receiver) : "",
       summary: isSet(object.summary) ? globalThis.String(object.summary) : "",
-      bytes: isSet(object.bytes) ? globalThis.String(object.bytes) : "",
+      payloadHex: isSet(object.payloadHex)
+        ? globalThis.String(object.payloadHex)
+        : isSet(object.payload_hex)
+        ? globalThis.String(object.payload_hex)
+        : "",
     };
   },
 
@@ -13871,8 +14004,8 @@ export const Evidence: MessageFns<Evidence> = {
     if (message.summary !== "") {
       obj.summary = message.summary;
     }
-    if (message.bytes !== "") {
-      obj.bytes = message.bytes;
+    if (message.payloadHex !== "") {
+      obj.payloadHex = message.payloadHex;
     }
     return obj;
   },
@@ -13886,7 +14019,7 @@ export const Evidence: MessageFns<Evidence> = {
     message.sender = object.sender ?? "";
     message.receiver = object.receiver ?? "";
     message.summary = object.summary ?? "";
-    message.bytes = object.bytes ?? "";
+    message.payloadHex = object.payloadHex ?? "";
     return message;
   },
 };
@@ -13897,13 +14030,13 @@ function createBaseNetworkReport(): NetworkReport {
     seed: 0n,
     engine: 0,
     time: undefined,
-    nodes: 0,
-    rumors: 0n,
-    deliveries: 0n,
+    upNodeCount: 0,
+    rumorCount: 0n,
+    deliveryCount: 0n,
     coverage: [],
     residue: 0,
     packets: [],
-    lost: 0n,
+    lostPacketCount: 0n,
     packetsPerDelivery: 0,
     bytesPerDelivery: 0,
     bytesWithHeadersPerDelivery: 0,
@@ -13913,7 +14046,7 @@ function createBaseNetworkReport(): NetworkReport {
     lowerBoundHops: 0,
     lowerBoundTime: undefined,
     rumorsPerDelivery: 0,
-    mostPacketsOfANode: 0n,
+    maxPacketsPerNode: 0n,
   };
 }
 
@@ -13934,20 +14067,20 @@ export const NetworkReport: MessageFns<NetworkReport> = {
     if (message.time !== undefined) {
       Duration.encode(message.time, writer.uint32(34).fork()).join();
     }
-    if (message.nodes !== 0) {
-      writer.uint32(40).uint32(message.nodes);
+    if (message.upNodeCount !== 0) {
+      writer.uint32(40).uint32(message.upNodeCount);
     }
-    if (message.rumors !== 0n) {
-      if (BigInt.asUintN(64, message.rumors) !== message.rumors) {
-        throw new globalThis.Error("value provided for field message.rumors of type uint64 too large");
+    if (message.rumorCount !== 0n) {
+      if (BigInt.asUintN(64, message.rumorCount) !== message.rumorCount) {
+        throw new globalThis.Error("value provided for field message.rumorCount of type uint64 too large");
       }
-      writer.uint32(48).uint64(message.rumors);
+      writer.uint32(48).uint64(message.rumorCount);
     }
-    if (message.deliveries !== 0n) {
-      if (BigInt.asUintN(64, message.deliveries) !== message.deliveries) {
-        throw new globalThis.Error("value provided for field message.deliveries of type uint64 too large");
+    if (message.deliveryCount !== 0n) {
+      if (BigInt.asUintN(64, message.deliveryCount) !== message.deliveryCount) {
+        throw new globalThis.Error("value provided for field message.deliveryCount of type uint64 too large");
       }
-      writer.uint32(56).uint64(message.deliveries);
+      writer.uint32(56).uint64(message.deliveryCount);
     }
     for (const v of message.coverage) {
       CoverageTime.encode(v!, writer.uint32(66).fork()).join();
@@ -13958,11 +14091,11 @@ export const NetworkReport: MessageFns<NetworkReport> = {
     for (const v of message.packets) {
       PacketTotal.encode(v!, writer.uint32(82).fork()).join();
     }
-    if (message.lost !== 0n) {
-      if (BigInt.asUintN(64, message.lost) !== message.lost) {
-        throw new globalThis.Error("value provided for field message.lost of type uint64 too large");
+    if (message.lostPacketCount !== 0n) {
+      if (BigInt.asUintN(64, message.lostPacketCount) !== message.lostPacketCount) {
+        throw new globalThis.Error("value provided for field message.lostPacketCount of type uint64 too large");
       }
-      writer.uint32(88).uint64(message.lost);
+      writer.uint32(88).uint64(message.lostPacketCount);
     }
     if (message.packetsPerDelivery !== 0) {
       writer.uint32(97).double(message.packetsPerDelivery);
@@ -13994,11 +14127,11 @@ export const NetworkReport: MessageFns<NetworkReport> = {
     if (message.rumorsPerDelivery !== 0) {
       writer.uint32(161).double(message.rumorsPerDelivery);
     }
-    if (message.mostPacketsOfANode !== 0n) {
-      if (BigInt.asUintN(64, message.mostPacketsOfANode) !== message.mostPacketsOfANode) {
-        throw new globalThis.Error("value provided for field message.mostPacketsOfANode of type uint64 too large");
+    if (message.maxPacketsPerNode !== 0n) {
+      if (BigInt.asUintN(64, message.maxPacketsPerNode) !== message.maxPacketsPerNode) {
+        throw new globalThis.Error("value provided for field message.maxPacketsPerNode of type uint64 too large");
       }
-      writer.uint32(168).uint64(message.mostPacketsOfANode);
+      writer.uint32(168).uint64(message.maxPacketsPerNode);
     }
     return writer;
   },
@@ -14053,7 +14186,7 @@ export const NetworkReport: MessageFns<NetworkReport> = {
               break;
             }
 
-            message.nodes = reader.uint32();
+            message.upNodeCount = reader.uint32();
             continue;
           }
           case 6: {
@@ -14061,7 +14194,7 @@ export const NetworkReport: MessageFns<NetworkReport> = {
               break;
             }
 
-            message.rumors = reader.uint64() as bigint;
+            message.rumorCount = reader.uint64() as bigint;
             continue;
           }
           case 7: {
@@ -14069,7 +14202,7 @@ export const NetworkReport: MessageFns<NetworkReport> = {
               break;
             }
 
-            message.deliveries = reader.uint64() as bigint;
+            message.deliveryCount = reader.uint64() as bigint;
             continue;
           }
           case 8: {
@@ -14101,7 +14234,7 @@ export const NetworkReport: MessageFns<NetworkReport> = {
               break;
             }
 
-            message.lost = reader.uint64() as bigint;
+            message.lostPacketCount = reader.uint64() as bigint;
             continue;
           }
           case 12: {
@@ -14181,7 +14314,7 @@ export const NetworkReport: MessageFns<NetworkReport> = {
               break;
             }
 
-            message.mostPacketsOfANode = reader.uint64() as bigint;
+            message.maxPacketsPerNode = reader.uint64() as bigint;
             continue;
           }
         }
@@ -14202,15 +14335,31 @@ export const NetworkReport: MessageFns<NetworkReport> = {
       seed: isSet(object.seed) ? BigInt(object.seed) : 0n,
       engine: isSet(object.engine) ? networkEngineFromJSON(object.engine) : 0,
       time: isSet(object.time) ? Duration.fromJSON(object.time) : undefined,
-      nodes: isSet(object.nodes) ? globalThis.Number(object.nodes) : 0,
-      rumors: isSet(object.rumors) ? BigInt(object.rumors) : 0n,
-      deliveries: isSet(object.deliveries) ? BigInt(object.deliveries) : 0n,
+      upNodeCount: isSet(object.upNodeCount)
+        ? globalThis.Number(object.upNodeCount)
+        : isSet(object.up_node_count)
+        ? globalThis.Number(object.up_node_count)
+        : 0,
+      rumorCount: isSet(object.rumorCount)
+        ? BigInt(object.rumorCount)
+        : isSet(object.rumor_count)
+        ? BigInt(object.rumor_count)
+        : 0n,
+      deliveryCount: isSet(object.deliveryCount)
+        ? BigInt(object.deliveryCount)
+        : isSet(object.delivery_count)
+        ? BigInt(object.delivery_count)
+        : 0n,
       coverage: globalThis.Array.isArray(object?.coverage)
         ? object.coverage.map((e: any) => CoverageTime.fromJSON(e))
         : [],
       residue: isSet(object.residue) ? globalThis.Number(object.residue) : 0,
       packets: globalThis.Array.isArray(object?.packets) ? object.packets.map((e: any) => PacketTotal.fromJSON(e)) : [],
-      lost: isSet(object.lost) ? BigInt(object.lost) : 0n,
+      lostPacketCount: isSet(object.lostPacketCount)
+        ? BigInt(object.lostPacketCount)
+        : isSet(object.lost_packet_count)
+        ? BigInt(object.lost_packet_count)
+        : 0n,
       packetsPerDelivery: isSet(object.packetsPerDelivery)
         ? globalThis.Number(object.packetsPerDelivery)
         : isSet(object.packets_per_delivery)
@@ -14252,10 +14401,10 @@ export const NetworkReport: MessageFns<NetworkReport> = {
         : isSet(object.rumors_per_delivery)
         ? globalThis.Number(object.rumors_per_delivery)
         : 0,
-      mostPacketsOfANode: isSet(object.mostPacketsOfANode)
-        ? BigInt(object.mostPacketsOfANode)
-        : isSet(object.most_packets_of_a_node)
-        ? BigInt(object.most_packets_of_a_node)
+      maxPacketsPerNode: isSet(object.maxPacketsPerNode)
+        ? BigInt(object.maxPacketsPerNode)
+        : isSet(object.max_packets_per_node)
+        ? BigInt(object.max_packets_per_node)
         : 0n,
     };
   },
@@ -14274,14 +14423,14 @@ export const NetworkReport: MessageFns<NetworkReport> = {
     if (message.time !== undefined) {
       obj.time = Duration.toJSON(message.time);
     }
-    if (message.nodes !== 0) {
-      obj.nodes = Math.round(message.nodes);
+    if (message.upNodeCount !== 0) {
+      obj.upNodeCount = Math.round(message.upNodeCount);
     }
-    if (message.rumors !== 0n) {
-      obj.rumors = message.rumors.toString();
+    if (message.rumorCount !== 0n) {
+      obj.rumorCount = message.rumorCount.toString();
     }
-    if (message.deliveries !== 0n) {
-      obj.deliveries = message.deliveries.toString();
+    if (message.deliveryCount !== 0n) {
+      obj.deliveryCount = message.deliveryCount.toString();
     }
     if (message.coverage?.length) {
       obj.coverage = message.coverage.map((e) => CoverageTime.toJSON(e));
@@ -14292,8 +14441,8 @@ export const NetworkReport: MessageFns<NetworkReport> = {
     if (message.packets?.length) {
       obj.packets = message.packets.map((e) => PacketTotal.toJSON(e));
     }
-    if (message.lost !== 0n) {
-      obj.lost = message.lost.toString();
+    if (message.lostPacketCount !== 0n) {
+      obj.lostPacketCount = message.lostPacketCount.toString();
     }
     if (message.packetsPerDelivery !== 0) {
       obj.packetsPerDelivery = floatToJson(message.packetsPerDelivery);
@@ -14322,8 +14471,8 @@ export const NetworkReport: MessageFns<NetworkReport> = {
     if (message.rumorsPerDelivery !== 0) {
       obj.rumorsPerDelivery = floatToJson(message.rumorsPerDelivery);
     }
-    if (message.mostPacketsOfANode !== 0n) {
-      obj.mostPacketsOfANode = message.mostPacketsOfANode.toString();
+    if (message.maxPacketsPerNode !== 0n) {
+      obj.maxPacketsPerNode = message.maxPacketsPerNode.toString();
     }
     return obj;
   },
@@ -14337,15 +14486,19 @@ export const NetworkReport: MessageFns<NetworkReport> = {
     message.seed = (object.seed !== undefined && object.seed !== null) ? BigInt(object.seed) : 0n;
     message.engine = object.engine ?? 0;
     message.time = (object.time !== undefined && object.time !== null) ? Duration.fromPartial(object.time) : undefined;
-    message.nodes = object.nodes ?? 0;
-    message.rumors = (object.rumors !== undefined && object.rumors !== null) ? BigInt(object.rumors) : 0n;
-    message.deliveries = (object.deliveries !== undefined && object.deliveries !== null)
-      ? BigInt(object.deliveries)
+    message.upNodeCount = object.upNodeCount ?? 0;
+    message.rumorCount = (object.rumorCount !== undefined && object.rumorCount !== null)
+      ? BigInt(object.rumorCount)
+      : 0n;
+    message.deliveryCount = (object.deliveryCount !== undefined && object.deliveryCount !== null)
+      ? BigInt(object.deliveryCount)
       : 0n;
     message.coverage = object.coverage?.map((e) => CoverageTime.fromPartial(e)) || [];
     message.residue = object.residue ?? 0;
     message.packets = object.packets?.map((e) => PacketTotal.fromPartial(e)) || [];
-    message.lost = (object.lost !== undefined && object.lost !== null) ? BigInt(object.lost) : 0n;
+    message.lostPacketCount = (object.lostPacketCount !== undefined && object.lostPacketCount !== null)
+      ? BigInt(object.lostPacketCount)
+      : 0n;
     message.packetsPerDelivery = object.packetsPerDelivery ?? 0;
     message.bytesPerDelivery = object.bytesPerDelivery ?? 0;
     message.bytesWithHeadersPerDelivery = object.bytesWithHeadersPerDelivery ?? 0;
@@ -14359,21 +14512,21 @@ export const NetworkReport: MessageFns<NetworkReport> = {
       ? Duration.fromPartial(object.lowerBoundTime)
       : undefined;
     message.rumorsPerDelivery = object.rumorsPerDelivery ?? 0;
-    message.mostPacketsOfANode = (object.mostPacketsOfANode !== undefined && object.mostPacketsOfANode !== null)
-      ? BigInt(object.mostPacketsOfANode)
+    message.maxPacketsPerNode = (object.maxPacketsPerNode !== undefined && object.maxPacketsPerNode !== null)
+      ? BigInt(object.maxPacketsPerNode)
       : 0n;
     return message;
   },
 };
 
 function createBaseCoverageTime(): CoverageTime {
-  return { share: 0, time: undefined };
+  return { fraction: 0, time: undefined };
 }
 
 export const CoverageTime: MessageFns<CoverageTime> = {
   encode(message: CoverageTime, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.share !== 0) {
-      writer.uint32(9).double(message.share);
+    if (message.fraction !== 0) {
+      writer.uint32(9).double(message.fraction);
     }
     if (message.time !== undefined) {
       Duration.encode(message.time, writer.uint32(18).fork()).join();
@@ -14399,7 +14552,7 @@ export const CoverageTime: MessageFns<CoverageTime> = {
               break;
             }
 
-            message.share = reader.double();
+            message.fraction = reader.double();
             continue;
           }
           case 2: {
@@ -14424,15 +14577,15 @@ export const CoverageTime: MessageFns<CoverageTime> = {
 
   fromJSON(object: any): CoverageTime {
     return {
-      share: isSet(object.share) ? globalThis.Number(object.share) : 0,
+      fraction: isSet(object.fraction) ? globalThis.Number(object.fraction) : 0,
       time: isSet(object.time) ? Duration.fromJSON(object.time) : undefined,
     };
   },
 
   toJSON(message: CoverageTime): unknown {
     const obj: any = {};
-    if (message.share !== 0) {
-      obj.share = floatToJson(message.share);
+    if (message.fraction !== 0) {
+      obj.fraction = floatToJson(message.fraction);
     }
     if (message.time !== undefined) {
       obj.time = Duration.toJSON(message.time);
@@ -14445,7 +14598,7 @@ export const CoverageTime: MessageFns<CoverageTime> = {
   },
   fromPartial(object: DeepPartial<CoverageTime>): CoverageTime {
     const message = createBaseCoverageTime();
-    message.share = object.share ?? 0;
+    message.fraction = object.fraction ?? 0;
     message.time = (object.time !== undefined && object.time !== null) ? Duration.fromPartial(object.time) : undefined;
     return message;
   },
@@ -14606,7 +14759,7 @@ export const GetReplayResponse: MessageFns<GetReplayResponse> = {
 };
 
 function createBaseReplay(): Replay {
-  return { network: undefined, commands: [], end: undefined, digest: "" };
+  return { network: undefined, actions: [], endTime: undefined, digest: "" };
 }
 
 export const Replay: MessageFns<Replay> = {
@@ -14614,11 +14767,11 @@ export const Replay: MessageFns<Replay> = {
     if (message.network !== undefined) {
       CreateNetworkRequest.encode(message.network, writer.uint32(10).fork()).join();
     }
-    for (const v of message.commands) {
+    for (const v of message.actions) {
       TimelineEntry.encode(v!, writer.uint32(18).fork()).join();
     }
-    if (message.end !== undefined) {
-      Duration.encode(message.end, writer.uint32(26).fork()).join();
+    if (message.endTime !== undefined) {
+      Duration.encode(message.endTime, writer.uint32(26).fork()).join();
     }
     if (message.digest !== "") {
       writer.uint32(34).string(message.digest);
@@ -14652,7 +14805,7 @@ export const Replay: MessageFns<Replay> = {
               break;
             }
 
-            message.commands.push(TimelineEntry.decode(reader, reader.uint32()));
+            message.actions.push(TimelineEntry.decode(reader, reader.uint32()));
             continue;
           }
           case 3: {
@@ -14660,7 +14813,7 @@ export const Replay: MessageFns<Replay> = {
               break;
             }
 
-            message.end = Duration.decode(reader, reader.uint32());
+            message.endTime = Duration.decode(reader, reader.uint32());
             continue;
           }
           case 4: {
@@ -14686,10 +14839,14 @@ export const Replay: MessageFns<Replay> = {
   fromJSON(object: any): Replay {
     return {
       network: isSet(object.network) ? CreateNetworkRequest.fromJSON(object.network) : undefined,
-      commands: globalThis.Array.isArray(object?.commands)
-        ? object.commands.map((e: any) => TimelineEntry.fromJSON(e))
+      actions: globalThis.Array.isArray(object?.actions)
+        ? object.actions.map((e: any) => TimelineEntry.fromJSON(e))
         : [],
-      end: isSet(object.end) ? Duration.fromJSON(object.end) : undefined,
+      endTime: isSet(object.endTime)
+        ? Duration.fromJSON(object.endTime)
+        : isSet(object.end_time)
+        ? Duration.fromJSON(object.end_time)
+        : undefined,
       digest: isSet(object.digest) ? globalThis.String(object.digest) : "",
     };
   },
@@ -14699,11 +14856,11 @@ export const Replay: MessageFns<Replay> = {
     if (message.network !== undefined) {
       obj.network = CreateNetworkRequest.toJSON(message.network);
     }
-    if (message.commands?.length) {
-      obj.commands = message.commands.map((e) => TimelineEntry.toJSON(e));
+    if (message.actions?.length) {
+      obj.actions = message.actions.map((e) => TimelineEntry.toJSON(e));
     }
-    if (message.end !== undefined) {
-      obj.end = Duration.toJSON(message.end);
+    if (message.endTime !== undefined) {
+      obj.endTime = Duration.toJSON(message.endTime);
     }
     if (message.digest !== "") {
       obj.digest = message.digest;
@@ -14719,8 +14876,10 @@ export const Replay: MessageFns<Replay> = {
     message.network = (object.network !== undefined && object.network !== null)
       ? CreateNetworkRequest.fromPartial(object.network)
       : undefined;
-    message.commands = object.commands?.map((e) => TimelineEntry.fromPartial(e)) || [];
-    message.end = (object.end !== undefined && object.end !== null) ? Duration.fromPartial(object.end) : undefined;
+    message.actions = object.actions?.map((e) => TimelineEntry.fromPartial(e)) || [];
+    message.endTime = (object.endTime !== undefined && object.endTime !== null)
+      ? Duration.fromPartial(object.endTime)
+      : undefined;
     message.digest = object.digest ?? "";
     return message;
   },
@@ -14896,11 +15055,11 @@ export const NetworkServiceDefinition = {
      * Plans commands for later. They are checked now: INVALID_ARGUMENT says which entry contradicts which, e.g. a restart of a node that
      * is not down by then. One that other commands contradict later is the `failure` of the network.
      */
-    playTimeline: {
-      name: "PlayTimeline",
-      requestType: PlayTimelineRequest as typeof PlayTimelineRequest,
+    runTimeline: {
+      name: "RunTimeline",
+      requestType: RunTimelineRequest as typeof RunTimelineRequest,
       requestStream: false,
-      responseType: PlayTimelineResponse as typeof PlayTimelineResponse,
+      responseType: RunTimelineResponse as typeof RunTimelineResponse,
       responseStream: false,
       options: {},
     },
@@ -14948,7 +15107,7 @@ export const NetworkServiceDefinition = {
     },
     /**
      * What happens at every node and on every link, in order, or sums of it. The first response is `subscribed`. A network keeps its last
-     * 65,536 events from the first watch on; a watcher that falls behind gets the number of events that it missed. OUT_OF_RANGE: what follows `next`
+     * 65,536 events from the first watch on; a watcher that falls behind gets the number of events that it missed. OUT_OF_RANGE: what follows `resume_token`
      * is no longer kept. Ends with UNAVAILABLE when the network is deleted.
      */
     watchNetwork: {
@@ -14991,13 +15150,13 @@ export const NetworkServiceDefinition = {
     },
     /**
      * The last lines that a node has printed, or would print if it were a process: those that harnesses grep. FAILED_PRECONDITION: the
-     * network was created without `keep_lines`, and its nodes are no processes.
+     * network was created without `max_output_lines`, and its nodes are no processes.
      */
-    listLines: {
-      name: "ListLines",
-      requestType: ListLinesRequest as typeof ListLinesRequest,
+    listOutputLines: {
+      name: "ListOutputLines",
+      requestType: ListOutputLinesRequest as typeof ListOutputLinesRequest,
       requestStream: false,
-      responseType: ListLinesResponse as typeof ListLinesResponse,
+      responseType: ListOutputLinesResponse as typeof ListOutputLinesResponse,
       responseStream: false,
       options: {},
     },
@@ -15107,10 +15266,10 @@ export interface NetworkServiceImplementation<CallContextExt = {}> {
    * Plans commands for later. They are checked now: INVALID_ARGUMENT says which entry contradicts which, e.g. a restart of a node that
    * is not down by then. One that other commands contradict later is the `failure` of the network.
    */
-  playTimeline(
-    request: PlayTimelineRequest,
+  runTimeline(
+    request: RunTimelineRequest,
     context: CallContext & CallContextExt,
-  ): Promise<DeepPartial<PlayTimelineResponse>>;
+  ): Promise<DeepPartial<RunTimelineResponse>>;
   /** Lets time pass for a duration. On engines with real time the call waits. */
   advance(request: AdvanceRequest, context: CallContext & CallContextExt): Promise<DeepPartial<AdvanceResponse>>;
   /** Lets time pass until a condition is met or the limit is over: `condition_met` shows which. */
@@ -15130,7 +15289,7 @@ export interface NetworkServiceImplementation<CallContextExt = {}> {
   ): Promise<DeepPartial<AwaitConvergedResponse>>;
   /**
    * What happens at every node and on every link, in order, or sums of it. The first response is `subscribed`. A network keeps its last
-   * 65,536 events from the first watch on; a watcher that falls behind gets the number of events that it missed. OUT_OF_RANGE: what follows `next`
+   * 65,536 events from the first watch on; a watcher that falls behind gets the number of events that it missed. OUT_OF_RANGE: what follows `resume_token`
    * is no longer kept. Ends with UNAVAILABLE when the network is deleted.
    */
   watchNetwork(
@@ -15151,9 +15310,12 @@ export interface NetworkServiceImplementation<CallContextExt = {}> {
   getRumor(request: GetRumorRequest, context: CallContext & CallContextExt): Promise<DeepPartial<GetRumorResponse>>;
   /**
    * The last lines that a node has printed, or would print if it were a process: those that harnesses grep. FAILED_PRECONDITION: the
-   * network was created without `keep_lines`, and its nodes are no processes.
+   * network was created without `max_output_lines`, and its nodes are no processes.
    */
-  listLines(request: ListLinesRequest, context: CallContext & CallContextExt): Promise<DeepPartial<ListLinesResponse>>;
+  listOutputLines(
+    request: ListOutputLinesRequest,
+    context: CallContext & CallContextExt,
+  ): Promise<DeepPartial<ListOutputLinesResponse>>;
   /** The numbers of the network since its creation, and its result. */
   getReport(request: GetReportRequest, context: CallContext & CallContextExt): Promise<DeepPartial<GetReportResponse>>;
   /**
@@ -15245,10 +15407,10 @@ export interface NetworkServiceClient<CallOptionsExt = {}> {
    * Plans commands for later. They are checked now: INVALID_ARGUMENT says which entry contradicts which, e.g. a restart of a node that
    * is not down by then. One that other commands contradict later is the `failure` of the network.
    */
-  playTimeline(
-    request: DeepPartial<PlayTimelineRequest>,
+  runTimeline(
+    request: DeepPartial<RunTimelineRequest>,
     options?: CallOptions & CallOptionsExt,
-  ): Promise<PlayTimelineResponse>;
+  ): Promise<RunTimelineResponse>;
   /** Lets time pass for a duration. On engines with real time the call waits. */
   advance(request: DeepPartial<AdvanceRequest>, options?: CallOptions & CallOptionsExt): Promise<AdvanceResponse>;
   /** Lets time pass until a condition is met or the limit is over: `condition_met` shows which. */
@@ -15268,7 +15430,7 @@ export interface NetworkServiceClient<CallOptionsExt = {}> {
   ): Promise<AwaitConvergedResponse>;
   /**
    * What happens at every node and on every link, in order, or sums of it. The first response is `subscribed`. A network keeps its last
-   * 65,536 events from the first watch on; a watcher that falls behind gets the number of events that it missed. OUT_OF_RANGE: what follows `next`
+   * 65,536 events from the first watch on; a watcher that falls behind gets the number of events that it missed. OUT_OF_RANGE: what follows `resume_token`
    * is no longer kept. Ends with UNAVAILABLE when the network is deleted.
    */
   watchNetwork(
@@ -15289,9 +15451,12 @@ export interface NetworkServiceClient<CallOptionsExt = {}> {
   getRumor(request: DeepPartial<GetRumorRequest>, options?: CallOptions & CallOptionsExt): Promise<GetRumorResponse>;
   /**
    * The last lines that a node has printed, or would print if it were a process: those that harnesses grep. FAILED_PRECONDITION: the
-   * network was created without `keep_lines`, and its nodes are no processes.
+   * network was created without `max_output_lines`, and its nodes are no processes.
    */
-  listLines(request: DeepPartial<ListLinesRequest>, options?: CallOptions & CallOptionsExt): Promise<ListLinesResponse>;
+  listOutputLines(
+    request: DeepPartial<ListOutputLinesRequest>,
+    options?: CallOptions & CallOptionsExt,
+  ): Promise<ListOutputLinesResponse>;
   /** The numbers of the network since its creation, and its result. */
   getReport(request: DeepPartial<GetReportRequest>, options?: CallOptions & CallOptionsExt): Promise<GetReportResponse>;
   /**

@@ -26,7 +26,7 @@ export class Disk implements FileHost, FileControl {
   private readonly writers = new Map<number, DownloadWriter>();
   private isClosed = false;
 
-  /** `command` throws CLOSED once the node is closing, and WRONG_STATE while it is paused; `commandOrDefer` waits until it resumes. */
+  /** `command` throws CLOSED once the node is closing, and INVALID_STATE while it is paused; `commandOrDefer` waits until it resumes. */
   constructor(
     private readonly directories: Directories,
     /** Of what the data directory holds, where there is one. */
@@ -86,7 +86,10 @@ export class Disk implements FileHost, FileControl {
     if (file === undefined)
       throw new PeersterError('UNKNOWN_FILE', 'the node has no file of this metahash: download it first');
     if (!file.isComplete)
-      throw new PeersterError('WRONG_STATE', `${file.chunkCount - file.chunksHeld} chunks of ${file.name} are missing`);
+      throw new PeersterError(
+        'INVALID_STATE',
+        `${file.chunkCount - file.storedChunkCount} chunks of ${file.name} are missing`,
+      );
     return readStoredFile(this.store, metahash);
   }
 

@@ -91,8 +91,8 @@ export class TrafficChecker implements PacketObserver, NetworkObserver {
   onNodeChange(at: number, node: number, change: NodeChange): void {
     const isDown = change === 'crashed' || change === 'paused' || change === 'removed';
     this.state.node(node).upSince = isDown ? undefined : at;
-    if (change === 'reborn') this.state.forget(node);
-    for (const { records } of this.checks) records?.reset(node, change === 'reborn');
+    if (change === 'restarted-without-state') this.state.forget(node);
+    for (const { records } of this.checks) records?.reset(node, change === 'restarted-without-state');
   }
 
   onLinkChange(_at: number, a: number, b: number, isUp: boolean): void {

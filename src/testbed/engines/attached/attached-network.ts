@@ -51,7 +51,7 @@ export class AttachedNetwork extends RealNetwork<AttachedLinks> {
   }
 
   /**
-   * Throws INVALID_SETTING for a node that is in no list or has another name, UNSUPPORTED for one of another version, and WRONG_STATE for one that
+   * Throws INVALID_SETTING for a node that is in no list or has another name, UNSUPPORTED for one of another version, and INVALID_STATE for one that
    * cannot be had or does not reach its neighbors. The nodes are as they were then.
    */
   static async open(options: EngineOptions): Promise<AttachedNetwork> {
@@ -127,7 +127,7 @@ export class AttachedNetwork extends RealNetwork<AttachedLinks> {
     };
     return new NodeAttachment({
       place,
-      request: { run: this.run, holder: holder(), ...asked },
+      request: { runId: this.run, holder: holder(), ...asked },
       view: () => this.socketLinks.viewOf(node),
       onUpdated: (view, state) => this.socketLinks.learn(view, state),
       onLost: (error) => {
@@ -315,7 +315,7 @@ export class AttachedLinks implements SocketLinks {
     }
   }
 
-  /** Resolves once all neighbors have heard one another. Throws WRONG_STATE for the first that cannot, with what to correct. */
+  /** Resolves once all neighbors have heard one another. Throws INVALID_STATE for the first that cannot, with what to correct. */
   async awaitNeighbors(): Promise<void> {
     const deadline = performance.now() + LINK_TIMEOUT;
     for (;;) {
@@ -331,25 +331,25 @@ export class AttachedLinks implements SocketLinks {
     this.stopListening();
   }
 
-  /** Throws WRONG_STATE where another node answers in a neighbor's place, and at the last try where none does. */
+  /** Throws INVALID_STATE where another node answers in a neighbor's place, and at the last try where none does. */
   private hasHeardAll(node: number, state: NodeAttachment['state'], isLastTry: boolean): boolean {
     const { neighbors = [], unknownSenders = [] } = state ?? {};
     const names = this.neighborNames(node);
-    const at = names.findIndex((name, place) => neighbors[place]?.heardName !== name);
+    const at = names.findIndex((name, place) => neighbors[place]?.reportedName !== name);
     const wrong = names[at];
     if (wrong === undefined) return true;
-    const { address = 'unknown', heardName = '' } = neighbors[at] ?? {};
+    const { address = 'unknown', reportedName = '' } = neighbors[at] ?? {};
     const [name, { gossip }] = [this.nameOf(node), this.placeOf(wrong)];
-    if (heardName !== '')
+    if (reportedName !== '')
       throw new PeersterError(
-        'WRONG_STATE',
-        `${name} reaches ${heardName} at ${gossip}, not ${wrong}: correct "gossip" in the list of nodes`,
+        'INVALID_STATE',
+        `${name} reaches ${reportedName} at ${gossip}, not ${wrong}: correct "gossip" in the list of nodes`,
       );
     if (!isLastTry) return false;
     const senders = unknownSenders.join(', ');
     const advice =
       senders === '' ? 'UDP must be open there' : `datagrams come from ${senders}: is one of them its address?`;
-    throw new PeersterError('WRONG_STATE', `${name} hears nothing of ${wrong} at ${gossip} (${address}); ${advice}`);
+    throw new PeersterError('INVALID_STATE', `${name} hears nothing of ${wrong} at ${gossip} (${address}); ${advice}`);
   }
 
   private neighborNames(node: number): readonly string[] {
@@ -371,16 +371,16 @@ export class AttachedLinks implements SocketLinks {
   private report(node: number, { clock }: NodeAttachment, datagrams: readonly SentDatagram[]): void {
     const { networkObservers, time } = this.context;
     if (!networkObservers.wantsPackets) return;
-    for (const { time: sent, to, kind, bytes, delay, rumors } of datagrams) {
+    for (const { time: sent, receiverIndex, kind, sizeBytes, delay, rumorCount } of datagrams) {
       const at = time.fromWall(fromTimestamp(sent) - clock.ms);
       networkObservers.onPacket(
         at,
         node,
-        to,
+        receiverIndex,
         kind,
-        bytes,
+        sizeBytes,
         delay === undefined ? DROP : toMilliseconds(delay, 'delay'),
-        rumors,
+        rumorCount,
       );
     }
   }

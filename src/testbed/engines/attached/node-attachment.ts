@@ -40,7 +40,7 @@ const RETRY_INTERVAL = 50;
 interface NodeAttachmentOptions {
   readonly place: AttachedNode;
   /** What the run asks of the node. */
-  readonly request: Omit<AttachRequest, 'lease'>;
+  readonly request: Omit<AttachRequest, 'leaseDuration'>;
   /** The network as the node is to see it. */
   readonly view: () => AttachedLinks;
   /** Called with what the node was shown, and how it is then. */
@@ -71,7 +71,7 @@ export class NodeAttachment {
   /** Takes the node into the run, so that nobody else has it. Throws a PeersterError that says what is wrong with it. */
   async attach(signal: AbortSignal | undefined): Promise<void> {
     const { place } = this.options;
-    const request = { ...this.options.request, lease: toDuration(LEASE) };
+    const request = { ...this.options.request, leaseDuration: toDuration(LEASE) };
     const attached = await this.insist(
       () => this.service.client.attach(request, { signal: AbortSignal.timeout(LEASE) }),
       signal,
@@ -121,7 +121,7 @@ export class NodeAttachment {
 
   async setState(state: 'up' | 'paused' | 'down', memory: RestartMemory = 'kept'): Promise<void> {
     const before = this.state?.instance ?? 0;
-    const request = { run: this.run, state: toEnum(NodeState, state), memory: toEnum(NodeMemory, memory) };
+    const request = { runId: this.run, state: toEnum(NodeState, state), memory: toEnum(NodeMemory, memory) };
     await this.service.client.setNodeState(request).catch((error: unknown) => {
       throw this.explain(error);
     });
@@ -133,7 +133,7 @@ export class NodeAttachment {
     return new Promise((resolve, reject) => {
       const read = async (): Promise<void> => {
         for await (const { datagrams } of this.service.client.watchDatagrams(
-          { run: this.run },
+          { runId: this.run },
           { signal: this.ending.signal },
         )) {
           resolve();
@@ -150,7 +150,7 @@ export class NodeAttachment {
   /** Lets the node send and hear nothing more. */
   async silence(): Promise<void> {
     clearInterval(this.renewal);
-    const request = { run: this.run, state: NodeState.NODE_STATE_DOWN, memory: NodeMemory.NODE_MEMORY_KEPT };
+    const request = { runId: this.run, state: NodeState.NODE_STATE_DOWN, memory: NodeMemory.NODE_MEMORY_KEPT };
     await this.service.client.setNodeState(request, lastCall()).catch(() => {});
   }
 
@@ -158,7 +158,7 @@ export class NodeAttachment {
   async detach(): Promise<void> {
     clearInterval(this.renewal);
     this.ending.abort();
-    await this.service.client.detach({ run: this.run }, lastCall()).catch(() => {});
+    await this.service.client.detach({ runId: this.run }, lastCall()).catch(() => {});
     this.service.close();
   }
 
@@ -167,13 +167,13 @@ export class NodeAttachment {
     const { name, api } = this.options.place;
     if (error instanceof CallError && isUnanswered(error))
       return new PeersterError(
-        'WRONG_STATE',
+        'INVALID_STATE',
         `no node answers at ${api}: start ${name} there, or correct "api" in the list of nodes`,
       );
-    if (error instanceof CallError && error.facts['node'] === name)
-      return new PeersterError('WRONG_STATE', error.details);
+    if (error instanceof CallError && error.metadata['node'] === name)
+      return new PeersterError('INVALID_STATE', error.details);
     return new PeersterError(
-      'WRONG_STATE',
+      'INVALID_STATE',
       `${name} at ${api}: ${error instanceof CallError ? error.details : (error as Error).message}`,
     );
   }
@@ -198,7 +198,7 @@ export class NodeAttachment {
   }
 
   private get run(): string {
-    return this.options.request.run;
+    return this.options.request.runId;
   }
 
   private async awaitInstance(instance: number, signal?: AbortSignal): Promise<void> {
@@ -219,7 +219,7 @@ export class NodeAttachment {
   private async sendUpdate(links: AttachedLinks | undefined): Promise<void> {
     const asked = SYSTEM_CLOCK.toWall(SYSTEM_CLOCK.now());
     this.state = await this.service.client.updateAttachment(
-      { run: this.run, links },
+      { runId: this.run, links },
       { signal: AbortSignal.timeout(LEASE) },
     );
     this.clock.add(asked, SYSTEM_CLOCK.toWall(SYSTEM_CLOCK.now()), fromTimestamp(this.state.time));
@@ -242,7 +242,7 @@ function isBeginning(error: unknown): boolean {
 
 /** Whether another run has the node: if that was killed, it keeps the node until its lease is over. */
 function isTaken(error: unknown): boolean {
-  return error instanceof CallError && error.facts['seconds'] !== undefined;
+  return error instanceof CallError && error.metadata['retryAfterSeconds'] !== undefined;
 }
 
 /** Round trips that are remembered: clocks drift apart, so that old ones say less and less. */

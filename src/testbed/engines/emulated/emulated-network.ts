@@ -55,7 +55,7 @@ export class EmulatedNetwork extends Simulator implements Engine, VirtualNodeHos
     return runToCompletion(EmulatedNetwork.openIncrementally(options));
   }
 
-  /** Throws NAME_TAKEN, INVALID_NAME, INVALID_SETTING. */
+  /** Throws NAME_IN_USE, INVALID_NAME, INVALID_SETTING. */
   static *openIncrementally(options: EmulatedOptions): Incremental<EmulatedNetwork> {
     const network = new EmulatedNetwork(options);
     for (const node of options.nodes)
@@ -99,7 +99,7 @@ export class EmulatedNetwork extends Simulator implements Engine, VirtualNodeHos
   }
 
   async remove(index: number): Promise<void> {
-    this.halt(index, ['up', 'paused', 'down'], 'gone');
+    this.halt(index, ['up', 'paused', 'down'], 'removed');
     for (const other of [...this.links.of(index)]) this.disconnect(index, other);
     this.reportChange(index, 'removed');
   }
@@ -123,7 +123,7 @@ export class EmulatedNetwork extends Simulator implements Engine, VirtualNodeHos
       node.beginAnew(this.now);
       this.note(`up ${index} lost`);
       runToCompletion(this.create(index));
-      this.reportChange(index, 'reborn');
+      this.reportChange(index, 'restarted-without-state');
       if (this.logDisks?.of(index) !== undefined) this.reportAccepted(index); // what its disk has kept
     }
     this.programs?.finishStart();
@@ -246,7 +246,7 @@ export class EmulatedNetwork extends Simulator implements Engine, VirtualNodeHos
     for (const node of [a, b]) this.nodes.check(node, ['up', 'paused', 'down']);
     if (a !== b && this.areLinked(a, b) === isLinked) return;
     throw new PeersterError(
-      'WRONG_STATE',
+      'INVALID_STATE',
       `${this.names[a]} and ${this.names[b]} are ${isLinked ? 'not linked' : 'linked already'}`,
     );
   }
@@ -261,7 +261,7 @@ export class EmulatedNetwork extends Simulator implements Engine, VirtualNodeHos
   private changeNode(index: number, change: Step): void {
     const node = this.nodes.at(index);
     if (node.state === 'up') this.turn(index, change);
-    else if (node.state !== 'gone') node.changes = withAnother(node.changes, change);
+    else if (node.state !== 'removed') node.changes = withAnother(node.changes, change);
   }
 
   private addLink(a: number, b: number): void {
@@ -300,7 +300,7 @@ export class EmulatedNetwork extends Simulator implements Engine, VirtualNodeHos
   private connectionsOf(index: number): Connections {
     return connectionsIn(this, index, {
       link: (other) => {
-        if (this.state(other) === 'gone') return undefined;
+        if (this.state(other) === 'removed') return undefined;
         if (!this.areLinked(index, other)) this.addLink(index, other);
         return this.peer(other);
       },
@@ -320,7 +320,7 @@ export class EmulatedNetwork extends Simulator implements Engine, VirtualNodeHos
 
   get counts(): NetworkCounts {
     const { nodes, links } = this;
-    return { nodes: nodes.names.length - nodes.count('gone'), up: nodes.count('up'), links: links.count };
+    return { nodes: nodes.names.length - nodes.count('removed'), up: nodes.count('up'), links: links.count };
   }
 
   async publish(index: number, text: string, isPlanned = false): Promise<number> {
@@ -334,7 +334,7 @@ export class EmulatedNetwork extends Simulator implements Engine, VirtualNodeHos
     return id;
   }
 
-  /** Runs a command as a turn of a node. Throws WRONG_STATE for one that is not up, and what the command throws. */
+  /** Runs a command as a turn of a node. Throws INVALID_STATE for one that is not up, and what the command throws. */
   act<T>(index: number, command: (node: Node) => T): T {
     const { core } = this.nodes.check(index, ['up']);
     const { length } = core.neighbors;
@@ -361,7 +361,7 @@ export class EmulatedNetwork extends Simulator implements Engine, VirtualNodeHos
     if (node.control !== undefined) return node.control;
     node.counters ??= new PacketCounters();
     node.control = new VirtualNode(index, this.infoOf(index), node.counters, this);
-    if (node.state === 'down' || node.state === 'gone') node.control.end();
+    if (node.state === 'down' || node.state === 'removed') node.control.end();
     return node.control;
   }
 

@@ -92,15 +92,15 @@ export class EmulatedNodes {
   readonly peers: Peer[] = [];
   private readonly nodes: EmulatedNode[] = [];
   private readonly numbers = new Map<string, number>();
-  private readonly counts: Record<NodeState, number> = { up: 0, paused: 0, down: 0, gone: 0 };
+  private readonly counts: Record<NodeState, number> = { up: 0, paused: 0, down: 0, removed: 0 };
 
   constructor(private readonly common: Settings) {}
 
-  /** Returns the number of the new node. Throws NAME_TAKEN, INVALID_NAME and INVALID_SETTING; nothing is added then. */
+  /** Returns the number of the new node. Throws NAME_IN_USE, INVALID_NAME and INVALID_SETTING; nothing is added then. */
   add(scenarioNode: ScenarioNode, now: number): number {
     const { name } = scenarioNode;
     if (this.numbers.has(name))
-      throw new PeersterError('NAME_TAKEN', `there is or was a node "${name}" in this network; take another name`);
+      throw new PeersterError('NAME_IN_USE', `there is or was a node "${name}" in this network; take another name`);
     checkNameInNetwork(name);
     const index = this.nodes.push(new EmulatedNode(scenarioNode, settingsOf(scenarioNode, this.common), now)) - 1;
     this.names.push(name);
@@ -127,13 +127,13 @@ export class EmulatedNodes {
     return this.counts[state];
   }
 
-  /** Throws UNKNOWN_NODE, and WRONG_STATE unless the node is in one of these states. */
+  /** Throws UNKNOWN_NODE, and INVALID_STATE unless the node is in one of these states. */
   check(index: number, allowed: readonly NodeState[]): EmulatedNode {
     const node = this.at(index);
     const { state } = node;
     if (allowed.includes(state)) return node;
     const name = this.names[index] as string;
-    throw new PeersterError('WRONG_STATE', `${name} is ${state}, not ${allowed.join(' or ')}; ${ADVICE[state]}`, {
+    throw new PeersterError('INVALID_STATE', `${name} is ${state}, not ${allowed.join(' or ')}; ${ADVICE[state]}`, {
       node: name,
       state,
     });
@@ -158,5 +158,5 @@ const ADVICE: Readonly<Record<NodeState, string>> = {
   up: 'pause or crash it first',
   paused: 'resume it first',
   down: 'restart it first',
-  gone: 'add a new one under another name',
+  removed: 'add a new one under another name',
 };

@@ -23,7 +23,7 @@ import type { VirtualTime } from './virtual-time.js';
 export interface VirtualNodeHost {
   readonly time: VirtualTime;
   node(index: number): Node;
-  /** Runs a command as a turn of a node. Throws WRONG_STATE for one that is not up. */
+  /** Runs a command as a turn of a node. Throws INVALID_STATE for one that is not up. */
   act<T>(index: number, command: (node: Node) => T): T;
   /** The peer of a node's name or `virtual:NUMBER`. Throws INVALID_ADDRESS. */
   resolve(address: string): Peer;
@@ -37,7 +37,7 @@ export interface VirtualNodeHost {
 /** The control of a node in virtual time, over which the API acts on it. It lasts from a start to the next crash or shutdown. */
 export class VirtualNode extends ListenedNode implements NodeControl {
   readonly clock: NodeClock;
-  readonly sendErrors = 0;
+  readonly sendErrorCount = 0;
   readonly files: FileControl;
   readonly storage: VirtualStorage | undefined;
 
@@ -68,7 +68,7 @@ export class VirtualNode extends ListenedNode implements NodeControl {
   }
 
   /** Undefined: there is no socket. */
-  receiveBufferErrors(): undefined {
+  receiveBufferErrorCount(): undefined {
     return undefined;
   }
 
@@ -161,7 +161,10 @@ class VirtualFiles implements FileControl {
       throw new PeersterError('UNKNOWN_FILE', 'the node has no file of this metahash: download it first');
     const bytes = file.isComplete ? this.disk()?.bytesOf(metahash) : undefined;
     if (bytes === undefined)
-      throw new PeersterError('WRONG_STATE', `${file.chunkCount - file.chunksHeld} chunks of ${file.name} are missing`);
+      throw new PeersterError(
+        'INVALID_STATE',
+        `${file.chunkCount - file.storedChunkCount} chunks of ${file.name} are missing`,
+      );
     return inPieces(bytes);
   }
 }

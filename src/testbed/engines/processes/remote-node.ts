@@ -111,12 +111,12 @@ export abstract class RemoteInstance implements NodeInstance {
     onSubscribed: () => void,
   ): Promise<void> {
     try {
-      for await (const { item } of this.connection.node.watchEvents(
+      for await (const { payload } of this.connection.node.watchEvents(
         { kinds: [...kinds].map((kind) => API_KINDS[kind]) },
         { signal },
       )) {
-        if (item?.$case === 'subscribed') onSubscribed();
-        const event = item?.$case === 'event' ? fromApiEvent(item.value) : undefined;
+        if (payload?.$case === 'subscribed') onSubscribed();
+        const event = payload?.$case === 'event' ? fromApiEvent(payload.value) : undefined;
         if (event !== undefined && !signal.aborted) this.init.onEvent(event);
       }
     } catch {
@@ -159,7 +159,7 @@ const CONVERT: { readonly [K in EventKind]: (event: TraceEvent, peer: Peer) => E
   released: (event, from) => ({ kind: 'released', rumor: rumorOf(event), from }),
   status: (event, from) => ({
     kind: 'status',
-    status: status(event.status.map(({ origin, lastId }) => want(origin, lastId + 1))),
+    status: status(event.versionVector.map(({ origin, lastId }) => want(origin, lastId + 1))),
     from,
   }),
   mongering: (event, to) => ({ kind: 'mongering', rumor: rumorOf(event), to }),
@@ -203,7 +203,7 @@ const CONVERT: { readonly [K in EventKind]: (event: TraceEvent, peer: Peer) => E
   collision: (event, from) => ({ kind: 'collision', rumor: rumorOf(event), from }),
   'name-conflict': (event, from) => ({ kind: 'name-conflict', rumor: rumorOf(event), from }),
   forked: (event, from) => ({ kind: 'forked', rumor: rumorOf(event), from }),
-  dropped: ({ reason, bytes }, from) => ({ kind: 'dropped', reason: reason as DropReason, from, bytes }),
+  dropped: ({ reason, sizeBytes }, from) => ({ kind: 'dropped', reason: reason as DropReason, from, bytes: sizeBytes }),
 };
 
 /** The core's event for one of the API; undefined for a kind that this version does not know. */
@@ -279,8 +279,10 @@ class VectorMirror {
     if (this.isPolling || !this.init.mayHaveRouteRumors()) return;
     this.isPolling = true;
     const { connection, signal } = this;
-    const { origins } = await connection.node.getStatus({}, { signal }).catch(() => ({ origins: [] }));
-    for (const { origin, lastId } of origins) this.advance(origin, lastId + 1);
+    const { versionVector } = await connection.node
+      .getVersionVector({}, { signal })
+      .catch(() => ({ versionVector: [] }));
+    for (const { origin, lastId } of versionVector) this.advance(origin, lastId + 1);
     this.isPolling = false;
   }
 

@@ -98,13 +98,13 @@ export class NodeSlot {
 
   constructor(readonly scenarioNode: ScenarioNode) {}
 
-  /** Throws WRONG_STATE unless the node is in one of these states. */
+  /** Throws INVALID_STATE unless the node is in one of these states. */
   checkState(...allowed: readonly NodeState[]): void {
     if (!allowed.includes(this.state))
-      throw new PeersterError('WRONG_STATE', `${this.scenarioNode.name} is ${this.state}${ADVICE[this.state]}`);
+      throw new PeersterError('INVALID_STATE', `${this.scenarioNode.name} is ${this.state}${ADVICE[this.state]}`);
   }
 
-  /** The instance of a node that is up. Throws WRONG_STATE. */
+  /** The instance of a node that is up. Throws INVALID_STATE. */
   requireUp(): NodeInstance {
     this.checkState('up');
     return this.instance as NodeInstance;
@@ -113,7 +113,7 @@ export class NodeSlot {
   /** Runs a task now, or when the node resumes. A new instance does not need it: its init has the same facts. */
   async runWhenUp(task: Task): Promise<void> {
     if (this.state === 'up') await task(this.instance as NodeInstance);
-    else if (this.instance !== undefined && this.state !== 'gone') this.pendingTasks.push(task);
+    else if (this.instance !== undefined && this.state !== 'removed') this.pendingTasks.push(task);
   }
 
   /** The same instance is up again: runs the pending tasks. */
@@ -135,7 +135,7 @@ const ADVICE: Readonly<Record<NodeState, string>> = {
   up: ' already',
   paused: '; resume it first',
   down: '; restart it first',
-  gone: ', and its number is not used again',
+  removed: ', and its number is not used again',
 };
 
 /** Runs `act`. Closes the resource and throws the reason if that fails, or as soon as the signal aborts it. */

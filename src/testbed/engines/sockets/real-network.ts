@@ -133,7 +133,7 @@ export abstract class RealNetwork<Links extends SocketLinks = SocketLinks> imple
   remove(node: number): Promise<void> {
     return this.command([node, ...this.neighbors(node)], async (slot) => {
       slot.checkState('up', 'paused', 'down');
-      slot.state = 'gone';
+      slot.state = 'removed';
       this.socketLinks.attach(node, undefined);
       const unlinked = await Promise.allSettled([...slot.neighbors].map((other) => this.closeLink(node, other)));
       await slot.instance?.end();
@@ -158,7 +158,7 @@ export abstract class RealNetwork<Links extends SocketLinks = SocketLinks> imple
       slot.checkState('down');
       if (memory === 'kept') await this.recover(node, slot);
       else await this.startInstance(node);
-      this.reportChange(node, memory === 'kept' ? 'restarted' : 'reborn');
+      this.reportChange(node, memory === 'kept' ? 'restarted' : 'restarted-without-state');
     });
   }
 
@@ -289,12 +289,12 @@ export abstract class RealNetwork<Links extends SocketLinks = SocketLinks> imple
     if (this.closing !== undefined) throw new PeersterError('CLOSED', 'the network is closing');
   }
 
-  /** Gives a node its number. Throws INVALID_NAME, NAME_TAKEN, INVALID_SETTING. */
+  /** Gives a node its number. Throws INVALID_NAME, NAME_IN_USE, INVALID_SETTING. */
   private addSlot(scenarioNode: ScenarioNode): number {
     resolveNode(this.options, scenarioNode, 0);
     const name = checkNameInNetwork(scenarioNode.name);
     if (this.numbers.has(name))
-      throw new PeersterError('NAME_TAKEN', `a node is or was called "${name}": choose another name`);
+      throw new PeersterError('NAME_IN_USE', `a node is or was called "${name}": choose another name`);
     const node = this.names.push(name) - 1;
     this.slots.push(new NodeSlot(scenarioNode));
     this.numbers.set(name, node);
@@ -320,7 +320,7 @@ export abstract class RealNetwork<Links extends SocketLinks = SocketLinks> imple
       slot.start(instance);
       await this.attach(node, instance);
     } catch (error) {
-      if (slot.instance === undefined) slot.state = 'gone';
+      if (slot.instance === undefined) slot.state = 'removed';
       throw error;
     }
   }
@@ -388,7 +388,7 @@ export abstract class RealNetwork<Links extends SocketLinks = SocketLinks> imple
    * left. The link stays when the two forget one another.
    */
   protected reach(node: number, other: number): SocketAddress | undefined {
-    if (this.state(other) === 'gone') return undefined;
+    if (this.state(other) === 'removed') return undefined;
     if (!this.areLinked(node, other)) {
       try {
         void this.socketLinks.link(node, other);
@@ -406,7 +406,7 @@ export abstract class RealNetwork<Links extends SocketLinks = SocketLinks> imple
     this.slotOf(b).neighbors.add(a);
   }
 
-  /** Closes the link, then removes each node from the other's peers. Throws WRONG_STATE. */
+  /** Closes the link, then removes each node from the other's peers. Throws INVALID_STATE. */
   private async closeLink(a: number, b: number): Promise<void> {
     if (!this.areLinked(a, b)) throw this.refusal(a, b, 'are not linked');
     const [ofA, ofB] = [this.addressOf(a, b), this.addressOf(b, a)];
@@ -422,7 +422,7 @@ export abstract class RealNetwork<Links extends SocketLinks = SocketLinks> imple
   }
 
   private refusal(a: number, b: number, why: string): PeersterError {
-    return new PeersterError('WRONG_STATE', `${this.names[a]} and ${this.names[b]} ${why}`);
+    return new PeersterError('INVALID_STATE', `${this.names[a]} and ${this.names[b]} ${why}`);
   }
 
   private addPeer(node: number, peer: number): Promise<void> {

@@ -34,7 +34,7 @@ export function applyRecipe(
     };
   } catch (error) {
     if (!(error instanceof PeersterError) || error.code !== 'PROGRAM_FAILED') throw error;
-    throw new PeersterError('PROGRAM_FAILED', `${directory}: ${error.message}`, error.facts);
+    throw new PeersterError('PROGRAM_FAILED', `${directory}: ${error.message}`, error.metadata);
   }
 }
 
@@ -164,7 +164,7 @@ export async function runBuild(
       { ...exit, isLate, why: `${first} (${command}: ${exit.why})` },
       {
         step: kind,
-        ...(lacking ? { lacking } : exit.isLate === true && { silent: 'yes' }),
+        ...(lacking ? { missingTool: lacking } : exit.isLate === true && { silent: 'yes' }),
         ...(isMissing && { missing: first }),
       },
     );

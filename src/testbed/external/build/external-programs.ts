@@ -99,9 +99,9 @@ export class ExternalPrograms {
   }
 
   /** Why this machine is to blame for the failure of a program; undefined: it is not. Tries its tools and its network without any file of the program. */
-  async findMachineFault(program: ExternalProgram, { message, facts }: PeersterError): Promise<string | undefined> {
+  async findMachineFault(program: ExternalProgram, { message, metadata }: PeersterError): Promise<string | undefined> {
     const { trial = [], fetchTrial, fetch = [], build, node, client = '' } = program;
-    const isFetching = facts['step'] === 'fetch';
+    const isFetching = metadata['step'] === 'fetch';
     if (isFetching && fetchTrial === undefined) return message;
     const tools = [...fetch, ...build, node, client].flatMap(
       (each) => /(?<=^(?:env \S+ )?)(?!env )[\w.+-]+(?=\s|$)/.exec(each) ?? [],
@@ -113,7 +113,7 @@ export class ExternalPrograms {
     try {
       const directory = await this.createDirectory();
       await this.build({ ...program, directory, isInPlace: false, files: {}, fetch: commands, build: [] });
-      return facts['lacking'];
+      return metadata['missingTool'];
     } catch (error) {
       const { title, lines } = splitFailure((error as Error).message);
       return lines.map((line) => line.trim()).join('; ') || title;

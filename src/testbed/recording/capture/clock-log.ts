@@ -153,7 +153,7 @@ const CHANGES: Readonly<Record<NodeChange, string>> = {
   added: 'joins',
   crashed: 'crashes',
   restarted: 'is back with its memory',
-  reborn: 'is back without its memory',
+  'restarted-without-state': 'is back without its memory',
   paused: 'is paused',
   resumed: 'is resumed',
   removed: 'leaves',

@@ -182,9 +182,9 @@ function* contradictions(scenario: Scenario, links: Links | undefined): Generato
   let entries = scenario.timeline;
   for (let count = 0; count < MOST_PROBLEMS; count++) {
     const error = errorOf(() => planTimeline(entries, initial as InitialState));
-    const where = entries[Number(error?.facts['entry'])];
+    const where = entries[Number(error?.metadata['entryIndex'])];
     if (error === undefined || where === undefined) return;
-    yield { where, message: error.facts['why'] ?? error.message };
+    yield { where, message: error.metadata['description'] ?? error.message };
     entries = entries.filter((entry) => entry !== where);
   }
 }

@@ -74,12 +74,12 @@ export class ActiveFaults {
 
   /**
    * Puts a fault in force and returns its id. Throws INVALID_SETTING for impossible values, UNKNOWN_NODE for an unknown name,
-   * INVALID_REQUEST for a selection of nothing, NAME_TAKEN for the id of a fault in force.
+   * INVALID_REQUEST for a selection of nothing, NAME_IN_USE for the id of a fault in force.
    */
   add(linkFault: LinkFault, isBase = false): string {
     const { fault } = linkFault;
     if (linkFault.id !== undefined && this.isInForce(linkFault.id))
-      throw new PeersterError('NAME_TAKEN', `a fault "${linkFault.id}" is in force; heal it first or take another id`);
+      throw new PeersterError('NAME_IN_USE', `a fault "${linkFault.id}" is in force; heal it first or take another id`);
     if ((this.faults.length + 1) * this.names.length > MOST_MARKS)
       throw invalidRequest(
         `${this.faults.length + 1} faults are too many for ${this.names.length} nodes; heal some, or put several links into one`,

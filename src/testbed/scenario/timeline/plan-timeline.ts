@@ -37,7 +37,7 @@ const NOTHING: readonly TimelineEntry[] = [];
 /**
  * A timeline as it will be played: by time, equal times in the order given; names in place of patterns; every fault with an id and a
  * random sequence, and a heal where its duration is over. Throws INVALID_REQUEST for the first entry that contradicts the network as it will be by then, and
- * names what to do instead; its fact `entry` is the place in the list given, from 0, and `why` the contradiction alone.
+ * names what to do instead; its metadata key `entryIndex` is the place in the list given, from 0, and `description` the contradiction alone.
  */
 export function planTimeline(entries: readonly TimelineEntry[], initial: InitialState): TimelineEntry[] {
   const dryRun = new DryRun(initial);
@@ -188,8 +188,8 @@ function withLocation<T>({ at, place }: Step, run: () => T): T {
   } catch (error) {
     if (!(error instanceof PeersterError)) throw error;
     throw new PeersterError('INVALID_REQUEST', `entry ${place + 1} of the timeline, at ${at} ms: ${error.message}`, {
-      entry: String(place),
-      why: error.message,
+      entryIndex: String(place),
+      description: error.message,
     });
   }
 }
@@ -200,7 +200,7 @@ const TRANSITIONS = {
   restart: { from: ['down'], to: 'up', instead: 'crash it first' },
   pause: { from: ['up'], to: 'paused', instead: 'pause it while it is up' },
   resume: { from: ['paused'], to: 'up', instead: 'pause it first' },
-  remove: { from: ['up', 'paused', 'down'], to: 'gone', instead: 'remove it once' },
+  remove: { from: ['up', 'paused', 'down'], to: 'removed', instead: 'remove it once' },
   send: { from: ['up'], to: 'up', instead: 'send while it is up' },
 } as const satisfies Record<string, { from: readonly NodeState[]; to: NodeState; instead: string }>;
 
@@ -238,7 +238,7 @@ class NodeStates {
   /** Throws for an unknown name, and for a node that is gone. */
   checkPresent(name: string): void {
     const { state, since } = this.get(name);
-    if (state === 'gone')
+    if (state === 'removed')
       throw invalidRequest(`${name} is gone${since < 0 ? '' : ` since ${since} ms`}; name one that is there`);
   }
 
@@ -253,7 +253,7 @@ class NodeStates {
 
   /** Those that are not gone. */
   present(): string[] {
-    return [...this.initial.names(), ...this.added].filter((name) => this.find(name)?.state !== 'gone');
+    return [...this.initial.names(), ...this.added].filter((name) => this.find(name)?.state !== 'removed');
   }
 
   private matching(pattern: string): string[] {

@@ -52,8 +52,8 @@ export function* readYamlFile<T>(
     return { value, notes: context.notes };
   } catch (error) {
     if (!(error instanceof PeersterError) || error instanceof YamlFileError) throw error;
-    const { line = 1, why = error.message } = error.facts;
-    throw new YamlFileError(file, [{ line: Number(line), column: 1, message: why }]);
+    const { line = 1, description = error.message } = error.metadata;
+    throw new YamlFileError(file, [{ line: Number(line), column: 1, message: description }]);
   }
 }
 

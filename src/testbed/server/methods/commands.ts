@@ -12,7 +12,7 @@ import { checkSandboxAvailable, type ProgramPolicy, readProgram } from '../progr
 import { drawNodes, nodeNumber, selectNodes } from '../select-nodes.js';
 import type { ServedNetwork } from '../served-network.js';
 
-/** Adds nodes and links them. Throws NAME_TAKEN, UNKNOWN_NODE, INVALID_NAME, INVALID_SETTING and MISSING_SCOPE, before anything is added. */
+/** Adds nodes and links them. Throws NAME_IN_USE, UNKNOWN_NODE, INVALID_NAME, INVALID_SETTING and MISSING_SCOPE, before anything is added. */
 export function addNodes(
   served: ServedNetwork,
   requests: readonly api.NewNode[],
@@ -82,7 +82,7 @@ function assignNames({ engine, formerNames }: ServedNetwork, requests: readonly 
   let nextNumber = engine.names.length;
   return requests.map(({ name }) => {
     if (isUsed(name) || assigned.has(name))
-      throw new PeersterError('NAME_TAKEN', `${name} is or was a node of this network; take another name`);
+      throw new PeersterError('NAME_IN_USE', `${name} is or was a node of this network; take another name`);
     if (name !== '') {
       assigned.add(name);
       return name;
@@ -102,7 +102,7 @@ interface Change {
 
 const bringsBack: ApiSentence = (say) => `${say('RestartNodes')} brings it back`;
 const COMMANDS = {
-  remove: { to: 'gone', from: ['up', 'paused', 'down'], advice: () => '' },
+  remove: { to: 'removed', from: ['up', 'paused', 'down'], advice: () => '' },
   crash: { to: 'down', from: ['up', 'paused'], advice: () => '' },
   pause: { to: 'paused', from: ['up'], advice: bringsBack },
   resume: { to: 'up', from: ['paused'], advice: bringsBack },
@@ -111,7 +111,7 @@ const RESTART: Change = { to: 'up', from: ['down'], advice: (say) => `${say('Res
 
 /**
  * Applies a command to all selected nodes but those that are so already: who got no answer may repeat it. Throws UNKNOWN_NODE, INVALID_REQUEST and
- * WRONG_STATE, before anything is done.
+ * INVALID_STATE, before anything is done.
  */
 export function commandNodes(
   served: ServedNetwork,
@@ -187,7 +187,7 @@ function selectToChange(
   { to, from, advice }: Change,
 ): { readonly selected: readonly number[]; readonly changing: readonly number[] } {
   const names =
-    selection?.names.filter((name) => to !== 'gone' || !name.split('..').every((end) => isGone(engine, end))) ?? [];
+    selection?.names.filter((name) => to !== 'removed' || !name.split('..').every((end) => isGone(engine, end))) ?? [];
   if (selection?.all === false && selection.names.length > 0 && names.length === 0)
     return { selected: [], changing: [] };
   const count = selection?.count ?? 0;
@@ -199,11 +199,11 @@ function selectToChange(
   const named = new Set(names.map((name) => engine.find(name)));
   const misfit = selected.find((node) => !fits(node) && (named.has(node) || fitting.length === 0));
   if (misfit !== undefined)
-    throw apiError('WRONG_STATE', (say) => `${engine.names[misfit]} is ${engine.state(misfit)}; ${advice(say)}`);
+    throw apiError('INVALID_STATE', (say) => `${engine.names[misfit]} is ${engine.state(misfit)}; ${advice(say)}`);
   return { selected: fitting, changing: fitting.filter((node) => engine.state(node) !== to) };
 }
 
 function isGone(engine: Engine, name: string): boolean {
   const node = engine.find(name);
-  return node !== undefined && engine.state(node) === 'gone';
+  return node !== undefined && engine.state(node) === 'removed';
 }

@@ -42,7 +42,7 @@ import { ServedNetwork } from '../served-network.js';
 import { addNodes, readScenarioNode } from './commands.js';
 
 /**
- * Creates a network and adds it to the others. If it throws or the caller leaves, nothing is left. Throws NAME_TAKEN, INVALID_SETTING,
+ * Creates a network and adds it to the others. If it throws or the caller leaves, nothing is left. Throws NAME_IN_USE, INVALID_SETTING,
  * INVALID_REQUEST, UNKNOWN_NODE, UNSUPPORTED, MISSING_SCOPE. `restored`: where a network is kept that comes back; what it had planned does not begin again.
  */
 export function createNetwork(
@@ -148,14 +148,16 @@ export async function openOrCreate(
     return { served: await createNetwork(networks, request, call), existed: false };
   } catch (error) {
     const taken =
-      error instanceof PeersterError && error.code === 'NAME_TAKEN' ? await findExisting(networks, request) : undefined;
+      error instanceof PeersterError && error.code === 'NAME_IN_USE'
+        ? await findExisting(networks, request)
+        : undefined;
     if (taken === undefined) throw error;
     return { served: taken, existed: true }; // another caller was quicker
   }
 }
 
 /**
- * The network that is there already, for a request that may open one. Throws NAME_TAKEN where it was made with other values than the request has, but for
+ * The network that is there already, for a request that may open one. Throws NAME_IN_USE where it was made with other values than the request has, but for
  * those that it leaves out.
  */
 async function findExisting(networks: Networks, request: CreateNetworkRequest): Promise<ServedNetwork | undefined> {
@@ -170,7 +172,7 @@ async function findExisting(networks: Networks, request: CreateNetworkRequest): 
   );
   if (other.length === 0) return found;
   throw new PeersterError(
-    'NAME_TAKEN',
+    'NAME_IN_USE',
     `there is a network "${request.name}" that was made with another ${other.join(' and another ')}: leave that out to open it, or take another name`,
   );
 }
@@ -202,7 +204,7 @@ async function receiveStrategies(scenario: Scenario, { files }: CreateNetworkReq
 
 function* readScenario(request: CreateNetworkRequest, name: string, policy: ProgramPolicy): Incremental<Scenario> {
   const { settings, links, shape, strategy } = request;
-  if (shape?.$case === 'file') return yield* scenarioFromFile(request, shape.value, name, policy);
+  if (shape?.$case === 'networkFile') return yield* scenarioFromFile(request, shape.value, name, policy);
   const program = readProgram(request.program, policy);
   const attached = readAttached(request, policy);
   const engine = readEngine(request.engine) ?? defaultEngine(program, attached);

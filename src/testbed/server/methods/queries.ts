@@ -34,7 +34,8 @@ function pageOfNodes(
 ): { readonly nodes: number[]; readonly nextPageToken: string } {
   const nodes: number[] = [];
   let [node = 0] = readPageToken(request, what);
-  for (; node < engine.names.length && nodes.length < size; node++) if (engine.state(node) !== 'gone') nodes.push(node);
+  for (; node < engine.names.length && nodes.length < size; node++)
+    if (engine.state(node) !== 'removed') nodes.push(node);
   return { nodes, nextPageToken: node < engine.names.length ? writePageToken(what, node) : '' };
 }
 
@@ -45,7 +46,7 @@ export function listLinks({ engine, name }: ServedNetwork, request: PageRequest)
   const what = `links of ${name}`;
   const [first = 0, skipped = 0] = readPageToken(request, what);
   for (let node = first; node < engine.names.length; node++) {
-    if (engine.state(node) === 'gone') continue;
+    if (engine.state(node) === 'removed') continue;
     const all = toLinkMessages(engine, node);
     const from = node === first ? skipped : 0;
     const page = all.slice(from, from + size - links.length);
@@ -56,8 +57,11 @@ export function listLinks({ engine, name }: ServedNetwork, request: PageRequest)
   return { links, nextPageToken: '' };
 }
 
-/** Throws UNKNOWN_NODE, WRONG_STATE. */
-export const listLines: NetworkMethod<'listLines'> = async ({ engine, lines }, { node: name, limit, notable }) => {
+/** Throws UNKNOWN_NODE, INVALID_STATE. */
+export const listOutputLines: NetworkMethod<'listOutputLines'> = async (
+  { engine, lines },
+  { node: name, limit, notable },
+) => {
   const node = nodeNumber(engine, name);
   const all = (await engine.printed(node))?.map(({ text }) => text) ?? lines.of(node, notable);
   const chosen = notable ? all.filter(isNotable).map((line) => nameNeighbor(line, engine)) : all;
@@ -95,7 +99,7 @@ export const getRumor: NetworkMethod<'getRumor'> = ({ engine, name, network }, r
       node: engine.names[node] as string,
       sender: isHeld ? (engine.names[rumor.deliveredBy(node)] ?? '') : '',
       time: isHeld ? toDuration(rumor.acceptedAt(node)) : undefined,
-      hops: hops[node] || 0, // also where it is not known
+      hopCount: hops[node] || 0, // also where it is not known
       earliestTime: Number.isFinite(earliestAt) ? toDuration(earliestAt) : undefined,
     };
   });
@@ -108,7 +112,14 @@ function toMessage(engine: Engine, rumor: RumorRecord): api.NetworkRumor {
   let holders = 0;
   for (let node = 0; node < engine.names.length; node++)
     if (rumor.holds(node) && engine.state(node) === 'up') holders++;
-  return { origin, id, node: engine.names[source] ?? '', text: textOf(engine, rumor), publishTime, holders };
+  return {
+    origin,
+    id,
+    node: engine.names[source] ?? '',
+    text: textOf(engine, rumor),
+    publishTime,
+    replicaCount: holders,
+  };
 }
 
 /** Empty where the source is down, is a process, or has forgotten the text. */
@@ -143,20 +154,20 @@ function toReportMessage(report: NetworkReport): api.NetworkReport {
     seed: BigInt(report.seed),
     engine: toEnum(api.NetworkEngine, report.engine),
     time: toDuration(report.durationMs),
-    nodes: report.nodes,
-    rumors: BigInt(report.rumors),
-    deliveries: BigInt(report.deliveries),
+    upNodeCount: report.nodes,
+    rumorCount: BigInt(report.rumors),
+    deliveryCount: BigInt(report.deliveries),
     coverage: report.coverage.map(({ fraction, ms }) => ({
-      share: fraction,
+      fraction,
       time: ms === undefined ? undefined : toDuration(ms),
     })),
     residue: report.residue,
     packets: report.traffic.map(({ kind, packets, bytes }) => ({
       kind,
-      packets: BigInt(packets),
-      bytes: BigInt(bytes),
+      packetCount: BigInt(packets),
+      totalBytes: BigInt(bytes),
     })),
-    lost: BigInt(report.packetsLost),
+    lostPacketCount: BigInt(report.packetsLost),
     packetsPerDelivery: perDelivery.packets,
     bytesPerDelivery: perDelivery.bytes,
     bytesWithHeadersPerDelivery: perDelivery.bytesWithHeaders,
@@ -166,18 +177,18 @@ function toReportMessage(report: NetworkReport): api.NetworkReport {
     lowerBoundHops: lowerBounds.hops,
     lowerBoundTime: toDuration(lowerBounds.ms),
     rumorsPerDelivery: perDelivery.rumors,
-    mostPacketsOfANode: BigInt(report.load.packets?.max ?? 0),
+    maxPacketsPerNode: BigInt(report.load.packets?.max ?? 0),
   };
 }
 
-/** What makes the run of a network so far. Throws UNSUPPORTED and WRONG_STATE where there is no replay. */
+/** What makes the run of a network so far. Throws UNSUPPORTED and INVALID_STATE where there is no replay. */
 export const getReplay: NetworkMethod<'getReplay'> = ({ engine, commands: history, digest }) => {
   const { request, commands } = history.read();
   return {
     replay: {
       network: { ...request, seed: BigInt(engine.seed) },
-      commands: commands.map(({ at, command }) => ({ at: toDuration(at), command })),
-      end: toDuration(engine.time.now),
+      actions: commands.map(({ at, command }) => ({ at: toDuration(at), action: command })),
+      endTime: toDuration(engine.time.now),
       digest: digest?.hex() ?? '',
     },
     omitted: [...history.omitted],

@@ -5,7 +5,7 @@ import { beforeDeadline } from '../../../api/call-context.js';
 import { toMilliseconds } from '../../../api/messages/durations.js';
 import { toEnum } from '../../../api/messages/enums.js';
 import { invalidRequest, PeersterError } from '../../../core/protocol/errors.js';
-import type { OriginStatus } from '../../../gen/peerster/v1/node.js';
+import type { VersionVectorEntry } from '../../../gen/peerster/v1/node.js';
 import * as api from '../../../gen/peerster/v1alpha/network.js';
 import { timeoutSignal } from '../../../node/udp/system-clock.js';
 import {
@@ -45,7 +45,7 @@ export const advance: NetworkMethod<'advance'> = async (served, { duration }, { 
 
 /** Waits for a condition. Throws INVALID_REQUEST, UNKNOWN_NODE, CLOSED. */
 export const runUntil: NetworkMethod<'runUntil'> = async (served, request, { signal }) => {
-  const limit = request.limit === undefined ? DEFAULT_LIMIT : toMilliseconds(request.limit, 'limit');
+  const limit = request.timeout === undefined ? DEFAULT_LIMIT : toMilliseconds(request.timeout, 'timeout');
   if (request.condition?.$case === 'converged') await waitForReportedVectors(served.engine, limit, signal);
   const held = await wait(served, conditionOf(served, request), limit, signal);
   return { conditionMet: held, time: toDuration(served.engine.time.now) };
@@ -75,9 +75,9 @@ export const awaitConverged: NetworkMethod<'awaitConverged'> = async (served, { 
   } finally {
     cancelDeadline();
   }
-  if (!holds()) throw new PeersterError('TIMED_OUT', `not converged: ${explainMissing(served, undefined).text}`);
-  const origins = [...network.texts.nextIds()].map(([origin, nextId]) => ({ origin, lastId: nextId - 1 }));
-  return { time: toDuration(engine.time.now), origins };
+  if (!holds()) throw new PeersterError('TIMED_OUT', `not converged: ${explainMissing(served, undefined).description}`);
+  const versionVector = [...network.texts.nextIds()].map(([origin, nextId]) => ({ origin, lastId: nextId - 1 }));
+  return { time: toDuration(engine.time.now), versionVector };
 };
 
 /** Throws CLOSED when the network closes meanwhile, and the signal's reason when the caller leaves. */
@@ -103,7 +103,7 @@ function conditionOf(served: ServedNetwork, { condition }: api.RunUntilRequest):
   switch (condition?.$case) {
     case 'converged':
       return { holds: makeConvergenceCheck(served.engine, served.network.texts) };
-    case 'vector':
+    case 'delivered':
       return vectorCondition(served, condition.value);
     case 'event':
       return eventCondition(served, condition.value);
@@ -113,24 +113,27 @@ function conditionOf(served: ServedNetwork, { condition }: api.RunUntilRequest):
 }
 
 /** Holds when nodes hold a vector. */
-function vectorCondition({ engine, random }: ServedNetwork, { nodes, origins }: api.VectorCondition): WaitCondition {
-  const invalid = origins.find(({ origin, lastId }) => origin === '' || lastId === 0);
-  if (origins.length === 0 || invalid !== undefined)
-    throw invalidRequest('vector.origins needs entries, each with an origin and a last_id of at least 1');
+function vectorCondition(
+  { engine, random }: ServedNetwork,
+  { nodes, versionVector }: api.DeliveredCondition,
+): WaitCondition {
+  const invalid = versionVector.find(({ origin, lastId }) => origin === '' || lastId === 0);
+  if (versionVector.length === 0 || invalid !== undefined)
+    throw invalidRequest('delivered.version_vector needs entries, each with an origin and a last_id of at least 1');
   const selected = nodes === undefined ? undefined : selectNodes(engine, nodes, random);
   const holdsAt = (index: number): boolean => {
     const node = selected?.[index] ?? index;
     if (selected === undefined && engine.state(node) !== 'up') return true;
-    return origins.every(({ origin, lastId }) => engine.nextId(node, origin) > lastId);
+    return versionVector.every(({ origin, lastId }) => engine.nextId(node, origin) > lastId);
   };
   return { holds: checkOfAll(() => selected?.length ?? engine.names.length, holdsAt) };
 }
 
 /** Holds after so many matching events from now on. */
-function eventCondition({ engine, history }: ServedNetwork, { filter, times }: api.EventCondition): WaitCondition {
+function eventCondition({ engine, history }: ServedNetwork, { filter, count }: api.EventCondition): WaitCondition {
   const eventFilter = readEventFilter(engine, filter);
   history.start([...eventFilter.tracedKinds]);
-  let remaining = Math.max(1, times);
+  let remaining = Math.max(1, count);
   const stop = history.listen((entry) => {
     if (eventFilter.matches(entry)) remaining--;
   });
@@ -162,13 +165,13 @@ async function waitForReportedVectors(engine: Engine, limit: number, signal: Abo
   await engine.time.until(isReported, REPORT_TIMEOUT, signal);
 }
 
-async function readVector(engine: Engine, node: number, signal: AbortSignal): Promise<readonly OriginStatus[]> {
+async function readVector(engine: Engine, node: number, signal: AbortSignal): Promise<readonly VersionVectorEntry[]> {
   const address = engine.uiAddress(node);
   if (address === undefined) return [];
   const { connect } = await import('../../../../clients/typescript/src/connect.js'); // emulated networks do without gRPC
   const connection = connect(address, engine.credentialsOf?.(node));
   try {
-    return (await connection.node.getStatus({}, { signal })).origins;
+    return (await connection.node.getVersionVector({}, { signal })).versionVector;
   } catch {
     return [];
   } finally {
@@ -179,7 +182,7 @@ async function readVector(engine: Engine, node: number, signal: AbortSignal): Pr
 /** Most entries listed. */
 const MAX_LISTED = 100;
 /** Most holders named for each of them. */
-const MAX_HOLDERS = 10;
+const MAX_REPLICAS = 10;
 
 /** Explains why a node does not hold a rumor, or why the network has not converged. Throws UNKNOWN_NODE and INVALID_REQUEST. */
 export function explainMissing(served: ServedNetwork, rumor: api.RumorAtNode | undefined): api.ExplainResponse {
@@ -191,9 +194,9 @@ function explainNetwork(served: ServedNetwork): api.ExplainResponse {
   const messages = toMessages(served, missing);
   return {
     converged: ofLiving === 0,
-    text: total === 0 ? 'every node holds every rumor' : formatMissing(messages, total),
+    description: total === 0 ? 'every node holds every rumor' : formatMissing(messages, total),
     missing: messages,
-    totalMissing: BigInt(total),
+    missingCount: BigInt(total),
   };
 }
 
@@ -202,7 +205,7 @@ function explainRumor(served: ServedNetwork, { origin, id, node: name }: api.Rum
   const node = nodeNumber(engine, name);
   if (origin === '' || id === 0) throw invalidRequest('rumor needs an origin and an id from 1');
   if (holds(network, node, origin, id))
-    return { converged: true, text: `${name} holds rumor ${id} of ${origin}`, missing: [], totalMissing: 0n };
+    return { converged: true, description: `${name} holds rumor ${id} of ${origin}`, missing: [], missingCount: 0n };
   const isHeld = engine.names.some((_, other) => isRunning(engine, other) && holds(network, other, origin, id));
   const lastKnown = lastHeld(engine, origin);
   const noHolder = `no living node holds rumor ${id} of ${origin}: ${lastKnown === 0 ? 'they hold none' : `they hold up to ${lastKnown}`}`;
@@ -210,9 +213,9 @@ function explainRumor(served: ServedNetwork, { origin, id, node: name }: api.Rum
   const messages = toMessages(served, [{ node, origin, first, last: id }]);
   return {
     converged: false,
-    text: isHeld ? formatMissing(messages, 1) : noHolder,
+    description: isHeld ? formatMissing(messages, 1) : noHolder,
     missing: messages,
-    totalMissing: 1n,
+    missingCount: 1n,
   };
 }
 
@@ -224,10 +227,10 @@ function toMessages({ engine, network }: ServedNetwork, missing: readonly Missin
     return {
       node: nameOf(entry.node),
       origin: entry.origin,
-      first: entry.first,
-      last: entry.last,
-      holders: holders.slice(0, MAX_HOLDERS).map(nameOf),
-      totalHolders: holders.length,
+      firstId: entry.first,
+      lastId: entry.last,
+      replicas: holders.slice(0, MAX_REPLICAS).map(nameOf),
+      replicaCount: holders.length,
       obstacles: obstacles.find(entry).map((obstacle) => toObstacleMessage(obstacle, nameOf)),
     };
   });
@@ -238,10 +241,10 @@ function toObstacleMessage(obstacle: Obstacle, nameOf: NameOf): api.Obstacle {
   const due = kind === 'waiting' && obstacle.due !== Number.POSITIVE_INFINITY ? obstacle.due : undefined;
   return {
     kind: toEnum(api.ObstacleKind, kind),
-    text: formatObstacle(obstacle, nameOf),
+    description: formatObstacle(obstacle, nameOf),
     link: 'from' in obstacle ? { a: nameOf(obstacle.from), b: nameOf(obstacle.to) } : undefined,
-    fault: ('faults' in obstacle ? obstacle.faults[0] : undefined) ?? '',
-    loss: kind === 'lossy' ? obstacle.share : 0,
+    faultId: ('faults' in obstacle ? obstacle.faults[0] : undefined) ?? '',
+    loss: kind === 'packet-loss' ? obstacle.share : 0,
     nextAntiEntropy: due === undefined ? undefined : toDuration(due),
   };
 }
@@ -268,11 +271,11 @@ function formatMissing(missing: readonly api.MissingRumors[], total: number): st
   return [...groups.slice(0, MAX_LINES).map(formatGroup), ...rest].join('\n');
 }
 
-function toGroup({ node, origin, first, last, obstacles }: api.MissingRumors): Group {
+function toGroup({ node, origin, firstId, lastId, obstacles }: api.MissingRumors): Group {
   const reasons = new Map<string, string[]>();
-  for (const { kind, fault, text } of obstacles)
-    reasons.set(`${kind} ${fault}`, [...(reasons.get(`${kind} ${fault}`) ?? []), text]);
-  return { nodes: [node], rumors: [formatRumors(origin, first, last)], reasons };
+  for (const { kind, faultId, description } of obstacles)
+    reasons.set(`${kind} ${faultId}`, [...(reasons.get(`${kind} ${faultId}`) ?? []), description]);
+  return { nodes: [node], rumors: [formatRumors(origin, firstId, lastId)], reasons };
 }
 
 /** The groups, with those of one key made one, in the order of their first ones. */

@@ -120,7 +120,7 @@ function findNeighbors(nodes: Int32Array, pairs: readonly (readonly [number, num
 export function toGraph({ states, links }: Shape): Graph {
   return {
     size: states.length,
-    nodes: Int32Array.from(states.flatMap((state, node) => (state === 'gone' ? [] : node))),
+    nodes: Int32Array.from(states.flatMap((state, node) => (state === 'removed' ? [] : node))),
     links: Int32Array.from([...links].flatMap(linkEnds)),
   };
 }

@@ -101,7 +101,7 @@ function named(drawing: NetworkDrawing, { model, selection }: NetworkSession): r
   const { marked, node: selected } = selection;
   const isRoomy = drawing.steps > 0 && drawing.camera.room >= ROOM;
   return model.shownShape.states.flatMap((state, node) =>
-    state !== 'gone' &&
+    state !== 'removed' &&
     (node === selected.value ||
       marked.value.nodes.has(node) ||
       (isRoomy && drawing.camera.isShown(drawing.layout.placeOf(node))))

@@ -74,7 +74,7 @@ export class NetworkDrawing {
     for (const [node, state] of this.shape.states.entries()) {
       const { x, y } = this.pixelOf(node);
       const away = Math.hypot(x - pixel.x, y - pixel.y);
-      if (away < least && state !== 'gone') [nearest, least] = [node, away];
+      if (away < least && state !== 'removed') [nearest, least] = [node, away];
     }
     return nearest;
   }
@@ -97,7 +97,7 @@ export class NetworkDrawing {
 
   private fit(): void {
     const { states } = this.session.model.changes;
-    this.camera.fit(states.flatMap((state, node) => (state === 'gone' ? [] : this.layout.placeOf(node))));
+    this.camera.fit(states.flatMap((state, node) => (state === 'removed' ? [] : this.layout.placeOf(node))));
   }
 
   /** Hands over what has changed since the last frame. */

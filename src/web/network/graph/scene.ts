@@ -82,7 +82,7 @@ export class Scene {
   }
 }
 
-const STATES: readonly NodeState[] = ['up', 'paused', 'down', 'gone'];
+const STATES: readonly NodeState[] = ['up', 'paused', 'down', 'removed'];
 const NODE_FIELDS = 4;
 /** An arrival that never comes. */
 const NEVER = 3e38;

@@ -4,13 +4,13 @@ import { isNamed } from '../../../testbed/scenario/node-patterns.js';
 
 /** What happens to nodes, with the states before and after. A crashed node may have been paused, a removed one in any state. */
 const TRANSITIONS = {
-  added: { before: 'gone', after: 'up' },
+  added: { before: 'removed', after: 'up' },
   restarted: { before: 'down', after: 'up' },
-  reborn: { before: 'down', after: 'up' },
+  'restarted-without-state': { before: 'down', after: 'up' },
   paused: { before: 'up', after: 'paused' },
   resumed: { before: 'paused', after: 'up' },
   crashed: { before: 'up', after: 'down' },
-  removed: { before: 'up', after: 'gone' },
+  removed: { before: 'up', after: 'removed' },
 } as const satisfies Record<string, { readonly before: NodeState; readonly after: NodeState }>;
 
 export type NodeChange = keyof typeof TRANSITIONS;
@@ -128,7 +128,7 @@ export class ChangeHistory implements Shape {
 
   private addNodeStep(step: NodeStep, isKnown: boolean): void {
     const { node, change } = step;
-    while (this.states.length <= node) this.states.push('gone');
+    while (this.states.length <= node) this.states.push('removed');
     this.statesBefore.set(
       step,
       stateBefore(change, this.lastStates[node] ?? (isKnown ? undefined : this.states[node])),
@@ -153,7 +153,7 @@ function isOfGraph(change: Change): boolean {
 
 /** `last`: the last state that is known of the node. Where none is, a crashed or removed node is taken for one that was up. */
 function stateBefore(change: NodeChange, last: NodeState | undefined): NodeState {
-  const isPossible = (change === 'crashed' && last === 'paused') || (change === 'removed' && last !== 'gone');
+  const isPossible = (change === 'crashed' && last === 'paused') || (change === 'removed' && last !== 'removed');
   return isPossible && last !== undefined ? last : TRANSITIONS[change].before;
 }
 
@@ -175,8 +175,8 @@ function setMember({ links, faults }: MutableShape, change: Exclude<Change, Node
   else members.delete(key);
 }
 
-/** The state of a node: `gone` is one that was removed. */
-export type NodeState = 'up' | 'paused' | 'down' | 'gone';
+/** The state of a node: `removed` is one that was removed. */
+export type NodeState = 'up' | 'paused' | 'down' | 'removed';
 
 /** The nodes of a network, by name and by number. A number stays that of its node. */
 export class NodeTable {

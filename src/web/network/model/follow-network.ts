@@ -29,7 +29,7 @@ const HIDDEN = new Error('the page is hidden');
 export class NetworkFollower {
   readonly state: Signal<ConnectionState> = signal({ kind: 'connecting' });
   /** Empty: the oldest event kept comes first. */
-  private next = '';
+  private resumeToken = '';
   /** Ends the present connection. */
   private connection = new AbortController();
   private readonly rumors: RumorReader;
@@ -80,10 +80,10 @@ export class NetworkFollower {
   private async watch(signal: AbortSignal): Promise<void> {
     let rest = performance.now() + PIECE;
     for await (const response of this.api.networks.watchNetwork(
-      { network: this.network, next: this.next, beginning: true },
+      { network: this.network, resumeToken: this.resumeToken, fromBeginning: true },
       { signal },
     )) {
-      this.next = response.next;
+      this.resumeToken = response.resumeToken;
       await this.take(response);
       if (this.isOver) return this.connection.abort();
       if (performance.now() < rest) continue;
@@ -92,23 +92,23 @@ export class NetworkFollower {
     }
   }
 
-  private async take({ item }: WatchNetworkResponse): Promise<void> {
-    if (item.case === 'subscribed' && item.value.restarted) this.state.value = { kind: 'replaced' };
-    else if (item.case === 'subscribed') await this.readPresent();
-    else if (item.case === 'missed') {
-      await this.model.change(() => this.model.onMissed(Number(item.value)));
+  private async take({ event }: WatchNetworkResponse): Promise<void> {
+    if (event.case === 'subscribed' && event.value.logReset) this.state.value = { kind: 'replaced' };
+    else if (event.case === 'subscribed') await this.readPresent();
+    else if (event.case === 'missedEventCount') {
+      await this.model.change(() => this.model.onMissed(Number(event.value)));
       await this.readPresent();
-    } else if (item.case === 'events') await this.takeEvents(item.value.events);
+    } else if (event.case === 'batch') await this.takeEvents(event.value.events);
   }
 
   /** None: the past is over, and with the rumors everything is known that the view shows. */
   private async takeEvents(events: readonly NetworkEvent[]): Promise<void> {
     const { model } = this;
-    if (events.some(({ what }) => what.case === 'fault' && !model.faultsById.has(what.value.id))) {
+    if (events.some(({ payload }) => payload.case === 'fault' && !model.faultsById.has(payload.value.id))) {
       const faults = await this.readFaults();
       void model.change(() => model.setFaults(faults));
     }
-    const isPacket = ({ what }: NetworkEvent): boolean => what.case === 'packet';
+    const isPacket = ({ payload }: NetworkEvent): boolean => payload.case === 'packet';
     for (const event of events.filter(isPacket)) model.add(event); // they are drawn as they come
     if (!events.every(isPacket))
       void model.change(() => {
@@ -161,7 +161,7 @@ export class NetworkFollower {
     else this.state.value = { kind: isFinal(error) ? 'ended' : 'lost', why: describeError(error) };
     // What followed is kept no more: the next watch begins with the oldest event that is.
     if (code !== Code.OutOfRange) return;
-    this.next = '';
+    this.resumeToken = '';
     this.model.onMissed(0);
   }
 }
@@ -172,13 +172,13 @@ const MOST_LISTED = 10_000;
 /** A network as the server describes it, with all its nodes and links: GetNetwork alone has the first of them. */
 async function readPresent({ networks }: Api, network: string, signal: AbortSignal): Promise<GetNetworkResponse> {
   const present = await networks.getNetwork({ network }, { signal });
-  const { nodes = 0, links = 0n } = present.network ?? {};
-  if (nodes > present.nodes.length)
+  const { nodeCount = 0, linkCount = 0n } = present.network ?? {};
+  if (nodeCount > present.nodes.length)
     present.nodes = await readAll(
       (page) => networks.listNodes({ network, pageSize: MOST_LISTED, ...page }, { signal }),
       'nodes',
     );
-  if (links > present.links.length)
+  if (linkCount > present.links.length)
     present.links = await readAll(
       (page) => networks.listLinks({ network, pageSize: MOST_LISTED, ...page }, { signal }),
       'links',

@@ -18,14 +18,14 @@ const STATES: Readonly<Record<ApiState, NodeState>> = {
   [ApiState.UP]: 'up',
   [ApiState.PAUSED]: 'paused',
   [ApiState.DOWN]: 'down',
-  [ApiState.GONE]: 'gone',
+  [ApiState.REMOVED]: 'removed',
 };
 
 const CHANGES: Readonly<Partial<Record<ApiChange, NodeChange>>> = {
   [ApiChange.ADDED]: 'added',
   [ApiChange.CRASHED]: 'crashed',
   [ApiChange.RESTARTED]: 'restarted',
-  [ApiChange.REBORN]: 'reborn',
+  [ApiChange.RESTARTED_WITHOUT_STATE]: 'restarted-without-state',
   [ApiChange.PAUSED]: 'paused',
   [ApiChange.RESUMED]: 'resumed',
   [ApiChange.REMOVED]: 'removed',
@@ -106,7 +106,7 @@ export class NetworkModel {
     const states: NodeState[] = [];
     for (const { name, state } of nodes) states[this.nodes.intern(name)] = STATES[state];
     this.changes.setPresent(fromDuration(network?.time), {
-      states: Array.from(states, (state) => state ?? 'gone'),
+      states: Array.from(states, (state) => state ?? 'removed'),
       links: new Set(links.map(({ a, b }) => linkKey(this.nodes.intern(a), this.nodes.intern(b)))),
       faults: new Set(faults.map(({ id }) => id)),
     });
@@ -132,13 +132,13 @@ export class NetworkModel {
   }
 
   /** Takes an event. Of one about a fault the description must be known. */
-  add({ time, node: name, what }: NetworkEvent): void {
+  add({ time, node: name, payload }: NetworkEvent): void {
     const at = fromDuration(time);
     this.lastEventAt = at;
     const node = name === '' ? -1 : this.nodes.intern(name);
     this.playback.onEvent(at);
-    if (what.case === 'packet') {
-      const { receiver, kind, lost, delay } = what.value;
+    if (payload.case === 'packet') {
+      const { receiver, kind, lost, delay } = payload.value;
       const color = COLORS[kind] ?? 'status';
       this.packets.add({
         from: node,
@@ -151,14 +151,14 @@ export class NetworkModel {
       return;
     }
     this.revision++;
-    if (what.case === 'accepted') {
-      const { origin, id, sender } = what.value;
+    if (payload.case === 'accepted') {
+      const { origin, id, sender } = payload.value;
       this.rumors.accept({ origin, id }, node, at, sender === '' ? -1 : this.nodes.intern(sender));
-    } else if (what.case === 'change') this.addNodeChange(at, node, CHANGES[what.value]);
-    else if (what.case === 'link')
-      this.changes.add({ kind: 'link', at, a: node, b: this.nodes.intern(what.value.other), isUp: what.value.up });
-    else if (what.case === 'fault')
-      this.changes.add({ kind: 'fault', at, id: what.value.id, isInForce: what.value.inForce });
+    } else if (payload.case === 'change') this.addNodeChange(at, node, CHANGES[payload.value]);
+    else if (payload.case === 'link')
+      this.changes.add({ kind: 'link', at, a: node, b: this.nodes.intern(payload.value.peer), isUp: payload.value.up });
+    else if (payload.case === 'fault')
+      this.changes.add({ kind: 'fault', at, id: payload.value.id, isInForce: payload.value.active });
   }
 
   /**
@@ -199,7 +199,7 @@ export class NetworkModel {
   private addNodeChange(at: number, node: number, change: NodeChange | undefined): void {
     if (change === undefined) return;
     this.changes.add({ kind: 'node', at, node, change });
-    if (change === 'reborn') this.rumors.forget(node, at);
+    if (change === 'restarted-without-state') this.rumors.forget(node, at);
     this.rumors.onNodeChange();
   }
 }

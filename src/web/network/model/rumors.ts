@@ -129,12 +129,12 @@ export class RumorRecords {
   }
 
   /** Takes what the server says of a rumor. Where its arrivals are not known, its number of holders is all that there is. */
-  setSummary({ origin, id, text, node, publishTime, holders }: NetworkRumor, nodes: NodeTable): RumorRecord {
+  setSummary({ origin, id, text, node, publishTime, replicaCount }: NetworkRumor, nodes: NodeTable): RumorRecord {
     const record = this.intern(origin, id);
     record.text = text || record.text;
     record.source = nodes.find(node);
     record.publishedAt = publishTime === undefined ? Number.NaN : fromDuration(publishTime);
-    record.reportedHolders = holders;
+    record.reportedHolders = replicaCount;
     this.sorted = undefined;
     return record;
   }

@@ -133,6 +133,6 @@ function restartEmpty(
   member.node.stop();
   checker.onNodeChange(network.now, index, 'crashed');
   network.run(random.below(3_000));
-  checker.onNodeChange(network.now, index, 'reborn');
+  checker.onNodeChange(network.now, index, 'restarted-without-state');
   member.node = spawnNode(network, random, index, member.kind, member.peers);
 }

@@ -87,7 +87,7 @@ describe('a neighbor that asks again and again for what it lacks', () => {
 
   test('for ten seconds in vain: the node is to blame, unless it has begun anew without its memory', () => {
     expect(askedAt(IN_VAIN)).toEqual(['G10']);
-    expect(askedAt(IN_VAIN, (checker) => checker.onNodeChange(5, NODE, 'reborn'))).toEqual([]);
+    expect(askedAt(IN_VAIN, (checker) => checker.onNodeChange(5, NODE, 'restarted-without-state'))).toEqual([]);
   });
 });
 

@@ -91,9 +91,9 @@ test('a datagram that is as large as datagrams can be arrives', () => {
 
 test('neighbors are asked for their names, and the node gets nothing of that', () => {
   const sent = linksOfAnn();
-  expect(links.neighbors.map(({ heardName }) => heardName)).toEqual(['']);
+  expect(links.neighbors.map(({ reportedName }) => reportedName)).toEqual(['']);
   expect(links.receive(encodeProbe({ kind: 'question', name: 'bob' }), '10.0.0.2', 5_000)).toBeUndefined();
-  expect(links.neighbors.map(({ heardName }) => heardName)).toEqual(['bob']);
+  expect(links.neighbors.map(({ reportedName }) => reportedName)).toEqual(['bob']);
   expect(sent).toEqual([encodeProbe({ kind: 'answer', name: 'ann' })]);
 });
 
@@ -192,7 +192,7 @@ test('a node that answers in the place of another ends the wait for the links at
     api: '',
     gossip: `${name}:1`,
   }));
-  const state = { neighbors: [{ address: '10.0.0.2:1', heardName: 'eve' }], unknownSenders: [] };
+  const state = { neighbors: [{ address: '10.0.0.2:1', reportedName: 'eve' }], unknownSenders: [] };
   const done = async () => {};
   await between.add(0, {
     state,

@@ -11,7 +11,7 @@ const open = () => openTestEngine((options) => EmulatedNetwork.open(options), { 
 const clientOf = async (network: EmulatedNetwork, node: number) =>
   (await startTestServer(network.control(node))).client;
 const seconds = (count: number) => toDuration(count * 1_000);
-const all = { origins: [{ origin: 'n0', lastId: 1 }] };
+const all = { versionVector: [{ origin: 'n0', lastId: 1 }] };
 
 test('a timeout is one of virtual ms, and exact', async () => {
   const network = await open();
@@ -52,14 +52,14 @@ test('peers are nodes of the network, by name or number, and a new one gets a li
 test('a node that is shut down is down; with its memory kept, readers of its log go on', async () => {
   const network = await open();
   const { client } = await startTestServer(network.control(0));
-  const { next } = await client.sendMessage({ text: 'hello' });
+  const { resumeToken } = await client.sendMessage({ text: 'hello' });
   await client.shutdown({});
   await expect.poll(() => network.state(0)).toBe('down');
   expect((await callError(client.sendMessage({ text: 'too late' }))).reason).toBe('CLOSED');
   await network.restart(0, 'kept');
   const again = await clientOf(network, 0);
   await again.sendMessage({ text: 'back' });
-  expect((await again.listMessages({ pageToken: next })).messages.map(({ text }) => text)).toEqual(['back']);
+  expect((await again.listMessages({ pageToken: resumeToken })).messages.map(({ text }) => text)).toEqual(['back']);
   await network.crash(0);
   await network.restart(0, 'lost');
   expect((await (await clientOf(network, 0)).getNode({})).node?.incarnation).toBe('1-0-1');
@@ -71,14 +71,14 @@ test('a paused node answers questions, and refuses commands', async () => {
   await network.time.until(() => false, 1_000);
   await network.pause(0);
   expect((await client.getNode({})).node?.name).toBe('n0');
-  expect((await callError(client.sendMessage({ text: 'hello' }))).reason).toBe('WRONG_STATE');
+  expect((await callError(client.sendMessage({ text: 'hello' }))).reason).toBe('INVALID_STATE');
 });
 
 test('a search takes as much virtual time as its rounds, and hardly any real time', async () => {
   const network = await open();
   const responses = stepReader((await clientOf(network, 0)).searchFiles({ keywords: ['holiday'] }));
   const last = (await responses.rest()).at(-1);
-  expect(last?.event).toMatchObject({ $case: 'ended', value: { fullMatches: 0 } });
+  expect(last?.event).toMatchObject({ $case: 'ended', value: { fullMatchCount: 0 } });
   const { now } = network.time;
   expect(now).toBeGreaterThanOrEqual(1_000);
   await (await clientOf(network, 0)).getNode({});

@@ -97,7 +97,7 @@ class Storm {
     this.network.observe({
       onNodeChange: (_at, node, change) => {
         if (change === 'added') this.faults.addNode(this.network.names[node] as string);
-        if (change === 'reborn') this.memoryLost.add(this.network.names[node] as string);
+        if (change === 'restarted-without-state') this.memoryLost.add(this.network.names[node] as string);
       },
       onAccepted: (_at, node, origin, id, from) => from < 0 && this.recordIssued(node, origin, id),
     });

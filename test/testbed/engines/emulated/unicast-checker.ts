@@ -125,7 +125,7 @@ export class UnicastChecker implements NetworkObserver {
     for (const [keyword, { search, requests, maxRequests }] of this.searches) {
       if (requests > maxRequests)
         this.faults.push(`${keyword} made ${requests} requests; its budget allows ${maxRequests}`);
-      if ((search?.fullMatches ?? 0) > (this.sharers.get(keyword) as Set<number>).size)
+      if ((search?.fullMatchCount ?? 0) > (this.sharers.get(keyword) as Set<number>).size)
         this.faults.push(`${keyword} has too many full matches`);
     }
   }

@@ -44,7 +44,7 @@ describe('a local network', () => {
     const timeout = { seconds: 10n, nanos: 0 };
     await clientOf(network, 0).sendMessage({ text: 'hello' });
     for (const node of [1, 2, 3])
-      await clientOf(network, node).awaitRumors({ origins: [{ origin: 'n0', lastId: 1 }], timeout });
+      await clientOf(network, node).awaitRumors({ versionVector: [{ origin: 'n0', lastId: 1 }], timeout });
     expect(network.control(2)?.info.uiAddress).toBe(network.uiAddress(2));
   });
 

@@ -104,17 +104,17 @@ class Node:
         return (await self._call(self._rpc.GetNode, pb.GetNodeRequest())).node
 
     async def send(
-        self, text: str, *, destination: str = "", request_id: str = "", copies: int = 0, timeout: Seconds = 10.0
+        self, text: str, *, destination: str = "", request_id: str = "", min_replicas: int = 0, timeout: Seconds = 10.0
     ) -> pb.SendMessageResponse:
         """Publishes a text, or with a destination sends it to that node alone. With a ``request_id`` it may be repeated safely.
 
-        ``copies``: returns once so many nodes hold the text, this one and neighbors. After ``timeout`` the error TIMED_OUT has in
-        ``facts["copies"]`` how many do.
+        ``min_replicas``: returns once so many nodes hold the text, this one and neighbors. After ``timeout`` the error TIMED_OUT has in
+        ``metadata["replicaCount"]`` how many do.
         """
         request = pb.SendMessageRequest(text=text, destination=destination, request_id=request_id)
-        if 0 <= copies <= 1:
+        if 0 <= min_replicas <= 1:
             return await self._call(self._rpc.SendMessage, request)
-        request.copies = copies
+        request.min_replicas = min_replicas
         request.timeout.CopyFrom(to.duration(timeout))
         return await self._call(self._rpc.SendMessage, request, timeout=None)
 
@@ -139,20 +139,20 @@ class Node:
         kind: pb.MessageKind.ValueType = pb.MESSAGE_KIND_UNSPECIFIED,
         conversation: str = "",
         timeout: Seconds | None = None,
-        run_network: bool = True,
+        advance_time: bool = True,
     ) -> Watch:
         """Every message that the node accepts, exactly once and in the order of its log, across cuts and restarts of the node.
 
         The subscription stands when this returns: whatever is accepted from then on will come. ``timeout``: how long to wait for each message;
         then the error TIMED_OUT says so, and the watch can go on.
         An emulated network runs while somebody waits for the next message, and no further; the timeout is one of its time, 60 s if left out.
-        ``run_network=False``: it runs only during other calls, as for a thread that looks on; the timeout is then one of real time.
+        ``advance_time=False``: it runs only during other calls, as for a thread that looks on; the timeout is then one of real time.
         So it is for a node that is down, which only another command brings back.
-        ``start``: ``now``, ``beginning``, or the ``next`` of a message, or of what ``send`` or ``info`` returned: it goes on after that.
+        ``start``: ``now``, ``beginning``, or the ``resume_token`` of a message, or of what ``send`` or ``info`` returned: it goes on after that.
         """
         chosen = pb.MessageFilter(origin=origin, kind=kind, conversation=conversation)
         limit = self.patience if timeout is None else timeout
-        return await Watch.open(self._rpc, self._metadata, Resume(start, chosen), limit, run_network)
+        return await Watch.open(self._rpc, self._metadata, Resume(start, chosen), limit, advance_time)
 
     async def events(self, *kinds: pb.EventKind.ValueType, timeout: Seconds | None = None) -> Stream[pb.WatchEventsResponse]:
         """The node's trace as it happens, of these kinds or of all. It stands when this returns; it does not resume after a cut.
@@ -209,15 +209,15 @@ class Node:
 
     async def status(self) -> dict[str, int]:
         """The vector: for each origin the last id up to which everything is held."""
-        return to.last_ids((await self._call(self._rpc.GetStatus, pb.GetStatusRequest())).origins)
+        return to.last_ids((await self._call(self._rpc.GetVersionVector, pb.GetVersionVectorRequest())).version_vector)
 
     async def await_rumors(self, last_ids: Mapping[str, int], timeout: Seconds = 10.0) -> dict[str, int]:
         """Returns once the node holds at least this vector. The error TIMED_OUT says which origins and ids are missing.
 
         On an emulated network the timeout is virtual, and time passes while this waits.
         """
-        request = pb.AwaitRumorsRequest(origins=to.vector(last_ids), timeout=to.duration(timeout))
-        return to.last_ids((await self._call(self._rpc.AwaitRumors, request, timeout=None)).origins)
+        request = pb.AwaitRumorsRequest(version_vector=to.vector(last_ids), timeout=to.duration(timeout))
+        return to.last_ids((await self._call(self._rpc.AwaitRumors, request, timeout=None)).version_vector)
 
     async def await_message(self, sent: pb.SendMessageResponse, timeout: Seconds = 10.0) -> None:
         """Returns once the node holds the rumor that ``send`` returned, at this node or another one. As ``await_rumors`` otherwise."""

@@ -83,7 +83,7 @@ class Network:
         strategy: str | None = None,
         delay: Seconds | None = None,
         loss: float = 0.0,
-        keep_lines: int = 0,
+        max_output_lines: int = 0,
         external: ExternalProgramOrDirectory | None = None,
         interface: ProgramInterface | None = None,
         storage: bool = False,
@@ -107,7 +107,7 @@ class Network:
         are made where they are missing.
         """
         shape = (topology, nodes, file, files)
-        request = creation(*shape, engine, seed, settings, strategy, delay, loss, keep_lines, external, interface, storage)
+        request = creation(*shape, engine, seed, settings, strategy, delay, loss, max_output_lines, external, interface, storage)
         command = [*program(program_path), "network", "serve", "--port", "0", "--ready", *(["--allow-programs"] if external else [])]
         secured = [] if tls is None else ["--tls", os.path.abspath(tls)]
         attached = [] if attach is None else ["--attach", os.path.abspath(attach)]
@@ -274,7 +274,7 @@ class Network:
 
     def play(self, *entries: pb.TimelineEntry) -> None:
         """Plans commands for later; their times count from now."""
-        self._call(self._rpc.PlayTimeline, pb.PlayTimelineRequest(network=self.name, entries=entries))
+        self._call(self._rpc.RunTimeline, pb.RunTimelineRequest(network=self.name, entries=entries))
 
     def advance(self, time: Seconds) -> float:
         """Lets so much time pass: at once on an emulated network. Returns the network's time, in seconds."""
@@ -284,18 +284,18 @@ class Network:
     def await_converged(self, timeout: Seconds = 60.0) -> dict[str, int]:
         """Returns once every node that is up holds every rumor that any of them holds. The error TIMED_OUT says who lacks what, and why."""
         request = pb.AwaitConvergedRequest(network=self.name, timeout=to.duration(timeout))
-        return to.last_ids((self._call(self._rpc.AwaitConverged, request, timeout=None)).origins)
+        return to.last_ids((self._call(self._rpc.AwaitConverged, request, timeout=None)).version_vector)
 
-    def run_until(self, *, event: pb.NetworkEventFilter | None = None, times: int = 1, limit: Seconds = 60.0) -> bool:
-        """Lets time pass until something has happened so many times. Whether it did before the limit."""
-        condition = pb.EventCondition(filter=event, times=times)
-        request = pb.RunUntilRequest(network=self.name, event=condition, limit=to.duration(limit))
+    def run_until(self, *, event: pb.NetworkEventFilter | None = None, count: int = 1, timeout: Seconds = 60.0) -> bool:
+        """Lets time pass until something has happened so many times. Whether it did before the timeout."""
+        condition = pb.EventCondition(filter=event, count=count)
+        request = pb.RunUntilRequest(network=self.name, event=condition, timeout=to.duration(timeout))
         return (self._call(self._rpc.RunUntil, request, timeout=None)).condition_met
 
-    def run_until_held(self, last_ids: Mapping[str, int], names: Names = "*", limit: Seconds = 60.0) -> bool:
-        """Lets time pass until these nodes hold at least this vector. Whether they did before the limit."""
-        condition = pb.VectorCondition(nodes=to.nodes(names), origins=to.vector(last_ids))
-        request = pb.RunUntilRequest(network=self.name, vector=condition, limit=to.duration(limit))
+    def run_until_held(self, last_ids: Mapping[str, int], names: Names = "*", timeout: Seconds = 60.0) -> bool:
+        """Lets time pass until these nodes hold at least this vector. Whether they did before the timeout."""
+        condition = pb.DeliveredCondition(nodes=to.nodes(names), version_vector=to.vector(last_ids))
+        request = pb.RunUntilRequest(network=self.name, delivered=condition, timeout=to.duration(timeout))
         return (self._call(self._rpc.RunUntil, request, timeout=None)).condition_met
 
     def set_speed(self, speed: float) -> None:
@@ -309,13 +309,13 @@ class Network:
         origin: str = "",
         kind: MessageKind.ValueType = MESSAGE_KIND_UNSPECIFIED,
         timeout: Seconds | None = None,
-        run_network: bool = True,
+        advance_time: bool = True,
     ) -> Watch:
         """What every node accepts, in one stream, as ``Node.watch``: each message has its ``node``, and comes once from each.
 
-        ``start=message.next`` goes on after a message, at every node: so a program survives its own restart, and that of the server.
+        ``start=message.resume_token`` goes on after a message, at every node: so a program survives its own restart, and that of the server.
         """
-        return self["*"].watch(start, origin=origin, kind=kind, timeout=timeout, run_network=run_network)
+        return self["*"].watch(start, origin=origin, kind=kind, timeout=timeout, advance_time=advance_time)
 
     def events(
         self, event_filter: pb.NetworkEventFilter | None = None, *, timeout: Seconds | None = None
@@ -335,10 +335,10 @@ class Network:
         """The last lines that a node has printed, or would print as a process; 0: all that are kept.
 
         ``notable``: only those of rumors, messages, files and errors.
-        The error WRONG_STATE says that the network was started without ``keep_lines``; a process tells them without it.
+        The error INVALID_STATE says that the network was started without ``max_output_lines``; a process tells them without it.
         """
-        request = pb.ListLinesRequest(network=self.name, node=node, limit=limit, notable=notable)
-        return list((self._call(self._rpc.ListLines, request)).lines)
+        request = pb.ListOutputLinesRequest(network=self.name, node=node, limit=limit, notable=notable)
+        return list((self._call(self._rpc.ListOutputLines, request)).lines)
 
     def report(self) -> pb.GetReportResponse:
         return self._call(self._rpc.GetReport, pb.GetReportRequest(network=self.name))

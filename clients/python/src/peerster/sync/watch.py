@@ -30,12 +30,12 @@ class Watch(Iterator[pb.NodeMessage]):
     An emulated network runs while somebody waits for the next message, and no further.
     """
 
-    def __init__(self, stub: NodeStub, metadata: Metadata, resume: Resume, timeout: Seconds | None, run_network: bool) -> None:
+    def __init__(self, stub: NodeStub, metadata: Metadata, resume: Resume, timeout: Seconds | None, advance_time: bool) -> None:
         self._rpc = stub
         self._metadata = metadata
         self._resume = resume
         self._timeout = timeout
-        self._run_network = run_network
+        self._advance_time = advance_time
         self._virtual = False
         self._responses: Stream[pb.WatchRumorsResponse] | None = None
         self._stands = False
@@ -43,9 +43,9 @@ class Watch(Iterator[pb.NodeMessage]):
         self._fresh: list[pb.NodeMessage] = []
 
     @classmethod
-    def open(cls, stub: NodeStub, metadata: Metadata, resume: Resume, timeout: Seconds | None, run_network: bool) -> Watch:
+    def open(cls, stub: NodeStub, metadata: Metadata, resume: Resume, timeout: Seconds | None, advance_time: bool) -> Watch:
         """Subscribes. Raises PeersterError when that fails."""
-        watch = cls(stub, metadata, resume, timeout, run_network)
+        watch = cls(stub, metadata, resume, timeout, advance_time)
         try:
             watch._subscribe(Limit(CALL_SECONDS))
         except BaseException:
@@ -94,11 +94,11 @@ class Watch(Iterator[pb.NodeMessage]):
         """Lets the network run until the stream has a message to bring."""
         patience = PATIENCE if self._timeout is None else self._timeout
         start = self._resume.request
-        request = pb.ListMessagesRequest(page_token=start.next, page_size=1, filter=start.filter, wait=duration(patience))
+        request = pb.ListMessagesRequest(page_token=start.resume_token, page_size=1, filter=start.filter, wait_timeout=duration(patience))
         try:
             page = call(self._rpc.ListMessages, request, self._metadata, None)
         except PeersterError as error:
-            if error.reason == "POSITION_GONE":  # a restarted node has another log: the stream shows it
+            if error.reason == "RESUME_TOKEN_EXPIRED":  # a restarted node has another log: the stream shows it
                 return
             raise
         if not page.messages and not page.next_page_token:
@@ -122,12 +122,12 @@ class Watch(Iterator[pb.NodeMessage]):
         if self._closed:  # by another thread, which has not seen these
             responses.close()
         first = responses.read(limit)
-        self._virtual = first.subscribed.virtual_time and self._run_network
-        self._resume.begin(first.subscribed.restarted, self._vector())
+        self._virtual = first.subscribed.virtual_time and self._advance_time
+        self._resume.begin(first.subscribed.log_reset, self._vector())
         self._resume.read(first)
         self._stands = True
 
-    def _vector(self) -> list[pb.OriginStatus]:
+    def _vector(self) -> list[pb.VersionVectorEntry]:
         if not self._resume.needs_vector:
             return []
-        return list((call(self._rpc.GetStatus, pb.GetStatusRequest(), self._metadata)).origins)
+        return list((call(self._rpc.GetVersionVector, pb.GetVersionVectorRequest(), self._metadata)).version_vector)

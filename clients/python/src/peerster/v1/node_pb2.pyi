@@ -8,20 +8,20 @@ Errors are canonical gRPC codes, each with one google.rpc.ErrorInfo (domain "pee
 
 - INVALID_ARGUMENT: INVALID_TEXT, TEXT_TOO_LONG, INVALID_ADDRESS, INVALID_REQUEST, REQUEST_ID_REUSED, INVALID_FILE
 - NOT_FOUND: NO_ROUTE (metadata: destination), UNKNOWN_FILE, NO_SOURCE, UNKNOWN_SEARCH
-- OUT_OF_RANGE: POSITION_GONE (metadata: oldest)
+- OUT_OF_RANGE: RESUME_TOKEN_EXPIRED (metadata: oldestOffset)
 - RESOURCE_EXHAUSTED: TOO_MANY_PEERS, IDS_EXHAUSTED, TOO_MANY_FILES, TOO_MANY_SEARCHES
-- FAILED_PRECONDITION: UNREADABLE_FILE, WRONG_STATE, TOO_FEW_PEERS (metadata: peers), DISK_FAILED, PROGRAM_FAILED (the node is an external program)
+- FAILED_PRECONDITION: UNREADABLE_FILE, INVALID_STATE, TOO_FEW_PEERS (metadata: peerCount), DISK_FAILED, PROGRAM_FAILED (the node is an external program)
 - ABORTED: FILE_CHANGED, DOWNLOAD_CANCELED
 - DATA_LOSS: CORRUPT_FILE
-- DEADLINE_EXCEEDED: TIMED_OUT (metadata: missing, missingOrigins; of SendMessage: copies, id), SOURCES_SILENT
+- DEADLINE_EXCEEDED: TIMED_OUT (metadata: missing, missingOriginCount; of SendMessage: replicaCount, id), SOURCES_UNRESPONSIVE
 - UNIMPLEMENTED: UNSUPPORTED
 - UNAVAILABLE: CLOSED
-- UNAUTHENTICATED: UNAUTHENTICATED, and PERMISSION_DENIED: MISSING_SCOPE (metadata: needed, scope), where the node asks for certificates or tokens
-- UNKNOWN: SAVE_FAILED (the disk of the node's log fails, and the node stops; or it is full, and this is saved once there is room)
+- UNAUTHENTICATED: UNAUTHENTICATED, and PERMISSION_DENIED: MISSING_SCOPE (metadata: requiredScope, scope), where the node asks for certificates or tokens
+- UNKNOWN: WRITE_FAILED (the disk of the node's log fails, and the node stops; or it is full, and this is saved once there is room)
 - INTERNAL: INTERNAL, a fault of the node
 
-With all of these but INTERNAL, SAVE_FAILED and PROGRAM_FAILED the operation certainly did not happen. One exception: where SendMessage has waited in
-vain for copies, its text is published unless `copies` is 0. Where no answer came, give SendMessage a request_id and repeat it.
+With all of these but INTERNAL, WRITE_FAILED and PROGRAM_FAILED the operation certainly did not happen. One exception: where SendMessage has waited in
+vain for copies, its text is published unless `min_replicas` is 0. Where no answer came, give SendMessage a request_id and repeat it.
 
 The value UNSPECIFIED of an enumeration means that the field is unset, and nothing else. What is then so, the field says.
 """
@@ -268,11 +268,11 @@ class NodeMessage(google.protobuf.message.Message):
     TEXT_FIELD_NUMBER: builtins.int
     RECEIVED_FROM_FIELD_NUMBER: builtins.int
     ACCEPT_TIME_FIELD_NUMBER: builtins.int
-    NUMBER_FIELD_NUMBER: builtins.int
+    OFFSET_FIELD_NUMBER: builtins.int
     DESTINATION_FIELD_NUMBER: builtins.int
-    NEXT_FIELD_NUMBER: builtins.int
+    RESUME_TOKEN_FIELD_NUMBER: builtins.int
     NODE_FIELD_NUMBER: builtins.int
-    NUMBERING_FIELD_NUMBER: builtins.int
+    EPOCH_FIELD_NUMBER: builtins.int
     kind: global___MessageKind.ValueType
     """What it is."""
     origin: builtins.str
@@ -283,16 +283,16 @@ class NodeMessage(google.protobuf.message.Message):
     """The text; route rumors have none and are not in the log."""
     received_from: builtins.str
     """ip:port of the peer that delivered it first; empty if it was published here."""
-    number: builtins.int
+    offset: builtins.int
     """Its place in this node's log, from 1."""
     destination: builtins.str
     """For a private message: whom it is for."""
-    next: builtins.str
-    """For whoever goes on after this message: `next` of WatchRumors, and `page_token` of ListMessages."""
+    resume_token: builtins.str
+    """For whoever goes on after this message: `resume_token` of WatchRumors, and `page_token` of ListMessages."""
     node: builtins.str
     """Which node has accepted it, where the call is about all nodes of a network; else empty."""
-    numbering: builtins.int
-    """In networks of a server: another number where the origin gives out ids again, because no node has kept the earlier texts. Origin, numbering and id are
+    epoch: builtins.int
+    """In networks of a server: another number where the origin gives out ids again, because no node has kept the earlier texts. Origin, epoch and id are
     those of one text. Not set by a node that is called without a server.
     """
     @property
@@ -308,45 +308,45 @@ class NodeMessage(google.protobuf.message.Message):
         text: builtins.str = ...,
         received_from: builtins.str = ...,
         accept_time: google.protobuf.timestamp_pb2.Timestamp | None = ...,
-        number: builtins.int = ...,
+        offset: builtins.int = ...,
         destination: builtins.str = ...,
-        next: builtins.str = ...,
+        resume_token: builtins.str = ...,
         node: builtins.str = ...,
-        numbering: builtins.int | None = ...,
+        epoch: builtins.int | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["_numbering", b"_numbering", "accept_time", b"accept_time", "numbering", b"numbering"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["_numbering", b"_numbering", "accept_time", b"accept_time", "destination", b"destination", "id", b"id", "kind", b"kind", "next", b"next", "node", b"node", "number", b"number", "numbering", b"numbering", "origin", b"origin", "received_from", b"received_from", "text", b"text"]) -> None: ...
-    def WhichOneof(self, oneof_group: typing.Literal["_numbering", b"_numbering"]) -> typing.Literal["numbering"] | None: ...
+    def HasField(self, field_name: typing.Literal["_epoch", b"_epoch", "accept_time", b"accept_time", "epoch", b"epoch"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["_epoch", b"_epoch", "accept_time", b"accept_time", "destination", b"destination", "epoch", b"epoch", "id", b"id", "kind", b"kind", "node", b"node", "offset", b"offset", "origin", b"origin", "received_from", b"received_from", "resume_token", b"resume_token", "text", b"text"]) -> None: ...
+    def WhichOneof(self, oneof_group: typing.Literal["_epoch", b"_epoch"]) -> typing.Literal["epoch"] | None: ...
 
 global___NodeMessage = NodeMessage
 
 @typing.final
-class OriginStatus(google.protobuf.message.Message):
+class VersionVectorEntry(google.protobuf.message.Message):
     """One entry of a vector."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
     ORIGIN_FIELD_NUMBER: builtins.int
     LAST_ID_FIELD_NUMBER: builtins.int
-    NUMBERING_FIELD_NUMBER: builtins.int
+    EPOCH_FIELD_NUMBER: builtins.int
     origin: builtins.str
     """Name of the node that publishes."""
     last_id: builtins.int
     """All its rumors up to this id are held; 0: not the first one."""
-    numbering: builtins.int
-    """That of the last id, as in NodeMessage. Only GetStatus returns it."""
+    epoch: builtins.int
+    """That of the last id, as in NodeMessage. Only GetVersionVector returns it."""
     def __init__(
         self,
         *,
         origin: builtins.str = ...,
         last_id: builtins.int = ...,
-        numbering: builtins.int | None = ...,
+        epoch: builtins.int | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["_numbering", b"_numbering", "numbering", b"numbering"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["_numbering", b"_numbering", "last_id", b"last_id", "numbering", b"numbering", "origin", b"origin"]) -> None: ...
-    def WhichOneof(self, oneof_group: typing.Literal["_numbering", b"_numbering"]) -> typing.Literal["numbering"] | None: ...
+    def HasField(self, field_name: typing.Literal["_epoch", b"_epoch", "epoch", b"epoch"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["_epoch", b"_epoch", "epoch", b"epoch", "last_id", b"last_id", "origin", b"origin"]) -> None: ...
+    def WhichOneof(self, oneof_group: typing.Literal["_epoch", b"_epoch"]) -> typing.Literal["epoch"] | None: ...
 
-global___OriginStatus = OriginStatus
+global___VersionVectorEntry = VersionVectorEntry
 
 @typing.final
 class PacketCount(google.protobuf.message.Message):
@@ -412,11 +412,11 @@ class Counters(google.protobuf.message.Message):
 
     PACKETS_FIELD_NUMBER: builtins.int
     DROPS_FIELD_NUMBER: builtins.int
-    SEND_ERRORS_FIELD_NUMBER: builtins.int
-    RECEIVE_BUFFER_ERRORS_FIELD_NUMBER: builtins.int
-    send_errors: builtins.int
+    SEND_ERROR_COUNT_FIELD_NUMBER: builtins.int
+    RECEIVE_BUFFER_ERROR_COUNT_FIELD_NUMBER: builtins.int
+    send_error_count: builtins.int
     """Datagrams the socket could not send."""
-    receive_buffer_errors: builtins.int
+    receive_buffer_error_count: builtins.int
     """Datagrams lost in this machine's UDP receive buffers since the node started, over all its processes; absent where the system
     does not report them.
     """
@@ -433,12 +433,12 @@ class Counters(google.protobuf.message.Message):
         *,
         packets: collections.abc.Iterable[global___PacketCount] | None = ...,
         drops: collections.abc.Iterable[global___DropCount] | None = ...,
-        send_errors: builtins.int = ...,
-        receive_buffer_errors: builtins.int | None = ...,
+        send_error_count: builtins.int = ...,
+        receive_buffer_error_count: builtins.int | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["_receive_buffer_errors", b"_receive_buffer_errors", "receive_buffer_errors", b"receive_buffer_errors"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["_receive_buffer_errors", b"_receive_buffer_errors", "drops", b"drops", "packets", b"packets", "receive_buffer_errors", b"receive_buffer_errors", "send_errors", b"send_errors"]) -> None: ...
-    def WhichOneof(self, oneof_group: typing.Literal["_receive_buffer_errors", b"_receive_buffer_errors"]) -> typing.Literal["receive_buffer_errors"] | None: ...
+    def HasField(self, field_name: typing.Literal["_receive_buffer_error_count", b"_receive_buffer_error_count", "receive_buffer_error_count", b"receive_buffer_error_count"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["_receive_buffer_error_count", b"_receive_buffer_error_count", "drops", b"drops", "packets", b"packets", "receive_buffer_error_count", b"receive_buffer_error_count", "send_error_count", b"send_error_count"]) -> None: ...
+    def WhichOneof(self, oneof_group: typing.Literal["_receive_buffer_error_count", b"_receive_buffer_error_count"]) -> typing.Literal["receive_buffer_error_count"] | None: ...
 
 global___Counters = Counters
 
@@ -516,8 +516,8 @@ class Node(google.protobuf.message.Message):
     SETTINGS_FIELD_NUMBER: builtins.int
     START_TIME_FIELD_NUMBER: builtins.int
     COUNTERS_FIELD_NUMBER: builtins.int
-    NEXT_FIELD_NUMBER: builtins.int
-    OLDEST_NUMBER_FIELD_NUMBER: builtins.int
+    RESUME_TOKEN_FIELD_NUMBER: builtins.int
+    OLDEST_OFFSET_FIELD_NUMBER: builtins.int
     STORAGE_FIELD_NUMBER: builtins.int
     SIGNING_FIELD_NUMBER: builtins.int
     name: builtins.str
@@ -532,9 +532,9 @@ class Node(google.protobuf.message.Message):
     """Of the program."""
     strategy: builtins.str
     """How it spreads texts: `tree`, `mongering`, `simple`, or the path of a strategy of its user's own. Empty: by a function of the program that it is part of."""
-    next: builtins.str
+    resume_token: builtins.str
     """After the last message of its log: WatchRumors goes on from here."""
-    oldest_number: builtins.int
+    oldest_offset: builtins.int
     """Number of the oldest message that its log still has, or will have."""
     @property
     def settings(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___Setting]:
@@ -568,13 +568,13 @@ class Node(google.protobuf.message.Message):
         settings: collections.abc.Iterable[global___Setting] | None = ...,
         start_time: google.protobuf.timestamp_pb2.Timestamp | None = ...,
         counters: global___Counters | None = ...,
-        next: builtins.str = ...,
-        oldest_number: builtins.int = ...,
+        resume_token: builtins.str = ...,
+        oldest_offset: builtins.int = ...,
         storage: global___NodeStorage | None = ...,
         signing: global___Signing | None = ...,
     ) -> None: ...
     def HasField(self, field_name: typing.Literal["counters", b"counters", "signing", b"signing", "start_time", b"start_time", "storage", b"storage"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["counters", b"counters", "gossip_address", b"gossip_address", "incarnation", b"incarnation", "name", b"name", "next", b"next", "oldest_number", b"oldest_number", "settings", b"settings", "signing", b"signing", "start_time", b"start_time", "storage", b"storage", "strategy", b"strategy", "ui_address", b"ui_address", "version", b"version"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["counters", b"counters", "gossip_address", b"gossip_address", "incarnation", b"incarnation", "name", b"name", "oldest_offset", b"oldest_offset", "resume_token", b"resume_token", "settings", b"settings", "signing", b"signing", "start_time", b"start_time", "storage", b"storage", "strategy", b"strategy", "ui_address", b"ui_address", "version", b"version"]) -> None: ...
 
 global___Node = Node
 
@@ -584,9 +584,9 @@ class Signing(google.protobuf.message.Message):
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
-    KEY_FIELD_NUMBER: builtins.int
+    PUBLIC_KEY_FIELD_NUMBER: builtins.int
     FORKED_ORIGINS_FIELD_NUMBER: builtins.int
-    key: builtins.str
+    public_key: builtins.str
     """Its public key (Ed25519, 32 bytes) in hex. With a blank and the name behind it, it is a line of the list of keys of other nodes."""
     @property
     def forked_origins(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
@@ -595,10 +595,10 @@ class Signing(google.protobuf.message.Message):
     def __init__(
         self,
         *,
-        key: builtins.str = ...,
+        public_key: builtins.str = ...,
         forked_origins: collections.abc.Iterable[builtins.str] | None = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["forked_origins", b"forked_origins", "key", b"key"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["forked_origins", b"forked_origins", "public_key", b"public_key"]) -> None: ...
 
 global___Signing = Signing
 
@@ -609,18 +609,18 @@ class NodeStorage(google.protobuf.message.Message):
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
     DATA_DIRECTORY_FIELD_NUMBER: builtins.int
-    SYNC_FIELD_NUMBER: builtins.int
+    SYNC_MODE_FIELD_NUMBER: builtins.int
     data_directory: builtins.str
     """The node's data directory."""
-    sync: global___SyncMode.ValueType
+    sync_mode: global___SyncMode.ValueType
     """When SendMessage is answered, and when readers see a message."""
     def __init__(
         self,
         *,
         data_directory: builtins.str = ...,
-        sync: global___SyncMode.ValueType = ...,
+        sync_mode: global___SyncMode.ValueType = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["data_directory", b"data_directory", "sync", b"sync"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["data_directory", b"data_directory", "sync_mode", b"sync_mode"]) -> None: ...
 
 global___NodeStorage = NodeStorage
 
@@ -633,7 +633,7 @@ class SendMessageRequest(google.protobuf.message.Message):
     TEXT_FIELD_NUMBER: builtins.int
     DESTINATION_FIELD_NUMBER: builtins.int
     REQUEST_ID_FIELD_NUMBER: builtins.int
-    COPIES_FIELD_NUMBER: builtins.int
+    MIN_REPLICAS_FIELD_NUMBER: builtins.int
     TIMEOUT_FIELD_NUMBER: builtins.int
     text: builtins.str
     """1 to 8,192 bytes of UTF-8; line breaks and other control characters are taken as they are."""
@@ -643,7 +643,7 @@ class SendMessageRequest(google.protobuf.message.Message):
     """Optional, up to 128 characters. A repeat with the same id and text returns the first answer and publishes nothing; the last
     4,096 ids are remembered, after a restart too where the node has a log on disk.
     """
-    copies: builtins.int
+    min_replicas: builtins.int
     """How many nodes are to hold the text before the call returns: this one, and neighbors. 0 and 1: this one alone. Only for rumors."""
     @property
     def timeout(self) -> google.protobuf.duration_pb2.Duration:
@@ -655,11 +655,11 @@ class SendMessageRequest(google.protobuf.message.Message):
         text: builtins.str = ...,
         destination: builtins.str = ...,
         request_id: builtins.str = ...,
-        copies: builtins.int = ...,
+        min_replicas: builtins.int = ...,
         timeout: google.protobuf.duration_pb2.Duration | None = ...,
     ) -> None: ...
     def HasField(self, field_name: typing.Literal["timeout", b"timeout"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["copies", b"copies", "destination", b"destination", "request_id", b"request_id", "text", b"text", "timeout", b"timeout"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["destination", b"destination", "min_replicas", b"min_replicas", "request_id", b"request_id", "text", b"text", "timeout", b"timeout"]) -> None: ...
 
 global___SendMessageRequest = SendMessageRequest
 
@@ -671,21 +671,21 @@ class SendMessageResponse(google.protobuf.message.Message):
 
     ORIGIN_FIELD_NUMBER: builtins.int
     ID_FIELD_NUMBER: builtins.int
-    NEXT_FIELD_NUMBER: builtins.int
+    RESUME_TOKEN_FIELD_NUMBER: builtins.int
     origin: builtins.str
     """The node's name."""
     id: builtins.int
     """The id it was given; 0 in simple mode and for a private message."""
-    next: builtins.str
+    resume_token: builtins.str
     """Give it to WatchRumors to go on after this message."""
     def __init__(
         self,
         *,
         origin: builtins.str = ...,
         id: builtins.int = ...,
-        next: builtins.str = ...,
+        resume_token: builtins.str = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["id", b"id", "next", b"next", "origin", b"origin"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["id", b"id", "origin", b"origin", "resume_token", b"resume_token"]) -> None: ...
 
 global___SendMessageResponse = SendMessageResponse
 
@@ -725,11 +725,11 @@ class ListMessagesRequest(google.protobuf.message.Message):
     PAGE_TOKEN_FIELD_NUMBER: builtins.int
     FILTER_FIELD_NUMBER: builtins.int
     NEWEST_FIRST_FIELD_NUMBER: builtins.int
-    WAIT_FIELD_NUMBER: builtins.int
+    WAIT_TIMEOUT_FIELD_NUMBER: builtins.int
     page_size: builtins.int
     """Messages at the most: 1 to 1,000; 0 means 100. A page is also cut at about 1 MiB."""
     page_token: builtins.str
-    """`next_page_token` of the last response, or any `next`: the page goes on after that message. Empty for the first page."""
+    """`next_page_token` of the last response, or any `resume_token`: the page goes on after that message. Empty for the first page."""
     newest_first: builtins.bool
     """From the end of the log backward, e.g. to show the last messages and earlier ones on demand. The same for all pages."""
     @property
@@ -737,7 +737,7 @@ class ListMessagesRequest(google.protobuf.message.Message):
         """Which messages."""
 
     @property
-    def wait(self) -> google.protobuf.duration_pb2.Duration:
+    def wait_timeout(self) -> google.protobuf.duration_pb2.Duration:
         """Where nothing follows yet, returns once something does, or empty after this time. It is that of the network: an emulated one runs
         meanwhile, and no further. Unset: returns at once.
         """
@@ -749,10 +749,10 @@ class ListMessagesRequest(google.protobuf.message.Message):
         page_token: builtins.str = ...,
         filter: global___MessageFilter | None = ...,
         newest_first: builtins.bool = ...,
-        wait: google.protobuf.duration_pb2.Duration | None = ...,
+        wait_timeout: google.protobuf.duration_pb2.Duration | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["filter", b"filter", "wait", b"wait"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["filter", b"filter", "newest_first", b"newest_first", "page_size", b"page_size", "page_token", b"page_token", "wait", b"wait"]) -> None: ...
+    def HasField(self, field_name: typing.Literal["filter", b"filter", "wait_timeout", b"wait_timeout"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["filter", b"filter", "newest_first", b"newest_first", "page_size", b"page_size", "page_token", b"page_token", "wait_timeout", b"wait_timeout"]) -> None: ...
 
 global___ListMessagesRequest = ListMessagesRequest
 
@@ -764,10 +764,10 @@ class ListMessagesResponse(google.protobuf.message.Message):
 
     MESSAGES_FIELD_NUMBER: builtins.int
     NEXT_PAGE_TOKEN_FIELD_NUMBER: builtins.int
-    NEXT_FIELD_NUMBER: builtins.int
+    RESUME_TOKEN_FIELD_NUMBER: builtins.int
     next_page_token: builtins.str
     """For the next page; empty after the last."""
-    next: builtins.str
+    resume_token: builtins.str
     """Give it to WatchRumors to go on after what has been read; with `newest_first` after the first message of this page."""
     @property
     def messages(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___NodeMessage]:
@@ -778,9 +778,9 @@ class ListMessagesResponse(google.protobuf.message.Message):
         *,
         messages: collections.abc.Iterable[global___NodeMessage] | None = ...,
         next_page_token: builtins.str = ...,
-        next: builtins.str = ...,
+        resume_token: builtins.str = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["messages", b"messages", "next", b"next", "next_page_token", b"next_page_token"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["messages", b"messages", "next_page_token", b"next_page_token", "resume_token", b"resume_token"]) -> None: ...
 
 global___ListMessagesResponse = ListMessagesResponse
 
@@ -790,16 +790,16 @@ class WatchRumorsRequest(google.protobuf.message.Message):
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
-    NEXT_FIELD_NUMBER: builtins.int
-    BEGINNING_FIELD_NUMBER: builtins.int
+    RESUME_TOKEN_FIELD_NUMBER: builtins.int
+    FROM_BEGINNING_FIELD_NUMBER: builtins.int
     FILTER_FIELD_NUMBER: builtins.int
     PROGRESS_INTERVAL_FIELD_NUMBER: builtins.int
-    RUN_NETWORK_FIELD_NUMBER: builtins.int
-    next: builtins.str
-    """Begins after this message: `next` of any earlier response. Empty: with the first message accepted after the subscription."""
-    beginning: builtins.bool
-    """Without `next`: begins with the oldest message kept."""
-    run_network: builtins.bool
+    ADVANCE_TIME_FIELD_NUMBER: builtins.int
+    resume_token: builtins.str
+    """Begins after this message: `resume_token` of any earlier response. Empty: with the first message accepted after the subscription."""
+    from_beginning: builtins.bool
+    """Without `resume_token`: begins with the oldest message kept."""
+    advance_time: builtins.bool
     """Lets the time of an emulated network pass while this watch has nothing to return, a minute at the most after its last message. Without it such a
     network stands still between calls.
     """
@@ -814,14 +814,14 @@ class WatchRumorsRequest(google.protobuf.message.Message):
     def __init__(
         self,
         *,
-        next: builtins.str = ...,
-        beginning: builtins.bool = ...,
+        resume_token: builtins.str = ...,
+        from_beginning: builtins.bool = ...,
         filter: global___MessageFilter | None = ...,
         progress_interval: google.protobuf.duration_pb2.Duration | None = ...,
-        run_network: builtins.bool = ...,
+        advance_time: builtins.bool = ...,
     ) -> None: ...
     def HasField(self, field_name: typing.Literal["filter", b"filter", "progress_interval", b"progress_interval"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["beginning", b"beginning", "filter", b"filter", "next", b"next", "progress_interval", b"progress_interval", "run_network", b"run_network"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["advance_time", b"advance_time", "filter", b"filter", "from_beginning", b"from_beginning", "progress_interval", b"progress_interval", "resume_token", b"resume_token"]) -> None: ...
 
 global___WatchRumorsRequest = WatchRumorsRequest
 
@@ -832,34 +832,34 @@ class WatchRumorsResponse(google.protobuf.message.Message):
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
     SUBSCRIBED_FIELD_NUMBER: builtins.int
-    MESSAGES_FIELD_NUMBER: builtins.int
+    BATCH_FIELD_NUMBER: builtins.int
     PROGRESS_FIELD_NUMBER: builtins.int
-    NEXT_FIELD_NUMBER: builtins.int
-    next: builtins.str
+    RESUME_TOKEN_FIELD_NUMBER: builtins.int
+    resume_token: builtins.str
     """Give it back to go on after this response."""
     @property
     def subscribed(self) -> global___Subscribed:
         """The subscription stands: whatever is accepted from now on will come."""
 
     @property
-    def messages(self) -> global___NodeMessages:
+    def batch(self) -> global___MessageBatch:
         """Messages in log order: one when live, several when catching up."""
 
     @property
     def progress(self) -> global___WatchProgress:
-        """Nothing new for this subscription up to `next`."""
+        """Nothing new for this subscription up to `resume_token`."""
 
     def __init__(
         self,
         *,
         subscribed: global___Subscribed | None = ...,
-        messages: global___NodeMessages | None = ...,
+        batch: global___MessageBatch | None = ...,
         progress: global___WatchProgress | None = ...,
-        next: builtins.str = ...,
+        resume_token: builtins.str = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["event", b"event", "messages", b"messages", "progress", b"progress", "subscribed", b"subscribed"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["event", b"event", "messages", b"messages", "next", b"next", "progress", b"progress", "subscribed", b"subscribed"]) -> None: ...
-    def WhichOneof(self, oneof_group: typing.Literal["event", b"event"]) -> typing.Literal["subscribed", "messages", "progress"] | None: ...
+    def HasField(self, field_name: typing.Literal["batch", b"batch", "event", b"event", "progress", b"progress", "subscribed", b"subscribed"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["batch", b"batch", "event", b"event", "progress", b"progress", "resume_token", b"resume_token", "subscribed", b"subscribed"]) -> None: ...
+    def WhichOneof(self, oneof_group: typing.Literal["event", b"event"]) -> typing.Literal["subscribed", "batch", "progress"] | None: ...
 
 global___WatchRumorsResponse = WatchRumorsResponse
 
@@ -869,26 +869,26 @@ class Subscribed(google.protobuf.message.Message):
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
-    RESTARTED_FIELD_NUMBER: builtins.int
+    LOG_RESET_FIELD_NUMBER: builtins.int
     VIRTUAL_TIME_FIELD_NUMBER: builtins.int
-    restarted: builtins.bool
-    """The log is another one than that of `next`, as after a restart without it or from a backup: it is read from its beginning."""
+    log_reset: builtins.bool
+    """The log is another one than that of `resume_token`, as after a restart without it or from a backup: it is read from its beginning."""
     virtual_time: builtins.bool
-    """The node is emulated, and its time passes only during calls that wait for something, as ListMessages with `wait`, AwaitRumors, or
-    WatchRumors with `run_network`.
+    """The node is emulated, and its time passes only during calls that wait for something, as ListMessages with `wait_timeout`, AwaitRumors, or
+    WatchRumors with `advance_time`.
     """
     def __init__(
         self,
         *,
-        restarted: builtins.bool = ...,
+        log_reset: builtins.bool = ...,
         virtual_time: builtins.bool = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["restarted", b"restarted", "virtual_time", b"virtual_time"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["log_reset", b"log_reset", "virtual_time", b"virtual_time"]) -> None: ...
 
 global___Subscribed = Subscribed
 
 @typing.final
-class NodeMessages(google.protobuf.message.Message):
+class MessageBatch(google.protobuf.message.Message):
     """Some messages."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
@@ -905,7 +905,7 @@ class NodeMessages(google.protobuf.message.Message):
     ) -> None: ...
     def ClearField(self, field_name: typing.Literal["messages", b"messages"]) -> None: ...
 
-global___NodeMessages = NodeMessages
+global___MessageBatch = MessageBatch
 
 @typing.final
 class WatchProgress(google.protobuf.message.Message):
@@ -1190,18 +1190,18 @@ class SearchEnded(google.protobuf.message.Message):
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
     REASON_FIELD_NUMBER: builtins.int
-    FULL_MATCHES_FIELD_NUMBER: builtins.int
+    FULL_MATCH_COUNT_FIELD_NUMBER: builtins.int
     reason: global___SearchEndReason.ValueType
     """Why it ended."""
-    full_matches: builtins.int
+    full_match_count: builtins.int
     """Pairs of a file and a node that has all of it; a file that is complete only over several nodes counts as one."""
     def __init__(
         self,
         *,
         reason: global___SearchEndReason.ValueType = ...,
-        full_matches: builtins.int = ...,
+        full_match_count: builtins.int = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["full_matches", b"full_matches", "reason", b"reason"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["full_match_count", b"full_match_count", "reason", b"reason"]) -> None: ...
 
 global___SearchEnded = SearchEnded
 
@@ -1313,21 +1313,21 @@ class Route(google.protobuf.message.Message):
 
     DESTINATION_FIELD_NUMBER: builtins.int
     NEXT_HOP_FIELD_NUMBER: builtins.int
-    ID_FIELD_NUMBER: builtins.int
+    RUMOR_ID_FIELD_NUMBER: builtins.int
     destination: builtins.str
     """Its name."""
     next_hop: builtins.str
     """host:port of the neighbor that delivered its newest rumor or, while there is none, other packets of it."""
-    id: builtins.int
+    rumor_id: builtins.int
     """Of that rumor; 0 while there is none."""
     def __init__(
         self,
         *,
         destination: builtins.str = ...,
         next_hop: builtins.str = ...,
-        id: builtins.int = ...,
+        rumor_id: builtins.int = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["destination", b"destination", "id", b"id", "next_hop", b"next_hop"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["destination", b"destination", "next_hop", b"next_hop", "rumor_id", b"rumor_id"]) -> None: ...
 
 global___Route = Route
 
@@ -1390,7 +1390,7 @@ class NodeFile(google.protobuf.message.Message):
     METAHASH_FIELD_NUMBER: builtins.int
     SIZE_BYTES_FIELD_NUMBER: builtins.int
     CHUNK_COUNT_FIELD_NUMBER: builtins.int
-    CHUNKS_HELD_FIELD_NUMBER: builtins.int
+    STORED_CHUNK_COUNT_FIELD_NUMBER: builtins.int
     name: builtins.str
     """A base name."""
     metahash: builtins.str
@@ -1399,7 +1399,7 @@ class NodeFile(google.protobuf.message.Message):
     """0 while it is not known."""
     chunk_count: builtins.int
     """Of 8,192 bytes each, but for the last one."""
-    chunks_held: builtins.int
+    stored_chunk_count: builtins.int
     """Chunks that the node holds and serves."""
     def __init__(
         self,
@@ -1408,9 +1408,9 @@ class NodeFile(google.protobuf.message.Message):
         metahash: builtins.str = ...,
         size_bytes: builtins.int = ...,
         chunk_count: builtins.int = ...,
-        chunks_held: builtins.int = ...,
+        stored_chunk_count: builtins.int = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["chunk_count", b"chunk_count", "chunks_held", b"chunks_held", "metahash", b"metahash", "name", b"name", "size_bytes", b"size_bytes"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["chunk_count", b"chunk_count", "metahash", b"metahash", "name", b"name", "size_bytes", b"size_bytes", "stored_chunk_count", b"stored_chunk_count"]) -> None: ...
 
 global___NodeFile = NodeFile
 
@@ -1546,16 +1546,16 @@ class DownloadProgress(google.protobuf.message.Message):
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
-    CHUNKS_HELD_FIELD_NUMBER: builtins.int
+    STORED_CHUNK_COUNT_FIELD_NUMBER: builtins.int
     CHUNK_COUNT_FIELD_NUMBER: builtins.int
-    BYTES_HELD_FIELD_NUMBER: builtins.int
+    RECEIVED_BYTES_FIELD_NUMBER: builtins.int
     BYTES_PER_SECOND_FIELD_NUMBER: builtins.int
     SOURCES_FIELD_NUMBER: builtins.int
-    chunks_held: builtins.int
+    stored_chunk_count: builtins.int
     """Chunks received."""
     chunk_count: builtins.int
     """Chunks of the file; 0 until the metafile has arrived."""
-    bytes_held: builtins.int
+    received_bytes: builtins.int
     """Bytes received."""
     bytes_per_second: builtins.float
     """Since the last response."""
@@ -1566,13 +1566,13 @@ class DownloadProgress(google.protobuf.message.Message):
     def __init__(
         self,
         *,
-        chunks_held: builtins.int = ...,
+        stored_chunk_count: builtins.int = ...,
         chunk_count: builtins.int = ...,
-        bytes_held: builtins.int = ...,
+        received_bytes: builtins.int = ...,
         bytes_per_second: builtins.float = ...,
         sources: collections.abc.Iterable[global___DownloadSource] | None = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["bytes_held", b"bytes_held", "bytes_per_second", b"bytes_per_second", "chunk_count", b"chunk_count", "chunks_held", b"chunks_held", "sources", b"sources"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["bytes_per_second", b"bytes_per_second", "chunk_count", b"chunk_count", "received_bytes", b"received_bytes", "sources", b"sources", "stored_chunk_count", b"stored_chunk_count"]) -> None: ...
 
 global___DownloadProgress = DownloadProgress
 
@@ -1583,22 +1583,22 @@ class DownloadSource(google.protobuf.message.Message):
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
     NAME_FIELD_NUMBER: builtins.int
-    BLOCKS_FIELD_NUMBER: builtins.int
-    SILENT_FIELD_NUMBER: builtins.int
+    BLOCK_COUNT_FIELD_NUMBER: builtins.int
+    UNRESPONSIVE_FIELD_NUMBER: builtins.int
     name: builtins.str
     """Its name."""
-    blocks: builtins.int
+    block_count: builtins.int
     """Blocks that came from it: chunks, metafiles."""
-    silent: builtins.bool
+    unresponsive: builtins.bool
     """It has not answered for a while."""
     def __init__(
         self,
         *,
         name: builtins.str = ...,
-        blocks: builtins.int = ...,
-        silent: builtins.bool = ...,
+        block_count: builtins.int = ...,
+        unresponsive: builtins.bool = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["blocks", b"blocks", "name", b"name", "silent", b"silent"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["block_count", b"block_count", "name", b"name", "unresponsive", b"unresponsive"]) -> None: ...
 
 global___DownloadSource = DownloadSource
 
@@ -1669,7 +1669,7 @@ class CancelDownloadResponse(google.protobuf.message.Message):
 global___CancelDownloadResponse = CancelDownloadResponse
 
 @typing.final
-class GetStatusRequest(google.protobuf.message.Message):
+class GetVersionVectorRequest(google.protobuf.message.Message):
     """Asks for the vector."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
@@ -1678,27 +1678,27 @@ class GetStatusRequest(google.protobuf.message.Message):
         self,
     ) -> None: ...
 
-global___GetStatusRequest = GetStatusRequest
+global___GetVersionVectorRequest = GetVersionVectorRequest
 
 @typing.final
-class GetStatusResponse(google.protobuf.message.Message):
+class GetVersionVectorResponse(google.protobuf.message.Message):
     """The vector."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
-    ORIGINS_FIELD_NUMBER: builtins.int
+    VERSION_VECTOR_FIELD_NUMBER: builtins.int
     @property
-    def origins(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___OriginStatus]:
+    def version_vector(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___VersionVectorEntry]:
         """In order of first appearance."""
 
     def __init__(
         self,
         *,
-        origins: collections.abc.Iterable[global___OriginStatus] | None = ...,
+        version_vector: collections.abc.Iterable[global___VersionVectorEntry] | None = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["origins", b"origins"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["version_vector", b"version_vector"]) -> None: ...
 
-global___GetStatusResponse = GetStatusResponse
+global___GetVersionVectorResponse = GetVersionVectorResponse
 
 @typing.final
 class AwaitRumorsRequest(google.protobuf.message.Message):
@@ -1706,10 +1706,10 @@ class AwaitRumorsRequest(google.protobuf.message.Message):
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
-    ORIGINS_FIELD_NUMBER: builtins.int
+    VERSION_VECTOR_FIELD_NUMBER: builtins.int
     TIMEOUT_FIELD_NUMBER: builtins.int
     @property
-    def origins(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___OriginStatus]:
+    def version_vector(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___VersionVectorEntry]:
         """The node must hold at least these: of a message that SendMessage returned, its origin and its id."""
 
     @property
@@ -1719,11 +1719,11 @@ class AwaitRumorsRequest(google.protobuf.message.Message):
     def __init__(
         self,
         *,
-        origins: collections.abc.Iterable[global___OriginStatus] | None = ...,
+        version_vector: collections.abc.Iterable[global___VersionVectorEntry] | None = ...,
         timeout: google.protobuf.duration_pb2.Duration | None = ...,
     ) -> None: ...
     def HasField(self, field_name: typing.Literal["timeout", b"timeout"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["origins", b"origins", "timeout", b"timeout"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["timeout", b"timeout", "version_vector", b"version_vector"]) -> None: ...
 
 global___AwaitRumorsRequest = AwaitRumorsRequest
 
@@ -1733,17 +1733,17 @@ class AwaitRumorsResponse(google.protobuf.message.Message):
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
-    ORIGINS_FIELD_NUMBER: builtins.int
+    VERSION_VECTOR_FIELD_NUMBER: builtins.int
     @property
-    def origins(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___OriginStatus]:
+    def version_vector(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___VersionVectorEntry]:
         """What the node holds of the origins asked for."""
 
     def __init__(
         self,
         *,
-        origins: collections.abc.Iterable[global___OriginStatus] | None = ...,
+        version_vector: collections.abc.Iterable[global___VersionVectorEntry] | None = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["origins", b"origins"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["version_vector", b"version_vector"]) -> None: ...
 
 global___AwaitRumorsResponse = AwaitRumorsResponse
 
@@ -1775,8 +1775,8 @@ class WatchEventsResponse(google.protobuf.message.Message):
 
     SUBSCRIBED_FIELD_NUMBER: builtins.int
     EVENT_FIELD_NUMBER: builtins.int
-    MISSED_FIELD_NUMBER: builtins.int
-    missed: builtins.int
+    MISSED_EVENT_COUNT_FIELD_NUMBER: builtins.int
+    missed_event_count: builtins.int
     """So many events were left out here because the watcher was slow."""
     @property
     def subscribed(self) -> global___Subscribed:
@@ -1791,11 +1791,11 @@ class WatchEventsResponse(google.protobuf.message.Message):
         *,
         subscribed: global___Subscribed | None = ...,
         event: global___TraceEvent | None = ...,
-        missed: builtins.int = ...,
+        missed_event_count: builtins.int = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["event", b"event", "item", b"item", "missed", b"missed", "subscribed", b"subscribed"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["event", b"event", "item", b"item", "missed", b"missed", "subscribed", b"subscribed"]) -> None: ...
-    def WhichOneof(self, oneof_group: typing.Literal["item", b"item"]) -> typing.Literal["subscribed", "event", "missed"] | None: ...
+    def HasField(self, field_name: typing.Literal["event", b"event", "missed_event_count", b"missed_event_count", "payload", b"payload", "subscribed", b"subscribed"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["event", b"event", "missed_event_count", b"missed_event_count", "payload", b"payload", "subscribed", b"subscribed"]) -> None: ...
+    def WhichOneof(self, oneof_group: typing.Literal["payload", b"payload"]) -> typing.Literal["subscribed", "event", "missed_event_count"] | None: ...
 
 global___WatchEventsResponse = WatchEventsResponse
 
@@ -1813,9 +1813,9 @@ class TraceEvent(google.protobuf.message.Message):
     TEXT_FIELD_NUMBER: builtins.int
     ACCEPTED_FIELD_NUMBER: builtins.int
     HEADS_FIELD_NUMBER: builtins.int
-    STATUS_FIELD_NUMBER: builtins.int
+    VERSION_VECTOR_FIELD_NUMBER: builtins.int
     REASON_FIELD_NUMBER: builtins.int
-    BYTES_FIELD_NUMBER: builtins.int
+    SIZE_BYTES_FIELD_NUMBER: builtins.int
     DESTINATION_FIELD_NUMBER: builtins.int
     HOP_LIMIT_FIELD_NUMBER: builtins.int
     FILE_NAME_FIELD_NUMBER: builtins.int
@@ -1840,7 +1840,7 @@ class TraceEvent(google.protobuf.message.Message):
     """EVENT_KIND_COIN: mongering goes on."""
     reason: builtins.str
     """EVENT_KIND_DROPPED: why."""
-    bytes: builtins.int
+    size_bytes: builtins.int
     """EVENT_KIND_DROPPED: of the datagram."""
     destination: builtins.str
     """EVENT_KIND_CLIENT: whom the text is for; empty for everybody."""
@@ -1861,7 +1861,7 @@ class TraceEvent(google.protobuf.message.Message):
         """When."""
 
     @property
-    def status(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___OriginStatus]:
+    def version_vector(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___VersionVectorEntry]:
         """EVENT_KIND_STATUS: the vector that came."""
 
     @property
@@ -1879,9 +1879,9 @@ class TraceEvent(google.protobuf.message.Message):
         text: builtins.str = ...,
         accepted: builtins.bool = ...,
         heads: builtins.bool = ...,
-        status: collections.abc.Iterable[global___OriginStatus] | None = ...,
+        version_vector: collections.abc.Iterable[global___VersionVectorEntry] | None = ...,
         reason: builtins.str = ...,
-        bytes: builtins.int = ...,
+        size_bytes: builtins.int = ...,
         destination: builtins.str = ...,
         hop_limit: builtins.int = ...,
         file_name: builtins.str = ...,
@@ -1892,7 +1892,7 @@ class TraceEvent(google.protobuf.message.Message):
         search_end_reason: global___SearchEndReason.ValueType = ...,
     ) -> None: ...
     def HasField(self, field_name: typing.Literal["found", b"found", "time", b"time"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["accepted", b"accepted", "bytes", b"bytes", "chunk", b"chunk", "destination", b"destination", "file_name", b"file_name", "found", b"found", "heads", b"heads", "hop_limit", b"hop_limit", "id", b"id", "kind", b"kind", "metahash", b"metahash", "origin", b"origin", "peer", b"peer", "reason", b"reason", "search_end_reason", b"search_end_reason", "search_id", b"search_id", "status", b"status", "text", b"text", "time", b"time"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["accepted", b"accepted", "chunk", b"chunk", "destination", b"destination", "file_name", b"file_name", "found", b"found", "heads", b"heads", "hop_limit", b"hop_limit", "id", b"id", "kind", b"kind", "metahash", b"metahash", "origin", b"origin", "peer", b"peer", "reason", b"reason", "search_end_reason", b"search_end_reason", "search_id", b"search_id", "size_bytes", b"size_bytes", "text", b"text", "time", b"time", "version_vector", b"version_vector"]) -> None: ...
 
 global___TraceEvent = TraceEvent
 

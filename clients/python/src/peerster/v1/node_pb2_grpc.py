@@ -115,10 +115,10 @@ class NodeServiceStub(object):
                 request_serializer=peerster_dot_v1_dot_node__pb2.CancelDownloadRequest.SerializeToString,
                 response_deserializer=peerster_dot_v1_dot_node__pb2.CancelDownloadResponse.FromString,
                 _registered_method=True)
-        self.GetStatus = channel.unary_unary(
-                '/peerster.v1.NodeService/GetStatus',
-                request_serializer=peerster_dot_v1_dot_node__pb2.GetStatusRequest.SerializeToString,
-                response_deserializer=peerster_dot_v1_dot_node__pb2.GetStatusResponse.FromString,
+        self.GetVersionVector = channel.unary_unary(
+                '/peerster.v1.NodeService/GetVersionVector',
+                request_serializer=peerster_dot_v1_dot_node__pb2.GetVersionVectorRequest.SerializeToString,
+                response_deserializer=peerster_dot_v1_dot_node__pb2.GetVersionVectorResponse.FromString,
                 _registered_method=True)
         self.AwaitRumors = channel.unary_unary(
                 '/peerster.v1.NodeService/AwaitRumors',
@@ -153,7 +153,7 @@ class NodeServiceServicer(object):
         it, and saved it where it has a log on disk (Node.storage): synced, or with SYNC_MODE_INTERVAL only written, so that a
         crash of the machine may take the texts of the last 100 ms. INVALID_ARGUMENT: empty or too long (bytes over 8,192). NOT_FOUND: no route to the destination, nothing was sent; between
         nodes of one network it waits for a route until the call's deadline. A private message that was sent may still be lost on its way: nothing acknowledges it.
-        With `copies` it returns once so many nodes hold the text. FAILED_PRECONDITION: there are not so many. DEADLINE_EXCEEDED: there was no time for it; the
+        With `min_replicas` it returns once so many nodes hold the text. FAILED_PRECONDITION: there are not so many. DEADLINE_EXCEEDED: there was no time for it; the
         error says how many hold the text, and a repeat with the same request_id goes on waiting.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
@@ -192,7 +192,7 @@ class NodeServiceServicer(object):
 
     def ListPeers(self, request, context):
         """A page of the peers, configured ones first. INVALID_ARGUMENT here and in other lists: the page token is of another list or filter
-        (ListMessages takes any `next`).
+        (ListMessages takes any `resume_token`).
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -270,7 +270,7 @@ class NodeServiceServicer(object):
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
-    def GetStatus(self, request, context):
+    def GetVersionVector(self, request, context):
         """The vector: for each origin the last id up to which all its rumors are held.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
@@ -382,10 +382,10 @@ def add_NodeServiceServicer_to_server(servicer, server):
                     request_deserializer=peerster_dot_v1_dot_node__pb2.CancelDownloadRequest.FromString,
                     response_serializer=peerster_dot_v1_dot_node__pb2.CancelDownloadResponse.SerializeToString,
             ),
-            'GetStatus': grpc.unary_unary_rpc_method_handler(
-                    servicer.GetStatus,
-                    request_deserializer=peerster_dot_v1_dot_node__pb2.GetStatusRequest.FromString,
-                    response_serializer=peerster_dot_v1_dot_node__pb2.GetStatusResponse.SerializeToString,
+            'GetVersionVector': grpc.unary_unary_rpc_method_handler(
+                    servicer.GetVersionVector,
+                    request_deserializer=peerster_dot_v1_dot_node__pb2.GetVersionVectorRequest.FromString,
+                    response_serializer=peerster_dot_v1_dot_node__pb2.GetVersionVectorResponse.SerializeToString,
             ),
             'AwaitRumors': grpc.unary_unary_rpc_method_handler(
                     servicer.AwaitRumors,
@@ -847,7 +847,7 @@ class NodeService(object):
             _registered_method=True)
 
     @staticmethod
-    def GetStatus(request,
+    def GetVersionVector(request,
             target,
             options=(),
             channel_credentials=None,
@@ -860,9 +860,9 @@ class NodeService(object):
         return grpc.experimental.unary_unary(
             request,
             target,
-            '/peerster.v1.NodeService/GetStatus',
-            peerster_dot_v1_dot_node__pb2.GetStatusRequest.SerializeToString,
-            peerster_dot_v1_dot_node__pb2.GetStatusResponse.FromString,
+            '/peerster.v1.NodeService/GetVersionVector',
+            peerster_dot_v1_dot_node__pb2.GetVersionVectorRequest.SerializeToString,
+            peerster_dot_v1_dot_node__pb2.GetVersionVectorResponse.FromString,
             options,
             channel_credentials,
             insecure,

@@ -8,20 +8,20 @@ Errors are canonical gRPC codes, each with one google.rpc.ErrorInfo (domain "pee
 
 - INVALID_ARGUMENT: INVALID_TEXT, TEXT_TOO_LONG, INVALID_ADDRESS, INVALID_REQUEST, REQUEST_ID_REUSED, INVALID_FILE
 - NOT_FOUND: NO_ROUTE (metadata: destination), UNKNOWN_FILE, NO_SOURCE, UNKNOWN_SEARCH
-- OUT_OF_RANGE: POSITION_GONE (metadata: oldest)
+- OUT_OF_RANGE: RESUME_TOKEN_EXPIRED (metadata: oldestOffset)
 - RESOURCE_EXHAUSTED: TOO_MANY_PEERS, IDS_EXHAUSTED, TOO_MANY_FILES, TOO_MANY_SEARCHES
-- FAILED_PRECONDITION: UNREADABLE_FILE, WRONG_STATE, TOO_FEW_PEERS (metadata: peers), DISK_FAILED, PROGRAM_FAILED (the node is an external program)
+- FAILED_PRECONDITION: UNREADABLE_FILE, INVALID_STATE, TOO_FEW_PEERS (metadata: peerCount), DISK_FAILED, PROGRAM_FAILED (the node is an external program)
 - ABORTED: FILE_CHANGED, DOWNLOAD_CANCELED
 - DATA_LOSS: CORRUPT_FILE
-- DEADLINE_EXCEEDED: TIMED_OUT (metadata: missing, missingOrigins; of SendMessage: copies, id), SOURCES_SILENT
+- DEADLINE_EXCEEDED: TIMED_OUT (metadata: missing, missingOriginCount; of SendMessage: replicaCount, id), SOURCES_UNRESPONSIVE
 - UNIMPLEMENTED: UNSUPPORTED
 - UNAVAILABLE: CLOSED
-- UNAUTHENTICATED: UNAUTHENTICATED, and PERMISSION_DENIED: MISSING_SCOPE (metadata: needed, scope), where the node asks for certificates or tokens
-- UNKNOWN: SAVE_FAILED (the disk of the node's log fails, and the node stops; or it is full, and this is saved once there is room)
+- UNAUTHENTICATED: UNAUTHENTICATED, and PERMISSION_DENIED: MISSING_SCOPE (metadata: requiredScope, scope), where the node asks for certificates or tokens
+- UNKNOWN: WRITE_FAILED (the disk of the node's log fails, and the node stops; or it is full, and this is saved once there is room)
 - INTERNAL: INTERNAL, a fault of the node
 
-With all of these but INTERNAL, SAVE_FAILED and PROGRAM_FAILED the operation certainly did not happen. One exception: where SendMessage has waited in
-vain for copies, its text is published unless `copies` is 0. Where no answer came, give SendMessage a request_id and repeat it.
+With all of these but INTERNAL, WRITE_FAILED and PROGRAM_FAILED the operation certainly did not happen. One exception: where SendMessage has waited in
+vain for copies, its text is published unless `min_replicas` is 0. Where no answer came, give SendMessage a request_id and repeat it.
 
 The value UNSPECIFIED of an enumeration means that the field is unset, and nothing else. What is then so, the field says.
 """
@@ -58,7 +58,7 @@ class NodeServiceStub:
     it, and saved it where it has a log on disk (Node.storage): synced, or with SYNC_MODE_INTERVAL only written, so that a
     crash of the machine may take the texts of the last 100 ms. INVALID_ARGUMENT: empty or too long (bytes over 8,192). NOT_FOUND: no route to the destination, nothing was sent; between
     nodes of one network it waits for a route until the call's deadline. A private message that was sent may still be lost on its way: nothing acknowledges it.
-    With `copies` it returns once so many nodes hold the text. FAILED_PRECONDITION: there are not so many. DEADLINE_EXCEEDED: there was no time for it; the
+    With `min_replicas` it returns once so many nodes hold the text. FAILED_PRECONDITION: there are not so many. DEADLINE_EXCEEDED: there was no time for it; the
     error says how many hold the text, and a repeat with the same request_id goes on waiting.
     """
 
@@ -94,7 +94,7 @@ class NodeServiceStub:
         peerster.v1.node_pb2.ListPeersResponse,
     ]
     """A page of the peers, configured ones first. INVALID_ARGUMENT here and in other lists: the page token is of another list or filter
-    (ListMessages takes any `next`).
+    (ListMessages takes any `resume_token`).
     """
 
     SearchFiles: grpc.UnaryStreamMultiCallable[
@@ -164,9 +164,9 @@ class NodeServiceStub:
     ]
     """Ends a download; chunks that came are kept. NOT_FOUND: there is none."""
 
-    GetStatus: grpc.UnaryUnaryMultiCallable[
-        peerster.v1.node_pb2.GetStatusRequest,
-        peerster.v1.node_pb2.GetStatusResponse,
+    GetVersionVector: grpc.UnaryUnaryMultiCallable[
+        peerster.v1.node_pb2.GetVersionVectorRequest,
+        peerster.v1.node_pb2.GetVersionVectorResponse,
     ]
     """The vector: for each origin the last id up to which all its rumors are held."""
 
@@ -207,7 +207,7 @@ class NodeServiceAsyncStub:
     it, and saved it where it has a log on disk (Node.storage): synced, or with SYNC_MODE_INTERVAL only written, so that a
     crash of the machine may take the texts of the last 100 ms. INVALID_ARGUMENT: empty or too long (bytes over 8,192). NOT_FOUND: no route to the destination, nothing was sent; between
     nodes of one network it waits for a route until the call's deadline. A private message that was sent may still be lost on its way: nothing acknowledges it.
-    With `copies` it returns once so many nodes hold the text. FAILED_PRECONDITION: there are not so many. DEADLINE_EXCEEDED: there was no time for it; the
+    With `min_replicas` it returns once so many nodes hold the text. FAILED_PRECONDITION: there are not so many. DEADLINE_EXCEEDED: there was no time for it; the
     error says how many hold the text, and a repeat with the same request_id goes on waiting.
     """
 
@@ -243,7 +243,7 @@ class NodeServiceAsyncStub:
         peerster.v1.node_pb2.ListPeersResponse,
     ]
     """A page of the peers, configured ones first. INVALID_ARGUMENT here and in other lists: the page token is of another list or filter
-    (ListMessages takes any `next`).
+    (ListMessages takes any `resume_token`).
     """
 
     SearchFiles: grpc.aio.UnaryStreamMultiCallable[
@@ -313,9 +313,9 @@ class NodeServiceAsyncStub:
     ]
     """Ends a download; chunks that came are kept. NOT_FOUND: there is none."""
 
-    GetStatus: grpc.aio.UnaryUnaryMultiCallable[
-        peerster.v1.node_pb2.GetStatusRequest,
-        peerster.v1.node_pb2.GetStatusResponse,
+    GetVersionVector: grpc.aio.UnaryUnaryMultiCallable[
+        peerster.v1.node_pb2.GetVersionVectorRequest,
+        peerster.v1.node_pb2.GetVersionVectorResponse,
     ]
     """The vector: for each origin the last id up to which all its rumors are held."""
 
@@ -360,7 +360,7 @@ class NodeServiceServicer(metaclass=abc.ABCMeta):
         it, and saved it where it has a log on disk (Node.storage): synced, or with SYNC_MODE_INTERVAL only written, so that a
         crash of the machine may take the texts of the last 100 ms. INVALID_ARGUMENT: empty or too long (bytes over 8,192). NOT_FOUND: no route to the destination, nothing was sent; between
         nodes of one network it waits for a route until the call's deadline. A private message that was sent may still be lost on its way: nothing acknowledges it.
-        With `copies` it returns once so many nodes hold the text. FAILED_PRECONDITION: there are not so many. DEADLINE_EXCEEDED: there was no time for it; the
+        With `min_replicas` it returns once so many nodes hold the text. FAILED_PRECONDITION: there are not so many. DEADLINE_EXCEEDED: there was no time for it; the
         error says how many hold the text, and a repeat with the same request_id goes on waiting.
         """
 
@@ -406,7 +406,7 @@ class NodeServiceServicer(metaclass=abc.ABCMeta):
         context: _ServicerContext,
     ) -> typing.Union[peerster.v1.node_pb2.ListPeersResponse, collections.abc.Awaitable[peerster.v1.node_pb2.ListPeersResponse]]:
         """A page of the peers, configured ones first. INVALID_ARGUMENT here and in other lists: the page token is of another list or filter
-        (ListMessages takes any `next`).
+        (ListMessages takes any `resume_token`).
         """
 
     @abc.abstractmethod
@@ -495,11 +495,11 @@ class NodeServiceServicer(metaclass=abc.ABCMeta):
         """Ends a download; chunks that came are kept. NOT_FOUND: there is none."""
 
     @abc.abstractmethod
-    def GetStatus(
+    def GetVersionVector(
         self,
-        request: peerster.v1.node_pb2.GetStatusRequest,
+        request: peerster.v1.node_pb2.GetVersionVectorRequest,
         context: _ServicerContext,
-    ) -> typing.Union[peerster.v1.node_pb2.GetStatusResponse, collections.abc.Awaitable[peerster.v1.node_pb2.GetStatusResponse]]:
+    ) -> typing.Union[peerster.v1.node_pb2.GetVersionVectorResponse, collections.abc.Awaitable[peerster.v1.node_pb2.GetVersionVectorResponse]]:
         """The vector: for each origin the last id up to which all its rumors are held."""
 
     @abc.abstractmethod

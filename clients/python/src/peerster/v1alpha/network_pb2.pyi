@@ -19,9 +19,9 @@ Errors are canonical gRPC codes, each with one google.rpc.ErrorInfo (domain "pee
 
 - INVALID_ARGUMENT: INVALID_REQUEST, INVALID_SETTING, INVALID_NAME, INVALID_TEXT, TEXT_TOO_LONG
 - NOT_FOUND: UNKNOWN_NETWORK, UNKNOWN_NODE, UNKNOWN_FAULT
-- ALREADY_EXISTS: NAME_TAKEN
-- FAILED_PRECONDITION: WRONG_STATE, PROGRAM_FAILED (an external program did not build, start or do what it was told)
-- OUT_OF_RANGE: POSITION_GONE (metadata: oldest)
+- ALREADY_EXISTS: NAME_IN_USE
+- FAILED_PRECONDITION: INVALID_STATE, PROGRAM_FAILED (an external program did not build, start or do what it was told)
+- OUT_OF_RANGE: RESUME_TOKEN_EXPIRED (metadata: oldestOffset)
 - DEADLINE_EXCEEDED: TIMED_OUT
 - UNIMPLEMENTED: UNSUPPORTED, what this engine or version cannot do
 - UNAVAILABLE: CLOSED, the network or its server is closing, or a node is down
@@ -96,7 +96,7 @@ class _NodeStateEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._Enum
     """It does nothing until it is resumed."""
     NODE_STATE_DOWN: _NodeState.ValueType  # 3
     """It has crashed and may be restarted."""
-    NODE_STATE_GONE: _NodeState.ValueType  # 4
+    NODE_STATE_REMOVED: _NodeState.ValueType  # 4
     """It has been removed."""
 
 class NodeState(_NodeState, metaclass=_NodeStateEnumTypeWrapper):
@@ -110,7 +110,7 @@ NODE_STATE_PAUSED: NodeState.ValueType  # 2
 """It does nothing until it is resumed."""
 NODE_STATE_DOWN: NodeState.ValueType  # 3
 """It has crashed and may be restarted."""
-NODE_STATE_GONE: NodeState.ValueType  # 4
+NODE_STATE_REMOVED: NodeState.ValueType  # 4
 """It has been removed."""
 global___NodeState = NodeState
 
@@ -158,7 +158,7 @@ class _NodeChangeEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._Enu
     """It goes on."""
     NODE_CHANGE_REMOVED: _NodeChange.ValueType  # 6
     """It is gone."""
-    NODE_CHANGE_REBORN: _NodeChange.ValueType  # 7
+    NODE_CHANGE_RESTARTED_WITHOUT_STATE: _NodeChange.ValueType  # 7
     """It is there again, as a new node under its old name."""
 
 class NodeChange(_NodeChange, metaclass=_NodeChangeEnumTypeWrapper):
@@ -178,7 +178,7 @@ NODE_CHANGE_RESUMED: NodeChange.ValueType  # 5
 """It goes on."""
 NODE_CHANGE_REMOVED: NodeChange.ValueType  # 6
 """It is gone."""
-NODE_CHANGE_REBORN: NodeChange.ValueType  # 7
+NODE_CHANGE_RESTARTED_WITHOUT_STATE: NodeChange.ValueType  # 7
 """It is there again, as a new node under its old name."""
 global___NodeChange = NodeChange
 
@@ -262,17 +262,17 @@ class _ObstacleKindEnumTypeWrapper(google.protobuf.internal.enum_type_wrapper._E
     """The node that does not hold it is down."""
     OBSTACLE_KIND_NODE_PAUSED: _ObstacleKind.ValueType  # 2
     """The node that does not hold it is paused."""
-    OBSTACLE_KIND_NO_HOLDER: _ObstacleKind.ValueType  # 3
+    OBSTACLE_KIND_NO_REPLICA: _ObstacleKind.ValueType  # 3
     """No node that is up holds it."""
     OBSTACLE_KIND_NO_PATH: _ObstacleKind.ValueType  # 4
     """No path of links and running nodes leads from a holder to the node."""
-    OBSTACLE_KIND_CUT: _ObstacleKind.ValueType  # 5
+    OBSTACLE_KIND_LINK_FAILURE: _ObstacleKind.ValueType  # 5
     """A fault drops everything on a link over which it could come."""
-    OBSTACLE_KIND_LOSSY: _ObstacleKind.ValueType  # 6
+    OBSTACLE_KIND_PACKET_LOSS: _ObstacleKind.ValueType  # 6
     """A fault drops a part of what travels on a link over which it could come."""
     OBSTACLE_KIND_WAITING: _ObstacleKind.ValueType  # 7
     """A neighbor holds it: it comes with that one's next anti-entropy at the latest."""
-    OBSTACLE_KIND_ON_ITS_WAY: _ObstacleKind.ValueType  # 8
+    OBSTACLE_KIND_IN_FLIGHT: _ObstacleKind.ValueType  # 8
     """It is on its way: nodes between the node and the holders are still to get it."""
 
 class ObstacleKind(_ObstacleKind, metaclass=_ObstacleKindEnumTypeWrapper):
@@ -284,17 +284,17 @@ OBSTACLE_KIND_NODE_DOWN: ObstacleKind.ValueType  # 1
 """The node that does not hold it is down."""
 OBSTACLE_KIND_NODE_PAUSED: ObstacleKind.ValueType  # 2
 """The node that does not hold it is paused."""
-OBSTACLE_KIND_NO_HOLDER: ObstacleKind.ValueType  # 3
+OBSTACLE_KIND_NO_REPLICA: ObstacleKind.ValueType  # 3
 """No node that is up holds it."""
 OBSTACLE_KIND_NO_PATH: ObstacleKind.ValueType  # 4
 """No path of links and running nodes leads from a holder to the node."""
-OBSTACLE_KIND_CUT: ObstacleKind.ValueType  # 5
+OBSTACLE_KIND_LINK_FAILURE: ObstacleKind.ValueType  # 5
 """A fault drops everything on a link over which it could come."""
-OBSTACLE_KIND_LOSSY: ObstacleKind.ValueType  # 6
+OBSTACLE_KIND_PACKET_LOSS: ObstacleKind.ValueType  # 6
 """A fault drops a part of what travels on a link over which it could come."""
 OBSTACLE_KIND_WAITING: ObstacleKind.ValueType  # 7
 """A neighbor holds it: it comes with that one's next anti-entropy at the latest."""
-OBSTACLE_KIND_ON_ITS_WAY: ObstacleKind.ValueType  # 8
+OBSTACLE_KIND_IN_FLIGHT: ObstacleKind.ValueType  # 8
 """It is on its way: nodes between the node and the holders are still to get it."""
 global___ObstacleKind = ObstacleKind
 
@@ -337,11 +337,11 @@ class Network(google.protobuf.message.Message):
     SEED_FIELD_NUMBER: builtins.int
     TIME_FIELD_NUMBER: builtins.int
     CREATE_TIME_FIELD_NUMBER: builtins.int
-    NODES_FIELD_NUMBER: builtins.int
-    NODES_UP_FIELD_NUMBER: builtins.int
-    LINKS_FIELD_NUMBER: builtins.int
-    FAULTS_FIELD_NUMBER: builtins.int
-    PLANNED_FIELD_NUMBER: builtins.int
+    NODE_COUNT_FIELD_NUMBER: builtins.int
+    UP_NODE_COUNT_FIELD_NUMBER: builtins.int
+    LINK_COUNT_FIELD_NUMBER: builtins.int
+    ACTIVE_FAULT_COUNT_FIELD_NUMBER: builtins.int
+    SCHEDULED_ACTION_COUNT_FIELD_NUMBER: builtins.int
     SPEED_FIELD_NUMBER: builtins.int
     FAILURE_FIELD_NUMBER: builtins.int
     STRATEGY_FIELD_NUMBER: builtins.int
@@ -351,15 +351,15 @@ class Network(google.protobuf.message.Message):
     """Where its nodes live."""
     seed: builtins.int
     """Of everything that is left to chance."""
-    nodes: builtins.int
+    node_count: builtins.int
     """Nodes that are not gone."""
-    nodes_up: builtins.int
+    up_node_count: builtins.int
     """Nodes that are up."""
-    links: builtins.int
+    link_count: builtins.int
     """Links."""
-    faults: builtins.int
+    active_fault_count: builtins.int
     """Faults in force."""
-    planned: builtins.int
+    scheduled_action_count: builtins.int
     """Commands of timelines that are still to come."""
     speed: builtins.float
     """How many times as fast as real time its virtual time passes; 0: as fast as it can, while a call waits. 1 for real time."""
@@ -383,17 +383,17 @@ class Network(google.protobuf.message.Message):
         seed: builtins.int = ...,
         time: google.protobuf.duration_pb2.Duration | None = ...,
         create_time: google.protobuf.timestamp_pb2.Timestamp | None = ...,
-        nodes: builtins.int = ...,
-        nodes_up: builtins.int = ...,
-        links: builtins.int = ...,
-        faults: builtins.int = ...,
-        planned: builtins.int = ...,
+        node_count: builtins.int = ...,
+        up_node_count: builtins.int = ...,
+        link_count: builtins.int = ...,
+        active_fault_count: builtins.int = ...,
+        scheduled_action_count: builtins.int = ...,
         speed: builtins.float = ...,
         failure: builtins.str = ...,
         strategy: builtins.str = ...,
     ) -> None: ...
     def HasField(self, field_name: typing.Literal["create_time", b"create_time", "time", b"time"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["create_time", b"create_time", "engine", b"engine", "failure", b"failure", "faults", b"faults", "links", b"links", "name", b"name", "nodes", b"nodes", "nodes_up", b"nodes_up", "planned", b"planned", "seed", b"seed", "speed", b"speed", "strategy", b"strategy", "time", b"time"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["active_fault_count", b"active_fault_count", "create_time", b"create_time", "engine", b"engine", "failure", b"failure", "link_count", b"link_count", "name", b"name", "node_count", b"node_count", "scheduled_action_count", b"scheduled_action_count", "seed", b"seed", "speed", b"speed", "strategy", b"strategy", "time", b"time", "up_node_count", b"up_node_count"]) -> None: ...
 
 global___Network = Network
 
@@ -407,7 +407,7 @@ class NetworkNode(google.protobuf.message.Message):
     STATE_FIELD_NUMBER: builtins.int
     GOSSIP_ADDRESS_FIELD_NUMBER: builtins.int
     UI_ADDRESS_FIELD_NUMBER: builtins.int
-    LINKS_FIELD_NUMBER: builtins.int
+    LINK_COUNT_FIELD_NUMBER: builtins.int
     name: builtins.str
     """Its name, the origin of its messages, and what `peerster-node` names."""
     state: global___NodeState.ValueType
@@ -416,7 +416,7 @@ class NetworkNode(google.protobuf.message.Message):
     """Where it gossips, ip:port; empty for a node in virtual time."""
     ui_address: builtins.str
     """ip:port of its own UIPort; empty where it has none."""
-    links: builtins.int
+    link_count: builtins.int
     """How many links it has."""
     def __init__(
         self,
@@ -425,9 +425,9 @@ class NetworkNode(google.protobuf.message.Message):
         state: global___NodeState.ValueType = ...,
         gossip_address: builtins.str = ...,
         ui_address: builtins.str = ...,
-        links: builtins.int = ...,
+        link_count: builtins.int = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["gossip_address", b"gossip_address", "links", b"links", "name", b"name", "state", b"state", "ui_address", b"ui_address"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["gossip_address", b"gossip_address", "link_count", b"link_count", "name", b"name", "state", b"state", "ui_address", b"ui_address"]) -> None: ...
 
 global___NetworkNode = NetworkNode
 
@@ -762,7 +762,7 @@ class Fault(google.protobuf.message.Message):
     LINK_FAILURE_FIELD_NUMBER: builtins.int
     SLOW_FIELD_NUMBER: builtins.int
     DURATION_FIELD_NUMBER: builtins.int
-    TEXT_FIELD_NUMBER: builtins.int
+    DESCRIPTION_FIELD_NUMBER: builtins.int
     id: builtins.str
     """Unique among the faults in force. Empty in a request: one is given."""
     loss: builtins.float
@@ -771,7 +771,7 @@ class Fault(google.protobuf.message.Message):
     """A share from 0 to 1 arrives twice."""
     corruption: builtins.float
     """A share from 0 to 1 arrives with a flipped bit."""
-    text: builtins.str
+    description: builtins.str
     """In an answer: what it does and where, in words, as "loss of 20% on all links"."""
     @property
     def selection(self) -> global___LinkSelection:
@@ -815,10 +815,10 @@ class Fault(google.protobuf.message.Message):
         link_failure: global___LinkFailureFault | None = ...,
         slow: global___SlowFault | None = ...,
         duration: google.protobuf.duration_pb2.Duration | None = ...,
-        text: builtins.str = ...,
+        description: builtins.str = ...,
     ) -> None: ...
     def HasField(self, field_name: typing.Literal["bandwidth", b"bandwidth", "burst_loss", b"burst_loss", "corruption", b"corruption", "delay", b"delay", "duplication", b"duplication", "duration", b"duration", "kind", b"kind", "link_failure", b"link_failure", "loss", b"loss", "selection", b"selection", "slow", b"slow"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["bandwidth", b"bandwidth", "burst_loss", b"burst_loss", "corruption", b"corruption", "delay", b"delay", "duplication", b"duplication", "duration", b"duration", "id", b"id", "kind", b"kind", "link_failure", b"link_failure", "loss", b"loss", "selection", b"selection", "slow", b"slow", "text", b"text"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["bandwidth", b"bandwidth", "burst_loss", b"burst_loss", "corruption", b"corruption", "delay", b"delay", "description", b"description", "duplication", b"duplication", "duration", b"duration", "id", b"id", "kind", b"kind", "link_failure", b"link_failure", "loss", b"loss", "selection", b"selection", "slow", b"slow"]) -> None: ...
     def WhichOneof(self, oneof_group: typing.Literal["kind", b"kind"]) -> typing.Literal["loss", "burst_loss", "delay", "duplication", "corruption", "bandwidth", "link_failure", "slow"] | None: ...
 
 global___Fault = Fault
@@ -1112,13 +1112,13 @@ class CreateNetworkRequest(google.protobuf.message.Message):
     TOPOLOGY_FIELD_NUMBER: builtins.int
     EDGES_FIELD_NUMBER: builtins.int
     GRAPHML_FIELD_NUMBER: builtins.int
-    FILE_FIELD_NUMBER: builtins.int
+    NETWORK_FILE_FIELD_NUMBER: builtins.int
     NAMES_FIELD_NUMBER: builtins.int
     NODES_FIELD_NUMBER: builtins.int
     SETTINGS_FIELD_NUMBER: builtins.int
     STRATEGY_FIELD_NUMBER: builtins.int
     LINKS_FIELD_NUMBER: builtins.int
-    KEEP_LINES_FIELD_NUMBER: builtins.int
+    MAX_OUTPUT_LINES_FIELD_NUMBER: builtins.int
     PROGRAM_FIELD_NUMBER: builtins.int
     FILES_FIELD_NUMBER: builtins.int
     DIGEST_FIELD_NUMBER: builtins.int
@@ -1134,7 +1134,7 @@ class CreateNetworkRequest(google.protobuf.message.Message):
     """Of everything left to chance; unset: a random one. At most 2^53 − 1."""
     graphml: builtins.str
     """A graph in GraphML. Its nodes are called by their labels, or by their ids; its links have the delays and bandwidths that it says."""
-    file: builtins.str
+    network_file: builtins.str
     """The text of a network file, in place of everything but name, engine, seed and strategy, which outrank it. What it plans begins after
     its warm-up, as time passes. UNIMPLEMENTED: it has a strategy of its own, and the server was not told to run such code (`--allow-strategies`).
     """
@@ -1143,8 +1143,8 @@ class CreateNetworkRequest(google.protobuf.message.Message):
     external programs, as in the course; with a file, as that says, and else it outranks the file. INVALID_REQUEST: there is no such strategy.
     UNIMPLEMENTED: the path of a strategy of your own, which is code, and the server was not told to run such code (`--allow-strategies`).
     """
-    keep_lines: builtins.int
-    """So many of the last lines of each node are kept for ListLines, from the beginning on; fewer where that would be more than 100,000 over
+    max_output_lines: builtins.int
+    """So many of the last lines of each node are kept for ListOutputLines, from the beginning on; fewer where that would be more than 100,000 over
     all nodes. Processes keep the last 16 KiB of what they print whether asked to or not. Goes with a file too.
     """
     digest: builtins.bool
@@ -1193,7 +1193,7 @@ class CreateNetworkRequest(google.protobuf.message.Message):
 
     @property
     def files(self) -> google.protobuf.internal.containers.ScalarMap[builtins.str, builtins.bytes]:
-        """With `file`: the content of the files that it names, by their paths there."""
+        """With `network_file`: the content of the files that it names, by their paths there."""
 
     @property
     def attached(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___AttachedNode]:
@@ -1210,13 +1210,13 @@ class CreateNetworkRequest(google.protobuf.message.Message):
         topology: global___Topology | None = ...,
         edges: global___EdgeList | None = ...,
         graphml: builtins.str = ...,
-        file: builtins.str = ...,
+        network_file: builtins.str = ...,
         names: collections.abc.Iterable[builtins.str] | None = ...,
         nodes: collections.abc.Iterable[global___NewNode] | None = ...,
         settings: collections.abc.Mapping[builtins.str, builtins.float] | None = ...,
         strategy: builtins.str = ...,
         links: global___LinkSettings | None = ...,
-        keep_lines: builtins.int = ...,
+        max_output_lines: builtins.int = ...,
         program: global___ExternalProgram | None = ...,
         files: collections.abc.Mapping[builtins.str, builtins.bytes] | None = ...,
         digest: builtins.bool = ...,
@@ -1225,12 +1225,12 @@ class CreateNetworkRequest(google.protobuf.message.Message):
         open_existing: builtins.bool = ...,
         temporary: builtins.bool = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["_seed", b"_seed", "edges", b"edges", "file", b"file", "graphml", b"graphml", "links", b"links", "program", b"program", "seed", b"seed", "shape", b"shape", "topology", b"topology"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["_seed", b"_seed", "attached", b"attached", "digest", b"digest", "edges", b"edges", "engine", b"engine", "file", b"file", "files", b"files", "graphml", b"graphml", "keep_lines", b"keep_lines", "links", b"links", "name", b"name", "names", b"names", "nodes", b"nodes", "open_existing", b"open_existing", "program", b"program", "seed", b"seed", "settings", b"settings", "shape", b"shape", "storage", b"storage", "strategy", b"strategy", "temporary", b"temporary", "topology", b"topology"]) -> None: ...
+    def HasField(self, field_name: typing.Literal["_seed", b"_seed", "edges", b"edges", "graphml", b"graphml", "links", b"links", "network_file", b"network_file", "program", b"program", "seed", b"seed", "shape", b"shape", "topology", b"topology"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["_seed", b"_seed", "attached", b"attached", "digest", b"digest", "edges", b"edges", "engine", b"engine", "files", b"files", "graphml", b"graphml", "links", b"links", "max_output_lines", b"max_output_lines", "name", b"name", "names", b"names", "network_file", b"network_file", "nodes", b"nodes", "open_existing", b"open_existing", "program", b"program", "seed", b"seed", "settings", b"settings", "shape", b"shape", "storage", b"storage", "strategy", b"strategy", "temporary", b"temporary", "topology", b"topology"]) -> None: ...
     @typing.overload
     def WhichOneof(self, oneof_group: typing.Literal["_seed", b"_seed"]) -> typing.Literal["seed"] | None: ...
     @typing.overload
-    def WhichOneof(self, oneof_group: typing.Literal["shape", b"shape"]) -> typing.Literal["topology", "edges", "graphml", "file"] | None: ...
+    def WhichOneof(self, oneof_group: typing.Literal["shape", b"shape"]) -> typing.Literal["topology", "edges", "graphml", "network_file"] | None: ...
 
 global___CreateNetworkRequest = CreateNetworkRequest
 
@@ -2113,7 +2113,7 @@ class TimelineEntry(google.protobuf.message.Message):
     SETTLE_FIELD_NUMBER: builtins.int
     settle: builtins.bool
     """Nothing more: the entries after it wait until all that was caused at this very time has happened. In a replay it stands between commands of one
-    time, and only PlayTimeline with `check_when_due` takes it.
+    time, and only RunTimeline with `defer_validation` takes it.
     """
     @property
     def at(self) -> google.protobuf.duration_pb2.Duration:
@@ -2180,62 +2180,62 @@ class TimelineEntry(google.protobuf.message.Message):
         publish: global___PublishAction | None = ...,
         settle: builtins.bool = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["add", b"add", "at", b"at", "command", b"command", "crash", b"crash", "fault", b"fault", "heal", b"heal", "link", b"link", "pause", b"pause", "publish", b"publish", "remove", b"remove", "restart", b"restart", "resume", b"resume", "settle", b"settle", "unlink", b"unlink"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["add", b"add", "at", b"at", "command", b"command", "crash", b"crash", "fault", b"fault", "heal", b"heal", "link", b"link", "pause", b"pause", "publish", b"publish", "remove", b"remove", "restart", b"restart", "resume", b"resume", "settle", b"settle", "unlink", b"unlink"]) -> None: ...
-    def WhichOneof(self, oneof_group: typing.Literal["command", b"command"]) -> typing.Literal["fault", "heal", "crash", "restart", "pause", "resume", "add", "remove", "link", "unlink", "publish", "settle"] | None: ...
+    def HasField(self, field_name: typing.Literal["action", b"action", "add", b"add", "at", b"at", "crash", b"crash", "fault", b"fault", "heal", b"heal", "link", b"link", "pause", b"pause", "publish", b"publish", "remove", b"remove", "restart", b"restart", "resume", b"resume", "settle", b"settle", "unlink", b"unlink"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["action", b"action", "add", b"add", "at", b"at", "crash", b"crash", "fault", b"fault", "heal", b"heal", "link", b"link", "pause", b"pause", "publish", b"publish", "remove", b"remove", "restart", b"restart", "resume", b"resume", "settle", b"settle", "unlink", b"unlink"]) -> None: ...
+    def WhichOneof(self, oneof_group: typing.Literal["action", b"action"]) -> typing.Literal["fault", "heal", "crash", "restart", "pause", "resume", "add", "remove", "link", "unlink", "publish", "settle"] | None: ...
 
 global___TimelineEntry = TimelineEntry
 
 @typing.final
-class PlayTimelineRequest(google.protobuf.message.Message):
+class RunTimelineRequest(google.protobuf.message.Message):
     """Commands for later."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
     NETWORK_FIELD_NUMBER: builtins.int
     ENTRIES_FIELD_NUMBER: builtins.int
-    CHECK_WHEN_DUE_FIELD_NUMBER: builtins.int
+    DEFER_VALIDATION_FIELD_NUMBER: builtins.int
     network: builtins.str
     """For which network."""
-    check_when_due: builtins.bool
+    defer_validation: builtins.bool
     """Entries are not checked now, but only when they are due: other plans may have changed the network by then. That is what a replay needs. `failure`
     of the network has the first one that could not be done.
     """
     @property
     def entries(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___TimelineEntry]:
-        """In any order; with `check_when_due` those of one time are done in this one."""
+        """In any order; with `defer_validation` those of one time are done in this one."""
 
     def __init__(
         self,
         *,
         network: builtins.str = ...,
         entries: collections.abc.Iterable[global___TimelineEntry] | None = ...,
-        check_when_due: builtins.bool = ...,
+        defer_validation: builtins.bool = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["check_when_due", b"check_when_due", "entries", b"entries", "network", b"network"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["defer_validation", b"defer_validation", "entries", b"entries", "network", b"network"]) -> None: ...
 
-global___PlayTimelineRequest = PlayTimelineRequest
+global___RunTimelineRequest = RunTimelineRequest
 
 @typing.final
-class PlayTimelineResponse(google.protobuf.message.Message):
+class RunTimelineResponse(google.protobuf.message.Message):
     """They are planned."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
-    END_FIELD_NUMBER: builtins.int
+    END_TIME_FIELD_NUMBER: builtins.int
     @property
-    def end(self) -> google.protobuf.duration_pb2.Duration:
+    def end_time(self) -> google.protobuf.duration_pb2.Duration:
         """When the last one is due, in the network's time."""
 
     def __init__(
         self,
         *,
-        end: google.protobuf.duration_pb2.Duration | None = ...,
+        end_time: google.protobuf.duration_pb2.Duration | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["end", b"end"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["end", b"end"]) -> None: ...
+    def HasField(self, field_name: typing.Literal["end_time", b"end_time"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["end_time", b"end_time"]) -> None: ...
 
-global___PlayTimelineResponse = PlayTimelineResponse
+global___RunTimelineResponse = RunTimelineResponse
 
 @typing.final
 class AdvanceRequest(google.protobuf.message.Message):
@@ -2296,31 +2296,31 @@ class ConvergedCondition(google.protobuf.message.Message):
 global___ConvergedCondition = ConvergedCondition
 
 @typing.final
-class VectorCondition(google.protobuf.message.Message):
+class DeliveredCondition(google.protobuf.message.Message):
     """Nodes that hold something."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
     NODES_FIELD_NUMBER: builtins.int
-    ORIGINS_FIELD_NUMBER: builtins.int
+    VERSION_VECTOR_FIELD_NUMBER: builtins.int
     @property
     def nodes(self) -> global___NodeSelection:
         """Which; unset: all that are up."""
 
     @property
-    def origins(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[peerster.v1.node_pb2.OriginStatus]:
+    def version_vector(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[peerster.v1.node_pb2.VersionVectorEntry]:
         """What each of them must hold at least."""
 
     def __init__(
         self,
         *,
         nodes: global___NodeSelection | None = ...,
-        origins: collections.abc.Iterable[peerster.v1.node_pb2.OriginStatus] | None = ...,
+        version_vector: collections.abc.Iterable[peerster.v1.node_pb2.VersionVectorEntry] | None = ...,
     ) -> None: ...
     def HasField(self, field_name: typing.Literal["nodes", b"nodes"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["nodes", b"nodes", "origins", b"origins"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["nodes", b"nodes", "version_vector", b"version_vector"]) -> None: ...
 
-global___VectorCondition = VectorCondition
+global___DeliveredCondition = DeliveredCondition
 
 @typing.final
 class EventCondition(google.protobuf.message.Message):
@@ -2329,8 +2329,8 @@ class EventCondition(google.protobuf.message.Message):
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
     FILTER_FIELD_NUMBER: builtins.int
-    TIMES_FIELD_NUMBER: builtins.int
-    times: builtins.int
+    COUNT_FIELD_NUMBER: builtins.int
+    count: builtins.int
     """How many times; 0 means once."""
     @property
     def filter(self) -> global___NetworkEventFilter:
@@ -2340,10 +2340,10 @@ class EventCondition(google.protobuf.message.Message):
         self,
         *,
         filter: global___NetworkEventFilter | None = ...,
-        times: builtins.int = ...,
+        count: builtins.int = ...,
     ) -> None: ...
     def HasField(self, field_name: typing.Literal["filter", b"filter"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["filter", b"filter", "times", b"times"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["count", b"count", "filter", b"filter"]) -> None: ...
 
 global___EventCondition = EventCondition
 
@@ -2355,9 +2355,9 @@ class RunUntilRequest(google.protobuf.message.Message):
 
     NETWORK_FIELD_NUMBER: builtins.int
     CONVERGED_FIELD_NUMBER: builtins.int
-    VECTOR_FIELD_NUMBER: builtins.int
+    DELIVERED_FIELD_NUMBER: builtins.int
     EVENT_FIELD_NUMBER: builtins.int
-    LIMIT_FIELD_NUMBER: builtins.int
+    TIMEOUT_FIELD_NUMBER: builtins.int
     network: builtins.str
     """In which network."""
     @property
@@ -2365,7 +2365,7 @@ class RunUntilRequest(google.protobuf.message.Message):
         """Every node that is up or paused holds every rumor with a text that any of them holds."""
 
     @property
-    def vector(self) -> global___VectorCondition:
+    def delivered(self) -> global___DeliveredCondition:
         """Nodes hold a vector."""
 
     @property
@@ -2373,7 +2373,7 @@ class RunUntilRequest(google.protobuf.message.Message):
         """Something has happened since the call began."""
 
     @property
-    def limit(self) -> google.protobuf.duration_pb2.Duration:
+    def timeout(self) -> google.protobuf.duration_pb2.Duration:
         """How much time may pass; unset: an hour."""
 
     def __init__(
@@ -2381,13 +2381,13 @@ class RunUntilRequest(google.protobuf.message.Message):
         *,
         network: builtins.str = ...,
         converged: global___ConvergedCondition | None = ...,
-        vector: global___VectorCondition | None = ...,
+        delivered: global___DeliveredCondition | None = ...,
         event: global___EventCondition | None = ...,
-        limit: google.protobuf.duration_pb2.Duration | None = ...,
+        timeout: google.protobuf.duration_pb2.Duration | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["condition", b"condition", "converged", b"converged", "event", b"event", "limit", b"limit", "vector", b"vector"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["condition", b"condition", "converged", b"converged", "event", b"event", "limit", b"limit", "network", b"network", "vector", b"vector"]) -> None: ...
-    def WhichOneof(self, oneof_group: typing.Literal["condition", b"condition"]) -> typing.Literal["converged", "vector", "event"] | None: ...
+    def HasField(self, field_name: typing.Literal["condition", b"condition", "converged", b"converged", "delivered", b"delivered", "event", b"event", "timeout", b"timeout"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["condition", b"condition", "converged", b"converged", "delivered", b"delivered", "event", b"event", "network", b"network", "timeout", b"timeout"]) -> None: ...
+    def WhichOneof(self, oneof_group: typing.Literal["condition", b"condition"]) -> typing.Literal["converged", "delivered", "event"] | None: ...
 
 global___RunUntilRequest = RunUntilRequest
 
@@ -2482,23 +2482,23 @@ class AwaitConvergedResponse(google.protobuf.message.Message):
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
     TIME_FIELD_NUMBER: builtins.int
-    ORIGINS_FIELD_NUMBER: builtins.int
+    VERSION_VECTOR_FIELD_NUMBER: builtins.int
     @property
     def time(self) -> google.protobuf.duration_pb2.Duration:
         """The network's time now."""
 
     @property
-    def origins(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[peerster.v1.node_pb2.OriginStatus]:
+    def version_vector(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[peerster.v1.node_pb2.VersionVectorEntry]:
         """What every such node holds, up to the last rumor with a text of each origin."""
 
     def __init__(
         self,
         *,
         time: google.protobuf.duration_pb2.Duration | None = ...,
-        origins: collections.abc.Iterable[peerster.v1.node_pb2.OriginStatus] | None = ...,
+        version_vector: collections.abc.Iterable[peerster.v1.node_pb2.VersionVectorEntry] | None = ...,
     ) -> None: ...
     def HasField(self, field_name: typing.Literal["time", b"time"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["origins", b"origins", "time", b"time"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["time", b"time", "version_vector", b"version_vector"]) -> None: ...
 
 global___AwaitConvergedResponse = AwaitConvergedResponse
 
@@ -2545,16 +2545,16 @@ class WatchNetworkRequest(google.protobuf.message.Message):
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
     NETWORK_FIELD_NUMBER: builtins.int
-    NEXT_FIELD_NUMBER: builtins.int
-    BEGINNING_FIELD_NUMBER: builtins.int
+    RESUME_TOKEN_FIELD_NUMBER: builtins.int
+    FROM_BEGINNING_FIELD_NUMBER: builtins.int
     FILTER_FIELD_NUMBER: builtins.int
     AGGREGATE_INTERVAL_FIELD_NUMBER: builtins.int
     network: builtins.str
     """To which network."""
-    next: builtins.str
-    """Begins after this event: `next` of an earlier response. Empty: with what happens after the subscription."""
-    beginning: builtins.bool
-    """Without `next`: begins with the oldest event kept. After those of the past comes a response without events."""
+    resume_token: builtins.str
+    """Begins after this event: `resume_token` of an earlier response. Empty: with what happens after the subscription."""
+    from_beginning: builtins.bool
+    """Without `resume_token`: begins with the oldest event kept. After those of the past comes a response without events."""
     @property
     def filter(self) -> global___NetworkEventFilter:
         """Which events."""
@@ -2567,13 +2567,13 @@ class WatchNetworkRequest(google.protobuf.message.Message):
         self,
         *,
         network: builtins.str = ...,
-        next: builtins.str = ...,
-        beginning: builtins.bool = ...,
+        resume_token: builtins.str = ...,
+        from_beginning: builtins.bool = ...,
         filter: global___NetworkEventFilter | None = ...,
         aggregate_interval: google.protobuf.duration_pb2.Duration | None = ...,
     ) -> None: ...
     def HasField(self, field_name: typing.Literal["aggregate_interval", b"aggregate_interval", "filter", b"filter"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["aggregate_interval", b"aggregate_interval", "beginning", b"beginning", "filter", b"filter", "network", b"network", "next", b"next"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["aggregate_interval", b"aggregate_interval", "filter", b"filter", "from_beginning", b"from_beginning", "network", b"network", "resume_token", b"resume_token"]) -> None: ...
 
 global___WatchNetworkRequest = WatchNetworkRequest
 
@@ -2584,20 +2584,20 @@ class WatchNetworkResponse(google.protobuf.message.Message):
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
     SUBSCRIBED_FIELD_NUMBER: builtins.int
-    EVENTS_FIELD_NUMBER: builtins.int
-    MISSED_FIELD_NUMBER: builtins.int
+    BATCH_FIELD_NUMBER: builtins.int
+    MISSED_EVENT_COUNT_FIELD_NUMBER: builtins.int
     AGGREGATE_FIELD_NUMBER: builtins.int
-    NEXT_FIELD_NUMBER: builtins.int
-    missed: builtins.int
+    RESUME_TOKEN_FIELD_NUMBER: builtins.int
+    missed_event_count: builtins.int
     """So many events came too fast for this watcher; it goes on after them."""
-    next: builtins.str
+    resume_token: builtins.str
     """Give it back to go on after this response."""
     @property
     def subscribed(self) -> peerster.v1.node_pb2.Subscribed:
         """The subscription stands."""
 
     @property
-    def events(self) -> global___NetworkEvents:
+    def batch(self) -> global___NetworkEventBatch:
         """Some events, in order."""
 
     @property
@@ -2608,19 +2608,19 @@ class WatchNetworkResponse(google.protobuf.message.Message):
         self,
         *,
         subscribed: peerster.v1.node_pb2.Subscribed | None = ...,
-        events: global___NetworkEvents | None = ...,
-        missed: builtins.int = ...,
+        batch: global___NetworkEventBatch | None = ...,
+        missed_event_count: builtins.int = ...,
         aggregate: global___NetworkAggregate | None = ...,
-        next: builtins.str = ...,
+        resume_token: builtins.str = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["aggregate", b"aggregate", "events", b"events", "item", b"item", "missed", b"missed", "subscribed", b"subscribed"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["aggregate", b"aggregate", "events", b"events", "item", b"item", "missed", b"missed", "next", b"next", "subscribed", b"subscribed"]) -> None: ...
-    def WhichOneof(self, oneof_group: typing.Literal["item", b"item"]) -> typing.Literal["subscribed", "events", "missed", "aggregate"] | None: ...
+    def HasField(self, field_name: typing.Literal["aggregate", b"aggregate", "batch", b"batch", "event", b"event", "missed_event_count", b"missed_event_count", "subscribed", b"subscribed"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["aggregate", b"aggregate", "batch", b"batch", "event", b"event", "missed_event_count", b"missed_event_count", "resume_token", b"resume_token", "subscribed", b"subscribed"]) -> None: ...
+    def WhichOneof(self, oneof_group: typing.Literal["event", b"event"]) -> typing.Literal["subscribed", "batch", "missed_event_count", "aggregate"] | None: ...
 
 global___WatchNetworkResponse = WatchNetworkResponse
 
 @typing.final
-class NetworkEvents(google.protobuf.message.Message):
+class NetworkEventBatch(google.protobuf.message.Message):
     """Some events."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
@@ -2637,7 +2637,7 @@ class NetworkEvents(google.protobuf.message.Message):
     ) -> None: ...
     def ClearField(self, field_name: typing.Literal["events", b"events"]) -> None: ...
 
-global___NetworkEvents = NetworkEvents
+global___NetworkEventBatch = NetworkEventBatch
 
 @typing.final
 class NetworkEvent(google.protobuf.message.Message):
@@ -2645,7 +2645,7 @@ class NetworkEvent(google.protobuf.message.Message):
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
-    NUMBER_FIELD_NUMBER: builtins.int
+    OFFSET_FIELD_NUMBER: builtins.int
     TIME_FIELD_NUMBER: builtins.int
     NODE_FIELD_NUMBER: builtins.int
     PACKET_FIELD_NUMBER: builtins.int
@@ -2654,7 +2654,7 @@ class NetworkEvent(google.protobuf.message.Message):
     LINK_FIELD_NUMBER: builtins.int
     FAULT_FIELD_NUMBER: builtins.int
     TRACE_FIELD_NUMBER: builtins.int
-    number: builtins.int
+    offset: builtins.int
     """Its place among the network's events, from 1."""
     node: builtins.str
     """Name of the node where: the sender of a datagram, one end of a link; empty for a fault."""
@@ -2687,7 +2687,7 @@ class NetworkEvent(google.protobuf.message.Message):
     def __init__(
         self,
         *,
-        number: builtins.int = ...,
+        offset: builtins.int = ...,
         time: google.protobuf.duration_pb2.Duration | None = ...,
         node: builtins.str = ...,
         packet: global___PacketEvent | None = ...,
@@ -2697,9 +2697,9 @@ class NetworkEvent(google.protobuf.message.Message):
         fault: global___FaultEvent | None = ...,
         trace: peerster.v1.node_pb2.TraceEvent | None = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["accepted", b"accepted", "change", b"change", "fault", b"fault", "link", b"link", "packet", b"packet", "time", b"time", "trace", b"trace", "what", b"what"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["accepted", b"accepted", "change", b"change", "fault", b"fault", "link", b"link", "node", b"node", "number", b"number", "packet", b"packet", "time", b"time", "trace", b"trace", "what", b"what"]) -> None: ...
-    def WhichOneof(self, oneof_group: typing.Literal["what", b"what"]) -> typing.Literal["packet", "accepted", "change", "link", "fault", "trace"] | None: ...
+    def HasField(self, field_name: typing.Literal["accepted", b"accepted", "change", b"change", "fault", b"fault", "link", b"link", "packet", b"packet", "payload", b"payload", "time", b"time", "trace", b"trace"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["accepted", b"accepted", "change", b"change", "fault", b"fault", "link", b"link", "node", b"node", "offset", b"offset", "packet", b"packet", "payload", b"payload", "time", b"time", "trace", b"trace"]) -> None: ...
+    def WhichOneof(self, oneof_group: typing.Literal["payload", b"payload"]) -> typing.Literal["packet", "accepted", "change", "link", "fault", "trace"] | None: ...
 
 global___NetworkEvent = NetworkEvent
 
@@ -2711,14 +2711,14 @@ class PacketEvent(google.protobuf.message.Message):
 
     RECEIVER_FIELD_NUMBER: builtins.int
     KIND_FIELD_NUMBER: builtins.int
-    BYTES_FIELD_NUMBER: builtins.int
+    SIZE_BYTES_FIELD_NUMBER: builtins.int
     LOST_FIELD_NUMBER: builtins.int
     DELAY_FIELD_NUMBER: builtins.int
     receiver: builtins.str
     """Name of the node to which it was sent."""
     kind: builtins.str
     """As in PacketCount."""
-    bytes: builtins.int
+    size_bytes: builtins.int
     """Without headers."""
     lost: builtins.bool
     """The link drops it."""
@@ -2731,12 +2731,12 @@ class PacketEvent(google.protobuf.message.Message):
         *,
         receiver: builtins.str = ...,
         kind: builtins.str = ...,
-        bytes: builtins.int = ...,
+        size_bytes: builtins.int = ...,
         lost: builtins.bool = ...,
         delay: google.protobuf.duration_pb2.Duration | None = ...,
     ) -> None: ...
     def HasField(self, field_name: typing.Literal["delay", b"delay"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["bytes", b"bytes", "delay", b"delay", "kind", b"kind", "lost", b"lost", "receiver", b"receiver"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["delay", b"delay", "kind", b"kind", "lost", b"lost", "receiver", b"receiver", "size_bytes", b"size_bytes"]) -> None: ...
 
 global___PacketEvent = PacketEvent
 
@@ -2772,19 +2772,19 @@ class LinkEvent(google.protobuf.message.Message):
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
-    OTHER_FIELD_NUMBER: builtins.int
+    PEER_FIELD_NUMBER: builtins.int
     UP_FIELD_NUMBER: builtins.int
-    other: builtins.str
+    peer: builtins.str
     """Name of the other end."""
     up: builtins.bool
     """Whether it is there now."""
     def __init__(
         self,
         *,
-        other: builtins.str = ...,
+        peer: builtins.str = ...,
         up: builtins.bool = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["other", b"other", "up", b"up"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["peer", b"peer", "up", b"up"]) -> None: ...
 
 global___LinkEvent = LinkEvent
 
@@ -2795,18 +2795,18 @@ class FaultEvent(google.protobuf.message.Message):
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
     ID_FIELD_NUMBER: builtins.int
-    IN_FORCE_FIELD_NUMBER: builtins.int
+    ACTIVE_FIELD_NUMBER: builtins.int
     id: builtins.str
     """Its id."""
-    in_force: builtins.bool
+    active: builtins.bool
     """Whether it is in force now."""
     def __init__(
         self,
         *,
         id: builtins.str = ...,
-        in_force: builtins.bool = ...,
+        active: builtins.bool = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["id", b"id", "in_force", b"in_force"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["active", b"active", "id", b"id"]) -> None: ...
 
 global___FaultEvent = FaultEvent
 
@@ -2817,22 +2817,22 @@ class PacketTotal(google.protobuf.message.Message):
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
     KIND_FIELD_NUMBER: builtins.int
-    PACKETS_FIELD_NUMBER: builtins.int
-    BYTES_FIELD_NUMBER: builtins.int
+    PACKET_COUNT_FIELD_NUMBER: builtins.int
+    TOTAL_BYTES_FIELD_NUMBER: builtins.int
     kind: builtins.str
     """As in PacketCount."""
-    packets: builtins.int
+    packet_count: builtins.int
     """Datagrams sent."""
-    bytes: builtins.int
+    total_bytes: builtins.int
     """Their bytes, without headers."""
     def __init__(
         self,
         *,
         kind: builtins.str = ...,
-        packets: builtins.int = ...,
-        bytes: builtins.int = ...,
+        packet_count: builtins.int = ...,
+        total_bytes: builtins.int = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["bytes", b"bytes", "kind", b"kind", "packets", b"packets"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["kind", b"kind", "packet_count", b"packet_count", "total_bytes", b"total_bytes"]) -> None: ...
 
 global___PacketTotal = PacketTotal
 
@@ -2842,30 +2842,30 @@ class NetworkAggregate(google.protobuf.message.Message):
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
-    BEGIN_FIELD_NUMBER: builtins.int
-    END_FIELD_NUMBER: builtins.int
+    START_TIME_FIELD_NUMBER: builtins.int
+    END_TIME_FIELD_NUMBER: builtins.int
     PACKETS_FIELD_NUMBER: builtins.int
-    PUBLISHED_FIELD_NUMBER: builtins.int
-    DELIVERIES_FIELD_NUMBER: builtins.int
-    CHANGES_FIELD_NUMBER: builtins.int
-    NODES_UP_FIELD_NUMBER: builtins.int
-    LOST_FIELD_NUMBER: builtins.int
-    published: builtins.int
+    PUBLISHED_COUNT_FIELD_NUMBER: builtins.int
+    DELIVERY_COUNT_FIELD_NUMBER: builtins.int
+    CHANGE_COUNT_FIELD_NUMBER: builtins.int
+    UP_NODE_COUNT_FIELD_NUMBER: builtins.int
+    LOST_PACKET_COUNT_FIELD_NUMBER: builtins.int
+    published_count: builtins.int
     """Rumors published."""
-    deliveries: builtins.int
+    delivery_count: builtins.int
     """Rumors that nodes accepted from others."""
-    changes: builtins.int
+    change_count: builtins.int
     """Changes of nodes, of links and of faults."""
-    nodes_up: builtins.int
+    up_node_count: builtins.int
     """Nodes up at its end."""
-    lost: builtins.int
+    lost_packet_count: builtins.int
     """Datagrams that the links dropped."""
     @property
-    def begin(self) -> google.protobuf.duration_pb2.Duration:
+    def start_time(self) -> google.protobuf.duration_pb2.Duration:
         """The interval's beginning, in the network's time."""
 
     @property
-    def end(self) -> google.protobuf.duration_pb2.Duration:
+    def end_time(self) -> google.protobuf.duration_pb2.Duration:
         """Its end."""
 
     @property
@@ -2875,17 +2875,17 @@ class NetworkAggregate(google.protobuf.message.Message):
     def __init__(
         self,
         *,
-        begin: google.protobuf.duration_pb2.Duration | None = ...,
-        end: google.protobuf.duration_pb2.Duration | None = ...,
+        start_time: google.protobuf.duration_pb2.Duration | None = ...,
+        end_time: google.protobuf.duration_pb2.Duration | None = ...,
         packets: collections.abc.Iterable[global___PacketTotal] | None = ...,
-        published: builtins.int = ...,
-        deliveries: builtins.int = ...,
-        changes: builtins.int = ...,
-        nodes_up: builtins.int = ...,
-        lost: builtins.int = ...,
+        published_count: builtins.int = ...,
+        delivery_count: builtins.int = ...,
+        change_count: builtins.int = ...,
+        up_node_count: builtins.int = ...,
+        lost_packet_count: builtins.int = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["begin", b"begin", "end", b"end"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["begin", b"begin", "changes", b"changes", "deliveries", b"deliveries", "end", b"end", "lost", b"lost", "nodes_up", b"nodes_up", "packets", b"packets", "published", b"published"]) -> None: ...
+    def HasField(self, field_name: typing.Literal["end_time", b"end_time", "start_time", b"start_time"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["change_count", b"change_count", "delivery_count", b"delivery_count", "end_time", b"end_time", "lost_packet_count", b"lost_packet_count", "packets", b"packets", "published_count", b"published_count", "start_time", b"start_time", "up_node_count", b"up_node_count"]) -> None: ...
 
 global___NetworkAggregate = NetworkAggregate
 
@@ -2947,14 +2947,14 @@ class ExplainResponse(google.protobuf.message.Message):
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
     CONVERGED_FIELD_NUMBER: builtins.int
-    TEXT_FIELD_NUMBER: builtins.int
+    DESCRIPTION_FIELD_NUMBER: builtins.int
     MISSING_FIELD_NUMBER: builtins.int
-    TOTAL_MISSING_FIELD_NUMBER: builtins.int
+    MISSING_COUNT_FIELD_NUMBER: builtins.int
     converged: builtins.bool
     """No rumor is missing."""
-    text: builtins.str
+    description: builtins.str
     """In words: a line for each range of missing rumors and its obstacles."""
-    total_missing: builtins.int
+    missing_count: builtins.int
     """How many there are."""
     @property
     def missing(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___MissingRumors]:
@@ -2964,11 +2964,11 @@ class ExplainResponse(google.protobuf.message.Message):
         self,
         *,
         converged: builtins.bool = ...,
-        text: builtins.str = ...,
+        description: builtins.str = ...,
         missing: collections.abc.Iterable[global___MissingRumors] | None = ...,
-        total_missing: builtins.int = ...,
+        missing_count: builtins.int = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["converged", b"converged", "missing", b"missing", "text", b"text", "total_missing", b"total_missing"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["converged", b"converged", "description", b"description", "missing", b"missing", "missing_count", b"missing_count"]) -> None: ...
 
 global___ExplainResponse = ExplainResponse
 
@@ -2980,23 +2980,23 @@ class MissingRumors(google.protobuf.message.Message):
 
     NODE_FIELD_NUMBER: builtins.int
     ORIGIN_FIELD_NUMBER: builtins.int
-    FIRST_FIELD_NUMBER: builtins.int
-    LAST_FIELD_NUMBER: builtins.int
-    HOLDERS_FIELD_NUMBER: builtins.int
-    TOTAL_HOLDERS_FIELD_NUMBER: builtins.int
+    FIRST_ID_FIELD_NUMBER: builtins.int
+    LAST_ID_FIELD_NUMBER: builtins.int
+    REPLICAS_FIELD_NUMBER: builtins.int
+    REPLICA_COUNT_FIELD_NUMBER: builtins.int
     OBSTACLES_FIELD_NUMBER: builtins.int
     node: builtins.str
     """Name of the node."""
     origin: builtins.str
     """Name of the origin."""
-    first: builtins.int
+    first_id: builtins.int
     """The first missing id."""
-    last: builtins.int
+    last_id: builtins.int
     """The last missing id."""
-    total_holders: builtins.int
+    replica_count: builtins.int
     """How many nodes that are up hold it."""
     @property
-    def holders(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
+    def replicas(self) -> google.protobuf.internal.containers.RepeatedScalarFieldContainer[builtins.str]:
         """Names of nodes that are up and hold the first one; of many the first 10."""
 
     @property
@@ -3008,13 +3008,13 @@ class MissingRumors(google.protobuf.message.Message):
         *,
         node: builtins.str = ...,
         origin: builtins.str = ...,
-        first: builtins.int = ...,
-        last: builtins.int = ...,
-        holders: collections.abc.Iterable[builtins.str] | None = ...,
-        total_holders: builtins.int = ...,
+        first_id: builtins.int = ...,
+        last_id: builtins.int = ...,
+        replicas: collections.abc.Iterable[builtins.str] | None = ...,
+        replica_count: builtins.int = ...,
         obstacles: collections.abc.Iterable[global___Obstacle] | None = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["first", b"first", "holders", b"holders", "last", b"last", "node", b"node", "obstacles", b"obstacles", "origin", b"origin", "total_holders", b"total_holders"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["first_id", b"first_id", "last_id", b"last_id", "node", b"node", "obstacles", b"obstacles", "origin", b"origin", "replica_count", b"replica_count", "replicas", b"replicas"]) -> None: ...
 
 global___MissingRumors = MissingRumors
 
@@ -3025,19 +3025,19 @@ class Obstacle(google.protobuf.message.Message):
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
     KIND_FIELD_NUMBER: builtins.int
-    TEXT_FIELD_NUMBER: builtins.int
+    DESCRIPTION_FIELD_NUMBER: builtins.int
     LINK_FIELD_NUMBER: builtins.int
-    FAULT_FIELD_NUMBER: builtins.int
+    FAULT_ID_FIELD_NUMBER: builtins.int
     LOSS_FIELD_NUMBER: builtins.int
     NEXT_ANTI_ENTROPY_FIELD_NUMBER: builtins.int
     kind: global___ObstacleKind.ValueType
     """Which reason."""
-    text: builtins.str
+    description: builtins.str
     """In words."""
-    fault: builtins.str
+    fault_id: builtins.str
     """The fault that it comes from."""
     loss: builtins.float
-    """OBSTACLE_KIND_LOSSY: the share that is lost."""
+    """OBSTACLE_KIND_PACKET_LOSS: the share that is lost."""
     @property
     def link(self) -> global___NetworkLink:
         """The link that it is about, from the holder's side to the other."""
@@ -3050,14 +3050,14 @@ class Obstacle(google.protobuf.message.Message):
         self,
         *,
         kind: global___ObstacleKind.ValueType = ...,
-        text: builtins.str = ...,
+        description: builtins.str = ...,
         link: global___NetworkLink | None = ...,
-        fault: builtins.str = ...,
+        fault_id: builtins.str = ...,
         loss: builtins.float = ...,
         next_anti_entropy: google.protobuf.duration_pb2.Duration | None = ...,
     ) -> None: ...
     def HasField(self, field_name: typing.Literal["link", b"link", "next_anti_entropy", b"next_anti_entropy"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["fault", b"fault", "kind", b"kind", "link", b"link", "loss", b"loss", "next_anti_entropy", b"next_anti_entropy", "text", b"text"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["description", b"description", "fault_id", b"fault_id", "kind", b"kind", "link", b"link", "loss", b"loss", "next_anti_entropy", b"next_anti_entropy"]) -> None: ...
 
 global___Obstacle = Obstacle
 
@@ -3072,7 +3072,7 @@ class NetworkRumor(google.protobuf.message.Message):
     NODE_FIELD_NUMBER: builtins.int
     TEXT_FIELD_NUMBER: builtins.int
     PUBLISH_TIME_FIELD_NUMBER: builtins.int
-    HOLDERS_FIELD_NUMBER: builtins.int
+    REPLICA_COUNT_FIELD_NUMBER: builtins.int
     origin: builtins.str
     """Its origin."""
     id: builtins.int
@@ -3081,7 +3081,7 @@ class NetworkRumor(google.protobuf.message.Message):
     """Name of the node that published it."""
     text: builtins.str
     """Empty where the server does not know it: ListMessages of a node that holds it does."""
-    holders: builtins.int
+    replica_count: builtins.int
     """Nodes that are up and hold it."""
     @property
     def publish_time(self) -> google.protobuf.duration_pb2.Duration:
@@ -3095,10 +3095,10 @@ class NetworkRumor(google.protobuf.message.Message):
         node: builtins.str = ...,
         text: builtins.str = ...,
         publish_time: google.protobuf.duration_pb2.Duration | None = ...,
-        holders: builtins.int = ...,
+        replica_count: builtins.int = ...,
     ) -> None: ...
     def HasField(self, field_name: typing.Literal["publish_time", b"publish_time"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["holders", b"holders", "id", b"id", "node", b"node", "origin", b"origin", "publish_time", b"publish_time", "text", b"text"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["id", b"id", "node", b"node", "origin", b"origin", "publish_time", b"publish_time", "replica_count", b"replica_count", "text", b"text"]) -> None: ...
 
 global___NetworkRumor = NetworkRumor
 
@@ -3226,13 +3226,13 @@ class RumorArrival(google.protobuf.message.Message):
     NODE_FIELD_NUMBER: builtins.int
     SENDER_FIELD_NUMBER: builtins.int
     TIME_FIELD_NUMBER: builtins.int
-    HOPS_FIELD_NUMBER: builtins.int
+    HOP_COUNT_FIELD_NUMBER: builtins.int
     EARLIEST_TIME_FIELD_NUMBER: builtins.int
     node: builtins.str
     """Name of the node."""
     sender: builtins.str
     """Name of the node that delivered it; empty at its source, and where it has not arrived."""
-    hops: builtins.int
+    hop_count: builtins.int
     """Links on its way from the source; 0 also where that is not known."""
     @property
     def time(self) -> google.protobuf.duration_pb2.Duration:
@@ -3248,16 +3248,16 @@ class RumorArrival(google.protobuf.message.Message):
         node: builtins.str = ...,
         sender: builtins.str = ...,
         time: google.protobuf.duration_pb2.Duration | None = ...,
-        hops: builtins.int = ...,
+        hop_count: builtins.int = ...,
         earliest_time: google.protobuf.duration_pb2.Duration | None = ...,
     ) -> None: ...
     def HasField(self, field_name: typing.Literal["earliest_time", b"earliest_time", "time", b"time"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["earliest_time", b"earliest_time", "hops", b"hops", "node", b"node", "sender", b"sender", "time", b"time"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["earliest_time", b"earliest_time", "hop_count", b"hop_count", "node", b"node", "sender", b"sender", "time", b"time"]) -> None: ...
 
 global___RumorArrival = RumorArrival
 
 @typing.final
-class ListLinesRequest(google.protobuf.message.Message):
+class ListOutputLinesRequest(google.protobuf.message.Message):
     """Whose lines, and how many."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
@@ -3286,10 +3286,10 @@ class ListLinesRequest(google.protobuf.message.Message):
     ) -> None: ...
     def ClearField(self, field_name: typing.Literal["limit", b"limit", "network", b"network", "node", b"node", "notable", b"notable"]) -> None: ...
 
-global___ListLinesRequest = ListLinesRequest
+global___ListOutputLinesRequest = ListOutputLinesRequest
 
 @typing.final
-class ListLinesResponse(google.protobuf.message.Message):
+class ListOutputLinesResponse(google.protobuf.message.Message):
     """What a node has printed."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
@@ -3306,7 +3306,7 @@ class ListLinesResponse(google.protobuf.message.Message):
     ) -> None: ...
     def ClearField(self, field_name: typing.Literal["lines", b"lines"]) -> None: ...
 
-global___ListLinesResponse = ListLinesResponse
+global___ListOutputLinesResponse = ListOutputLinesResponse
 
 @typing.final
 class GetReportRequest(google.protobuf.message.Message):
@@ -3376,7 +3376,7 @@ class RunResult(google.protobuf.message.Message):
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
     @typing.final
-    class CheckedEntry(google.protobuf.message.Message):
+    class CheckCountsEntry(google.protobuf.message.Message):
         DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
         KEY_FIELD_NUMBER: builtins.int
@@ -3394,7 +3394,7 @@ class RunResult(google.protobuf.message.Message):
     OUTCOME_FIELD_NUMBER: builtins.int
     REASONS_FIELD_NUMBER: builtins.int
     VIOLATIONS_FIELD_NUMBER: builtins.int
-    CHECKED_FIELD_NUMBER: builtins.int
+    CHECK_COUNTS_FIELD_NUMBER: builtins.int
     MACHINE_PROBLEMS_FIELD_NUMBER: builtins.int
     outcome: global___Outcome.ValueType
     """PASS, FAIL or INVALID."""
@@ -3407,7 +3407,7 @@ class RunResult(google.protobuf.message.Message):
         """Requirements that nodes broke. Empty in virtual time, where no traffic is checked."""
 
     @property
-    def checked(self) -> google.protobuf.internal.containers.ScalarMap[builtins.str, builtins.int]:
+    def check_counts(self) -> google.protobuf.internal.containers.ScalarMap[builtins.str, builtins.int]:
         """For each requirement, how often it could have been broken and was not."""
 
     @property
@@ -3420,10 +3420,10 @@ class RunResult(google.protobuf.message.Message):
         outcome: global___Outcome.ValueType = ...,
         reasons: collections.abc.Iterable[builtins.str] | None = ...,
         violations: collections.abc.Iterable[global___Violation] | None = ...,
-        checked: collections.abc.Mapping[builtins.str, builtins.int] | None = ...,
+        check_counts: collections.abc.Mapping[builtins.str, builtins.int] | None = ...,
         machine_problems: collections.abc.Iterable[builtins.str] | None = ...,
     ) -> None: ...
-    def ClearField(self, field_name: typing.Literal["checked", b"checked", "machine_problems", b"machine_problems", "outcome", b"outcome", "reasons", b"reasons", "violations", b"violations"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["check_counts", b"check_counts", "machine_problems", b"machine_problems", "outcome", b"outcome", "reasons", b"reasons", "violations", b"violations"]) -> None: ...
 
 global___RunResult = RunResult
 
@@ -3440,7 +3440,7 @@ class Violation(google.protobuf.message.Message):
     DESCRIPTION_FIELD_NUMBER: builtins.int
     COUNT_FIELD_NUMBER: builtins.int
     EVIDENCE_FIELD_NUMBER: builtins.int
-    PRINTED_FIELD_NUMBER: builtins.int
+    OUTPUT_LINES_FIELD_NUMBER: builtins.int
     requirement: builtins.str
     """E.g. "G5"."""
     statement: builtins.str
@@ -3460,7 +3460,7 @@ class Violation(google.protobuf.message.Message):
         """Datagrams that show it, oldest first."""
 
     @property
-    def printed(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___PrintedLine]:
+    def output_lines(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___OutputLine]:
         """A few lines that the node printed around the last of these, oldest first; of a node in the server's process those that it would have
         printed.
         """
@@ -3475,15 +3475,15 @@ class Violation(google.protobuf.message.Message):
         description: builtins.str = ...,
         count: builtins.int = ...,
         evidence: collections.abc.Iterable[global___Evidence] | None = ...,
-        printed: collections.abc.Iterable[global___PrintedLine] | None = ...,
+        output_lines: collections.abc.Iterable[global___OutputLine] | None = ...,
     ) -> None: ...
     def HasField(self, field_name: typing.Literal["time", b"time"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["count", b"count", "description", b"description", "evidence", b"evidence", "node", b"node", "printed", b"printed", "requirement", b"requirement", "statement", b"statement", "time", b"time"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["count", b"count", "description", b"description", "evidence", b"evidence", "node", b"node", "output_lines", b"output_lines", "requirement", b"requirement", "statement", b"statement", "time", b"time"]) -> None: ...
 
 global___Violation = Violation
 
 @typing.final
-class PrintedLine(google.protobuf.message.Message):
+class OutputLine(google.protobuf.message.Message):
     """A line that a node has printed."""
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
@@ -3505,7 +3505,7 @@ class PrintedLine(google.protobuf.message.Message):
     def HasField(self, field_name: typing.Literal["time", b"time"]) -> builtins.bool: ...
     def ClearField(self, field_name: typing.Literal["text", b"text", "time", b"time"]) -> None: ...
 
-global___PrintedLine = PrintedLine
+global___OutputLine = OutputLine
 
 @typing.final
 class Evidence(google.protobuf.message.Message):
@@ -3517,14 +3517,14 @@ class Evidence(google.protobuf.message.Message):
     SENDER_FIELD_NUMBER: builtins.int
     RECEIVER_FIELD_NUMBER: builtins.int
     SUMMARY_FIELD_NUMBER: builtins.int
-    BYTES_FIELD_NUMBER: builtins.int
+    PAYLOAD_HEX_FIELD_NUMBER: builtins.int
     sender: builtins.str
     """Name of the node that sent it."""
     receiver: builtins.str
     """Name of the node that it was for."""
     summary: builtins.str
     """Its content in words."""
-    bytes: builtins.str
+    payload_hex: builtins.str
     """In hex, the first bytes of a long one."""
     @property
     def time(self) -> google.protobuf.duration_pb2.Duration:
@@ -3537,10 +3537,10 @@ class Evidence(google.protobuf.message.Message):
         sender: builtins.str = ...,
         receiver: builtins.str = ...,
         summary: builtins.str = ...,
-        bytes: builtins.str = ...,
+        payload_hex: builtins.str = ...,
     ) -> None: ...
     def HasField(self, field_name: typing.Literal["time", b"time"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["bytes", b"bytes", "receiver", b"receiver", "sender", b"sender", "summary", b"summary", "time", b"time"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["payload_hex", b"payload_hex", "receiver", b"receiver", "sender", b"sender", "summary", b"summary", "time", b"time"]) -> None: ...
 
 global___Evidence = Evidence
 
@@ -3554,13 +3554,13 @@ class NetworkReport(google.protobuf.message.Message):
     SEED_FIELD_NUMBER: builtins.int
     ENGINE_FIELD_NUMBER: builtins.int
     TIME_FIELD_NUMBER: builtins.int
-    NODES_FIELD_NUMBER: builtins.int
-    RUMORS_FIELD_NUMBER: builtins.int
-    DELIVERIES_FIELD_NUMBER: builtins.int
+    UP_NODE_COUNT_FIELD_NUMBER: builtins.int
+    RUMOR_COUNT_FIELD_NUMBER: builtins.int
+    DELIVERY_COUNT_FIELD_NUMBER: builtins.int
     COVERAGE_FIELD_NUMBER: builtins.int
     RESIDUE_FIELD_NUMBER: builtins.int
     PACKETS_FIELD_NUMBER: builtins.int
-    LOST_FIELD_NUMBER: builtins.int
+    LOST_PACKET_COUNT_FIELD_NUMBER: builtins.int
     PACKETS_PER_DELIVERY_FIELD_NUMBER: builtins.int
     BYTES_PER_DELIVERY_FIELD_NUMBER: builtins.int
     BYTES_WITH_HEADERS_PER_DELIVERY_FIELD_NUMBER: builtins.int
@@ -3570,22 +3570,22 @@ class NetworkReport(google.protobuf.message.Message):
     LOWER_BOUND_HOPS_FIELD_NUMBER: builtins.int
     LOWER_BOUND_TIME_FIELD_NUMBER: builtins.int
     RUMORS_PER_DELIVERY_FIELD_NUMBER: builtins.int
-    MOST_PACKETS_OF_A_NODE_FIELD_NUMBER: builtins.int
+    MAX_PACKETS_PER_NODE_FIELD_NUMBER: builtins.int
     version: builtins.str
     """Of the program."""
     seed: builtins.int
     """Of the network."""
     engine: global___NetworkEngine.ValueType
     """Of the network."""
-    nodes: builtins.int
+    up_node_count: builtins.int
     """Nodes that are up."""
-    rumors: builtins.int
+    rumor_count: builtins.int
     """Rumors published."""
-    deliveries: builtins.int
+    delivery_count: builtins.int
     """Rumors that nodes accepted from others."""
     residue: builtins.float
     """The share of these pairs that is missing."""
-    lost: builtins.int
+    lost_packet_count: builtins.int
     """Datagrams that the links dropped."""
     packets_per_delivery: builtins.float
     """Datagrams per delivery. Without a delivery, this and whatever else is per delivery is infinite."""
@@ -3603,7 +3603,7 @@ class NetworkReport(google.protobuf.message.Message):
     """Lower bound of the hops: from the sources to the farthest nodes, over all links that were ever there."""
     rumors_per_delivery: builtins.float
     """Rumors sent per delivery. One datagram may have several."""
-    most_packets_of_a_node: builtins.int
+    max_packets_per_node: builtins.int
     """Datagrams sent by the node that sent the most."""
     @property
     def time(self) -> google.protobuf.duration_pb2.Duration:
@@ -3628,13 +3628,13 @@ class NetworkReport(google.protobuf.message.Message):
         seed: builtins.int = ...,
         engine: global___NetworkEngine.ValueType = ...,
         time: google.protobuf.duration_pb2.Duration | None = ...,
-        nodes: builtins.int = ...,
-        rumors: builtins.int = ...,
-        deliveries: builtins.int = ...,
+        up_node_count: builtins.int = ...,
+        rumor_count: builtins.int = ...,
+        delivery_count: builtins.int = ...,
         coverage: collections.abc.Iterable[global___CoverageTime] | None = ...,
         residue: builtins.float = ...,
         packets: collections.abc.Iterable[global___PacketTotal] | None = ...,
-        lost: builtins.int = ...,
+        lost_packet_count: builtins.int = ...,
         packets_per_delivery: builtins.float = ...,
         bytes_per_delivery: builtins.float = ...,
         bytes_with_headers_per_delivery: builtins.float = ...,
@@ -3644,10 +3644,10 @@ class NetworkReport(google.protobuf.message.Message):
         lower_bound_hops: builtins.int = ...,
         lower_bound_time: google.protobuf.duration_pb2.Duration | None = ...,
         rumors_per_delivery: builtins.float = ...,
-        most_packets_of_a_node: builtins.int = ...,
+        max_packets_per_node: builtins.int = ...,
     ) -> None: ...
     def HasField(self, field_name: typing.Literal["lower_bound_time", b"lower_bound_time", "time", b"time"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["bytes_per_delivery", b"bytes_per_delivery", "bytes_with_headers_per_delivery", b"bytes_with_headers_per_delivery", "coverage", b"coverage", "deliveries", b"deliveries", "engine", b"engine", "lost", b"lost", "lower_bound_hops", b"lower_bound_hops", "lower_bound_payloads", b"lower_bound_payloads", "lower_bound_time", b"lower_bound_time", "max_hops", b"max_hops", "most_packets_of_a_node", b"most_packets_of_a_node", "nodes", b"nodes", "packets", b"packets", "packets_per_delivery", b"packets_per_delivery", "redundancy", b"redundancy", "residue", b"residue", "rumors", b"rumors", "rumors_per_delivery", b"rumors_per_delivery", "seed", b"seed", "time", b"time", "version", b"version"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["bytes_per_delivery", b"bytes_per_delivery", "bytes_with_headers_per_delivery", b"bytes_with_headers_per_delivery", "coverage", b"coverage", "delivery_count", b"delivery_count", "engine", b"engine", "lost_packet_count", b"lost_packet_count", "lower_bound_hops", b"lower_bound_hops", "lower_bound_payloads", b"lower_bound_payloads", "lower_bound_time", b"lower_bound_time", "max_hops", b"max_hops", "max_packets_per_node", b"max_packets_per_node", "packets", b"packets", "packets_per_delivery", b"packets_per_delivery", "redundancy", b"redundancy", "residue", b"residue", "rumor_count", b"rumor_count", "rumors_per_delivery", b"rumors_per_delivery", "seed", b"seed", "time", b"time", "up_node_count", b"up_node_count", "version", b"version"]) -> None: ...
 
 global___NetworkReport = NetworkReport
 
@@ -3657,9 +3657,9 @@ class CoverageTime(google.protobuf.message.Message):
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
-    SHARE_FIELD_NUMBER: builtins.int
+    FRACTION_FIELD_NUMBER: builtins.int
     TIME_FIELD_NUMBER: builtins.int
-    share: builtins.float
+    fraction: builtins.float
     """0 to 1."""
     @property
     def time(self) -> google.protobuf.duration_pb2.Duration:
@@ -3668,11 +3668,11 @@ class CoverageTime(google.protobuf.message.Message):
     def __init__(
         self,
         *,
-        share: builtins.float = ...,
+        fraction: builtins.float = ...,
         time: google.protobuf.duration_pb2.Duration | None = ...,
     ) -> None: ...
     def HasField(self, field_name: typing.Literal["time", b"time"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["share", b"share", "time", b"time"]) -> None: ...
+    def ClearField(self, field_name: typing.Literal["fraction", b"fraction", "time", b"time"]) -> None: ...
 
 global___CoverageTime = CoverageTime
 
@@ -3723,15 +3723,15 @@ global___GetReplayResponse = GetReplayResponse
 
 @typing.final
 class Replay(google.protobuf.message.Message):
-    """What makes a run in virtual time: CreateNetwork with `network`, then PlayTimeline with `commands` and `check_when_due`, and Advance to `end` give the
+    """What makes a run in virtual time: CreateNetwork with `network`, then RunTimeline with `actions` and `defer_validation`, and Advance to `end_time` give the
     same run.
     """
 
     DESCRIPTOR: google.protobuf.descriptor.Descriptor
 
     NETWORK_FIELD_NUMBER: builtins.int
-    COMMANDS_FIELD_NUMBER: builtins.int
-    END_FIELD_NUMBER: builtins.int
+    ACTIONS_FIELD_NUMBER: builtins.int
+    END_TIME_FIELD_NUMBER: builtins.int
     DIGEST_FIELD_NUMBER: builtins.int
     digest: builtins.str
     """Of the run up to then; empty: none was made."""
@@ -3740,22 +3740,22 @@ class Replay(google.protobuf.message.Message):
         """The network as it was asked for, with its seed."""
 
     @property
-    def commands(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___TimelineEntry]:
+    def actions(self) -> google.protobuf.internal.containers.RepeatedCompositeFieldContainer[global___TimelineEntry]:
         """What was done to it since, by time from its creation."""
 
     @property
-    def end(self) -> google.protobuf.duration_pb2.Duration:
+    def end_time(self) -> google.protobuf.duration_pb2.Duration:
         """How far it went, in the network's time."""
 
     def __init__(
         self,
         *,
         network: global___CreateNetworkRequest | None = ...,
-        commands: collections.abc.Iterable[global___TimelineEntry] | None = ...,
-        end: google.protobuf.duration_pb2.Duration | None = ...,
+        actions: collections.abc.Iterable[global___TimelineEntry] | None = ...,
+        end_time: google.protobuf.duration_pb2.Duration | None = ...,
         digest: builtins.str = ...,
     ) -> None: ...
-    def HasField(self, field_name: typing.Literal["end", b"end", "network", b"network"]) -> builtins.bool: ...
-    def ClearField(self, field_name: typing.Literal["commands", b"commands", "digest", b"digest", "end", b"end", "network", b"network"]) -> None: ...
+    def HasField(self, field_name: typing.Literal["end_time", b"end_time", "network", b"network"]) -> builtins.bool: ...
+    def ClearField(self, field_name: typing.Literal["actions", b"actions", "digest", b"digest", "end_time", b"end_time", "network", b"network"]) -> None: ...
 
 global___Replay = Replay

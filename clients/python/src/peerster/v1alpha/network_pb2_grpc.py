@@ -120,10 +120,10 @@ class NetworkServiceStub(object):
                 request_serializer=peerster_dot_v1alpha_dot_network__pb2.ListFaultsRequest.SerializeToString,
                 response_deserializer=peerster_dot_v1alpha_dot_network__pb2.ListFaultsResponse.FromString,
                 _registered_method=True)
-        self.PlayTimeline = channel.unary_unary(
-                '/peerster.v1alpha.NetworkService/PlayTimeline',
-                request_serializer=peerster_dot_v1alpha_dot_network__pb2.PlayTimelineRequest.SerializeToString,
-                response_deserializer=peerster_dot_v1alpha_dot_network__pb2.PlayTimelineResponse.FromString,
+        self.RunTimeline = channel.unary_unary(
+                '/peerster.v1alpha.NetworkService/RunTimeline',
+                request_serializer=peerster_dot_v1alpha_dot_network__pb2.RunTimelineRequest.SerializeToString,
+                response_deserializer=peerster_dot_v1alpha_dot_network__pb2.RunTimelineResponse.FromString,
                 _registered_method=True)
         self.Advance = channel.unary_unary(
                 '/peerster.v1alpha.NetworkService/Advance',
@@ -165,10 +165,10 @@ class NetworkServiceStub(object):
                 request_serializer=peerster_dot_v1alpha_dot_network__pb2.GetRumorRequest.SerializeToString,
                 response_deserializer=peerster_dot_v1alpha_dot_network__pb2.GetRumorResponse.FromString,
                 _registered_method=True)
-        self.ListLines = channel.unary_unary(
-                '/peerster.v1alpha.NetworkService/ListLines',
-                request_serializer=peerster_dot_v1alpha_dot_network__pb2.ListLinesRequest.SerializeToString,
-                response_deserializer=peerster_dot_v1alpha_dot_network__pb2.ListLinesResponse.FromString,
+        self.ListOutputLines = channel.unary_unary(
+                '/peerster.v1alpha.NetworkService/ListOutputLines',
+                request_serializer=peerster_dot_v1alpha_dot_network__pb2.ListOutputLinesRequest.SerializeToString,
+                response_deserializer=peerster_dot_v1alpha_dot_network__pb2.ListOutputLinesResponse.FromString,
                 _registered_method=True)
         self.GetReport = channel.unary_unary(
                 '/peerster.v1alpha.NetworkService/GetReport',
@@ -308,7 +308,7 @@ class NetworkServiceServicer(object):
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
-    def PlayTimeline(self, request, context):
+    def RunTimeline(self, request, context):
         """Plans commands for later. They are checked now: INVALID_ARGUMENT says which entry contradicts which, e.g. a restart of a node that
         is not down by then. One that other commands contradict later is the `failure` of the network.
         """
@@ -348,7 +348,7 @@ class NetworkServiceServicer(object):
 
     def WatchNetwork(self, request, context):
         """What happens at every node and on every link, in order, or sums of it. The first response is `subscribed`. A network keeps its last
-        65,536 events from the first watch on; a watcher that falls behind gets the number of events that it missed. OUT_OF_RANGE: what follows `next`
+        65,536 events from the first watch on; a watcher that falls behind gets the number of events that it missed. OUT_OF_RANGE: what follows `resume_token`
         is no longer kept. Ends with UNAVAILABLE when the network is deleted.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
@@ -377,9 +377,9 @@ class NetworkServiceServicer(object):
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
-    def ListLines(self, request, context):
+    def ListOutputLines(self, request, context):
         """The last lines that a node has printed, or would print if it were a process: those that harnesses grep. FAILED_PRECONDITION: the
-        network was created without `keep_lines`, and its nodes are no processes.
+        network was created without `max_output_lines`, and its nodes are no processes.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -488,10 +488,10 @@ def add_NetworkServiceServicer_to_server(servicer, server):
                     request_deserializer=peerster_dot_v1alpha_dot_network__pb2.ListFaultsRequest.FromString,
                     response_serializer=peerster_dot_v1alpha_dot_network__pb2.ListFaultsResponse.SerializeToString,
             ),
-            'PlayTimeline': grpc.unary_unary_rpc_method_handler(
-                    servicer.PlayTimeline,
-                    request_deserializer=peerster_dot_v1alpha_dot_network__pb2.PlayTimelineRequest.FromString,
-                    response_serializer=peerster_dot_v1alpha_dot_network__pb2.PlayTimelineResponse.SerializeToString,
+            'RunTimeline': grpc.unary_unary_rpc_method_handler(
+                    servicer.RunTimeline,
+                    request_deserializer=peerster_dot_v1alpha_dot_network__pb2.RunTimelineRequest.FromString,
+                    response_serializer=peerster_dot_v1alpha_dot_network__pb2.RunTimelineResponse.SerializeToString,
             ),
             'Advance': grpc.unary_unary_rpc_method_handler(
                     servicer.Advance,
@@ -533,10 +533,10 @@ def add_NetworkServiceServicer_to_server(servicer, server):
                     request_deserializer=peerster_dot_v1alpha_dot_network__pb2.GetRumorRequest.FromString,
                     response_serializer=peerster_dot_v1alpha_dot_network__pb2.GetRumorResponse.SerializeToString,
             ),
-            'ListLines': grpc.unary_unary_rpc_method_handler(
-                    servicer.ListLines,
-                    request_deserializer=peerster_dot_v1alpha_dot_network__pb2.ListLinesRequest.FromString,
-                    response_serializer=peerster_dot_v1alpha_dot_network__pb2.ListLinesResponse.SerializeToString,
+            'ListOutputLines': grpc.unary_unary_rpc_method_handler(
+                    servicer.ListOutputLines,
+                    request_deserializer=peerster_dot_v1alpha_dot_network__pb2.ListOutputLinesRequest.FromString,
+                    response_serializer=peerster_dot_v1alpha_dot_network__pb2.ListOutputLinesResponse.SerializeToString,
             ),
             'GetReport': grpc.unary_unary_rpc_method_handler(
                     servicer.GetReport,
@@ -1020,7 +1020,7 @@ class NetworkService(object):
             _registered_method=True)
 
     @staticmethod
-    def PlayTimeline(request,
+    def RunTimeline(request,
             target,
             options=(),
             channel_credentials=None,
@@ -1033,9 +1033,9 @@ class NetworkService(object):
         return grpc.experimental.unary_unary(
             request,
             target,
-            '/peerster.v1alpha.NetworkService/PlayTimeline',
-            peerster_dot_v1alpha_dot_network__pb2.PlayTimelineRequest.SerializeToString,
-            peerster_dot_v1alpha_dot_network__pb2.PlayTimelineResponse.FromString,
+            '/peerster.v1alpha.NetworkService/RunTimeline',
+            peerster_dot_v1alpha_dot_network__pb2.RunTimelineRequest.SerializeToString,
+            peerster_dot_v1alpha_dot_network__pb2.RunTimelineResponse.FromString,
             options,
             channel_credentials,
             insecure,
@@ -1263,7 +1263,7 @@ class NetworkService(object):
             _registered_method=True)
 
     @staticmethod
-    def ListLines(request,
+    def ListOutputLines(request,
             target,
             options=(),
             channel_credentials=None,
@@ -1276,9 +1276,9 @@ class NetworkService(object):
         return grpc.experimental.unary_unary(
             request,
             target,
-            '/peerster.v1alpha.NetworkService/ListLines',
-            peerster_dot_v1alpha_dot_network__pb2.ListLinesRequest.SerializeToString,
-            peerster_dot_v1alpha_dot_network__pb2.ListLinesResponse.FromString,
+            '/peerster.v1alpha.NetworkService/ListOutputLines',
+            peerster_dot_v1alpha_dot_network__pb2.ListOutputLinesRequest.SerializeToString,
+            peerster_dot_v1alpha_dot_network__pb2.ListOutputLinesResponse.FromString,
             options,
             channel_credentials,
             insecure,

@@ -19,9 +19,9 @@ Errors are canonical gRPC codes, each with one google.rpc.ErrorInfo (domain "pee
 
 - INVALID_ARGUMENT: INVALID_REQUEST, INVALID_SETTING, INVALID_NAME, INVALID_TEXT, TEXT_TOO_LONG
 - NOT_FOUND: UNKNOWN_NETWORK, UNKNOWN_NODE, UNKNOWN_FAULT
-- ALREADY_EXISTS: NAME_TAKEN
-- FAILED_PRECONDITION: WRONG_STATE, PROGRAM_FAILED (an external program did not build, start or do what it was told)
-- OUT_OF_RANGE: POSITION_GONE (metadata: oldest)
+- ALREADY_EXISTS: NAME_IN_USE
+- FAILED_PRECONDITION: INVALID_STATE, PROGRAM_FAILED (an external program did not build, start or do what it was told)
+- OUT_OF_RANGE: RESUME_TOKEN_EXPIRED (metadata: oldestOffset)
 - DEADLINE_EXCEEDED: TIMED_OUT
 - UNIMPLEMENTED: UNSUPPORTED, what this engine or version cannot do
 - UNAVAILABLE: CLOSED, the network or its server is closing, or a node is down
@@ -156,9 +156,9 @@ class NetworkServiceStub:
     ]
     """A page of the faults in force."""
 
-    PlayTimeline: grpc.UnaryUnaryMultiCallable[
-        peerster.v1alpha.network_pb2.PlayTimelineRequest,
-        peerster.v1alpha.network_pb2.PlayTimelineResponse,
+    RunTimeline: grpc.UnaryUnaryMultiCallable[
+        peerster.v1alpha.network_pb2.RunTimelineRequest,
+        peerster.v1alpha.network_pb2.RunTimelineResponse,
     ]
     """Plans commands for later. They are checked now: INVALID_ARGUMENT says which entry contradicts which, e.g. a restart of a node that
     is not down by then. One that other commands contradict later is the `failure` of the network.
@@ -197,7 +197,7 @@ class NetworkServiceStub:
         peerster.v1alpha.network_pb2.WatchNetworkResponse,
     ]
     """What happens at every node and on every link, in order, or sums of it. The first response is `subscribed`. A network keeps its last
-    65,536 events from the first watch on; a watcher that falls behind gets the number of events that it missed. OUT_OF_RANGE: what follows `next`
+    65,536 events from the first watch on; a watcher that falls behind gets the number of events that it missed. OUT_OF_RANGE: what follows `resume_token`
     is no longer kept. Ends with UNAVAILABLE when the network is deleted.
     """
 
@@ -221,12 +221,12 @@ class NetworkServiceStub:
     rumor was seen.
     """
 
-    ListLines: grpc.UnaryUnaryMultiCallable[
-        peerster.v1alpha.network_pb2.ListLinesRequest,
-        peerster.v1alpha.network_pb2.ListLinesResponse,
+    ListOutputLines: grpc.UnaryUnaryMultiCallable[
+        peerster.v1alpha.network_pb2.ListOutputLinesRequest,
+        peerster.v1alpha.network_pb2.ListOutputLinesResponse,
     ]
     """The last lines that a node has printed, or would print if it were a process: those that harnesses grep. FAILED_PRECONDITION: the
-    network was created without `keep_lines`, and its nodes are no processes.
+    network was created without `max_output_lines`, and its nodes are no processes.
     """
 
     GetReport: grpc.UnaryUnaryMultiCallable[
@@ -353,9 +353,9 @@ class NetworkServiceAsyncStub:
     ]
     """A page of the faults in force."""
 
-    PlayTimeline: grpc.aio.UnaryUnaryMultiCallable[
-        peerster.v1alpha.network_pb2.PlayTimelineRequest,
-        peerster.v1alpha.network_pb2.PlayTimelineResponse,
+    RunTimeline: grpc.aio.UnaryUnaryMultiCallable[
+        peerster.v1alpha.network_pb2.RunTimelineRequest,
+        peerster.v1alpha.network_pb2.RunTimelineResponse,
     ]
     """Plans commands for later. They are checked now: INVALID_ARGUMENT says which entry contradicts which, e.g. a restart of a node that
     is not down by then. One that other commands contradict later is the `failure` of the network.
@@ -394,7 +394,7 @@ class NetworkServiceAsyncStub:
         peerster.v1alpha.network_pb2.WatchNetworkResponse,
     ]
     """What happens at every node and on every link, in order, or sums of it. The first response is `subscribed`. A network keeps its last
-    65,536 events from the first watch on; a watcher that falls behind gets the number of events that it missed. OUT_OF_RANGE: what follows `next`
+    65,536 events from the first watch on; a watcher that falls behind gets the number of events that it missed. OUT_OF_RANGE: what follows `resume_token`
     is no longer kept. Ends with UNAVAILABLE when the network is deleted.
     """
 
@@ -418,12 +418,12 @@ class NetworkServiceAsyncStub:
     rumor was seen.
     """
 
-    ListLines: grpc.aio.UnaryUnaryMultiCallable[
-        peerster.v1alpha.network_pb2.ListLinesRequest,
-        peerster.v1alpha.network_pb2.ListLinesResponse,
+    ListOutputLines: grpc.aio.UnaryUnaryMultiCallable[
+        peerster.v1alpha.network_pb2.ListOutputLinesRequest,
+        peerster.v1alpha.network_pb2.ListOutputLinesResponse,
     ]
     """The last lines that a node has printed, or would print if it were a process: those that harnesses grep. FAILED_PRECONDITION: the
-    network was created without `keep_lines`, and its nodes are no processes.
+    network was created without `max_output_lines`, and its nodes are no processes.
     """
 
     GetReport: grpc.aio.UnaryUnaryMultiCallable[
@@ -585,11 +585,11 @@ class NetworkServiceServicer(metaclass=abc.ABCMeta):
         """A page of the faults in force."""
 
     @abc.abstractmethod
-    def PlayTimeline(
+    def RunTimeline(
         self,
-        request: peerster.v1alpha.network_pb2.PlayTimelineRequest,
+        request: peerster.v1alpha.network_pb2.RunTimelineRequest,
         context: _ServicerContext,
-    ) -> typing.Union[peerster.v1alpha.network_pb2.PlayTimelineResponse, collections.abc.Awaitable[peerster.v1alpha.network_pb2.PlayTimelineResponse]]:
+    ) -> typing.Union[peerster.v1alpha.network_pb2.RunTimelineResponse, collections.abc.Awaitable[peerster.v1alpha.network_pb2.RunTimelineResponse]]:
         """Plans commands for later. They are checked now: INVALID_ARGUMENT says which entry contradicts which, e.g. a restart of a node that
         is not down by then. One that other commands contradict later is the `failure` of the network.
         """
@@ -637,7 +637,7 @@ class NetworkServiceServicer(metaclass=abc.ABCMeta):
         context: _ServicerContext,
     ) -> typing.Union[collections.abc.Iterator[peerster.v1alpha.network_pb2.WatchNetworkResponse], collections.abc.AsyncIterator[peerster.v1alpha.network_pb2.WatchNetworkResponse]]:
         """What happens at every node and on every link, in order, or sums of it. The first response is `subscribed`. A network keeps its last
-        65,536 events from the first watch on; a watcher that falls behind gets the number of events that it missed. OUT_OF_RANGE: what follows `next`
+        65,536 events from the first watch on; a watcher that falls behind gets the number of events that it missed. OUT_OF_RANGE: what follows `resume_token`
         is no longer kept. Ends with UNAVAILABLE when the network is deleted.
         """
 
@@ -668,13 +668,13 @@ class NetworkServiceServicer(metaclass=abc.ABCMeta):
         """
 
     @abc.abstractmethod
-    def ListLines(
+    def ListOutputLines(
         self,
-        request: peerster.v1alpha.network_pb2.ListLinesRequest,
+        request: peerster.v1alpha.network_pb2.ListOutputLinesRequest,
         context: _ServicerContext,
-    ) -> typing.Union[peerster.v1alpha.network_pb2.ListLinesResponse, collections.abc.Awaitable[peerster.v1alpha.network_pb2.ListLinesResponse]]:
+    ) -> typing.Union[peerster.v1alpha.network_pb2.ListOutputLinesResponse, collections.abc.Awaitable[peerster.v1alpha.network_pb2.ListOutputLinesResponse]]:
         """The last lines that a node has printed, or would print if it were a process: those that harnesses grep. FAILED_PRECONDITION: the
-        network was created without `keep_lines`, and its nodes are no processes.
+        network was created without `max_output_lines`, and its nodes are no processes.
         """
 
     @abc.abstractmethod

@@ -5,20 +5,20 @@
 //
 // - INVALID_ARGUMENT: INVALID_TEXT, TEXT_TOO_LONG, INVALID_ADDRESS, INVALID_REQUEST, REQUEST_ID_REUSED, INVALID_FILE
 // - NOT_FOUND: NO_ROUTE (metadata: destination), UNKNOWN_FILE, NO_SOURCE, UNKNOWN_SEARCH
-// - OUT_OF_RANGE: POSITION_GONE (metadata: oldest)
+// - OUT_OF_RANGE: RESUME_TOKEN_EXPIRED (metadata: oldestOffset)
 // - RESOURCE_EXHAUSTED: TOO_MANY_PEERS, IDS_EXHAUSTED, TOO_MANY_FILES, TOO_MANY_SEARCHES
-// - FAILED_PRECONDITION: UNREADABLE_FILE, WRONG_STATE, TOO_FEW_PEERS (metadata: peers), DISK_FAILED, PROGRAM_FAILED (the node is an external program)
+// - FAILED_PRECONDITION: UNREADABLE_FILE, INVALID_STATE, TOO_FEW_PEERS (metadata: peerCount), DISK_FAILED, PROGRAM_FAILED (the node is an external program)
 // - ABORTED: FILE_CHANGED, DOWNLOAD_CANCELED
 // - DATA_LOSS: CORRUPT_FILE
-// - DEADLINE_EXCEEDED: TIMED_OUT (metadata: missing, missingOrigins; of SendMessage: copies, id), SOURCES_SILENT
+// - DEADLINE_EXCEEDED: TIMED_OUT (metadata: missing, missingOriginCount; of SendMessage: replicaCount, id), SOURCES_UNRESPONSIVE
 // - UNIMPLEMENTED: UNSUPPORTED
 // - UNAVAILABLE: CLOSED
-// - UNAUTHENTICATED: UNAUTHENTICATED, and PERMISSION_DENIED: MISSING_SCOPE (metadata: needed, scope), where the node asks for certificates or tokens
-// - UNKNOWN: SAVE_FAILED (the disk of the node's log fails, and the node stops; or it is full, and this is saved once there is room)
+// - UNAUTHENTICATED: UNAUTHENTICATED, and PERMISSION_DENIED: MISSING_SCOPE (metadata: requiredScope, scope), where the node asks for certificates or tokens
+// - UNKNOWN: WRITE_FAILED (the disk of the node's log fails, and the node stops; or it is full, and this is saved once there is room)
 // - INTERNAL: INTERNAL, a fault of the node
 //
-// With all of these but INTERNAL, SAVE_FAILED and PROGRAM_FAILED the operation certainly did not happen. One exception: where SendMessage has waited in
-// vain for copies, its text is published unless `copies` is 0. Where no answer came, give SendMessage a request_id and repeat it.
+// With all of these but INTERNAL, WRITE_FAILED and PROGRAM_FAILED the operation certainly did not happen. One exception: where SendMessage has waited in
+// vain for copies, its text is published unless `min_replicas` is 0. Where no answer came, give SendMessage a request_id and repeat it.
 //
 // The value UNSPECIFIED of an enumeration means that the field is unset, and nothing else. What is then so, the field says.
 
@@ -36,7 +36,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file peerster/v1/node.proto.
  */
 export const file_peerster_v1_node: GenFile = /*@__PURE__*/
-  fileDesc("ChZwZWVyc3Rlci92MS9ub2RlLnByb3RvEgtwZWVyc3Rlci52MSKOAgoLTm9kZU1lc3NhZ2USJgoEa2luZBgBIAEoDjIYLnBlZXJzdGVyLnYxLk1lc3NhZ2VLaW5kEg4KBm9yaWdpbhgCIAEoCRIKCgJpZBgDIAEoDRIMCgR0ZXh0GAQgASgJEhUKDXJlY2VpdmVkX2Zyb20YBSABKAkSLwoLYWNjZXB0X3RpbWUYBiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg4KBm51bWJlchgHIAEoBBITCgtkZXN0aW5hdGlvbhgIIAEoCRIMCgRuZXh0GAkgASgJEgwKBG5vZGUYCiABKAkSFgoJbnVtYmVyaW5nGAsgASgNSACIAQFCDAoKX251bWJlcmluZyJVCgxPcmlnaW5TdGF0dXMSDgoGb3JpZ2luGAEgASgJEg8KB2xhc3RfaWQYAiABKA0SFgoJbnVtYmVyaW5nGAMgASgNSACIAQFCDAoKX251bWJlcmluZyJpCgtQYWNrZXRDb3VudBIMCgRraW5kGAEgASgJEhIKCnBhY2tldHNfaW4YAiABKAQSEAoIYnl0ZXNfaW4YAyABKAQSEwoLcGFja2V0c19vdXQYBCABKAQSEQoJYnl0ZXNfb3V0GAUgASgEIioKCURyb3BDb3VudBIOCgZyZWFzb24YASABKAkSDQoFY291bnQYAiABKAQirwEKCENvdW50ZXJzEikKB3BhY2tldHMYASADKAsyGC5wZWVyc3Rlci52MS5QYWNrZXRDb3VudBIlCgVkcm9wcxgCIAMoCzIWLnBlZXJzdGVyLnYxLkRyb3BDb3VudBITCgtzZW5kX2Vycm9ycxgDIAEoBBIiChVyZWNlaXZlX2J1ZmZlcl9lcnJvcnMYBCABKARIAIgBAUIYChZfcmVjZWl2ZV9idWZmZXJfZXJyb3JzIjQKB1NldHRpbmcSDAoEbmFtZRgBIAEoCRINCgV2YWx1ZRgCIAEoARIMCgR1bml0GAMgASgJIhAKDkdldE5vZGVSZXF1ZXN0IjIKD0dldE5vZGVSZXNwb25zZRIfCgRub2RlGAEgASgLMhEucGVlcnN0ZXIudjEuTm9kZSLwAgoETm9kZRIMCgRuYW1lGAEgASgJEhMKC2luY2FybmF0aW9uGAIgASgJEhYKDmdvc3NpcF9hZGRyZXNzGAMgASgJEhIKCnVpX2FkZHJlc3MYBCABKAkSDwoHdmVyc2lvbhgFIAEoCRIQCghzdHJhdGVneRgGIAEoCRImCghzZXR0aW5ncxgHIAMoCzIULnBlZXJzdGVyLnYxLlNldHRpbmcSLgoKc3RhcnRfdGltZRgIIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASJwoIY291bnRlcnMYCSABKAsyFS5wZWVyc3Rlci52MS5Db3VudGVycxIMCgRuZXh0GAogASgJEhUKDW9sZGVzdF9udW1iZXIYCyABKAQSKQoHc3RvcmFnZRgMIAEoCzIYLnBlZXJzdGVyLnYxLk5vZGVTdG9yYWdlEiUKB3NpZ25pbmcYDSABKAsyFC5wZWVyc3Rlci52MS5TaWduaW5nIi4KB1NpZ25pbmcSCwoDa2V5GAEgASgJEhYKDmZvcmtlZF9vcmlnaW5zGAIgAygJIkoKC05vZGVTdG9yYWdlEhYKDmRhdGFfZGlyZWN0b3J5GAEgASgJEiMKBHN5bmMYAiABKA4yFS5wZWVyc3Rlci52MS5TeW5jTW9kZSKHAQoSU2VuZE1lc3NhZ2VSZXF1ZXN0EgwKBHRleHQYASABKAkSEwoLZGVzdGluYXRpb24YAiABKAkSEgoKcmVxdWVzdF9pZBgDIAEoCRIOCgZjb3BpZXMYBCABKA0SKgoHdGltZW91dBgFIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbiI/ChNTZW5kTWVzc2FnZVJlc3BvbnNlEg4KBm9yaWdpbhgBIAEoCRIKCgJpZBgCIAEoDRIMCgRuZXh0GAMgASgJIl0KDU1lc3NhZ2VGaWx0ZXISDgoGb3JpZ2luGAEgASgJEiYKBGtpbmQYAiABKA4yGC5wZWVyc3Rlci52MS5NZXNzYWdlS2luZBIUCgxjb252ZXJzYXRpb24YAyABKAkipwEKE0xpc3RNZXNzYWdlc1JlcXVlc3QSEQoJcGFnZV9zaXplGAEgASgFEhIKCnBhZ2VfdG9rZW4YAiABKAkSKgoGZmlsdGVyGAMgASgLMhoucGVlcnN0ZXIudjEuTWVzc2FnZUZpbHRlchIUCgxuZXdlc3RfZmlyc3QYBCABKAgSJwoEd2FpdBgFIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbiJpChRMaXN0TWVzc2FnZXNSZXNwb25zZRIqCghtZXNzYWdlcxgBIAMoCzIYLnBlZXJzdGVyLnYxLk5vZGVNZXNzYWdlEhcKD25leHRfcGFnZV90b2tlbhgCIAEoCRIMCgRuZXh0GAMgASgJIqwBChJXYXRjaFJ1bW9yc1JlcXVlc3QSDAoEbmV4dBgBIAEoCRIRCgliZWdpbm5pbmcYAiABKAgSKgoGZmlsdGVyGAMgASgLMhoucGVlcnN0ZXIudjEuTWVzc2FnZUZpbHRlchI0ChFwcm9ncmVzc19pbnRlcnZhbBgEIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhITCgtydW5fbmV0d29yaxgFIAEoCCK6AQoTV2F0Y2hSdW1vcnNSZXNwb25zZRItCgpzdWJzY3JpYmVkGAEgASgLMhcucGVlcnN0ZXIudjEuU3Vic2NyaWJlZEgAEi0KCG1lc3NhZ2VzGAIgASgLMhkucGVlcnN0ZXIudjEuTm9kZU1lc3NhZ2VzSAASLgoIcHJvZ3Jlc3MYAyABKAsyGi5wZWVyc3Rlci52MS5XYXRjaFByb2dyZXNzSAASDAoEbmV4dBgEIAEoCUIHCgVldmVudCI1CgpTdWJzY3JpYmVkEhEKCXJlc3RhcnRlZBgBIAEoCBIUCgx2aXJ0dWFsX3RpbWUYAiABKAgiOgoMTm9kZU1lc3NhZ2VzEioKCG1lc3NhZ2VzGAEgAygLMhgucGVlcnN0ZXIudjEuTm9kZU1lc3NhZ2UiDwoNV2F0Y2hQcm9ncmVzcyIhCg5BZGRQZWVyUmVxdWVzdBIPCgdhZGRyZXNzGAEgASgJIjIKD0FkZFBlZXJSZXNwb25zZRIfCgRwZWVyGAEgASgLMhEucGVlcnN0ZXIudjEuUGVlciIkChFSZW1vdmVQZWVyUmVxdWVzdBIPCgdhZGRyZXNzGAEgASgJIhQKElJlbW92ZVBlZXJSZXNwb25zZSI5ChBMaXN0UGVlcnNSZXF1ZXN0EhEKCXBhZ2Vfc2l6ZRgBIAEoBRISCgpwYWdlX3Rva2VuGAIgASgJIk4KEUxpc3RQZWVyc1Jlc3BvbnNlEiAKBXBlZXJzGAEgAygLMhEucGVlcnN0ZXIudjEuUGVlchIXCg9uZXh0X3BhZ2VfdG9rZW4YAiABKAkiiwEKBFBlZXISDwoHYWRkcmVzcxgBIAEoCRISCgpjb25maWd1cmVkGAIgASgIEjMKD2xhc3RfaGVhcmRfdGltZRgDIAEoCzIaLmdvb2dsZS5wcm90b2J1Zi5UaW1lc3RhbXASKQoHZGlhbGVjdBgEIAEoDjIYLnBlZXJzdGVyLnYxLlBlZXJEaWFsZWN0IkkKElNlYXJjaEZpbGVzUmVxdWVzdBIQCghrZXl3b3JkcxgBIAMoCRIOCgZidWRnZXQYAiABKAQSEQoJc2VhcmNoX2lkGAMgASgNIqMBChNTZWFyY2hGaWxlc1Jlc3BvbnNlEi0KB3N0YXJ0ZWQYASABKAsyGi5wZWVyc3Rlci52MS5TZWFyY2hTdGFydGVkSAASKQoFZm91bmQYAiABKAsyGC5wZWVyc3Rlci52MS5TZWFyY2hNYXRjaEgAEikKBWVuZGVkGAMgASgLMhgucGVlcnN0ZXIudjEuU2VhcmNoRW5kZWRIAEIHCgVldmVudCIiCg1TZWFyY2hTdGFydGVkEhEKCXNlYXJjaF9pZBgBIAEoDSJlCgtTZWFyY2hNYXRjaBIRCglmaWxlX25hbWUYASABKAkSEAoIbWV0YWhhc2gYAiABKAkSDAoEbm9kZRgDIAEoCRIOCgZjaHVua3MYBCADKA0SEwoLY2h1bmtfY291bnQYBSABKAQiUQoLU2VhcmNoRW5kZWQSLAoGcmVhc29uGAEgASgOMhwucGVlcnN0ZXIudjEuU2VhcmNoRW5kUmVhc29uEhQKDGZ1bGxfbWF0Y2hlcxgCIAEoDSIoChNDYW5jZWxTZWFyY2hSZXF1ZXN0EhEKCXNlYXJjaF9pZBgBIAEoDSIWChRDYW5jZWxTZWFyY2hSZXNwb25zZSI6ChFMaXN0Um91dGVzUmVxdWVzdBIRCglwYWdlX3NpemUYASABKAUSEgoKcGFnZV90b2tlbhgCIAEoCSJRChJMaXN0Um91dGVzUmVzcG9uc2USIgoGcm91dGVzGAEgAygLMhIucGVlcnN0ZXIudjEuUm91dGUSFwoPbmV4dF9wYWdlX3Rva2VuGAIgASgJIhYKFEFubm91bmNlUm91dGVSZXF1ZXN0IhcKFUFubm91bmNlUm91dGVSZXNwb25zZSI6CgVSb3V0ZRITCgtkZXN0aW5hdGlvbhgBIAEoCRIQCghuZXh0X2hvcBgCIAEoCRIKCgJpZBgDIAEoDSJNChBTaGFyZUZpbGVSZXF1ZXN0Eg4KBHBhdGgYASABKAlIABIOCgRuYW1lGAIgASgJSAASDgoEZGF0YRgDIAEoDEgAQgkKB2NvbnRlbnQiOAoRU2hhcmVGaWxlUmVzcG9uc2USIwoEZmlsZRgBIAEoCzIVLnBlZXJzdGVyLnYxLk5vZGVGaWxlImgKCE5vZGVGaWxlEgwKBG5hbWUYASABKAkSEAoIbWV0YWhhc2gYAiABKAkSEgoKc2l6ZV9ieXRlcxgDIAEoBBITCgtjaHVua19jb3VudBgEIAEoBBITCgtjaHVua3NfaGVsZBgFIAEoBCI5ChBMaXN0RmlsZXNSZXF1ZXN0EhEKCXBhZ2Vfc2l6ZRgBIAEoBRISCgpwYWdlX3Rva2VuGAIgASgJIlIKEUxpc3RGaWxlc1Jlc3BvbnNlEiQKBWZpbGVzGAEgAygLMhUucGVlcnN0ZXIudjEuTm9kZUZpbGUSFwoPbmV4dF9wYWdlX3Rva2VuGAIgASgJIkYKE0Rvd25sb2FkRmlsZVJlcXVlc3QSEAoIbWV0YWhhc2gYASABKAkSDAoEbmFtZRgCIAEoCRIPCgdzb3VyY2VzGAMgAygJIqoBChREb3dubG9hZEZpbGVSZXNwb25zZRIvCgdzdGFydGVkGAEgASgLMhwucGVlcnN0ZXIudjEuRG93bmxvYWRTdGFydGVkSAASMQoIcHJvZ3Jlc3MYAiABKAsyHS5wZWVyc3Rlci52MS5Eb3dubG9hZFByb2dyZXNzSAASJQoEZmlsZRgDIAEoCzIVLnBlZXJzdGVyLnYxLk5vZGVGaWxlSABCBwoFZXZlbnQiHwoPRG93bmxvYWRTdGFydGVkEgwKBG5hbWUYASABKAkimAEKEERvd25sb2FkUHJvZ3Jlc3MSEwoLY2h1bmtzX2hlbGQYASABKAQSEwoLY2h1bmtfY291bnQYAiABKAQSEgoKYnl0ZXNfaGVsZBgDIAEoBBIYChBieXRlc19wZXJfc2Vjb25kGAQgASgBEiwKB3NvdXJjZXMYBSADKAsyGy5wZWVyc3Rlci52MS5Eb3dubG9hZFNvdXJjZSI+Cg5Eb3dubG9hZFNvdXJjZRIMCgRuYW1lGAEgASgJEg4KBmJsb2NrcxgCIAEoBBIOCgZzaWxlbnQYAyABKAgiIwoPUmVhZEZpbGVSZXF1ZXN0EhAKCG1ldGFoYXNoGAEgASgJIiAKEFJlYWRGaWxlUmVzcG9uc2USDAoEZGF0YRgBIAEoDCIpChVDYW5jZWxEb3dubG9hZFJlcXVlc3QSEAoIbWV0YWhhc2gYASABKAkiGAoWQ2FuY2VsRG93bmxvYWRSZXNwb25zZSISChBHZXRTdGF0dXNSZXF1ZXN0Ij8KEUdldFN0YXR1c1Jlc3BvbnNlEioKB29yaWdpbnMYASADKAsyGS5wZWVyc3Rlci52MS5PcmlnaW5TdGF0dXMibAoSQXdhaXRSdW1vcnNSZXF1ZXN0EioKB29yaWdpbnMYASADKAsyGS5wZWVyc3Rlci52MS5PcmlnaW5TdGF0dXMSKgoHdGltZW91dBgCIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbiJBChNBd2FpdFJ1bW9yc1Jlc3BvbnNlEioKB29yaWdpbnMYASADKAsyGS5wZWVyc3Rlci52MS5PcmlnaW5TdGF0dXMiOwoSV2F0Y2hFdmVudHNSZXF1ZXN0EiUKBWtpbmRzGAEgAygOMhYucGVlcnN0ZXIudjEuRXZlbnRLaW5kIogBChNXYXRjaEV2ZW50c1Jlc3BvbnNlEi0KCnN1YnNjcmliZWQYASABKAsyFy5wZWVyc3Rlci52MS5TdWJzY3JpYmVkSAASKAoFZXZlbnQYAiABKAsyFy5wZWVyc3Rlci52MS5UcmFjZUV2ZW50SAASEAoGbWlzc2VkGAMgASgESABCBgoEaXRlbSLQAwoKVHJhY2VFdmVudBIkCgRraW5kGAEgASgOMhYucGVlcnN0ZXIudjEuRXZlbnRLaW5kEigKBHRpbWUYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEgwKBHBlZXIYAyABKAkSDgoGb3JpZ2luGAQgASgJEgoKAmlkGAUgASgNEgwKBHRleHQYBiABKAkSEAoIYWNjZXB0ZWQYByABKAgSDQoFaGVhZHMYCCABKAgSKQoGc3RhdHVzGAkgAygLMhkucGVlcnN0ZXIudjEuT3JpZ2luU3RhdHVzEg4KBnJlYXNvbhgKIAEoCRINCgVieXRlcxgLIAEoDRITCgtkZXN0aW5hdGlvbhgMIAEoCRIRCglob3BfbGltaXQYDSABKA0SEQoJZmlsZV9uYW1lGA4gASgJEhAKCG1ldGFoYXNoGA8gASgJEg0KBWNodW5rGBAgASgEEicKBWZvdW5kGBEgASgLMhgucGVlcnN0ZXIudjEuU2VhcmNoTWF0Y2gSEQoJc2VhcmNoX2lkGBIgASgNEjcKEXNlYXJjaF9lbmRfcmVhc29uGBMgASgOMhwucGVlcnN0ZXIudjEuU2VhcmNoRW5kUmVhc29uIhEKD1NodXRkb3duUmVxdWVzdCISChBTaHV0ZG93blJlc3BvbnNlKnYKC01lc3NhZ2VLaW5kEhwKGE1FU1NBR0VfS0lORF9VTlNQRUNJRklFRBAAEhYKEk1FU1NBR0VfS0lORF9SVU1PUhABEhcKE01FU1NBR0VfS0lORF9TSU1QTEUQAhIYChRNRVNTQUdFX0tJTkRfUFJJVkFURRADKlMKCFN5bmNNb2RlEhkKFVNZTkNfTU9ERV9VTlNQRUNJRklFRBAAEhQKEFNZTkNfTU9ERV9BTFdBWVMQARIWChJTWU5DX01PREVfSU5URVJWQUwQAip7CgtQZWVyRGlhbGVjdBIcChhQRUVSX0RJQUxFQ1RfVU5TUEVDSUZJRUQQABIXChNQRUVSX0RJQUxFQ1RfQ09VUlNFEAESGgoWUEVFUl9ESUFMRUNUX1JFRkVSRU5DRRACEhkKFVBFRVJfRElBTEVDVF9QRUVSU1RFUhADKpIBCg9TZWFyY2hFbmRSZWFzb24SIQodU0VBUkNIX0VORF9SRUFTT05fVU5TUEVDSUZJRUQQABIbChdTRUFSQ0hfRU5EX1JFQVNPTl9GT1VORBABEh8KG1NFQVJDSF9FTkRfUkVBU09OX0VYSEFVU1RFRBACEh4KGlNFQVJDSF9FTkRfUkVBU09OX0NBTkNFTEVEEAMq4QQKCUV2ZW50S2luZBIaChZFVkVOVF9LSU5EX1VOU1BFQ0lGSUVEEAASFQoRRVZFTlRfS0lORF9DTElFTlQQARIVChFFVkVOVF9LSU5EX1NJTVBMRRACEhQKEEVWRU5UX0tJTkRfUlVNT1IQAxIVChFFVkVOVF9LSU5EX1NUQVRVUxAEEhgKFEVWRU5UX0tJTkRfTU9OR0VSSU5HEAUSEwoPRVZFTlRfS0lORF9DT0lOEAYSFgoSRVZFTlRfS0lORF9JTl9TWU5DEAcSHgoaRVZFTlRfS0lORF9QRUVSX0RJU0NPVkVSRUQQCBIbChdFVkVOVF9LSU5EX1BFRVJfUkVNT1ZFRBAJEhgKFEVWRU5UX0tJTkRfQ09MTElTSU9OEAoSFgoSRVZFTlRfS0lORF9EUk9QUEVEEAsSFwoTRVZFTlRfS0lORF9SRUxFQVNFRBAMEhQKEEVWRU5UX0tJTkRfUk9VVEUQDRIWChJFVkVOVF9LSU5EX1BSSVZBVEUQDhIaChZFVkVOVF9LSU5EX0RPV05MT0FESU5HEA8SHAoYRVZFTlRfS0lORF9SRUNPTlNUUlVDVEVEEBASHgoaRVZFTlRfS0lORF9ET1dOTE9BRF9GQUlMRUQQERIUChBFVkVOVF9LSU5EX0ZPVU5EEBISHgoaRVZFTlRfS0lORF9TRUFSQ0hfRklOSVNIRUQQExIbChdFVkVOVF9LSU5EX1NFQVJDSF9FTkRFRBAUEhwKGEVWRU5UX0tJTkRfTkFNRV9DT05GTElDVBAVEhUKEUVWRU5UX0tJTkRfRk9SS0VEEBYy0QwKC05vZGVTZXJ2aWNlEkQKB0dldE5vZGUSGy5wZWVyc3Rlci52MS5HZXROb2RlUmVxdWVzdBocLnBlZXJzdGVyLnYxLkdldE5vZGVSZXNwb25zZRJQCgtTZW5kTWVzc2FnZRIfLnBlZXJzdGVyLnYxLlNlbmRNZXNzYWdlUmVxdWVzdBogLnBlZXJzdGVyLnYxLlNlbmRNZXNzYWdlUmVzcG9uc2USUwoMTGlzdE1lc3NhZ2VzEiAucGVlcnN0ZXIudjEuTGlzdE1lc3NhZ2VzUmVxdWVzdBohLnBlZXJzdGVyLnYxLkxpc3RNZXNzYWdlc1Jlc3BvbnNlElIKC1dhdGNoUnVtb3JzEh8ucGVlcnN0ZXIudjEuV2F0Y2hSdW1vcnNSZXF1ZXN0GiAucGVlcnN0ZXIudjEuV2F0Y2hSdW1vcnNSZXNwb25zZTABEkQKB0FkZFBlZXISGy5wZWVyc3Rlci52MS5BZGRQZWVyUmVxdWVzdBocLnBlZXJzdGVyLnYxLkFkZFBlZXJSZXNwb25zZRJNCgpSZW1vdmVQZWVyEh4ucGVlcnN0ZXIudjEuUmVtb3ZlUGVlclJlcXVlc3QaHy5wZWVyc3Rlci52MS5SZW1vdmVQZWVyUmVzcG9uc2USSgoJTGlzdFBlZXJzEh0ucGVlcnN0ZXIudjEuTGlzdFBlZXJzUmVxdWVzdBoeLnBlZXJzdGVyLnYxLkxpc3RQZWVyc1Jlc3BvbnNlElIKC1NlYXJjaEZpbGVzEh8ucGVlcnN0ZXIudjEuU2VhcmNoRmlsZXNSZXF1ZXN0GiAucGVlcnN0ZXIudjEuU2VhcmNoRmlsZXNSZXNwb25zZTABElMKDENhbmNlbFNlYXJjaBIgLnBlZXJzdGVyLnYxLkNhbmNlbFNlYXJjaFJlcXVlc3QaIS5wZWVyc3Rlci52MS5DYW5jZWxTZWFyY2hSZXNwb25zZRJNCgpMaXN0Um91dGVzEh4ucGVlcnN0ZXIudjEuTGlzdFJvdXRlc1JlcXVlc3QaHy5wZWVyc3Rlci52MS5MaXN0Um91dGVzUmVzcG9uc2USVgoNQW5ub3VuY2VSb3V0ZRIhLnBlZXJzdGVyLnYxLkFubm91bmNlUm91dGVSZXF1ZXN0GiIucGVlcnN0ZXIudjEuQW5ub3VuY2VSb3V0ZVJlc3BvbnNlEkwKCVNoYXJlRmlsZRIdLnBlZXJzdGVyLnYxLlNoYXJlRmlsZVJlcXVlc3QaHi5wZWVyc3Rlci52MS5TaGFyZUZpbGVSZXNwb25zZSgBEkoKCUxpc3RGaWxlcxIdLnBlZXJzdGVyLnYxLkxpc3RGaWxlc1JlcXVlc3QaHi5wZWVyc3Rlci52MS5MaXN0RmlsZXNSZXNwb25zZRJVCgxEb3dubG9hZEZpbGUSIC5wZWVyc3Rlci52MS5Eb3dubG9hZEZpbGVSZXF1ZXN0GiEucGVlcnN0ZXIudjEuRG93bmxvYWRGaWxlUmVzcG9uc2UwARJJCghSZWFkRmlsZRIcLnBlZXJzdGVyLnYxLlJlYWRGaWxlUmVxdWVzdBodLnBlZXJzdGVyLnYxLlJlYWRGaWxlUmVzcG9uc2UwARJZCg5DYW5jZWxEb3dubG9hZBIiLnBlZXJzdGVyLnYxLkNhbmNlbERvd25sb2FkUmVxdWVzdBojLnBlZXJzdGVyLnYxLkNhbmNlbERvd25sb2FkUmVzcG9uc2USSgoJR2V0U3RhdHVzEh0ucGVlcnN0ZXIudjEuR2V0U3RhdHVzUmVxdWVzdBoeLnBlZXJzdGVyLnYxLkdldFN0YXR1c1Jlc3BvbnNlElAKC0F3YWl0UnVtb3JzEh8ucGVlcnN0ZXIudjEuQXdhaXRSdW1vcnNSZXF1ZXN0GiAucGVlcnN0ZXIudjEuQXdhaXRSdW1vcnNSZXNwb25zZRJSCgtXYXRjaEV2ZW50cxIfLnBlZXJzdGVyLnYxLldhdGNoRXZlbnRzUmVxdWVzdBogLnBlZXJzdGVyLnYxLldhdGNoRXZlbnRzUmVzcG9uc2UwARJHCghTaHV0ZG93bhIcLnBlZXJzdGVyLnYxLlNodXRkb3duUmVxdWVzdBodLnBlZXJzdGVyLnYxLlNodXRkb3duUmVzcG9uc2VCUgoPY29tLnBlZXJzdGVyLnYxQglOb2RlUHJvdG9QAVoyZ2l0aHViLmNvbS9wZWVyc3Rlci9wZWVyc3Rlci9jbGllbnRzL2dvL3BlZXJzdGVydjFiBnByb3RvMw", [file_google_protobuf_duration, file_google_protobuf_timestamp]);
+  fileDesc("ChZwZWVyc3Rlci92MS9ub2RlLnByb3RvEgtwZWVyc3Rlci52MSKOAgoLTm9kZU1lc3NhZ2USJgoEa2luZBgBIAEoDjIYLnBlZXJzdGVyLnYxLk1lc3NhZ2VLaW5kEg4KBm9yaWdpbhgCIAEoCRIKCgJpZBgDIAEoDRIMCgR0ZXh0GAQgASgJEhUKDXJlY2VpdmVkX2Zyb20YBSABKAkSLwoLYWNjZXB0X3RpbWUYBiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEg4KBm9mZnNldBgHIAEoBBITCgtkZXN0aW5hdGlvbhgIIAEoCRIUCgxyZXN1bWVfdG9rZW4YCSABKAkSDAoEbm9kZRgKIAEoCRISCgVlcG9jaBgLIAEoDUgAiAEBQggKBl9lcG9jaCJTChJWZXJzaW9uVmVjdG9yRW50cnkSDgoGb3JpZ2luGAEgASgJEg8KB2xhc3RfaWQYAiABKA0SEgoFZXBvY2gYAyABKA1IAIgBAUIICgZfZXBvY2giaQoLUGFja2V0Q291bnQSDAoEa2luZBgBIAEoCRISCgpwYWNrZXRzX2luGAIgASgEEhAKCGJ5dGVzX2luGAMgASgEEhMKC3BhY2tldHNfb3V0GAQgASgEEhEKCWJ5dGVzX291dBgFIAEoBCIqCglEcm9wQ291bnQSDgoGcmVhc29uGAEgASgJEg0KBWNvdW50GAIgASgEIr4BCghDb3VudGVycxIpCgdwYWNrZXRzGAEgAygLMhgucGVlcnN0ZXIudjEuUGFja2V0Q291bnQSJQoFZHJvcHMYAiADKAsyFi5wZWVyc3Rlci52MS5Ecm9wQ291bnQSGAoQc2VuZF9lcnJvcl9jb3VudBgDIAEoBBInChpyZWNlaXZlX2J1ZmZlcl9lcnJvcl9jb3VudBgEIAEoBEgAiAEBQh0KG19yZWNlaXZlX2J1ZmZlcl9lcnJvcl9jb3VudCI0CgdTZXR0aW5nEgwKBG5hbWUYASABKAkSDQoFdmFsdWUYAiABKAESDAoEdW5pdBgDIAEoCSIQCg5HZXROb2RlUmVxdWVzdCIyCg9HZXROb2RlUmVzcG9uc2USHwoEbm9kZRgBIAEoCzIRLnBlZXJzdGVyLnYxLk5vZGUi+AIKBE5vZGUSDAoEbmFtZRgBIAEoCRITCgtpbmNhcm5hdGlvbhgCIAEoCRIWCg5nb3NzaXBfYWRkcmVzcxgDIAEoCRISCgp1aV9hZGRyZXNzGAQgASgJEg8KB3ZlcnNpb24YBSABKAkSEAoIc3RyYXRlZ3kYBiABKAkSJgoIc2V0dGluZ3MYByADKAsyFC5wZWVyc3Rlci52MS5TZXR0aW5nEi4KCnN0YXJ0X3RpbWUYCCABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEicKCGNvdW50ZXJzGAkgASgLMhUucGVlcnN0ZXIudjEuQ291bnRlcnMSFAoMcmVzdW1lX3Rva2VuGAogASgJEhUKDW9sZGVzdF9vZmZzZXQYCyABKAQSKQoHc3RvcmFnZRgMIAEoCzIYLnBlZXJzdGVyLnYxLk5vZGVTdG9yYWdlEiUKB3NpZ25pbmcYDSABKAsyFC5wZWVyc3Rlci52MS5TaWduaW5nIjUKB1NpZ25pbmcSEgoKcHVibGljX2tleRgBIAEoCRIWCg5mb3JrZWRfb3JpZ2lucxgCIAMoCSJPCgtOb2RlU3RvcmFnZRIWCg5kYXRhX2RpcmVjdG9yeRgBIAEoCRIoCglzeW5jX21vZGUYAiABKA4yFS5wZWVyc3Rlci52MS5TeW5jTW9kZSKNAQoSU2VuZE1lc3NhZ2VSZXF1ZXN0EgwKBHRleHQYASABKAkSEwoLZGVzdGluYXRpb24YAiABKAkSEgoKcmVxdWVzdF9pZBgDIAEoCRIUCgxtaW5fcmVwbGljYXMYBCABKA0SKgoHdGltZW91dBgFIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbiJHChNTZW5kTWVzc2FnZVJlc3BvbnNlEg4KBm9yaWdpbhgBIAEoCRIKCgJpZBgCIAEoDRIUCgxyZXN1bWVfdG9rZW4YAyABKAkiXQoNTWVzc2FnZUZpbHRlchIOCgZvcmlnaW4YASABKAkSJgoEa2luZBgCIAEoDjIYLnBlZXJzdGVyLnYxLk1lc3NhZ2VLaW5kEhQKDGNvbnZlcnNhdGlvbhgDIAEoCSKvAQoTTGlzdE1lc3NhZ2VzUmVxdWVzdBIRCglwYWdlX3NpemUYASABKAUSEgoKcGFnZV90b2tlbhgCIAEoCRIqCgZmaWx0ZXIYAyABKAsyGi5wZWVyc3Rlci52MS5NZXNzYWdlRmlsdGVyEhQKDG5ld2VzdF9maXJzdBgEIAEoCBIvCgx3YWl0X3RpbWVvdXQYBSABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24icQoUTGlzdE1lc3NhZ2VzUmVzcG9uc2USKgoIbWVzc2FnZXMYASADKAsyGC5wZWVyc3Rlci52MS5Ob2RlTWVzc2FnZRIXCg9uZXh0X3BhZ2VfdG9rZW4YAiABKAkSFAoMcmVzdW1lX3Rva2VuGAMgASgJIroBChJXYXRjaFJ1bW9yc1JlcXVlc3QSFAoMcmVzdW1lX3Rva2VuGAEgASgJEhYKDmZyb21fYmVnaW5uaW5nGAIgASgIEioKBmZpbHRlchgDIAEoCzIaLnBlZXJzdGVyLnYxLk1lc3NhZ2VGaWx0ZXISNAoRcHJvZ3Jlc3NfaW50ZXJ2YWwYBCABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SFAoMYWR2YW5jZV90aW1lGAUgASgIIr8BChNXYXRjaFJ1bW9yc1Jlc3BvbnNlEi0KCnN1YnNjcmliZWQYASABKAsyFy5wZWVyc3Rlci52MS5TdWJzY3JpYmVkSAASKgoFYmF0Y2gYAiABKAsyGS5wZWVyc3Rlci52MS5NZXNzYWdlQmF0Y2hIABIuCghwcm9ncmVzcxgDIAEoCzIaLnBlZXJzdGVyLnYxLldhdGNoUHJvZ3Jlc3NIABIUCgxyZXN1bWVfdG9rZW4YBCABKAlCBwoFZXZlbnQiNQoKU3Vic2NyaWJlZBIRCglsb2dfcmVzZXQYASABKAgSFAoMdmlydHVhbF90aW1lGAIgASgIIjoKDE1lc3NhZ2VCYXRjaBIqCghtZXNzYWdlcxgBIAMoCzIYLnBlZXJzdGVyLnYxLk5vZGVNZXNzYWdlIg8KDVdhdGNoUHJvZ3Jlc3MiIQoOQWRkUGVlclJlcXVlc3QSDwoHYWRkcmVzcxgBIAEoCSIyCg9BZGRQZWVyUmVzcG9uc2USHwoEcGVlchgBIAEoCzIRLnBlZXJzdGVyLnYxLlBlZXIiJAoRUmVtb3ZlUGVlclJlcXVlc3QSDwoHYWRkcmVzcxgBIAEoCSIUChJSZW1vdmVQZWVyUmVzcG9uc2UiOQoQTGlzdFBlZXJzUmVxdWVzdBIRCglwYWdlX3NpemUYASABKAUSEgoKcGFnZV90b2tlbhgCIAEoCSJOChFMaXN0UGVlcnNSZXNwb25zZRIgCgVwZWVycxgBIAMoCzIRLnBlZXJzdGVyLnYxLlBlZXISFwoPbmV4dF9wYWdlX3Rva2VuGAIgASgJIosBCgRQZWVyEg8KB2FkZHJlc3MYASABKAkSEgoKY29uZmlndXJlZBgCIAEoCBIzCg9sYXN0X2hlYXJkX3RpbWUYAyABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEikKB2RpYWxlY3QYBCABKA4yGC5wZWVyc3Rlci52MS5QZWVyRGlhbGVjdCJJChJTZWFyY2hGaWxlc1JlcXVlc3QSEAoIa2V5d29yZHMYASADKAkSDgoGYnVkZ2V0GAIgASgEEhEKCXNlYXJjaF9pZBgDIAEoDSKjAQoTU2VhcmNoRmlsZXNSZXNwb25zZRItCgdzdGFydGVkGAEgASgLMhoucGVlcnN0ZXIudjEuU2VhcmNoU3RhcnRlZEgAEikKBWZvdW5kGAIgASgLMhgucGVlcnN0ZXIudjEuU2VhcmNoTWF0Y2hIABIpCgVlbmRlZBgDIAEoCzIYLnBlZXJzdGVyLnYxLlNlYXJjaEVuZGVkSABCBwoFZXZlbnQiIgoNU2VhcmNoU3RhcnRlZBIRCglzZWFyY2hfaWQYASABKA0iZQoLU2VhcmNoTWF0Y2gSEQoJZmlsZV9uYW1lGAEgASgJEhAKCG1ldGFoYXNoGAIgASgJEgwKBG5vZGUYAyABKAkSDgoGY2h1bmtzGAQgAygNEhMKC2NodW5rX2NvdW50GAUgASgEIlUKC1NlYXJjaEVuZGVkEiwKBnJlYXNvbhgBIAEoDjIcLnBlZXJzdGVyLnYxLlNlYXJjaEVuZFJlYXNvbhIYChBmdWxsX21hdGNoX2NvdW50GAIgASgNIigKE0NhbmNlbFNlYXJjaFJlcXVlc3QSEQoJc2VhcmNoX2lkGAEgASgNIhYKFENhbmNlbFNlYXJjaFJlc3BvbnNlIjoKEUxpc3RSb3V0ZXNSZXF1ZXN0EhEKCXBhZ2Vfc2l6ZRgBIAEoBRISCgpwYWdlX3Rva2VuGAIgASgJIlEKEkxpc3RSb3V0ZXNSZXNwb25zZRIiCgZyb3V0ZXMYASADKAsyEi5wZWVyc3Rlci52MS5Sb3V0ZRIXCg9uZXh0X3BhZ2VfdG9rZW4YAiABKAkiFgoUQW5ub3VuY2VSb3V0ZVJlcXVlc3QiFwoVQW5ub3VuY2VSb3V0ZVJlc3BvbnNlIkAKBVJvdXRlEhMKC2Rlc3RpbmF0aW9uGAEgASgJEhAKCG5leHRfaG9wGAIgASgJEhAKCHJ1bW9yX2lkGAMgASgNIk0KEFNoYXJlRmlsZVJlcXVlc3QSDgoEcGF0aBgBIAEoCUgAEg4KBG5hbWUYAiABKAlIABIOCgRkYXRhGAMgASgMSABCCQoHY29udGVudCI4ChFTaGFyZUZpbGVSZXNwb25zZRIjCgRmaWxlGAEgASgLMhUucGVlcnN0ZXIudjEuTm9kZUZpbGUibwoITm9kZUZpbGUSDAoEbmFtZRgBIAEoCRIQCghtZXRhaGFzaBgCIAEoCRISCgpzaXplX2J5dGVzGAMgASgEEhMKC2NodW5rX2NvdW50GAQgASgEEhoKEnN0b3JlZF9jaHVua19jb3VudBgFIAEoBCI5ChBMaXN0RmlsZXNSZXF1ZXN0EhEKCXBhZ2Vfc2l6ZRgBIAEoBRISCgpwYWdlX3Rva2VuGAIgASgJIlIKEUxpc3RGaWxlc1Jlc3BvbnNlEiQKBWZpbGVzGAEgAygLMhUucGVlcnN0ZXIudjEuTm9kZUZpbGUSFwoPbmV4dF9wYWdlX3Rva2VuGAIgASgJIkYKE0Rvd25sb2FkRmlsZVJlcXVlc3QSEAoIbWV0YWhhc2gYASABKAkSDAoEbmFtZRgCIAEoCRIPCgdzb3VyY2VzGAMgAygJIqoBChREb3dubG9hZEZpbGVSZXNwb25zZRIvCgdzdGFydGVkGAEgASgLMhwucGVlcnN0ZXIudjEuRG93bmxvYWRTdGFydGVkSAASMQoIcHJvZ3Jlc3MYAiABKAsyHS5wZWVyc3Rlci52MS5Eb3dubG9hZFByb2dyZXNzSAASJQoEZmlsZRgDIAEoCzIVLnBlZXJzdGVyLnYxLk5vZGVGaWxlSABCBwoFZXZlbnQiHwoPRG93bmxvYWRTdGFydGVkEgwKBG5hbWUYASABKAkiowEKEERvd25sb2FkUHJvZ3Jlc3MSGgoSc3RvcmVkX2NodW5rX2NvdW50GAEgASgEEhMKC2NodW5rX2NvdW50GAIgASgEEhYKDnJlY2VpdmVkX2J5dGVzGAMgASgEEhgKEGJ5dGVzX3Blcl9zZWNvbmQYBCABKAESLAoHc291cmNlcxgFIAMoCzIbLnBlZXJzdGVyLnYxLkRvd25sb2FkU291cmNlIkkKDkRvd25sb2FkU291cmNlEgwKBG5hbWUYASABKAkSEwoLYmxvY2tfY291bnQYAiABKAQSFAoMdW5yZXNwb25zaXZlGAMgASgIIiMKD1JlYWRGaWxlUmVxdWVzdBIQCghtZXRhaGFzaBgBIAEoCSIgChBSZWFkRmlsZVJlc3BvbnNlEgwKBGRhdGEYASABKAwiKQoVQ2FuY2VsRG93bmxvYWRSZXF1ZXN0EhAKCG1ldGFoYXNoGAEgASgJIhgKFkNhbmNlbERvd25sb2FkUmVzcG9uc2UiGQoXR2V0VmVyc2lvblZlY3RvclJlcXVlc3QiUwoYR2V0VmVyc2lvblZlY3RvclJlc3BvbnNlEjcKDnZlcnNpb25fdmVjdG9yGAEgAygLMh8ucGVlcnN0ZXIudjEuVmVyc2lvblZlY3RvckVudHJ5InkKEkF3YWl0UnVtb3JzUmVxdWVzdBI3Cg52ZXJzaW9uX3ZlY3RvchgBIAMoCzIfLnBlZXJzdGVyLnYxLlZlcnNpb25WZWN0b3JFbnRyeRIqCgd0aW1lb3V0GAIgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uIk4KE0F3YWl0UnVtb3JzUmVzcG9uc2USNwoOdmVyc2lvbl92ZWN0b3IYASADKAsyHy5wZWVyc3Rlci52MS5WZXJzaW9uVmVjdG9yRW50cnkiOwoSV2F0Y2hFdmVudHNSZXF1ZXN0EiUKBWtpbmRzGAEgAygOMhYucGVlcnN0ZXIudjEuRXZlbnRLaW5kIpcBChNXYXRjaEV2ZW50c1Jlc3BvbnNlEi0KCnN1YnNjcmliZWQYASABKAsyFy5wZWVyc3Rlci52MS5TdWJzY3JpYmVkSAASKAoFZXZlbnQYAiABKAsyFy5wZWVyc3Rlci52MS5UcmFjZUV2ZW50SAASHAoSbWlzc2VkX2V2ZW50X2NvdW50GAMgASgESABCCQoHcGF5bG9hZCLjAwoKVHJhY2VFdmVudBIkCgRraW5kGAEgASgOMhYucGVlcnN0ZXIudjEuRXZlbnRLaW5kEigKBHRpbWUYAiABKAsyGi5nb29nbGUucHJvdG9idWYuVGltZXN0YW1wEgwKBHBlZXIYAyABKAkSDgoGb3JpZ2luGAQgASgJEgoKAmlkGAUgASgNEgwKBHRleHQYBiABKAkSEAoIYWNjZXB0ZWQYByABKAgSDQoFaGVhZHMYCCABKAgSNwoOdmVyc2lvbl92ZWN0b3IYCSADKAsyHy5wZWVyc3Rlci52MS5WZXJzaW9uVmVjdG9yRW50cnkSDgoGcmVhc29uGAogASgJEhIKCnNpemVfYnl0ZXMYCyABKA0SEwoLZGVzdGluYXRpb24YDCABKAkSEQoJaG9wX2xpbWl0GA0gASgNEhEKCWZpbGVfbmFtZRgOIAEoCRIQCghtZXRhaGFzaBgPIAEoCRINCgVjaHVuaxgQIAEoBBInCgVmb3VuZBgRIAEoCzIYLnBlZXJzdGVyLnYxLlNlYXJjaE1hdGNoEhEKCXNlYXJjaF9pZBgSIAEoDRI3ChFzZWFyY2hfZW5kX3JlYXNvbhgTIAEoDjIcLnBlZXJzdGVyLnYxLlNlYXJjaEVuZFJlYXNvbiIRCg9TaHV0ZG93blJlcXVlc3QiEgoQU2h1dGRvd25SZXNwb25zZSp2CgtNZXNzYWdlS2luZBIcChhNRVNTQUdFX0tJTkRfVU5TUEVDSUZJRUQQABIWChJNRVNTQUdFX0tJTkRfUlVNT1IQARIXChNNRVNTQUdFX0tJTkRfU0lNUExFEAISGAoUTUVTU0FHRV9LSU5EX1BSSVZBVEUQAypTCghTeW5jTW9kZRIZChVTWU5DX01PREVfVU5TUEVDSUZJRUQQABIUChBTWU5DX01PREVfQUxXQVlTEAESFgoSU1lOQ19NT0RFX0lOVEVSVkFMEAIqewoLUGVlckRpYWxlY3QSHAoYUEVFUl9ESUFMRUNUX1VOU1BFQ0lGSUVEEAASFwoTUEVFUl9ESUFMRUNUX0NPVVJTRRABEhoKFlBFRVJfRElBTEVDVF9SRUZFUkVOQ0UQAhIZChVQRUVSX0RJQUxFQ1RfUEVFUlNURVIQAyqSAQoPU2VhcmNoRW5kUmVhc29uEiEKHVNFQVJDSF9FTkRfUkVBU09OX1VOU1BFQ0lGSUVEEAASGwoXU0VBUkNIX0VORF9SRUFTT05fRk9VTkQQARIfChtTRUFSQ0hfRU5EX1JFQVNPTl9FWEhBVVNURUQQAhIeChpTRUFSQ0hfRU5EX1JFQVNPTl9DQU5DRUxFRBADKuEECglFdmVudEtpbmQSGgoWRVZFTlRfS0lORF9VTlNQRUNJRklFRBAAEhUKEUVWRU5UX0tJTkRfQ0xJRU5UEAESFQoRRVZFTlRfS0lORF9TSU1QTEUQAhIUChBFVkVOVF9LSU5EX1JVTU9SEAMSFQoRRVZFTlRfS0lORF9TVEFUVVMQBBIYChRFVkVOVF9LSU5EX01PTkdFUklORxAFEhMKD0VWRU5UX0tJTkRfQ09JThAGEhYKEkVWRU5UX0tJTkRfSU5fU1lOQxAHEh4KGkVWRU5UX0tJTkRfUEVFUl9ESVNDT1ZFUkVEEAgSGwoXRVZFTlRfS0lORF9QRUVSX1JFTU9WRUQQCRIYChRFVkVOVF9LSU5EX0NPTExJU0lPThAKEhYKEkVWRU5UX0tJTkRfRFJPUFBFRBALEhcKE0VWRU5UX0tJTkRfUkVMRUFTRUQQDBIUChBFVkVOVF9LSU5EX1JPVVRFEA0SFgoSRVZFTlRfS0lORF9QUklWQVRFEA4SGgoWRVZFTlRfS0lORF9ET1dOTE9BRElORxAPEhwKGEVWRU5UX0tJTkRfUkVDT05TVFJVQ1RFRBAQEh4KGkVWRU5UX0tJTkRfRE9XTkxPQURfRkFJTEVEEBESFAoQRVZFTlRfS0lORF9GT1VORBASEh4KGkVWRU5UX0tJTkRfU0VBUkNIX0ZJTklTSEVEEBMSGwoXRVZFTlRfS0lORF9TRUFSQ0hfRU5ERUQQFBIcChhFVkVOVF9LSU5EX05BTUVfQ09ORkxJQ1QQFRIVChFFVkVOVF9LSU5EX0ZPUktFRBAWMuYMCgtOb2RlU2VydmljZRJECgdHZXROb2RlEhsucGVlcnN0ZXIudjEuR2V0Tm9kZVJlcXVlc3QaHC5wZWVyc3Rlci52MS5HZXROb2RlUmVzcG9uc2USUAoLU2VuZE1lc3NhZ2USHy5wZWVyc3Rlci52MS5TZW5kTWVzc2FnZVJlcXVlc3QaIC5wZWVyc3Rlci52MS5TZW5kTWVzc2FnZVJlc3BvbnNlElMKDExpc3RNZXNzYWdlcxIgLnBlZXJzdGVyLnYxLkxpc3RNZXNzYWdlc1JlcXVlc3QaIS5wZWVyc3Rlci52MS5MaXN0TWVzc2FnZXNSZXNwb25zZRJSCgtXYXRjaFJ1bW9ycxIfLnBlZXJzdGVyLnYxLldhdGNoUnVtb3JzUmVxdWVzdBogLnBlZXJzdGVyLnYxLldhdGNoUnVtb3JzUmVzcG9uc2UwARJECgdBZGRQZWVyEhsucGVlcnN0ZXIudjEuQWRkUGVlclJlcXVlc3QaHC5wZWVyc3Rlci52MS5BZGRQZWVyUmVzcG9uc2USTQoKUmVtb3ZlUGVlchIeLnBlZXJzdGVyLnYxLlJlbW92ZVBlZXJSZXF1ZXN0Gh8ucGVlcnN0ZXIudjEuUmVtb3ZlUGVlclJlc3BvbnNlEkoKCUxpc3RQZWVycxIdLnBlZXJzdGVyLnYxLkxpc3RQZWVyc1JlcXVlc3QaHi5wZWVyc3Rlci52MS5MaXN0UGVlcnNSZXNwb25zZRJSCgtTZWFyY2hGaWxlcxIfLnBlZXJzdGVyLnYxLlNlYXJjaEZpbGVzUmVxdWVzdBogLnBlZXJzdGVyLnYxLlNlYXJjaEZpbGVzUmVzcG9uc2UwARJTCgxDYW5jZWxTZWFyY2gSIC5wZWVyc3Rlci52MS5DYW5jZWxTZWFyY2hSZXF1ZXN0GiEucGVlcnN0ZXIudjEuQ2FuY2VsU2VhcmNoUmVzcG9uc2USTQoKTGlzdFJvdXRlcxIeLnBlZXJzdGVyLnYxLkxpc3RSb3V0ZXNSZXF1ZXN0Gh8ucGVlcnN0ZXIudjEuTGlzdFJvdXRlc1Jlc3BvbnNlElYKDUFubm91bmNlUm91dGUSIS5wZWVyc3Rlci52MS5Bbm5vdW5jZVJvdXRlUmVxdWVzdBoiLnBlZXJzdGVyLnYxLkFubm91bmNlUm91dGVSZXNwb25zZRJMCglTaGFyZUZpbGUSHS5wZWVyc3Rlci52MS5TaGFyZUZpbGVSZXF1ZXN0Gh4ucGVlcnN0ZXIudjEuU2hhcmVGaWxlUmVzcG9uc2UoARJKCglMaXN0RmlsZXMSHS5wZWVyc3Rlci52MS5MaXN0RmlsZXNSZXF1ZXN0Gh4ucGVlcnN0ZXIudjEuTGlzdEZpbGVzUmVzcG9uc2USVQoMRG93bmxvYWRGaWxlEiAucGVlcnN0ZXIudjEuRG93bmxvYWRGaWxlUmVxdWVzdBohLnBlZXJzdGVyLnYxLkRvd25sb2FkRmlsZVJlc3BvbnNlMAESSQoIUmVhZEZpbGUSHC5wZWVyc3Rlci52MS5SZWFkRmlsZVJlcXVlc3QaHS5wZWVyc3Rlci52MS5SZWFkRmlsZVJlc3BvbnNlMAESWQoOQ2FuY2VsRG93bmxvYWQSIi5wZWVyc3Rlci52MS5DYW5jZWxEb3dubG9hZFJlcXVlc3QaIy5wZWVyc3Rlci52MS5DYW5jZWxEb3dubG9hZFJlc3BvbnNlEl8KEEdldFZlcnNpb25WZWN0b3ISJC5wZWVyc3Rlci52MS5HZXRWZXJzaW9uVmVjdG9yUmVxdWVzdBolLnBlZXJzdGVyLnYxLkdldFZlcnNpb25WZWN0b3JSZXNwb25zZRJQCgtBd2FpdFJ1bW9ycxIfLnBlZXJzdGVyLnYxLkF3YWl0UnVtb3JzUmVxdWVzdBogLnBlZXJzdGVyLnYxLkF3YWl0UnVtb3JzUmVzcG9uc2USUgoLV2F0Y2hFdmVudHMSHy5wZWVyc3Rlci52MS5XYXRjaEV2ZW50c1JlcXVlc3QaIC5wZWVyc3Rlci52MS5XYXRjaEV2ZW50c1Jlc3BvbnNlMAESRwoIU2h1dGRvd24SHC5wZWVyc3Rlci52MS5TaHV0ZG93blJlcXVlc3QaHS5wZWVyc3Rlci52MS5TaHV0ZG93blJlc3BvbnNlQlIKD2NvbS5wZWVyc3Rlci52MUIJTm9kZVByb3RvUAFaMmdpdGh1Yi5jb20vcGVlcnN0ZXIvcGVlcnN0ZXIvY2xpZW50cy9nby9wZWVyc3RlcnYxYgZwcm90bzM", [file_google_protobuf_duration, file_google_protobuf_timestamp]);
 
 /**
  * An accepted message.
@@ -89,9 +89,9 @@ export type NodeMessage = Message<"peerster.v1.NodeMessage"> & {
   /**
    * Its place in this node's log, from 1.
    *
-   * @generated from field: uint64 number = 7;
+   * @generated from field: uint64 offset = 7;
    */
-  number: bigint;
+  offset: bigint;
 
   /**
    * For a private message: whom it is for.
@@ -101,11 +101,11 @@ export type NodeMessage = Message<"peerster.v1.NodeMessage"> & {
   destination: string;
 
   /**
-   * For whoever goes on after this message: `next` of WatchRumors, and `page_token` of ListMessages.
+   * For whoever goes on after this message: `resume_token` of WatchRumors, and `page_token` of ListMessages.
    *
-   * @generated from field: string next = 9;
+   * @generated from field: string resume_token = 9;
    */
-  next: string;
+  resumeToken: string;
 
   /**
    * Which node has accepted it, where the call is about all nodes of a network; else empty.
@@ -115,12 +115,12 @@ export type NodeMessage = Message<"peerster.v1.NodeMessage"> & {
   node: string;
 
   /**
-   * In networks of a server: another number where the origin gives out ids again, because no node has kept the earlier texts. Origin, numbering and id are
+   * In networks of a server: another number where the origin gives out ids again, because no node has kept the earlier texts. Origin, epoch and id are
    * those of one text. Not set by a node that is called without a server.
    *
-   * @generated from field: optional uint32 numbering = 11;
+   * @generated from field: optional uint32 epoch = 11;
    */
-  numbering?: number | undefined;
+  epoch?: number | undefined;
 };
 
 /**
@@ -133,9 +133,9 @@ export const NodeMessageSchema: GenMessage<NodeMessage> = /*@__PURE__*/
 /**
  * One entry of a vector.
  *
- * @generated from message peerster.v1.OriginStatus
+ * @generated from message peerster.v1.VersionVectorEntry
  */
-export type OriginStatus = Message<"peerster.v1.OriginStatus"> & {
+export type VersionVectorEntry = Message<"peerster.v1.VersionVectorEntry"> & {
   /**
    * Name of the node that publishes.
    *
@@ -151,18 +151,18 @@ export type OriginStatus = Message<"peerster.v1.OriginStatus"> & {
   lastId: number;
 
   /**
-   * That of the last id, as in NodeMessage. Only GetStatus returns it.
+   * That of the last id, as in NodeMessage. Only GetVersionVector returns it.
    *
-   * @generated from field: optional uint32 numbering = 3;
+   * @generated from field: optional uint32 epoch = 3;
    */
-  numbering?: number | undefined;
+  epoch?: number | undefined;
 };
 
 /**
- * Describes the message peerster.v1.OriginStatus.
- * Use `create(OriginStatusSchema)` to create a new message.
+ * Describes the message peerster.v1.VersionVectorEntry.
+ * Use `create(VersionVectorEntrySchema)` to create a new message.
  */
-export const OriginStatusSchema: GenMessage<OriginStatus> = /*@__PURE__*/
+export const VersionVectorEntrySchema: GenMessage<VersionVectorEntry> = /*@__PURE__*/
   messageDesc(file_peerster_v1_node, 1);
 
 /**
@@ -265,17 +265,17 @@ export type Counters = Message<"peerster.v1.Counters"> & {
   /**
    * Datagrams the socket could not send.
    *
-   * @generated from field: uint64 send_errors = 3;
+   * @generated from field: uint64 send_error_count = 3;
    */
-  sendErrors: bigint;
+  sendErrorCount: bigint;
 
   /**
    * Datagrams lost in this machine's UDP receive buffers since the node started, over all its processes; absent where the system
    * does not report them.
    *
-   * @generated from field: optional uint64 receive_buffer_errors = 4;
+   * @generated from field: optional uint64 receive_buffer_error_count = 4;
    */
-  receiveBufferErrors?: bigint | undefined;
+  receiveBufferErrorCount?: bigint | undefined;
 };
 
 /**
@@ -428,16 +428,16 @@ export type Node = Message<"peerster.v1.Node"> & {
   /**
    * After the last message of its log: WatchRumors goes on from here.
    *
-   * @generated from field: string next = 10;
+   * @generated from field: string resume_token = 10;
    */
-  next: string;
+  resumeToken: string;
 
   /**
    * Number of the oldest message that its log still has, or will have.
    *
-   * @generated from field: uint64 oldest_number = 11;
+   * @generated from field: uint64 oldest_offset = 11;
    */
-  oldestNumber: bigint;
+  oldestOffset: bigint;
 
   /**
    * Its log on disk; not set where its messages end with it.
@@ -470,9 +470,9 @@ export type Signing = Message<"peerster.v1.Signing"> & {
   /**
    * Its public key (Ed25519, 32 bytes) in hex. With a blank and the name behind it, it is a line of the list of keys of other nodes.
    *
-   * @generated from field: string key = 1;
+   * @generated from field: string public_key = 1;
    */
-  key: string;
+  publicKey: string;
 
   /**
    * Names of the origins that have signed two messages where there can only be one.
@@ -505,9 +505,9 @@ export type NodeStorage = Message<"peerster.v1.NodeStorage"> & {
   /**
    * When SendMessage is answered, and when readers see a message.
    *
-   * @generated from field: peerster.v1.SyncMode sync = 2;
+   * @generated from field: peerster.v1.SyncMode sync_mode = 2;
    */
-  sync: SyncMode;
+  syncMode: SyncMode;
 };
 
 /**
@@ -548,9 +548,9 @@ export type SendMessageRequest = Message<"peerster.v1.SendMessageRequest"> & {
   /**
    * How many nodes are to hold the text before the call returns: this one, and neighbors. 0 and 1: this one alone. Only for rumors.
    *
-   * @generated from field: uint32 copies = 4;
+   * @generated from field: uint32 min_replicas = 4;
    */
-  copies: number;
+  minReplicas: number;
 
   /**
    * How long to wait for the copies; unset: the call's own deadline.
@@ -590,9 +590,9 @@ export type SendMessageResponse = Message<"peerster.v1.SendMessageResponse"> & {
   /**
    * Give it to WatchRumors to go on after this message.
    *
-   * @generated from field: string next = 3;
+   * @generated from field: string resume_token = 3;
    */
-  next: string;
+  resumeToken: string;
 };
 
 /**
@@ -651,7 +651,7 @@ export type ListMessagesRequest = Message<"peerster.v1.ListMessagesRequest"> & {
   pageSize: number;
 
   /**
-   * `next_page_token` of the last response, or any `next`: the page goes on after that message. Empty for the first page.
+   * `next_page_token` of the last response, or any `resume_token`: the page goes on after that message. Empty for the first page.
    *
    * @generated from field: string page_token = 2;
    */
@@ -675,9 +675,9 @@ export type ListMessagesRequest = Message<"peerster.v1.ListMessagesRequest"> & {
    * Where nothing follows yet, returns once something does, or empty after this time. It is that of the network: an emulated one runs
    * meanwhile, and no further. Unset: returns at once.
    *
-   * @generated from field: google.protobuf.Duration wait = 5;
+   * @generated from field: google.protobuf.Duration wait_timeout = 5;
    */
-  wait?: Duration | undefined;
+  waitTimeout?: Duration | undefined;
 };
 
 /**
@@ -710,9 +710,9 @@ export type ListMessagesResponse = Message<"peerster.v1.ListMessagesResponse"> &
   /**
    * Give it to WatchRumors to go on after what has been read; with `newest_first` after the first message of this page.
    *
-   * @generated from field: string next = 3;
+   * @generated from field: string resume_token = 3;
    */
-  next: string;
+  resumeToken: string;
 };
 
 /**
@@ -729,18 +729,18 @@ export const ListMessagesResponseSchema: GenMessage<ListMessagesResponse> = /*@_
  */
 export type WatchRumorsRequest = Message<"peerster.v1.WatchRumorsRequest"> & {
   /**
-   * Begins after this message: `next` of any earlier response. Empty: with the first message accepted after the subscription.
+   * Begins after this message: `resume_token` of any earlier response. Empty: with the first message accepted after the subscription.
    *
-   * @generated from field: string next = 1;
+   * @generated from field: string resume_token = 1;
    */
-  next: string;
+  resumeToken: string;
 
   /**
-   * Without `next`: begins with the oldest message kept.
+   * Without `resume_token`: begins with the oldest message kept.
    *
-   * @generated from field: bool beginning = 2;
+   * @generated from field: bool from_beginning = 2;
    */
-  beginning: boolean;
+  fromBeginning: boolean;
 
   /**
    * Which messages.
@@ -760,9 +760,9 @@ export type WatchRumorsRequest = Message<"peerster.v1.WatchRumorsRequest"> & {
    * Lets the time of an emulated network pass while this watch has nothing to return, a minute at the most after its last message. Without it such a
    * network stands still between calls.
    *
-   * @generated from field: bool run_network = 5;
+   * @generated from field: bool advance_time = 5;
    */
-  runNetwork: boolean;
+  advanceTime: boolean;
 };
 
 /**
@@ -795,13 +795,13 @@ export type WatchRumorsResponse = Message<"peerster.v1.WatchRumorsResponse"> & {
     /**
      * Messages in log order: one when live, several when catching up.
      *
-     * @generated from field: peerster.v1.NodeMessages messages = 2;
+     * @generated from field: peerster.v1.MessageBatch batch = 2;
      */
-    value: NodeMessages;
-    case: "messages";
+    value: MessageBatch;
+    case: "batch";
   } | {
     /**
-     * Nothing new for this subscription up to `next`.
+     * Nothing new for this subscription up to `resume_token`.
      *
      * @generated from field: peerster.v1.WatchProgress progress = 3;
      */
@@ -812,9 +812,9 @@ export type WatchRumorsResponse = Message<"peerster.v1.WatchRumorsResponse"> & {
   /**
    * Give it back to go on after this response.
    *
-   * @generated from field: string next = 4;
+   * @generated from field: string resume_token = 4;
    */
-  next: string;
+  resumeToken: string;
 };
 
 /**
@@ -831,15 +831,15 @@ export const WatchRumorsResponseSchema: GenMessage<WatchRumorsResponse> = /*@__P
  */
 export type Subscribed = Message<"peerster.v1.Subscribed"> & {
   /**
-   * The log is another one than that of `next`, as after a restart without it or from a backup: it is read from its beginning.
+   * The log is another one than that of `resume_token`, as after a restart without it or from a backup: it is read from its beginning.
    *
-   * @generated from field: bool restarted = 1;
+   * @generated from field: bool log_reset = 1;
    */
-  restarted: boolean;
+  logReset: boolean;
 
   /**
-   * The node is emulated, and its time passes only during calls that wait for something, as ListMessages with `wait`, AwaitRumors, or
-   * WatchRumors with `run_network`.
+   * The node is emulated, and its time passes only during calls that wait for something, as ListMessages with `wait_timeout`, AwaitRumors, or
+   * WatchRumors with `advance_time`.
    *
    * @generated from field: bool virtual_time = 2;
    */
@@ -856,9 +856,9 @@ export const SubscribedSchema: GenMessage<Subscribed> = /*@__PURE__*/
 /**
  * Some messages.
  *
- * @generated from message peerster.v1.NodeMessages
+ * @generated from message peerster.v1.MessageBatch
  */
-export type NodeMessages = Message<"peerster.v1.NodeMessages"> & {
+export type MessageBatch = Message<"peerster.v1.MessageBatch"> & {
   /**
    * In log order.
    *
@@ -868,10 +868,10 @@ export type NodeMessages = Message<"peerster.v1.NodeMessages"> & {
 };
 
 /**
- * Describes the message peerster.v1.NodeMessages.
- * Use `create(NodeMessagesSchema)` to create a new message.
+ * Describes the message peerster.v1.MessageBatch.
+ * Use `create(MessageBatchSchema)` to create a new message.
  */
-export const NodeMessagesSchema: GenMessage<NodeMessages> = /*@__PURE__*/
+export const MessageBatchSchema: GenMessage<MessageBatch> = /*@__PURE__*/
   messageDesc(file_peerster_v1_node, 19);
 
 /**
@@ -1231,9 +1231,9 @@ export type SearchEnded = Message<"peerster.v1.SearchEnded"> & {
   /**
    * Pairs of a file and a node that has all of it; a file that is complete only over several nodes counts as one.
    *
-   * @generated from field: uint32 full_matches = 2;
+   * @generated from field: uint32 full_match_count = 2;
    */
-  fullMatches: number;
+  fullMatchCount: number;
 };
 
 /**
@@ -1388,9 +1388,9 @@ export type Route = Message<"peerster.v1.Route"> & {
   /**
    * Of that rumor; 0 while there is none.
    *
-   * @generated from field: uint32 id = 3;
+   * @generated from field: uint32 rumor_id = 3;
    */
-  id: number;
+  rumorId: number;
 };
 
 /**
@@ -1503,9 +1503,9 @@ export type NodeFile = Message<"peerster.v1.NodeFile"> & {
   /**
    * Chunks that the node holds and serves.
    *
-   * @generated from field: uint64 chunks_held = 5;
+   * @generated from field: uint64 stored_chunk_count = 5;
    */
-  chunksHeld: bigint;
+  storedChunkCount: bigint;
 };
 
 /**
@@ -1681,9 +1681,9 @@ export type DownloadProgress = Message<"peerster.v1.DownloadProgress"> & {
   /**
    * Chunks received.
    *
-   * @generated from field: uint64 chunks_held = 1;
+   * @generated from field: uint64 stored_chunk_count = 1;
    */
-  chunksHeld: bigint;
+  storedChunkCount: bigint;
 
   /**
    * Chunks of the file; 0 until the metafile has arrived.
@@ -1695,9 +1695,9 @@ export type DownloadProgress = Message<"peerster.v1.DownloadProgress"> & {
   /**
    * Bytes received.
    *
-   * @generated from field: uint64 bytes_held = 3;
+   * @generated from field: uint64 received_bytes = 3;
    */
-  bytesHeld: bigint;
+  receivedBytes: bigint;
 
   /**
    * Since the last response.
@@ -1737,16 +1737,16 @@ export type DownloadSource = Message<"peerster.v1.DownloadSource"> & {
   /**
    * Blocks that came from it: chunks, metafiles.
    *
-   * @generated from field: uint64 blocks = 2;
+   * @generated from field: uint64 block_count = 2;
    */
-  blocks: bigint;
+  blockCount: bigint;
 
   /**
    * It has not answered for a while.
    *
-   * @generated from field: bool silent = 3;
+   * @generated from field: bool unresponsive = 3;
    */
-  silent: boolean;
+  unresponsive: boolean;
 };
 
 /**
@@ -1837,37 +1837,37 @@ export const CancelDownloadResponseSchema: GenMessage<CancelDownloadResponse> = 
 /**
  * Asks for the vector.
  *
- * @generated from message peerster.v1.GetStatusRequest
+ * @generated from message peerster.v1.GetVersionVectorRequest
  */
-export type GetStatusRequest = Message<"peerster.v1.GetStatusRequest"> & {
+export type GetVersionVectorRequest = Message<"peerster.v1.GetVersionVectorRequest"> & {
 };
 
 /**
- * Describes the message peerster.v1.GetStatusRequest.
- * Use `create(GetStatusRequestSchema)` to create a new message.
+ * Describes the message peerster.v1.GetVersionVectorRequest.
+ * Use `create(GetVersionVectorRequestSchema)` to create a new message.
  */
-export const GetStatusRequestSchema: GenMessage<GetStatusRequest> = /*@__PURE__*/
+export const GetVersionVectorRequestSchema: GenMessage<GetVersionVectorRequest> = /*@__PURE__*/
   messageDesc(file_peerster_v1_node, 54);
 
 /**
  * The vector.
  *
- * @generated from message peerster.v1.GetStatusResponse
+ * @generated from message peerster.v1.GetVersionVectorResponse
  */
-export type GetStatusResponse = Message<"peerster.v1.GetStatusResponse"> & {
+export type GetVersionVectorResponse = Message<"peerster.v1.GetVersionVectorResponse"> & {
   /**
    * In order of first appearance.
    *
-   * @generated from field: repeated peerster.v1.OriginStatus origins = 1;
+   * @generated from field: repeated peerster.v1.VersionVectorEntry version_vector = 1;
    */
-  origins: OriginStatus[];
+  versionVector: VersionVectorEntry[];
 };
 
 /**
- * Describes the message peerster.v1.GetStatusResponse.
- * Use `create(GetStatusResponseSchema)` to create a new message.
+ * Describes the message peerster.v1.GetVersionVectorResponse.
+ * Use `create(GetVersionVectorResponseSchema)` to create a new message.
  */
-export const GetStatusResponseSchema: GenMessage<GetStatusResponse> = /*@__PURE__*/
+export const GetVersionVectorResponseSchema: GenMessage<GetVersionVectorResponse> = /*@__PURE__*/
   messageDesc(file_peerster_v1_node, 55);
 
 /**
@@ -1879,9 +1879,9 @@ export type AwaitRumorsRequest = Message<"peerster.v1.AwaitRumorsRequest"> & {
   /**
    * The node must hold at least these: of a message that SendMessage returned, its origin and its id.
    *
-   * @generated from field: repeated peerster.v1.OriginStatus origins = 1;
+   * @generated from field: repeated peerster.v1.VersionVectorEntry version_vector = 1;
    */
-  origins: OriginStatus[];
+  versionVector: VersionVectorEntry[];
 
   /**
    * How long to wait; unset: the call's own deadline.
@@ -1907,9 +1907,9 @@ export type AwaitRumorsResponse = Message<"peerster.v1.AwaitRumorsResponse"> & {
   /**
    * What the node holds of the origins asked for.
    *
-   * @generated from field: repeated peerster.v1.OriginStatus origins = 1;
+   * @generated from field: repeated peerster.v1.VersionVectorEntry version_vector = 1;
    */
-  origins: OriginStatus[];
+  versionVector: VersionVectorEntry[];
 };
 
 /**
@@ -1949,9 +1949,9 @@ export type WatchEventsResponse = Message<"peerster.v1.WatchEventsResponse"> & {
   /**
    * What this response is.
    *
-   * @generated from oneof peerster.v1.WatchEventsResponse.item
+   * @generated from oneof peerster.v1.WatchEventsResponse.payload
    */
-  item: {
+  payload: {
     /**
      * The subscription stands.
      *
@@ -1971,10 +1971,10 @@ export type WatchEventsResponse = Message<"peerster.v1.WatchEventsResponse"> & {
     /**
      * So many events were left out here because the watcher was slow.
      *
-     * @generated from field: uint64 missed = 3;
+     * @generated from field: uint64 missed_event_count = 3;
      */
     value: bigint;
-    case: "missed";
+    case: "missedEventCount";
   } | { case: undefined; value?: undefined };
 };
 
@@ -2050,9 +2050,9 @@ export type TraceEvent = Message<"peerster.v1.TraceEvent"> & {
   /**
    * EVENT_KIND_STATUS: the vector that came.
    *
-   * @generated from field: repeated peerster.v1.OriginStatus status = 9;
+   * @generated from field: repeated peerster.v1.VersionVectorEntry version_vector = 9;
    */
-  status: OriginStatus[];
+  versionVector: VersionVectorEntry[];
 
   /**
    * EVENT_KIND_DROPPED: why.
@@ -2064,9 +2064,9 @@ export type TraceEvent = Message<"peerster.v1.TraceEvent"> & {
   /**
    * EVENT_KIND_DROPPED: of the datagram.
    *
-   * @generated from field: uint32 bytes = 11;
+   * @generated from field: uint32 size_bytes = 11;
    */
-  bytes: number;
+  sizeBytes: number;
 
   /**
    * EVENT_KIND_CLIENT: whom the text is for; empty for everybody.
@@ -2514,7 +2514,7 @@ export const NodeService: GenService<{
    * it, and saved it where it has a log on disk (Node.storage): synced, or with SYNC_MODE_INTERVAL only written, so that a
    * crash of the machine may take the texts of the last 100 ms. INVALID_ARGUMENT: empty or too long (bytes over 8,192). NOT_FOUND: no route to the destination, nothing was sent; between
    * nodes of one network it waits for a route until the call's deadline. A private message that was sent may still be lost on its way: nothing acknowledges it.
-   * With `copies` it returns once so many nodes hold the text. FAILED_PRECONDITION: there are not so many. DEADLINE_EXCEEDED: there was no time for it; the
+   * With `min_replicas` it returns once so many nodes hold the text. FAILED_PRECONDITION: there are not so many. DEADLINE_EXCEEDED: there was no time for it; the
    * error says how many hold the text, and a repeat with the same request_id goes on waiting.
    *
    * @generated from rpc peerster.v1.NodeService.SendMessage
@@ -2568,7 +2568,7 @@ export const NodeService: GenService<{
   },
   /**
    * A page of the peers, configured ones first. INVALID_ARGUMENT here and in other lists: the page token is of another list or filter
-   * (ListMessages takes any `next`).
+   * (ListMessages takes any `resume_token`).
    *
    * @generated from rpc peerster.v1.NodeService.ListPeers
    */
@@ -2679,12 +2679,12 @@ export const NodeService: GenService<{
   /**
    * The vector: for each origin the last id up to which all its rumors are held.
    *
-   * @generated from rpc peerster.v1.NodeService.GetStatus
+   * @generated from rpc peerster.v1.NodeService.GetVersionVector
    */
-  getStatus: {
+  getVersionVector: {
     methodKind: "unary";
-    input: typeof GetStatusRequestSchema;
-    output: typeof GetStatusResponseSchema;
+    input: typeof GetVersionVectorRequestSchema;
+    output: typeof GetVersionVectorResponseSchema;
   },
   /**
    * Returns once the node holds at least the vector asked for. DEADLINE_EXCEEDED says in words and as ErrorInfo which origins

@@ -40,7 +40,7 @@ type OwnOptions = Pick<UdpNodeOptions, 'directories'> & { readonly peers: readon
 /** What ties a node to a run, from `attach` to `detach`, over all its instances there. */
 export class RunAttachment {
   readonly links: OwnLinks;
-  state: Exclude<NodeState, 'gone'> = 'up';
+  state: Exclude<NodeState, 'removed'> = 'up';
   /** How many instances of the node have begun. */
   instances = 0;
   /** Aborted when the run is over for this node. */
@@ -51,7 +51,7 @@ export class RunAttachment {
   private lease: NodeJS.Timeout | undefined;
   private expiresAt = 0;
 
-  /** `onExpiry`: called when nothing has been heard of the run for the time of its lease. Throws WRONG_STATE. */
+  /** `onExpiry`: called when nothing has been heard of the run for the time of its lease. Throws INVALID_STATE. */
   constructor(
     readonly options: AttachmentOptions,
     private readonly name: string,
@@ -76,13 +76,13 @@ export class RunAttachment {
     };
   }
 
-  /** Throws WRONG_STATE for another run. */
+  /** Throws INVALID_STATE for another run. */
   check(run: string): void {
     if (run === this.options.run) return;
     const seconds = Math.max(1, Math.ceil((this.expiresAt - performance.now()) / 1_000));
     const advice = `end that one, or wait; it lasts ${seconds} s more unless it is renewed`;
-    throw nodeError('WRONG_STATE', this.name, `takes part in a run of ${this.options.holder}: ${advice}`, {
-      seconds: String(seconds),
+    throw nodeError('INVALID_STATE', this.name, `takes part in a run of ${this.options.holder}: ${advice}`, {
+      retryAfterSeconds: String(seconds),
     });
   }
 
@@ -130,23 +130,28 @@ export class RunAttachment {
   }
 }
 
-/** A directory for the log and the keys of a node in one run. Throws WRONG_STATE. */
+/** A directory for the log and the keys of a node in one run. Throws INVALID_STATE. */
 function makeDirectory(node: string): string {
   try {
     return makeTemporaryDirectory('run');
   } catch (error) {
     const { message } = error as Error;
     throw nodeError(
-      'WRONG_STATE',
+      'INVALID_STATE',
       node,
       `has no place for the log and the keys of a run (TMPDIR says where): ${message}`,
     );
   }
 }
 
-/** An error about a node, whose name begins the message and is its fact `node`. */
-function nodeError(code: ErrorCode, node: string, what: string, facts: PeersterError['facts'] = {}): PeersterError {
-  return new PeersterError(code, `${node} ${what}`, { ...facts, node });
+/** An error about a node, whose name begins the message and is its metadata key `node`. */
+function nodeError(
+  code: ErrorCode,
+  node: string,
+  what: string,
+  metadata: PeersterError['metadata'] = {},
+): PeersterError {
+  return new PeersterError(code, `${node} ${what}`, { ...metadata, node });
 }
 
 /**
@@ -207,7 +212,7 @@ export class AttachableNode {
     return this.attachment !== undefined && this.attachment.state !== 'up';
   }
 
-  /** Takes the node into a run. Throws WRONG_STATE, INVALID_SETTING. */
+  /** Takes the node into a run. Throws INVALID_STATE, INVALID_SETTING. */
   attach(request: AttachmentOptions): void {
     if (this.attachment?.options.run === request.run) return;
     this.attachment?.check(request.run);
@@ -224,7 +229,7 @@ export class AttachableNode {
     this.beginAnew();
   }
 
-  /** What ties the node to this run, with a renewed lease. Throws WRONG_STATE where it takes no part in it. */
+  /** What ties the node to this run, with a renewed lease. Throws INVALID_STATE where it takes no part in it. */
   attachmentTo(run: string): RunAttachment {
     if (this.attachment === undefined) throw this.notInRun(run);
     this.attachment.check(run);
@@ -243,13 +248,13 @@ export class AttachableNode {
     throw new PeersterError('CLOSED', 'the node is beginning anew: try again');
   }
 
-  /** Throws WRONG_STATE, and INVALID_ADDRESS where its port is taken meanwhile. */
+  /** Throws INVALID_STATE, and INVALID_ADDRESS where its port is taken meanwhile. */
   async setState(run: string, state: RunAttachment['state'], memory: RestartMemory): Promise<void> {
     const attachment = this.attachmentTo(run);
     const node = this.current;
     if (attachment.state === state) return;
     if (state === 'paused' && attachment.state === 'down')
-      throw nodeError('WRONG_STATE', node.info.name, 'is down; let it come back first');
+      throw nodeError('INVALID_STATE', node.info.name, 'is down; let it come back first');
     if (attachment.state === 'down' && memory === 'lost') return this.beginAnew();
     const before = attachment.state;
     attachment.state = state;
@@ -281,7 +286,7 @@ export class AttachableNode {
 
   private notInRun(run: string): PeersterError {
     const reason = this.failure?.run === run ? this.failure.reason : 'it has been started again meanwhile';
-    return nodeError('WRONG_STATE', this.current.info.name, `takes no part in this run any more: ${reason}`);
+    return nodeError('INVALID_STATE', this.current.info.name, `takes no part in this run any more: ${reason}`);
   }
 
   private async leave(): Promise<void> {
@@ -312,7 +317,7 @@ export class AttachableNode {
     if (messages === 0 && files === 0) return;
     const held = messages > 0 ? formatCount(messages, 'message') : formatCount(files, 'file');
     const advice = 'start it again, or with -data, where they are kept';
-    throw nodeError('WRONG_STATE', info.name, `holds ${held} that a run would take from it: ${advice}`);
+    throw nodeError('INVALID_STATE', info.name, `holds ${held} that a run would take from it: ${advice}`);
   }
 
   /** Modules of users are on this machine, maybe elsewhere than on that of the run. */

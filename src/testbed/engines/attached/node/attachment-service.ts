@@ -42,9 +42,9 @@ function attachmentService(node: AttachableNode): Handlers<typeof AttachmentServ
     attach: (request) => attach(node, request),
     updateAttachment: (request) => update(node, request),
     setNodeState: (request) => setState(node, request),
-    watchDatagrams: ({ run }, { signal }) => watchDatagrams(node.attachmentTo(run), signal),
-    detach: ({ run }) => {
-      node.detach(run);
+    watchDatagrams: ({ runId }, { signal }) => watchDatagrams(node.attachmentTo(runId), signal),
+    detach: ({ runId }) => {
+      node.detach(runId);
       return {};
     },
   };
@@ -53,13 +53,13 @@ function attachmentService(node: AttachableNode): Handlers<typeof AttachmentServ
 const LEASE = { min: 1_000, max: 600_000 };
 
 function attach(node: AttachableNode, request: AttachRequest) {
-  const lease = request.lease === undefined ? 0 : toMilliseconds(request.lease, 'lease');
-  if (request.run === '') throw invalidRequest('run is empty: give the run an id of its own');
+  const lease = request.leaseDuration === undefined ? 0 : toMilliseconds(request.leaseDuration, 'lease_duration');
+  if (request.runId === '') throw invalidRequest('run_id is empty: give the run an id of its own');
   if (lease < LEASE.min || lease > LEASE.max)
-    throw invalidRequest(`lease is ${lease} ms; it must be from 1 s to 10 min`);
+    throw invalidRequest(`lease_duration is ${lease} ms; it must be from 1 s to 10 min`);
   const described = describeNode(node.current, VERSION);
   node.attach({
-    run: request.run,
+    run: request.runId,
     holder: request.holder === '' ? 'somebody' : request.holder,
     lease,
     settings: settings(request.settings),
@@ -72,16 +72,19 @@ function attach(node: AttachableNode, request: AttachRequest) {
 
 async function update(
   node: AttachableNode,
-  { run, links }: UpdateAttachmentRequest,
+  { runId, links }: UpdateAttachmentRequest,
 ): Promise<UpdateAttachmentResponse> {
-  const attachment = node.attachmentTo(run);
+  const attachment = node.attachmentTo(runId);
   const control = node.current;
   if (links !== undefined) await attachment.update(control, await readView(links, node));
   return {
     time: toTimestamp(control.clock.toWall(control.clock.now())),
     instance: attachment.instances,
     state: toEnum(NodeState, attachment.state),
-    neighbors: attachment.links.neighbors.map(({ peer, heardName }) => ({ address: formatAddress(peer), heardName })),
+    neighbors: attachment.links.neighbors.map(({ peer, reportedName }) => ({
+      address: formatAddress(peer),
+      reportedName,
+    })),
     unknownSenders: [...attachment.links.unknownSenders],
     gossipAddress: control.info.gossipAddress,
   };
@@ -108,8 +111,8 @@ function readFault({ id, selection, kind }: Fault): OwnView['faults'][number] {
   return { id, on: readLinkSelection(selection, (nodes) => nodes?.names ?? []), fault: readFaultKind(kind) };
 }
 
-async function setState(node: AttachableNode, { run, state, memory }: SetNodeStateRequest) {
-  await node.setState(run, readState(state), readMemory(memory));
+async function setState(node: AttachableNode, { runId, state, memory }: SetNodeStateRequest) {
+  await node.setState(runId, readState(state), readMemory(memory));
   return {};
 }
 
@@ -128,7 +131,14 @@ async function* watchDatagrams(
 }
 
 function toMessage({ wall, to, kind, bytes, delay, rumors }: ReportedDatagram): SentDatagram {
-  return { time: toTimestamp(wall), to, kind, bytes, delay: delay === DROP ? undefined : toDuration(delay), rumors };
+  return {
+    time: toTimestamp(wall),
+    receiverIndex: to,
+    kind,
+    sizeBytes: bytes,
+    delay: delay === DROP ? undefined : toDuration(delay),
+    rumorCount: rumors,
+  };
 }
 
 /** The API of a node that may be replaced: the port stays open meanwhile. */

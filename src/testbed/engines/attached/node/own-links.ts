@@ -29,7 +29,7 @@ interface Link extends OwnNeighbor {
   /** Its place among the names of the network. */
   readonly number: number;
   /** The name by which it has answered. */
-  heardName: string;
+  reportedName: string;
 }
 
 /** The network as a node of it sees it. */
@@ -89,7 +89,7 @@ export class OwnLinks {
   }
 
   /** The neighbors, in the order of the last view. */
-  get neighbors(): readonly Pick<Link, 'peer' | 'heardName'>[] {
+  get neighbors(): readonly Pick<Link, 'peer' | 'reportedName'>[] {
     return [...this.links.values()];
   }
 
@@ -131,7 +131,7 @@ export class OwnLinks {
     // Whoever asks gets an answer: one that is no neighbor has a wrong address for somebody, and learns whose it is.
     if (probe?.kind === 'question') this.sendProbe('answer', new UdpPeer(host, port, host, false));
     const link = this.links.get(address);
-    if (link !== undefined && probe !== undefined) link.heardName = probe.name;
+    if (link !== undefined && probe !== undefined) link.reportedName = probe.name;
     const datagram = probe === undefined ? this.mark.remove(bytes) : undefined;
     if (link !== undefined) return datagram;
     const isGreeting = probe?.kind === 'greeting' && this.names.includes(probe.name);
@@ -156,7 +156,10 @@ export class OwnLinks {
     const links = neighbors.map(({ name, peer }): [string, Link] => {
       const address = formatAddress(peer);
       const known = this.links.get(address);
-      return [address, known?.name === name ? known : { name, peer, number: this.names.indexOf(name), heardName: '' }];
+      return [
+        address,
+        known?.name === name ? known : { name, peer, number: this.names.indexOf(name), reportedName: '' },
+      ];
     });
     this.links = new Map(links);
     for (const address of this.links.keys()) this.others.set(address, 'linked');
@@ -188,7 +191,7 @@ export class OwnLinks {
 
   /** Asks the neighbors that have not answered yet. Faults do not concern it. */
   private probe(): void {
-    for (const { heardName, peer } of this.links.values()) if (heardName === '') this.sendProbe('question', peer);
+    for (const { reportedName, peer } of this.links.values()) if (reportedName === '') this.sendProbe('question', peer);
   }
 
   private sendProbe(kind: 'question' | 'answer' | 'greeting', to: UdpPeer): void {
@@ -289,7 +292,7 @@ class DatagramReports {
     }
   }
 
-  /** All datagrams from now on, in pieces; the first one is empty. Ends with the signal. Throws WRONG_STATE where they are read too slowly. */
+  /** All datagrams from now on, in pieces; the first one is empty. Ends with the signal. Throws INVALID_STATE where they are read too slowly. */
   async *watch(signal: AbortSignal): AsyncGenerator<readonly ReportedDatagram[]> {
     const reader = { waiting: [] as ReportedDatagram[], waiter: new Waiter() };
     const wake = (): void => reader.waiter.wake();
@@ -300,7 +303,7 @@ class DatagramReports {
       while (!signal.aborted) {
         const { waiting } = reader;
         if (waiting.length > MOST_WAITING)
-          throw new PeersterError('WRONG_STATE', `${waiting.length} datagrams wait: they are read too slowly`);
+          throw new PeersterError('INVALID_STATE', `${waiting.length} datagrams wait: they are read too slowly`);
         reader.waiting = [];
         if (waiting.length > 0) yield waiting;
         else await reader.waiter.wait();

@@ -2,7 +2,7 @@ import type { CallContext } from 'nice-grpc-common';
 import type { RequestBytes } from '../../api/method.js';
 import type { NodeRoute } from '../../api/node-route.js';
 import {
-  GetStatusResponse,
+  GetVersionVectorResponse,
   ListMessagesResponse,
   type NodeMessage,
   WatchRumorsResponse,
@@ -11,10 +11,10 @@ import type { Engine } from '../engines/engine.js';
 import type { NodeChange } from '../engines/network-observer.js';
 import type { GrpcProxy } from './grpc-proxy.js';
 
-interface OriginNumberings {
+interface OriginEpochs {
   /** The id of its last text. */
   last: number;
-  /** The first id of each of its numberings. */
+  /** The first id of each of its epochs. */
   readonly starts: number[];
   /** When it published its last text, or crashed after that. What its disk has kept is reported again, with the times that it has there, and is no new text. */
   latestAt: number;
@@ -27,17 +27,17 @@ let highest = 0;
 const TOLERANCE = 5;
 
 /**
- * Which numbering the ids of an origin belong to. If all nodes that knew its last texts have lost their memory, it gives out their ids again, for other texts:
- * another numbering begins there. With it a watch knows these from what its reader has seen.
+ * Which epoch the ids of an origin belong to. If all nodes that knew its last texts have lost their memory, it gives out their ids again, for other texts:
+ * another epoch begins there. With it a watch knows these from what its reader has seen.
  */
-export class Numberings {
-  private readonly byOrigin = new Map<string, OriginNumberings>();
+export class Epochs {
+  private readonly byOrigin = new Map<string, OriginEpochs>();
   /**
-   * Seconds since 1970 for a network with real sockets, since one of the same name may follow: later numberings have higher numbers. One that comes back with its
+   * Seconds since 1970 for a network with real sockets, since one of the same name may follow: later epochs have higher numbers. One that comes back with its
    * logs has its old one. In virtual time all is the same in each run.
    */
   first: number;
-  /** Numberings that the origin with the most has begun after its first one. */
+  /** Epochs that the origin with the most has begun after its first one. */
   private later = 0;
 
   /**
@@ -88,24 +88,24 @@ export class Numberings {
     if (change === 'crashed') this.originOf(name).latestAt = at;
   }
 
-  private originOf(name: string): OriginNumberings {
+  private originOf(name: string): OriginEpochs {
     let origin = this.byOrigin.get(name);
     if (origin === undefined) this.byOrigin.set(name, (origin = { last: 0, starts: [0], latestAt: -1 }));
     return origin;
   }
 }
 
-/** ms until the numbering of a text is taken for known. */
+/** ms until the epoch of a text is taken for known. */
 const PATIENCE = 1_000;
 
-/** The route to a node in a process of its own, which does not know the numberings of its network: its answers get them here. */
+/** The route to a node in a process of its own, which does not know the epochs of its network: its answers get them here. */
 export class RemoteNodeRoute implements NodeRoute {
   private proxy: GrpcProxy | undefined;
 
   /** `address`: ip:port of the node's UIPort. */
   constructor(
     private readonly engine: Engine,
-    private readonly numberings: Numberings,
+    private readonly epochs: Epochs,
     private readonly node: number,
     private readonly address: string,
   ) {}
@@ -116,20 +116,20 @@ export class RemoteNodeRoute implements NodeRoute {
 
   async *call(path: string, requests: RequestBytes, context: CallContext): AsyncGenerator<Uint8Array> {
     const responses = (await this.connect()).call(path, requests, context);
-    if (!/\/(ListMessages|GetStatus|WatchRumors)$/.test(path)) return yield* responses;
+    if (!/\/(ListMessages|GetVersionVector|WatchRumors)$/.test(path)) return yield* responses;
     for await (const bytes of responses) {
       if (path.endsWith('/ListMessages')) {
         const response = ListMessagesResponse.decode(bytes);
         await this.number(response.messages, context);
         yield ListMessagesResponse.encode(response).finish();
-      } else if (path.endsWith('/GetStatus')) {
-        const response = GetStatusResponse.decode(bytes);
-        await this.awaitNumberings(new Map(response.origins.map(({ origin, lastId }) => [origin, lastId])), context);
-        for (const each of response.origins) each.numbering = this.numberings.of(each.origin, each.lastId);
-        yield GetStatusResponse.encode(response).finish();
+      } else if (path.endsWith('/GetVersionVector')) {
+        const response = GetVersionVectorResponse.decode(bytes);
+        await this.awaitEpochs(new Map(response.versionVector.map(({ origin, lastId }) => [origin, lastId])), context);
+        for (const each of response.versionVector) each.epoch = this.epochs.of(each.origin, each.lastId);
+        yield GetVersionVectorResponse.encode(response).finish();
       } else {
         const response = WatchRumorsResponse.decode(bytes);
-        if (response.event?.$case === 'messages') await this.number(response.event.value.messages, context);
+        if (response.event?.$case === 'batch') await this.number(response.event.value.messages, context);
         yield WatchRumorsResponse.encode(response).finish();
       }
     }
@@ -144,18 +144,18 @@ export class RemoteNodeRoute implements NodeRoute {
 
   private async number(messages: readonly NodeMessage[], context: CallContext): Promise<void> {
     const rumors = messages.filter(({ id }) => id > 0);
-    await this.awaitNumberings(new Map(rumors.map(({ origin, id }) => [origin, id])), context);
-    for (const message of rumors) message.numbering = this.numberings.of(message.origin, message.id);
+    await this.awaitEpochs(new Map(rumors.map(({ origin, id }) => [origin, id])), context);
+    for (const message of rumors) message.epoch = this.epochs.of(message.origin, message.id);
   }
 
-  /** What a process has published is known by another stream than its answers: its numbering is known only then. `lastIds`: by origin. */
-  private async awaitNumberings(lastIds: ReadonlyMap<string, number>, { signal }: CallContext): Promise<void> {
-    await Promise.all([...lastIds].map(([origin, id]) => this.awaitNumbering(origin, id, signal)));
+  /** What a process has published is known by another stream than its answers: its epoch is known only then. `lastIds`: by origin. */
+  private async awaitEpochs(lastIds: ReadonlyMap<string, number>, { signal }: CallContext): Promise<void> {
+    await Promise.all([...lastIds].map(([origin, id]) => this.awaitEpoch(origin, id, signal)));
   }
 
-  private async awaitNumbering(origin: string, id: number, signal: AbortSignal): Promise<void> {
+  private async awaitEpoch(origin: string, id: number, signal: AbortSignal): Promise<void> {
     const { engine } = this;
-    const { isolated } = this.numberings;
+    const { isolated } = this.epochs;
     const node = engine.find(origin);
     const knows = (last: number): boolean =>
       node === undefined || engine.state(node) !== 'up' || engine.nextId(node, origin) > last;

@@ -7,7 +7,7 @@ import { type Dissemination, type Parts, QUESTION, questionFor } from './dissemi
  * Which neighbors hold this node's own rumors, as their Statuses show. While somebody waits for copies, neighbors are offered what they lack, whatever the
  * dissemination strategy does, and asked what they hold: on trees they would say so late. Made when somebody first asks for copies: other nodes pay nothing for it.
  */
-export class Copies implements Timer {
+export class Replication implements Timer {
   deadline = 0;
   isArmed = false;
   next: Timer | undefined = undefined;

@@ -12,25 +12,25 @@ interface NumberedLog {
   at(position: number): object;
 }
 
-/** Where to read on. `restarted`: the text was of another log, so this one is read from its beginning. */
+/** Where to read on. `logReset`: the text was of another log, so this one is read from its beginning. */
 export interface StartPosition {
   readonly number: number;
-  readonly restarted: boolean;
+  readonly logReset: boolean;
 }
 
-/** The digits of `next`, and where each of its three numbers ends. */
+/** The digits of `resume_token`, and where each of its three numbers ends. */
 const DIGITS = '0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZ_abcdefghijklmnopqrstuvwxyz~';
 const CODES = new TextEncoder().encode(DIGITS);
 const [POSITION, CHECKSUM, INCARNATION] = [7, 12, 17];
 
-/** The characters of the last `next`. Each message has one, so it must be short, and written in no time. */
+/** The characters of the last `resume_token`. Each message has one, so it must be short, and written in no time. */
 const written = new Array<number>(INCARNATION).fill(0);
 
 /**
- * The API's `next` for a reader that has read all below `position`. Whoever gives it back goes on there, with whichever method and filter. It has the
+ * The API's `resume_token` for a reader that has read all below `position`. Whoever gives it back goes on there, with whichever method and filter. It has the
  * position, a checksum of the entry before, and the log's incarnation; callers take it as it is.
  */
-export function writeNext(log: NumberedLog, incarnation: string, position: number): string {
+export function encodeResumeToken(log: NumberedLog, incarnation: string, position: number): string {
   write(position, 0, POSITION);
   write(checksumAt(log, position - 1), POSITION, CHECKSUM);
   write(idOf(incarnation), CHECKSUM, INCARNATION);
@@ -46,20 +46,23 @@ function write(value: number, from: number, to: number): void {
 }
 
 /** How many entries the reader has behind it. */
-export const positionOf = (next: string): number => read(next, 0, POSITION);
+export const positionOf = (token: string): number => read(token, 0, POSITION);
 
-function read(next: string, from: number, to: number): number {
-  return Array.from(next.slice(from, to), (digit) => DIGITS.indexOf(digit)).reduce(
+function read(token: string, from: number, to: number): number {
+  return Array.from(token.slice(from, to), (digit) => DIGITS.indexOf(digit)).reduce(
     (value, digit) => 64 * value + digit,
     0,
   );
 }
 
-/** Where `next` leads. Throws INVALID_REQUEST for a text that nobody returned, and POSITION_GONE. */
-export function readNext(next: string, log: NumberedLog, incarnation: string): StartPosition {
-  const start = findNext(next, log, incarnation);
+/** Where `resume_token` leads. Throws INVALID_REQUEST for a text that nobody returned, and RESUME_TOKEN_EXPIRED. */
+export function readResumeToken(token: string, log: NumberedLog, incarnation: string): StartPosition {
+  const start = decodeResumeToken(token, log, incarnation);
   if (start.number < log.oldest)
-    throw gone('what follows `next` is no longer kept; begin with the oldest that is, or with what comes now', log);
+    throw gone(
+      'what follows `resume_token` is no longer kept; begin with the oldest that is, or with what comes now',
+      log,
+    );
   return start;
 }
 
@@ -67,20 +70,25 @@ export function readNext(next: string, log: NumberedLog, incarnation: string): S
  * The same, also where that is no longer kept. A log that has another entry before it, or none, is another one, as after a restore from a
  * backup.
  */
-export function findNext(next: string, log: NumberedLog, incarnation: string, field = 'next'): StartPosition {
-  if (!/^[\w~]{17}$/.test(next))
+export function decodeResumeToken(
+  token: string,
+  log: NumberedLog,
+  incarnation: string,
+  field = 'resume_token',
+): StartPosition {
+  if (!/^[\w~]{17}$/.test(token))
     throw invalidRequest(`${field} is not a text that this API has returned: leave it out to begin anew`);
-  const number = positionOf(next);
-  const checksum = read(next, POSITION, CHECKSUM);
-  if (read(next, CHECKSUM, INCARNATION) !== idOf(incarnation) || number > log.end)
-    return { number: log.oldest, restarted: true };
+  const number = positionOf(token);
+  const checksum = read(token, POSITION, CHECKSUM);
+  if (read(token, CHECKSUM, INCARNATION) !== idOf(incarnation) || number > log.end)
+    return { number: log.oldest, logReset: true };
   const isOther = checksum !== NOT_KEPT && number > log.oldest && checksum !== checksumAt(log, number - 1);
-  return isOther ? { number: log.oldest, restarted: true } : { number, restarted: false };
+  return isOther ? { number: log.oldest, logReset: true } : { number, logReset: false };
 }
 
-/** Its fact `oldest` is the number of the oldest entry that is kept, from 1. */
+/** Its metadata key `oldestOffset` is the number of the oldest entry that is kept, from 1. */
 export function gone(message: string, log: NumberedLog): PeersterError {
-  return new PeersterError('POSITION_GONE', message, { oldest: String(log.oldest + 1) });
+  return new PeersterError('RESUME_TOKEN_EXPIRED', message, { oldestOffset: String(log.oldest + 1) });
 }
 
 /** The last answer of `idOf`: one message after the other asks for the same. */

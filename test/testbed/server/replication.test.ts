@@ -6,8 +6,10 @@ import { startTestNetwork, type TestServer } from './test-server.js';
 
 /** Names of the nodes that hold a rumor of n1. */
 async function holdersOf({ node }: TestServer, names: readonly string[], id: number): Promise<string[]> {
-  const statuses = await Promise.all(names.map((name) => node(name).getStatus({})));
-  return names.filter((_, at) => statuses[at]?.origins.some(({ origin, lastId }) => origin === 'n1' && lastId >= id));
+  const statuses = await Promise.all(names.map((name) => node(name).getVersionVector({})));
+  return names.filter((_, at) =>
+    statuses[at]?.versionVector.some(({ origin, lastId }) => origin === 'n1' && lastId >= id),
+  );
 }
 
 /** Ms of the network's time. */
@@ -23,9 +25,9 @@ test.each(['tree', 'mongering'])(
       links: { delay: { distribution: { $case: 'constant', value: toDuration(10) } }, loss: 0 },
     });
     const { node } = server;
-    await node('n1').sendMessage({ text: 'first', copies: 5 });
+    await node('n1').sendMessage({ text: 'first', minReplicas: 5 });
     const before = await timeOf(server);
-    const { id } = await node('n1').sendMessage({ text: 'second', copies: 4 });
+    const { id } = await node('n1').sendMessage({ text: 'second', minReplicas: 4 });
     expect((await holdersOf(server, ['n1', 'n2', 'n3', 'n4', 'n5'], id)).length).toBeGreaterThanOrEqual(4);
     expect((await timeOf(server)) - before).toBeLessThan(100);
   },
@@ -34,29 +36,31 @@ test.each(['tree', 'mongering'])(
 test('at the end of its time the error says how many hold the text, and a repeat goes on waiting', async () => {
   const server = await startTestNetwork('complete', 3);
   const { networks, node } = server;
-  await node('n1').sendMessage({ text: 'first', copies: 3 });
+  await node('n1').sendMessage({ text: 'first', minReplicas: 3 });
   await networks.crashNodes({ nodes: { names: ['n3'] } });
-  const request = { text: 'second', copies: 3, requestId: 'r', timeout: toDuration(5_000) };
+  const request = { text: 'second', minReplicas: 3, requestId: 'r', timeout: toDuration(5_000) };
   expect(await callError(node('n1').sendMessage(request))).toMatchObject({
     reason: 'TIMED_OUT',
     message: '2 of 3 nodes hold the text so far; a repeat with the same request_id goes on waiting',
-    facts: { copies: '2', id: '2' },
+    metadata: { replicaCount: '2', id: '2' },
   });
   await networks.restartNodes({ nodes: { names: ['n3'] } });
   expect(await node('n1').sendMessage(request)).toMatchObject({ id: 2 });
   expect(await holdersOf(server, ['n1', 'n2', 'n3'], 2)).toHaveLength(3);
-  expect(await callError(node('n1').sendMessage({ ...request, copies: 9 }))).toMatchObject({ reason: 'TOO_FEW_PEERS' });
+  expect(await callError(node('n1').sendMessage({ ...request, minReplicas: 9 }))).toMatchObject({
+    reason: 'TOO_FEW_PEERS',
+  });
   expect((await node('n3').listMessages({})).messages.map(({ text }) => text)).toEqual(['first', 'second']);
 });
 
 test('more copies than there are nodes for them are refused at once, and so are copies of a private message', async () => {
   const { node } = await startTestNetwork('line', 3);
-  expect(await callError(node('n1').sendMessage({ text: 'x', copies: 3 }))).toMatchObject({
+  expect(await callError(node('n1').sendMessage({ text: 'x', minReplicas: 3 }))).toMatchObject({
     reason: 'TOO_FEW_PEERS',
-    message: 'copies is 3, but this node and its neighbors are only 2: ask for fewer, or add peers',
-    facts: { peers: '1' },
+    message: 'min_replicas is 3, but this node and its neighbors are only 2: ask for fewer, or add peers',
+    metadata: { peerCount: '1' },
   });
-  expect(await callError(node('n1').sendMessage({ text: 'x', copies: 2, destination: 'n2' }))).toMatchObject({
+  expect(await callError(node('n1').sendMessage({ text: 'x', minReplicas: 2, destination: 'n2' }))).toMatchObject({
     reason: 'INVALID_REQUEST',
   });
   expect((await node('n1').listMessages({})).messages).toEqual([]);
@@ -68,7 +72,7 @@ test('a node that has lost its memory gives no id of before to a text with copie
   const texts: string[] = [];
   for (let round = 0; round < 20; round++) {
     texts.push(`text ${round}`);
-    expect(await node('n1').sendMessage({ text: `text ${round}`, copies: 2 })).toMatchObject({ id: round + 1 });
+    expect(await node('n1').sendMessage({ text: `text ${round}`, minReplicas: 2 })).toMatchObject({ id: round + 1 });
     await networks.crashNodes({ nodes: { names: ['n1'] } });
     await networks.restartNodes({ nodes: { names: ['n1'] }, memory: NodeMemory.NODE_MEMORY_LOST });
   }
