@@ -160,7 +160,7 @@ test('a timeline that contradicts itself is refused as a whole, by the entry tha
   expect(await callError(add({ name: 'q', settings: { coin: 2 } }))).toMatchObject({
     message: expect.stringContaining('coin is 2'),
   });
-  const late = { at: { seconds: -5n, nanos: 0 }, action: crash.action: command };
+  const late = { at: { seconds: -5n, nanos: 0 }, action: crash.action };
   expect(await callError(networks.runTimeline({ entries: [late] }))).toMatchObject({
     message: expect.stringContaining('at must not be negative'),
   });
