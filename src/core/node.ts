@@ -14,7 +14,15 @@ import { invalidSetting, PeersterError } from './protocol/errors.js';
 import type { DropReason, EventKind, NodeEvent } from './protocol/events.js';
 import { LIMITS } from './protocol/limits.js';
 import { memoryLimits } from './protocol/memory-limits.js';
-import { Ability, addressCheck, type Dialect, type Packet, type Status, type Want, want } from './protocol/packet.js';
+import {
+  addressCheck,
+  Capability,
+  type Dialect,
+  type Packet,
+  type Status,
+  type Want,
+  want,
+} from './protocol/packet.js';
 import type { Random } from './protocol/random.js';
 import { checkSettingsOfSimpleMode, type Settings } from './protocol/settings.js';
 import { Timers } from './protocol/timers.js';
@@ -243,9 +251,9 @@ export class Node {
     return this.parts.rumors.find(origin)?.nextId ?? 1;
   }
 
-  /** Whether a peer has announced an ability. */
-  peerCan(peer: Peer, ability: number): boolean {
-    return this.parts.peers.can(peer, ability);
+  /** Whether a peer has announced a capability. */
+  peerCan(peer: Peer, capability: number): boolean {
+    return this.parts.peers.can(peer, capability);
   }
 
   /** Whether nothing shows yet that a learned peer is at its address. */
@@ -396,7 +404,7 @@ export class Node {
 
   /** Whether a Status has fingerprints that differ from this node's: these have their own answer. */
   private differs({ fingerprints }: Status, from: Peer): boolean {
-    if (fingerprints === undefined || !this.parts.peers.can(from, Ability.bundles)) return false;
+    if (fingerprints === undefined || !this.parts.peers.can(from, Capability.bundles)) return false;
     return !this.reconciliation.compare(fingerprints, from);
   }
 
@@ -406,15 +414,16 @@ export class Node {
    */
   private checkAddress(status: Status, from: Peer): void {
     const { peers, outbox, vector } = this.parts;
-    if (status.challenge !== undefined && vector.abilities !== 0) outbox.send(this.answerTo(status), from);
-    const question = peers.isStranger(from) && peers.can(from, Ability.bundles) ? peers.challengeFor(from) : undefined;
-    if (question !== undefined) outbox.send(addressCheck(question, undefined, vector.abilities), from);
+    if (status.challenge !== undefined && vector.capabilities !== 0) outbox.send(this.answerTo(status), from);
+    const question =
+      peers.isStranger(from) && peers.can(from, Capability.bundles) ? peers.challengeFor(from) : undefined;
+    if (question !== undefined) outbox.send(addressCheck(question, undefined, vector.capabilities), from);
   }
 
   private answerTo({ challenge, want: asked, scope }: Status): Status {
     const held =
       scope.kind === 'listed' ? asked.map(({ identifier }) => want(identifier, this.nextId(identifier))) : [];
-    return { ...addressCheck(undefined, challenge, this.parts.vector.abilities), want: held };
+    return { ...addressCheck(undefined, challenge, this.parts.vector.capabilities), want: held };
   }
 
   /** Neither side holds anything: nothing to compare. */
@@ -456,7 +465,7 @@ export interface NodeOptions {
   /** How rumors spread; mongering unless told otherwise. */
   readonly strategy?: DisseminationFactory | undefined;
   /** What a peer can do that has not shown it yet, where the host knows. */
-  readonly abilitiesOf?: Parts['abilitiesOf'];
+  readonly capabilitiesOf?: Parts['capabilitiesOf'];
   readonly connections?: Connections | undefined;
   /** The signatures of the node of this name. Called once, where `signatures` is set. */
   readonly signing?: ((name: string) => SigningOptions) | undefined;
@@ -476,7 +485,7 @@ class NodeParts extends Timers implements Context, Parts, GuardedOutbox {
   readonly peers: Peers;
   readonly rumors: Rumors;
   readonly vector: Vector;
-  readonly abilitiesOf: Parts['abilitiesOf'];
+  readonly capabilitiesOf: Parts['capabilitiesOf'];
   readonly connections: Connections | undefined;
   private readonly host: Outbox;
   /** Where the log is on a disk, all packets pass it. */
@@ -484,7 +493,7 @@ class NodeParts extends Timers implements Context, Parts, GuardedOutbox {
 
   constructor(
     options: NodeOptions,
-    { abilities = 0, takesAnyOrder = false }: DisseminationFactory,
+    { capabilities = 0, takesAnyOrder = false }: DisseminationFactory,
     listener: { onRemoved(peer: Peer): void },
   ) {
     super();
@@ -495,14 +504,14 @@ class NodeParts extends Timers implements Context, Parts, GuardedOutbox {
     this.host = options.outbox;
     this.gate = storage && new SaveGate(options.name, options.outbox, storage.log);
     this.settings = options.settings;
-    this.abilitiesOf = options.abilitiesOf;
+    this.capabilitiesOf = options.capabilitiesOf;
     this.connections = options.connections;
-    this.peers = new Peers(this, options.settings, options.isSelf, options.peers, listener, options.abilitiesOf);
+    this.peers = new Peers(this, options.settings, options.isSelf, options.peers, listener, options.capabilitiesOf);
     this.rumors = new Rumors(this, this.peers, memoryLimits(options.memory), takesAnyOrder);
     const { extensions, signatures } = options.settings;
     this.vector = new Vector(
       this.rumors,
-      extensions === 0 ? 0 : Ability.bundles | abilities | (signatures * Ability.signatures),
+      extensions === 0 ? 0 : Capability.bundles | capabilities | (signatures * Capability.signatures),
     );
     if (storage !== undefined && this.gate !== undefined) this.restore(storage.restored, this.gate);
   }

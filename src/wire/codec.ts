@@ -293,11 +293,11 @@ export function writeRumor(message: Rumor, target: Uint8Array, at: number): numb
   return writeTextField(target, end, RUMOR_TEXT, message.text);
 }
 
-/** Several rumors in one datagram, to be read in this order. Only for a peer that announced `Ability.bundles`. */
+/** Several rumors in one datagram, to be read in this order. Only for a peer that announced `Capability.bundles`. */
 export interface Bundle {
   readonly kind: 'bundle';
   readonly rumors: readonly Rumor[];
-  /** Read after them; only for a peer that announced `Ability.trees`. */
+  /** Read after them; only for a peer that announced `Capability.trees`. */
   readonly tree: TreeStatus | undefined;
 }
 

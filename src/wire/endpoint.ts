@@ -1,7 +1,7 @@
 import { Node, type NodeOptions } from '../core/node.js';
 import type { Outbox, Peer } from '../core/protocol/context.js';
 import type { DropReason, EventKind, NodeEvent } from '../core/protocol/events.js';
-import { Ability, type Packet, type Rumor, type TreeStatus } from '../core/protocol/packet.js';
+import { Capability, type Packet, type Rumor, type TreeStatus } from '../core/protocol/packet.js';
 import {
   type Bundle,
   bundle,
@@ -123,7 +123,7 @@ export class TurnQueue {
     for (let at = 0; at < count; at++) {
       const packet = packets[at] as Packet;
       const to = peers[at] as Peer;
-      const mayShare = packet.kind === 'tree' || (packet.kind === 'rumor' && node.peerCan(to, Ability.bundles));
+      const mayShare = packet.kind === 'tree' || (packet.kind === 'rumor' && node.peerCan(to, Capability.bundles));
       if (!mayShare) send(packet, to);
       else {
         packets[left] = packet;

@@ -60,7 +60,7 @@ export const SCHEMA = {
   StatusPacket: {
     1: ['want', 'PeerStatus'],
     2: ['route', 'text'],
-    16: ['abilities', 'uint32'],
+    16: ['capabilities', 'uint32'],
     17: ['range', 'StatusRange'],
     18: ['listed', 'bool'],
     19: ['challenge', 'uint32'],

@@ -77,12 +77,12 @@ function formatValue(value: FieldValue): string {
   return 'hex' in value ? value.hex || '(empty)' : value.message;
 }
 
-function dialectLine({ senderDialect, abilities, dialect }: Explanation): string {
+function dialectLine({ senderDialect, capabilities, dialect }: Explanation): string {
   if (senderDialect === 'reference') return 'dialect: reference (its Status has field 2)';
   if (senderDialect === null) return `dialect: not told by this datagram; read as ${dialect}`;
-  return abilities === 0
+  return capabilities === 0
     ? 'dialect: course (its Status has no field 2)'
-    : `dialect: course, with extensions (abilities ${abilities})`;
+    : `dialect: course, with extensions (capabilities ${capabilities})`;
 }
 
 function dispositionLine({ disposition }: Explanation): string {

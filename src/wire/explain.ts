@@ -18,7 +18,7 @@ export interface Explanation {
   /** What a Status shows of its sender; null: this datagram does not tell. */
   readonly senderDialect: Dialect | null;
   /** Bits of what the sender announces; 0: nothing, or no Status. */
-  readonly abilities: number;
+  readonly capabilities: number;
   readonly disposition: Disposition;
   /** A packet of the course since 2021, which is no datagram of this protocol. */
   readonly json?: JsonPacket;
@@ -42,7 +42,7 @@ export function explain(bytes: Uint8Array, dialect: Dialect): Explanation {
     fields,
     dialect: dialect,
     senderDialect: status === undefined ? null : status.route === undefined ? 'course' : 'reference',
-    abilities: status?.abilities ?? 0,
+    capabilities: status?.capabilities ?? 0,
     disposition: dispositionOf(packet, fields, parser, bytes.length),
     ...(json !== undefined && { json }),
   };

@@ -26,7 +26,7 @@ import {
 const WANT = 0x0a;
 const ROUTE = 0x12;
 /** The extensions: fields from 16 on, in two-byte tags. */
-const ABILITIES = 0x80;
+const CAPABILITIES = 0x80;
 const [RANGE] = STATUS_RANGE.tags;
 const LISTED_ONLY = 0x90;
 const CHALLENGE = 0x98;
@@ -42,7 +42,7 @@ const WANT_KNOWN = 0b110;
 export function readStatus(reader: ProtobufReader): Status | DropReason {
   const wants: Want[] = [];
   let route: string | undefined;
-  let abilities = 0;
+  let capabilities = 0;
   let range: StatusRange | undefined;
   let listed = false;
   let challenge: number | undefined;
@@ -52,7 +52,7 @@ export function readStatus(reader: ProtobufReader): Status | DropReason {
     const tag = reader.tag();
     if (tag === WANT) wants.push(readWant(reader));
     else if (tag === ROUTE) route = reader.name();
-    else if (tag === ABILITIES) abilities = reader.uint32();
+    else if (tag === CAPABILITIES) capabilities = reader.uint32();
     else if (tag === RANGE) range = STATUS_RANGE.read(reader, range, tag);
     else if (tag === LISTED_ONLY) listed = reader.uint32() !== 0;
     else if (tag === CHALLENGE) challenge = reader.uint32() || undefined;
@@ -62,7 +62,7 @@ export function readStatus(reader: ProtobufReader): Status | DropReason {
   }
   if (listed && range !== undefined) return 'bad-status';
   const scope = listed ? LISTED_ORIGINS : (range ?? ALL_ORIGINS);
-  return { kind: 'status', want: wants, scope, abilities, route, challenge, response, fingerprints };
+  return { kind: 'status', want: wants, scope, capabilities, route, challenge, response, fingerprints };
 }
 
 function readWant(reader: ProtobufReader): Want {
@@ -83,7 +83,7 @@ function readWant(reader: ProtobufReader): Want {
 export function sizeOfList({
   want: wants,
   route,
-  abilities,
+  capabilities,
   challenge,
   response,
   fingerprints,
@@ -97,7 +97,7 @@ export function sizeOfList({
     scope.kind === 'range'
   )
     return undefined;
-  let size = (abilities === 0 ? 0 : 1 + uintFieldSize(abilities)) + (scope.kind === 'listed' ? 3 : 0);
+  let size = (capabilities === 0 ? 0 : 1 + uintFieldSize(capabilities)) + (scope.kind === 'listed' ? 3 : 0);
   for (let at = 0; at < wants.length; at++) size += wantSize(wants[at] as Want);
   return size;
 }
@@ -111,7 +111,7 @@ export function writeStatus(message: Status, target: Uint8Array, at: number): nu
   let end = at;
   for (let i = 0; i < message.want.length; i++) end = writeWant(message.want[i] as Want, target, end);
   if (message.route !== undefined) end = writeTextField(target, end, ROUTE, message.route);
-  if (message.abilities !== 0) end = writeUintField(target, end, ABILITIES, message.abilities);
+  if (message.capabilities !== 0) end = writeUintField(target, end, CAPABILITIES, message.capabilities);
   end = writeScope(message.scope, target, end);
   if (message.challenge !== undefined) end = writeUintField(target, end, CHALLENGE, message.challenge);
   if (message.response !== undefined) end = writeUintField(target, end, RESPONSE, message.response);

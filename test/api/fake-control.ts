@@ -168,7 +168,7 @@ export class FakeControl implements NodeControl {
 
   private addPeer(peer: Peer): PeerInfo | undefined {
     if (`${peer.host}:${peer.port}` === this.info.gossipAddress) return undefined;
-    const info: PeerInfo = { peer, configured: true, heardAt: undefined, dialect: undefined, abilities: 0 };
+    const info: PeerInfo = { peer, configured: true, heardAt: undefined, dialect: undefined, capabilities: 0 };
     this.peers.set(`${peer.host}:${peer.port}`, info);
     return info;
   }

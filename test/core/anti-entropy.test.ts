@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { Peer } from '../../src/core/protocol/context.js';
 import {
-  Ability,
+  Capability,
   LISTED_ORIGINS,
   privateMessage,
   rumor,
@@ -123,14 +123,14 @@ describe('an early Status', () => {
   test('a large vector, of which only what has changed goes early, is still sent whole each period', () => {
     const settings = { antiEntropy: 1_000, antiEntropyJitter: 0, extensions: 1, ackDelay: 0 };
     const harness = new NodeHarness({ peers: [a, b, c, d], settings: { coin: 0, ...settings } });
-    for (const peer of [a, b, c, d]) harness.receive(peer, status([], LISTED_ORIGINS, Ability.bundles));
+    for (const peer of [a, b, c, d]) harness.receive(peer, status([], LISTED_ORIGINS, Capability.bundles));
     for (let at = 0; at < 500; at++) harness.receive(a, rumor(`an origin with the number ${at}`, 1, 'x'));
     harness.wait(10_000).skip();
     const sent: Status[] = [];
     for (let id = 1; id <= 20; id++) {
       const rumors = harness.receive(a, rumor('Ann', id, 'x')).takeRumors();
       for (const { to } of rumors)
-        harness.receive(to, status([want('Ann', id + 1)], LISTED_ORIGINS, Ability.bundles)).skip();
+        harness.receive(to, status([want('Ann', id + 1)], LISTED_ORIGINS, Capability.bundles)).skip();
       sent.push(
         ...harness
           .wait(500)

@@ -9,9 +9,9 @@ import type { Peer } from '../../src/core/protocol/context.js';
 import type { NodeEvent } from '../../src/core/protocol/events.js';
 import { HEADER_BYTES, LIMITS } from '../../src/core/protocol/limits.js';
 import {
-  Ability,
-  abilitiesOfStrategy,
   addressCheck,
+  Capability,
+  capabilitiesOfStrategy,
   type Rumor,
   rumor,
   type Status,
@@ -319,12 +319,13 @@ describe('messages between strategies', () => {
     ring.nodes[0]?.command(() => first.sendMessage(BYTES, first.peers.at(0) as Peer));
     ring.network.run(10);
     expect(calls).toEqual([['n1', 'message', BYTES, ring.nodes[0]?.address]]);
-    expect([sent(ring, 'strategy_message'), sent(ring, 'status')], 'the other one answers with its abilities').toEqual([
-      1, 1,
-    ]);
+    expect(
+      [sent(ring, 'strategy_message'), sent(ring, 'status')],
+      'the other one answers with its capabilities',
+    ).toEqual([1, 1]);
   });
 
-  test('after the first one wait for the abilities of such a peer', () => {
+  test('after the first one wait for the capabilities of such a peer', () => {
     const { create, views, calls } = spy();
     const { network, nodes } = openRing([create, create], { startupStatusPeers: 0, antiEntropy: 0 });
     const [first] = views as [StrategyContext];
@@ -416,7 +417,11 @@ describe('messages between strategies', () => {
     const [{ packet, to }] = greetings as [{ packet: Status; to: Peer }];
     node.receive(
       to,
-      addressCheck(undefined, packet.challenge, abilitiesOfStrategy(strategyHash(create.toString())) | Ability.bundles),
+      addressCheck(
+        undefined,
+        packet.challenge,
+        capabilitiesOfStrategy(strategyHash(create.toString())) | Capability.bundles,
+      ),
     );
     expect(node.takeSent().map((each) => [each.packet.kind, each.to])).toContainEqual(['strategyMessage', to]);
   });

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import {
-  Ability,
+  Capability,
   fingerprintStatus,
   LISTED_ORIGINS,
   rumor,
@@ -14,7 +14,7 @@ import { formatRumor, NodeHarness, peer, vector } from './node-harness.js';
 const [a, b] = [peer(1), peer(2)];
 /** A Status of a node of this program. */
 const ours = (scope: Scope | undefined, ...entries: readonly (string | number)[]) =>
-  status(vector(...entries).want, scope, Ability.bundles);
+  status(vector(...entries).want, scope, Capability.bundles);
 
 /** Holds Ann 1 to 3 and Bob 1, all from `b`; speaks the extension. */
 function knowing(settings = {}): NodeHarness {
@@ -27,15 +27,15 @@ describe('what a node understands', () => {
   test('is announced in each Status, unless extensions are off', () => {
     const announced = (extensions: number) =>
       new NodeHarness({ settings: { extensions } }).receive(a, rumor('Ann', 1, 'x')).takeStatuses()[0]?.status;
-    expect(announced(1)?.abilities).toBe(Ability.bundles);
-    expect(announced(0)?.abilities).toBe(0);
+    expect(announced(1)?.capabilities).toBe(Capability.bundles);
+    expect(announced(0)?.capabilities).toBe(0);
   });
 
   test('is taken from the last Status of a peer, and from nobody with extensions off', () => {
     const node = knowing().receive(a, ours(undefined));
-    expect(node.node.peerCan(a, Ability.bundles)).toBe(true);
-    expect(node.receive(a, vector()).node.peerCan(a, Ability.bundles)).toBe(false);
-    expect(knowing({ extensions: 0 }).receive(a, ours(undefined)).node.peerCan(a, Ability.bundles)).toBe(false);
+    expect(node.node.peerCan(a, Capability.bundles)).toBe(true);
+    expect(node.receive(a, vector()).node.peerCan(a, Capability.bundles)).toBe(false);
+    expect(knowing({ extensions: 0 }).receive(a, ours(undefined)).node.peerCan(a, Capability.bundles)).toBe(false);
   });
 });
 
@@ -155,7 +155,7 @@ describe('a vector too large for a datagram', () => {
     };
     const listed = new Set<string>();
     for (let period = 0; period < 20; period++) {
-      node.wait(1_000).receive(a, fingerprintStatus(differing, Ability.bundles));
+      node.wait(1_000).receive(a, fingerprintStatus(differing, Capability.bundles));
       for (const { status: part } of node.takeStatuses())
         for (const { identifier } of part.want) listed.add(identifier);
     }

@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
 import { LIMITS } from '../../src/core/protocol/limits.js';
 import {
-  Ability,
   ALL_ORIGINS,
   addressCheck,
+  Capability,
   dataReply,
   dataRequest,
   rumor,
@@ -112,7 +112,7 @@ test('a listing tells when a peer was last heard from and how it writes', () => 
 
 describe('strangers', () => {
   const [friend, stranger] = [peer(1), peer(2)];
-  const bundles = status([], ALL_ORIGINS, Ability.bundles);
+  const bundles = status([], ALL_ORIGINS, Capability.bundles);
 
   /** An empty Status pays for one of these, and not for two. */
   const TEXT = 'x'.repeat(40);
@@ -274,7 +274,7 @@ describe('strangers', () => {
       const node = guarded({ extensions: 1 }).receive(stranger, { ...bundles, want: vector('Ann', 21).want });
       const challenge = node.takeStatuses()[0]?.status.challenge ?? 0;
       expect(challenge).toBeGreaterThan(0);
-      node.wait(1).receive(stranger, addressCheck(undefined, answer(challenge), Ability.bundles));
+      node.wait(1).receive(stranger, addressCheck(undefined, answer(challenge), Capability.bundles));
       return sentTo(node.wait(1).skip().receive(stranger, bundles));
     }
 
@@ -290,7 +290,7 @@ describe('strangers', () => {
   test('a node answers who asks whether it is there', () => {
     const node = new NodeHarness({ peers: [friend], settings: { extensions: 1 } }).receive(
       friend,
-      addressCheck(7, undefined, Ability.bundles),
+      addressCheck(7, undefined, Capability.bundles),
     );
     expect(node.takeStatuses()).toMatchObject([{ to: friend, status: { response: 7, want: [] } }]);
   });

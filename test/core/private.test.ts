@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { LIMITS } from '../../src/core/protocol/limits.js';
-import { Ability, ALL_ORIGINS, privateMessage, rumor, status } from '../../src/core/protocol/packet.js';
+import { ALL_ORIGINS, Capability, privateMessage, rumor, status } from '../../src/core/protocol/packet.js';
 import { dropsOf, NodeHarness, peer } from './node-harness.js';
 
 const [a, b] = [peer(1), peer(2)];
@@ -139,7 +139,7 @@ describe('a private message for another node', () => {
 
   test('keeps its id only where the next hop announces that it tells copies by it', () => {
     const node = new NodeHarness({ peers: [a, b], settings: { extensions: 1 } })
-      .receive(b, status([], ALL_ORIGINS, Ability.bundles))
+      .receive(b, status([], ALL_ORIGINS, Capability.bundles))
       .receive(b, rumor('Bob', 1, 'x'))
       .receive(a, rumor('Ann', 1, 'x'));
     node
@@ -164,7 +164,7 @@ describe('a private message for another node', () => {
 
 test('a private message of a client has an id of its own among nodes that tell copies by it', () => {
   const node = new NodeHarness({ peers: [a], settings: { extensions: 1 } })
-    .receive(a, status([], ALL_ORIGINS, Ability.bundles))
+    .receive(a, status([], ALL_ORIGINS, Capability.bundles))
     .receive(a, rumor('Ann', 1, 'x'));
   node.takeSent();
   for (let count = 0; count < 50; count++) node.run((core) => core.services.sendPrivate('hi', 'Ann'));

@@ -3,7 +3,7 @@ import { VectorSums } from '../../src/core/dissemination/anti-entropy.js';
 import type { Peer } from '../../src/core/protocol/context.js';
 import { LIMITS } from '../../src/core/protocol/limits.js';
 import {
-  Ability,
+  Capability,
   type Fingerprints,
   fingerprintStatus,
   LISTED_ORIGINS,
@@ -26,7 +26,7 @@ function holding(names: readonly string[], other: Peer, ...more: readonly Rumor[
   node.receive(source, ...names.map((name) => rumor(name, 1, 'x')), ...more);
   node.node.removePeer(source);
   node.node.addPeer(other);
-  return node.receive(other, status([], LISTED_ORIGINS, Ability.bundles)).skip();
+  return node.receive(other, status([], LISTED_ORIGINS, Capability.bundles)).skip();
 }
 
 /** The first node sends its vector, the other one none of its own accord, and the two go on until they are silent. Returns what they sent. */
@@ -114,10 +114,10 @@ describe('fingerprints that are false', () => {
 
   test('draw no more in a period than two parts of a vector', () => {
     const node = holding(NAMES, b);
-    for (let salt = 0; salt < 100; salt++) node.receive(b, fingerprintStatus(lies(salt), Ability.bundles));
+    for (let salt = 0; salt < 100; salt++) node.receive(b, fingerprintStatus(lies(salt), Capability.bundles));
     const part = DEFAULT_SETTINGS.maxStatusPartBytes;
     expect(bytesTo(node)).toBeLessThan(3.2 * part);
-    node.receive(b, fingerprintStatus(lies(1), Ability.bundles));
+    node.receive(b, fingerprintStatus(lies(1), Capability.bundles));
     expect(bytesTo(node)).toBe(0);
   });
 
@@ -125,7 +125,7 @@ describe('fingerprints that are false', () => {
     const node = holding(NAMES, b);
     const listed = new Set<string>();
     for (let period = 0; period < 100; period++) {
-      node.wait(1_000).receive(b, fingerprintStatus(lies(period), Ability.bundles));
+      node.wait(1_000).receive(b, fingerprintStatus(lies(period), Capability.bundles));
       for (const { status: answer } of node.takeStatuses())
         for (const { identifier } of answer.want) listed.add(identifier);
     }
@@ -135,7 +135,7 @@ describe('fingerprints that are false', () => {
   test('draw nothing to an address that is not validated', () => {
     const node = new NodeHarness({ settings: { ...SETTINGS, amplificationLimit: 3 } });
     node.receive(source, ...NAMES.slice(0, 1_000).map((name) => rumor(name, 1, 'x'))).skip();
-    node.receive(b, fingerprintStatus(lies(1), Ability.bundles));
+    node.receive(b, fingerprintStatus(lies(1), Capability.bundles));
     const [answer, ...more] = node.takeSent();
     expect(more).toEqual([]);
     expect(answer?.packet).toMatchObject({ kind: 'status', want: [], fingerprints: undefined }); // it is asked for its address
@@ -156,7 +156,7 @@ describe('fingerprints that are false', () => {
           .wait(time)
           .receive(
             b,
-            fingerprintStatus({ salt, ranges: [{ after: '', upTo: undefined, fingerprint }] }, Ability.bundles),
+            fingerprintStatus({ salt, ranges: [{ after: '', upTo: undefined, fingerprint }] }, Capability.bundles),
           );
       }
       return node.takeEvents('in-sync').length;
@@ -169,7 +169,7 @@ describe('fingerprints that are false', () => {
   test('with bounds longer than names are dropped: answers repeat them', () => {
     const node = holding(NAMES, b);
     const ranges = [{ after: '', upTo: 'x'.repeat(LIMITS.nameBytes + 1), fingerprint: 1 }];
-    node.receive(b, fingerprintStatus({ salt: 1, ranges }, Ability.bundles));
+    node.receive(b, fingerprintStatus({ salt: 1, ranges }, Capability.bundles));
     expect(dropsOf(node)).toEqual(['bad-name']);
   });
 });

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { LIMITS } from '../../src/core/protocol/limits.js';
-import { Ability, ALL_ORIGINS, rumor, status } from '../../src/core/protocol/packet.js';
+import { ALL_ORIGINS, Capability, rumor, status } from '../../src/core/protocol/packet.js';
 import { Log } from '../../src/core/rumors/log.js';
 import { ReorderBuffer } from '../../src/core/rumors/rumors.js';
 import { dropsOf, NodeHarness, peer, vector } from './node-harness.js';
@@ -145,7 +145,7 @@ test('an origin that has started again and gives an id to the same text signs it
 });
 
 const LARGE = 'x'.repeat(65_000);
-const bundles = status([], ALL_ORIGINS, Ability.bundles);
+const bundles = status([], ALL_ORIGINS, Capability.bundles);
 
 describe('the log', () => {
   test('forgets the oldest when its texts take too much, and says what it forgot', () => {
@@ -218,7 +218,7 @@ describe('new origins', () => {
     expect(node.takeStatuses().map((one) => one.status.want)).toEqual([[{ identifier: 'refused', nextId: 2 }]]);
     expect(
       node
-        .receive(b, { ...vector('another', 9), scope: { kind: 'listed' }, abilities: Ability.bundles })
+        .receive(b, { ...vector('another', 9), scope: { kind: 'listed' }, capabilities: Capability.bundles })
         .takeStatuses(),
     ).toEqual([]);
     expect(node.takeEvents('dropped').at(-1)).toMatchObject({ reason: 'origins-full', from: b });

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import { LIMITS } from '../../src/core/protocol/limits.js';
 import {
-  Ability,
   ALL_ORIGINS,
+  Capability,
   LISTED_ORIGINS,
   type Rumor,
   rumor,
@@ -332,7 +332,7 @@ describe('ids that only a signature shows to be those of route rumors', () => {
     const node = open()
       .receive(a, far)
       .skip()
-      .receive(c, status([], ALL_ORIGINS, Ability.bundles | Ability.signatures));
+      .receive(c, status([], ALL_ORIGINS, Capability.bundles | Capability.signatures));
     expect(rumorsOf(node)).toEqual([`Far ${LIMITS.maxRumorId} to 3`]);
     expect(node.node.withheld).toBeUndefined();
   });

@@ -3,8 +3,8 @@ import { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strat
 import type { Peer } from '../../src/core/protocol/context.js';
 import { LIMITS } from '../../src/core/protocol/limits.js';
 import {
-  Ability,
   ALL_ORIGINS,
+  Capability,
   type Packet,
   rumor,
   status,
@@ -15,7 +15,7 @@ import { decode, encode } from '../../src/wire/codec.js';
 import { NodeHarness, peer, peers, rumorsOf } from './node-harness.js';
 
 const [a, b, c] = [peer(1), peer(2), peer(3)];
-const KNOWS_TREES = status([], ALL_ORIGINS, Ability.bundles | Ability.trees);
+const KNOWS_TREES = status([], ALL_ORIGINS, Capability.bundles | Capability.trees);
 
 /** A node whose neighbors know trees. */
 function inTree(...neighbors: readonly Peer[]): NodeHarness {
@@ -125,7 +125,7 @@ describe('a rumor in a tree', () => {
     expect(reachedBy(node.receive(a, rumor('Ann', 1, 'x')))).toEqual(new Set(neighbors.slice(1)));
   });
 
-  test('is asked for where a neighbor tells of it whose abilities are not known yet', () => {
+  test('is asked for where a neighbor tells of it whose capabilities are not known yet', () => {
     const node = new NodeHarness({
       strategy: BUILT_IN_STRATEGIES.tree,
       peers: [a],

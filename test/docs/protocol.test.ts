@@ -75,7 +75,7 @@ describe('docs/protocol.md', () => {
       ['G7', `within ${is.ackTimeout / 1_000} s`],
       ['G15', `at least ${is.minStatusReplyInterval} ms apart`],
       ['L2', `At most ${is.sendWindow} rumors`],
-      ['L2', `(${is.bundleWindow} to a peer with ability bit 1)`],
+      ['L2', `(${is.bundleWindow} to a peer with capability bit 1)`],
       [
         'L4',
         `at least ${is.minRetransmitTimeout} ms and ${is.initialRetransmitTimeout} ms before anything was measured`,

@@ -57,7 +57,7 @@ describe('a network of processes', () => {
       openTestEngine(open, {
         nodes: 2,
         topology: 'line',
-        strategy: { name: '/nowhere/strategy.js', abilities: 0, create: make },
+        strategy: { name: '/nowhere/strategy.js', capabilities: 0, create: make },
       }),
     ).rejects.toThrow(/strategy/);
     await expect.poll(startedHere).toEqual([]);

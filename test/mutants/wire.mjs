@@ -28,7 +28,7 @@ export const WIRE = [
   [
     'course-nodes-get-bundles',
     'endpoint.ts',
-    "packet.kind === 'rumor' && node.peerCan(to, Ability.bundles)",
+    "packet.kind === 'rumor' && node.peerCan(to, Capability.bundles)",
     "packet.kind === 'rumor'",
   ],
   [

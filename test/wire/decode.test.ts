@@ -81,7 +81,7 @@ describe('malformed is', () => {
     ['an id as a text', '1203120141'],
     ['an id as 32 fixed bits', '12051501000000'],
     ['a want as a number', '1a020801'],
-    ['abilities as a text', '1a04 82010178'.replaceAll(' ', '')],
+    ['capabilities as a text', '1a04 82010178'.replaceAll(' ', '')],
     ['an id that ends in the middle', '12021080'],
     ['an id above 2^32 - 1', '1206108080808010'],
     ['an id below zero', '120b10ffffffffffffffffff01'],
@@ -127,7 +127,7 @@ describe('a Status', () => {
     expect(read('1a00')).toEqual(status([]));
     expect(read('1a021200')).toEqual(status([], ALL_ORIGINS, 0, ''));
   });
-  it('carries abilities, a range or a list in the extension fields', () => {
+  it('carries capabilities, a range or a list in the extension fields', () => {
     expect(read('1a03 800101')).toEqual(status([], ALL_ORIGINS, 1));
     expect(read(field('1a', '8a0106 0a0141 120142'))).toEqual(status([], { kind: 'range', after: 'A', upTo: 'B' }));
     expect(read(field('1a', '8a0103 0a0141'))).toEqual(status([], { kind: 'range', after: 'A', upTo: undefined }));

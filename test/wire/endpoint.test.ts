@@ -2,8 +2,8 @@ import { expect, test } from 'vitest';
 import { toHex } from '../../src/core/hashing/hash.js';
 import type { Node } from '../../src/core/node.js';
 import {
-  Ability,
   ALL_ORIGINS,
+  Capability,
   type Dialect,
   dataReply,
   type Packet,
@@ -69,12 +69,12 @@ test('a rumor is acknowledged in the turn in which it comes, also where it is kn
 
 test.each([
   ['by themselves to a peer that announces nothing', 0, [1]],
-  ['in one datagram to a peer that announces that it reads them', Ability.bundles, [1, 2, 3, 4, 5]],
-])('rumors go %s', (_, abilities, ids) => {
+  ['in one datagram to a peer that announces that it reads them', Capability.bundles, [1, 2, 3, 4, 5]],
+])('rumors go %s', (_, capabilities, ids) => {
   const { node, openPeer } = openNode();
   for (let id = 1; id <= 5; id++) node.publish(`text ${id}`);
   const peer = openPeer(1);
-  peer.send(status([], ALL_ORIGINS, abilities));
+  peer.send(status([], ALL_ORIGINS, capabilities));
   const first = peer.received.find((packet) => packet.kind !== 'status');
   expect(unbundle(first as Packet)).toMatchObject(ids.map((id) => ({ kind: 'rumor', id })));
 });

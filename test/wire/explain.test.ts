@@ -54,7 +54,7 @@ describe('an explanation', () => {
       ],
       dialect: 'course',
       senderDialect: null,
-      abilities: 0,
+      capabilities: 0,
       disposition: { dropped: false, kind: 'rumor' },
     });
   });
@@ -63,7 +63,7 @@ describe('an explanation', () => {
     const shown = lines(field('1a', '5801 5d01020304 800101 900101')).join('\n');
     expect(shown).toMatch(/11 unknown +varint +1 \(skipped\)/);
     expect(shown).toMatch(/11 unknown +fixed32 +01020304 \(skipped\)/);
-    expect(shown).toMatch(/16 abilities +varint +1 \(extension\)/);
+    expect(shown).toMatch(/16 capabilities +varint +1 \(extension\)/);
     expect(shown).toMatch(/18 listed +varint +1 \(extension\)/);
   });
 
@@ -88,7 +88,7 @@ describe('the dialect', () => {
   it('is told by field 2 of a Status, even when empty', () => {
     expect(dialect('1a021200')).toBe('dialect: reference (its Status has field 2)');
     expect(dialect('1a00')).toBe('dialect: course (its Status has no field 2)');
-    expect(dialect('1a03800101')).toBe('dialect: course, with extensions (abilities 1)');
+    expect(dialect('1a03800101')).toBe('dialect: course, with extensions (capabilities 1)');
   });
 });
 

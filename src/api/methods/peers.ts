@@ -46,18 +46,18 @@ export const listRoutes: NodeMethod<'listRoutes', ReadonlyServiceContext> = ({ c
   };
 };
 
-function toPeer(context: ReadonlyServiceContext, { peer, configured, heardAt, dialect, abilities }: PeerInfo): Peer {
+function toPeer(context: ReadonlyServiceContext, { peer, configured, heardAt, dialect, capabilities }: PeerInfo): Peer {
   return {
     address: formatAddress(peer),
     configured,
     lastHeardTime: heardAt === undefined ? undefined : toTimestamp(context.wallTime(heardAt)),
-    dialect: toDialect(dialect, abilities),
+    dialect: toDialect(dialect, capabilities),
   };
 }
 
-function toDialect(dialect: PeerInfo['dialect'], abilities: number): PeerDialect {
+function toDialect(dialect: PeerInfo['dialect'], capabilities: number): PeerDialect {
   if (dialect === undefined) return PeerDialect.PEER_DIALECT_UNSPECIFIED;
-  if (abilities !== 0) return PeerDialect.PEER_DIALECT_PEERSTER;
+  if (capabilities !== 0) return PeerDialect.PEER_DIALECT_PEERSTER;
   return dialect === 'course' ? PeerDialect.PEER_DIALECT_COURSE : PeerDialect.PEER_DIALECT_REFERENCE;
 }
 

@@ -1,6 +1,6 @@
 import { LinkedMap } from '../collections.js';
 import { LIMITS } from '../protocol/limits.js';
-import { Ability, type Rumor, type Want, want } from '../protocol/packet.js';
+import { Capability, type Rumor, type Want, want } from '../protocol/packet.js';
 import type { Peer } from '../protocol/peer.js';
 import type { Timer } from '../protocol/timers.js';
 import type { Origin } from '../rumors/origin.js';
@@ -79,12 +79,12 @@ export class Acknowledgments implements Timer {
    * makes the sender send fewer of them. With few rumors it would only hold them up, for the sender flips its coin when it is answered.
    */
   private isDelayAllowed(pending: PendingAck): boolean {
-    return this.sessions.isLoaded && (!pending.hasNewRumor || this.parts.peers.can(pending.peer, Ability.bundles));
+    return this.sessions.isLoaded && (!pending.hasNewRumor || this.parts.peers.can(pending.peer, Capability.bundles));
   }
 
   private acknowledge(pending: PendingAck, now: number): void {
     const { peer } = pending;
-    if (this.parts.peers.can(peer, Ability.bundles)) return this.acknowledgeExtended(pending);
+    if (this.parts.peers.can(peer, Capability.bundles)) return this.acknowledgeExtended(pending);
     if (this.mayAcknowledge(pending, now))
       this.parts.context.outbox.send(wholeVector(this.parts, peer, pending.origins), peer);
   }

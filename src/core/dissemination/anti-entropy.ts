@@ -3,7 +3,7 @@ import { QUESTION_BYTES } from '../peers/strangers.js';
 import type { Peer } from '../protocol/context.js';
 import { LIMITS } from '../protocol/limits.js';
 import {
-  Ability,
+  Capability,
   type Fingerprints,
   fingerprintStatus,
   type RangeFingerprint,
@@ -59,7 +59,7 @@ export class AntiEntropy implements Timer {
     const { context, peers, vector, rumors } = this.parts;
     if (peers.roomFor(peer) < QUESTION_BYTES) return;
     const lost = rumors.pickLost();
-    const readsParts = peers.can(peer, Ability.bundles);
+    const readsParts = peers.can(peer, Capability.bundles);
     if (readsParts && !vector.fits(SMALL_VECTOR_BYTES)) this.node.reconciliation.start(peer);
     else if (readsParts || lost.length === 0) context.outbox.send(wholeVector(this.parts, peer), peer);
     if (lost.length === 0) return;
@@ -104,7 +104,7 @@ export class Reconciliation {
     const { context, vector } = this.parts;
     const salt = context.random.next();
     const whole = this.describe('', undefined, this.sums.find('', undefined), salt);
-    context.outbox.send(fingerprintStatus({ salt, ranges: [whole] }, vector.abilities), peer);
+    context.outbox.send(fingerprintStatus({ salt, ranges: [whole] }, vector.capabilities), peer);
   }
 
   /**
@@ -139,7 +139,7 @@ export class Reconciliation {
       if (indices.to - indices.from <= MOST_LISTED) addRange(small, range);
       else if (ranges.length + FAN_OUT <= MOST_FINGERPRINTS) ranges.push(...this.split(range, indices, salt));
     }
-    if (ranges.length > 0) this.send(fingerprintStatus({ salt, ranges }, this.parts.vector.abilities), to);
+    if (ranges.length > 0) this.send(fingerprintStatus({ salt, ranges }, this.parts.vector.capabilities), to);
     for (const range of small) if (!this.list(range, to)) return;
   }
 

@@ -1,5 +1,5 @@
 import { invalidRequest } from '../protocol/errors.js';
-import { Ability } from '../protocol/packet.js';
+import { Capability } from '../protocol/packet.js';
 import { suggestSpelling } from '../protocol/spelling.js';
 import type { Dissemination, Parts } from './dissemination.js';
 import { Mongering } from './mongering.js';
@@ -10,8 +10,8 @@ import { Tree } from './tree.js';
 export interface DisseminationFactory {
   /** By which users choose it: a name, or the path of a module. Undefined: a function of the program that the node is part of. */
   readonly name?: string;
-  /** Bits of `Ability` that a node with this strategy has beside those of all nodes. */
-  readonly abilities?: number;
+  /** Bits of `Capability` that a node with this strategy has beside those of all nodes. */
+  readonly capabilities?: number;
   /** The strategy exists from the start of a node on, and not only when there is something to spread: of a large network, most nodes are idle. */
   readonly isMadeAtStart?: boolean;
   /** It gets rumors as they come. Others get those of an origin in the order of their ids. */
@@ -24,8 +24,8 @@ export interface DisseminationFactory {
 
 /** The strategies that come with Peerster, by the names under which users choose them. */
 export const BUILT_IN_STRATEGIES = {
-  mongering: { name: 'mongering', abilities: 0, create: (parts) => new Mongering(parts) },
-  tree: { name: 'tree', abilities: Ability.trees, create: (parts) => new Tree(parts) },
+  mongering: { name: 'mongering', capabilities: 0, create: (parts) => new Mongering(parts) },
+  tree: { name: 'tree', capabilities: Capability.trees, create: (parts) => new Tree(parts) },
   simple: { name: 'simple', isSimple: true, create: (parts) => new Mongering(parts) },
 } as const satisfies Readonly<Record<string, DisseminationFactory>>;
 

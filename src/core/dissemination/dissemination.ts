@@ -2,7 +2,7 @@ import { NOTHING } from '../collections.js';
 import type { Peers } from '../peers/peers.js';
 import { QUESTION_BYTES } from '../peers/strangers.js';
 import type { Connections, Context, Peer } from '../protocol/context.js';
-import { Ability, type Rumor, type Status, type StrategyMessage, type TreeStatus } from '../protocol/packet.js';
+import { Capability, type Rumor, type Status, type StrategyMessage, type TreeStatus } from '../protocol/packet.js';
 import type { Settings } from '../protocol/settings.js';
 import type { Origin } from '../rumors/origin.js';
 import type { Rumors } from '../rumors/rumors.js';
@@ -16,7 +16,7 @@ export interface Parts {
   readonly rumors: Rumors;
   readonly vector: Vector;
   /** What a peer can do that has not shown it yet. Undefined where only the peer itself can say that. */
-  readonly abilitiesOf: ((peer: Peer) => number | undefined) | undefined;
+  readonly capabilitiesOf: ((peer: Peer) => number | undefined) | undefined;
   /** Undefined where a strategy cannot choose its neighbors. */
   readonly connections: Connections | undefined;
 }
@@ -26,14 +26,14 @@ export function wholeVector(parts: Parts, peer: Peer, first: readonly Origin[] =
   return parts.vector.whole(first, statusBytesFor(parts, peer), parts.peers.dialect(peer) === 'reference');
 }
 
-/** The same with a question (X11), which a peer that reads extensions answers at once: so it shows its abilities. Other programs skip it. */
+/** The same with a question (X11), which a peer that reads extensions answers at once: so it shows its capabilities. Other programs skip it. */
 export function questionFor(parts: Parts, peer: Peer): Status {
   return { ...wholeVector(parts, peer), challenge: parts.peers.challengeFor(peer) ?? QUESTION };
 }
 
 /** One past the last id of an origin that a peer can take which holds all below `from`. */
 export function endFor({ peers }: Parts, origin: Origin, from: number, peer: Peer): number {
-  return origin.endFor(from, peers.dialect(peer), peers.can(peer, Ability.signatures));
+  return origin.endFor(from, peers.dialect(peer), peers.can(peer, Capability.signatures));
 }
 
 /** Any number but 0: what matters is what else the answer says. */

@@ -1,6 +1,6 @@
 import { NOTHING, withAnother } from '../collections.js';
 import type { Peer } from '../protocol/context.js';
-import { Ability, type Rumor, type Status } from '../protocol/packet.js';
+import { Capability, type Rumor, type Status } from '../protocol/packet.js';
 import type { Random } from '../protocol/random.js';
 import type { Timer } from '../protocol/timers.js';
 import type { Entry } from '../rumors/log.js';
@@ -248,7 +248,7 @@ class EarlyStatuses implements Timer {
       if (isSent) this.host.onVectorSent();
       return isSent;
     }
-    if (!peers.can(peer, Ability.bundles)) return false;
+    if (!peers.can(peer, Capability.bundles)) return false;
     const recent = Array.from(rumors.recentOrigins(this.since), ({ want }) => want);
     return recent.length > 0 && context.outbox.send(vector.only(recent), peer);
   }

@@ -1,4 +1,4 @@
-import { Ability, type Status, want } from '../protocol/packet.js';
+import { Capability, type Status, want } from '../protocol/packet.js';
 import type { Peer } from '../protocol/peer.js';
 import type { Timer } from '../protocol/timers.js';
 import { type Dissemination, type Parts, QUESTION, questionFor } from './dissemination.js';
@@ -76,7 +76,7 @@ export class Replication implements Timer {
     for (let at = 0; at < peers.count; at++) {
       const peer = peers.at(at);
       const isUnmet = !peers.hasShownDialect(peer); // the answer shows whether it can be asked
-      if ((this.nextIds.get(peer) ?? 0) <= id && (isUnmet || peers.can(peer, Ability.bundles)))
+      if ((this.nextIds.get(peer) ?? 0) <= id && (isUnmet || peers.can(peer, Capability.bundles)))
         context.outbox.send(isUnmet ? questionFor(this.parts, peer) : question, peer);
     }
   }

@@ -1,7 +1,7 @@
 import { NOTHING, withAnother } from '../collections.js';
 import type { Peer } from '../protocol/context.js';
 import { LIMITS } from '../protocol/limits.js';
-import { Ability, type Rumor, type Scope, type Status, type Want, want } from '../protocol/packet.js';
+import { Capability, type Rumor, type Scope, type Status, type Want, want } from '../protocol/packet.js';
 import { utf8Length } from '../protocol/utf8.js';
 import type { Origin } from '../rumors/origin.js';
 import { indexAfter, MAX_WANTS } from '../rumors/vector.js';
@@ -186,7 +186,7 @@ export abstract class Replicator implements SessionStrategy {
 
   private reply(session: PeerSession, comparison: VectorComparison, policy: StatusPolicy | undefined): void {
     if (session.behind.length > 0) {
-      this.announceAbilities(session.peer);
+      this.announceCapabilities(session.peer);
       this.sessions.sendMissing(session);
     }
     if (session.behind.length === 0) session.onUpToDate();
@@ -201,7 +201,7 @@ export abstract class Replicator implements SessionStrategy {
     if (policy?.onAhead(comparison.ahead, session.peer)) return;
     // A peer that reads bundles acknowledges by differences, which would not show again what it holds and we lack.
     const isDone = session.behind.length === 0 || session.state === 'catch-up';
-    if (isDone || this.parts.peers.can(session.peer, Ability.bundles)) this.requestMissing(session, comparison);
+    if (isDone || this.parts.peers.can(session.peer, Capability.bundles)) this.requestMissing(session, comparison);
   }
 
   /** A stranger may not get any of what it lacks yet. A peer that reads extensions is asked for its address instead. */
@@ -209,7 +209,7 @@ export abstract class Replicator implements SessionStrategy {
     const { origin, nextId } = session.behind.reduce((a, b) => (b.origin.name.length < a.origin.name.length ? b : a));
     const missing = origin.get(nextId);
     session.clearBehind();
-    if (missing !== undefined && !this.parts.peers.can(session.peer, Ability.bundles))
+    if (missing !== undefined && !this.parts.peers.can(session.peer, Capability.bundles))
       askStranger(this.parts, session.peer, missing, origin);
   }
 
@@ -226,7 +226,7 @@ export abstract class Replicator implements SessionStrategy {
   }
 
   private buildRequest(peer: Peer, { ahead, status }: VectorComparison): Status {
-    if (this.parts.peers.can(peer, Ability.bundles)) return this.parts.vector.only(ahead.slice(0, MAX_WANTS));
+    if (this.parts.peers.can(peer, Capability.bundles)) return this.parts.vector.only(ahead.slice(0, MAX_WANTS));
     return wholeVector(
       this.parts,
       peer,
@@ -238,10 +238,10 @@ export abstract class Replicator implements SessionStrategy {
    * Announces once to a peer that reads bundles that this node does too, or it would acknowledge rumors one by one. A stranger gets a rumor
    * instead: by its acknowledgment it is a stranger no longer.
    */
-  private announceAbilities(peer: Peer): void {
+  private announceCapabilities(peer: Peer): void {
     if (
       this.parts.peers.isStranger(peer) ||
-      !this.parts.peers.can(peer, Ability.bundles) ||
+      !this.parts.peers.can(peer, Capability.bundles) ||
       !this.parts.peers.greet(peer)
     )
       return;

@@ -1,5 +1,5 @@
 import { LinkedMap, lowerBound, withAnother } from '../collections.js';
-import { Ability, type Rumor } from '../protocol/packet.js';
+import { Capability, type Rumor } from '../protocol/packet.js';
 import type { Peer } from '../protocol/peer.js';
 import type { Timer } from '../protocol/timers.js';
 import type { Origin } from '../rumors/origin.js';
@@ -438,7 +438,7 @@ export class PeerSessions implements Timer {
 
   private windowOf(session: PeerSession): number {
     const { settings, peers } = this.parts;
-    if (!peers.can(session.peer, Ability.bundles)) return settings.sendWindow;
+    if (!peers.can(session.peer, Capability.bundles)) return settings.sendWindow;
     return settings.signatures === 0 ? settings.bundleWindow : Math.ceil(settings.bundleWindow * SIGNED_SHARE);
   }
 
@@ -507,7 +507,7 @@ export class PeerSessions implements Timer {
 
   /** Datagrams that a rumor takes: a part of one where several share it. */
   private costOf(rumor: Rumor, session: PeerSession): number {
-    if (!this.parts.peers.can(session.peer, Ability.bundles)) return 1;
+    if (!this.parts.peers.can(session.peer, Capability.bundles)) return 1;
     return Math.min(1, (rumor.text.length + rumor.origin.length + 16) / this.parts.settings.maxBundleBytes);
   }
 
@@ -636,7 +636,10 @@ export class PeerSessions implements Timer {
     const { minRetransmitTimeout, initialRetransmitTimeout, ackTimeout } = this.parts.settings;
     return Math.min(
       ackTimeout,
-      session.rtt.timeout(minRetransmitTimeout + (this.strategy.ackDelayOf?.(session.peer) ?? 0), initialRetransmitTimeout),
+      session.rtt.timeout(
+        minRetransmitTimeout + (this.strategy.ackDelayOf?.(session.peer) ?? 0),
+        initialRetransmitTimeout,
+      ),
     );
   }
 

@@ -162,8 +162,8 @@ export class StrategyMessages {
       throw new RangeError(
         `a message of a strategy has at most ${LIMITS.strategyMessageBytes} bytes; this one has ${content.length}`,
       );
-    if (vector.abilities === 0 || !peers.has(to)) return false;
-    if (peers.hasShownDialect(to) || this.parts.abilitiesOf?.(to) !== undefined) return this.sendNow(content, to);
+    if (vector.capabilities === 0 || !peers.has(to)) return false;
+    if (peers.hasShownDialect(to) || this.parts.capabilitiesOf?.(to) !== undefined) return this.sendNow(content, to);
     const waiting = this.waiting.get(to);
     if (waiting === undefined || waiting.askedAt < this.parts.context.now - PATIENCE) this.greet(to, content);
     else if (waiting.contents.length < LIMITS.pendingStrategyMessages) waiting.contents.push(content);
@@ -190,14 +190,14 @@ export class StrategyMessages {
   }
 
   private sendNow(content: Uint8Array, to: Peer): boolean {
-    const { peers, context, abilitiesOf } = this.parts;
-    const abilities = peers.hasShownDialect(to) ? peers.abilities(to) : (abilitiesOf?.(to) ?? 0);
+    const { peers, context, capabilitiesOf } = this.parts;
+    const capabilities = peers.hasShownDialect(to) ? peers.capabilities(to) : (capabilitiesOf?.(to) ?? 0);
     return (
-      announcesStrategy(abilities, this.strategy) && context.outbox.send(strategyMessage(this.strategy, content), to)
+      announcesStrategy(capabilities, this.strategy) && context.outbox.send(strategyMessage(this.strategy, content), to)
     );
   }
 
-  /** Asks a peer for its abilities. The first message goes along, but to a stranger: others could make this node send that to anybody. */
+  /** Asks a peer for its capabilities. The first message goes along, but to a stranger: others could make this node send that to anybody. */
   private greet(peer: Peer, first: Uint8Array): void {
     const { context, peers } = this.parts;
     const question = questionFor(this.parts, peer);

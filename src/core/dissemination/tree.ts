@@ -1,7 +1,7 @@
 import type { Peers } from '../peers/peers.js';
 import type { Peer } from '../protocol/context.js';
 import {
-  Ability,
+  Capability,
   LISTED_ORIGINS,
   type Rumor,
   type Status,
@@ -102,7 +102,7 @@ export class Tree implements Dissemination, StatusPolicy {
   }
 
   onTreeStatus({ entries }: TreeStatus, from: Peer): void {
-    this.parts.peers.noteAbility(from, Ability.trees);
+    this.parts.peers.noteCapability(from, Capability.trees);
     if (!this.knowsTrees(from)) return this.mongering.onStatus(statusOf(entries), from); // a stranger has no place in trees
     for (const entry of entries) this.onEntry(entry, from);
     const session = this.mongering.sessions.get(from);
@@ -365,7 +365,7 @@ class MongeredPeers implements MongeringPeers {
   constructor(private readonly peers: Peers) {}
 
   includes(peer: Peer): boolean {
-    return !this.peers.can(peer, Ability.trees) || this.peers.isStranger(peer);
+    return !this.peers.can(peer, Capability.trees) || this.peers.isStranger(peer);
   }
 
   ackDelayOf(peer: Peer): number {

@@ -8,7 +8,7 @@ import { PeerStates, PeerTable } from './peer-table.js';
 import { Strangers } from './strangers.js';
 
 /**
- * The neighbors, and all that is known of each: when it was heard, its dialect, its abilities.
+ * The neighbors, and all that is known of each: when it was heard, its dialect, its capabilities.
  *
  * A peer is configured, if the user has named it, or learned from a datagram. Anybody can write any address into one, so a learned peer begins as a stranger
  * and gets little until it has acknowledged something. Beside that a peer is new or has returned from an absence until it is brought up to date.
@@ -33,7 +33,7 @@ export class Peers extends PeerTable {
     configured: PeerList,
     private readonly listener: RemovalListener,
     /** A host that knows what a peer can do knows that it is at its address, too. */
-    private readonly abilitiesOf: ((peer: Peer) => number | undefined) | undefined,
+    private readonly capabilitiesOf: ((peer: Peer) => number | undefined) | undefined,
   ) {
     super(configured, isSelf);
   }
@@ -121,7 +121,7 @@ export class Peers extends PeerTable {
     this.note(peer, this.known(peer) & ~(NEW | RETURNED));
   }
 
-  /** Notes that a peer is shown a Status that tells our abilities. Returns whether that is the first since its abilities are known. */
+  /** Notes that a peer is shown a Status that tells our capabilities. Returns whether that is the first since its capabilities are known. */
   greet(peer: Peer): boolean {
     const known = this.known(peer);
     if (known === 0 || (known & GREETED) !== 0) return false;
@@ -132,27 +132,29 @@ export class Peers extends PeerTable {
   /** Reads from a Status what kind of node sent it, and whether it has received what it was sent. It was heard. */
   recognize(status: Status, from: Peer): void {
     if (this.strangers?.isAcknowledgedBy(status, from)) this.trust(from);
-    const abilities = this.settings.extensions === 0 ? 0 : status.abilities & ABILITIES_MASK;
+    const capabilities = this.settings.extensions === 0 ? 0 : status.capabilities & CAPABILITIES_MASK;
     const dialect = status.route === undefined ? COURSE : REFERENCE;
     this.note(
       from,
-      (this.known(from) & (HEARD | NEW | RETURNED | GREETED | NO_GOSSIP)) | dialect | (abilities << ABILITIES_SHIFT),
+      (this.known(from) & (HEARD | NEW | RETURNED | GREETED | NO_GOSSIP)) |
+        dialect |
+        (capabilities << CAPABILITIES_SHIFT),
     );
   }
 
-  /** A peer has sent what only nodes with an ability send: its first Status may come much later. */
-  noteAbility(from: Peer, ability: number): void {
-    if (this.settings.extensions !== 0) this.note(from, this.known(from) | (ability << ABILITIES_SHIFT));
+  /** A peer has sent what only nodes with a capability send: its first Status may come much later. */
+  noteCapability(from: Peer, capability: number): void {
+    if (this.settings.extensions !== 0) this.note(from, this.known(from) | (capability << CAPABILITIES_SHIFT));
   }
 
-  /** Whether a peer has announced an ability. */
-  can(peer: Peer, ability: number): boolean {
-    return (this.abilities(peer) & ability) !== 0;
+  /** Whether a peer has announced a capability. */
+  can(peer: Peer, capability: number): boolean {
+    return (this.capabilities(peer) & capability) !== 0;
   }
 
   /** What a peer has announced in its last Status; 0: nothing. */
-  abilities(peer: Peer): number {
-    return this.known(peer) >>> ABILITIES_SHIFT;
+  capabilities(peer: Peer): number {
+    return this.known(peer) >>> CAPABILITIES_SHIFT;
   }
 
   dialect(peer: Peer): Dialect {
@@ -264,7 +266,7 @@ export class Peers extends PeerTable {
     const isFull = this.list.length - this.configured >= LIMITS.discoveredPeers;
     const dropped = isFull ? this.replaceLongestSilent(peer) : undefined;
     if (!isFull) this.insertWithState(this.list.length, peer, []);
-    if (this.settings.amplificationLimit > 0 && this.abilitiesOf?.(peer) === undefined) {
+    if (this.settings.amplificationLimit > 0 && this.capabilitiesOf?.(peer) === undefined) {
       this.strangers ??= new Strangers(this.context, this.settings);
       this.strangers.add(peer);
     }
@@ -326,7 +328,7 @@ export class Peers extends PeerTable {
 
   private info(peer: Peer, configured: boolean): PeerInfo {
     const dialect = this.hasShownDialect(peer) ? this.dialect(peer) : undefined;
-    return { peer, configured, heardAt: this.lastHeard(peer), dialect, abilities: this.abilities(peer) };
+    return { peer, configured, heardAt: this.lastHeard(peer), dialect, capabilities: this.capabilities(peer) };
   }
 }
 
@@ -343,7 +345,7 @@ export interface PeerInfo {
   readonly heardAt: number | undefined;
   /** undefined until a Status of it was seen. */
   readonly dialect: Dialect | undefined;
-  readonly abilities: number;
+  readonly capabilities: number;
 }
 
 /** Draws of silent peers in a row after which one is taken all the same. */
@@ -355,16 +357,16 @@ const UNBIASED_UP_TO = 64;
 /** Peers of a view from which on most will never be heard. */
 const SPARSE_ABOVE = 64;
 
-/** What is known of a peer beside when it was heard. Its abilities are above these bits. */
+/** What is known of a peer beside when it was heard. Its capabilities are above these bits. */
 const HEARD = 1;
 const NEW = 2;
 const RETURNED = 4;
-/** It was shown this node's abilities. */
+/** It was shown this node's capabilities. */
 const GREETED = 8;
 const COURSE = 16;
 const REFERENCE = 32;
 /** The last packet was no gossip. */
 const NO_GOSSIP = 64;
-const ABILITIES_SHIFT = 8;
-/** The abilities that are kept; those above are of nobody that this node knows how to talk to. */
-const ABILITIES_MASK = 0x7f_ffff;
+const CAPABILITIES_SHIFT = 8;
+/** The capabilities that are kept; those above are of nobody that this node knows how to talk to. */
+const CAPABILITIES_MASK = 0x7f_ffff;

@@ -69,15 +69,15 @@ export interface Status {
   readonly kind: 'status';
   readonly want: readonly Want[];
   readonly scope: Scope;
-  /** Bits of `Ability` that the sender announces; 0 from a node that announces nothing. */
-  readonly abilities: number;
+  /** Bits of `Capability` that the sender announces; 0 from a node that announces nothing. */
+  readonly capabilities: number;
   /** Field 2, which only reference nodes write: undefined from everybody else; non-empty acknowledges a route rumor. */
   readonly route: string | undefined;
   /** Asks whether the receiver is at its address, which it shows by sending the number back as `response`; undefined: no question. */
   readonly challenge: number | undefined;
   /** Undefined: no answer. */
   readonly response: number | undefined;
-  /** Only for a peer that announced `Ability.bundles`. */
+  /** Only for a peer that announced `Capability.bundles`. */
   readonly fingerprints: Fingerprints | undefined;
 }
 
@@ -94,7 +94,7 @@ export interface TreeEntry {
   readonly hops: number;
 }
 
-/** Only for a peer that announced `Ability.trees`. */
+/** Only for a peer that announced `Capability.trees`. */
 export interface TreeStatus {
   readonly kind: 'tree';
   readonly entries: readonly TreeEntry[];
@@ -126,7 +126,7 @@ export interface DataRequest {
   readonly destination: string;
   readonly hopLimit: number;
   readonly hashValue: Uint8Array;
-  /** Further blocks that are asked for, each as if alone. Only for a peer that announced `Ability.bundles`. */
+  /** Further blocks that are asked for, each as if alone. Only for a peer that announced `Capability.bundles`. */
   readonly more: readonly Uint8Array[];
   /** How many blocks one answer may bring; above 1 only for such a peer. */
   readonly blocksPerReply: number;
@@ -174,8 +174,8 @@ export interface SearchReply {
 /** What is for one node by its name, and passed on from next hop to next hop. */
 export type UnicastPacket = PrivateMessage | DataRequest | DataReply | SearchReply;
 
-/** Abilities announced in a Status (extension field 16). One bit each; never reuse a bit. */
-export const Ability = {
+/** Capabilities announced in a Status (extension field 16). One bit each; never reuse a bit. */
+export const Capability = {
   /**
    * Reads several rumors in one datagram, Status ranges, differences and fingerprints, requests for several blocks and answers with several, and
    * tells private messages apart by their ids.
@@ -187,17 +187,17 @@ export const Ability = {
   signatures: 4,
 } as const;
 
-/** In the abilities above their single bits: the number of the sender's dissemination strategy, if that is one of the user's own; else 0. */
+/** In the capabilities above their single bits: the number of the sender's dissemination strategy, if that is one of the user's own; else 0. */
 const STRATEGY_NUMBER = 0x7f_ff00;
 
-/** The abilities of a node with a user's strategy: its number is made of the strategy's hash. */
-export function abilitiesOfStrategy(hash: number): number {
+/** The capabilities of a node with a user's strategy: its number is made of the strategy's hash. */
+export function capabilitiesOfStrategy(hash: number): number {
   return (hash << 8) & STRATEGY_NUMBER || STRATEGY_NUMBER;
 }
 
 /** Whether a peer has announced a strategy of this hash. Another one may have the same number; the messages themselves bring the whole hash. */
-export function announcesStrategy(abilities: number, hash: number): boolean {
-  return (abilities & STRATEGY_NUMBER) === abilitiesOfStrategy(hash);
+export function announcesStrategy(capabilities: number, hash: number): boolean {
+  return (capabilities & STRATEGY_NUMBER) === capabilitiesOfStrategy(hash);
 }
 
 /** How a peer writes the fields that the two families of Go nodes number differently. */
@@ -231,12 +231,12 @@ export function want(identifier: string, nextId: number): Want {
 const WANT_CACHE_SIZE = 1_024;
 const wantCache: (Want | undefined)[] = new Array<Want | undefined>(WANT_CACHE_SIZE).fill(undefined);
 
-export function status(want: readonly Want[], scope: Scope = ALL_ORIGINS, abilities = 0, route?: string): Status {
+export function status(want: readonly Want[], scope: Scope = ALL_ORIGINS, capabilities = 0, route?: string): Status {
   return {
     kind: 'status',
     want,
     scope,
-    abilities,
+    capabilities,
     route,
     challenge: undefined,
     response: undefined,
@@ -245,12 +245,16 @@ export function status(want: readonly Want[], scope: Scope = ALL_ORIGINS, abilit
 }
 
 /** A Status that speaks of no origin: it asks whether its receiver is at its address, or answers that. */
-export function addressCheck(challenge: number | undefined, response: number | undefined, abilities: number): Status {
+export function addressCheck(
+  challenge: number | undefined,
+  response: number | undefined,
+  capabilities: number,
+): Status {
   return {
     kind: 'status',
     want: [],
     scope: LISTED_ORIGINS,
-    abilities,
+    capabilities,
     route: undefined,
     challenge,
     response,
@@ -259,8 +263,8 @@ export function addressCheck(challenge: number | undefined, response: number | u
 }
 
 /** A Status that lists no origin: it has fingerprints of what its sender holds. */
-export function fingerprintStatus(fingerprints: Fingerprints, abilities: number): Status {
-  return { ...status([], LISTED_ORIGINS, abilities), fingerprints };
+export function fingerprintStatus(fingerprints: Fingerprints, capabilities: number): Status {
+  return { ...status([], LISTED_ORIGINS, capabilities), fingerprints };
 }
 
 export function treeStatus(entries: readonly TreeEntry[]): TreeStatus {

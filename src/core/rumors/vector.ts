@@ -15,13 +15,13 @@ export class Vector {
 
   constructor(
     private readonly rumors: Rumors,
-    readonly abilities: number,
+    readonly capabilities: number,
   ) {}
 
   /** Every origin, in order of first appearance. */
   all(): Status {
     if (this.fullStatus === undefined || this.fullVersion !== this.rumors.version) {
-      ({ status: this.fullStatus, bytes: this.fullBytes } = wholeOf(this.rumors, this.abilities));
+      ({ status: this.fullStatus, bytes: this.fullBytes } = wholeOf(this.rumors, this.capabilities));
       this.fullVersion = this.rumors.version;
     }
     return this.fullStatus;
@@ -59,7 +59,7 @@ export class Vector {
   private cut(first: readonly Origin[], bytes: number, isForReference: boolean): Status {
     if (isForReference) return this.forReference(first, bytes);
     // A node of this program that is not known yet must not take it for the whole. Others skip that mark.
-    return this.asMuchAsFits(first, bytes, this.abilities === 0 ? ALL_ORIGINS : LISTED_ORIGINS);
+    return this.asMuchAsFits(first, bytes, this.capabilities === 0 ? ALL_ORIGINS : LISTED_ORIGINS);
   }
 
   /** A Status of only these origins. */
@@ -67,13 +67,13 @@ export class Vector {
     const [first] = wants;
     return wants.length === 1 && first !== undefined
       ? this.alone(first)
-      : status(wants, LISTED_ORIGINS, this.abilities);
+      : status(wants, LISTED_ORIGINS, this.capabilities);
   }
 
   /** A Status of only this origin. */
   alone(want: Want): Status {
-    if (single.want[0] !== want || single.abilities !== this.abilities)
-      single = status([want], this.abilities === 0 ? ALL_ORIGINS : LISTED_ORIGINS, this.abilities);
+    if (single.want[0] !== want || single.capabilities !== this.capabilities)
+      single = status([want], this.capabilities === 0 ? ALL_ORIGINS : LISTED_ORIGINS, this.capabilities);
     return single;
   }
 
@@ -108,7 +108,7 @@ export class Vector {
       if (bytesLeft < 0) break;
       if (!listed.has(origin)) add(origin);
     }
-    return status(wants, scope, this.abilities);
+    return status(wants, scope, this.capabilities);
   }
 
   /** The part of the vector that begins after one name and ends with another (undefined: the last one), or earlier after about so many bytes. */
@@ -120,7 +120,7 @@ export class Vector {
     for (let bytesLeft = bytes; to < end && (to === from || bytesLeft > 0); to++)
       bytesLeft -= sizeOfWant((sorted[to] as Origin).want);
     const last = to >= end ? upTo : (sorted[to - 1] as Origin).name;
-    return status(listWants(sorted.slice(from, to)), { kind: 'range', after, upTo: last }, this.abilities);
+    return status(listWants(sorted.slice(from, to)), { kind: 'range', after, upTo: last }, this.capabilities);
   }
 }
 
@@ -147,13 +147,13 @@ interface CutStatus {
 }
 
 /** All that these origins hold. */
-function wholeOf({ origins, version }: Rumors, abilities: number): WholeStatus {
+function wholeOf({ origins, version }: Rumors, capabilities: number): WholeStatus {
   const place = version % wholes.length;
   const known = wholes[place] as WholeStatus;
-  if (known.status.abilities === abilities && hasExactlyWantsOf(known.status.want, origins)) return known;
+  if (known.status.capabilities === capabilities && hasExactlyWantsOf(known.status.want, origins)) return known;
   const wants = listWants(origins);
   const bytes = wants.reduce((sum, want) => sum + sizeOfWant(want), 0);
-  return (wholes[place] = { status: status(wants, ALL_ORIGINS, abilities), bytes });
+  return (wholes[place] = { status: status(wants, ALL_ORIGINS, capabilities), bytes });
 }
 
 /** Whether these are the entries of just these origins. */

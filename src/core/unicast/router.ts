@@ -2,7 +2,7 @@ import type { Context, Peer } from '../protocol/context.js';
 import type { DropReason } from '../protocol/events.js';
 import { LIMITS } from '../protocol/limits.js';
 import {
-  Ability,
+  Capability,
   type DataReply,
   type DataRequest,
   dataReply,
@@ -16,8 +16,8 @@ interface NextHops {
   nextHop(destination: string): Peer | undefined;
 }
 
-interface PeerAbilities {
-  can(peer: Peer, ability: number): boolean;
+interface PeerCapabilities {
+  can(peer: Peer, capability: number): boolean;
 }
 
 /**
@@ -28,7 +28,7 @@ export class Router {
   constructor(
     private readonly context: Context,
     private readonly nextHops: NextHops,
-    private readonly peers: PeerAbilities,
+    private readonly peers: PeerCapabilities,
     /** That a packet goes on from here at most, whatever it says: in a loop of forged routes it would go round four billion times. */
     private readonly mostHops: number,
   ) {}
@@ -42,7 +42,7 @@ export class Router {
     if (packet.hopLimit <= 0) return 'hop-limit';
     const nextHop = this.nextHops.nextHop(packet.destination);
     if (nextHop === undefined) return 'no-route';
-    if (hasMore(packet) && !this.peers.can(nextHop, Ability.bundles)) return this.sendOneByOne(packet);
+    if (hasMore(packet) && !this.peers.can(nextHop, Capability.bundles)) return this.sendOneByOne(packet);
     const copy = this.forwardedPacket(packet, Math.min(packet.hopLimit, this.mostHops) - 1, nextHop);
     if (isEmptied(packet, copy)) return 'no-route';
     return this.context.outbox.send(copy, nextHop) ? nextHop : 'busy';
@@ -66,7 +66,7 @@ export class Router {
   /** The packet as it goes to the next hop. Only nodes of this program are shown ids of private messages, and files above 2 MiB. */
   private forwardedPacket(packet: UnicastPacket, hopLimit: number, to: Peer): UnicastPacket {
     const { origin, destination } = packet;
-    const knowsExtensions = this.peers.can(to, Ability.bundles);
+    const knowsExtensions = this.peers.can(to, Capability.bundles);
     switch (packet.kind) {
       case 'private':
         return privateMessage(origin, knowsExtensions ? packet.id : 0, packet.text, destination, hopLimit);

@@ -154,7 +154,7 @@ export function externalNodeControl(engine: Engine, node: ExternalNode): Readonl
     log: record.log,
     vector: () => inferredState.vector(),
     nextId: (origin) => inferredState.nextId(origin),
-    listPeers: () => record.peers().map((peer) => ({ ...peer, dialect: undefined, abilities: 0 })),
+    listPeers: () => record.peers().map((peer) => ({ ...peer, dialect: undefined, capabilities: 0 })),
     routes: { list: () => record.routeList() },
   };
   return {

@@ -149,12 +149,12 @@ export function transferAll(downloader: FilesHarness, sharer: FilesHarness): voi
     }
 }
 
-/** What goes on to Bob, whose Status announces these abilities, of a packet from Ann. */
-export function passedOn(packet: Packet, abilities: number): readonly Packet[] {
+/** What goes on to Bob, whose Status announces these capabilities, of a packet from Ann. */
+export function passedOn(packet: Packet, capabilities: number): readonly Packet[] {
   const [ann, bob] = [peer(1), peer(2)];
   const harness = new NodeHarness({ peers: [ann, bob], settings: { extensions: 1 } });
   harness
-    .receive(bob, rumor('Bob', 1, 'hello'), status([], LISTED_ORIGINS, abilities))
+    .receive(bob, rumor('Bob', 1, 'hello'), status([], LISTED_ORIGINS, capabilities))
     .skip()
     .receive(ann, packet);
   return harness.takeSent().map((sent) => sent.packet);

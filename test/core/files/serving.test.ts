@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { fromHex } from '../../../src/core/hashing/hash.js';
-import { Ability, type DataBlock, dataReply, dataRequest, rumor } from '../../../src/core/protocol/packet.js';
+import { Capability, type DataBlock, dataReply, dataRequest, rumor } from '../../../src/core/protocol/packet.js';
 import { nativeSha256, seededBytes } from '../../support/bytes.js';
 import { dropsOf, NodeHarness, peer } from '../node-harness.js';
 import { FilesHarness, passedOn, transferAll } from './files-harness.js';
@@ -88,7 +88,9 @@ describe('a node that is asked for blocks', () => {
       data: seededBytes(byte),
     })) as [DataBlock];
     const packet = dataReply('Ann', 'Bob', 5, first.hashValue, first.data, more);
-    expect(passedOn(packet, Ability.bundles)).toEqual([dataReply('Ann', 'Bob', 4, first.hashValue, first.data, more)]);
+    expect(passedOn(packet, Capability.bundles)).toEqual([
+      dataReply('Ann', 'Bob', 4, first.hashValue, first.data, more),
+    ]);
     expect(passedOn(packet, 0)).toEqual(
       [first, ...more].map(({ hashValue, data }) => dataReply('Ann', 'Bob', 4, hashValue, data)),
     );
@@ -97,7 +99,7 @@ describe('a node that is asked for blocks', () => {
   it('passes on a request for several blocks as it is where the next node reads it, and block by block where it does not', () => {
     const hashes = [1, 2, 3].map((byte) => new Uint8Array(32).fill(byte)) as [Uint8Array, Uint8Array, Uint8Array];
     const packet = dataRequest('Ann', 'Bob', 5, hashes[0], hashes.slice(1));
-    expect(passedOn(packet, Ability.bundles)).toEqual([dataRequest('Ann', 'Bob', 4, hashes[0], hashes.slice(1))]);
+    expect(passedOn(packet, Capability.bundles)).toEqual([dataRequest('Ann', 'Bob', 4, hashes[0], hashes.slice(1))]);
     expect(passedOn(packet, 0)).toEqual(hashes.map((hash) => dataRequest('Ann', 'Bob', 4, hash)));
   });
 

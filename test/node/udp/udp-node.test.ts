@@ -7,7 +7,7 @@ import { setImmediate } from 'node:timers/promises';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import type { StrategyFactory } from '../../../src/core/dissemination/strategy.js';
 import type { NodeEvent } from '../../../src/core/protocol/events.js';
-import { Ability, ALL_ORIGINS, rumor, status } from '../../../src/core/protocol/packet.js';
+import { ALL_ORIGINS, Capability, rumor, status } from '../../../src/core/protocol/packet.js';
 import { Backlog, type UdpNode } from '../../../src/node/udp/udp-node.js';
 import { type OnDatagram, UdpSocket } from '../../../src/node/udp/udp-socket.js';
 import { encode } from '../../../src/wire/codec.js';
@@ -286,7 +286,7 @@ it('a stranger’s datagram of five bytes draws one, at once, and none for as lo
   onTestFinished(() => void socket.close());
   const received: number[] = [];
   socket.on('message', ({ length }) => received.push(length));
-  const datagram = encode(status([], ALL_ORIGINS, Ability.bundles), 'course');
+  const datagram = encode(status([], ALL_ORIGINS, Capability.bundles), 'course');
   expect(datagram).toHaveLength(5);
   socket.send(datagram, Number(node.info.gossipAddress.split(':')[1]), '127.0.0.1');
   await once(socket, 'message');

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import {
-  Ability,
   ALL_ORIGINS,
+  Capability,
   LISTED_ORIGINS,
   rumor,
   type Scope,
@@ -12,15 +12,15 @@ import { sampleOf } from '../../support/thorough.js';
 import { AttackScenario } from './attack-scenario.js';
 
 const WIRES = [
-  { wire: 'plain', extensions: 0, abilities: 0 },
-  { wire: 'extended', extensions: 1, abilities: Ability.bundles },
+  { wire: 'plain', extensions: 0, capabilities: 0 },
+  { wire: 'extended', extensions: 1, capabilities: Capability.bundles },
 ];
 const CHOSEN_WIRES = sampleOf(WIRES, ({ extensions }) => extensions === 1);
 const TOP = 2 ** 32 - 1;
 
 describe.each(CHOSEN_WIRES)(
   'honest nodes on the $wire wire deliver everything although somebody',
-  ({ extensions, abilities }) => {
+  ({ extensions, capabilities }) => {
     it('says rumors with ids near 2³², of names known, unknown and the own', () => {
       const scenario = new AttackScenario({ extensions });
       scenario.run(1_000);
@@ -44,7 +44,7 @@ describe.each(CHOSEN_WIRES)(
       const claim = status(
         names.map((name) => want(name, TOP)),
         scope,
-        abilities,
+        capabilities,
       );
       scenario.runWhile(500, 5_000, () => scenario.attackAll(claim));
       scenario.run(2_000);
@@ -55,7 +55,7 @@ describe.each(CHOSEN_WIRES)(
       const scenario = new AttackScenario({ extensions });
       scenario.runWhile(20, 1_000, (time) => {
         const claims = Array.from({ length: 1_000 }, (_, index) => want(`claimed ${time * 1_000 + index}`, 2 + index));
-        scenario.attackAll(status(claims, ALL_ORIGINS, abilities));
+        scenario.attackAll(status(claims, ALL_ORIGINS, capabilities));
       });
       scenario.run(2_000);
       scenario.expectAllDelivered();

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { LIMITS } from '../../../src/core/protocol/limits.js';
 import {
-  Ability,
+  Capability,
   dataReply,
   type Packet,
   privateMessage,
@@ -83,7 +83,7 @@ test('an origin with thousands of rumors does not hold up another one on the way
     .skip();
   let next = 1;
   for (let hasAnn = false; node.now < 15_000 && !hasAnn; node.wait(10)) {
-    node.receive(c, { ...vector('many', next), abilities: Ability.bundles });
+    node.receive(c, { ...vector('many', next), capabilities: Capability.bundles });
     const sent = node.takeRumors().filter(({ to }) => to === c);
     hasAnn = sent.some((each) => each.rumor.origin === 'Ann');
     next = Math.max(next, ...sent.map((each) => each.rumor.id + 1));

@@ -1,5 +1,5 @@
 import { LIMITS } from '../../../src/core/protocol/limits.js';
-import { Ability, addressCheck, rumor } from '../../../src/core/protocol/packet.js';
+import { addressCheck, Capability, rumor } from '../../../src/core/protocol/packet.js';
 import { Random } from '../../../src/core/protocol/random.js';
 import type { Signatures } from '../../../src/core/rumors/signatures.js';
 import { decode, encode } from '../../../src/wire/codec.js';
@@ -146,5 +146,5 @@ export class PacketFuzzer {
 export function answerChallenge(bytes: Uint8Array): Uint8Array | undefined {
   const packet = decode(bytes, 'course');
   if (typeof packet === 'string' || packet.kind !== 'status' || packet.challenge === undefined) return undefined;
-  return encode(addressCheck(undefined, packet.challenge, Ability.bundles | Ability.trees), 'course');
+  return encode(addressCheck(undefined, packet.challenge, Capability.bundles | Capability.trees), 'course');
 }

@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { CHUNK_BYTES } from '../../../src/core/files/blocks.js';
 import { fromHex } from '../../../src/core/hashing/hash.js';
 import {
-  Ability,
   ALL_ORIGINS,
+  Capability,
   dataReply,
   dataRequest,
   fingerprintStatus,
@@ -38,7 +38,11 @@ interface Attack {
 /** Every kind of packet that anybody can send, as it would draw the most. */
 const ATTACKS: readonly Attack[] = [
   { what: 'an empty Status', packet: () => status([]), toOthers: 1 },
-  { what: 'an empty Status that reads bundles', packet: () => status([], ALL_ORIGINS, Ability.bundles), toOthers: 1 },
+  {
+    what: 'an empty Status that reads bundles',
+    packet: () => status([], ALL_ORIGINS, Capability.bundles),
+    toOthers: 1,
+  },
   {
     what: 'a Status that is ahead',
     packet: (time) => status([want('claimed', time + 2)], LISTED_ORIGINS),
@@ -47,7 +51,7 @@ const ATTACKS: readonly Attack[] = [
   {
     what: 'a false fingerprint',
     packet: (time) =>
-      fingerprintStatus({ salt: time, ranges: [{ after: '', upTo: undefined, fingerprint: 1 }] }, Ability.bundles),
+      fingerprintStatus({ salt: time, ranges: [{ after: '', upTo: undefined, fingerprint: 1 }] }, Capability.bundles),
     toOthers: 0,
   },
   { what: 'a new rumor', packet: (time) => rumor('stranger', time + 2, 'x'), toOthers: 2 },

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import { BUILT_IN_STRATEGIES } from '../../../src/core/dissemination/built-in-strategies.js';
 import {
-  Ability,
   ALL_ORIGINS,
+  Capability,
   LISTED_ORIGINS,
   status,
   type TreeEntry,
@@ -51,7 +51,11 @@ class HostileNeighbor {
   speak(): void {
     const entries = Array.from(this.nextIds, ([origin, nextId]) => ({ origin, ...this.lie(origin, nextId) }));
     const claims = entries.map(({ origin, nextId }) => want(origin, nextId));
-    const vector = status(claims, entries.length === 0 ? ALL_ORIGINS : LISTED_ORIGINS, Ability.bundles | Ability.trees);
+    const vector = status(
+      claims,
+      entries.length === 0 ? ALL_ORIGINS : LISTED_ORIGINS,
+      Capability.bundles | Capability.trees,
+    );
     for (const packet of [vector, treeStatus(entries)])
       for (const victim of this.victims)
         this.network.send(encode(packet, 'course'), this.address, this.network.peer(victim));

@@ -158,7 +158,7 @@ describe("a strategy of the user's own", () => {
       write('two.ts', flood),
       write('three.ts', flood.replace('// A flood', '// A deluge')),
     ];
-    const [one, two, three] = await Promise.all(copies.map(async (copy) => (await loadStrategy(copy)).abilities));
+    const [one, two, three] = await Promise.all(copies.map(async (copy) => (await loadStrategy(copy)).capabilities));
     expect([one === two, one === three]).toEqual([true, false]);
   });
 

@@ -103,7 +103,7 @@ function statusOf(packet: Extract<Packet, { kind: 'status' }>): StatusPacket {
   return {
     want: packet.want.map(({ identifier, nextId }) => ({ identifier, nextId })),
     route: packet.route,
-    abilities: packet.abilities === 0 ? undefined : packet.abilities,
+    capabilities: packet.capabilities === 0 ? undefined : packet.capabilities,
     range: scope.kind === 'range' ? { after: scope.after, upTo: scope.upTo } : undefined,
     listed: scope.kind === 'listed' ? true : undefined,
     challenge: packet.challenge,

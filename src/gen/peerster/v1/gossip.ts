@@ -30,11 +30,11 @@ export interface GossipPacket {
   searchReply:
     | SearchReply
     | undefined;
-  /** Extension: several rumors in one datagram, only to a peer whose Status announced ability bit 1. */
+  /** Extension: several rumors in one datagram, only to a peer whose Status announced capability bit 1. */
   bundle:
     | RumorBundle
     | undefined;
-  /** Extension: what its sender holds of some origins, only to a peer whose Status announced ability bit 2. */
+  /** Extension: what its sender holds of some origins, only to a peer whose Status announced capability bit 2. */
   tree:
     | TreeStatus
     | undefined;
@@ -90,7 +90,7 @@ export interface RumorMessage {
 /** Extension: rumors in the order in which they are to be read. */
 export interface RumorBundle {
   rumors: RumorMessage[];
-  /** As if it had come alone after them; only to a peer whose Status announced ability bit 2. */
+  /** As if it had come alone after them; only to a peer whose Status announced capability bit 2. */
   tree: TreeStatus | undefined;
 }
 
@@ -144,7 +144,7 @@ export interface StatusPacket {
    * Extension: bits of what the sender understands. 1: bundles, ranges, differences and fingerprints; 2: trees; 4: it checks signatures. Bits 9
    * to 23: the number of its dissemination strategy, if that is a user's own.
    */
-  abilities?:
+  capabilities?:
     | number
     | undefined;
   /** Extension: the Status speaks only of the origins in this range. */
@@ -211,7 +211,7 @@ export interface DataRequest {
   hashValue?:
     | Uint8Array
     | undefined;
-  /** Extension: further blocks that are asked for, each as if alone; only to a peer whose Status announced ability bit 1. */
+  /** Extension: further blocks that are asked for, each as if alone; only to a peer whose Status announced capability bit 1. */
   moreHashValues: Uint8Array[];
   /** Extension: how many blocks one answer may bring; one where it is not told. */
   blocksPerReply?: number | undefined;
@@ -1374,7 +1374,7 @@ function createBaseStatusPacket(): StatusPacket {
   return {
     want: [],
     route: undefined,
-    abilities: undefined,
+    capabilities: undefined,
     range: undefined,
     listed: undefined,
     challenge: undefined,
@@ -1391,8 +1391,8 @@ export const StatusPacket: MessageFns<StatusPacket> = {
     if (message.route !== undefined) {
       writer.uint32(18).string(message.route);
     }
-    if (message.abilities !== undefined) {
-      writer.uint32(128).uint32(message.abilities);
+    if (message.capabilities !== undefined) {
+      writer.uint32(128).uint32(message.capabilities);
     }
     if (message.range !== undefined) {
       StatusRange.encode(message.range, writer.uint32(138).fork()).join();
@@ -1446,7 +1446,7 @@ export const StatusPacket: MessageFns<StatusPacket> = {
               break;
             }
 
-            message.abilities = reader.uint32();
+            message.capabilities = reader.uint32();
             continue;
           }
           case 17: {
@@ -1505,7 +1505,7 @@ export const StatusPacket: MessageFns<StatusPacket> = {
     return {
       want: globalThis.Array.isArray(object?.want) ? object.want.map((e: any) => PeerStatus.fromJSON(e)) : [],
       route: isSet(object.route) ? globalThis.String(object.route) : undefined,
-      abilities: isSet(object.abilities) ? globalThis.Number(object.abilities) : undefined,
+      capabilities: isSet(object.capabilities) ? globalThis.Number(object.capabilities) : undefined,
       range: isSet(object.range) ? StatusRange.fromJSON(object.range) : undefined,
       listed: isSet(object.listed) ? globalThis.Boolean(object.listed) : undefined,
       challenge: isSet(object.challenge) ? globalThis.Number(object.challenge) : undefined,
@@ -1522,8 +1522,8 @@ export const StatusPacket: MessageFns<StatusPacket> = {
     if (message.route !== undefined) {
       obj.route = message.route;
     }
-    if (message.abilities !== undefined) {
-      obj.abilities = Math.round(message.abilities);
+    if (message.capabilities !== undefined) {
+      obj.capabilities = Math.round(message.capabilities);
     }
     if (message.range !== undefined) {
       obj.range = StatusRange.toJSON(message.range);
@@ -1550,7 +1550,7 @@ export const StatusPacket: MessageFns<StatusPacket> = {
     const message = createBaseStatusPacket();
     message.want = object.want?.map((e) => PeerStatus.fromPartial(e)) || [];
     message.route = object.route ?? undefined;
-    message.abilities = object.abilities ?? undefined;
+    message.capabilities = object.capabilities ?? undefined;
     message.range = (object.range !== undefined && object.range !== null)
       ? StatusRange.fromPartial(object.range)
       : undefined;

@@ -188,7 +188,7 @@ export class EmulatedNetwork extends Simulator implements Engine, VirtualNodeHos
       outbox: this,
       fileHost: this.openFileDisk,
       signing: instance === 0 && storage !== undefined ? this.signatures.openNew : this.signatures.open,
-      abilitiesOf: strategy.isMadeAtStart === true ? this.abilitiesOf : undefined,
+      capabilitiesOf: strategy.isMadeAtStart === true ? this.capabilitiesOf : undefined,
       connections: strategy.isMadeAtStart === true ? this.connectionsOf(index) : undefined,
     };
     this.current = index;
@@ -312,10 +312,10 @@ export class EmulatedNetwork extends Simulator implements Engine, VirtualNodeHos
   private readonly isCurrent = ({ port }: Peer): boolean => port === this.current;
 
   /** Known here, so that a strategy of the user begins without a greeting: its round trips would be in the strategy's own figures. */
-  private readonly abilitiesOf = ({ port }: Peer): number | undefined => {
+  private readonly capabilitiesOf = ({ port }: Peer): number | undefined => {
     if (this.programOf(port) !== undefined) return undefined;
     const { scenarioNode, settings } = this.nodes.at(port);
-    return settings.extensions === 0 ? 0 : (strategyOfNode(scenarioNode, this.options).abilities ?? 0);
+    return settings.extensions === 0 ? 0 : (strategyOfNode(scenarioNode, this.options).capabilities ?? 0);
   };
 
   get counts(): NetworkCounts {

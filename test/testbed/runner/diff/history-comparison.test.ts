@@ -128,7 +128,7 @@ test('datagrams of two programs are the same where they differ in extensions onl
   });
   const [plain, extended, turned] = [
     entry(status(wants)),
-    entry({ ...status(wants), abilities: 3 }),
+    entry({ ...status(wants), capabilities: 3 }),
     entry(status(wants.toReversed())),
   ];
   expect([isSameEntry(plain, extended), isSameForProtocol(plain, extended), isSameForProtocol(plain, turned)]).toEqual([
