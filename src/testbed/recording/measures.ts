@@ -53,7 +53,7 @@ export class RecordedMeasures {
   /** A node that is down has no values. One that comes back with its memory has those of before. */
   onNodeChange(node: string, change: NodeChange): void {
     const values = this.latest.get(node) ?? this.resting.get(node);
-    if (values === undefined || !/^(?:crashed|removed|restarted|reborn)$/.test(change)) return;
+    if (values === undefined || !/^(?:crashed|removed|restarted|restarted-without-state)$/.test(change)) return;
     this.samples(0);
     for (const each of [this.latest, this.resting]) each.delete(node);
     if (change === 'crashed') this.resting.set(node, values);

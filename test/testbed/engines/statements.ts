@@ -123,7 +123,7 @@ export function engineStatements(open: OpenEngine): void {
       '1 paused',
       '1 resumed',
       '1 crashed',
-      '1 reborn',
+      '1 restarted-without-state',
       '4 removed',
     ]);
   });
