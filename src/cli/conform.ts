@@ -1,7 +1,9 @@
 // `peerster conform`: checks one program by the requirements of docs/protocol.md, and shows what is broken and what to do next.
+
 import { statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { InvalidArgumentError, Option, Command as Parser } from 'commander';
+import { formatCount } from '../core/format.js';
 import { requirementsNamed } from '../coursework/conformance/checks/all.js';
 import {
   type HarnessOptions,
@@ -43,11 +45,11 @@ import { allowsColor, type Io, UsageError, withUsageErrors, writeOutput } from '
 import { ProgressLine } from './output/format-values.js';
 
 const EXAMPLES = `
-The node may be written in any language. Its command has placeholders in braces:
-{ui} and {gossip} (a port and an address), {name}, {peers}; a command without any
-gets the flags of the course: -UIPort={ui} -gossipAddr={gossip} -name={name}
--peers={peers}. It is started many times, with different peers, and sometimes with
--simple or -rtimer=1 at its end, or where {simple} and {rtimer} stand.
+The node can be written in any language. Its command can contain the placeholders
+{ui} (a port), {gossip} (an address), {name} and {peers}. If it has no placeholders,
+the course's flags are appended: -UIPort={ui} -gossipAddr={gossip} -name={name}
+-peers={peers}. The node is started many times with different peers. Some checks
+append -simple or -rtimer=1, or fill in {simple} and {rtimer} if present.
 
 Examples:
   peerster conform -- peerster node
@@ -59,49 +61,59 @@ Examples:
   peerster conform --junit results.xml -- \\
       python3 -m gossiper --port {gossip} --name {name} --peers {peers}
 
-Exit status: 0 when no requirement is broken, 1 when one is, when the node or its
-client fails, or when nothing could be judged, 2 for bad flags. docs/conform.md describes what is judged and how.`;
+Exit status: 0 no requirement failed; 1 a requirement failed, the node or its client
+failed, or nothing could be tested; 2 usage error.
+
+See docs/conform.md for details of the checks.`;
 
 const INTERFACE =
-  'how the node is played: on sockets (default), or over stdio in virtual time, and on sockets only what it shows there alone';
+  'how to run the node: sockets, or stdio in virtual time with sockets only for the checks that require them (default: sockets)';
 
 /** `peerster conform`. */
 export const conformCommand = commanderCommand((io: Io) =>
   new Parser('peerster conform')
     .description(
-      'Checks a node against the numbered requirements of docs/protocol.md. Scripted peers exchange datagrams with it and check what it ' +
-        'sends and prints. Each requirement is kept, broken (with the datagrams that show it and what was expected), or not judged. ' +
-        'What nothing in the course asks for is advice: it is shown, and does not decide.',
+      'Check a node against the numbered requirements in docs/protocol.md. Scripted peers exchange datagrams with the node and verify what it ' +
+        'sends and prints. Each requirement is reported as passed, failed (with the expected and actual datagrams) or not tested. ' +
+        'Requirements that are not part of the course produce warnings, which do not affect the exit status.',
     )
-    .argument('[command...]', 'command that starts the node, after --; with --directory it is found by the files there')
-    .option('--client <command>', "command of its client (default: this program's, which nodes of this program need)")
+    .argument(
+      '[command...]',
+      'command that starts the node, given after -- (default: detected from the files in --directory)',
+    )
     .option(
-      '--directory <dir>',
-      'directory of the program; each node runs in a copy of it, where its commands find their files',
+      '--client <command>',
+      "command that runs the node's client (default: peerster client, which only works with peerster node)",
     )
+    .option('--directory <dir>', 'program directory; each node and its client run in a separate copy of it')
     .option(
       '--sandbox',
-      'run node and client in a sandbox: they see a copy of --directory (default: your working directory), loopback, and nothing else (Linux)',
+      'run the node and client in a Linux sandbox that can access only loopback and a copy of --directory or the current directory',
     )
     .addOption(
       new Option(
         '--profile <profile>',
-        'year of the course, 2018 or 2019, or only its timeouts in seconds: 1 or 10, or ack=1,anti-entropy=10',
+        "course year (2018 or 2019), or the node's timeouts in seconds, such as 10 or ack=1,anti-entropy=10",
       )
         .default({ ack: 1_000, antiEntropy: 1_000 } satisfies Profile, '1')
         .argParser(parseProfile),
     )
     .option(
       '--only <names>',
-      'only these requirements, sections or chapters of docs/guide, as G5,M,rumors',
+      'check only these requirements, sections or chapters of docs/guide, for example G5,M,rumors',
       parseRequirements,
     )
-    .option('--attempts <number>', 'how often a requirement must be broken to count as broken', integerParser(1, 20), 3)
-    .option('--jobs <number>', 'number of nodes that are judged at the same time', integerParser(1, 64), 6)
+    .option(
+      '--attempts <number>',
+      'number of failed attempts before a requirement is reported as failed',
+      integerParser(1, 20),
+      3,
+    )
+    .option('--jobs <number>', 'number of checks to run in parallel', integerParser(1, 64), 6)
     .addOption(interfaceOption(INTERFACE, 'sockets', 'stdio'))
-    .option('--strict', 'let advice decide, too')
-    .option('--verbose', 'show each requirement, and the evidence for all that are broken')
-    .option('--json <file>', 'write the results as JSON; - for standard output')
+    .option('--strict', 'treat warnings as failures')
+    .option('--verbose', 'list every requirement and show the evidence for every failure')
+    .option('--json <file>', 'write the results as JSON (use - for standard output)')
     .option('--junit <file>', 'write the results as JUnit XML')
     .addHelpText('after', EXAMPLES)
     .action((command: string[], flags: ConformFlags) => conform(command, flags, io)),
@@ -111,12 +123,12 @@ export const conformCommand = commanderCommand((io: Io) =>
 async function conform(command: readonly string[], flags: ConformFlags, io: Io): Promise<void> {
   const { directory, sandbox = false } = flags;
   if (directory !== undefined && statSync(directory, { throwIfNoEntry: false })?.isDirectory() !== true)
-    throw new UsageError(`there is no directory ${directory}, which --directory names`);
+    throw new UsageError(`invalid --directory value "${directory}": no such directory`);
   const program = programOf(command, flags);
   if (directory !== undefined || sandbox) return checkBuilt(program, flags, io);
   if (command.length === 0)
     throw new UsageError(
-      'say which command starts the node, as peerster conform -- ./Peerster, or name its directory with --directory',
+      'missing node command; pass it after --, as in "peerster conform -- ./Peerster", or use --directory',
     );
   return check(command, { ...program, directory }, flags, io);
 }
@@ -135,12 +147,11 @@ async function check(command: readonly string[], program: ExternalProgram, flags
   if (flags.json !== undefined) writeOutput(flags.json, conformanceToJson(command, results), io);
   if (flags.junit !== undefined) writeOutput(flags.junit, conformanceToJunit(command, results), io);
   const broken = results.requirements.flatMap(({ requirement, state }) => (state === 'failed' ? [requirement] : []));
-  const count = broken.length === 1 ? 'one requirement is' : `${broken.length} requirements are`;
   const reasons = results.failures.slice(0, 1).map((failure) => splitFailure(failure).title);
-  if (broken.length > 0) reasons.push(`${count} broken: ${broken.join(', ')}`);
+  if (broken.length > 0) reasons.push(`${formatCount(broken.length, 'requirement')} failed: ${broken.join(', ')}`);
   if (reasons.length > 0) throw new Error(reasons.join('; '));
   if (results.requirements.every(({ state }) => state === 'skipped'))
-    throw new Error(`nothing could be judged: ${results.requirements[0]?.note ?? 'nothing was asked'}`);
+    throw new Error(`no requirements could be tested: ${results.requirements[0]?.note ?? 'none were selected'}`);
 }
 
 async function runChecks(harnessOptions: HarnessOptions, flags: ConformFlags, io: Io): Promise<ConformanceResult> {
@@ -164,7 +175,7 @@ async function checkBuilt(program: ExternalProgram, flags: ConformFlags, io: Io)
   if (program.isSandboxed) checkSandboxAvailable();
   return withBuiltPrograms(showRecipes([{ nodes: ['*'], program }], io), io.stopSignal(), async ([first]) => {
     const { program: built } = first as ProgramAssignment;
-    if (!courseOf(built).isOurs) throw new UsageError(`${OTHER_COURSE}: peerster network run plays it`);
+    if (!courseOf(built).isOurs) throw new UsageError(`${OTHER_COURSE}; use "peerster network run" instead`);
     await (program.isSandboxed ? isolate(built, io) : checkHere(built));
   });
 }
@@ -201,7 +212,7 @@ export function parseRequirements(text: string): ReadonlySet<Requirement> {
   if (wrong === undefined) return new Set(parts.flatMap(named));
   const chapters = CHAPTERS.map(({ name }) => name).join(', ');
   throw new InvalidArgumentError(
-    `"${wrong}" is no requirement of docs/protocol.md; they are named like G5, sections like G, chapters of the guide ${chapters}.`,
+    `unknown requirement "${wrong}"; use a requirement from docs/protocol.md (such as G5), a section (such as G) or a guide chapter (${chapters})`,
   );
 }
 
@@ -213,7 +224,7 @@ export function parseProfile(text: string): Profile {
     const [, name, seconds] = /^ *(ack|anti-entropy)=(\d+(?:\.\d+)?) *$/.exec(part) ?? [];
     if (!(Number(seconds) > 0 && Number(seconds) <= 3_600))
       throw new InvalidArgumentError(
-        `"${text}" is no profile; it is 2018, 2019, a number of seconds, or ack=1,anti-entropy=10.`,
+        'must be 2018, 2019, a number of seconds up to 3600, or a list such as ack=1,anti-entropy=10',
       );
     times[name as keyof typeof times] = 1_000 * Number(seconds);
   }

@@ -17,45 +17,62 @@ import type { Io } from './io.js';
 import { findPage } from './page-file.js';
 
 const EXAMPLES = `
-The course's integration tests start the program that PEER_BIN_PATH names, with the
-word "start": give them a script with the line
+The course's integration tests run the program at PEER_BIN_PATH with the argument
+"start". To use this node, point PEER_BIN_PATH to a script that contains:
 
   exec peerster course "$@"
 
-docs/course-since-2021.md has more.`;
+See docs/course-since-2021.md for details.`;
 
 /** `peerster course`. */
 export const courseCommand = commanderCommand((io: Io) =>
   new Parser('peerster course')
     .description(
-      "Runs a node of the course since 2021: JSON over UDP, controlled over HTTP, as the course's own program.",
+      "Run a reference node for the EPFL course (CS-438, 2021 and later). Like the course's own program, it sends JSON over UDP and is controlled over HTTP.",
     )
     .addCommand(
       new Parser('start')
-        .description('Starts a node, until Ctrl-C.')
-        .option('--nodeaddr <address>', 'UDP address', '127.0.0.1:0')
-        .option('--proxyaddr <address>', 'address for HTTP', '127.0.0.1:0')
-        .addOption(duration('--antientropy', 'between two Statuses to a random neighbor; 0: none', '0s'))
-        .addOption(duration('--heartbeat', 'between two messages that show others the way here; 0: none', '0s'))
+        .description('Start a node and run it until interrupted.')
+        .option('--nodeaddr <address>', 'UDP address to listen on', '127.0.0.1:0')
+        .option('--proxyaddr <address>', 'address of the HTTP control API', '127.0.0.1:0')
         .addOption(
-          duration('--acktimeout', 'after which a rumor without acknowledgment goes to another neighbor', '3s'),
+          duration(
+            '--antientropy',
+            'interval between Status messages to a random neighbor; 0 disables anti-entropy',
+            '0s',
+          ),
+        )
+        .addOption(
+          duration(
+            '--heartbeat',
+            'interval between heartbeats, which announce a route to this node; 0 disables them',
+            '0s',
+          ),
+        )
+        .addOption(
+          duration(
+            '--acktimeout',
+            'time to wait for an acknowledgment before sending a rumor to another neighbor',
+            '3s',
+          ),
         )
         .option(
           '--continuemongering <probability>',
-          'that a node in sync sends another one its Status',
+          'probability of continuing to monger with another neighbor once a neighbor is in sync',
           parseFraction,
           0.5,
         )
-        .option('--storagefolder <dir>', 'directory for files and names (default: in memory)')
-        .option('--chunksize <bytes>', 'of a file', integerParser(1, 48_000), 8_192)
-        .addOption(duration('--backoffinitial', 'after which a request for a chunk is repeated', '2s'))
-        .option('--backofffactor <number>', 'by which each further wait is longer', integerParser(1, 100), 2)
-        .option('--backoffretry <number>', 'repetitions', integerParser(0, 100), 5)
+        .option('--storagefolder <dir>', 'directory in which to store file chunks and names (default: in memory)')
+        .option('--chunksize <bytes>', 'size of a file chunk, in bytes', integerParser(1, 48_000), 8_192)
+        .addOption(duration('--backoffinitial', 'time to wait before the first retry of a chunk request', '2s'))
         .option(
-          '--uiport <port>',
-          'port for the page and the gRPC API of this node (default: none)',
-          integerParser(0, 65_535),
+          '--backofffactor <number>',
+          'factor by which the wait increases after each retry',
+          integerParser(1, 100),
+          2,
         )
+        .option('--backoffretry <number>', 'maximum number of retries for a chunk request', integerParser(0, 100), 5)
+        .option('--uiport <port>', "port for the node's web UI and gRPC API (default: none)", integerParser(0, 65_535))
         .addOption(new Option('--totalpeers <number>').hideHelp())
         .addOption(new Option('--paxosid <number>').hideHelp())
         .addOption(new Option('--paxosproposerretry <duration>').hideHelp())
@@ -107,7 +124,7 @@ async function start(flags: StartFlags, io: Io): Promise<void> {
 }
 
 const NO_FILES =
-  'this node shares, finds and downloads files only at its --proxyaddr, under /datasharing: docs/course-since-2021.md';
+  'this node supports file sharing, search and downloads only through the /datasharing endpoints at --proxyaddr; see docs/course-since-2021.md';
 
 /** Returns the URL. What serves it is loaded only here: the tests give a program five seconds to start, and start many at once. */
 async function servePage({ core }: JsonNode, port: number): Promise<string> {
@@ -116,7 +133,7 @@ async function servePage({ core }: JsonNode, port: number): Promise<string> {
     import('../api/gateway/web-server.js'),
   ]);
   const options = { host: '127.0.0.1', port, insecure: false, version: VERSION, noFiles: NO_FILES };
-  const server = await serveNode(core, { ...options, labels: { ...UI_PORT, port: 'page', portFlag: '--uiport' } });
+  const server = await serveNode(core, { ...options, labels: { ...UI_PORT, port: 'web UI', portFlag: '--uiport' } });
   core.info.uiAddress = server.address;
   return (await serveWeb(server, { page: findPage(), port: server.port })).url;
 }

@@ -1,11 +1,13 @@
 // `peerster grade`: finds the submissions of a class, has workers play those that are new in networks, shows how far each is, and writes the grades.
 // It can be ended and goes on where it was.
+
 import { createHash } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
 import { existsSync, mkdtempSync, readFileSync, realpathSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, relative, resolve } from 'node:path';
 import { Option, Command as Parser } from 'commander';
+import { formatCount } from '../core/format.js';
 import { suggestSpelling } from '../core/protocol/spelling.js';
 import {
   type ClassSubmissions,
@@ -57,10 +59,10 @@ import { programFromFlags } from './network/options.js';
 import { formatMinutes, ProgressLine } from './output/format-values.js';
 
 const EXAMPLES = `
-A directory or archive may hold submissions in any order: a directory or an archive for
-each student, also inside one more directory, as Moodle, Gradescope, Canvas and GitHub
-Classroom make them. Each is copied, built and played in a sandbox: it sees its own
-files and no network. The directories themselves stay as they are.
+The input can contain one directory or archive per student, optionally nested in
+another directory, as exported by Moodle, Gradescope, Canvas and GitHub Classroom.
+Each submission is copied, built and run in a sandbox with access to its own files
+and no network. The original files are not modified.
 
 Examples:
   peerster grade submissions.zip --homework 1
@@ -72,47 +74,59 @@ Examples:
       --client './bin/send -UIPort={ui} -msg={text} -dest={dest} -file={file}
                 -request={request} -keywords={keywords} -budget={budget}'
 
-The same command again continues where it was stopped, and grades what is new or
-has changed. docs/grading.md is a page for teachers, docs/grading-file.md says how
-points are given.
+Run the same command again to resume after an interruption or to grade new and
+changed submissions. See docs/grading.md for the instructor's guide and
+docs/grading-file.md for how points are assigned.
 
-Exit status: 0 when every submission has its grade; 1 when it was stopped; 2 for bad
-flags; 3 when the machine was not fit to decide about one, or lacks what that needs,
-or only you can say how it is built: grades.csv names it, and the same command tries
-it again.`;
+Exit status: 0 all submissions graded; 1 interrupted; 2 usage error; 3 a submission
+needs review because the machine was overloaded, a dependency is missing, or the
+build commands could not be detected. grades.csv marks these submissions, and the
+next run retries them.`;
 
 const gradeSubmissions = commanderCommand((io: Io) =>
   new Parser('peerster grade')
     .description(
-      'Grades the submissions of a class: builds each, plays it in networks, checks it against the protocol, and writes grades.csv ' +
-        'and a page for the class and for each student.',
+      'Grade student submissions. Builds each submission, runs it in test networks, checks it against the protocol, and writes grades.csv ' +
+        'and HTML reports for the class and for each student.',
     )
-    .argument('<dir...>', 'directories or archives with submissions')
-    .option('--grading <file>', 'the networks, checks and points (default: three networks, and peerster conform)')
-    .addOption(
-      new Option('--profile <year>', 'the year of the course, by whose timeouts the default grading goes').choices(
-        Object.keys(YEARS),
-      ),
+    .argument('<dir...>', 'directories or archives that contain submissions')
+    .option(
+      '--grading <file>',
+      'grading file that defines the networks, checks and points (default: three networks plus peerster conform)',
     )
     .addOption(
-      new Option('--homework <number>', 'of the course: what later ones ask for is not checked (default: 3)').choices([
-        '1',
-        '2',
-        '3',
-      ]),
+      new Option(
+        '--profile <year>',
+        'course year, which sets the timeouts when no grading file is given (default: 2018)',
+      ).choices(Object.keys(YEARS)),
+    )
+    .addOption(
+      new Option(
+        '--homework <number>',
+        'homework number; requirements from later assignments are not checked (default: 3)',
+      ).choices(['1', '2', '3']),
     )
     .option('--output-dir <dir>', 'directory for grades and reports', 'grades')
     .option(
       '--jobs <number>',
-      'submissions that are graded at the same time (default: as many as this machine can bear)',
+      'number of submissions to grade in parallel (default: based on available CPUs and memory)',
       integerParser(1, 1_000),
     )
-    .option('--regrade <name>', 'grade this student again, though nothing has changed; may be repeated', addText)
-    .option('--build <command>', 'shell command that builds every submission (default: found for each)')
-    .option('--node <command>', "command that starts a node, as ./Peerster; without {…} it gets the course's flags")
-    .option('--client <command>', 'command of its client, as ./client/client; likewise')
+    .option('--regrade <name>', 'regrade this student even if the submission is unchanged (repeatable)', addText)
+    .option('--build <command>', 'shell command that builds each submission (default: detected automatically)')
+    .option(
+      '--node <command>',
+      "command that starts a node, such as ./Peerster; the course's flags are appended if it has no placeholders",
+    )
+    .option(
+      '--client <command>',
+      "command that runs the client, such as ./client/client; the course's flags are appended if it has no placeholders",
+    )
     .addOption(interfaceOption('', 'sockets').hideHelp())
-    .option('--no-sandbox', 'grade also where this system has no sandbox: submissions then run with your own rights')
+    .option(
+      '--no-sandbox',
+      "allow grading if no sandbox is available; submissions then run with your user's permissions",
+    )
     .addHelpText('after', EXAMPLES)
     .action((paths: string[], flags: GradeFlags) => grade(paths, flags, io)),
 );
@@ -122,7 +136,7 @@ export const gradeCommand: Command = Object.assign(
   async (argv: readonly string[], io: Io) => {
     const [first, directory] = argv;
     if (first !== WORKER) return gradeSubmissions(argv, io);
-    if (directory === undefined) throw new UsageError('a worker is started by peerster grade, not by hand');
+    if (directory === undefined) throw new UsageError('--worker is for internal use by peerster grade');
     await (await import('../coursework/grader/play-submission.js')).runWorker(directory, io.stopSignal());
     return 0;
   },
@@ -133,7 +147,7 @@ export const gradeCommand: Command = Object.assign(
 async function grade(paths: readonly string[], flags: GradeFlags, io: Io): Promise<void> {
   io.keepStatus();
   const missing = paths.find((path) => !existsSync(path));
-  if (missing !== undefined) throw new UsageError(`there is no directory or archive ${missing}`);
+  if (missing !== undefined) throw new UsageError(`cannot read ${missing}: no such directory or archive`);
   const { build, node, client } = flags;
   const commands = { build, node, client };
   const grading = { ...readGrading(flags, io), commands };
@@ -147,7 +161,7 @@ async function grade(paths: readonly string[], flags: GradeFlags, io: Io): Promi
   );
   if (unasked.length > 0 && grading.conformance !== undefined)
     io.err(
-      `warning: the command of a client has no ${unasked.join(', ')}: what needs that is not judged, and costs nothing\n`,
+      `warning: a client command is missing the placeholders ${unasked.join(', ')}; checks that need them are skipped and cost no points\n`,
     );
   const isSandboxed = shouldSandbox(flags, io);
   const program = findBuiltProgram();
@@ -174,14 +188,14 @@ async function gradeFound(paths: readonly string[], grader: GraderOptions, flags
   const except = createDirectory(to);
   if (paths.some((path) => realpathSync(path) === except))
     throw new UsageError(
-      `${to} has the submissions, and results in it would be taken for some: name another directory with --output-dir`,
+      `cannot write grades to ${to} because it contains the submissions; choose another directory with --output-dir`,
     );
   const found = await findSubmissions(paths, { scratch, except });
   checkSubmissions(found.submissions, to);
   showFound(found, io);
   for (const { student } of grading.programs)
     if (!found.submissions.some(({ name }) => isOf(student, name)))
-      io.err(`warning: the grading file has commands for "${student}", who is not here\n`);
+      io.err(`warning: the grading file has commands for "${student}", but no such submission was found\n`);
   await reportGrades(to, await gradeAll(found.submissions, grader, flags, io), io);
 }
 
@@ -196,9 +210,9 @@ function shouldSandbox({ sandbox }: GradeFlags, io: Io): boolean {
   if (reason === undefined) return true;
   if (sandbox)
     throw new UsageError(
-      `submissions would run with your own rights: ${reason}; or give --no-sandbox if you trust them all`,
+      `cannot run submissions in a sandbox: ${reason}; if you trust all submissions, use --no-sandbox to run them with your user's permissions`,
     );
-  io.err(`warning: submissions run with your own rights: ${reason}\n`);
+  io.err(`warning: running submissions with your user's permissions because no sandbox is available: ${reason}\n`);
   return false;
 }
 
@@ -209,7 +223,7 @@ function createDirectory(directory: string): string {
     return realpathSync(directory);
   } catch (error) {
     throw new UsageError(
-      `cannot write grades to ${directory}: ${(error as Error).message}; name another directory with --output-dir`,
+      `cannot write grades to ${directory}: ${(error as Error).message}; choose another directory with --output-dir`,
     );
   }
 }
@@ -219,7 +233,7 @@ function checkSubmissions(submissions: readonly Submission[], to: string): void 
   if (submissions.every(({ directory }) => directory === undefined)) {
     const [first] = submissions;
     throw new UsageError(
-      `no submission has a program${first === undefined ? '' : `: of ${first.name}, ${first.problem}`}`,
+      `no submission contains a program${first === undefined ? '' : ` (${first.name}: ${first.problem})`}`,
     );
   }
   const around = submissions.find(
@@ -227,7 +241,7 @@ function checkSubmissions(submissions: readonly Submission[], to: string): void 
   );
   if (around !== undefined)
     throw new UsageError(
-      `the directory for grades, ${to}, is in the submission of ${around.name}: name another one with --output-dir`,
+      `the output directory ${to} is inside the submission of ${around.name}; choose another directory with --output-dir`,
     );
 }
 
@@ -238,7 +252,7 @@ function readGrading(
 ): Grading {
   if (file !== undefined && (profile ?? homework) !== undefined)
     throw new UsageError(
-      'the grading file says the year and the homework: write "profile" and "homework" into it, and leave out the options',
+      '--profile and --homework cannot be used with --grading; set "profile" and "homework" in the grading file instead',
     );
   const directory = dirname(file ?? '.');
   const text = file === undefined ? `profile: ${profile ?? 2018}\nhomework: ${homework ?? 3}` : readText(file);
@@ -251,7 +265,7 @@ function readGrading(
     io.err(`${error.message}\n`);
     const count = error.problems.length;
     throw new UsageError(
-      `${file} has ${count === 1 ? 'a problem' : `${count} problems`}; docs/grading-file.md says what can be written`,
+      `found ${formatCount(count, 'problem')} in ${file}; see docs/grading-file.md for the file format`,
     );
   }
 }
@@ -261,7 +275,7 @@ function checkNetworks({ networks }: Grading): void {
   const other = networks.find(({ scenario }) => scenario.programs.length > 0);
   if (other !== undefined)
     throw new UsageError(
-      `the network ${other.name} names programs, and here all nodes are the submission's: leave them out, and give commands of your class with --build, --node and --client`,
+      `network ${other.name} must not specify programs, because every node runs the submission; use --build, --node and --client to set the commands`,
     );
 }
 
@@ -270,7 +284,9 @@ function readText(path: string): string {
     return decodeText(readFileSync(path));
   } catch (error) {
     const isMissing = (error as NodeJS.ErrnoException).code === 'ENOENT';
-    throw new UsageError(isMissing ? `there is no file ${path}` : `cannot read ${path}: ${(error as Error).message}`);
+    throw new UsageError(
+      isMissing ? `cannot read ${path}: no such file` : `cannot read ${path}: ${(error as Error).message}`,
+    );
   }
 }
 
@@ -284,15 +300,13 @@ const loadReports = () => import('../coursework/grader/grade-reports.js');
 async function reportGrades(directory: string, graded: ClassGrades, io: Io): Promise<void> {
   const { writeReports } = await loadReports();
   await writeReports(directory, graded);
-  io.out(
-    `\ngrades  ${join(directory, 'grades.csv')}, and grades.xlsx for spreadsheets\npage    ${join(directory, 'index.html')}\n`,
-  );
+  io.out(`\ngrades  ${join(directory, 'grades.csv')} (also grades.xlsx)\nreport  ${join(directory, 'index.html')}\n`);
   const remarks = [askTeacher(findClassBreaches(graded)) ?? [], ...graded.grades.map((grade) => grade.remarks)].flat();
   for (const remark of new Set(remarks)) io.out(`warning  ${remark}\n`);
   const doubts = new Set(graded.grades.flatMap((grade) => grade.doubts));
   for (const doubt of doubts) {
     const students = graded.grades.flatMap((grade) => (grade.doubts.includes(doubt) ? grade.result.submission : []));
-    io.out(`undecided  ${students.join(', ')}: ${doubt}\n`);
+    io.out(`needs review  ${students.join(', ')}: ${doubt}\n`);
   }
   if (doubts.size > 0) throw new ExitError(UNDECIDED_STATUS);
 }
@@ -350,7 +364,7 @@ async function gradeAll(
     await writeReports(to, grades());
     const { length } = judged().filter((result) => !deservesRepetition(result));
     throw new Error(
-      `stopped: ${length} of ${submissions.length} are graded; the same command continues with the others`,
+      `interrupted after grading ${length} of ${submissions.length} submissions; run the same command again to resume`,
     );
   }
   return grades();
@@ -373,7 +387,7 @@ function judgeTogether(
 }
 
 function describeWork(remaining: number, known: number, jobs: number): string {
-  const before = known === 0 ? '' : `${known} graded before and unchanged, `;
+  const before = known === 0 ? '' : `${known} already graded and unchanged, `;
   return `${before}${remaining} to grade${remaining > 1 ? `, ${Math.min(jobs, remaining)} at a time` : ''}\n\n`;
 }
 
@@ -388,9 +402,7 @@ async function findCandidates(
   const unknown = regrade.find((student) => !names.some((name) => isOf(student, name)));
   const near = suggestSpelling(unknown ?? '', names);
   if (unknown !== undefined)
-    throw new UsageError(
-      `there is no submission of "${unknown}"${near === undefined ? '' : `; did you mean "${near}"?`}`,
-    );
+    throw new UsageError(`unknown submission "${unknown}"${near === undefined ? '' : `; did you mean "${near}"?`}`);
   const program = createHash('sha256').update(readFileSync(findBuiltProgram())).digest('hex');
   const candidates: QueuedSubmission[] = [];
   for (const submission of submissions) {
@@ -456,17 +468,15 @@ class ClassDisplay {
     const mean = this.seconds.reduce((sum, each) => sum + each, 0) / this.seconds.length;
     const left = mean * ((waiting + undecided) / active.size + 1 / 2); // those that are being graded are half done
     const end = Number.isFinite(left) ? `, about ${formatMinutes(left)} left` : '';
-    return `${this.done} of ${this.all} graded${end}; ${waiting === 0 && undecided > 0 ? 'once more, alone: ' : 'now: '}${running}`;
+    return `${this.done} of ${this.all} graded${end}; ${waiting === 0 && undecided > 0 ? 'retrying one at a time: ' : 'grading: '}${running}`;
   }
 }
 
 /** Shows which submissions were found, what was left out, and who has handed in no program. */
 function showFound({ submissions, skipped }: ClassSubmissions, io: Io): void {
   const { length } = submissions;
-  io.out(
-    `${length === 1 ? 'one submission' : `${length} submissions`}: ${submissions.map(({ name }) => name).join(', ')}\n`,
-  );
-  for (const { path, reason } of skipped) io.out(`left out    ${path}: ${reason}\n`);
+  io.out(`found ${formatCount(length, 'submission')}: ${submissions.map(({ name }) => name).join(', ')}\n`);
+  for (const { path, reason } of skipped) io.out(`skipped     ${path}: ${reason}\n`);
   for (const { name, problem } of submissions) if (problem !== undefined) io.out(`no program  ${name}: ${problem}\n`);
 }
 

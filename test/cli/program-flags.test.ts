@@ -135,7 +135,7 @@ describe('peerster conform', () => {
   });
 
   test.each(['12', 'Z1', 'G5;M', 'gossip', ''])('--only %j is refused, as it was typed', (text) => {
-    expect(() => parseRequirements(text)).toThrow(`"${text}" is no requirement of docs/protocol.md`);
+    expect(() => parseRequirements(text)).toThrow(`unknown requirement "${text}"`);
   });
 
   test.each([
@@ -152,7 +152,7 @@ describe('peerster conform', () => {
   test.each(['0', 'fast', 'ack=', 'acknowledgment=1', 'ack=1;anti-entropy=2', '9999'])(
     '--profile %j is refused',
     (text) => {
-      expect(() => parseProfile(text)).toThrow('is no profile');
+      expect(() => parseProfile(text)).toThrow('must be 2018, 2019, a number of seconds');
     },
   );
 
@@ -165,16 +165,16 @@ describe('peerster conform', () => {
   });
 
   test.each([
-    [[], 'say which command starts the node'],
+    [[], 'missing node command'],
     [
       ['--interface', 'maelstrom', '--', './Peerster'],
       'peerster network run FILE --node COMMAND --interface maelstrom',
     ],
     [['--', './Peerster', '-name={nane}'], 'a command line has no hole {nane}; did you mean {name}?'],
-    [['--only', 'Y', '--', './Peerster'], 'is no requirement'],
-    [['--only', 'G99', '--', './Peerster'], '"G99" is no requirement of docs/protocol.md'],
+    [['--only', 'Y', '--', './Peerster'], 'unknown requirement'],
+    [['--only', 'G99', '--', './Peerster'], 'unknown requirement "G99"'],
     [['--client', "'", '--', './Peerster'], 'a quote has no end'],
-    [['--directory', 'no/such', '--', './Peerster'], 'there is no directory no/such'],
+    [['--directory', 'no/such', '--', './Peerster'], 'invalid --directory value "no/such": no such directory'],
     [['--jobs', '0', '--', './Peerster'], 'from 1 to 64'],
   ])('used wrongly, %j, it says in one line what is wrong', async (argv, complaint) => {
     const { status, io } = await run('conform', ...argv);

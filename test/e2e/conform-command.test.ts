@@ -30,7 +30,7 @@ describe('peerster conform', () => {
 
   test('judges a node that it is given as one line, calls a client with its name, and writes what it found', async () => {
     const [json, junit] = [join(directory, 'results.json'), join(directory, 'results.xml')];
-    const script = `test "$1" = Judged && exec ${CLIENT} -UIPort="$2" -msg="$3"`;
+    const script = `test "$1" = Tested && exec ${CLIENT} -UIPort="$2" -msg="$3"`;
     const options = [
       '--only',
       'G1,G2',
@@ -44,8 +44,8 @@ describe('peerster conform', () => {
     const ended = await runCommand('conform', ...options, '--', NODE);
     expect(ended).toMatchObject({ status: 0, complaints: [] });
     expect(ended.lines.slice(-2)).toEqual([
-      '2 kept, 0 broken, 0 not judged',
-      expect.stringMatching(/^next +judge the whole node/),
+      '2 passed, 0 failed, 0 not tested',
+      expect.stringMatching(/^next +run the same command without --only/),
     ]);
     expect(JSON.parse(readFileSync(json, 'utf8'))).toMatchObject({
       counts: { passed: 2, failed: 0 },
@@ -58,7 +58,7 @@ describe('peerster conform', () => {
     writeFileSync(join(directory, 'Peerster'), `#!/bin/sh\nexec ${NODE} "$@"\n`);
     const { status, lines, complaints } = await runCommand('conform', '--only', 'G2', '--directory', directory);
     expect(complaints).toEqual([expect.stringContaining('took Peerster as handed in')]);
-    expect([status, lines.at(-2)]).toEqual([0, '1 kept, 0 broken, 0 not judged']);
+    expect([status, lines.at(-2)]).toEqual([0, '1 passed, 0 failed, 0 not tested']);
     expect(readdirSync(directory)).toEqual(['Peerster']);
   });
 
@@ -90,9 +90,9 @@ describe('peerster conform', () => {
     expect(lines.slice(0, 3)).toEqual([
       'FAILED  the node has ended: it ended with status 3; it wrote last:',
       '  no such interface',
-      '  It was started in an empty directory, with the files that its command names. --directory . starts it in copies of yours.',
+      '  The node ran in a directory with only the files named in its command. Use --directory . to run it in a copy of the current directory.',
     ]);
-    expect(lines.join('\n')).toContain('0 kept, 0 broken, 1 not judged');
+    expect(lines.join('\n')).toContain('0 passed, 0 failed, 1 not tested');
   });
 
   test('a node that sends some rumors back to their sender has learned its peers all the same', async () => {
@@ -126,8 +126,8 @@ describe('peerster conform', () => {
       node,
       '{gossip}',
     );
-    const reason = 'no Status of the node covers the rumor that it got (G2)';
-    expect(lines.slice(0, 2)).toEqual([`B1       not judged  ${reason}`, `B4       not judged  ${reason}`]);
+    const reason = "the node's Status does not include the rumor that it received (G2)";
+    expect(lines.slice(0, 2)).toEqual([`B1       not tested  ${reason}`, `B4       not tested  ${reason}`]);
   });
 
   test('leaves no node behind when it is killed', requires('linux'), async () => {

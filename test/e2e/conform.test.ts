@@ -72,7 +72,7 @@ test.concurrent('a node is not judged by what the command of its client cannot a
     {
       requirement: 'M8',
       state: 'skipped',
-      note: 'the command of the client has no {dest}',
+      note: 'the client command has no {dest} placeholder',
       reason: { kind: 'no-placeholder' },
     },
     { requirement: 'C4', state: 'passed' },

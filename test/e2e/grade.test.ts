@@ -71,7 +71,7 @@ function makeClass(goNode: string): Readonly<Record<string, Expected>> {
       files({ 'main.go': 'package main\n\nfunc main() { return "gossipAddr" }\n' }),
       /^the build of the submission: \.\/main\.go:3/,
     ),
-    'only-a-report': failing(files({ 'report.txt': 'It worked yesterday.' }), /^there is no program, only report\.txt/),
+    'only-a-report': failing(files({ 'report.txt': 'It worked yesterday.' }), /^no program found, only report\.txt/),
     // It starts, and leaves a process behind then.
     detaches: { handIn: hostileNode(goNode, 'stays'), total: SOME_POINTS, reason: /./ },
   };
@@ -168,7 +168,7 @@ test('a failure that many share costs nobody points, also where the command is s
     const command = new TestProcess(process.execPath, [...argv, ...commands]);
     await command.until(({ stdout }) => stdout.includes(shown));
     expect(await command.stop('SIGINT')).toBe(1);
-    expect(command.stderr).toContain('stopped: 0 of 4 are graded');
+    expect(command.stderr).toContain('interrupted after grading 0 of 4 submissions');
     const totals = Object.values(readCsv(join(directory, 'grades/grades.csv'))).map((cells) => cells.at(-5));
     expect(totals).toEqual(['', '', '', '']);
   }
@@ -225,7 +225,7 @@ test('a machine that lacks a tool, or what the trial of a recipe needs, says not
   const fetch = ['echo no network; exit 1'];
   const offline = await gradeProgram({ fetch });
   expect([offline.failure, offline.isGraderFailure]).toEqual([
-    expect.stringMatching(/not to blame: the dependencies of .*: no network/),
+    expect.stringMatching(/not caused by the submission: the dependencies of .*: no network/),
     true,
   ]);
   expect(await gradeProgram({ fetch, fetchTrial: ['exit 1'] })).toMatchObject({ isGraderFailure: true });
@@ -243,7 +243,7 @@ test('a build that lacks what was not to be handed in says nothing about a submi
   ]) {
     const { failure, isGraderFailure } = await buildFails(output);
     expect([failure, isGraderFailure]).toEqual([
-      expect.stringMatching(/not to blame: the build finds no portaudio/),
+      expect.stringMatching(/not caused by the submission: the build finds no portaudio/),
       true,
     ]);
   }
@@ -266,14 +266,14 @@ test("a program that the teacher names is built by the submission's Makefile, an
   const fitting = ['sh {text}', 'java -cp lib:lib/node.jar Node {text}'];
   for (const command of fitting)
     expect((await gradeProgram({ client: command }, undefined, files({ 'sh/a': '' }))).failure).not.toContain(
-      'your commands',
+      'the configured commands',
     );
   expect(deservesRepetition(await gradeProgram({ client, build: ['exit 124'] }))).toBe(true); // `timeout` ended it
   const script = 'python3 client/send.py {text}';
   for (const changes of [{ client }, { client, build: ['true'] }, { client: script }, { build: ['./build.sh'] }]) {
     const result = await gradeProgram(changes, undefined, directory);
     expect([result.failure, result.isGraderFailure, deservesRepetition(result)]).toEqual([
-      expect.stringMatching(/^your commands do not fit this submission: .*\/(?:send|build\.sh)/),
+      expect.stringMatching(/^the configured commands do not work for this submission: .*\/(?:send|build\.sh)/),
       true,
       false,
     ]);
@@ -282,7 +282,8 @@ test("a program that the teacher names is built by the submission's Makefile, an
 
 test('where nothing shows how a node is built, or nobody knows which one is meant, it is not the flaw of a student', async () => {
   const source = 'flag("-gossipAddr=");\n';
-  const asked = 'say in a grading file programs: { student: "ann", build: make, node: ./node, client: ./client }';
+  const asked =
+    'add the commands to a grading file, for example programs: { student: "ann", build: make, node: ./node, client: ./client }';
   const two = files({ 'a.py': 'add("--gossipAddr")', 'b.py': 'add("--gossipAddr")' });
   for (const [handIn, reason] of [
     [files({ 'src/node.c': source }), 'nothing shows how its node is built, src/node.c'],
@@ -290,7 +291,7 @@ test('where nothing shows how a node is built, or nobody knows which one is mean
   ] as const) {
     const result = await gradeProgram({ node: '' }, undefined, handIn);
     expect([result.failure, result.isGraderFailure, deservesRepetition(result)]).toEqual([
-      `${reason}: ${asked}`,
+      `${reason}; ${asked}`,
       true,
       false,
     ]);
@@ -305,7 +306,7 @@ test("a teacher's own commands find what was installed for a submission, and wha
   const commands = { fetch: ['! command -v python4'], build: ['python4'], node: 'python4 {gossip} {name} {peers}' };
   for (const isSandboxed of isAvailable('sandbox') ? [false, true] : [false]) {
     const { failure } = await gradeProgram({ bin: 'tools', ...commands, isSandboxed }, undefined, handIn);
-    expect(failure).toMatch(/not to blame: it ended with status 1$/); // the worker of these tests
+    expect(failure).toMatch(/not caused by the submission: it ended with status 1$/); // the worker of these tests
   }
 });
 
@@ -313,7 +314,7 @@ test('where nothing shows how a client is built, the teacher is asked, and nobod
   const handIn = files({ 'client/client.c': 'flag("-UIPort="); flag("-msg=");\n' });
   const result = await gradeProgram({}, undefined, handIn, GRADING);
   const unknown =
-    /^nothing shows how its client is built, client\/client\.c: .*programs: \{ student: "ann", client: \.\/client\/client \}/;
+    /^cannot determine how to build the client from client\/client\.c; .*programs: \{ student: "ann", client: \.\/client\/client \}/;
   expect([result.failure, result.isGraderFailure, deservesRepetition(result)]).toEqual([
     expect.stringMatching(unknown),
     true,
@@ -347,7 +348,9 @@ test("a teacher's commands are for the whole submission where their files lie th
     chmodSync(join(directory, 'src/node.py'), 0o755);
   };
   for (const node of ['./src/node.py', './bin/node'])
-    expect((await gradeProgram({ node }, undefined, handIn)).failure).not.toContain('your commands do not fit');
+    expect((await gradeProgram({ node }, undefined, handIn)).failure).not.toContain(
+      'the configured commands do not work',
+    );
 });
 
 test(
@@ -360,7 +363,7 @@ test(
       const handIn = files({ [`${directory}main.go`]: source, Peerster: 'It does not run.' });
       const { failure, steps } = await gradeProgram({ node: './Peerster' }, undefined, handIn);
       expect([failure, steps[0]]).toEqual([
-        expect.not.stringContaining('your commands'),
+        expect.not.stringContaining('the configured commands'),
         expect.stringContaining('found a node in Go'),
       ]);
     }
@@ -389,7 +392,7 @@ test("a teacher's build in a sandbox has the dependencies of a submission", requ
 
 test('a node of another year of the course is not held to the requirements of this one', async () => {
   const { failure, isGraderFailure } = await gradeProgram({ interface: 'http', node: './peer', client: undefined });
-  expect([failure, isGraderFailure]).toEqual([expect.stringContaining('--profile 2021 grades it'), true]);
+  expect([failure, isGraderFailure]).toEqual([expect.stringContaining('use --profile 2021 to grade it'), true]);
 });
 
 test('a network that does not answer is waited for once, and not for each submission', async () => {

@@ -36,7 +36,7 @@ function lineForm(requirement: Requirement, start: string, rest: string, example
 }
 
 export const LINE_REQUIREMENTS: Readonly<Record<Requirement, string>> = {
-  O1: 'prints its lines without a space at their ends',
+  O1: 'A node must print lines without trailing whitespace.',
 };
 
 /** The form of a line that harnesses look for; undefined: it is none of these. */
@@ -61,18 +61,18 @@ export function lineViolation(line: string): readonly [Requirement, string] | un
   const { requirement, pattern, example } = form;
   const trimmed = line.trimEnd();
   if (!pattern.test(trimmed)) return [requirement, `a line like "${example}"`];
-  return trimmed === line ? undefined : ['O1', 'no space at the end of the line'];
+  return trimmed === line ? undefined : ['O1', 'no trailing whitespace'];
 }
 
 /** Requirements that are checked in every datagram of the node. */
 export const WIRE_REQUIREMENTS: Readonly<Record<Requirement, string>> = {
-  W1: 'writes datagrams that hold one packet and nothing else',
-  W2: 'sets exactly one of the fields 1 to 8 of a packet',
-  W4: 'leaves the fields 9 and 10 of a packet alone',
-  W5: 'writes fields in ascending order',
-  W6: 'writes every scalar, text and byte string, also when it is zero or empty',
-  W14: 'writes numbers no longer than they need be',
-  W17: `writes no packet of more than ${LIMITS.datagramBytes} bytes`,
+  W1: 'A node must send exactly one packet, and nothing else, in each datagram.',
+  W2: 'A node must set exactly one of fields 1 to 8 in each packet.',
+  W4: 'A node must not use fields 9 and 10 of a packet.',
+  W5: 'A node must encode fields in ascending order.',
+  W6: 'A node must encode every scalar, string and bytes field, even if it is zero or empty.',
+  W14: 'A node must encode varints in their shortest form.',
+  W17: `A node must not send packets larger than ${LIMITS.datagramBytes} bytes.`,
 };
 
 /** The requirements that a datagram breaks, each with the expected form. */
@@ -80,16 +80,17 @@ export function wireViolations(bytes: Uint8Array): readonly (readonly [Requireme
   const { fields, disposition } = explain(bytes, 'course');
   if (disposition.dropped && disposition.reason === 'oversize')
     return [['W17', `at most ${LIMITS.datagramBytes} bytes`]];
-  if (disposition.dropped && disposition.reason === 'malformed') return [['W1', `a packet; ${disposition.message}`]];
+  if (disposition.dropped && disposition.reason === 'malformed')
+    return [['W1', `a well-formed packet (${disposition.message})`]];
   // Packets of another year of the course, or of a student's project.
   if (fields.some(({ number }) => number === 9 || number === 10)) return [['W4', 'no field 9 or 10']];
   if (disposition.dropped && disposition.reason === 'unknown-kind') return [];
   if (disposition.dropped && disposition.reason === 'bad-message-count') return [['W2', disposition.message]];
   const order = outOfOrder(fields);
-  if (order !== undefined) return [['W5', `fields in ascending order; ${order}`]];
+  if (order !== undefined) return [['W5', `fields in ascending order (${order})`]];
   const absent = fields.flatMap(missingFields)[0];
   if (absent !== undefined) return [['W6', absent]];
-  return hasLongVarints(bytes, fields) ? [['W14', 'the shortest form of each number']] : [];
+  return hasLongVarints(bytes, fields) ? [['W14', 'the shortest encoding of each varint']] : [];
 }
 
 /** Fields that may be absent: `route` is written by reference nodes only, and of keywords there may be none. */
@@ -102,7 +103,7 @@ function missingFields(field: ExplainedField): readonly string[] {
         ([number, [label, kind]]) => Number(number) < 16 && !(kind in SCHEMA) && !OPTIONAL.has(`${name}.${label}`),
       )
       .filter(([number]) => !fields.some((each) => each.number === Number(number)))
-      .map(([number, [label]]) => `field ${number} (${label}) of ${name}, which is absent`),
+      .map(([number, [label]]) => `field ${number} (${label}) of ${name} to be present`),
   );
 }
 
@@ -118,7 +119,7 @@ function hasLongVarints(bytes: Uint8Array, fields: readonly ExplainedField[]): b
 
 /** Requirements that are checked in every packet of the node: the scripted peers announce no extension. */
 export const EXTENSION_REQUIREMENTS: Readonly<Record<Requirement, string>> = {
-  X3: 'sends extensions only to a peer that has announced that it reads them',
+  X3: 'A node must send extensions only to peers that have announced support for them.',
 };
 
 export function isExtension(packet: Packet | Bundle): boolean {

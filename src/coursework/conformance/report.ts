@@ -1,5 +1,6 @@
 // The report of `peerster conform` for people: what is broken first, with its evidence, then a table by chapters, and what to do next.
 
+import { formatCount } from '../../core/format.js';
 import { printable, visible } from '../../node/logging/line-formatter.js';
 import { formatHex, formatSeconds } from '../../testbed/checker/format.js';
 import { formatJunit, type JunitCase } from '../../testbed/report/exports.js';
@@ -51,7 +52,7 @@ function violationLines(
   isVerbose: boolean,
 ): readonly Line[] {
   const head: Line = [
-    span('BROKEN  ', 'cut'),
+    span('FAILED  ', 'cut'),
     span(`${requirement}  ${description || sectionLink(requirement)}`, 'bold'),
   ];
   const lines =
@@ -62,19 +63,19 @@ function violationLines(
 function countLine(results: readonly RequirementResult[]): Line {
   const counts = countStates(results);
   return [
-    span(`${counts.passed} kept`, 'held'),
+    span(`${counts.passed} passed`, 'held'),
     span(', '),
-    span(`${counts.failed} broken`, counts.failed > 0 ? 'cut' : 'plain'),
+    span(`${counts.failed} failed`, counts.failed > 0 ? 'cut' : 'plain'),
     span(', '),
-    ...(counts.warning === 0 ? [] : [span(`${counts.warning} otherwise than advised`), span(', ')]),
-    span(`${counts.skipped} not judged`, 'lack'),
+    ...(counts.warning === 0 ? [] : [span(formatCount(counts.warning, 'warning')), span(', ')]),
+    span(`${counts.skipped} not tested`, 'lack'),
   ];
 }
 
 function hiddenEvidence(hidden: readonly RequirementResult[]): readonly Line[] {
   if (hidden.length === 0) return [];
   const names = hidden.map(({ requirement }) => requirement).join(' ');
-  return [[span('broken, too ', 'bold'), span(`${names}; --verbose shows how`)]];
+  return [[span('also failed ', 'bold'), span(`${names} (use --verbose for details)`)]];
 }
 
 function adviceLine(results: readonly RequirementResult[]): readonly Line[] {
@@ -83,8 +84,8 @@ function adviceLine(results: readonly RequirementResult[]): readonly Line[] {
     ? []
     : [
         [
-          span('advice      ', 'bold'),
-          span(`${names}: the node does otherwise, which decides nothing; --strict shows how`),
+          span('warnings    ', 'bold'),
+          span(`${names}: not required by the course (use --strict to treat warnings as failures)`),
         ],
       ];
 }
@@ -97,20 +98,20 @@ function notJudgedLine(results: readonly RequirementResult[]): readonly Line[] {
   const parts = [
     ...(first === undefined
       ? []
-      : [`${missed.length} that the course asks for, ${first.requirement} first: ${printable(first.note)}`]),
-    ...(others === 0 ? [] : [`${others} that ${others === 1 ? 'decides' : 'decide'} nothing`]),
+      : [`${missed.length} required by the course, starting with ${first.requirement}: ${printable(first.note)}`]),
+    ...(others === 0 ? [] : [`${others} not required by the course`]),
   ];
   return parts.length === 0
     ? []
-    : [[span('not judged  ', 'bold'), span(`${parts.join('; ')} (--verbose shows each reason)`, 'lack')]];
+    : [[span('not tested  ', 'bold'), span(`${parts.join('; ')} (use --verbose to see the reasons)`, 'lack')]];
 }
 
 /** How each state is called, and looks. */
 const STATES: Readonly<Record<RequirementState, readonly [name: string, style: Style]>> = {
-  failed: ['BROKEN', 'cut'],
-  passed: ['kept', 'held'],
-  warning: ['advice', 'plain'],
-  skipped: ['not judged', 'lack'],
+  failed: ['FAILED', 'cut'],
+  passed: ['passed', 'held'],
+  warning: ['warning', 'plain'],
+  skipped: ['not tested', 'lack'],
 };
 
 /** A line for each requirement. Adjacent ones that are not judged for the same reason share a line. */
@@ -188,22 +189,22 @@ function countStates(results: readonly RequirementResult[]): Readonly<Record<Req
 /** What the author of a node does best after these results. */
 export function nextStep({ failures, requirements: results }: ConformanceResult): string {
   if (failures.length > 0)
-    return 'find out from its last lines, above, why the program failed: that hides what else is wrong';
+    return 'fix the program failure first, because it can hide other problems; see the output above';
   const [broken] = brokenResults(results);
   if (broken !== undefined)
-    return `mend ${broken.requirement} first: ${pagesOf(broken.requirement)}${results.length === 1 ? '' : `; --only ${broken.requirement} judges it alone`}`;
+    return `fix ${broken.requirement} first; see ${pagesOf(broken.requirement)}${results.length === 1 ? '' : ` (retest with --only ${broken.requirement})`}`;
   const judged = new Set(results.flatMap(({ requirement, state }) => (state === 'skipped' ? [] : requirement)));
-  if (judged.size === 0) return 'docs/conform.md shows how a node and its client are started';
+  if (judged.size === 0) return 'see docs/conform.md for how to start a node and its client';
   const [missed] = missedResults(results);
-  if (missed !== undefined) return `${missed.requirement} is not judged yet: the line above says what that needs`;
+  if (missed !== undefined) return `${missed.requirement} has not been tested yet; see the reason above`;
   if (results.length === REQUIREMENTS.length)
-    return 'run several of these nodes in a network with faults: docs/external-nodes.md';
+    return 'run several of these nodes in a network with faults; see docs/external-nodes.md';
   const last = CHAPTERS.findLastIndex(({ requirements }) =>
     requirements.every((requirement) => judged.has(requirement)),
   );
   const next = last < 0 ? undefined : CHAPTERS[last + 1];
-  if (next === undefined) return 'judge the whole node: the same command without --only';
-  return `chapter ${last + 2} of the guide, docs/guide/${next.name}.md; --only ${next.name} judges it`;
+  if (next === undefined) return 'run the same command without --only to test all requirements';
+  return `continue with chapter ${last + 2} of the guide, docs/guide/${next.name}.md (test it with --only ${next.name})`;
 }
 
 /** The requirements that are broken. What others build upon comes first, as in the guide. */
@@ -263,10 +264,10 @@ export function decidingEntries(
 export function evidenceLines(requirement: Requirement, evidence: CheckEvidence, most = SHOWN): readonly string[] {
   const { expected, hex, summary = '', actual, entries } = evidence;
   const example = hex === undefined ? [] : [`          ${summary}`, `          ${shortened(hex)}`];
-  const lines = [`expected  ${expected}`, ...example, ...(actual === '' ? [] : [`seen      ${actual}`])];
-  if (!entries.some(({ kind }) => kind === 'received')) lines.push('got       no datagram');
+  const lines = [`expected  ${expected}`, ...example, ...(actual === '' ? [] : [`actual    ${actual}`])];
+  if (!entries.some(({ kind }) => kind === 'received')) lines.push('received  no datagrams');
   const left = entries.length - most;
-  if (left > 0) lines.push(`          … ${left} others, which --verbose shows`);
+  if (left > 0) lines.push(`          … ${left} more (use --verbose to show all)`);
   return [...lines, ...decidingEntries(requirement, evidence, most).flatMap(entryLines)].map(visible);
 }
 
@@ -274,9 +275,9 @@ function entryLines({ kind, peer, text, summary, hex = '', ...entry }: EvidenceE
   const at = `+${formatSeconds(entry.at)}`;
   if (kind === 'line') return [`printed   ${at}  ${text}`];
   if (kind === 'client') return [`client    ${at}  ${text}`];
-  const way = kind === 'sent' ? `from ${peer}` : `at ${peer}`;
+  const way = kind === 'sent' ? `from ${peer}` : `to ${peer}`;
   return [
-    `${(kind === 'sent' ? 'sent' : 'got').padEnd(10)}${at}  ${way}  ${summary}`,
+    `${(kind === 'sent' ? 'sent' : 'received').padEnd(10)}${at}  ${way}  ${summary}`,
     `          ${' '.repeat(at.length)}  ${shortened(hex)}`,
   ];
 }
@@ -311,7 +312,12 @@ export function conformanceToJunit(command: readonly string[], { failures, requi
   const failed =
     failures.length === 0
       ? []
-      : [{ name: 'the node and its client do not fail', failure: brokenBy(failures.join('\n').split('\n')) }];
+      : [
+          {
+            name: 'The node and its client must run without errors.',
+            failure: brokenBy(failures.join('\n').split('\n')),
+          },
+        ];
   const cases = [...failed, ...requirements.map(toCase)];
   return formatJunit('peerster conform', [{ name: command.join(' '), className: 'docs/protocol.md', cases }]);
 }

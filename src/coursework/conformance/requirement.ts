@@ -56,10 +56,10 @@ export class InconclusiveError extends Error {
 
 /** Basic requirements, and what is seen of a node that breaks one: nobody can talk with it about others. */
 const BASIC_FLAWS = {
-  G2: 'no Status of the node covers the rumor that it got',
-  G3: 'the node sent no rumor on',
-  G5: 'the node acknowledged no rumor',
-  G12: 'the node passed rumors on without end',
+  G2: "the node's Status does not include the rumor that it received",
+  G3: 'the node did not forward any rumor',
+  G5: 'the node did not acknowledge any rumor',
+  G12: 'the node never stopped forwarding rumors',
 } as const;
 
 export function hiddenBy(requirement: keyof typeof BASIC_FLAWS): InconclusiveError {

@@ -1,6 +1,8 @@
 // Runs the checks of a node. Each is repeated where it failed, and holds for broken only if that was no chance and not the fault of a busy machine. Then every
 // requirement gets its result from all checks together.
+
 import { setTimeout } from 'node:timers/promises';
+import { formatCount } from '../../core/format.js';
 import { MOST_STARTS } from '../../testbed/external/build/external-programs.js';
 import { decode, encode } from '../../wire/codec.js';
 import { describeDatagram } from '../../wire/explain-text.js';
@@ -60,7 +62,7 @@ function describeStartFailure(results: readonly CheckResult[], directory: string
   const [first] = failures;
   if (first === undefined || failures.includes(undefined)) return undefined;
   return directory === undefined
-    ? `${first}\n  It was started in an empty directory, with the files that its command names. --directory . starts it in copies of yours.`
+    ? `${first}\n  The node ran in a directory with only the files named in its command. Use --directory . to run it in a copy of the current directory.`
     : first;
 }
 
@@ -71,10 +73,10 @@ function describeFailures(results: readonly CheckResult[]): readonly string[] {
   const failed = results.filter(({ failures }) => failures.length > 0);
   const described = failed.slice(0, MOST_DESCRIBED).flatMap(({ check, failures }) => {
     const [about] = Object.values(check.requirements);
-    return failures.map((failure) => `${failure}\n  That was while it was checked that it ${about}.`);
+    return failures.map((failure) => `${failure}\n  This happened while checking the requirement: ${about}`);
   });
   return failed.length > MOST_DESCRIBED
-    ? [...described, `the same or the like in ${failed.length - MOST_DESCRIBED} more checks`]
+    ? [...described, `similar failures occurred in ${formatCount(failed.length - MOST_DESCRIBED, 'more check')}`]
     : described;
 }
 
@@ -83,7 +85,7 @@ function foreignFormat(results: readonly CheckResult[]): string | undefined {
   const attempts = results.filter(({ hasSent }) => hasSent);
   const [first] = attempts.map(({ foreignDatagram }) => foreignDatagram);
   if (first === undefined || attempts.some(({ foreignDatagram }) => foreignDatagram === undefined)) return undefined;
-  return `the node speaks another protocol, or that of another year of the course: it sent ${describeDatagram(first)}, and nothing that nodes of 2018 and 2019 read`;
+  return `the node uses a different protocol, possibly from another year of the course: it sent ${describeDatagram(first)} and no packets in the 2018 or 2019 format`;
 }
 
 /** Plays stdio nodes in virtual time, one after the other, and on sockets what is seen only there. */
@@ -140,13 +142,13 @@ function resultOf(requirement: Requirement, results: readonly CheckResult[], dec
       requirement,
       state: 'warning',
       description: about,
-      note: 'the node does otherwise; --strict counts that',
+      note: 'not met, but not required by the course; use --strict to treat this as a failure',
       evidence,
     };
   if (results.some((result) => isLost(requirement, result)))
-    return notJudged(requirement, about, { note: 'the node or its client failed before' });
+    return notJudged(requirement, about, { note: 'the node or its client failed before the check finished' });
   const checkedBy = results.filter(({ check, kept }) => requirement in check.requirements && kept.has(requirement));
-  const note = results.some((result) => result.flaky.has(requirement)) ? 'not at the first attempt' : '';
+  const note = results.some((result) => result.flaky.has(requirement)) ? 'passed on retry' : '';
   if (checkedBy.length > 0 || isPassivelyKept(requirement, results))
     return { requirement, state: 'passed', description: about, note, evidence: undefined };
   return notJudged(requirement, about, whyUnchecked(requirement, results));
@@ -169,7 +171,8 @@ function isPassivelyKept(requirement: Requirement, results: readonly CheckResult
   return results.some(({ hasPrinted, hasSent }) => (requirement.startsWith('O') ? hasPrinted : hasSent));
 }
 
-const ONLY_SOCKETS = 'only sockets show it: --client "…" names the client of a node that has them';
+const ONLY_SOCKETS =
+  'this check requires sockets; use --client to specify the client command of a node that supports them';
 
 /** A passive requirement is checked in the traffic of every check, so that each of them can say why there was none. */
 function whyUnchecked(requirement: Requirement, results: readonly CheckResult[]): Unchecked {
@@ -177,7 +180,7 @@ function whyUnchecked(requirement: Requirement, results: readonly CheckResult[])
   const checkedBy = results.filter(({ check }) => isPassive || requirement in check.requirements);
   const [first] = checkedBy.flatMap(({ unchecked }) => unchecked ?? []);
   const isPlayable = CHECKS.every((check) => !(requirement in check.requirements && check.needsSockets === true));
-  const missing = isPlayable ? 'the node sent or printed nothing of it' : ONLY_SOCKETS;
+  const missing = isPlayable ? 'the node sent no relevant packets and printed no relevant lines' : ONLY_SOCKETS;
   return first ?? { note: UNCHECKED_REQUIREMENTS[requirement] ?? missing };
 }
 
@@ -222,16 +225,16 @@ async function runCheck(check: Check, harness: Harness): Promise<Attempt> {
     if (error instanceof InconclusiveError) {
       const broken = harness.hasStarted && harness.endReason !== undefined ? check.brokenByCrash : undefined;
       const crash =
-        broken && ([broken, evidenceOf('that the node goes on', entries, undefined, harness.endReason)] as const);
+        broken && ([broken, evidenceOf('the node to keep running', entries, undefined, harness.endReason)] as const);
       return attemptOf(check, harness, { violation: crash, unchecked: { note: error.message, reason: error.reason } });
     }
     if (!(error instanceof ViolationError)) throw error;
     const { requirement, expected, packet, seen, window } = error;
     if (requirement.startsWith('O') && !harness.lines().some(formOf))
-      return attemptOf(check, harness, { unchecked: { note: 'the node prints none of the lines' } });
+      return attemptOf(check, harness, { unchecked: { note: 'the node prints none of the required output lines' } });
     return attemptOf(check, harness, {
       violation: [requirement, evidenceOf(expected, entries, packet && encode(packet, 'course'), seen)],
-      unchecked: { note: `${requirement} was broken before it could be seen` },
+      unchecked: { note: `the check stopped early because ${requirement} failed` },
       window,
     });
   } finally {
@@ -304,11 +307,11 @@ function violationsIn(
   const broken = entry.kind === 'line' ? lineViolation(entry.text) : undefined;
   if (entry.kind !== 'received') return broken === undefined ? [] : [broken];
   if (entry.source !== address)
-    return [['P1', `a datagram from ${address}, the node's gossip address, and not from ${entry.source}`]];
+    return [['P1', `a datagram from the node's gossip address ${address}, not from ${entry.source}`]];
   const packet = decode(entry.bytes, 'course');
   const form = hasUnusualInput ? [] : wireViolations(entry.bytes);
   if (typeof packet === 'string' || !isExtension(packet)) return form;
-  return [...form, ['X3', 'no bundle, list or range to a peer that announces nothing']];
+  return [...form, ['X3', 'no bundles or partial Status packets sent to a peer that announced no capabilities']];
 }
 
 /** The packet as it must be written; undefined for violations that are not about its form. */
@@ -394,7 +397,7 @@ function tooBusy(attempt: Attempt): Attempt {
     ...attempt,
     violations: new Map(),
     unchecked: {
-      note: `the machine was too busy: nothing could run for ${Math.round(attempt.excessiveLag ?? 0)} ms`,
+      note: `the machine was overloaded: the checker stalled for ${Math.round(attempt.excessiveLag ?? 0)} ms`,
       reason: { kind: 'machine-busy' },
     },
   };

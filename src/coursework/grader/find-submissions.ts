@@ -72,10 +72,10 @@ class SubmissionFinder {
     try {
       if (isArchive(file) && !isDirectory(file)) return await this.searchArchive(place);
       if (!statSync(file).isDirectory())
-        return [withProblem(place, `there is no program, only the file ${basename(path)}`)];
+        return [withProblem(place, `no program found, only the file ${basename(path)}`)];
       if (isProgramDirectory(file, isClass)) return [{ name, path, directory: file, problem: undefined }];
       return depth > DEEPEST
-        ? [withProblem(place, 'it has only directories in directories')]
+        ? [withProblem(place, 'no program found: directories are nested too deeply')]
         : await this.searchDirectory(place);
     } catch (error) {
       return [withOwnFailure(place, error)];
@@ -100,14 +100,14 @@ class SubmissionFinder {
 
   private async searchArchive(place: Place): Promise<readonly Submission[]> {
     if (FOREIGN.test(startOf(place.file)))
-      throw new Error('there is no tool for it, so unpack it into a directory beside it');
+      throw new Error('unsupported archive format; extract the archive into a directory of the same name next to it');
     const directory = join(this.directories.scratch, String(this.unpacked++));
     const allowance = place.allowance ?? (await Allowance.of(place.file));
     try {
       await unpack(place.file, directory, allowance);
     } catch (error) {
       if (error instanceof PeersterError || (error as NodeJS.ErrnoException).syscall !== undefined) throw error; // as on a full disk
-      return [withProblem(place, `${basename(place.path)} cannot be unpacked: ${(error as Error).message}`)];
+      return [withProblem(place, `cannot extract ${basename(place.path)}: ${(error as Error).message}`)];
     }
     return this.search({ ...place, file: directory, depth: place.depth + 1, allowance });
   }
@@ -155,7 +155,7 @@ class SubmissionFinder {
           allowance: undefined,
         });
         for (const each of found) idsInCanvas.set(each, CANVAS.exec(name)?.groups?.['participant']);
-      } else this.skipped.push({ path: join(place.path, name), reason: 'it is no directory and no archive' });
+      } else this.skipped.push({ path: join(place.path, name), reason: 'not a directory or an archive' });
     }
     return this.joinParticipants([...idsInCanvas.keys()], (each) => idsInCanvas.get(each));
   }
@@ -177,7 +177,10 @@ class SubmissionFinder {
     const parts = isApart ? programs : kept;
     for (const each of found)
       if (!parts.includes(each))
-        this.skipped.push({ path: each.path, reason: each.problem ?? 'it has no node, and one lies beside it' });
+        this.skipped.push({
+          path: each.path,
+          reason: each.problem ?? 'contains no node program, but another part of the submission does',
+        });
     if (!isApart) return kept;
     const directory = join(this.directories.scratch, String(this.unpacked++));
     for (const [at, part] of parts.entries()) {
@@ -202,10 +205,11 @@ class SubmissionFinder {
 function reasonToLeaveOut(file: string): string | undefined {
   const kindOf = (path: string) => lstatSync(path, { throwIfNoEntry: false });
   // It may lead to the program of another student, or around in a circle.
-  if (kindOf(file)?.isSymbolicLink()) return 'it is a link: give what it leads to by its own path';
-  if (isArchive(file) && kindOf(stemOf(file))?.isDirectory()) return 'it is unpacked beside it';
+  if (kindOf(file)?.isSymbolicLink()) return 'symbolic links are not followed; pass the target path instead';
+  if (isArchive(file) && kindOf(stemOf(file))?.isDirectory())
+    return 'already extracted into a directory of the same name';
   return ['results', 'grades.csv'].every((name) => existsSync(join(file, name)))
-    ? 'it has the grades of an earlier command'
+    ? 'contains grades from an earlier run'
     : undefined;
 }
 
@@ -219,7 +223,7 @@ function withProblem({ name, path }: Pick<Place, 'name' | 'path'>, problem: stri
 
 function withOwnFailure(place: Pick<Place, 'name' | 'path'>, error: unknown): Submission {
   return {
-    ...withProblem(place, `${basename(place.path)} cannot be read here: ${(error as Error).message}`),
+    ...withProblem(place, `cannot read ${basename(place.path)}: ${(error as Error).message}`),
     isGraderFailure: true,
   };
 }
@@ -235,9 +239,9 @@ function withFileName(each: Submission): Submission {
 const LISTED = 3;
 
 function describeContent(names: readonly string[]): string {
-  if (names.length === 0) return 'there is no program: the directory is empty, or has only links';
+  if (names.length === 0) return 'no program found: the directory is empty or contains only symbolic links';
   const more = names.length > LISTED ? `, and ${names.length - LISTED} more` : '';
-  return `there is no program, only ${names.slice(0, LISTED).join(', ')}${more}`;
+  return `no program found, only ${names.slice(0, LISTED).join(', ')}${more}`;
 }
 
 /** The same submissions with names that tell them apart, as people type them: where several have the same, each gets as much of its path as it takes. */

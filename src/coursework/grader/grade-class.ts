@@ -45,7 +45,9 @@ function remarksOn(
   results: readonly SubmissionResult[],
 ): readonly string[] {
   const { length } = results.filter((each) => participant !== undefined && each.participant === participant);
-  return length < 2 ? [] : [`${dirname(submission)} handed in ${length} programs: enter the grade that counts`];
+  return length < 2
+    ? []
+    : [`${dirname(submission)} submitted ${length} programs; choose one and enter its grade manually`];
 }
 
 /** `free`: requirements that cost nothing. */
@@ -59,11 +61,11 @@ function gradeSubmission(
   const parts = scoreParts(grading, result, requirements);
   const flaws = programFlaws(grading, result);
   if (result.isGraderFailure === true) {
-    const nothing = parts.map((part) => ({ ...part, earned: 0, why: 'it was not graded' }));
+    const nothing = parts.map((part) => ({ ...part, earned: 0, why: 'the submission was not graded' }));
     return { result, parts: nothing, total: undefined, failures: [], requirements: [], doubts: [result.failure ?? ''] };
   }
   if (result.failure !== undefined) {
-    const nothing = parts.map((part) => ({ ...part, earned: 0, why: 'it did not build or start' }));
+    const nothing = parts.map((part) => ({ ...part, earned: 0, why: 'the submission failed to build or start' }));
     return { result, parts: nothing, total: 0, failures: flaws, requirements, doubts: [] };
   }
   return {
@@ -101,10 +103,10 @@ function scoreRequirements(
     requirements.flatMap((each) => (each.outcome === outcome ? each.requirement : [])).join(' ');
   const [broken, missed, hidden] = [namesOf('failed'), namesOf('missed'), namesOf('hidden')];
   const why = [
-    `${requirements.filter(({ outcome }) => outcome === 'passed' || outcome === 'excused').length} of ${requirements.length} requirements kept`,
-    ...(broken === '' ? [] : [`broken: ${broken}`]),
-    ...(missed === '' ? [] : [`not shown: ${missed}`]),
-    ...(hidden === '' ? [] : [`hidden by a basic flaw: ${hidden}`]),
+    `${requirements.filter(({ outcome }) => outcome === 'passed' || outcome === 'excused').length} of ${requirements.length} requirements passed`,
+    ...(broken === '' ? [] : [`failed: ${broken}`]),
+    ...(missed === '' ? [] : [`not tested: ${missed}`]),
+    ...(hidden === '' ? [] : [`blocked by another failure: ${hidden}`]),
   ].join('; ');
   const sum = (amounts: readonly number[]) => amounts.reduce((total, each) => total + each, 0);
   return {
@@ -135,7 +137,7 @@ function doubtsOf(
     ...(first === undefined
       ? []
       : [
-          `${excused.map(({ requirement }) => requirement).join(' ')} ${excused.length === 1 ? 'counts' : 'count'} as kept: ${first.note}`,
+          `${excused.map(({ requirement }) => requirement).join(' ')} could not be tested and ${excused.length === 1 ? 'counts' : 'count'} as passed: ${first.note}`,
         ]),
   ];
 }
@@ -209,8 +211,8 @@ export function askTeacher(breaches: readonly ClassBreach[]): string | undefined
   const names = breaches.flatMap(({ requirement, isSuspicious }) => (isSuspicious ? requirement : []));
   if (names.length === 0) return undefined;
   return (
-    `Most of this class break ${names.join(', ')}, which costs nothing until you say that it was asked for: write ` +
-    `"required: [${names.join(', ')}]" into the grading file, or "requirements: { ${names.map((name) => `${name}: 0`).join(', ')} }" if it was not.`
+    `Most of the class failed ${names.join(', ')}, so no points were deducted. To deduct points, add ` +
+    `"required: [${names.join(', ')}]" to the grading file. If this was not part of the assignment, add "requirements: { ${names.map((name) => `${name}: 0`).join(', ')} }".`
   );
 }
 
@@ -235,17 +237,17 @@ function programFlaws(grading: Grading, result: SubmissionResult): readonly Grad
   const { failure, networks, conformance } = result;
   if (failure !== undefined) return [flawOf(failure, '', conformCommand(grading))];
   const unstarted = networks.flatMap(({ name, reasons = [] }) =>
-    reasons.map((reason) => flawOf(reason, `in ${name}`, networkCommand(grading, name, 1))),
+    reasons.map((reason) => flawOf(reason, `in network ${name}`, networkCommand(grading, name, 1))),
   );
   const ended = networks.flatMap(({ name, runs }) =>
     runs.flatMap(({ seed, result: { failures } }) =>
       failures.length === 0
         ? []
-        : flawOf(failures.join('\n'), `in ${name}, with seed ${seed}`, networkCommand(grading, name, seed)),
+        : flawOf(failures.join('\n'), `in network ${name} with seed ${seed}`, networkCommand(grading, name, seed)),
     ),
   );
   const alone = (conformance?.failures ?? []).map((reason) =>
-    flawOf(reason, 'alone, among scripted peers', conformCommand(grading)),
+    flawOf(reason, 'during the conformance checks', conformCommand(grading)),
   );
   return withoutRepetitions([...unstarted, ...ended, ...alone]);
 }
@@ -276,7 +278,7 @@ function requirementFlaws(grading: Grading, requirements: readonly RequirementGr
         `${network}, seed ${seed}: ${node} ${description} (${formatSeconds(at)})`,
     );
     const flaw = {
-      title: `${requirement} is broken, by which ${statement}`,
+      title: `${requirement} failed: ${statement}`,
       details: firstOf(places),
       cost: points - earned,
     };
@@ -302,7 +304,7 @@ function unseenFlaws(grading: Grading, requirements: readonly RequirementGrade[]
     const details = some.map(({ requirement, statement }) => `${requirement}: ${statement}`);
     const cost = some.reduce((sum, { points, earned }) => sum + points - earned, 0);
     return {
-      title: `${why}; not shown: ${names.join(' ')}`,
+      title: `${why}; not tested: ${names.join(' ')}`,
       details,
       evidence: [],
       cost,
@@ -322,7 +324,7 @@ function describeEvidence(requirement: Requirement, evidence: Evidence): Pick<Gr
   const shown = decidingEntries(requirement, evidence);
   const left = entries.length - shown.length;
   const others =
-    left === 0 ? [] : [{ at: 0, who: '…', says: `${left} others, which the line below shows with --verbose` }];
+    left === 0 ? [] : [{ at: 0, who: '…', says: `${left} more (add --verbose to the command below to show all)` }];
   const observed = actual === '' ? [] : [{ at: last, who: 'the node', says: actual }];
   return {
     expected: summary === undefined ? expected : `${expected}: ${summary}`,
@@ -332,7 +334,7 @@ function describeEvidence(requirement: Requirement, evidence: Evidence): Pick<Gr
 
 function describeEntry({ at, kind, peer = '', summary, text = '', hex }: Evidence['entries'][number]): EvidenceItem {
   if (kind === 'line' || kind === 'client')
-    return { at, who: kind === 'line' ? 'the node printed' : 'the client was called', says: text };
+    return { at, who: kind === 'line' ? 'the node printed' : 'client command', says: text };
   const who = kind === 'sent' ? `${peer} -> the node` : `the node -> ${peer}`;
   return { at, who, says: summary ?? '', ...(hex === undefined ? {} : { bytes: hex }) };
 }
@@ -345,14 +347,14 @@ function networkFlaws(grading: Grading, result: SubmissionResult): readonly Grad
     const broken = brokenAssertions(runs).flatMap(({ assertion, failed }) =>
       failed.map(({ seed, measured }) => ({
         seed,
-        text: `"${assertion}" was not kept${runs.length === 1 ? '' : ` with seed ${seed}`}: ${measured}`,
+        text: `assertion "${assertion}" failed${runs.length === 1 ? '' : ` with seed ${seed}`}: ${measured}`,
       })),
     );
     const [first, ...others] = broken;
     if (first === undefined) return [];
     const { points, earned } = scoreNetwork(network, result);
     return {
-      title: `in network ${name} ${first.text}`,
+      title: `network ${name}: ${first.text}`,
       details: others.map(({ text }) => text),
       evidence: [],
       cost: points - earned,
@@ -468,13 +470,15 @@ function networkDoubt(name: string, result: SubmissionResult): string | undefine
   const { reasons, all, deciding } = playedIn(result, name);
   const invalid = all - deciding.length;
   if (reasons.length > 0) return undefined;
-  if (all === 0) return `${name} was not played, and counts as kept`;
+  if (all === 0) return `network ${name} was not run and counts as passed`;
   const unknown = deciding
     .flatMap(({ assertionResults }) => assertionResults)
     .find(({ isInconclusive }) => isInconclusive);
-  if (invalid === 0) return unknown && `"${unknown.assertion}" counts as kept in ${name}: nothing shows whether it was`;
-  if (invalid === all) return `${name} counts as kept: the machine was not fit to decide`;
-  return `${invalid} of ${all} runs of ${name} do not count: the machine was not fit to decide`;
+  if (invalid === 0)
+    return unknown && `assertion "${unknown.assertion}" was inconclusive in network ${name} and counts as passed`;
+  if (invalid === all)
+    return `network ${name} counts as passed because the machine was too overloaded for a reliable result`;
+  return `ignored ${invalid} of ${all} runs of network ${name} because the machine was overloaded`;
 }
 
 /**
@@ -501,17 +505,17 @@ function arrivedIn({ deliveries, deliveredFraction }: NetworkRun): number {
 
 function explainRuns(runs: readonly NetworkRun[], scenario: Scenario): string {
   const imperfect = runs.filter((run) => shareOf(run, scenario) < 1);
-  const all = runs.length === 1 ? 'the run' : `${runs.length} runs`;
-  if (imperfect.length === 0) return `all assertions were kept in ${all}`;
+  const all = runs.length === 1 ? '1 run' : `${runs.length} runs`;
+  if (imperfect.length === 0) return `all assertions held in ${all}`;
   const [first] = imperfect as [NetworkRun];
   const arrived = arrivedIn(first);
   const details = [
-    `${formatPercent(arrived)} of the texts arrived${arrived > 0 && arrived < 1 ? ' (by chance another run may lose more or fewer)' : ''}`,
-    ...wrongIn(first, scenario).map(({ assertion }) => `"${assertion}" was not kept`),
+    `${formatPercent(arrived)} of messages were delivered${arrived > 0 && arrived < 1 ? ' (this can vary between runs)' : ''}`,
+    ...wrongIn(first, scenario).map(({ assertion }) => `assertion "${assertion}" failed`),
     ...(first.result.failures.length > 0 ? ['a program failed'] : []),
   ].join(', ');
   if (runs.length === 1) return details;
-  return `${runs.length - imperfect.length} of ${runs.length} runs kept all assertions; with seed ${first.seed}: ${details}`;
+  return `all assertions held in ${runs.length - imperfect.length} of ${runs.length} runs; with seed ${first.seed}: ${details}`;
 }
 
 /**
@@ -621,7 +625,7 @@ function seenViolations({ networks }: Grading, result: SubmissionResult): readon
   );
 }
 
-const NOT_PLAYED = 'nothing was played that could show it';
+const NOT_PLAYED = 'no network run or check covered this requirement';
 
 /** What was observed of one requirement. `isOwn`: the teacher gave it points, so that it is asked for even where the course does not. */
 type Observed = Pick<RequirementGrade, 'requirement' | 'check' | 'violations'> & { readonly isOwn: boolean };

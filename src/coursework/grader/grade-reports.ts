@@ -168,7 +168,7 @@ export function gradeToGradescope({ result, parts, total, failures, doubts }: Gr
     status: formatPoints(earned) === formatPoints(points) ? 'passed' : 'failed',
     output: why,
   }));
-  const output = text === '' ? 'No flaw was found.' : text.slice(0, MOST_OUTPUT);
+  const output = text === '' ? 'No problems found.' : text.slice(0, MOST_OUTPUT);
   const results = {
     score: total,
     execution_time: Math.round(result.seconds),
@@ -190,7 +190,7 @@ function suiteOf({ result, parts, failures, doubts }: Grade): JunitSuite {
     (flaw): JunitCase => ({ name: flaw.title, failure: { message: flaw.title, details: formatFlaw(flaw) } }),
   );
   const whole = parts.filter(({ earned, points }) => earned >= points).map(({ name }): JunitCase => ({ name }));
-  const doubtful = doubts.map((doubt): JunitCase => ({ name: 'to be judged again', skipped: doubt }));
+  const doubtful = doubts.map((doubt): JunitCase => ({ name: 'needs regrading', skipped: doubt }));
   return {
     name: result.submission,
     className: result.submission,
@@ -202,10 +202,10 @@ function suiteOf({ result, parts, failures, doubts }: Grade): JunitSuite {
 /** A flaw with its evidence, as plain text. */
 function formatFlaw({ title, details, expected, evidence, cost, command }: GradeFailure): string {
   return [
-    cost === 0 ? `${title} (costs nothing)` : title,
+    cost === 0 ? `${title} (no points deducted)` : title,
     ...details.map((line) => `  ${line}`),
     ...(expected === undefined ? [] : [`  expected  ${expected}`]),
     ...evidence.map(({ at, who, says }) => `  ${formatSeconds(at)}  ${who}  ${says}`),
-    `  again: ${command}`,
+    `  to reproduce: ${command}`,
   ].join('\n');
 }

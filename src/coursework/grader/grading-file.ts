@@ -142,7 +142,7 @@ const FILES = `
  */
 const DOWNLOADS = `  - name: files
     points: 40${FILES}
-  - name: answer-lost-and-asked-again
+  - name: files-with-lost-reply
     points: 10${FILES}
       timeline: { at: 3500 ms, linkFailure: all, on: { outOf: n1 }, for: 6 s }`;
 
@@ -151,14 +151,20 @@ const points = number(0, 1_000_000);
 /** What a requirement demands, in words; undefined: neither `peerster conform` nor the traffic of networks shows whether it is kept. */
 export function statementOf(requirement: Requirement): string | undefined {
   const behavior = describeRequirement(requirement);
-  return behavior === '' ? TRAFFIC_REQUIREMENTS[requirement as TrafficRequirement] : `a node ${behavior}`;
+  return behavior === '' ? TRAFFIC_REQUIREMENTS[requirement as TrafficRequirement] : behavior;
 }
 
 const sectionFields = Object.entries(SECTIONS)
   .filter(([letter]) => askedIn(letter, 2019).length > 0)
   .map(
     ([letter, name]) =>
-      [letter, { shape: points, about: `${name}: shared evenly by what is asked of this section` }] as const,
+      [
+        letter,
+        {
+          shape: points,
+          about: `Points for the section "${name}", split evenly among the requirements in it that the course assigns.`,
+        },
+      ] as const,
   );
 const requirementFields = REQUIREMENTS.flatMap((requirement): [string, Field<number>][] => {
   const about = statementOf(requirement);
@@ -166,7 +172,7 @@ const requirementFields = REQUIREMENTS.flatMap((requirement): [string, Field<num
 });
 
 const requirementPoints = record(
-  'points by requirement',
+  'a map of requirements to points',
   Object.fromEntries([...sectionFields, ...requirementFields]),
 ) as Shape<Grading['requirements']>;
 
@@ -215,14 +221,14 @@ interface ReadNetwork {
 const DEFAULT_RUNS = 1;
 
 const name = scalar(
-  'a name of letters, digits, blanks, dots and dashes, which is also that of a file',
+  'a valid file name of up to 60 letters, digits, spaces, dots, hyphens and underscores',
   { type: 'string', pattern: String.raw`^[\p{L}\p{N}_][\p{L}\p{N}_ .-]{0,59}$` },
   (value) => (typeof value === 'string' && /^[\p{L}\p{N}_][\p{L}\p{N}_ .-]{0,59}$/u.test(value) ? value : undefined),
 );
 
 /** The path of a network file. Its own problems are reported with their lines in it. */
 const networkFile: Shape<ReadNetwork> = {
-  title: 'the path of a network file from this file',
+  title: 'the path of a network file, relative to this file',
   schema: text.schema,
   read(node, context) {
     const path = text.read(node, context);
@@ -255,7 +261,7 @@ function readNetworkFile(path: string, content: string, node: Node, context: Par
 
 /** A network that is written into the grading file. */
 const ownNetwork: Shape<ReadNetwork> = {
-  title: 'a network, as in a network file',
+  title: 'a network definition in the network file format',
   schema: { $ref: 'network.schema.json' },
   read(node, context) {
     const before = context.includedFiles.length;
@@ -266,17 +272,23 @@ const ownNetwork: Shape<ReadNetwork> = {
 };
 
 const entry = record('a graded network', {
-  name: { shape: name, about: 'what reports call it; the name of its file or network unless told otherwise' },
-  file: { shape: networkFile, about: 'a network file, from this file' },
-  network: { shape: ownNetwork, about: 'or the network itself, as docs/network-file.md describes it' },
-  points: { shape: points, about: 'for a submission that keeps all assertions in all runs', required: true },
+  name: {
+    shape: name,
+    about: 'Name of the network in reports (default: the name of the network file or of the network).',
+  },
+  file: { shape: networkFile, about: 'Path of a network file, relative to this file.' },
+  network: {
+    shape: ownNetwork,
+    about: 'Inline network definition, as an alternative to "file". See docs/network-file.md.',
+  },
+  points: { shape: points, about: 'Points awarded if all assertions hold in all runs.', required: true },
   runs: {
     shape: integer(1, 1_000),
-    about: `how often it is played, each time with the next seed; ${DEFAULT_RUNS} unless told otherwise`,
+    about: `Number of runs, each with the next seed (default: ${DEFAULT_RUNS}).`,
   },
   seed: {
     shape: integer(0, Number.MAX_SAFE_INTEGER - 1_000),
-    about: 'of the first run; that of the network unless told otherwise',
+    about: "Seed of the first run (default: the network's seed).",
   },
 });
 
@@ -291,10 +303,11 @@ const networks: Shape<readonly GradedNetwork[]> = listOf({
     if (network === undefined || (file !== undefined && parsed.network !== undefined))
       return context.addProblem(
         node,
-        'a graded network has either "file", the path of a network file, or "network", the network itself',
+        'a graded network requires exactly one of "file" (the path of a network file) and "network" (an inline definition)',
       );
     const title = parsed.name ?? network.fileName ?? name.parse(network.scenario.name);
-    if (title === undefined) return context.addProblem(node, `this network needs "name": ${name.title}`);
+    if (title === undefined)
+      return context.addProblem(node, `this network requires a "name", which must be ${name.title}`);
     reportProblems(network, parsed.points, (message) => context.addProblem(node, message));
     const { scenario, included } = network;
     const files = [{ path: `${title}.yaml`, text: network.text }, ...included] as const;
@@ -312,75 +325,84 @@ function reportProblems(
 ): void {
   if (scenario.assertions.length === 0 && worth > 0)
     addProblem(
-      'this network asserts nothing, so that nothing in it can earn points: add "assert", as [inOrder, noneLost]',
+      'this network has no assertions, so it cannot award points; add assertions, for example "assert: [inOrder, noneLost]"',
     );
   const outside = included.find(({ path }) => posix.isAbsolute(path) || posix.normalize(path).startsWith('..'));
   if (outside !== undefined)
     addProblem(
-      `${outside.path} is not in the directory of its network: put it there, so that students can save both and repeat a run`,
+      `${outside.path} is outside the network file's directory; move it there so that students can download both files and reproduce a run`,
     );
 }
 
 const names = [...CHAPTERS.map(({ name }) => name), ...Object.keys(SECTIONS), ...REQUIREMENTS];
 const nameOfRequirements = scalar(
-  'a chapter of docs/guide, as rumors, or a section or requirement of docs/protocol.md, as G or G5',
+  'a chapter of docs/guide (such as rumors), or a section or requirement of docs/protocol.md (such as G or G5)',
   { enum: names },
   (value) => names.find((name) => name === value),
 );
 
 const conformance: Shape<GradedConformance> = shortOr(
   transform(points, (amount): GradedConformance => ({ points: amount, only: undefined })),
-  record('the points of peerster conform', {
+  record('a map of conformance options', {
     points: {
       shape: points,
-      about: 'shared evenly by all that it decides on and that has no points of its own',
+      about: 'Points to split evenly among the required checks that are not assigned points individually.',
       required: true,
     },
     only: {
       shape: listOf(nameOfRequirements),
-      about: 'what is asked of these submissions; everything unless told otherwise',
+      about: 'Requirements, sections or guide chapters to check (default: all).',
     },
   }),
 );
 
-const command = { shape: text, about: 'as the option of peerster grade' };
-const program = record('the commands of a student', {
-  student: { shape: text, about: 'as reports name the submission', required: true },
-  ...{ build: command, node: command, client: command },
+const program = record('a map of commands for one student', {
+  student: { shape: text, about: 'Name of the submission, as shown in reports.', required: true },
+  build: { shape: text, about: 'Shell command that builds the submission. Equivalent to peerster grade --build.' },
+  node: { shape: text, about: 'Command that starts a node. Equivalent to peerster grade --node.' },
+  client: { shape: text, about: 'Command that runs the client. Equivalent to peerster grade --client.' },
 });
 
 const fields = record('a grading file', {
-  name: { shape: text, about: 'what reports are called, as the name of the course or the homework' },
-  description: { shape: text, about: 'for whom reads the file' },
+  name: { shape: text, about: 'Title of the reports, for example the name of the course or assignment.' },
+  description: { shape: text, about: 'Free-form description for readers of this file.' },
   profile: {
     shape: profile,
-    about: 'the year of the course, for the timeouts of peerster conform; networks have a profile of their own',
+    about: 'Course year, which sets the timeouts for peerster conform. Each network has its own profile.',
   },
   homework: {
     shape: integer(1, 3),
-    about: 'of the course: what later ones ask for is not checked; 3 unless told otherwise',
+    about: 'Homework number. Requirements from later assignments are not checked (default: 3).',
   },
-  networks: { shape: networks, about: 'the networks in which every submission is played' },
+  networks: { shape: networks, about: 'Networks in which to run each submission.' },
   conformance: {
     shape: conformance,
-    about: 'points for the requirements that peerster conform checks; without it, it is not run',
+    about: 'Points for the requirements that peerster conform checks. If omitted, the conformance checks are skipped.',
   },
   requirements: {
     shape: requirementPoints,
-    about: 'requirements or sections with points of their own, as { G5: 5, F: 10 }; 0: it is not graded',
+    about:
+      'Points for individual requirements or sections, for example { G5: 5, F: 10 }. Use 0 to exclude one from grading.',
   },
-  required: { shape: listOf(nameOfRequirements), about: 'what counts although most of the class break it' },
+  required: {
+    shape: listOf(nameOfRequirements),
+    about: 'Requirements that cost points even if most of the class fails them.',
+  },
   programs: {
     shape: listOf(program),
-    about: 'submissions that are built or called otherwise than the others; what is left out is found',
+    about:
+      'Custom build, node and client commands for individual submissions. Omitted commands are detected automatically.',
   },
   penalizeSharedFailures: {
     shape: bool,
     about:
-      "whether what three or more submissions fail with, in the same words, is their own mistake; this machine's unless told otherwise",
+      'Whether to deduct points when three or more submissions fail with an identical error. By default, the error is attributed to the grading machine.',
   },
-  rounding: { shape: number(0.001, 1_000), about: 'what totals are multiples of; 0.5 unless told otherwise' },
-  maxPoints: { shape: points, about: 'what no total exceeds, where more points can be earned than needed' },
+  rounding: { shape: number(0.001, 1_000), about: 'Totals are rounded to a multiple of this value (default: 0.5).' },
+  maxPoints: {
+    shape: points,
+    about: 'Upper limit on the total, for assignments with bonus points (default: the sum of all points).',
+  },
 });
 
 /** A whole grading file; docs/grading.schema.json is its schema. */
@@ -433,7 +455,10 @@ export function parseGradingFile(content: string, file: string, load: (path: str
 // oxlint-disable-next-line require-yield -- it is as quick as its networks, which read themselves at once
 function* readGrading(contents: unknown, context: ParseContext): Incremental<Grading | undefined> {
   if (!isMap(contents)) {
-    context.addProblemAt(0, 'a grading file is a map with networks, conformance or both; see docs/grading-file.md');
+    context.addProblemAt(
+      0,
+      'a grading file must be a map with "networks", "conformance" or both; see docs/grading-file.md',
+    );
     return undefined;
   }
   const read = grading.read(contents, context);
@@ -448,25 +473,25 @@ function* findProblems(grading: Grading): Generator<ScenarioProblem> {
   if (all === 0)
     yield {
       where: grading,
-      message: 'nothing here has points: give some to networks, to conformance or to requirements',
+      message: 'no points are assigned; add points under "networks", "conformance" or "requirements"',
     };
   else if (maxPoints > all)
-    yield { where: grading, message: `maxPoints is ${maxPoints}, and all points together are only ${all}` };
-  else if (maxPoints === 0) yield { where: grading, message: 'maxPoints is 0: nobody could earn anything' };
+    yield { where: grading, message: `maxPoints is ${maxPoints}, but only ${all} points are available` };
+  else if (maxPoints === 0) yield { where: grading, message: 'maxPoints must be greater than 0' };
   else if (rounding > maxPoints)
     yield {
       where: grading,
-      message: `totals are multiples of ${rounding}, and maxPoints is ${maxPoints}: write a smaller "rounding"`,
+      message: `rounding (${rounding}) must not exceed maxPoints (${maxPoints})`,
     };
   if (conformance !== undefined && !YEARS[year ?? 2018].isOurs)
     yield {
       where: conformance,
-      message: `peerster conform checks nodes of 2018 and 2019, not those of ${year}: leave it out`,
+      message: `peerster conform supports the 2018 and 2019 protocols, not ${year}; remove "conformance"`,
     };
   else if (conformance?.only?.length === 0)
     yield {
       where: conformance,
-      message: '"only" names nothing, so that nothing is checked: name requirements, or leave it out',
+      message: '"only" is empty; list at least one requirement or remove the key',
     };
   yield* findNetworkProblems(grading);
   yield* findUnseen(grading);
@@ -483,7 +508,7 @@ function* findNetworkProblems({ networks, year }: Grading): Generator<ScenarioPr
     if (names.has(name))
       yield {
         where: network,
-        message: `something is called "${network.name}" already: give this network another "name"`,
+        message: `the name "${network.name}" is reserved or already in use; give this network a different "name"`,
       };
     names.add(name);
     const { ackTimeout, antiEntropy } = { ...YEARS[2018].times, ...network.scenario.settings };
@@ -491,7 +516,7 @@ function* findNetworkProblems({ networks, year }: Grading): Generator<ScenarioPr
     if (year !== undefined && (ackTimeout < times.ackTimeout || antiEntropy < times.antiEntropy))
       yield {
         where: network,
-        message: `nodes of ${year} wait longer than this network expects: write "profile: ${year}" into it, too`,
+        message: `this network's timeouts are too short for ${year} nodes; add "profile: ${year}" to the network`,
       };
   }
 }
@@ -503,14 +528,14 @@ function* findUnseen(grading: Grading): Generator<ScenarioProblem> {
   const names = [...worths.keys()].join(' ');
   const unasked = Object.keys(requirements).find((name) => requirements[name] !== 0 && !names.includes(name));
   if (unasked !== undefined)
-    yield { where: requirements, message: `nothing of ${unasked} is asked for: "only" or "homework" leaves it out` };
+    yield { where: requirements, message: `${unasked} has points but is excluded by "only" or "homework"` };
   const checked = conformance === undefined ? new Set<Requirement>() : checkedBy(conformance);
   const unseen = [...worths].flatMap(([requirement, worth]) =>
     worth > 0 && !(networks.length > 0 && requirement in TRAFFIC_REQUIREMENTS) && !checked.has(requirement)
       ? requirement
       : [],
   );
-  const how = conformance === undefined ? 'add "conformance: 0", so that it is run' : 'add them to its "only"';
+  const how = conformance === undefined ? 'add "conformance: 0" to enable it' : 'add them to "conformance.only"';
   if (unseen.length > 0)
-    yield { where: requirements, message: `only peerster conform can judge ${unseen.join(', ')}: ${how}` };
+    yield { where: requirements, message: `only peerster conform can check ${unseen.join(', ')}; ${how}` };
 }

@@ -115,7 +115,7 @@ export class GradingQueue {
       return {
         ...notYetGraded(submission.name),
         fingerprint,
-        failure: `it was not graded: ${(error as Error).message}`,
+        failure: `cannot grade the submission: ${(error as Error).message}`,
       };
     } finally {
       this.active.delete(candidate);
@@ -167,14 +167,20 @@ export function findCommonFailures(results: readonly SubmissionResult[]): readon
     return {
       ...result,
       isGraderFailure: true,
-      failure: `${length} submissions fail in the same words ("penalizeSharedFailures: true" in the grading file makes it theirs): ${result.failure}`,
+      failure: `${length} submissions failed with the same error (set "penalizeSharedFailures: true" in the grading file to deduct points): ${result.failure}`,
     };
   });
 }
 
 /** What stands for the result of a submission until it has one. */
 export function notYetGraded(submission: string): SubmissionResult {
-  return { submission, fingerprint: '', ...failedWith('it is not graded yet'), isGraderFailure: true, seconds: 0 };
+  return {
+    submission,
+    fingerprint: '',
+    ...failedWith('the submission has not been graded yet'),
+    isGraderFailure: true,
+    seconds: 0,
+  };
 }
 
 /** What is to be played with a built submission. `before`: a result of which only the undecided parts are played again. */
@@ -293,7 +299,8 @@ function askTeacher(
 ): string | undefined {
   const all = `build: make, node: ./node${YEARS[year ?? 2018].isOurs ? ', client: ./client' : ''}`;
   return (
-    unclear && `${unclear}: say in a grading file programs: { student: ${JSON.stringify(name)}, ${commands ?? all} }`
+    unclear &&
+    `${unclear}; add the commands to a grading file, for example programs: { student: ${JSON.stringify(name)}, ${commands ?? all} }`
   );
 }
 
@@ -303,7 +310,7 @@ function checkClient({ directory }: ExternalProgram): void {
   if (source === undefined) return;
   const commands = `client: ./${join(dirname(source), 'client')}`;
   throw new PeersterError('PROGRAM_FAILED', source, {
-    unclear: `nothing shows how its client is built, ${source}`,
+    unclear: `cannot determine how to build the client from ${source}`,
     commands,
   });
 }
@@ -321,7 +328,7 @@ async function observe(
     ({ program, steps } = prepare(given));
     if (grading.networks.length > 0 && isWithoutClient(program)) checkClient(given);
     if (grading.conformance !== undefined && !courseOf(program).isOurs)
-      throw new Error(`${OTHER_COURSE}: --profile 2021 grades it`);
+      throw new Error(`${OTHER_COURSE}; use --profile 2021 to grade it`);
     if ((program.fetch ?? []).length > 0 && performance.now() < outage.until) throw new Error(outage.fault);
     const [first] = await builder.buildAll([{ nodes: ['*'], program }]);
     const observed = await runWorkerProcess(toJob(grading, first?.program ?? program, before), options);
@@ -341,7 +348,7 @@ async function observe(
     const hasCommands = given.node !== '' || given.client !== undefined || given.build.length > 0;
     const facts: PeersterError['metadata'] = fault === undefined && isOfProgram ? error.metadata : {};
     const { step, late, missing = askTeacher(submission, grading, facts) } = facts;
-    const why = step === 'build' ? 'your commands do not fit this submission: ' : '';
+    const why = step === 'build' ? 'the configured commands do not work for this submission: ' : '';
     const isPermanent = before !== undefined || late === undefined; // a busy machine builds slowly
     if (missing !== undefined && (hasCommands || why === ''))
       return {
@@ -352,7 +359,7 @@ async function observe(
         needsCommands: step !== 'fetch',
       };
     if (fault === undefined && isOfProgram) return { ...failedWith(message), steps, isLate: late !== undefined };
-    return { ...failedWith(`the submission is not to blame: ${fault}`), steps, isGraderFailure: true };
+    return { ...failedWith(`grader error, not caused by the submission: ${fault}`), steps, isGraderFailure: true };
   } finally {
     await builder.close();
   }
@@ -409,9 +416,9 @@ function provideCommand(command: string, { isSandboxed }: ExternalProgram): stri
   const run = scripts.map((each) => ` && [ -f ${formatShellWord(each)} ]`).join('');
   const isThere = `[ -x "$(command -v ${path})" ] && [ ! -d "$(command -v ${path})" ]${run}`;
   const missing = [name, ...scripts].join(' with ');
-  const besides = isSandboxed ? ', and besides its own sees only programs of the system, as in /usr' : '';
+  const besides = isSandboxed ? ' (the sandbox contains only the submission and system directories such as /usr)' : '';
   const hint = quoteShellWord(
-    `it has no program ${missing}, even once it is built${besides}: say another "node", "client" or "build"`,
+    `cannot find ${missing} after the build${besides}; specify a different "node", "client" or "build" command`,
   );
   const build = `make; ${isThere} || make ${path} || go build -o ${path} ${formatShellWord(`./${dirname(name)}`)}`;
   return `${replace}; ${prepare}; ${isThere} || timeout 60 sh -c ${quoteShellWord(build)} > /dev/null 2>&1; status=$?; ${isThere} || { echo ${hint}; exit $((status == 124 ? 124 : 127)); }`;

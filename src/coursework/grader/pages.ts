@@ -30,14 +30,20 @@ function classLead({ grading, grades }: ClassGrades, breaches: readonly ClassBre
   const median = distribution(grades.flatMap(({ total }) => total ?? []))?.median ?? 0;
   const unbuilt = grades.filter(({ result, total }) => result.failure !== undefined && total !== undefined).length;
   const doubtful = grades.filter(({ doubts }) => doubts.length > 0).length;
-  const facts = `${formatCount(grades.length, 'submission')}; half of them have ${median} of ${grading.maxPoints} points or less.`;
+  const facts = `${formatCount(grades.length, 'submission')}. The median score is ${median} of ${grading.maxPoints} points.`;
   const question = askTeacher(breaches);
   const warnings = [
     ...(question === undefined ? [] : [question]),
-    ...(unbuilt === 0 ? [] : [`${unbuilt} did not build or start, and have no points. Their pages show why.`]),
+    ...(unbuilt === 0
+      ? []
+      : [
+          `${formatCount(unbuilt, 'submission')} failed to build or start and received no points. See the student pages for details.`,
+        ]),
     ...(doubtful === 0
       ? []
-      : [`Of ${doubtful} something could not be judged. It counts as kept until they are graded again.`]),
+      : [
+          `${formatCount(doubtful, 'submission')} could not be fully tested. Inconclusive checks count as passed until you regrade.`,
+        ]),
   ];
   return `<p>${facts}</p>${warnings.map((warning) => `<p class="warning">${escapeMarkup(warning)}</p>`).join('')}`;
 }
@@ -47,7 +53,7 @@ function gradesSection({ grading, grades }: ClassGrades, pageOf: (submission: st
   const columns = [
     { name: 'student', isText: true },
     { name: `total (${grading.maxPoints})` },
-    { name: 'first reason', isText: true },
+    { name: 'first failure', isText: true },
     ...parts.map(({ name, points }) => ({ name: `${name} (${formatPoints(points)})` })),
     { name: 'time' },
   ];
@@ -62,7 +68,7 @@ function rowOf(grade: Grade, page: string): SortableRow {
   const more =
     failures.length > 1 && reason !== '' ? ` <span class="quiet">and ${failures.length - 1} more</span>` : '';
   const checks = [...doubts, ...remarks].join('; ');
-  const doubt = checks === '' ? '' : `<span class="quiet">to check: ${escapeMarkup(checks)}</span>`;
+  const doubt = checks === '' ? '' : `<span class="quiet">needs review: ${escapeMarkup(checks)}</span>`;
   const broken = requirements.filter(({ outcome }) => outcome === 'failed').map(({ requirement }) => requirement);
   return {
     cells: [
@@ -84,17 +90,17 @@ function formatDuration(seconds: number): string {
 
 function distributionMarkup({ grades }: ClassGrades): string {
   const totals = grades.flatMap(({ total }) => (total === undefined ? [] : Math.floor(total)));
-  return `<section><h2>Points</h2><figure>${histogramChart('How many submissions have how many points', 'points', totals)}</figure></section>`;
+  return `<section><h2>Points</h2><figure>${histogramChart('Number of submissions by score', 'points', totals)}</figure></section>`;
 }
 
 function breachesMarkup(breaches: readonly ClassBreach[]): string {
   if (breaches.length === 0) return '';
   const rows = breaches.map(({ requirement, statement, breakers, judged }) => {
     const bar = `<span class="amount series0" style="width:${Math.round((breakers / judged) * 100)}%"></span>`;
-    const who = `<button data-filter="${requirement}" title="show who">${breakers} of ${judged}</button>`;
+    const who = `<button data-filter="${requirement}" title="Show the students who failed this requirement">${breakers} of ${judged}</button>`;
     return `<tr><td>${requirement}</td><td>${who}${bar}</td><td>${escapeMarkup(statement)}</td></tr>`;
   });
-  return `<section><h2>What this class breaks</h2><div class="words window"><table><tbody>${rows.join('')}</tbody></table></div></section>`;
+  return `<section><h2>Failed requirements</h2><div class="words window"><table><tbody>${rows.join('')}</tbody></table></div></section>`;
 }
 
 /** Flaws whose evidence is open from the beginning: mending one often mends others. */
@@ -108,38 +114,43 @@ export function studentPage(grading: Grading, grade: Grade): string {
 
 /** For a student without a grade, because only the teacher can say how the program is built or called. */
 const HELP =
-  'Your teacher is asked what stands below. Help with that: send the commands by which you build and start your node, and call its client.';
+  'Your instructor needs more information to grade this submission (see below). Please send the commands that you use to build and start your node and to run its client.';
 
 function studentLead({ maxPoints }: Grading, { result, total, failures, doubts }: Grade): string {
   const { length } = failures.filter(({ cost }) => cost !== 0);
-  const several = `${length} flaws were found. Mend the first one first: it may cause others.`;
-  const none = `No flaw was found${failures.length > 0 ? ' that costs points' : ''}.`;
-  const summary = [none, 'One flaw was found.'][length] ?? several;
+  const several = `${length} problems found. Start with the first one, because it may cause the others.`;
+  const none = failures.length > 0 ? 'No points were deducted for the problems below.' : 'No problems found.';
+  const summary = [none, '1 problem found.'][length] ?? several;
   const help = result.needsCommands === true ? ` ${HELP}` : '';
   const open = doubts.map((doubt) => `<p class="warning">${escapeMarkup(doubt)}</p>`).join('');
-  return `<p class="total">${total ?? 'no grade yet,'} <span class="quiet">of ${maxPoints} points</span></p><p>${summary}${help}</p>${open}`;
+  const score =
+    total === undefined
+      ? `Not graded yet <span class="quiet">(${maxPoints} points possible)</span>`
+      : `${total} <span class="quiet">of ${maxPoints} points</span>`;
+  return `<p class="total">${score}</p><p>${summary}${help}</p>${open}`;
 }
 
 function flawsSection({ failures }: Grade): Section | undefined {
   if (failures.length === 0) return undefined;
   return {
-    heading: 'What is wrong',
+    heading: 'Problems',
     caption:
-      'The line below each flaw shows it again on your computer. Run it in the directory of your submission, with the program Peerster installed.',
+      'To reproduce a problem, install Peerster and run the command shown below the problem in your submission directory.',
     content: failures.map((flaw, at) => flawMarkup(flaw, at < MOST_OPEN)).join(''),
   };
 }
 
 function flawMarkup({ title, details, expected, evidence, cost, command }: GradeFailure, isOpen: boolean): string {
   const price =
-    cost === undefined ? '' : ` <span class="quiet">${cost === 0 ? 'costs nothing' : `−${formatPoints(cost)}`}</span>`;
+    cost === undefined
+      ? ''
+      : ` <span class="quiet">${cost === 0 ? 'no points deducted' : `−${formatPoints(cost)}`}</span>`;
   const shown = [
     expected === undefined ? '' : `<p>Expected: ${escapeMarkup(expected)}</p>`,
     evidence.length === 0 ? '' : evidenceTable(evidence),
     details.length === 0 ? '' : `<pre>${escapeMarkup(details.join('\n'))}</pre>`,
   ].join('');
-  const proof =
-    shown === '' ? '' : `<details${isOpen ? ' open' : ''}><summary>what was seen</summary>${shown}</details>`;
+  const proof = shown === '' ? '' : `<details${isOpen ? ' open' : ''}><summary>Evidence</summary>${shown}</details>`;
   return `<h3>${escapeMarkup(title)}${price}</h3>${proof}<pre class="command">${escapeMarkup(command)}</pre>`;
 }
 
@@ -149,14 +160,14 @@ function pointsSection({ parts }: Grade): Section {
     `${formatPoints(earned)} of ${formatPoints(points)}`,
     why,
   ]);
-  return { heading: 'Points', content: `<div class="words">${htmlTable(['part', 'points', 'why'], rows)}</div>` };
+  return { heading: 'Points', content: `<div class="words">${htmlTable(['part', 'points', 'details'], rows)}</div>` };
 }
 
 function stepsSection({ result: { steps, seconds } }: Grade): Section {
   const list = steps.map((step) => `<li>${escapeMarkup(step)}</li>`).join('');
   return {
-    heading: 'How it was built',
-    caption: `Everything together took ${Math.round(seconds)} s.`,
+    heading: 'Build steps',
+    caption: `Building and testing took ${Math.round(seconds)} s in total.`,
     content: `<ol>${list}</ol>`,
   };
 }
@@ -167,7 +178,7 @@ function networksSection({ networks }: Grading): Section | undefined {
   const links = networks.flatMap(({ files }) => files).map((file) => `<li>${linkTo(file)}</li>`);
   return {
     heading: 'Networks',
-    caption: 'To repeat a run, save its network in the directory of your submission.',
+    caption: 'To reproduce a run, save its network file in your submission directory.',
     content: `<ul>${links.join('')}</ul>`,
   };
 }

@@ -47,7 +47,7 @@ async function playSubmission(
 /** Its requirements can be checked all the same. */
 function withoutClient({ name }: GradingJob['networks'][number]): PlayedNetwork {
   const reason =
-    'no client was found, through which a node is to get its messages: no program but the node has the flags -UIPort and -msg; --client, or programs in a grading file, says how it is called';
+    'no client found to send messages to the node: no separate program accepts -UIPort and -msg; specify the client command with --client or under "programs" in a grading file';
   return { result: { name, reasons: [reason], runs: [] } };
 }
 

@@ -15,7 +15,7 @@ const ARCHIVE = /\.(zip|tar|tgz|rar|7z|tar\.\w+|tbz2?|txz|gz|bz2|xz)$/i;
 const MOST_BYTES = 512 * 2 ** 20;
 const MOST_GROWTH = 20;
 const MOST_FILES = 200_000;
-const TOO_MUCH = 'it unpacks to far more than a program has';
+const TOO_MUCH = 'the extracted contents exceed the limit on size or number of files';
 
 export function isArchive(name: string): boolean {
   return ARCHIVE.test(name);
@@ -83,7 +83,10 @@ async function unpackZip(archive: string, directory: string, allowance: Allowanc
     const mode = entry.externalFileAttributes >>> 16;
     const isLink = (mode & 0o170000) === 0o120000 && entry.uncompressedSize < 4_096; // bytes of the longest path
     if (entry.isEncrypted())
-      throw new PeersterError('UNSUPPORTED', 'it has a password, so unpack it into a directory beside it');
+      throw new PeersterError(
+        'UNSUPPORTED',
+        'the archive is password-protected; extract it into a directory of the same name next to it',
+      );
     if (!allowance.take(entry.uncompressedSize)) throw new Error(TOO_MUCH);
     if (name.endsWith('/')) ensureDirectory(path);
     else if (isLink) links.set(path, resolve(dirname(path), await text(await zip.openReadStreamPromise(entry))));

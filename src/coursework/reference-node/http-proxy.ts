@@ -30,7 +30,8 @@ function takes<const T extends object>(
     const missing = Object.keys(example).find(
       (field) => body[field as keyof T] === undefined && !optional.includes(field),
     );
-    if (missing !== undefined) throw invalidRequest(`${missing} is missing: the body is as ${JSON.stringify(example)}`);
+    if (missing !== undefined)
+      throw invalidRequest(`missing field ${missing} in the request body; example: ${JSON.stringify(example)}`);
     return act(node, body);
   };
   return { example: JSON.stringify(example), POST: post };
@@ -103,7 +104,11 @@ async function answer(node: JsonNode, request: IncomingMessage, response: Server
     else
       response
         .writeHead(500)
-        .end(methods?.example === undefined ? String(error) : `${pathname} takes a body as ${methods.example}`);
+        .end(
+          methods?.example === undefined
+            ? String(error)
+            : `invalid request body for ${pathname}; example: ${methods.example}`,
+        );
   }
 }
 
@@ -121,7 +126,10 @@ export function parseGoDuration(text: string | number): number {
   const parts = [...text.matchAll(/(\d+\.?\d*|\.\d+)(h|ms|m|s|[u\u00b5]s|ns)/g)];
   const isRead = text === '0' || (parts.length > 0 && parts.map(([part]) => part).join('') === text);
   if (!isRead)
-    throw new PeersterError('INVALID_REQUEST', `"${text}" is no duration as Go writes it: 10s, 3m20s, 500ms`);
+    throw new PeersterError(
+      'INVALID_REQUEST',
+      `invalid duration "${text}": must be a Go duration such as 10s, 3m20s or 500ms`,
+    );
   const ms = parts.reduce(
     (sum, [, count, unit]) => sum + Number(count) * (DURATION_UNITS.factors.get(unit as string) as number),
     0,

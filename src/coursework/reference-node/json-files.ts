@@ -81,7 +81,7 @@ export class JsonFiles {
     const { chunksize } = this.options;
     if (bytes.length > MOST_CHUNKS * chunksize)
       throw invalidRequest(
-        `the list of its chunks fits no datagram: start the node with --chunksize ${Math.ceil(bytes.length / MOST_CHUNKS)} or more`,
+        `file too large: its chunk list does not fit in a datagram; start the node with --chunksize ${Math.ceil(bytes.length / MOST_CHUNKS)} or more`,
       );
     const keys: string[] = [];
     for (let at = 0; at < bytes.length; at += chunksize) keys.push(this.add(bytes.subarray(at, at + chunksize)));
@@ -152,7 +152,7 @@ export class JsonFiles {
     const sources = [...(this.catalog.get(key) ?? [])];
     const source = sources[Math.floor(Math.random() * sources.length)];
     if (source === undefined)
-      throw new PeersterError('UNKNOWN_FILE', `no node is known to have ${key}: search for the file first`);
+      throw new PeersterError('UNKNOWN_FILE', `no node is known to have ${key}; search for the file first`);
     const block = await this.request(key, source).catch(() => undefined); // there is no route to it
     // The metahash of 2021 and 2022 is that of the hashes themselves, joined.
     if (block !== undefined && (keyOf(block) === key || keyOf(Buffer.from(keysIn(block).join(''), 'hex')) === key)) {
@@ -162,7 +162,7 @@ export class JsonFiles {
     this.catalog.get(key)?.delete(source);
     throw new PeersterError(
       'UNKNOWN_FILE',
-      `${source} ${block === undefined ? 'does not answer' : 'does not have'} ${key}`,
+      `cannot download ${key} from ${source}: ${block === undefined ? 'no response' : 'the node does not have the data'}`,
     );
   }
 
@@ -244,7 +244,8 @@ export class JsonFiles {
   /** The files of which this node has the metafile, and whose name fits. Throws INVALID_REQUEST. */
   private ownFiles(pattern: string): readonly FoundFile[] {
     const expression = compile(pattern);
-    if (expression === undefined) throw invalidRequest(`"${pattern}" is no regular expression as Go reads it (RE2)`);
+    if (expression === undefined)
+      throw invalidRequest(`invalid pattern "${pattern}": must be a regular expression in Go (RE2) syntax`);
     return [...this.names.keys()].flatMap((Name) => {
       const Metahash = this.resolve(Name);
       const metafile = expression.matcher(Name).find() ? this.blobs.get(Metahash) : undefined;
@@ -314,7 +315,8 @@ class Store extends Map<string, Buffer> {
   }
 
   override set(key: string, value: Buffer): this {
-    if (!this.takes(key)) throw invalidRequest(`"${key}" is empty or too long for the name of a file`);
+    if (!this.takes(key))
+      throw invalidRequest(`invalid file name "${key}": must be between 1 and ${LONGEST_FILE_NAME} bytes long`);
     if (this.directory !== undefined) writeFileSync(join(this.directory, fileNameOf(key)), value);
     return super.set(key, value);
   }

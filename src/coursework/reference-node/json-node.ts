@@ -108,7 +108,7 @@ export class JsonNode {
     if (nextHop === undefined)
       throw new PeersterError(
         'NO_ROUTE',
-        `there is no route to ${destination}: it is no peer, and no rumor of it came yet`,
+        `no route to ${destination}: it is not a peer, and no rumor from it has been received yet`,
       );
     this.socket.sendMessage(message, destination, nextHop);
   }
@@ -119,7 +119,7 @@ export class JsonNode {
     const isWhole = message.Type !== 'private' || (typeof Recipients === 'object' && typeof Msg?.Type === 'string');
     if (typeof message.Type !== 'string' || !isWhole)
       throw invalidRequest(
-        'a message is as {"Type":"chat","Payload":{"Message":"hi"}}; a private one has Recipients and Msg',
+        'invalid message: expected an object such as {"Type":"chat","Payload":{"Message":"hi"}}; a private message requires Recipients and Msg in its payload',
       );
     if (message.Type === 'empty') return this.announce();
     this.core.command((node) => node.publish(textOf(message)));

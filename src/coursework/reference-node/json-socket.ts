@@ -51,7 +51,7 @@ export class JsonSocket implements DatagramPath {
     this.socket.receive((bytes, host, port) => {
       try {
         const packet = parseJsonPacket(bytes, parseJson);
-        if (packet === undefined || !isWhole(packet.Header)) throw new TypeError('it is no packet');
+        if (packet === undefined || !isWhole(packet.Header)) throw new TypeError('malformed packet');
         this.received.add(packet, bytes.length);
         this.onPacket(packet);
         if (packet.Header.Destination === this.address) this.handToCore(packet);

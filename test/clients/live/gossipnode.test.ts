@@ -118,7 +118,7 @@ function testExample(example: Example): void {
       '--',
       ...node.split(' '),
     );
-    expect([status, lines.filter((line) => line.startsWith('BROKEN'))]).toEqual([0, []]);
+    expect([status, lines.filter((line) => line.startsWith('FAILED'))]).toEqual([0, []]);
   });
 
   test.concurrent('passes on sockets, unless the machine is not fit to say so', async ({ expect }) => {

@@ -45,11 +45,11 @@ const REQUIREMENTS: ConformanceResult['requirements'] = [
 ];
 const RESULT: ConformanceResult = { failures: [], requirements: REQUIREMENTS };
 const EVIDENCE = [
-  'BROKEN  G5  answers <all> rumors',
+  'FAILED  G5  answers <all> rumors',
   '  expected  a Status',
   '            status { want { identifier "Ann", next_id 2 } }',
   '            1a090a070a03416e6e1002',
-  '  got       no datagram',
+  '  received  no datagrams',
   '  sent      +0.012 s  from 127.0.0.1:4000  rumor { origin "Ann", id 1, text "hello" }',
   '                      120e0a03416e6e10011a0568656c6c6f',
   '  printed   +0.013 s  RUMOR \\u001b[31m',
@@ -64,20 +64,20 @@ describe('reports of results', () => {
   test('what is broken comes first, with its datagrams in words and bytes; then what was judged, by topic, and what to do next', () => {
     expect(conformanceReport(RESULT, false).map(plainText)).toEqual([
       ...EVIDENCE,
-      'gossip                     BROKEN G5   kept G4',
+      'gossip                     FAILED G5   passed G4',
       '',
-      '1 kept, 1 broken, 2 not judged',
-      'not judged  2 that decide nothing (--verbose shows each reason)',
-      'next        mend G5 first: docs/protocol.md#g-gossip and docs/guide/rumors.md; --only G5 judges it alone',
+      '1 passed, 1 failed, 2 not tested',
+      'not tested  2 not required by the course (use --verbose to see the reasons)',
+      'next        fix G5 first; see docs/protocol.md#g-gossip and docs/guide/rumors.md (retest with --only G5)',
     ]);
   });
 
   test('verbose, there is a line for each requirement', () => {
     expect(conformanceReport(RESULT, true).map(plainText).slice(0, -4)).toEqual([
       ...EVIDENCE,
-      'G4       kept        holds back',
-      'G5       BROKEN      answers <all> rumors',
-      'L1–L2    not judged  advice',
+      'G4       passed      holds back',
+      'G5       FAILED      answers <all> rumors',
+      'L1–L2    not tested  advice',
     ]);
   });
 
@@ -89,21 +89,21 @@ describe('reports of results', () => {
     const heads = (isVerbose: boolean) =>
       conformanceReport({ failures: [], requirements: broken }, isVerbose)
         .map(plainText)
-        .flatMap((line) => /^BROKEN  (\S+)|^(broken, too .*)/.exec(line)?.slice(1).join('') ?? []);
-    expect(heads(false)).toEqual(['G5', 'G9', 'G12', 'broken, too Q1 W3; --verbose shows how']);
+        .flatMap((line) => /^FAILED  (\S+)|^(also failed .*)/.exec(line)?.slice(1).join('') ?? []);
+    expect(heads(false)).toEqual(['G5', 'G9', 'G12', 'also failed Q1 W3 (use --verbose for details)']);
     expect(heads(true)).toEqual(['G5', 'G9', 'G12', 'Q1', 'W3']);
   });
 
   test('what was not judged is one line, with what stood in the way of the first requirement that decides', () => {
     const requirements = [
       resultOf('G1', 'passed'),
-      { ...resultOf('G12', 'skipped'), note: 'G5 was broken before it could be seen' },
+      { ...resultOf('G12', 'skipped'), note: 'the check stopped early because G5 failed' },
       { ...resultOf('G2', 'skipped'), note: 'the client failed' },
       { ...resultOf('D3', 'skipped'), note: 'no reference node' },
     ];
     expect(conformanceReport({ failures: [], requirements }, false).map(plainText).slice(-2)).toEqual([
-      'not judged  2 that the course asks for, G2 first: the client failed; 1 that decides nothing (--verbose shows each reason)',
-      'next        G2 is not judged yet: the line above says what that needs',
+      'not tested  2 required by the course, starting with G2: the client failed; 1 not required by the course (use --verbose to see the reasons)',
+      'next        G2 has not been tested yet; see the reason above',
     ]);
   });
 
@@ -111,15 +111,15 @@ describe('reports of results', () => {
     const chapter = CHAPTERS.find(({ name }) => name === 'rumors')?.requirements ?? [];
     const requirements = chapter.map((name) => resultOf(name, name === 'I2' ? 'warning' : 'passed'));
     expect(conformanceReport({ failures: [], requirements }, false).map(plainText).slice(-3)).toEqual([
-      '12 kept, 0 broken, 1 otherwise than advised, 0 not judged',
-      'advice      I2: the node does otherwise, which decides nothing; --strict shows how',
-      'next        chapter 3 of the guide, docs/guide/status.md; --only status judges it',
+      '12 passed, 0 failed, 1 warning, 0 not tested',
+      'warnings    I2: not required by the course (use --strict to treat warnings as failures)',
+      'next        continue with chapter 3 of the guide, docs/guide/status.md (test it with --only status)',
     ]);
   });
 
   test('a program that failed comes first, with its last lines', () => {
     const failed = { ...RESULT, failures: [FAILURE] };
-    expect(nextStep(failed)).toMatch(/^find out from its last lines, above, why the program failed/);
+    expect(nextStep(failed)).toMatch(/^fix the program failure first/);
     expect(conformanceReport(failed, false).map(plainText).slice(0, 3)).toEqual([
       'FAILED  the node has ended: it ended with status 2; it wrote last:',
       '  panic: no such <map>',
@@ -152,7 +152,7 @@ describe('reports of results', () => {
         (line) => /… .*|rumor|private|line \d+$/.exec(line) ?? [],
       );
     expect(shown('R3')).toEqual([
-      '… 5 others, which --verbose shows',
+      '… 5 more (use --verbose to show all)',
       'rumor',
       'private',
       ...printed.slice(5).map(({ text }) => text),
@@ -197,14 +197,18 @@ describe('the next step', () => {
     [
       'a chapter is the next one',
       chapter('rumors'),
-      'chapter 3 of the guide, docs/guide/status.md; --only status judges it',
+      'continue with chapter 3 of the guide, docs/guide/status.md (test it with --only status)',
     ],
-    ['the last chapter is the whole node', chapter('search'), 'judge the whole node: the same command without --only'],
-    ['part of a chapter is the whole node', ['G5'], 'judge the whole node: the same command without --only'],
+    [
+      'the last chapter is the whole node',
+      chapter('search'),
+      'run the same command without --only to test all requirements',
+    ],
+    ['part of a chapter is the whole node', ['G5'], 'run the same command without --only to test all requirements'],
     [
       'the whole node is a network',
       REQUIREMENT_NAMES,
-      'run several of these nodes in a network with faults: docs/external-nodes.md',
+      'run several of these nodes in a network with faults; see docs/external-nodes.md',
     ],
   ])('after %s', (_, names, step) => {
     expect(nextStep(kept(...names))).toBe(step);
@@ -212,14 +216,12 @@ describe('the next step', () => {
 
   test('after one broken requirement that was judged alone is its description', () => {
     expect(nextStep({ failures: [], requirements: [resultOf('G2', 'failed')] })).toBe(
-      'mend G2 first: docs/protocol.md#g-gossip and docs/guide/rumors.md',
+      'fix G2 first; see docs/protocol.md#g-gossip and docs/guide/rumors.md',
     );
   });
 
   test('where nothing could be judged is how programs are started', () => {
     const requirements = [{ ...resultOf('G5', 'skipped'), note: 'the node is gone' }];
-    expect(nextStep({ failures: [], requirements })).toBe(
-      'docs/conform.md shows how a node and its client are started',
-    );
+    expect(nextStep({ failures: [], requirements })).toBe('see docs/conform.md for how to start a node and its client');
   });
 });

@@ -255,12 +255,12 @@ test('a participant of Moodle has one submission: the program, whatever came wit
   );
   const { submissions, skipped } = await findSubmissions([directory], { scratch: directoryWith() });
   expect(submissions.map((each) => [participantOf(each), each.problem])).toEqual([
-    ['12', 'there is no program, only the file Ann Lee_12_assignsubmission_file_report.pdf'],
+    ['12', 'no program found, only the file Ann Lee_12_assignsubmission_file_report.pdf'],
     ['4711', undefined],
   ]);
   expect(skipped.map(({ reason }) => reason)).toEqual([
-    'there is no program, only the file Ann Lee_12_assignsubmission_onlinetext.html',
-    'there is no program, only onlinetext.html',
+    'no program found, only the file Ann Lee_12_assignsubmission_onlinetext.html',
+    'no program found, only onlinetext.html',
   ]);
 });
 
@@ -307,24 +307,24 @@ test('nobody is left out who has handed in no program, or one that cannot be unp
   writeFileSync(join(directory, 'dan.rar'), 'Rar!');
   expect(await find(directory)).toEqual({
     ann: 'ann/main.go',
-    bob: 'there is no program, only report.pdf',
-    cleo: 'there is no program: the directory is empty, or has only links',
-    dan: 'dan.rar cannot be read here: there is no tool for it, so unpack it into a directory beside it',
-    eve: expect.stringMatching(/^eve\.zip cannot be unpacked: /),
+    bob: 'no program found, only report.pdf',
+    cleo: 'no program found: the directory is empty or contains only symbolic links',
+    dan: 'cannot read dan.rar: unsupported archive format; extract the archive into a directory of the same name next to it',
+    eve: expect.stringMatching(/^cannot extract eve\.zip: /),
   });
   const locked = Buffer.from(encodeZip([{ name: 'main.go' }]))
     .toString('latin1')
     .replace('\u001e\u0003\u0014\0\0\u0008\0', '\u001e\u0003\u0014\0\u0001\u0008\u0008');
   writeFileSync(join(directory, 'fay.zip'), locked, 'latin1');
   expect(await find(directory)).toMatchObject({
-    fay: 'fay.zip cannot be read here: it has a password, so unpack it into a directory beside it',
+    fay: 'cannot read fay.zip: the archive is password-protected; extract it into a directory of the same name next to it',
   });
   const { skipped, submissions } = await findSubmissions([directory], { scratch: directoryWith() });
   expect(submissions.flatMap(({ name, isGraderFailure }) => (isGraderFailure === true ? name : []))).toEqual([
     'dan',
     'fay',
   ]); // whom this machine leaves without a grade
-  expect(skipped).toEqual([{ path: join(directory, 'notes.txt'), reason: 'it is no directory and no archive' }]);
+  expect(skipped).toEqual([{ path: join(directory, 'notes.txt'), reason: 'not a directory or an archive' }]);
 });
 
 test('the others are found where the files of one participant are too large to be put together', async () => {
@@ -397,7 +397,7 @@ test('an archive is unpacked as unzip and tar do it, whatever its name, and its 
 test('an archive that unpacks to far more than a program is refused before it does', async () => {
   const directory = directoryWith('ann/main.go');
   writeZip(join(directory, 'bomb.zip'), [{ name: 'main.go', claimedSize: 2 ** 31 }]);
-  expect(await find(directory)).toMatchObject({ bomb: expect.stringMatching(/^bomb\.zip cannot be unpacked: /) });
+  expect(await find(directory)).toMatchObject({ bomb: expect.stringMatching(/^cannot extract bomb\.zip: /) });
 });
 
 test('an archive has no more files than a class', async () => {
@@ -422,7 +422,7 @@ test('archives in archives have one limit together', async () => {
   writeZip(join(inner, 'inner.zip'), [{ name: 'main.go', claimedSize: 2 ** 29 - 10 }]); // just what one may unpack to
   await create({ file: join(outer, 'eve.tar'), cwd: inner }, ['inner.zip']);
   expect(await find(outer)).toMatchObject({
-    eve: 'inner.zip cannot be unpacked: it unpacks to far more than a program has',
+    eve: 'cannot extract inner.zip: the extracted contents exceed the limit on size or number of files',
   });
 });
 
@@ -432,7 +432,7 @@ test('a link to the program or the archive of another student is no submission',
   symlinkSync('../ann', join(directory, 'bob', 'project'));
   symlinkSync('../ann.zip', join(directory, 'eve', 'project.zip'));
   for (let count = 0; count < 20; count++) symlinkSync('.', join(directory, 'eve', `circle-${count}`));
-  const none = 'there is no program: the directory is empty, or has only links';
+  const none = 'no program found: the directory is empty or contains only symbolic links';
   expect(await find(directory)).toEqual({ ann: 'ann/main.go', bob: none, eve: none });
 });
 

@@ -31,7 +31,7 @@ describe('the points of a network', () => {
     const { total, failures } = gradeOf(RING, played(run(), lost));
     expect(total).toBe(5 + 5 * 0.8);
     expect(failures).toMatchObject([
-      { title: 'in network ring "none lost" was not kept with seed 2: 1 of 2 never', cost: 1 },
+      { title: 'network ring: assertion "none lost" failed with seed 2: 1 of 2 never', cost: 1 },
     ]);
     const mixed = { ...lost, assertionResults: [assertion('in order', false), assertion('none lost', false)] };
     expect(gradeOf(RING, played(run(), mixed)).total).toBe(5 + 5 * 0.5 * 0.8);
@@ -52,7 +52,10 @@ describe('the points of a network', () => {
     const { total, failures } = gradeOf(RING, played(ended));
     expect(total).toBe(6.67);
     expect(failures).toMatchObject([
-      { title: 'n1 has ended: it ended with status 2', details: ['in ring, with seed 1', '  panic', 'n2 ended too'] },
+      {
+        title: 'n1 has ended: it ended with status 2',
+        details: ['in network ring with seed 1', '  panic', 'n2 ended too'],
+      },
     ]);
   });
 
@@ -64,17 +67,17 @@ describe('the points of a network', () => {
     expect(gradeOf(RING, played(invalid, run()))).toMatchObject({
       total: 10,
       failures: [],
-      doubts: ['1 of 2 runs of ring do not count: the machine was not fit to decide'],
+      doubts: ['ignored 1 of 2 runs of network ring because the machine was overloaded'],
     });
     expect(gradeOf(RING, played(invalid))).toMatchObject({
       total: 10,
-      doubts: ['ring counts as kept: the machine was not fit to decide'],
+      doubts: ['network ring counts as passed because the machine was too overloaded for a reliable result'],
     });
   });
 
   test('do not suffer where nothing shows whether an assertion was kept, and the teacher sees it', () => {
     const unknown = { ...assertion('few hops', false), isInconclusive: true };
-    const doubts = ['"few hops" counts as kept in ring: nothing shows whether it was'];
+    const doubts = ['assertion "few hops" was inconclusive in network ring and counts as passed'];
     const alone = played(
       run({ assertionResults: [assertion('in order', true), unknown], result: { outcome: 'INVALID' } }),
     );
@@ -110,7 +113,7 @@ describe('the points of requirements', () => {
     });
     expect(total).toBe(20);
     expect(failures).toMatchObject([
-      { title: expect.stringMatching(/^G5 is broken, by which a node answers every rumor/), cost: 10 },
+      { title: expect.stringMatching(/^G5 failed: A node must acknowledge every rumor/), cost: 10 },
     ]);
     expect(failures[0]?.details).toHaveLength(4);
   });
@@ -125,28 +128,30 @@ describe('the points of requirements', () => {
       conformance: conformance({ A1: 'passed', A2: 'passed', A3: 'failed' }),
     });
     expect(parts).toMatchObject([
-      { name: 'requirements', earned: 6, points: 9, why: '2 of 3 requirements kept; broken: A3' },
+      { name: 'requirements', earned: 6, points: 9, why: '2 of 3 requirements passed; failed: A3' },
     ]);
   });
 
   test('are none for what the node did not come to, and given where the machine was too busy', () => {
     const notes = {
-      G1: { note: 'G5 was broken before it could be seen' },
+      G1: { note: 'the check stopped early because G5 failed' },
       G5: { note: 'busy', reason: { kind: 'machine-busy' } },
     } as const;
     const { total, doubts, parts } = gradeOf('conformance: { points: 20, only: [G5, G1] }', {
       conformance: conformance(notes),
     });
-    expect([total, parts[0]?.why]).toEqual([10, '1 of 2 requirements kept; not shown: G1']);
-    expect(doubts).toEqual(['G5 counts as kept: busy']);
+    expect([total, parts[0]?.why]).toEqual([10, '1 of 2 requirements passed; not tested: G1']);
+    expect(doubts).toEqual(['G5 could not be tested and counts as passed: busy']);
   });
 
   test('that one reason costs are one flaw', () => {
-    const silent = { note: 'the node prints none of the lines' };
+    const silent = { note: 'the node prints none of the required output lines' };
     const { failures } = gradeOf('conformance: { points: 20, only: [G5, O6, O8, O9] }', {
       conformance: conformance({ G5: 'passed', O6: silent, O8: silent, O9: silent }),
     });
-    expect(failures).toMatchObject([{ title: 'the node prints none of the lines; not shown: O6 O8 O9', cost: 15 }]);
+    expect(failures).toMatchObject([
+      { title: 'the node prints none of the required output lines; not tested: O6 O8 O9', cost: 15 },
+    ]);
   });
 
   test('hidden by one basic flaw are earned as far as the others are kept', () => {
@@ -156,21 +161,24 @@ describe('the points of requirements', () => {
     // Three kept, and two that earn (3 - 1) / 4.
     expect(gradeOf(text, { conformance: mostlyRight })).toMatchObject({
       total: 40,
-      parts: [{ why: '3 of 6 requirements kept; broken: G5; hidden by a basic flaw: M1 F1' }],
+      parts: [{ why: '3 of 6 requirements passed; failed: G5; blocked by another failure: M1 F1' }],
     });
     const mostlyWrong = conformance({ G5: 'failed', G1: 'failed', G2: 'failed', W1: 'passed', M1: hidden, F1: hidden });
     expect(gradeOf(text, { conformance: mostlyWrong }).total).toBe(10);
   });
 
   test("are shared by the others where the teacher's command cannot ask for one", () => {
-    const unasked = { note: 'the command of the client has no {dest}', reason: { kind: 'no-placeholder' } } as const;
+    const unasked = {
+      note: 'the client command has no {dest} placeholder',
+      reason: { kind: 'no-placeholder' },
+    } as const;
     const gradedBy = (text: string, state: 'passed' | 'failed') =>
       gradeOf(text, { conformance: conformance({ G5: state, G1: 'passed', M1: unasked, M2: unasked }) });
     const text = 'conformance: { points: 20, only: [G5, G1, M1, M2] }';
     expect(gradedBy(text, 'passed')).toMatchObject({
       total: 20,
       doubts: [],
-      parts: [{ why: '2 of 2 requirements kept' }],
+      parts: [{ why: '2 of 2 requirements passed' }],
     });
     expect(gradedBy(text, 'failed').total).toBe(10);
     expect(gradedBy('conformance: { points: 20, only: M1 }', 'failed').total).toBe(20);
@@ -201,7 +209,7 @@ test('what was not asked for costs nothing, and comes last', () => {
     'conformance: { points: 20, only: [G5, G12, F1] }\nrequirements: { G12: 0 }',
     observed,
   );
-  expect(parts).toMatchObject([{ name: 'conform', why: '0 of 2 requirements kept; broken: G5 F1' }]);
+  expect(parts).toMatchObject([{ name: 'conform', why: '0 of 2 requirements passed; failed: G5 F1' }]);
   expect(failures.map(({ title, cost }) => [title.slice(0, 3).trim(), cost])).toEqual([
     ['G5', 10],
     ['F1', 10],
@@ -210,7 +218,9 @@ test('what was not asked for costs nothing, and comes last', () => {
   const only = 'conformance: { points: 20, only: [G5, G12] }\nrequirements: { G12: 0 }';
   const free = gradeOf(only, { conformance: conformance({ G5: 'passed', G12: 'failed' }) });
   expect(firstReason(free)).toBe('');
-  expect(studentPage(grading('conformance: 20'), free)).toMatch(/No flaw was found that costs points.*costs nothing/s);
+  expect(studentPage(grading('conformance: 20'), free)).toMatch(
+    /No points were deducted for the problems below.*no points deducted/s,
+  );
 });
 
 test('a submission that does not build has no points, and its reason', () => {

@@ -68,70 +68,70 @@ describe('a grading file', () => {
     [
       'a requirement that does not exist',
       `${GRADED}requirements: { G55: 3 }`,
-      [expect.stringContaining('2: points by requirement has no "G55"; there are: W')],
+      [expect.stringContaining('2: a map of requirements to points has no "G55"; there are: W')],
     ],
     [
       'a network without assertions',
       `networks: { name: a, points: 5, network: { nodes: 3, topology: ring } }`,
-      [expect.stringContaining('1: this network asserts nothing')],
+      [expect.stringContaining('1: this network has no assertions')],
     ],
     [
       'two networks of one name',
       `networks:\n  - { name: a, points: 5, ${NETWORK} }\n  - { name: A, points: 5, ${NETWORK} }`,
-      [expect.stringContaining('3: something is called "A" already')],
+      [expect.stringContaining('3: the name "A" is reserved or already in use')],
     ],
     [
       'a network without a name',
       `networks: { points: 5, ${NETWORK} }`,
-      [expect.stringContaining('1: this network needs "name"')],
+      [expect.stringContaining('1: this network requires a "name"')],
     ],
     [
       'neither a file nor a network',
       'networks: { name: a, points: 5 }',
-      [expect.stringContaining('1: a graded network has either "file"')],
+      [expect.stringContaining('1: a graded network requires exactly one of "file"')],
     ],
     [
       'no points at all',
       'conformance: 0',
-      ['1: nothing here has points: give some to networks, to conformance or to requirements'],
+      ['1: no points are assigned; add points under "networks", "conformance" or "requirements"'],
     ],
-    [
-      'a rounding to nothing',
-      `${GRADED}rounding: 100`,
-      ['1: totals are multiples of 100, and maxPoints is 10: write a smaller "rounding"'],
-    ],
-    ['checks of nothing', 'conformance: { points: 4, only: [] }', [expect.stringContaining('1: "only" names nothing')]],
+    ['a rounding to nothing', `${GRADED}rounding: 100`, ['1: rounding (100) must not exceed maxPoints (10)']],
+    ['checks of nothing', 'conformance: { points: 4, only: [] }', [expect.stringContaining('1: "only" is empty')]],
     [
       'a maximum that nobody reaches',
       `${GRADED}maxPoints: 20`,
-      ['1: maxPoints is 20, and all points together are only 10'],
+      ['1: maxPoints is 20, but only 10 points are available'],
     ],
     [
       'what only conform can judge, without it',
       `${GRADED}requirements: { G5: 1, O8: 1 }`,
-      ['2: only peerster conform can judge O8: add "conformance: 0", so that it is run'],
+      ['2: only peerster conform can check O8; add "conformance: 0" to enable it'],
     ],
     [
       'a requirement where nothing is played',
       'requirements: { G5: 5 }',
-      [expect.stringContaining('can judge G5: add "conformance: 0"')],
+      [expect.stringContaining('can check G5; add "conformance: 0"')],
     ],
     [
       'what conform is not asked for',
       `conformance: { points: 1, only: rumors }\nrequirements: { F2: 1 }`,
-      ['2: only peerster conform can judge F2: add them to its "only"'],
+      ['2: only peerster conform can check F2; add them to "conformance.only"'],
     ],
     [
       'a section of a later homework',
       'homework: 1\nconformance: 1\nrequirements: { Q: 5 }',
-      ['3: nothing of Q is asked for: "only" or "homework" leaves it out'],
+      ['3: Q has points but is excluded by "only" or "homework"'],
     ],
     [
       'a network that waits shorter than nodes of the year',
       `profile: 2019\n${GRADED}`,
-      ['2: nodes of 2019 wait longer than this network expects: write "profile: 2019" into it, too'],
+      ['2: this network\'s timeouts are too short for 2019 nodes; add "profile: 2019" to the network'],
     ],
-    ['a list', '- a', ['1: a grading file is a map with networks, conformance or both; see docs/grading-file.md']],
+    [
+      'a list',
+      '- a',
+      ['1: a grading file must be a map with "networks", "conformance" or both; see docs/grading-file.md'],
+    ],
   ])('is refused with the line and what to do: %s', (_, text, problems) => {
     expect(problemsOf(text)).toEqual(problems);
   });
@@ -147,7 +147,7 @@ describe('a grading file', () => {
   test('takes no file from outside the directory of its network, which a student could not save there', () => {
     const text = `networks: { name: a, points: 1, network: { nodes: 3, topology: { file: ../graph.txt }, workload: { once: 0 }, assert: noneLost } }`;
     expect(problemsOf(text, { '../graph.txt': 'n1 n2\nn2 n3\n' })).toEqual([
-      expect.stringContaining('../graph.txt is not in the directory'),
+      expect.stringContaining('../graph.txt is outside the network file'),
     ]);
   });
 });
@@ -230,7 +230,7 @@ test('nodes since 2021 are asked for files from the second homework on, and for 
       grading(`profile: 2021\nhomework: ${homework}`).networks.map(({ name, points }) => [name, points]),
     );
   expect(pointsIn(1)).toEqual({ steady: 10, lossy: 20, partition: 20 });
-  expect(pointsIn(2)).toEqual({ ...pointsIn(1), files: 40, 'answer-lost-and-asked-again': 10 });
+  expect(pointsIn(2)).toEqual({ ...pointsIn(1), files: 40, 'files-with-lost-reply': 10 });
 });
 
 test('docs/grading-file.md shows the default', () => {

@@ -97,7 +97,7 @@ describe('a class', () => {
   test('is graded to its end, whatever goes wrong with one submission', async () => {
     const { queue, final } = makeQueue({ ann: Array.from({ length: 4 }, () => new Error('EACCES')) });
     await queue.run(['ann', 'bob'].map((name) => candidate(name)));
-    expect(final.get('ann')).toMatchObject({ isGraderFailure: true, failure: 'it was not graded: EACCES' });
+    expect(final.get('ann')).toMatchObject({ isGraderFailure: true, failure: 'cannot grade the submission: EACCES' });
     expect(final.get('bob')).toEqual(submissionResult('bob'));
   });
 
@@ -133,7 +133,11 @@ test('a result is kept for the submission and everything that decided it', () =>
   expect(store.read('Bob', 'f')).toBeUndefined();
   expect(readdirSync(directory)).toHaveLength(4);
   store.write(
-    submissionResult('Ann Lee', { failure: 'your commands do not fit', isGraderFailure: true, isPermanent: true }),
+    submissionResult('Ann Lee', {
+      failure: 'the configured commands do not work',
+      isGraderFailure: true,
+      isPermanent: true,
+    }),
   );
   expect(store.read('Ann Lee', 'f')).toBeUndefined();
 });

@@ -76,12 +76,12 @@ describe('grades.csv', () => {
         '5',
         '10',
         '20',
-        expect.stringMatching(/^G5 is broken, by which a node answers/),
+        expect.stringMatching(/^G5 failed: A node must acknowledge/),
         '',
         '60',
       ],
       ['Bob, B.', '0', '0', '0', '20', 'make: it ended with status 2', '', '60'],
-      ['Carl', '10', '5', '15', '20', 'no client; not shown: G1', '', '60'],
+      ['Carl', '10', '5', '15', '20', 'no client; not tested: G1', '', '60'],
       ['Zoë', '10', '10', '20', '20', '', '', '75'],
     ]);
   });
@@ -134,7 +134,7 @@ test("Gradescope's results.json has the total as score, a test for each part, an
     ],
   });
   expect(results.output).toContain('0.012 s  127.0.0.1:4000 -> the node  rumor { text "<b>" }');
-  expect(results.output).toContain('again: peerster network run ring.yaml --seed 1 --directory .');
+  expect(results.output).toContain('to reproduce: peerster network run ring.yaml --seed 1 --directory .');
 });
 
 test('JUnit XML has a suite for each submission, and a failure for each flaw', () => {
@@ -152,11 +152,11 @@ describe('the page of a student', () => {
   test('shows flaws before points, with their evidence in order of time and a line that repeats each', () => {
     const inOrder = [
       '10 <span class="quiet">of 20 points',
-      'G5 is broken',
+      'G5 failed',
       'rumor { text &quot;&lt;b&gt;&quot; }',
       'RUMOR origin Ann',
       '--only G5',
-      'in network ring',
+      'network ring: assertion',
       '<h2>Points',
     ];
     const places = inOrder.map((text) => page.indexOf(text));
@@ -170,8 +170,8 @@ describe('the page of a student', () => {
   });
 
   test('says so where there is no flaw', () => {
-    expect(studentPage(GRADING, gradeOf('Zoë'))).toContain('No flaw was found.');
-    expect(studentPage(GRADING, gradeOf('Carl'))).toContain('One flaw was found.');
+    expect(studentPage(GRADING, gradeOf('Zoë'))).toContain('No problems found.');
+    expect(studentPage(GRADING, gradeOf('Carl'))).toContain('1 problem found.');
   });
 
   test('asks for the commands where only they are missing', () => {
@@ -184,7 +184,7 @@ describe('the page of a student', () => {
       });
       return studentPage(GRADING, gradeClass(GRADING, [result]).grades[0] as Grade);
     };
-    expect(pageOf(true)).toContain('send the commands by which you build and start your node');
+    expect(pageOf(true)).toContain('send the commands that you use to build and start your node');
     expect(pageOf(false)).not.toContain('send the commands');
   });
 });
@@ -194,7 +194,7 @@ test('the overview links to the page of each student and warns of what did not b
   expect([...page.matchAll(/<a href="students\/(\d+)\.html"/g)].map(([, length]) => Number(length))).toEqual([
     15, 7, 4, 3,
   ]);
-  expect(page).toContain('1 did not build or start');
+  expect(page).toContain('1 submission failed to build or start');
 });
 
 test('reports are files, each with a name of its own', () => {
@@ -240,7 +240,7 @@ test('Moodle gets back the grades and the pages of its participants', () => {
   ];
   const all = [...gradeReports(gradeClass(GRADING, results))];
   for (const { text } of all.filter(({ path }) => ['grades.csv', 'index.html'].includes(path)))
-    expect(text?.match(/Bob handed in 2 programs: enter the grade that counts/g)).toHaveLength(2);
+    expect(text?.match(/Bob submitted 2 programs; choose one and enter its grade manually/g)).toHaveLength(2);
   const reports = all.filter(({ path }) => path.startsWith('moodle/'));
   expect(reports.map(({ path }) => path)).toEqual([
     'moodle/grades.csv',

@@ -223,7 +223,7 @@ test('the lists of packets are bounded by their size, too', () => {
 });
 
 test.each(['1..5s', '5', '.s', '1s ', ''])('"%s" is no duration', (text) =>
-  expect(() => parseGoDuration(text)).toThrow('no duration'),
+  expect(() => parseGoDuration(text)).toThrow('invalid duration'),
 );
 
 test('its HTTP paths answer as the tests of the course expect, and say what is wrong', async () => {
@@ -239,14 +239,16 @@ test('its HTTP paths answer as the tests of the course expect, and say what is w
   expect(await call('/messaging/routing')).toBe(
     `200 ${formatJson({ [node.address]: node.address, '127.0.0.1:4002': '127.0.0.1:4002' })}`,
   );
-  expect(await call('/messaging/unicast', '{"Dest":"127.0.0.1:4003","Msg":{"Type":"chat"}}')).toMatch(
-    /^400 there is no route/,
+  expect(await call('/messaging/unicast', '{"Dest":"127.0.0.1:4003","Msg":{"Type":"chat"}}')).toMatch(/^400 no route/);
+  expect(await call('/messaging/broadcast', '{"type":"chat"}')).toMatch(/^400 invalid message/);
+  expect(await call('/messaging/unicast', `{"Dest":"${node.address}"}`)).toMatch(/^400 missing field Msg/);
+  expect(await call('/messaging/routing', '{"Origin":"127.0.0.1:4002"}')).toMatch(/^400 missing field RelayAddr/);
+  expect(await call('/messaging/peers', '[4002]')).toBe(
+    '500 invalid request body for /messaging/peers; example: ["127.0.0.1:4002"]',
   );
-  expect(await call('/messaging/broadcast', '{"type":"chat"}')).toMatch(/^400 a message is as/);
-  expect(await call('/messaging/unicast', `{"Dest":"${node.address}"}`)).toMatch(/^400 Msg is missing/);
-  expect(await call('/messaging/routing', '{"Origin":"127.0.0.1:4002"}')).toMatch(/^400 RelayAddr is missing/);
-  expect(await call('/messaging/peers', '[4002]')).toBe('500 /messaging/peers takes a body as ["127.0.0.1:4002"]');
-  expect(await call('/datasharing/naming', `["${'x'.repeat(300)}","a"]`)).toMatch(/^400 .* too long/);
+  expect(await call('/datasharing/naming', `["${'x'.repeat(300)}","a"]`)).toMatch(
+    /^400 invalid file name .* between 1 and 255 bytes/,
+  );
   expect(await call('/datasharing/naming', '["../notes.txt","a"]')).toBe('200 ');
   expect(await call('/datasharing/naming?name=../notes.txt')).toBe('200 a');
   expect([await call('/messaging/peers'), await call('/unknown')]).toEqual(['405 ', '502 ']);

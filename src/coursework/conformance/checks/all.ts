@@ -30,27 +30,27 @@ export const DEFAULT_CHECK: Check = HOP_LIMIT_CHECK;
 
 /** Requirements that no check covers, by the reason. */
 const BY_REASON: Readonly<Record<string, string>> = {
-  'only a client that searches would see it': 'W10',
-  "the course's Go codec does otherwise, and nobody who uses it is at fault": 'W11',
-  'it says SHOULD or MAY: a node that does otherwise is no wrong node':
+  'only a client that runs a search could observe this behavior': 'W10',
+  "the course's Go codec behaves differently, and nodes that use it are not at fault": 'W11',
+  'the requirement is optional (SHOULD or MAY)':
     'W13 W16 X2 X4 X5 X15 X16 X17 X20 P4 P7 G15 L1 L2 L3 L4 L5 L6 L7 L8 L9 A4 I7 I8 R10 R11 F11',
-  'it shows how generated code meets W6': 'W18',
-  'it defines a word or states a fact': 'D1 X8 X10 X19 P8 R6 R12 M5 F14 Q11 Q13',
-  'only reference nodes, and those that know them, are expected to': 'D2 D3 D4 D5 D6 D7 R7',
-  'it tells of this program; its form is judged by W5 and W6': 'X1',
-  'it tells of this program':
+  'the requirement only explains how generated code satisfies W6': 'W18',
+  'the requirement is a definition or a statement of fact': 'D1 X8 X10 X19 P8 R6 R12 M5 F14 Q11 Q13',
+  'the requirement applies only to reference nodes and to nodes that support them': 'D2 D3 D4 D5 D6 D7 R7',
+  'the requirement is specific to this implementation; W5 and W6 cover the encoding': 'X1',
+  'the requirement is specific to this implementation':
     'X6 X7 X9 X11 X12 X13 X14 X18 X21 X22 X23 P9 F12 F13 F16 F17 F18 Q12 Q14 Q15 Q16 Q18 Q19 K1 K2 K3 K4 K5 K6 K7 K8 K9 K10 K11 K12 K13 K14',
-  'it would take too long, or too much memory, to be seen': 'P5 G17 R5 F5 B2',
-  'L4 allows to send it again': 'G8',
-  'it is seen in G1: rumors of the name that the node was given': 'I1',
-  'it is about the call of the client': 'I3',
-  'there is no way in the course to remove a peer': 'R8',
-  'it is seen in I5 and S4': 'R9',
-  'it is about what goes on inside the node': 'M7 F7 F8 Q8 Q9 Q10 Q17 C6',
-  'results are saved under the name that the user gives': 'F9 B5',
-  'the node is started as the template says': 'C1 C3',
-  'it is broken only by lines that nobody knows beforehand': 'O2',
-  'it is about what the node counts; what is dropped is judged by the requirement that it names':
+  'testing the requirement would take too much time or memory': 'P5 G17 R5 F5 B2',
+  'L4 allows a node to retransmit the rumor': 'G8',
+  'covered by G1, which checks that rumors carry the configured node name': 'I1',
+  'the requirement concerns client calls, not traffic between nodes': 'I3',
+  'the course provides no way to remove a peer': 'R8',
+  'covered by I5 and S4': 'R9',
+  "the requirement concerns the node's internal state": 'M7 F7 F8 Q8 Q9 Q10 Q17 C6',
+  'the user chooses the name under which a download is saved': 'F9 B5',
+  'the command template determines how the node is started': 'C1 C3',
+  'a violation would involve output lines that cannot be predicted': 'O2',
+  "the requirement concerns the node's drop counters; the drop itself is covered by the requirement that it cites":
     'E1 E2 E3 E4 E5 E6 E7 E8 E9 E10 E11 E12 E13 E14 E15 E16 E17 E18 E19 E20 E21 E22 E23',
 };
 
@@ -87,5 +87,5 @@ export function requirementsNamed(name: string): readonly Requirement[] {
 export function describeRequirement(requirement: Requirement, checks = CHECKS): string {
   return [...checks.map(({ requirements }) => requirements[requirement]), PASSIVE_REQUIREMENTS[requirement]]
     .filter((description) => description !== undefined)
-    .join('; ');
+    .join(' ');
 }

@@ -23,17 +23,17 @@ const POLL_INTERVAL = 150;
 
 const serving: Check = {
   requirements: {
-    F1: 'cuts a file into chunks of 8,192 bytes',
-    F2: 'joins the hashes of the chunks to the metafile, whose hash names the file',
-    F3: 'answers a DataRequest with the block that has that hash, with hop limit 9, or 10 in 2018',
-    F6: 'ends a file of a multiple of 8,192 bytes with its last full chunk',
-    F15: 'does not answer a request for what it does not hold',
+    F1: 'A node must split a file into chunks of 8,192 bytes.',
+    F2: 'A node must concatenate the chunk hashes into a metafile, whose hash identifies the file.',
+    F3: 'A node must answer a DataRequest with the requested block and a hop limit of 9 (or 10 in 2018).',
+    F6: 'A node must not append an empty chunk if the file size is a multiple of 8,192 bytes.',
+    F15: 'A node must not answer a request for data that it does not have.',
   },
   needsSockets: true,
   setup: { sharesFiles: true },
   async run(harness) {
     const ann = harness.peer(0);
-    await harness.sendUntilHeld(ann, rumor('Ann', 1, 'the way to Ann'));
+    await harness.sendUntilHeld(ann, rumor('Ann', 1, 'hello from Ann'));
     await harness.runClient({ file: 'odd.bin' });
     const metafile = await requestBlock(harness, ann, ODD, ODD.metahash, 'F2');
     const right = dataReply(harness.name, 'Ann', 9, ODD.metahash, ODD.metafile);
@@ -48,7 +48,7 @@ const serving: Check = {
     await requestBlock(harness, ann, EVEN, EVEN.metahash, 'F6');
     harness.markKept('F6');
     const unexpected = ann.packets(mark).find((packet) => packet.kind === 'dataReply' && packet.hashValue[0] === 7);
-    if (unexpected !== undefined) throw new ViolationError('F15', 'no answer to a request for a hash that nothing has');
+    if (unexpected !== undefined) throw new ViolationError('F15', 'no reply to a request for an unknown hash');
   },
 };
 
@@ -71,26 +71,31 @@ async function requestBlock(
     );
     if (reply === undefined) continue;
     if (!areEqual(new ChunkedFile(reply.data).hashes[0] ?? new Uint8Array(0), hash))
-      throw new ViolationError('F3', ['data with the hash that was asked for', right]);
+      throw new ViolationError('F3', ['data that matches the requested hash', right]);
     return reply;
   }
-  throw timingViolation(requirement, ['the block with that hash', right], harness.deadlines.reply, 'no DataReply');
+  throw timingViolation(
+    requirement,
+    ['a DataReply with the requested block', right],
+    harness.deadlines.reply,
+    'no DataReply',
+  );
 }
 
 /** Every request is answered twice, first with other data; the last block comes twice. */
 const downloading: Check = {
   requirements: {
-    F4: 'takes a DataReply only if its data has the hash that was asked for',
-    F10: 'asks the source that was named',
-    O14: 'prints what it downloads and from whom',
-    O15: 'prints that a file is complete',
-    B4: 'goes on after a last reply that comes twice',
+    F4: 'A node must accept a DataReply only if its data matches the requested hash.',
+    F10: 'A node must download from the source that the user specified.',
+    O14: 'A node must print a DOWNLOADING line with the source of each block that it downloads.',
+    O15: 'A node must print a RECONSTRUCTED line when a download completes.',
+    B4: 'A node must keep running if it receives the final DataReply twice.',
   },
   needsSockets: true,
   brokenByCrash: 'B4',
   async run(harness) {
     const ann = harness.peer(0);
-    await harness.sendUntilHeld(ann, rumor('Ann', 1, 'the way to Ann'));
+    await harness.sendUntilHeld(ann, rumor('Ann', 1, 'hello from Ann'));
     for (const [name, file] of [
       ['odd.bin', ODD],
       ['even.bin', EVEN],
@@ -113,7 +118,7 @@ async function download(harness: Harness, ann: ScriptedPeer, name: string, file:
     ann.packetsOf('dataRequest', mark).some(({ hashValue }) => file.block(hashValue) === undefined);
   await harness.runClient({ file: name, request: file.metahashHex, dest: 'Ann' });
   const isAsked = () => ann.packetsOf('dataRequest', mark).length > 0;
-  await harness.expect('F10', 'a DataRequest to the neighbor that leads to Ann', isAsked);
+  await harness.expect('F10', 'a DataRequest sent to the next hop toward Ann', isAsked);
   const result = await waitForDownload(
     harness,
     join(harness.directory, '_Downloads', name),
@@ -123,12 +128,12 @@ async function download(harness: Harness, ann: ScriptedPeer, name: string, file:
   if (hasUnknownRequest())
     throw new ViolationError(
       'F4',
-      'requests for the hashes of the metafile',
-      'a hash out of a metafile that is not the one asked for',
+      'requests only for the hashes in the correct metafile',
+      'a request for a hash from a corrupted metafile',
     );
-  if (result === undefined) throw new InconclusiveError('the download did not come to its end');
+  if (result === undefined) throw new InconclusiveError('the download did not finish');
   if (!areEqual(result, file.bytes))
-    throw new ViolationError('F4', 'the file as it is shared', 'another one, made of data with another hash');
+    throw new ViolationError('F4', 'a download identical to the shared file', 'a file that contains corrupted data');
 }
 
 function answerRequest(ann: ScriptedPeer, { origin, destination, hashValue }: DataRequest, file: ChunkedFile): void {
@@ -163,17 +168,17 @@ const NEW_REQUEST_TIME = DUPLICATE_TIME + 200;
 
 const answering: Check = {
   requirements: {
-    Q1: 'matches keywords anywhere in a name, case-sensitive, with * for anything',
-    Q2: 'answers with name, metahash, chunk map from 1 and number of chunks, and forwards the request all the same',
-    Q3: 'takes 1 off the budget and splits the rest as evenly as possible over its other neighbors',
-    Q6: 'drops a request that is the same within 0.5 s',
-    W7: 'writes chunk maps packed',
+    Q1: 'A node must match keywords anywhere in a file name, case-sensitively, with * as a wildcard.',
+    Q2: 'A node must answer a search with the file name, metahash, 1-based chunk map and chunk count, and still forward the request.',
+    Q3: 'A node must decrement the search budget and split the remainder as evenly as possible among its other neighbors.',
+    Q6: 'A node must drop a duplicate search request that arrives within 0.5 s.',
+    W7: 'A node must encode chunk maps as packed repeated fields.',
   },
   needsSockets: true,
   setup: { sharesFiles: true },
   async run(harness) {
     const [ann, b, c] = [harness.peer(0), harness.peer(1), harness.peer(2)];
-    await harness.sendUntilHeld(ann, rumor('Ann', 1, 'the way to Ann'));
+    await harness.sendUntilHeld(ann, rumor('Ann', 1, 'hello from Ann'));
     await harness.runClient({ file: 'reading-list.txt' });
     const reply = await waitForReply(harness, ann);
     checkPackedMaps(ann);
@@ -193,7 +198,7 @@ async function waitForReply(harness: Harness, ann: ScriptedPeer): Promise<Search
   const first = await harness.waitFor(() => ann.packetsOf('searchReply')[0], NEW_REQUEST_TIME);
   if (first !== undefined) return first;
   ann.send(searchRequest('Ann', 5, ['list']));
-  const expected = ['a SearchReply that tells of the file', expectedReply(harness)] as const;
+  const expected = ['a SearchReply that lists the file', expectedReply(harness)] as const;
   return harness.expect('Q2', expected, () => ann.packetsOf('searchReply')[0]);
 }
 
@@ -205,9 +210,13 @@ function checkResult({ destination, hopLimit, results }: SearchReply, right: Sea
   const [result] = results;
   const map = result?.chunkMap.join(',');
   if (destination !== 'Ann' || !isFresh)
-    throw new ViolationError('Q2', ['destination Ann and hop limit 9', right], `${destination}, ${hopLimit}`);
+    throw new ViolationError(
+      'Q2',
+      ['destination Ann and hop limit 9', right],
+      `destination ${destination} and hop limit ${hopLimit}`,
+    );
   if (result?.fileName !== 'reading-list.txt')
-    throw new ViolationError('Q2', ['the name reading-list.txt', right], result?.fileName ?? 'no result');
+    throw new ViolationError('Q2', ['the file name reading-list.txt', right], result?.fileName ?? 'no result');
   if (Buffer.compare(result.metafileHash, ODD.metahash) !== 0)
     throw new ViolationError('Q2', ['the metahash of the file', right]);
   if (map !== '1,2,3' || result.chunkCount !== 3)
@@ -224,7 +233,7 @@ function checkPackedMaps(ann: ScriptedPeer): void {
   for (const { value } of results) {
     const maps = 'message' in value ? value.fields.filter(({ name }) => name === 'chunk_map') : [];
     if (maps.length !== 1 || maps[0]?.wireType !== 'bytes')
-      throw new ViolationError('W7', 'chunk_map in one packed piece', `${maps.length} pieces`);
+      throw new ViolationError('W7', 'chunk_map encoded as a single packed field', `${maps.length} chunk_map fields`);
   }
 }
 
@@ -236,11 +245,11 @@ async function checkBudgets(harness: Harness, peers: readonly ScriptedPeer[], ri
   const got = budgets()
     .toSorted((one, other) => one - other)
     .join(', ');
-  if (got === '') throw new InconclusiveError('the node does not search');
+  if (got === '') throw new InconclusiveError('the node sent no search request');
   if (!right.includes(got))
     throw timingViolation(
       'Q3',
-      `budgets ${right.join(' or ')} at ${peers.length} neighbors`,
+      `budgets ${right.join(' or ')} sent to ${peers.length} neighbors`,
       harness.deadlines.reply,
       got,
     );
@@ -249,10 +258,15 @@ async function checkBudgets(harness: Harness, peers: readonly ScriptedPeer[], ri
 async function checkDuplicates(harness: Harness, ann: ScriptedPeer, other: ScriptedPeer): Promise<void> {
   const forwarded = () => other.packetsOf('searchRequest').filter(({ keywords }) => keywords[0] === 'twice').length;
   for (let i = 0; i < 2; i++) ann.send(searchRequest('Ann', 5, ['twice']));
-  await harness.expect('Q2', 'that the request is forwarded', () => forwarded() > 0);
+  await harness.expect('Q2', 'a forwarded search request', () => forwarded() > 0);
   await harness.wait(SETTLING);
   if (forwarded() > 1)
-    throw timingViolation('Q6', 'that a copy of a request is dropped', DUPLICATE_TIME, `${forwarded()} forwarded`);
+    throw timingViolation(
+      'Q6',
+      'the node to drop the duplicate request',
+      DUPLICATE_TIME,
+      `${forwarded()} copies were forwarded`,
+    );
 }
 
 async function checkPatterns(harness: Harness, ann: ScriptedPeer): Promise<void> {
@@ -260,18 +274,18 @@ async function checkPatterns(harness: Harness, ann: ScriptedPeer): Promise<void>
   ann.send(searchRequest('Ann', 2, ['LIST']));
   ann.send(searchRequest('Ann', 2, ['read*list']));
   const hits = () => ann.packetsOf('searchReply', mark).length;
-  await harness.expect('Q1', 'an answer to read*list', () => hits() > 0);
+  await harness.expect('Q1', 'a reply to the search for "read*list"', () => hits() > 0);
   await harness.wait(SETTLING);
-  if (hits() > 1) throw new ViolationError('Q1', 'no answer to LIST');
+  if (hits() > 1) throw new ViolationError('Q1', 'no reply to the search for "LIST"');
 }
 
 const seeking: Check = {
   requirements: {
-    Q3: 'starts with its own step: of a budget of 5 its neighbors get 4',
-    Q5: 'counts a pair of file and node as a full match where that node has every chunk',
-    Q7: 'prints a file once for each node that has it, and the end of the search once',
-    O16: 'prints what it finds',
-    O17: 'prints that the search is finished',
+    Q3: 'A node must also decrement the budget of its own searches, so a budget of 5 leaves 4 for its neighbors.',
+    Q5: 'A node must count a search result as a full match if the replying node has every chunk of the file.',
+    Q7: 'A node must print each match once per replying node, and print SEARCH FINISHED only once.',
+    O16: 'A node must print a FOUND line for each search result.',
+    O17: 'A node must print SEARCH FINISHED when a search completes.',
   },
   needsSockets: true,
   async run(harness) {
@@ -294,7 +308,7 @@ async function checkFoundLines(harness: Harness): Promise<void> {
   await expectLine(harness, 'O16', `FOUND match reading-list.txt at Ann metafile=${ODD.metahashHex} chunks=1,2,3`);
   await harness.wait(SETTLING);
   const finished = () => countLines(harness, /^SEARCH FINISHED\s*$/);
-  if (finished() > 0) throw new ViolationError('Q5', 'that a search with one full match goes on');
+  if (finished() > 0) throw new ViolationError('Q5', 'the search to continue after only one full match');
   sendReply(bob, 'Bob', [1, 2, 3]);
   await expectLine(harness, 'O17', 'SEARCH FINISHED');
   harness.markKept('Q5');
@@ -302,7 +316,11 @@ async function checkFoundLines(harness: Harness): Promise<void> {
   await harness.wait(SETTLING);
   const times = countLines(harness, /^FOUND match reading-list\.txt at Ann/);
   if (times > 1 || finished() > 1)
-    throw new ViolationError('Q7', 'each find once, and the end once', `${times} times, ${finished()} times`);
+    throw new ViolationError(
+      'Q7',
+      'each FOUND line once and SEARCH FINISHED once',
+      `FOUND lines: ${times}, SEARCH FINISHED lines: ${finished()}`,
+    );
 }
 
 /** How often the node has printed a line. What it also writes to a log counts once. */
@@ -315,18 +333,25 @@ function countLines({ transcript }: Harness, form: RegExp): number {
 }
 
 const ring: Check = {
-  requirements: { Q4: 'begins with a budget of 2 where none is given, and repeats with twice as much' },
+  requirements: {
+    Q4: 'If no budget is given, a node must start a search with a budget of 2 and double it on each retry.',
+  },
   setup: { configuredPeers: 1 },
   async run(harness) {
     const only = harness.peer(0);
     await harness.runClient({ keywords: 'list' });
     const budgets = () => only.packetsOf('searchRequest').map(({ budget }) => budget);
     if ((await harness.waitFor(() => budgets().length > 0)) === undefined)
-      throw new InconclusiveError('the node does not search');
+      throw new InconclusiveError('the node sent no search request');
     await harness.waitFor(() => budgets().length > 2, 2 * harness.deadlines.reply);
     const right = harness.deadlines.course.countsOwnStep ? ['1, 3, 7'] : ['1, 3, 7', '2, 4, 8'];
     if (!right.includes(budgets().slice(0, 3).join(', ')))
-      throw timingViolation('Q4', `budgets ${right.join(' or ')} at the only neighbor`, 1_000, budgets().join(', '));
+      throw timingViolation(
+        'Q4',
+        `budgets ${right.join(' or ')} sent to the only neighbor`,
+        1_000,
+        budgets().join(', '),
+      );
   },
   needsSockets: true,
 };

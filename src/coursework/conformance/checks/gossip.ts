@@ -6,7 +6,7 @@ import { hiddenBy, InconclusiveError, timingViolation, ViolationError } from '..
 
 const ids: Check = {
   requirements: {
-    G1: "gives a client's texts the ids 1, 2, 3 of its own name, as far as its route rumors do not use them",
+    G1: 'A node must assign consecutive IDs, starting at 1, to its client messages and route rumors.',
   },
   brokenByCrash: 'G1',
   async run(harness) {
@@ -19,14 +19,14 @@ const ids: Check = {
       const seen =
         text === 'first'
           ? await harness.waitFor(published)
-          : await harness.expect('G1', `a rumor with "${text}"`, published);
-      if (seen === undefined) throw new InconclusiveError("no rumor came of the client's text");
+          : await harness.expect('G1', `a rumor with the text "${text}"`, published);
+      if (seen === undefined) throw new InconclusiveError("the node did not send the client's message as a rumor");
       const right = 1 + Math.max(0, ...own().flatMap(({ id }) => (id < seen.id ? id : [])));
       if (seen.id !== right)
         throw new ViolationError(
           'G1',
-          [`id ${right} for "${text}"`, rumor(harness.name, right, text)],
-          `id ${seen.id}`,
+          [`ID ${right} for "${text}"`, rumor(harness.name, right, text)],
+          `ID ${seen.id}`,
         );
     }
   },
@@ -34,7 +34,7 @@ const ids: Check = {
 
 const vector: Check = {
   requirements: {
-    G2: 'tells in a Status for each origin the id after the last one that it holds, and names no other origin',
+    G2: 'A node must list the next expected ID for each known origin in its Status, and no other origins.',
   },
   async run(harness) {
     const a = harness.peer(0);
@@ -42,7 +42,7 @@ const vector: Check = {
     for (const id of [1, 2, 3]) a.send(rumor('Ann', id, `text ${id}`));
     // Some nodes answer no rumor, and show what they hold by anti-entropy alone: to any peer.
     const right = () => harness.peers.some((peer) => peer.statuses().some((told) => nextIdIn(told, 'Ann') === 4));
-    const expected = ['a Status with next id 4 for the origin of rumors 1 to 3', status([want('Ann', 4)])] as const;
+    const expected = ['a Status with next ID 4 for the origin of rumors 1 to 3', status([want('Ann', 4)])] as const;
     await harness.expect('G2', expected, right).catch((error: Error) => {
       throw error instanceof ViolationError && a.statuses(mark).length === 0 ? hiddenBy('G5') : error;
     });
@@ -50,7 +50,7 @@ const vector: Check = {
       .statuses(mark)
       .find((told) => told.want.some((each) => !['Ann', harness.name].includes(each.identifier)));
     if (strange !== undefined)
-      throw new ViolationError('G2', 'no origin in a Status but the one of which it holds rumors');
+      throw new ViolationError('G2', 'a Status that lists only origins from which the node has rumors');
   },
 };
 
@@ -59,7 +59,9 @@ const vector: Check = {
  * rumor came, too, but not each time.
  */
 const spreading: Check = {
-  requirements: { G3: 'sends a new rumor as it came to one random peer, and not each to the one that it came from' },
+  requirements: {
+    G3: 'A node must forward a new rumor unchanged to one random peer, and must not always choose the sender.',
+  },
   async run(harness) {
     const peers = [0, 1, 2].map((number) => harness.peer(number));
     const receivers = new Set<unknown>();
@@ -68,18 +70,18 @@ const spreading: Check = {
       harness.peer(0).send(sent);
       const holders = () =>
         peers.filter((peer) => peer.rumors().some((each) => each.origin === 'Ann' && each.id === id));
-      const expected = [`rumor ${id} at a peer`, sent] as const;
+      const expected = [`rumor ${id} forwarded to a peer`, sent] as const;
       receivers.add(await harness.expect('G3', expected, () => holders()[0], harness.deadlines.afterAckTimeout));
       if (id > 1) continue;
       const alone = harness.deadlines.profile.ack / 3;
       await harness.wait(alone);
-      if (holders().length > 1) throw timingViolation('G3', 'that a new rumor is sent to one peer alone', alone);
+      if (holders().length > 1) throw timingViolation('G3', 'a new rumor to be sent to only one peer', alone);
     }
     const texts = peers.flatMap((peer) => peer.rumors().flatMap(({ origin, text }) => (origin === 'Ann' ? text : [])));
     if (!texts.every((text) => text.startsWith(LONG_TEXT)))
-      throw new ViolationError('G3', 'the whole text of each rumor, as it came');
+      throw new ViolationError('G3', 'each rumor to be forwarded with its text unchanged');
     if (receivers.size === 1 && receivers.has(peers[0]))
-      throw new ViolationError('G3', `that not each of ${STEPS} rumors goes back to the peer that it came from`);
+      throw new ViolationError('G3', `at least one of ${STEPS} rumors to be forwarded to a peer other than the sender`);
   },
 };
 
@@ -87,7 +89,7 @@ const spreading: Check = {
 const STEPS = 4;
 
 const drawing: Check = {
-  requirements: { P6: 'draws now one peer and now another' },
+  requirements: { P6: 'A node must choose peers at random.' },
   async run(harness) {
     const syncedPeers = new SyncedPeers(harness);
     const drawn = new Set<unknown>();
@@ -96,7 +98,7 @@ const drawing: Check = {
     if (drawn.size < 2)
       throw new ViolationError(
         'P6',
-        `that of ${DRAWS} rumors some go first to the one and some to the other of two peers`,
+        `at least two different peers to be chosen as the first recipient across ${DRAWS} rumors`,
       );
   },
 };
@@ -105,18 +107,21 @@ const drawing: Check = {
 const DRAWS = 20;
 
 const order: Check = {
-  requirements: { G4: 'does not hold a rumor whose predecessors it lacks' },
+  requirements: { G4: 'A node must not accept a rumor until it has all earlier rumors from the same origin.' },
   async run(harness) {
     const a = harness.peer(0);
-    a.send(rumor('Ann', 3, 'the third'));
+    a.send(rumor('Ann', 3, 'out of order'));
     // A Status that shows the rumor of Bob was written after that of Ann had come.
-    const answer = await harness.sendUntilHeld(a, rumor('Bob', 1, 'what comes after it'));
-    const nothing = ['a Status that does not show rumor 3 as held before 1 and 2', status([want('Bob', 2)])] as const;
+    const answer = await harness.sendUntilHeld(a, rumor('Bob', 1, 'marker rumor'));
+    const nothing = [
+      'a Status that does not acknowledge rumor 3 before rumors 1 and 2 have arrived',
+      status([want('Bob', 2)]),
+    ] as const;
     if (nextIdIn(answer, 'Ann') !== 1) throw new ViolationError('G4', nothing);
     const mark = a.received.length;
-    for (const id of [1, 2, 3]) a.send(rumor('Ann', id, `the ${id}.`));
+    for (const id of [1, 2, 3]) a.send(rumor('Ann', id, `text ${id}`));
     const inOrder = () => a.statuses(mark).some((told) => nextIdIn(told, 'Ann') === 4);
-    await harness.expect('G4', 'a Status with next id 4 once 1, 2 and 3 have come in order', inOrder);
+    await harness.expect('G4', 'a Status with next ID 4 after rumors 1, 2 and 3 arrive in order', inOrder);
   },
 };
 
@@ -139,7 +144,7 @@ async function tolerateSlowStart(harness: Harness, runSeries: () => Promise<void
 }
 
 const acknowledgment: Check = {
-  requirements: { G5: 'answers every rumor, new or known, with a Status to its sender' },
+  requirements: { G5: 'A node must acknowledge every rumor, including duplicates, by sending a Status to the sender.' },
   async run(harness) {
     const a = harness.peer(0);
     const { reply, promptReply } = harness.deadlines;
@@ -151,7 +156,7 @@ const acknowledgment: Check = {
         const mark = a.received.length;
         a.send(rumor('Ann', id, `text ${id}`));
         highestId = Math.max(highestId, id);
-        const expected = ['a Status to the sender of a rumor', status([want('Ann', highestId + 1)])] as const;
+        const expected = ['a Status sent to the sender of the rumor', status([want('Ann', highestId + 1)])] as const;
         await harness.expect('G5', expected, () => a.statuses(mark).length > 0, i === 0 ? reply : promptReply);
       }
     });
@@ -163,9 +168,9 @@ const ANN = [1, 2, 3].map((id) => rumor('Ann', id, `text ${id}`));
 /** Each case uses a peer that has received nothing yet, so that nothing is in flight to it. */
 const missing: Check = {
   requirements: {
-    G9: 'compares both ways: of two vectors with one origin each it sees what the other one lacks',
-    G10: 'sends the first rumor of an origin that a peer lacks, lowest id first',
-    G16: 'takes an empty Status for a peer that holds nothing',
+    G9: "A node must compare version vectors in both directions and detect origins that the peer's Status omits.",
+    G10: 'A node must send a peer the rumors that it is missing, starting with the lowest ID.',
+    G16: 'A node must treat an empty Status as coming from a peer that has no rumors.',
   },
   async run(harness) {
     await new SyncedPeers(harness).giveRumors(...ANN);
@@ -183,7 +188,7 @@ const missing: Check = {
         packet.origin !== 'Ann' &&
         asking.send(status([...vector, want(packet.origin, packet.id + 1)]));
       asking.send(status(vector));
-      const expected = [`rumor ${first} of Ann first`, ANN[first - 1] as Rumor] as const;
+      const expected = [`rumor ${first} from Ann to be sent first`, ANN[first - 1] as Rumor] as const;
       const ofAnn = () => asking.rumors().find(({ origin }) => origin === 'Ann');
       const came = await harness.expect(requirement, expected, ofAnn);
       if (came.id !== first) throw new ViolationError('G10', expected, `rumor ${came.id}`);
@@ -193,7 +198,7 @@ const missing: Check = {
 };
 
 const asking: Check = {
-  requirements: { G11: 'sends its Status to a peer that holds more and lacks nothing' },
+  requirements: { G11: 'A node must send its Status to a peer that has more rumors and is missing none.' },
   async run(harness) {
     // A Status of anti-entropy is rarely so quick, and never so often.
     const peers = [0, 0, 1, 2, 0, 1, 2].map((number) => harness.peer(number));
@@ -204,7 +209,7 @@ const asking: Check = {
         peer.send(status([want('Ann', 2)]));
         await harness.expect(
           'G11',
-          ['the Status of a node that holds nothing yet', status([])],
+          ['an empty Status in response', status([])],
           () => peer.statuses(mark).length > 0,
           i === 0 ? reply : promptReply,
         );
@@ -219,7 +224,7 @@ const BETWEEN = 120;
 const SAME = 8;
 
 const ending: Check = {
-  requirements: { G14: 'does not answer a Status of a peer that is in sync with it' },
+  requirements: { G14: 'A node must not reply to a Status from a peer that is in sync with it.' },
   async run(harness) {
     await new SyncedPeers(harness).giveRumors(...ANN);
     const other = harness.peer(3);
@@ -235,8 +240,8 @@ const ending: Check = {
     if (answers > antiEntropyStatuses)
       throw new ViolationError(
         'G14',
-        'no Status in answer to one that shows nothing new',
-        `${answers} in answer to ${SAME}`,
+        'no reply to a Status from a peer that is in sync',
+        `${answers} replies to ${SAME} Status packets`,
       );
   },
 };
@@ -246,7 +251,7 @@ const ending: Check = {
  * one rumor would convict by chance.
  */
 const learning: Check = {
-  requirements: { P1: 'takes the sender of a packet as a peer' },
+  requirements: { P1: 'A node must add the sender of a packet to its peers.' },
   setup: { configuredPeers: 1 },
   async run(harness) {
     const [told, newcomer] = [harness.peer(0), harness.peer(3)];
@@ -255,7 +260,7 @@ const learning: Check = {
     for (let id = 1; id <= DRAWS && !reached(); id++) await harness.sendUntilHeld(told, rumor('Ann', id, `text ${id}`));
     await harness.expect(
       'P1',
-      [`that one of ${DRAWS} rumors goes to a peer that has made itself known`, rumor('Ann', 1, 'text 1')],
+      [`at least one of ${DRAWS} rumors to be sent to a newly discovered peer`, rumor('Ann', 1, 'text 1')],
       reached,
       harness.deadlines.afterAckTimeout,
     );
@@ -264,14 +269,14 @@ const learning: Check = {
 
 const listing: Check = {
   requirements: {
-    P2: 'lists the peers that it was told of first and in that order, then those that it has learned',
-    P3: 'leaves its own address out of its peers',
+    P2: 'A node must list its configured peers first, in order, followed by its discovered peers.',
+    P3: 'A node must exclude its own address from its peers.',
   },
   setup: { ownAddress: true },
   async run(harness) {
     const line = await waitForPeersLine(harness);
     if (line.includes(harness.address))
-      throw new ViolationError('P3', `peers without ${harness.address}, the node's own`, line);
+      throw new ViolationError('P3', `a peer list without the node's own address, ${harness.address}`, line);
     harness.markKept('P3');
     const wanted = [0, 1, 2, 3].map((number) => harness.peer(number).address).join(',');
     if (line !== `PEERS ${wanted}`) throw new ViolationError('P2', `PEERS ${wanted}`, line);
@@ -284,7 +289,7 @@ async function waitForPeersLine(harness: Harness): Promise<string> {
   await harness.sendUntilHeld(newcomer, rumor('Bob', 1, 'here I am'));
   const last = () => harness.lines().find((line) => line.startsWith('PEERS') && line.includes(newcomer.address));
   const line = await harness.waitFor(last);
-  if (line === undefined) throw new InconclusiveError('no line PEERS shows the peers');
+  if (line === undefined) throw new InconclusiveError('the node printed no PEERS line that includes the new peer');
   return line.trimEnd().replaceAll(/, +/g, ',');
 }
 
@@ -292,8 +297,8 @@ const LAST = 4_294_967_295;
 
 const bounds: Check = {
   requirements: {
-    I2: 'drops rumors with an empty name or a name of more than 255 bytes, with id 0, or with id 2³² − 1',
-    I4: 'holds the id of a rumor with an empty text like any other',
+    I2: 'A node must drop a rumor if its origin is empty or longer than 255 bytes, or if its ID is 0 or 2³² − 1.',
+    I4: 'A node must track the ID of a rumor with empty text like any other ID.',
   },
   async run(harness) {
     const a = harness.peer(0);
@@ -309,32 +314,34 @@ const bounds: Check = {
     const held = () => a.statuses(mark).find((told) => nextIdIn(told, 'Ann') === 2);
     const told = await harness.expect(
       'I4',
-      ['a Status with next id 2 for the origin of a route rumor', status([want('Ann', 2)])],
+      ['a Status with next ID 2 for the origin of a route rumor', status([want('Ann', 2)])],
       held,
     );
     harness.markKept('I4');
     const bad = told.want.find(({ identifier }) => identifier !== 'Ann' && identifier !== harness.name);
-    const expected = ['no other origin in its Status than that of the good rumor', status([want('Ann', 2)])] as const;
+    const expected = ['a Status that lists only the origin of the valid rumor', status([want('Ann', 2)])] as const;
     if (bad !== undefined) throw new ViolationError('I2', expected);
   },
 };
 
 const restart: Check = {
-  requirements: { I5: 'goes on above the ids that others know of its name' },
+  requirements: {
+    I5: 'After a restart, a node must use IDs higher than those that its peers have already seen from it.',
+  },
   async run(harness) {
     const peers = [0, 1, 2].map((number) => harness.peer(number));
     peers[0]?.send(status([want(harness.name, EARLIER_NEXT_ID)]));
     for (let id = 1; id < EARLIER_NEXT_ID; id++)
-      peers[0]?.send(rumor(harness.name, id, `text ${id} of an earlier life`));
-    await harness.sendUntilHeld(harness.peer(0), rumor('Ann', 1, 'what comes after them'));
+      peers[0]?.send(rumor(harness.name, id, `text ${id} from before the restart`));
+    await harness.sendUntilHeld(harness.peer(0), rumor('Ann', 1, 'marker rumor'));
     await harness.runClient({ text: 'after a restart' });
     const published = () => peers.flatMap((peer) => peer.rumors()).find(({ text }) => text === 'after a restart');
-    const came = await harness.expect('I5', "a rumor of the client's text", published);
+    const came = await harness.expect('I5', "a rumor with the client's message", published);
     if (came.id < EARLIER_NEXT_ID)
       throw new ViolationError(
         'I5',
-        [`an id of ${EARLIER_NEXT_ID} or more`, rumor(harness.name, EARLIER_NEXT_ID, 'after a restart')],
-        `id ${came.id}`,
+        [`an ID of at least ${EARLIER_NEXT_ID}`, rumor(harness.name, EARLIER_NEXT_ID, 'after a restart')],
+        `ID ${came.id}`,
       );
   },
 };
@@ -343,16 +350,16 @@ const restart: Check = {
 const EARLIER_NEXT_ID = 8;
 
 const collision: Check = {
-  requirements: { I6: 'keeps the first text of an id that comes with another text' },
+  requirements: { I6: 'A node must keep the original text if a rumor ID arrives again with different text.' },
   async run(harness) {
     const [a, asking] = [harness.peer(0), harness.peer(3)];
     await harness.sendUntilHeld(a, rumor('Ann', 1, 'the first text'));
     a.send(rumor('Ann', 1, 'another text'));
-    await harness.sendUntilHeld(a, rumor('Ann', 2, 'the next'));
+    await harness.sendUntilHeld(a, rumor('Ann', 2, 'the next rumor'));
     asking.send(status([]));
     const first = () => asking.rumors().find(({ id }) => id === 1);
     const right = rumor('Ann', 1, 'the first text');
-    const came = await harness.expect('I6', ['rumor 1 for a peer that lacks it', right], first);
+    const came = await harness.expect('I6', ['rumor 1 sent to a peer that is missing it', right], first);
     if (came.text !== 'the first text')
       throw new ViolationError('I6', ['the first text', right], JSON.stringify(came.text));
   },

@@ -5,10 +5,10 @@ import { InconclusiveError, ViolationError } from '../requirement.js';
 
 const gossip: Check = {
   requirements: {
-    O6: 'prints a new rumor that comes, then its peers',
-    O19: 'prints old rumors and route rumors in the same way',
-    O8: 'prints its peers',
-    O9: 'prints to whom it sends a rumor',
+    O6: 'A node must print a RUMOR line for each new rumor, followed by a PEERS line.',
+    O19: 'A node must print duplicate rumors and route rumors in the same format as new rumors.',
+    O8: 'A node must list its peers in a PEERS line.',
+    O9: 'A node must print a MONGERING line when it sends a rumor to a peer.',
   },
   async run(harness) {
     const [a, b] = [harness.peer(0), harness.peer(1)];
@@ -16,7 +16,7 @@ const gossip: Check = {
     await expectLineAndPeers(harness, 'O6', `RUMOR origin Ann from ${a.address} ID 1 contents hello Ann`);
     await expectLine(harness, 'O8', `PEERS ${[0, 1, 2].map((number) => harness.peer(number).address).join(',')}`);
     const isSent = () => harness.lines().some((line) => /^MONGERING with \S+\s*$/.test(line));
-    await harness.expect('O9', 'a line MONGERING with …', isSent);
+    await harness.expect('O9', 'a "MONGERING with …" line', isSent);
     harness.markKept('O9');
     b.send(rumor('Ann', 1, 'hello Ann'));
     await expectLineAndPeers(harness, 'O19', `RUMOR origin Ann from ${b.address} ID 1 contents hello Ann`);
@@ -28,7 +28,7 @@ const gossip: Check = {
 };
 
 const routes: Check = {
-  requirements: { O12: 'prints the route that a newer rumor with a text sets, and none for a route rumor' },
+  requirements: { O12: 'A node must print a DSDV line when a newer rumor updates a route, except for route rumors.' },
   async run(harness) {
     const [a, b] = [harness.peer(0), harness.peer(1)];
     await harness.sendUntilHeld(a, rumor('Ann', 1, 'hello Ann'));
@@ -38,7 +38,7 @@ const routes: Check = {
     await expectLine(harness, 'O12', `DSDV Bob ${b.address}`);
     const line = `DSDV Ann ${b.address}`;
     if (harness.lines().some((each) => each.trimEnd() === line))
-      throw new ViolationError('O12', 'no line DSDV for a route rumor', line);
+      throw new ViolationError('O12', 'no DSDV line for a route rumor', line);
     await harness.sendUntilHeld(b, rumor('Ann', 3, 'again'));
     await expectLine(harness, 'O12', line);
   },
@@ -46,8 +46,8 @@ const routes: Check = {
 
 const statuses: Check = {
   requirements: {
-    O7: 'prints every Status that comes, then its peers',
-    O11: 'prints with whom it is in sync',
+    O7: 'A node must print a STATUS line for each Status that it receives, followed by a PEERS line.',
+    O11: 'A node must print an IN SYNC WITH line when a peer has the same rumors.',
   },
   async run(harness) {
     const a = harness.peer(0);
@@ -61,19 +61,21 @@ const statuses: Check = {
 };
 
 const coin: Check = {
-  requirements: { O10: 'prints to whom the coin sends a rumor' },
+  requirements: { O10: 'A node must print a FLIPPED COIN line when it forwards a rumor after a coin flip.' },
   async run(harness) {
     const syncedPeers = new SyncedPeers(harness);
     const heads = () => harness.lines().some((line) => /^FLIPPED COIN sending rumor to \S+\s*$/.test(line));
     for (let id = 1; id <= 20 && !heads(); id++) await syncedPeers.spread(rumor('Ann', id, `text ${id}`));
     const wentOn = syncedPeers.deliveries.length > new Set(syncedPeers.deliveries.map(({ rumor: { id } }) => id)).size;
-    if (!wentOn && !heads()) throw new InconclusiveError('no coin came up heads');
-    await harness.expect('O10', 'a line FLIPPED COIN sending rumor to …', heads);
+    if (!wentOn && !heads()) throw new InconclusiveError('no coin flip came up heads');
+    await harness.expect('O10', 'a "FLIPPED COIN sending rumor to …" line', heads);
   },
 };
 
 const order: Check = {
-  requirements: { O18: 'prints RUMOR, PEERS, DSDV, MONGERING in this order, and STATUS, PEERS, IN SYNC WITH' },
+  requirements: {
+    O18: 'A node must print lines in this order: RUMOR, PEERS, DSDV, MONGERING for a rumor, and STATUS, PEERS, IN SYNC WITH for a Status.',
+  },
   async run(harness) {
     const a = harness.peer(0);
     a.send(status([]));
@@ -92,7 +94,7 @@ async function expectInOrder(harness: Harness, starts: readonly string[]): Promi
       .slice(first())
       .findIndex((line) => line.startsWith(start));
   const all = await harness.waitFor(() => first() >= 0 && starts.every((start) => after(start) >= 0));
-  if (all === undefined) throw new InconclusiveError(`not all of these lines are printed: ${starts.join(', ')}`);
+  if (all === undefined) throw new InconclusiveError(`the node did not print all of these lines: ${starts.join(', ')}`);
   const places = starts.map(after);
   const seen = starts.toSorted((one, other) => after(one) - after(other));
   if (places.some((place, i) => place < (places[i - 1] ?? 0)))
@@ -100,7 +102,7 @@ async function expectInOrder(harness: Harness, starts: readonly string[]): Promi
 }
 
 const texts: Check = {
-  requirements: { O3: "prints a client's text, then its peers" },
+  requirements: { O3: 'A node must print a CLIENT MESSAGE line for each client message, followed by a PEERS line.' },
   async run(harness) {
     await harness.runClient({ text: 'hello from the client' });
     await expectLineAndPeers(harness, 'O3', 'CLIENT MESSAGE hello from the client');
@@ -109,8 +111,8 @@ const texts: Check = {
 
 const privates: Check = {
   requirements: {
-    O4: "prints a client's private text",
-    O13: 'prints a private message that is for itself',
+    O4: 'A node must print a CLIENT MESSAGE line with the destination for each private message from a client.',
+    O13: 'A node must print a PRIVATE line for each private message that is addressed to it.',
   },
   async run(harness) {
     const a = harness.peer(0);
@@ -123,7 +125,9 @@ const privates: Check = {
 };
 
 const simples: Check = {
-  requirements: { O5: 'prints a SimpleMessage that comes, then its peers' },
+  requirements: {
+    O5: 'A node must print a SIMPLE MESSAGE line for each SimpleMessage that it receives, followed by a PEERS line.',
+  },
   setup: { simple: true },
   async run(harness) {
     const a = harness.peer(0);
@@ -134,8 +138,8 @@ const simples: Check = {
 
 const flags: Check = {
   requirements: {
-    C2: 'starts with the flags that it was given, and takes part',
-    P1: 'sends from its gossip address, which others take for its own',
+    C2: 'A node must start with the given flags and take part in gossip.',
+    P1: 'A node must send packets from its gossip address, because peers identify it by that address.',
   },
   needsSockets: true,
   run: async (harness) => void (await harness.sendUntilHeld(harness.peer(0), rumor('Ann', 1, 'hello'))),
@@ -143,8 +147,8 @@ const flags: Check = {
 
 const client: Check = {
   requirements: {
-    C4: 'a client takes -msg, and -msg with -dest',
-    C5: 'a client refuses combinations that mean nothing, and a hash that is none, with exit status 1',
+    C4: 'A client must accept -msg, both alone and with -dest.',
+    C5: 'A client must reject invalid flag combinations and malformed hashes with exit status 1.',
   },
   needsSockets: true,
   async run(harness) {
@@ -160,7 +164,7 @@ const client: Check = {
       const texts = lines.map(({ text }) => text.trim());
       const isRight = status === 1 && texts.includes(line);
       if (!isRight)
-        throw new ViolationError('C5', `${line} and exit status 1`, `${texts.join(' / ') || 'nothing'}, and ${why}`);
+        throw new ViolationError('C5', `${line} and exit status 1`, `${texts.join(' / ') || 'no output'} (${why})`);
     }
   },
 };

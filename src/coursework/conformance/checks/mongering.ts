@@ -11,7 +11,7 @@ const TOO_MANY = THROWS * 5;
 
 const coin: Check = {
   requirements: {
-    G12: 'flips a fair coin for a rumor that was acknowledged: heads, it goes to another peer; tails, it goes no further',
+    G12: 'A node must flip a fair coin when a rumor is acknowledged, and forward the rumor to another peer only on heads.',
   },
   async run(harness) {
     const syncedPeers = new SyncedPeers(harness);
@@ -22,14 +22,14 @@ const coin: Check = {
     if (tooMany())
       throw new ViolationError(
         'G12',
-        'tails now and then, so that a rumor comes to its end',
-        `${syncedPeers.deliveries.length} rumors sent for ${THROWS}`,
+        'some coin flips to come up tails, so that mongering stops',
+        `${THROWS} rumors were sent a total of ${syncedPeers.deliveries.length} times`,
       );
     const wentOn = syncedPeers.deliveries.some(({ peer, rumor: { id } }) => peer !== first[id - 1]);
     if (!wentOn)
       throw timingViolation(
         'G12',
-        `heads now and then: some of ${THROWS} acknowledged rumors at another peer`,
+        `some coin flips to come up heads, so that at least one of ${THROWS} acknowledged rumors is sent to another peer`,
         harness.deadlines.reply,
       );
   },
@@ -39,7 +39,9 @@ const coin: Check = {
 const ACKNOWLEDGED = 14;
 
 const once: Check = {
-  requirements: { G13: 'flips the coin once: not again when the time for the acknowledgment is over' },
+  requirements: {
+    G13: 'A node must not flip the coin again for an acknowledged rumor when the acknowledgment timeout expires.',
+  },
   async run(harness) {
     const syncedPeers = new SyncedPeers(harness);
     for (let id = 1; id <= ACKNOWLEDGED; id++) await syncedPeers.spread(rumor('Ann', id, `text ${id}`));
@@ -56,9 +58,9 @@ async function expectNoMoreRumors(harness: Harness, syncedPeers: SyncedPeers, re
   if (late >= SEVERAL)
     throw timingViolation(
       requirement,
-      'that no acknowledged rumor is sent on at the end of the time',
+      'no acknowledged rumor to be forwarded when the acknowledgment timeout expires',
       harness.deadlines.profile.ack,
-      `${late} were`,
+      `${late} rumors were forwarded`,
     );
 }
 
@@ -75,7 +77,7 @@ const TOGETHER = 24;
 const RECEIVERS = [1, 2, 3, 4];
 
 const together: Check = {
-  requirements: { G6: 'takes one Status for the acknowledgment of all rumors that it covers' },
+  requirements: { G6: 'A node must treat a Status as an acknowledgment of all rumors that it covers.' },
   setup: { configuredPeers: 1 + RECEIVERS.length },
   async run(harness) {
     const sender = harness.peer(0);
@@ -98,7 +100,7 @@ const together: Check = {
 const UNANSWERED = 12;
 
 const timeout: Check = {
-  requirements: { G7: 'flips the coin for a rumor that nobody acknowledges in time' },
+  requirements: { G7: 'A node must flip the coin when the acknowledgment of a rumor times out.' },
   async run(harness) {
     const [a, ...silent] = [0, 1, 2].map((number) => harness.peer(number));
     for (let id = 1; id <= UNANSWERED; id++) a?.send(rumor('Ann', id, `text ${id}`));
@@ -109,15 +111,15 @@ const timeout: Check = {
       count = sent().length;
       await harness.waitFor(() => sent().length > count, harness.deadlines.afterAckTimeout);
     }
-    const expected = `some of ${UNANSWERED} rumors that were not acknowledged at another peer`;
+    const expected = `at least one of ${UNANSWERED} unacknowledged rumors to be sent to another peer`;
     if (!wentOn()) throw timingViolation('G7', expected, harness.deadlines.afterAckTimeout);
   },
 };
 
 const periods: Check = {
   requirements: {
-    A1: 'sends its Status to a random peer every period, without being asked',
-    A2: 'goes on with that, whatever else it does',
+    A1: 'A node must send its Status to a random peer once per anti-entropy interval.',
+    A2: 'A node must continue anti-entropy while it handles other traffic.',
   },
   setup: { configuredPeers: 1 },
   async run(harness) {
@@ -125,7 +127,7 @@ const periods: Check = {
     const { deadlines } = harness;
     await harness.expect(
       'A1',
-      ['a Status without being asked', status([])],
+      ['an unsolicited Status', status([])],
       () => only.statuses().length > 0,
       deadlines.afterPeriods(1),
     );
@@ -135,7 +137,7 @@ const periods: Check = {
     const mark = only.received.length;
     await harness.expect(
       'A2',
-      ['two more Statuses without being asked', status([want('Ann', 2)])],
+      ['two more unsolicited Status packets', status([want('Ann', 2)])],
       () => only.statuses(mark).length >= 2,
       deadlines.afterPeriods(2),
     );
@@ -143,19 +145,19 @@ const periods: Check = {
 };
 
 const answered: Check = {
-  requirements: { A3: 'takes an answer to such a Status as it takes every Status' },
+  requirements: { A3: 'A node must handle a reply to its anti-entropy Status like any other Status.' },
   setup: { configuredPeers: 1 },
   async run(harness) {
     const only = harness.peer(0);
-    await harness.sendUntilHeld(only, rumor('Ann', 1, 'held'));
+    await harness.sendUntilHeld(only, rumor('Ann', 1, 'hello'));
     const mark = only.received.length;
     const { deadlines } = harness;
     if ((await harness.waitFor(() => only.statuses(mark)[0], deadlines.afterPeriods(1))) === undefined)
-      throw new InconclusiveError('no Status came without being asked');
+      throw new InconclusiveError('the node sent no anti-entropy Status');
     only.send(status([]));
     await harness.expect(
       'A3',
-      ['the rumor that the answer shows as lacking', rumor('Ann', 1, 'held')],
+      ['the rumor that the peer reported as missing', rumor('Ann', 1, 'hello')],
       () => only.rumors(mark).length > 0,
       deadlines.reply,
     );
@@ -163,15 +165,17 @@ const answered: Check = {
 };
 
 const own: Check = {
-  requirements: { S1: "sends a client's text to all peers, with its name and address" },
+  requirements: {
+    S1: 'In simple mode, a node must send each client message to all peers, with its own name and address.',
+  },
   setup: { simple: true },
   async run(harness) {
-    await harness.runClient({ text: 'simply' });
+    await harness.runClient({ text: 'hello' });
     for (const peer of firstThree(harness)) {
-      const expected = ['a SimpleMessage at every peer', simple(harness.name, harness.address, 'simply')] as const;
+      const expected = ['a SimpleMessage sent to every peer', simple(harness.name, harness.address, 'hello')] as const;
       const came = await harness.expect('S1', expected, () => peer.packetsOf('simple')[0]);
       const isRight =
-        came.originalName === harness.name && came.relayPeerAddr === harness.address && came.contents === 'simply';
+        came.originalName === harness.name && came.relayPeerAddr === harness.address && came.contents === 'hello';
       if (!isRight) throw new ViolationError('S1', expected);
     }
   },
@@ -179,68 +183,74 @@ const own: Check = {
 
 const forwarding: Check = {
   requirements: {
-    S2: 'sends a SimpleMessage on to all but its sender, with its own address as relay_peer_addr',
-    S3: 'does not send on its own message that comes back',
+    S2: 'A node must forward a SimpleMessage to all peers except the sender, with relay_peer_addr set to its own address.',
+    S3: 'A node must not forward a SimpleMessage that it originated.',
   },
   setup: { simple: true },
   async run(harness) {
     const [a, b, c] = firstThree(harness);
-    a.send(simple(harness.name, a.address, 'round the ring'));
+    a.send(simple(harness.name, a.address, 'looped back'));
     a.send(simple('Ann', a.address, LONG_TEXT));
     for (const peer of [b, c]) {
       const forwarded = () => peer.packetsOf('simple').find(({ contents }) => contents === LONG_TEXT);
       const message = simple('Ann', harness.address, LONG_TEXT);
-      const came = await harness.expect('S2', ['the message at every peer but its sender', message], forwarded);
+      const came = await harness.expect(
+        'S2',
+        ['the message forwarded to every peer except the sender', message],
+        forwarded,
+      );
       if (came.relayPeerAddr !== harness.address)
         throw new ViolationError('S2', ["the node's own address as relay_peer_addr", message], came.relayPeerAddr);
       if (came.originalName !== 'Ann')
-        throw new ViolationError('S2', ['the same original_name', message], came.originalName);
+        throw new ViolationError('S2', ['an unchanged original_name', message], came.originalName);
     }
     await harness.wait(SETTLING);
     if (a.packetsOf('simple').some(({ contents }) => contents === LONG_TEXT))
-      throw new ViolationError('S2', 'that the message does not go back to its sender');
+      throw new ViolationError('S2', 'the message not to be sent back to its sender');
     harness.markKept('S2');
     const goesRound = [a, b, c].some((peer) =>
-      peer.packetsOf('simple').some(({ contents }) => contents === 'round the ring'),
+      peer.packetsOf('simple').some(({ contents }) => contents === 'looped back'),
     );
-    if (goesRound) throw new ViolationError('S3', 'that its own message is not sent on');
+    if (goesRound) throw new ViolationError('S3', 'the node not to forward its own message');
   },
 };
 
 const silence: Check = {
-  requirements: { S4: 'sends no Status and no route rumor in simple mode, whatever it was told' },
+  requirements: {
+    S4: 'In simple mode, a node must not send Status packets or route rumors, regardless of its other flags.',
+  },
   setup: { simple: true, rtimer: 1 },
   async run(harness) {
     await harness.wait(harness.deadlines.profile.antiEntropy * 2 + 1_000);
     const others = firstThree(harness).flatMap((peer) => peer.packets().filter(({ kind }) => kind !== 'simple'));
-    if (others.length > 0) throw new ViolationError('S4', 'SimpleMessages and nothing else');
+    if (others.length > 0) throw new ViolationError('S4', 'only SimpleMessage packets');
   },
 };
 
 const otherMode: Check = {
-  requirements: { S5: 'drops all but SimpleMessages in simple mode' },
+  requirements: { S5: 'In simple mode, a node must drop all packets except SimpleMessages.' },
   setup: { simple: true },
   async run(harness) {
     const [a, b] = firstThree(harness);
     a.send(rumor('Ann', 1, 'a rumor'));
     a.send(simple('Ann', a.address, 'hello'));
     const forwarded = await harness.waitFor(() => b.packetsOf('simple')[0]);
-    if (forwarded === undefined) throw new InconclusiveError('simple messages are not relayed');
+    if (forwarded === undefined) throw new InconclusiveError('the node does not forward simple messages');
     await harness.wait(SETTLING);
     if (firstThree(harness).some((peer) => peer.packets().some(({ kind }) => kind !== 'simple')))
-      throw new ViolationError('S5', 'that a rumor is dropped');
+      throw new ViolationError('S5', 'the node to drop the rumor');
   },
 };
 
 const gossipMode: Check = {
-  requirements: { S5: 'drops SimpleMessages where it gossips' },
+  requirements: { S5: 'Outside simple mode, a node must drop SimpleMessages.' },
   async run(harness) {
     const [a] = firstThree(harness);
     a.send(simple('Ann', a.address, 'hello'));
     await harness.sendUntilHeld(a, rumor('Ann', 1, 'x'));
     await harness.wait(SETTLING);
     if (firstThree(harness).some((peer) => peer.packetsOf('simple').length > 0))
-      throw new ViolationError('S5', 'that a SimpleMessage is dropped');
+      throw new ViolationError('S5', 'the node to drop the SimpleMessage');
   },
 };
 

@@ -7,30 +7,25 @@ const PERIOD = 1_000;
 
 const routeRumors: Check = {
   requirements: {
-    R1: 'gives each route rumor an id of its own',
-    R2: 'sends a route rumor at its start and then every N seconds',
-    B7: 'sends its route rumors at that period only',
+    R1: 'A node must assign a new ID to each route rumor.',
+    R2: 'A node must send a route rumor at startup and then every -rtimer seconds.',
+    B7: 'A node must not send route rumors more often than the configured interval.',
   },
   setup: { rtimer: 1, configuredPeers: 3 },
   async run(harness) {
     const syncedPeers = new SyncedPeers(harness);
     const own = () => syncedPeers.deliveries.filter(({ rumor }) => rumor.origin === harness.name && rumor.text === '');
     const ids = () => [...new Set(own().map(({ rumor }) => rumor.id))].sort((one, other) => one - other);
-    await harness.expect(
-      'R2',
-      'a route rumor after the start',
-      () => ids().length > 0,
-      PERIOD + harness.deadlines.reply,
-    );
+    await harness.expect('R2', 'a route rumor after startup', () => ids().length > 0, PERIOD + harness.deadlines.reply);
     const began = harness.now;
     const more = await harness.waitFor(() => ids().length > 2, 3 * harness.deadlines.reply);
     if (more === undefined && ids().length === 1 && own().length > 2)
-      throw new ViolationError('R1', 'a new id in every route rumor', `${ids()[0]} each time`);
+      throw new ViolationError('R1', 'a new ID in every route rumor', `ID ${ids()[0]} every time`);
     if (more === undefined)
-      throw timingViolation('R2', 'two more route rumors, one a second', PERIOD, `${ids().length} in all`);
+      throw timingViolation('R2', 'two more route rumors, one per second', PERIOD, `${ids().length} in total`);
     harness.markKept('R2');
     if (ids()[0] !== 1 || ids().some((id, i) => id !== i + 1))
-      throw new ViolationError('R1', 'ids 1, 2, 3', `ids ${ids().join(', ')}`);
+      throw new ViolationError('R1', 'IDs 1, 2, 3', `IDs ${ids().join(', ')}`);
     harness.markKept('R1');
     await harness.wait(PERIOD);
     const most = 3 + (harness.now - began) / PERIOD;
@@ -41,19 +36,19 @@ const routeRumors: Check = {
 
 const table: Check = {
   requirements: {
-    R3: 'sends to an origin by the neighbor that delivered its newest rumor, and no older one changes that',
-    M1: 'sends a private message to the neighbor that its table names',
-    M2: 'takes 1 off the hop limit of what it sends on',
+    R3: "A node must route to an origin through the neighbor that delivered the origin's newest rumor, ignoring older rumors.",
+    M1: 'A node must forward a private message to the next hop in its routing table.',
+    M2: 'A node must decrement the hop limit of each packet that it forwards.',
   },
   async run(harness) {
     const [a, b, c] = [harness.peer(0), harness.peer(1), harness.peer(2)];
     await sendRumorOfAnn(harness, a, 1);
-    await expectForwarded(harness, 'M1', a, 'by the only way');
+    await expectForwarded(harness, 'M1', a, 'via the only route');
     await sendRumorOfAnn(harness, b, 2);
-    await expectForwarded(harness, 'R3', b, 'by the newer way');
+    await expectForwarded(harness, 'R3', b, 'via the newer route');
     c.send(rumor('Ann', 1, 'text 1'));
     await harness.sendUntilHeld(c, rumor('Bob', 1, 'x'));
-    await expectForwarded(harness, 'R3', b, 'not by the older way');
+    await expectForwarded(harness, 'R3', b, 'not via the older route');
   },
 };
 
@@ -71,12 +66,12 @@ async function expectForwarded(
   harness.peer(4).send(privateMessage('Zoe', 0, text, 'Ann', 7));
   const onward = privateMessage('Zoe', 0, text, 'Ann', 6);
   const expected = [
-    `the private message at ${nextHop.address}, from where the newest rumor of Ann came,`,
+    `the private message forwarded to ${nextHop.address} (the peer that delivered Ann's newest rumor)`,
     onward,
   ] as const;
   const came = await harness.expect(requirement, expected, () => findPrivateMessage(nextHop, text));
   if (came.hopLimit !== 6)
-    throw new ViolationError('M2', ['hop limit 6 where 7 came', onward], `hop limit ${came.hopLimit}`);
+    throw new ViolationError('M2', ['the hop limit decremented from 7 to 6', onward], `hop limit ${came.hopLimit}`);
 }
 
 function findPrivateMessage(peer: ScriptedPeer, text: string): PrivateMessage | undefined {
@@ -86,47 +81,47 @@ function findPrivateMessage(peer: ScriptedPeer, text: string): PrivateMessage | 
 /** Has texts, numbers that are zero, and lines in it. */
 export const HOP_LIMIT_CHECK: Check = {
   requirements: {
-    M3: 'drops what is for somebody else and has no hops left',
-    M6: 'takes what is for itself whatever hops are left, and does not send it on',
-    R4: 'keeps no way to its own name',
+    M3: 'A node must drop a packet that is addressed to another node and has a hop limit of 0.',
+    M6: 'A node must accept a packet that is addressed to it, regardless of the hop limit, and must not forward it.',
+    R4: 'A node must not store a route to itself.',
   },
   async run(harness) {
     const [a, b] = [harness.peer(0), harness.peer(1)];
     await sendRumorOfAnn(harness, a, 1);
-    a.send(rumor(harness.name, 5, 'from an earlier life'));
+    a.send(rumor(harness.name, 5, 'from before the restart'));
     b.send(privateMessage('Zoe', 0, 'no hops left', 'Ann', 0));
     b.send(privateMessage('Zoe', 0, 'for the node', harness.name, 0));
     b.send(privateMessage('Zoe', 0, 'with hops left', harness.name, 5));
     // With hop limit 1 some nodes of 2018 send nothing on.
     b.send(privateMessage('Zoe', 0, 'two hops left', 'Ann', 2));
     const last = await harness.waitFor(() => findPrivateMessage(a, 'two hops left'));
-    if (last === undefined) throw new InconclusiveError('private messages are not relayed');
+    if (last === undefined) throw new InconclusiveError('the node does not forward private messages');
     await harness.wait(SETTLING);
     const everywhere = [0, 1, 2, 3, 4, 5].map((number) => harness.peer(number));
     const isSent = (text: string) => everywhere.some((peer) => findPrivateMessage(peer, text) !== undefined);
     if (isSent('no hops left'))
-      throw new ViolationError('M3', 'that a private message with hop limit 0 is not sent on');
+      throw new ViolationError('M3', 'the node not to forward a private message with hop limit 0');
     if (last.hopLimit !== 1)
       throw new ViolationError(
         'M2',
-        ['hop limit 1 where 2 came', privateMessage('Zoe', 0, 'two hops left', 'Ann', 1)],
+        ['the hop limit decremented from 2 to 1', privateMessage('Zoe', 0, 'two hops left', 'Ann', 1)],
         `hop limit ${last.hopLimit}`,
       );
     harness.markKept('M3');
     if (isSent('for the node') || isSent('with hops left'))
-      throw new ViolationError('M6', 'that what is for the node itself is not sent on');
+      throw new ViolationError('M6', 'the node not to forward messages that are addressed to it');
     const printed = () =>
       ['for the node', 'with hops left'].every((text) => harness.lines().some((line) => line.includes(text)));
-    await harness.expect('M6', 'both texts printed', printed);
+    await harness.expect('M6', 'both private messages to be printed', printed);
   },
 };
 
 const source: Check = {
   requirements: {
-    M1: "sends a client's private message to the neighbor that has delivered a rumor of its destination",
-    M2: 'sends its own private messages with hop limit 9, or 10 in 2018',
-    M4: 'sends nothing without a route',
-    M8: 'writes id 0 into its private messages',
+    M1: "A node must send a client's private message to the neighbor that delivered a rumor from the destination.",
+    M2: 'A node must send its own private messages with a hop limit of 9 (or 10 in 2018).',
+    M4: 'A node must not send a private message if it has no route to the destination.',
+    M8: 'A node must set the ID of its private messages to 0.',
   },
   async run(harness) {
     const [a, b, c] = [harness.peer(0), harness.peer(1), harness.peer(2)];
@@ -135,15 +130,15 @@ const source: Check = {
     await harness.runClient({ text: 'to Ann', dest: 'Ann' });
     const came = await harness.waitFor(() => findPrivateMessage(a, 'to Ann'));
     const right = privateMessage(harness.name, 0, 'to Ann', 'Ann', 9);
-    const way = 'the private message of the client at the neighbor that has delivered a rumor of Ann';
+    const way = "the client's private message sent to the neighbor that delivered Ann's rumor";
     if (came === undefined) throw timingViolation('M1', [way, right], harness.deadlines.reply);
     if (!harness.deadlines.isSourceHopLimit(came.hopLimit))
       throw new ViolationError('M2', ['hop limit 9', right], `hop limit ${came.hopLimit}`);
     harness.markKept('M1', 'M2');
-    if (came.id !== 0) throw new ViolationError('M8', ['id 0', right], `id ${came.id}`);
+    if (came.id !== 0) throw new ViolationError('M8', ['ID 0', right], `ID ${came.id}`);
     harness.markKept('M8');
     if ([a, b, c].some((peer) => findPrivateMessage(peer, 'to nobody') !== undefined))
-      throw new ViolationError('M4', 'that nothing is sent without a route');
+      throw new ViolationError('M4', 'no message to be sent to a destination without a route');
   },
 };
 

@@ -10,28 +10,28 @@ const LONG = 'x'.repeat(3_000);
 
 /** Some nodes read what an earlier datagram has left in their buffer. */
 const exactLength: Check = {
-  requirements: { W8: 'reads exactly the bytes that came, not what an earlier datagram left behind' },
+  requirements: { W8: 'A node must decode only the bytes that it received, not leftovers from an earlier datagram.' },
   async run(harness) {
     const [a, newcomer] = [harness.peer(0), harness.peer(3)];
     await harness.sendUntilHeld(a, rumor('Ann', 1, LONG));
     const mark = a.received.length;
     a.send(rumor('Bob', 1, 'short'));
     const isHeld = () => a.statuses(mark).some((told) => nextIdIn(told, 'Bob') === 2);
-    await harness.expect('W8', 'a Status that shows the short rumor as held', isHeld);
+    await harness.expect('W8', 'a Status that acknowledges the short rumor', isHeld);
     newcomer.send(status([want('Ann', 2)]));
     const asked = () => newcomer.rumors().find(({ origin }) => origin === 'Bob');
     const forwarded = await harness.waitFor(asked);
     if (forwarded !== undefined && forwarded.text !== 'short')
-      throw new ViolationError('W8', ['the short rumor as it came', rumor('Bob', 1, 'short')]);
+      throw new ViolationError('W8', ['the short rumor with its text unchanged', rumor('Bob', 1, 'short')]);
   },
   needsSockets: true,
 };
 
 const reading: Check = {
   requirements: {
-    W9: 'takes absent fields as empty and skips unknown ones',
-    W14: 'reads numbers that are written longer than they need be',
-    W15: 'does not fail at texts that are not UTF-8',
+    W9: 'A node must treat missing fields as empty and skip unknown fields.',
+    W14: 'A node must accept varints that are longer than necessary.',
+    W15: 'A node must tolerate text that is not valid UTF-8.',
   },
   setup: { hasUnusualInput: true },
   async run(harness) {
@@ -46,14 +46,14 @@ const reading: Check = {
       const mark = a.received.length;
       a.sendBytes(new Uint8Array(bytes));
       const took = () => a.statuses(mark).find((told) => nextIdIn(told, origin) === 2);
-      await harness.expect(requirement, `a Status that shows the rumor of ${origin} as held`, took);
+      await harness.expect(requirement, `a Status that acknowledges the rumor from ${origin}`, took);
       harness.markKept(requirement);
     }
   },
 };
 
 const severalMessages: Check = {
-  requirements: { W3: 'drops a packet with several messages' },
+  requirements: { W3: 'A node must drop a packet that contains more than one message.' },
   setup: { hasUnusualInput: true },
   async run(harness) {
     const a = harness.peer(0);
@@ -63,7 +63,10 @@ const severalMessages: Check = {
     a.sendBytes(new Uint8Array([...again, ...again]));
     const told = await harness.sendUntilHeld(a, rumor('Ann', 1, 'x'));
     if (nextIdIn(told, 'Two') !== 1)
-      throw new ViolationError('W3', ['that nothing of a packet with two messages is held', status([want('Ann', 2)])]);
+      throw new ViolationError('W3', [
+        'the node to discard a packet that contains two messages',
+        status([want('Ann', 2)]),
+      ]);
   },
 };
 
@@ -71,13 +74,13 @@ const MALFORMED: readonly (readonly [what: string, bytes: readonly number[]])[] 
   ['an empty datagram', []],
   ['one byte', [0x12]],
   ['one byte', [0xff]],
-  ['a length beyond the end', [0x12, 0x7f, 0x0a, 0x03]],
-  ['a length beyond the end, inside', messageField(2, [0x0a, 0x7f, 0x41])],
-  ['a number without an end', [0x08, ...Array.from({ length: 12 }, () => 0xff)]],
+  ['a length that exceeds the datagram', [0x12, 0x7f, 0x0a, 0x03]],
+  ['a nested length that exceeds the message', messageField(2, [0x0a, 0x7f, 0x41])],
+  ['an unterminated varint', [0x08, ...Array.from({ length: 12 }, () => 0xff)]],
   ['wire type 3', [0x13, 0x0a]],
   ['field 0', [0x02, 0x01, 0x00]],
-  ['a number for a message', varintField(2, 5)],
-  ['a text for a number', messageField(2, stringField(1, 'Bad'), stringField(2, 'x'), stringField(3, 'x'))],
+  ['a varint in place of a message', varintField(2, 5)],
+  ['a string in place of a varint', messageField(2, stringField(1, 'Bad'), stringField(2, 'x'), stringField(3, 'x'))],
   ['a private message without fields', messageField(4)],
   ['a data request without fields', messageField(5)],
   ['a data reply without fields', messageField(6)],
@@ -88,10 +91,10 @@ const RANDOM_DATAGRAMS = 200;
 
 const survival: Check = {
   requirements: {
-    B1: 'goes on after datagrams of every kind, and holds nothing of what is malformed',
-    W12: 'takes a malformed datagram for none at all',
-    B3: 'makes no message of a malformed byte',
-    B6: 'does not let ids near 2³² wrap round',
+    B1: 'A node must keep running after any datagram, and must not store malformed data.',
+    W12: 'A node must ignore malformed datagrams.',
+    B3: 'A node must not turn a malformed byte into an empty message.',
+    B6: 'A node must not let IDs near 2³² wrap around.',
   },
   setup: { hasUnusualInput: true },
   brokenByCrash: 'B1',
@@ -99,10 +102,10 @@ const survival: Check = {
     const a = harness.peer(0);
     for (const [, bytes] of MALFORMED) a.sendBytes(new Uint8Array(bytes));
     // Cut anywhere, a rumor is malformed.
-    const whole = encode(rumor('Cut', 1, 'a text of some length'), 'course');
+    const whole = encode(rumor('Cut', 1, 'a message to be truncated'), 'course');
     for (let length = 1; length < whole.length; length++) a.sendBytes(whole.subarray(0, length));
     for (const bytes of randomDatagrams()) a.sendBytes(bytes);
-    a.send(rumor('Ann', 4_294_967_294, 'near the end'));
+    a.send(rumor('Ann', 4_294_967_294, 'near the maximum ID'));
     const answer = await waitForSignOfLife(harness);
     if (answer.want.some(({ identifier }) => identifier === 'Bad' || identifier === 'Cut')) {
       throw new ViolationError('W12', 'a Status without the origin of a malformed rumor');
@@ -114,13 +117,13 @@ const survival: Check = {
         .rumors()
         .some(({ text }) => text === ''),
     );
-    if (empty) throw new ViolationError('B3', 'that no empty message is sent');
+    if (empty) throw new ViolationError('B3', 'no empty message to be sent');
     harness.markKept('B3');
     if (nextIdIn(answer, 'Ann') !== 2)
       throw new ViolationError(
         'B6',
-        ['next id 2 for Ann', status([want('Ann', 2)])],
-        `next id ${nextIdIn(answer, 'Ann')}`,
+        ['next ID 2 for Ann', status([want('Ann', 2)])],
+        `next ID ${nextIdIn(answer, 'Ann')}`,
       );
   },
 };
@@ -151,9 +154,9 @@ async function waitForSignOfLife(harness: Harness) {
   if (a.statuses(mark).length > 0 || hasTaken(harness, 'still there?')) throw harness.unacknowledged(a, mark);
   throw timingViolation(
     'B1',
-    'that the node answers after malformed datagrams',
+    'the node to keep responding after malformed datagrams',
     harness.deadlines.reply,
-    'nothing came',
+    'no response',
   );
 }
 
@@ -164,7 +167,7 @@ function hasTaken(harness: Harness, text: string): boolean {
 }
 
 const requests: Check = {
-  requirements: { B4: 'goes on after a request for data that it does not have' },
+  requirements: { B4: 'A node must keep running after a request for data that it does not have.' },
   brokenByCrash: 'B4',
   async run(harness) {
     const a = harness.peer(0);

@@ -50,7 +50,7 @@ export interface Check {
 }
 
 /** The name of the node under test, and how many scripted peers are around it. */
-export const NAME = 'Judged';
+export const NAME = 'Tested';
 export const PEERS = 7;
 
 /** A program under test, and how it is checked. */
@@ -207,9 +207,11 @@ export abstract class Harness {
 
   /** Throws InconclusiveError where the node is gone, or somebody has stopped the run. */
   checkRunning(): void {
-    if (this.options.signal?.aborted === true) throw new InconclusiveError('it was stopped');
+    if (this.options.signal?.aborted === true) throw new InconclusiveError('the run was interrupted');
     if (this.endReason !== undefined)
-      throw new InconclusiveError(`the node is gone: ${[this.endReason, ...this.lines().slice(-3)].join(': ')}`);
+      throw new InconclusiveError(
+        `the node is no longer running: ${[this.endReason, ...this.lines().slice(-3)].join(': ')}`,
+      );
   }
 
   /** The error where no Status to a peer after its first `from` datagrams acknowledges a rumor: none came (G5), or they do not cover it (G2). */
@@ -238,8 +240,8 @@ export abstract class Harness {
     const reason = exit.lines.at(-1)?.text ?? exit.why;
     throw new InconclusiveError(
       checkedClient === 'the node'
-        ? `the node refuses it: ${reason}`
-        : `the client failed: ${reason}; --client "…" says how it is called`,
+        ? `the node rejected the message: ${reason}`
+        : `the client failed: ${reason}; use --client to specify the client command`,
     );
   }
 
@@ -486,7 +488,7 @@ export class SyncedPeers {
  */
 export async function expectLine(harness: Harness, requirement: `O${number}`, line: string): Promise<void> {
   const found = await harness.waitFor(() => harness.lines().some((each) => each.includes(line)));
-  if (found === undefined) throw timingViolation(requirement, `the line: ${line}`, harness.deadlines.reply);
+  if (found === undefined) throw timingViolation(requirement, `the line "${line}"`, harness.deadlines.reply);
   harness.markKept(requirement);
 }
 
@@ -496,5 +498,5 @@ export async function expectLineAndPeers(harness: Harness, requirement: `O${numb
   const at = harness.lines().findIndex((each) => each.includes(line));
   const peers = () => harness.lines(at + 1).some((each) => each.includes('PEERS'));
   if ((await harness.waitFor(peers)) === undefined)
-    throw timingViolation(requirement, `PEERS after ${line}`, harness.deadlines.reply);
+    throw timingViolation(requirement, `a PEERS line after "${line}"`, harness.deadlines.reply);
 }

@@ -105,7 +105,7 @@ class SocketHarness extends Harness {
     const { client } = this.options;
     const missing = Object.keys(call).find((placeholder) => !client.has(placeholder));
     if (missing !== undefined)
-      throw new InconclusiveError(`the command of the client has no {${missing}}`, { kind: 'no-placeholder' });
+      throw new InconclusiveError(`the client command has no {${missing}} placeholder`, { kind: 'no-placeholder' });
     const argv = client.expand({ ui: String(this.place.ports[1]), name: NAME, ...call });
     this.record({ kind: 'client', text: argv.slice(1).join(' ') });
     if (this.checkedClient === undefined)
@@ -142,7 +142,7 @@ class SocketHarness extends Harness {
     this.process = process;
     void process.exited.then((exit) => {
       this.onEnd(
-        process.hasStarted ? exit.why : `it cannot be started: ${exit.why}`,
+        process.hasStarted ? exit.why : `cannot start the node: ${exit.why}`,
         nodeEnded('the node', exit).message,
       );
       this.wake();
@@ -198,7 +198,9 @@ class SocketHarness extends Harness {
       const isWhole = isUp && (!this.options.node.has('ui') || (await isPortOpen(ports[1], 'any')) !== false);
       if (isWhole || (isUp && this.now > start)) return;
       if (this.now > start)
-        throw new InconclusiveError(`the node has not opened its gossip address ${this.address} in ${start} ms`);
+        throw new InconclusiveError(
+          `timed out after ${start} ms waiting for the node to listen on its gossip address ${this.address}`,
+        );
       await this.pass(POLL_INTERVAL);
     }
   }

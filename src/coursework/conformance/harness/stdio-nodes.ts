@@ -80,7 +80,7 @@ class StdioHarness extends Harness {
     this.record({ kind: 'client', text: dest === undefined ? text : `${text} (to ${dest})` });
     const refusal = this.node.at(this.now).send(text, dest);
     if (refusal === undefined) return { status: 0, why: '', lines: [] };
-    return { status: 1, why: 'it refuses a text', lines: [{ wall: 0, text: refusal }] };
+    return { status: 1, why: 'the message was rejected', lines: [{ wall: 0, text: refusal }] };
   }
 
   async close(): Promise<void> {
