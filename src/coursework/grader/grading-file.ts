@@ -498,7 +498,7 @@ function* findProblems(grading: Grading): Generator<ScenarioProblem> {
 }
 
 /** What reports call other parts. */
-const PART_NAMES = ['requirements', 'conform', 'student', 'total', 'maximum'];
+const PART_NAMES = ['requirements', 'conform', 'student', 'total', 'max points'];
 
 /** A node of 2019 waits ten times as long as one of 2018: held to the other year's deadlines it would be accused of being late. */
 function* findNetworkProblems({ networks, year }: Grading): Generator<ScenarioProblem> {

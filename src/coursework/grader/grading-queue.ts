@@ -347,9 +347,9 @@ async function observe(
       Object.assign(outage, { fault, until: performance.now() + OUTAGE });
     const hasCommands = given.node !== '' || given.client !== undefined || given.build.length > 0;
     const facts: PeersterError['metadata'] = fault === undefined && isOfProgram ? error.metadata : {};
-    const { step, late, missing = askTeacher(submission, grading, facts) } = facts;
+    const { step, timedOut, missing = askTeacher(submission, grading, facts) } = facts;
     const why = step === 'build' ? 'the configured commands do not work for this submission: ' : '';
-    const isPermanent = before !== undefined || late === undefined; // a busy machine builds slowly
+    const isPermanent = before !== undefined || timedOut === undefined; // a busy machine builds slowly
     if (missing !== undefined && (hasCommands || why === ''))
       return {
         ...failedWith(`${why}${missing}`),
@@ -358,7 +358,7 @@ async function observe(
         isPermanent,
         needsCommands: step !== 'fetch',
       };
-    if (fault === undefined && isOfProgram) return { ...failedWith(message), steps, isLate: late !== undefined };
+    if (fault === undefined && isOfProgram) return { ...failedWith(message), steps, isLate: timedOut !== undefined };
     return { ...failedWith(`grader error, not caused by the submission: ${fault}`), steps, isGraderFailure: true };
   } finally {
     await builder.close();
