@@ -1,4 +1,4 @@
-// A flood: a new rumor goes to every other neighbor, once.
+// Flooding: each node forwards a new rumor once to every neighbor except the sender.
 //
 //   peerster network run examples/networks/flood.yaml
 //   peerster node -strategy=examples/strategies/flood.ts

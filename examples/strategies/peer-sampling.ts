@@ -1,27 +1,33 @@
-// The peer sampling service (Jelasity et al. 2007, "Gossip-based peer sampling"): each node has a view of a few others, and in each cycle exchanges half of it with one of
-// them. So views change all the time, and are nearly random samples of all nodes. They begin with the neighbors of the topology.
+// Peer sampling service (Jelasity et al. 2007, "Gossip-based peer sampling"). Each node keeps a partial view of the
+// network, initially its neighbors in the topology. In each cycle, it exchanges half of the view with a random member of
+// that view. The views change constantly and approximate uniform random samples of all nodes.
 //
 //   peerster network run examples/networks/peer-sampling.yaml
 import type { Peer, Strategy, StrategyContext } from 'peerster';
 
 /**
- * `size`, `healer` and `swapper` are c, H and S of the paper: where a view gets too large, its H oldest entries go first, and then S of those that the other node has got.
- * `cycle`: ms. `liar`: an attacker. Liars know one another, and send nothing but their own addresses.
+ * - `size`, `healer`, `swapper`: the paper's c, H and S. If a view exceeds c entries, the node first drops up to H of
+ *   the oldest entries, then up to S of the entries that it just sent, and then random entries.
+ * - `cycle`: cycle length in milliseconds.
+ * - `liar`: makes the node an attacker. Attackers collude and advertise only each other's addresses.
  */
 export const parameters = { size: 30, healer: 0, swapper: 15, cycle: 1_000, liar: false };
 
-/** In how many views each node is: counted over all nodes of the network, which no node can know by itself. They share this module. */
+/**
+ * Number of views that contain each address. A real node could not compute this metric, but all emulated nodes share
+ * this module.
+ */
 const inDegrees = new Map<string, number>();
 const liars: string[] = [];
 
 export default (node: StrategyContext<typeof parameters>): Strategy => {
   const { size, healer, swapper, cycle, liar } = node.parameters;
-  /** By address: how many exchanges ago its node has sent it. */
+  /** Maps each address in the view to its age, counted in exchanges. */
   const view = new Map<string, number>();
-  let asked: readonly string[] = [];
+  let lastSent: readonly string[] = [];
   if (liar) liars.push(node.address);
 
-  const pick = (from: Iterable<string>, count: number): string[] => {
+  const sample = (from: Iterable<string>, count: number): string[] => {
     const rest = [...from];
     return Array.from({ length: Math.min(count, rest.length) }, () =>
       rest.splice(node.random.below(rest.length), 1),
@@ -29,30 +35,30 @@ export default (node: StrategyContext<typeof parameters>): Strategy => {
   };
   const findOldest = (): string[] =>
     healer === 0 ? [] : [...view.keys()].sort((a, b) => (view.get(b) ?? 0) - (view.get(a) ?? 0)).slice(0, healer);
-  const count = (by: number): void => {
+  const adjustInDegrees = (by: number): void => {
     for (const address of view.keys()) inDegrees.set(address, (inDegrees.get(address) ?? 0) + by);
   };
 
-  /** What another node gets beside the address of this one: half of the view, and its oldest entries only where there are no others. */
-  const choose = (): string[] => {
-    if (liar) return pick(liars, size / 2 - 1);
+  /** Selects half of the view to send along with this node's address. The oldest entries are a last resort. */
+  const selectEntries = (): string[] => {
+    if (liar) return sample(liars, size / 2 - 1);
     const oldest = findOldest();
     const others = [...view.keys()].filter((address) => !oldest.includes(address));
-    return [...pick(others, size / 2 - 1), ...oldest].slice(0, size / 2 - 1);
+    return [...sample(others, size / 2 - 1), ...oldest].slice(0, size / 2 - 1);
   };
-  const send = (kind: 'question' | 'answer', addresses: readonly string[], to: Peer): void => {
+  const send = (kind: 'request' | 'reply', addresses: readonly string[], to: Peer): void => {
     const entries = addresses.map((address) => [address, view.get(address) ?? 0]);
     node.sendMessage(new TextEncoder().encode(JSON.stringify([kind, [node.address, 0], ...entries])), to);
   };
-  /** `sent`: what the other node has got. */
+  /** Merges the received entries into the view. `sent` lists the addresses that this node sent in the exchange. */
   const merge = (received: readonly Entry[], sent: readonly string[]): void => {
-    count(-1);
+    adjustInDegrees(-1);
     for (const [address, age] of received)
       if (address !== node.address) view.set(address, Math.min(age, view.get(address) ?? age));
     for (const address of [...findOldest(), ...sent.slice(0, swapper)]) if (view.size > size) view.delete(address);
-    for (const address of pick(view.keys(), view.size - size)) view.delete(address);
+    for (const address of sample(view.keys(), view.size - size)) view.delete(address);
     for (const [address, age] of view) view.set(address, age + 1);
-    count(1);
+    adjustInDegrees(1);
   };
 
   merge(
@@ -60,34 +66,34 @@ export default (node: StrategyContext<typeof parameters>): Strategy => {
     [],
   );
   const exchange = (): void => {
-    const partner = node.connect(pick(view.keys(), 1)[0] ?? '');
-    asked = choose();
-    if (partner !== undefined) send('question', asked, partner);
+    const partner = node.connect(sample(view.keys(), 1)[0] ?? '');
+    lastSent = selectEntries();
+    if (partner !== undefined) send('request', lastSent, partner);
   };
   node.after(node.random.below(cycle), () => node.every(cycle, exchange));
   if (!liar) node.every(cycle, () => node.record('in_degree', inDegrees.get(node.address) ?? 0));
 
   return {
     onMessage(content, from) {
-      const [kind, ...received] = read(content);
-      const sent = kind === 'question' ? choose() : asked;
-      if (kind === 'question') send('answer', sent, from);
+      const [kind, ...received] = parseMessage(content);
+      const sent = kind === 'request' ? selectEntries() : lastSent;
+      if (kind === 'request') send('reply', sent, from);
       merge(received, sent);
-      node.disconnect(from); // the view has its address
+      node.disconnect(from); // The view keeps the address for later exchanges.
     },
   };
 };
 
 type Entry = readonly [address: string, age: number];
 
-/** Empty for what this strategy does not write: anybody can send such bytes. */
-function read(content: Uint8Array): [kind?: string, ...entries: Entry[]] {
+/** Parses a strategy message. Returns [] if it is malformed, because any peer can send arbitrary bytes. */
+function parseMessage(content: Uint8Array): [kind?: string, ...entries: Entry[]] {
   try {
     const [kind, ...entries] = JSON.parse(new TextDecoder().decode(content));
-    const areEntries = entries.every(
+    const areEntriesValid = entries.every(
       ([address, age]: Entry) => typeof address === 'string' && address.length < 50 && age >= 0,
     );
-    return areEntries ? [kind, ...entries] : [];
+    return areEntriesValid ? [kind, ...entries] : [];
   } catch {
     return [];
   }

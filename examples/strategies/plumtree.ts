@@ -1,44 +1,50 @@
-// Plumtree (Leitão et al. 2007, "Epidemic broadcast trees"): rumors go at once along a tree, which forms by itself, and all other neighbors are only told
-// that they are there. Who has been told and does not get a rumor asks for it, and so mends the tree.
+// Plumtree (Leitão, Pereira and Rodrigues 2007, "Epidemic broadcast trees"). Nodes push rumors eagerly along a
+// self-organizing spanning tree and send only an announcement (IHAVE) to their other neighbors. A duplicate removes a
+// link from the tree (PRUNE). If an announced rumor does not arrive in time, the node requests it (GRAFT), which also
+// repairs the tree.
 //
 //   peerster network run examples/networks/plumtree.yaml
 import type { Peer, Rumor, Strategy, StrategyContext } from 'peerster';
 
-/** ms that a node waits for a rumor of which it was told, and then for each neighbor that it asks. */
-export const parameters = { patience: 500, retry: 250 };
+/**
+ * - `timeout`: time to wait for an announced rumor before sending GRAFT, in milliseconds.
+ * - `retry`: time to wait for a reply to GRAFT before trying the next announcer, in milliseconds.
+ */
+export const parameters = { timeout: 500, retry: 250 };
 
 type Kind = 'IHAVE' | 'GRAFT' | 'PRUNE';
 
-/** A rumor of which this node was told. */
-interface Missing {
-  readonly holders: Peer[];
+/** A rumor that was announced to this node but has not arrived yet. */
+interface MissingRumor {
+  readonly announcers: Peer[];
   cancel: () => void;
 }
 
 export default (node: StrategyContext<typeof parameters>): Strategy => {
-  const { patience, retry } = node.parameters;
-  /** Whether a neighbor gets rumors at once. */
+  const { timeout, retry } = node.parameters;
+  /** Whether each neighbor is an eager peer, which receives full rumors instead of announcements. */
   const eager = node.perPeer(() => true);
-  const missing = new Map<string, Missing>();
+  const missing = new Map<string, MissingRumor>();
 
-  const tell = (kind: Kind, { origin, id }: Pick<Rumor, 'origin' | 'id'>, to: Peer): void => {
+  const sendControl = (kind: Kind, { origin, id }: Pick<Rumor, 'origin' | 'id'>, to: Peer): void => {
     node.sendMessage(new TextEncoder().encode(JSON.stringify([kind, origin, id])), to);
   };
 
   const graft = (origin: string, id: number): void => {
     const rumor = missing.get(`${id} ${origin}`);
-    const holder = rumor?.holders.shift();
-    if (rumor === undefined || holder === undefined) return void missing.delete(`${id} ${origin}`);
-    eager.set(holder, true);
-    tell('GRAFT', { origin, id }, holder);
+    const announcer = rumor?.announcers.shift();
+    if (rumor === undefined || announcer === undefined) return void missing.delete(`${id} ${origin}`);
+    eager.set(announcer, true);
+    sendControl('GRAFT', { origin, id }, announcer);
     rumor.cancel = node.after(retry, () => graft(origin, id));
   };
 
-  const onAnnounced = (origin: string, id: number, holder: Peer): void => {
+  const onAnnounced = (origin: string, id: number, announcer: Peer): void => {
     if (node.rumor(origin, id) !== undefined) return;
     const rumor = missing.get(`${id} ${origin}`);
-    if (rumor !== undefined) rumor.holders.push(holder);
-    else missing.set(`${id} ${origin}`, { holders: [holder], cancel: node.after(patience, () => graft(origin, id)) });
+    if (rumor !== undefined) rumor.announcers.push(announcer);
+    else
+      missing.set(`${id} ${origin}`, { announcers: [announcer], cancel: node.after(timeout, () => graft(origin, id)) });
   };
 
   return {
@@ -49,15 +55,15 @@ export default (node: StrategyContext<typeof parameters>): Strategy => {
       for (const peer of node.peers) {
         if (peer === from) continue;
         if (eager.get(peer)) node.send(rumor, peer);
-        else tell('IHAVE', rumor, peer);
+        else sendControl('IHAVE', rumor, peer);
       }
     },
     onDuplicate(rumor, from) {
       eager.set(from, false);
-      tell('PRUNE', rumor, from);
+      sendControl('PRUNE', rumor, from);
     },
     onMessage(content, from) {
-      const message = read(content);
+      const message = parseMessage(content);
       if (message === undefined) return;
       const [kind, origin, id] = message;
       if (kind === 'IHAVE') return onAnnounced(origin, id, from);
@@ -68,8 +74,8 @@ export default (node: StrategyContext<typeof parameters>): Strategy => {
   };
 };
 
-/** Undefined for what this strategy does not write: anybody can send such bytes. */
-function read(content: Uint8Array): readonly [Kind, string, number] | undefined {
+/** Parses a strategy message. Returns undefined if it is malformed, because any peer can send arbitrary bytes. */
+function parseMessage(content: Uint8Array): readonly [Kind, string, number] | undefined {
   try {
     const [kind, origin, id] = JSON.parse(new TextDecoder().decode(content));
     const isKind = kind === 'IHAVE' || kind === 'GRAFT' || kind === 'PRUNE';

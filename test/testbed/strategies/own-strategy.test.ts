@@ -156,7 +156,7 @@ describe("a strategy of the user's own", () => {
     const copies = [
       write('one.ts', flood),
       write('two.ts', flood),
-      write('three.ts', flood.replace('// A flood', '// A deluge')),
+      write('three.ts', flood.replace('// Flooding', '// Broadcasting')),
     ];
     const [one, two, three] = await Promise.all(copies.map(async (copy) => (await loadStrategy(copy)).capabilities));
     expect([one === two, one === three]).toEqual([true, false]);
