@@ -20,7 +20,7 @@ assert: [noneLost]
 interface StrategyJson {
   readonly strategy: { readonly module: string };
   readonly outcome: string;
-  readonly summary: { readonly numbers: Record<string, { median: number }> };
+  readonly summary: { readonly metrics: Record<string, { median: number }> };
   readonly runs: readonly {
     readonly seed: number;
     readonly report: { readonly rumors: number; readonly graph: unknown };
@@ -55,7 +55,7 @@ describe('peerster network run --compare', () => {
   test('says of which strategy the figures count rumors in any order, also on the page', async () => {
     const strategy = file('any-order.ts', "export const order = 'any';\nexport default () => ({});\n");
     const path = file('order.yaml', NETWORK);
-    const remark = 'rumors count as they arrive, in any order: the dissemination strategy takes them so';
+    const remark = 'rumors count as delivered on arrival because the dissemination strategy accepts them out of order';
     const lines = async (...argv: readonly string[]) =>
       (await run(path, ...argv)).io.stdout.split('\n').filter((line) => line.includes(remark));
     expect(await lines('--compare', `tree,${strategy}`)).toEqual([`${strategy}: ${remark}`]);
@@ -71,11 +71,7 @@ describe('peerster network run --compare', () => {
       outcome: string;
       strategies: [StrategyJson, StrategyJson];
     };
-    expect([outcome, ...strategies.map(({ strategy }) => strategy.module)]).toEqual([
-      'PASS',
-      'mongering',
-      'tree',
-    ]);
+    expect([outcome, ...strategies.map(({ strategy }) => strategy.module)]).toEqual(['PASS', 'mongering', 'tree']);
     const [mongering, tree] = strategies;
     const setting = ({ runs }: StrategyJson) =>
       runs.map(({ seed, report: { rumors, graph } }) => ({ seed, rumors, graph }));
@@ -84,8 +80,8 @@ describe('peerster network run --compare', () => {
       [5, 30],
       [6, 30],
     ]);
-    expect(tree.summary.numbers['rumorsPerDelivery']?.median).toBeLessThan(
-      mongering.summary.numbers['rumorsPerDelivery']?.median ?? 0,
+    expect(tree.summary.metrics['rumorsPerDelivery']?.median).toBeLessThan(
+      mongering.summary.metrics['rumorsPerDelivery']?.median ?? 0,
     );
   });
 
@@ -233,7 +229,7 @@ describe('peerster network run --compare', () => {
     const by = (strategy: string) => cells.filter((row) => row.startsWith(`1,emulated,${strategy},`)).length;
     expect([by('tree'), by('mongering')]).toEqual([30 * 16, 30 * 16]);
     for (const strategy of ['tree', 'mongering'])
-      expect(readFileSync(junit, 'utf8')).toContain(`<testsuite name="out by ${strategy} (emulated, seed 1)"`);
+      expect(readFileSync(junit, 'utf8')).toContain(`<testsuite name="out with ${strategy} (emulated, seed 1)"`);
     expect(readFileSync(html, 'utf8')).toContain('<h2>Time and cost</h2>');
   });
 

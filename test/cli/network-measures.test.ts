@@ -63,7 +63,7 @@ describe('what a dissemination strategy records', () => {
       html,
     );
     expect(io.stdout).toMatch(
-      /^at the end, over all nodes and runs +mean +median +10 % +90 % +variance\nestimate +3 +3 +2 +4 +0.8$/m,
+      /^final value across nodes and runs +mean +median +p10 +p90 +variance\nestimate +3 +3 +2 +4 +0.8$/m,
     );
     expect(io.stdout).not.toContain('never');
     expect(JSON.parse(readFileSync(json, 'utf8'))).toMatchObject({
@@ -91,9 +91,7 @@ describe('what a dissemination strategy records', () => {
       html,
     );
     const page = readFileSync(html, 'utf8');
-    expect(
-      page.match(/<h2[^>]*>Recorded by the dissemination strategy: .*?numbers\.ts(?:\?factor=2)?<\/h2>/g),
-    ).toHaveLength(2);
+    expect(page.match(/<h2[^>]*>Custom metrics: .*?numbers\.ts(?:\?factor=2)?<\/h2>/g)).toHaveLength(2);
     expect([...page.matchAll(/<td>estimate<\/td><td>(\d)/g)].map(([, mean]) => mean)).toEqual(['3', '5']);
   });
 
@@ -135,7 +133,7 @@ describe('what a dissemination strategy records', () => {
     expect(readFileSync(join(to, 'medians.csv'), 'utf8')).toContain(
       ',estimate_mean,estimate_mean_low,estimate_mean_high,',
     );
-    expect(readFileSync(join(to, 'sweep.html'), 'utf8')).toContain('aria-label="estimate: mean of the nodes"');
+    expect(readFileSync(join(to, 'sweep.html'), 'utf8')).toContain('aria-label="estimate: mean across nodes"');
   });
 
   test.each([

@@ -218,7 +218,7 @@ test('medians with their intervals are shown, and written beside the runs with p
   ]);
   const [heads, first] = readFileSync(join(results(), 'medians.csv'), 'utf8').split('\n');
   expect([heads, first]).toEqual([expect.stringMatching(/^delay_ms,runs,passed,/), expect.stringMatching(/^20,6,6,/)]);
-  expect(readFileSync(join(results(), 'sweep.html'), 'utf8')).toContain('aria-label="time to all deliveries"');
+  expect(readFileSync(join(results(), 'sweep.html'), 'utf8')).toContain('aria-label="time to 100% coverage"');
 });
 
 test('--until has runs enough to decide, and refuses fewer', async () => {

@@ -363,7 +363,7 @@ describe('external programs that fail', () => {
       reasons: [expect.stringContaining('no <way>')],
     });
     expect(readFileSync(out('junit'), 'utf8')).toMatch(
-      /name="the programs build and start">\s*<failure message="the build of .*no &lt;way&gt;/s,
+      /name="programs build and start">\s*<failure message="the build of .*no &lt;way&gt;/s,
     );
     expect(readFileSync(out('html'), 'utf8')).toContain('no &lt;way&gt;');
     for (const ending of ['yaml', 'json', 'junit', 'html']) rmSync(out(ending));

@@ -27,14 +27,14 @@ interface StrategyMeasure {
 }
 
 const MEASURES: readonly StrategyMeasure[] = [
-  { name: 'time to 50 %', number: 'timeTo50', unit: 'ms' },
-  { name: 'time to 95 %', number: 'timeTo95', unit: 'ms' },
-  { name: 'time to 100 %', number: 'timeTo100', unit: 'ms', bound: 'lowerBoundMs' },
+  { name: 'time to 50%', number: 'timeTo50', unit: 'ms' },
+  { name: 'time to 95%', number: 'timeTo95', unit: 'ms' },
+  { name: 'time to 100%', number: 'timeTo100', unit: 'ms', bound: 'lowerBoundMs' },
   { name: 'residue', number: 'residue', unit: '%' },
   { name: 'rumors per delivery', number: 'rumorsPerDelivery', bound: 1 },
-  { name: 'datagrams per delivery', number: 'packetsPerDelivery' },
+  { name: 'packets per delivery', number: 'packetsPerDelivery' },
   { name: 'bytes per delivery, with headers', number: 'bytesWithHeadersPerDelivery' },
-  { name: 'datagrams of the busiest node', number: 'maxPacketsPerNode' },
+  { name: 'max packets per node', number: 'maxPacketsPerNode' },
 ];
 
 /** The value of a measure for one strategy. */

@@ -180,7 +180,7 @@ export function comparisonToJunit(strategies: readonly [StrategyRuns, ...Strateg
   const { name } = strategies[0].scenario;
   return formatJunit(
     name,
-    strategies.flatMap((strategy) => suitesOf(strategy, `${name} by ${strategy.title}`)),
+    strategies.flatMap((strategy) => suitesOf(strategy, `${name} with ${strategy.title}`)),
   );
 }
 
@@ -197,11 +197,11 @@ function suitesOf({ scenario: { programs }, engine, runs }: StrategyRuns, name: 
 function endCase({ result: { failures } }: ScenarioRun): JunitCase {
   const message = failures.map((each) => each.split('\n', 1)[0]).join('; ');
   const broken = failures.length === 0 ? undefined : { message, details: failures.join('\n') };
-  return { name: 'the programs run to the end', failure: broken };
+  return { name: 'programs run to completion', failure: broken };
 }
 
 function casesOf({ assertionResults, result: { checkCounts, violations, machine } }: ScenarioRun): JunitCase[] {
-  const machineSays = (machine?.overloadReasons ?? []).map((why) => `the machine was not fit: ${why}`).join('\n');
+  const machineSays = (machine?.overloadReasons ?? []).map((why) => `machine overloaded: ${why}`).join('\n');
   const requirements = Object.keys(checkCounts) as TrafficRequirement[];
   return [
     ...assertionResults.map(({ assertion, passed, measured }) => ({
@@ -230,6 +230,6 @@ function formatEvidence({ at, who, says, bytes }: EvidenceItem): string {
 export function unstartedJunit({ name }: Scenario, why: string): string {
   const [message = ''] = why.split('\n', 1);
   return formatJunit(name, [
-    { name, className: name, cases: [{ name: 'the programs build and start', failure: { message, details: why } }] },
+    { name, className: name, cases: [{ name: 'programs build and start', failure: { message, details: why } }] },
   ]);
 }

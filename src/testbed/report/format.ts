@@ -2,7 +2,7 @@ import { formatNumber } from '../../core/format.js';
 
 /** A measured value. Infinity stands for what was never reached, NaN for what is not known. `unit`: with a blank before it where it needs one. */
 export function formatValue(value: number, unit = ''): string {
-  if (Number.isNaN(value)) return 'not known';
+  if (Number.isNaN(value)) return 'unknown';
   return Number.isFinite(value) ? `${formatNumber(value)}${unit}` : 'never';
 }
 

@@ -170,7 +170,7 @@ function distributionOf(values: readonly number[]): Summary['metrics'][SummaryNu
 /** A median as it is shown, with the number of runs that never got there. `values`: of all runs. */
 export function withNever(median: string, values: readonly number[]): string {
   const never = values.filter((value) => value === Number.POSITIVE_INFINITY).length;
-  return never === 0 || median === 'never' ? median : `${median} (${never} never)`;
+  return never === 0 || median === 'never' ? median : `${median} (not reached in ${never} of ${values.length} runs)`;
 }
 
 /** Mean and percentiles of the runs at equal steps up to `end`, in ms. After its last delivery a run keeps its share. */
@@ -187,7 +187,7 @@ export function curveOf(runs: Reports, end = lastDelivery(runs)): Summary['curve
 /** What the figures of a strategy count, where that is not the usual. */
 export function remarksOnOrder(runs: Reports): readonly string[] {
   return runs[0]?.report.order === 'any'
-    ? ['rumors count as they arrive, in any order: the dissemination strategy takes them so']
+    ? ['rumors count as delivered on arrival because the dissemination strategy accepts them out of order']
     : [];
 }
 
@@ -210,8 +210,8 @@ export function trafficPerDelivery(runs: Reports): readonly (Cost & { readonly k
   });
   return [
     ...kinds.map((kind) => costs(kind, (each) => each.kind === kind)),
-    costs('of the strategy', isOfStrategy),
-    costs('of the node', (each) => !isOfStrategy(each)),
+    costs('strategy total', isOfStrategy),
+    costs('node total', (each) => !isOfStrategy(each)),
     costs('all', () => true),
   ];
 }
@@ -240,11 +240,11 @@ export function hasOnlyMeasures({ runs }: { readonly runs: Reports }): boolean {
 /** Heads, and a row for each measure that begins with its name. */
 export function measureTable(runs: Reports): readonly (readonly string[])[] {
   const heads = [
-    `at the end, over all nodes${runs.length > 1 ? ' and runs' : ''}`,
+    `final value across nodes${runs.length > 1 ? ' and runs' : ''}`,
     'mean',
     'median',
-    '10 %',
-    '90 %',
+    'p10',
+    'p90',
     'variance',
   ];
   const cellsOf = (over: Distribution | undefined) =>

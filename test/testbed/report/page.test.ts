@@ -80,26 +80,26 @@ const pictures = (html: string): string[] =>
 test('a page shows the outcome, coverage, traffic, load, hops, the infection tree, the network and its graph, and needs no other file', () => {
   const html = pageOf(RING);
   expect(pictures(html)).toEqual([
-    'Share of the deliveries over time',
-    'Datagrams per delivery',
-    'How many nodes sent how many datagrams',
-    'How many deliveries were so many links from the source',
-    'The tree along which the rumor spread',
-    'The network, each node by when it was reached',
+    'Delivery coverage over time',
+    'Packets per delivery',
+    'Histogram of packets sent per node',
+    'Histogram of hops per delivery',
+    'Propagation tree of the rumor',
+    'Network map with nodes colored by delivery time',
   ]);
-  expect(html).toContain('PASS: kept in 1 run.');
+  expect(html).toContain('PASS: all assertions held in 1 of 1 run.');
   expect(html).not.toMatch(/(src|href)=|url\(|@import/);
 });
 
 test('the lower bounds stand beside what was measured: six hops of 20 ms, one rumor for each delivery', () => {
   const html = pageOf(RING);
   expect(html).toContain('lower bound 120 ms');
-  expect(html).toContain('less than one rumor sent per delivery; here it was 1.');
+  expect(html).toContain('Rumors sent per delivery: 1.18 (the lower bound is 1).');
 });
 
 test('several runs are told by their mean, their band and each by its seed', async () => {
   const html = pageOf(await play(SCENARIO, 3));
-  expect(html).toContain('Mean of 3 runs');
+  expect(html).toContain('mean of 3 runs');
   expect(html).toContain('data-mark="area"');
   for (const seed of [7, 8, 9]) expect(html).toContain(`<tr><td>${seed}</td><td>PASS</td>`);
 });
@@ -114,7 +114,7 @@ test('what names and texts contain does not become markup', async () => {
 
 test('a run in which nothing was published has a page too', async () => {
   const html = pageOf(await play({ ...SCENARIO, workload: [], end: { kind: 'at', ms: 2_000 } }));
-  expect(html).toContain('FAIL: broken in 1 of 1 run.');
+  expect(html).toContain('FAIL: 1 of 1 run failed.');
   expect(html).not.toMatch(/NaN|Infinity|undefined/);
 });
 
@@ -130,7 +130,7 @@ test('the better value is the smaller one, and of equal ones none', () => {
 
 test('a strategy by which some never have everything is worse than any that takes long', async () => {
   const rows = compareStrategies([await playStrategy('tree', SILENT), MONGERING]);
-  expect(rows.find(({ measure }) => measure.name === 'time to 100 %')?.values).toMatchObject([
+  expect(rows.find(({ measure }) => measure.name === 'time to 100%')?.values).toMatchObject([
     { text: 'never', isBest: false },
     { isBest: true },
   ]);
@@ -139,9 +139,9 @@ test('a strategy by which some never have everything is worse than any that take
 test('a median says how many runs never have everything', async () => {
   const silent = await playStrategy('tree', SILENT);
   const row = compareStrategies([{ ...TREE, runs: [...TREE.runs, silent.runs[0]] }]).find(
-    ({ measure }) => measure.name === 'time to 100 %',
+    ({ measure }) => measure.name === 'time to 100%',
   );
-  expect(row?.values[0]?.text).toMatch(/^[\d,]+ ms \(1 never\)$/);
+  expect(row?.values[0]?.text).toMatch(/^[\d,]+ ms \(not reached in 1 of \d+ runs\)$/);
   const { timeTo100 } = summarize([TREE.runs[0], silent.runs[0], silent.runs[0]]).metrics;
   expect(timeTo100).toMatchObject({ median: Number.POSITIVE_INFINITY, runs: 1 });
 });
@@ -150,7 +150,7 @@ test('the page has a curve and an infection tree of each strategy, and needs no 
   const html = comparisonPage([TREE, { ...MONGERING, title: './<own>.ts' }], provenanceOf('', COMPARED, []));
   const curves = html.matchAll(/<g (?=[^>]*data-mark="line")[^>]* stroke="([^"]*)"/g);
   expect(Array.from(curves, ([, stroke]) => stroke)).toEqual(['var(--ink)', 'var(--leaf)']);
-  expect(html.match(/aria-label="The tree along which the rumor spread"/g)).toHaveLength(2);
+  expect(html.match(/aria-label="Propagation tree of the rumor"/g)).toHaveLength(2);
   expect(html).toContain('lower bound');
   expect(html).not.toMatch(/(src|href)=|url\(|@import|<own>|<nodes>|NaN|Infinity|undefined/);
 });

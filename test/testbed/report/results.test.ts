@@ -64,10 +64,10 @@ test('the table shows of the first node that broke a requirement what it got and
 test('JUnit XML has a case for programs that run to the end', () => {
   const scenario = { ...EMPTY_SCENARIO, programs: [{ nodes: ['*'], program: PEERSTER_AS_EXTERNAL }] };
   expect(runsToJunit({ ...strategy, scenario })).toMatch(
-    /name="the programs run to the end"[^>]*>\s*<failure message="n4 has ended:">n4 has ended:\n {2}panic<\/failure>/,
+    /name="programs run to completion"[^>]*>\s*<failure message="n4 has ended:">n4 has ended:\n {2}panic<\/failure>/,
   );
   expect(runsToJunit({ ...strategy, runs: [{ ...run, result: { ...result, failures: [] } }] })).not.toContain(
-    'to the end',
+    'to completion',
   );
 });
 
@@ -108,8 +108,8 @@ test('what the dissemination strategy costs stands apart from what nodes send by
   const traffic = ['rumor', 'strategy_message', 'status'].map((kind) => ({ kind, packets: 6, bytes: 600 }));
   const report = { traffic, deliveries: 2 } as unknown as NetworkReport;
   expect(trafficPerDelivery([{ report }]).slice(-3)).toEqual([
-    { kind: 'of the strategy', packets: 6, bytes: 600, bytesWithHeaders: 768 },
-    { kind: 'of the node', packets: 3, bytes: 300, bytesWithHeaders: 384 },
+    { kind: 'strategy total', packets: 6, bytes: 600, bytesWithHeaders: 768 },
+    { kind: 'node total', packets: 3, bytes: 300, bytesWithHeaders: 384 },
     { kind: 'all', packets: 9, bytes: 900, bytesWithHeaders: 1_152 },
   ]);
   const costOf = (...deliveries: number[]) =>

@@ -163,8 +163,8 @@ test('where no run ever gets there the marks stand at the upper edge, as the pag
 test('the share of runs that passed is shown where some did not', () => {
   const play = (outcome: 'PASS' | 'FAIL') =>
     pageOf({ loss: ['0', '5%'] }, (_, run) => runOf(run, run === 0 ? outcome : 'PASS'));
-  expect(play('PASS')).not.toContain('Runs that passed');
-  expect(play('FAIL')).toContain('Runs that passed');
+  expect(play('PASS')).not.toContain('Pass rate');
+  expect(play('FAIL')).toContain('Pass rate');
   expect(play('FAIL')).toContain('2 runs failed');
 });
 

@@ -33,12 +33,12 @@ const MAX_EVENT_LABEL_EM = 26;
  * @param lowerBound - Earliest time at which all deliveries could be complete, in milliseconds.
  */
 export function coverageChart(curve: CoverageCurve, lowerBound: number, events: readonly ChartEvent[] = []): string {
-  return renderCoverage('Share of the deliveries over time', [curve], lowerBound, events);
+  return renderCoverage('Delivery coverage over time', [curve], lowerBound, events);
 }
 
 /** Renders several coverage curves with the same times. Each curve has the color of `seriesClass` for its index. */
 export function coverageComparison(curves: readonly CoverageCurve[], lowerBound: number): string {
-  return renderCoverage('Share of the deliveries over time, by strategy', curves, lowerBound, []);
+  return renderCoverage('Delivery coverage over time, by strategy', curves, lowerBound, []);
 }
 
 /** Renders a measure over the duration of a run. */

@@ -46,7 +46,7 @@ export function infectionTree(infections: readonly Infection[]): string {
   const last = infections.reduce((latest, { at: time }) => Math.max(latest, time), 1);
   const dots = placed.descendants().map((node) => toDot(node, last));
   return picture(
-    'The tree along which the rumor spread',
+    'Propagation tree of the rumor',
     rings(placed.height, radius),
     linkPaths(placed.links()).join(''),
     dots,
@@ -100,8 +100,8 @@ function pointAt(angle: number, radius: number): string {
 function toDot({ data, depth, x: angle, y: distance }: PlacedNode, last: number): Dot {
   const words =
     data.from === undefined
-      ? `${data.node} published it`
-      : `${data.node}: from ${data.from} after ${formatNumber(data.at)} ms, hop ${depth}`;
+      ? `${data.node}: origin`
+      : `${data.node}: received from ${data.from} after ${formatNumber(data.at)} ms, hop ${depth}`;
   const look = `class="${depth === 0 ? 'source' : 'node'}" style="--age:${coordinate((1 - data.at / last) * 100)}%"`;
   const [x, y] = [distance * Math.sin(angle), -distance * Math.cos(angle)];
   return { name: data.node, x, y, radius: depth === 0 ? 6 : 3.5, look, words };
@@ -128,14 +128,14 @@ export function networkMap(nodes: readonly MapNode[], links: readonly (readonly 
   const place = (at: number): string => `${coordinate(placed[at]?.x ?? 0)},${coordinate(placed[at]?.y ?? 0)}`;
   const lines = links.map(([a, b]) => `M${place(a)}L${place(b)}`).join('');
   const dots = placed.map(({ name, reached, x = 0, y = 0 }): Dot => {
-    const words = reached === undefined ? `${name}: not reached` : `${name}: after ${formatNumber(reached)} ms`;
+    const words = reached === undefined ? `${name}: not reached` : `${name}: reached after ${formatNumber(reached)} ms`;
     const look =
       reached === undefined
         ? 'class="missed"'
         : `class="node" style="--age:${coordinate((1 - reached / last) * 100)}%"`;
     return { name, x, y, radius: 5, look, words };
   });
-  return picture('The network, each node by when it was reached', '', lines, dots);
+  return picture('Network map with nodes colored by delivery time', '', lines, dots);
 }
 
 /** Scaled to the size of the picture. */

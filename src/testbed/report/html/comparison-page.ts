@@ -41,7 +41,7 @@ export function comparisonPage(strategies: Strategies, provenance: Provenance): 
 function leadMarkup(strategies: Strategies): string {
   const [{ runs }] = strategies;
   const { nodes, rumors, engine } = runs[0].report;
-  const facts = `${formatCount(nodes, 'node')}, ${formatCount(rumors, 'rumor')}, on the engine ${engine}. ${formatCount(runs.length, 'run')} of each dissemination strategy, with the same ${runs.length === 1 ? 'seed' : 'seeds'}.`;
+  const facts = `${formatCount(nodes, 'node')}, ${formatCount(rumors, 'rumor')}, ${engine} engine. ${formatCount(runs.length, 'run')} per dissemination strategy, using the same ${runs.length === 1 ? 'seed' : 'seeds'}.`;
   return `${strategies.map(outcomeMarkup).join('')}<p>${facts}</p>`;
 }
 
@@ -56,11 +56,11 @@ function measuresSection(strategies: Strategies): Section {
   const rows = compareStrategies(strategies).map(measureMarkup).join('');
   const several =
     strategies[0].runs.length > 1
-      ? ' Medians of the runs, and below them the range without the lowest and the highest tenth.'
+      ? ' Each cell shows the median across runs, with the 10th to 90th percentile range below it.'
       : '';
   return {
     heading: 'Time and cost',
-    caption: `✓ marks the better value; less is better everywhere.${several}`,
+    caption: `Lower is better for all metrics. ✓ marks the best value.${several}`,
     content: `<div class="scroll" tabindex="0"><table><thead><tr><th></th>${heads}<th scope="col">lower bound</th></tr></thead><tbody>${rows}</tbody></table></div>`,
   };
 }
@@ -93,10 +93,10 @@ function coverageSection(strategies: Strategies): Section {
   const curves = strategies.map(({ runs }) => curveOver(runs, end));
   const [{ runs, summary }] = strategies;
   const keys = strategies.map(keyMarkup).join(' &ensp; ');
-  const band = runs.length > 1 ? ' Means of the runs; the bands are where four fifths of them lie.' : '';
+  const band = runs.length > 1 ? ' Lines show the mean across runs, and bands show the 10th to 90th percentiles.' : '';
   return {
     heading: 'Coverage',
-    caption: `The share of the nodes that have a rumor so long after its publication, over all rumors.${band}`,
+    caption: `Fraction of nodes that have received a rumor, by time since publication, averaged over all rumors.${band}`,
     content: `<p>${keys}</p><figure>${coverageComparison(curves, summary.metrics.lowerBoundMs?.median ?? 0)}</figure>`,
   };
 }
@@ -111,8 +111,8 @@ function infectionSection(strategies: Strategies): Section | undefined {
   });
   if (trees.length === 0) return undefined;
   const caption =
-    'Who got the first rumor from whom in the first run: its source in the middle, a ring for each hop, the later the paler.';
-  return { heading: 'Infection trees', caption, content: `<div class="beside">${trees.join('')}</div>` };
+    'Propagation of the first rumor in the first run. The origin is at the center, each ring is one hop, and paler nodes received the rumor later.';
+  return { heading: 'Propagation trees', caption, content: `<div class="beside">${trees.join('')}</div>` };
 }
 
 /** What one strategy has recorded, its assertions, requirements and runs, as on a page of its own. */

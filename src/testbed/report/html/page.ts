@@ -118,7 +118,7 @@ export function sortableTable(columns: readonly Column[], rows: readonly Sortabl
     });
     return `<tr data-keywords="${escapeMarkup(keywords)}">${markup.join('')}</tr>`;
   });
-  const field = `<p><input type="search" placeholder="show only …" aria-label="show only rows with these words"> <span class="quiet" role="status"></span></p>`;
+  const field = `<p><input type="search" placeholder="Filter…" aria-label="Filter rows by keyword"> <span class="quiet" role="status"></span></p>`;
   return `<div class="class">${field}<table><thead><tr>${head}</tr></thead><tbody>${body.join('')}</tbody></table></div><script>${SCRIPT}</script>`;
 }
 

@@ -50,7 +50,7 @@ export function reportPage(strategy: StrategyRuns, provenance: Provenance): stri
 
 function leadMarkup(strategy: StrategyRuns): string {
   const { nodes, rumors, deliveries, engine } = strategy.runs[0].report;
-  const facts = `${formatCount(nodes, 'node')}, ${formatCount(rumors, 'rumor')}, ${formatNumber(deliveries)} deliveries, on the engine ${engine}.`;
+  const facts = `${formatCount(nodes, 'node')}, ${formatCount(rumors, 'rumor')}, ${formatNumber(deliveries)} deliveries, ${engine} engine.`;
   return outcomeMarkup(strategy) + [facts, ...remarksOnOrder(strategy.runs)].map((line) => `<p>${line}</p>`).join('');
 }
 
@@ -62,15 +62,15 @@ function outcomeMarkup({ runs, passRate }: StrategyRuns): string {
   if (!isJudged) return '';
   const all = formatCount(runs.length, 'run');
   const words = {
-    PASS: `PASS: kept in ${all}.`,
-    FAIL: `FAIL: broken in ${passRate.failed} of ${all}${passRate.invalid === 0 ? '' : `, and ${passRate.invalid} INVALID`}.`,
-    INVALID: `INVALID: in ${passRate.invalid} of ${all} something was broken, on a machine that was not fit to say by whom.`,
+    PASS: `PASS: all assertions held in ${passRate.passed} of ${all}.`,
+    FAIL: `FAIL: ${passRate.failed} of ${all} failed${passRate.invalid === 0 ? '' : ` (${passRate.invalid} more INVALID)`}.`,
+    INVALID: `INVALID: ${passRate.invalid} of ${all} failed while the machine was overloaded, so the result is unreliable.`,
   } as const;
   const outcome = outcomeOf(passRate);
   const reasons = runs.flatMap((run) => run.result.reasons).slice(0, MOST_REASONS);
   const list =
     reasons.length === 0 ? '' : `<ul>${reasons.map((reason) => `<li>${escapeMarkup(reason)}</li>`).join('')}</ul>`;
-  const remark = result.remark === undefined ? '' : ` Judged ${escapeMarkup(result.remark)}.`;
+  const remark = result.remark === undefined ? '' : ` Note: ${escapeMarkup(result.remark)}.`;
   return `<p class="outcome ${outcome === 'PASS' ? 'kept' : 'broken'}">${words[outcome]}${remark}</p>${list}`;
 }
 
@@ -79,11 +79,11 @@ export function assertionsSection({ runs }: StrategyRuns): Section | undefined {
   if (first.assertionResults.length === 0) return undefined;
   const rows = first.assertionResults.map(({ assertion, measured }, at) => {
     const kept = runs.filter(({ assertionResults }) => assertionResults[at]?.passed === true).length;
-    return [assertion, kept === runs.length ? 'kept' : 'broken', `${kept} of ${runs.length}`, measured];
+    return [assertion, kept === runs.length ? 'passed' : 'failed', `${kept} of ${runs.length}`, measured];
   });
   return {
     heading: 'Assertions',
-    content: htmlTable(['assertion', 'result', 'runs', 'measured in the first run'], rows),
+    content: htmlTable(['assertion', 'result', 'runs passed', 'measured in the first run'], rows),
   };
 }
 
@@ -103,17 +103,13 @@ export function requirementsSection({ runs }: StrategyRuns): Section | undefined
         ),
       ),
     ];
-    return [
-      id,
-      TRAFFIC_REQUIREMENTS[id],
-      formatNumber(times),
-      violators.length === 0 ? 'nobody' : violators.join(', '),
-    ];
+    return [id, TRAFFIC_REQUIREMENTS[id], formatNumber(times), violators.length === 0 ? 'none' : violators.join(', ')];
   });
   const violations = results.flatMap((result) => result.violations).slice(0, MOST_SHOWN);
   const content =
-    htmlTable(['requirement', 'claim', 'times kept', 'broken by'], rows) + violations.map(violationMarkup).join('');
-  return { heading: 'Requirements of the protocol', content, caption: 'As the traffic of all runs shows them.' };
+    htmlTable(['requirement', 'description', 'checks passed', 'violated by'], rows) +
+    violations.map(violationMarkup).join('');
+  return { heading: 'Protocol requirements', content, caption: 'Checked against the traffic of all runs.' };
 }
 
 /** The load of the machine in the first run. */
@@ -122,24 +118,21 @@ export function machineSection({ runs }: StrategyRuns): Section | undefined {
   if (report === undefined) return undefined;
   const lost = report.drops.proxy + Object.values(report.drops.nodes).reduce((sum, each) => sum + each, 0);
   const rows = [
-    ['processors', String(report.cores)],
-    ['stood still for at most', `${formatNumber(report.timerLag.max)} ms`],
-    ['work took, of its best, in nine of ten measurements', `${report.slowdown.p90.toFixed(1)} times as long`],
+    ['CPU cores', String(report.cores)],
+    ['max timer lag', `${formatNumber(report.timerLag.max)} ms`],
+    ['slowdown relative to the fastest sample (p90)', `${report.slowdown.p90.toFixed(1)}×`],
     [
-      'a process waited for a processor',
-      report.cpuPressure === undefined ? 'not known' : formatPercent(report.cpuPressure),
+      'CPU pressure (time spent waiting for a CPU)',
+      report.cpuPressure === undefined ? 'unknown' : formatPercent(report.cpuPressure),
     ],
-    [
-      'other programs kept a processor from nodes, in nine of ten measurements at most',
-      `${formatPercent(report.cpuStarvation)} of the time`,
-    ],
-    ['taken by other machines', report.cpuSteal === undefined ? 'not known' : formatPercent(report.cpuSteal)],
-    ['datagrams lost in full buffers', formatNumber(lost)],
+    ['CPU starvation caused by other programs (p90)', `${formatPercent(report.cpuStarvation)} of the time`],
+    ['CPU steal time', report.cpuSteal === undefined ? 'unknown' : formatPercent(report.cpuSteal)],
+    ['packets dropped by full receive buffers', formatNumber(lost)],
   ];
   const caption =
     report.overloadReasons.length === 0
-      ? 'It was fit to hold nodes to their times.'
-      : `It was not fit: ${report.overloadReasons.map(escapeMarkup).join('; ')}.`;
+      ? 'The machine load was low enough for reliable timing checks.'
+      : `The machine was overloaded: ${report.overloadReasons.map(escapeMarkup).join('; ')}.`;
   return { heading: 'Machine', content: htmlTable(['', ''], rows), caption };
 }
 
@@ -159,9 +152,9 @@ export function recordedSection({ runs }: StrategyRuns): Section | undefined {
     const variance = measureChart(`variance of ${name}`, { times: curve.times, mean: curve.variance });
     return `<figure>${measureChart(name, curve)}</figure><figure>${variance}</figure>`;
   });
-  const caption = `The mean of the nodes, with a band where four fifths of them lie, and their variance${runs.length > 1 ? ': means of the runs' : ''}.`;
+  const caption = `Mean and variance across nodes. The band shows the 10th to 90th percentiles.${runs.length > 1 ? ' Values are averaged over all runs.' : ''}`;
   return {
-    heading: 'Recorded by the dissemination strategy',
+    heading: 'Custom metrics',
     caption,
     content: `${charts.join('')}${htmlTable(heads, rows)}`,
   };
@@ -172,10 +165,13 @@ function coverageSection({ runs }: StrategyRuns): Section {
   const events: ChartEvent[] =
     rumors === 1 ? actions.slice(0, 12).map(({ at, description }) => ({ at, label: description })) : [];
   const bound = meanOf(runs, ({ lowerBounds }) => lowerBounds.ms);
-  const band = runs.length > 1 ? ` Mean of ${runs.length} runs; the band is where four fifths of them lie.` : '';
+  const band =
+    runs.length > 1
+      ? ` The line shows the mean of ${runs.length} runs, and the band shows the 10th to 90th percentiles.`
+      : '';
   return {
     heading: 'Coverage',
-    caption: `The share of the nodes that have a rumor so long after its publication, over all rumors.${band}`,
+    caption: `Fraction of nodes that have received a rumor, by time since publication, averaged over all rumors.${band}`,
     content: `<figure>${coverageChart(curveOver(runs), bound, events)}</figure>${coverageTable(runs, bound)}`,
   };
 }
@@ -203,42 +199,38 @@ function trafficSection({ runs, summary }: StrategyRuns): Section {
   ]);
   const bars = traffic.slice(0, -3).map(({ kind, packets }) => ({ name: kind, value: packets }));
   const { redundancy, rumorsPerDelivery } = summary.metrics;
-  const heading = redundancy === undefined ? 'Datagrams sent' : 'Datagrams per delivery';
+  const heading = redundancy === undefined ? 'Packets sent' : 'Packets per delivery';
   const caption =
     redundancy === undefined
       ? 'Nothing was delivered.'
-      : `No way of spreading can do with less than one rumor sent per delivery; here it was ${formatNumber(rumorsPerDelivery?.median ?? 0)}. Of the datagrams with rumors that arrived, ${formatNumber(redundancy.median)} per delivery brought nothing new.`;
-  const table = htmlTable(['kind', 'datagrams', 'bytes', 'with headers'], rows);
+      : `Rumors sent per delivery: ${formatNumber(rumorsPerDelivery?.median ?? 0)} (the lower bound is 1). Redundant rumor packets received per delivery: ${formatNumber(redundancy.median)}.`;
+  const table = htmlTable(['kind', 'packets', 'bytes', 'bytes with headers'], rows);
   return { heading, caption, content: `<figure>${barChart(heading, bars)}</figure>${table}` };
 }
 
 function loadSection({ chartData }: StrategyRuns): Section | undefined {
   if (chartData === undefined) return undefined;
-  const chart = histogramChart('How many nodes sent how many datagrams', 'datagrams sent by a node', chartData.load);
-  return { heading: 'Load per node', caption: 'Of the first run.', content: `<figure>${chart}</figure>` };
+  const chart = histogramChart('Histogram of packets sent per node', 'packets sent per node', chartData.load);
+  return { heading: 'Load per node', caption: 'Measured in the first run.', content: `<figure>${chart}</figure>` };
 }
 
 function hopsSection({ chartData }: StrategyRuns): Section | undefined {
   if (chartData === undefined || chartData.hops.length === 0) return undefined;
-  const chart = histogramChart(
-    'How many deliveries were so many links from the source',
-    'links from the source',
-    chartData.hops,
-  );
-  return { heading: 'Delivery hops', caption: 'Of the first run.', content: `<figure>${chart}</figure>` };
+  const chart = histogramChart('Histogram of hops per delivery', 'hops from the origin', chartData.hops);
+  return { heading: 'Delivery hops', caption: 'Measured in the first run.', content: `<figure>${chart}</figure>` };
 }
 
 function infectionSection({ chartData }: StrategyRuns): Section | undefined {
   if (chartData?.infection === undefined) return undefined;
   const { rumor, tree } = chartData.infection;
-  const caption = `Who got ${escapeMarkup(rumor)} from whom in the first run: its source in the middle, a ring for each hop, the later the paler.`;
-  return { heading: 'Infection tree', caption, content: `<figure>${infectionTree(tree)}</figure>` };
+  const caption = `Propagation of rumor ${escapeMarkup(rumor)} in the first run. The origin is at the center, each ring is one hop, and paler nodes received the rumor later.`;
+  return { heading: 'Propagation tree', caption, content: `<figure>${infectionTree(tree)}</figure>` };
 }
 
 function mapSection({ chartData }: StrategyRuns): Section | undefined {
   if (chartData?.map === undefined) return undefined;
   const caption =
-    'At the end of the first run; the later a node had everything the paler, a red ring where something is missing.';
+    'The network at the end of the first run. Paler nodes took longer to receive all rumors. A red ring marks a node that is missing a rumor.';
   return {
     heading: 'Network',
     caption,
@@ -252,16 +244,20 @@ export function graphSection({ runs: [run] }: StrategyRuns): Section {
   const rows = [
     ['nodes, links', `${formatNumber(nodes)}, ${formatNumber(links)}`],
     [
-      'degree (least, mean, most)',
+      'degree (min, mean, max)',
       `${formatNumber(degree.min)}, ${formatNumber(degree.mean)}, ${formatNumber(degree.max)}`,
     ],
-    ['components (nodes of the largest)', `${formatNumber(components)} (${formatNumber(largestComponent)})`],
+    ['connected components (size of the largest)', `${formatNumber(components)} (${formatNumber(largestComponent)})`],
     ['diameter', formatMeasure(diameter, 'at least ')],
     ['radius', formatMeasure(radius, 'at most ')],
     ['mean distance', formatMeasure(meanDistance, 'about ')],
-    ['clustering', formatMeasure(clustering, 'about ')],
+    ['clustering coefficient', formatMeasure(clustering, 'about ')],
   ];
-  return { heading: 'Graph', caption: 'Of the beginning.', content: htmlTable(['measure', ''], rows) };
+  return {
+    heading: 'Topology',
+    caption: 'Measured at the start of the run.',
+    content: htmlTable(['metric', 'value'], rows),
+  };
 }
 
 function formatMeasure({ value, isExact }: Measure, qualifier: string): string {
@@ -280,7 +276,7 @@ export function runsSection({ runs: all }: StrategyRuns): Section | undefined {
   ]);
   return {
     heading: 'Runs',
-    content: htmlTable(['seed', 'outcome', 'all delivered', 'residue', 'datagrams per delivery', 'last hop'], rows),
+    content: htmlTable(['seed', 'outcome', 'time to 100%', 'residue', 'packets per delivery', 'max hops'], rows),
   };
 }
 
@@ -293,7 +289,7 @@ export function filesSection({ scenario }: StrategyRuns, { files }: Provenance):
   return {
     heading: 'Files',
     content: `${files.map(fileMarkup).join('')}<ul>${remarks}</ul>`,
-    caption: 'With them the runs can be repeated.',
+    caption: 'Use these input files to reproduce the runs.',
   };
 }
 
@@ -307,5 +303,5 @@ function fileMarkup({ path, bytes, sha256, text }: SourceFile): string {
 /** Datagrams and printed lines, in order of time. */
 export function evidenceTable(items: readonly EvidenceItem[]): string {
   const rows = items.map(({ at, who, says }) => [formatSeconds(at), who.replace('->', '→'), says]);
-  return `<div class="words">${htmlTable(['time', 'who', 'datagram or line'], rows)}</div>`;
+  return `<div class="words">${htmlTable(['time', 'node', 'packet or output line'], rows)}</div>`;
 }

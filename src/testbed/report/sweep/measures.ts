@@ -15,18 +15,18 @@ interface SweepMeasure {
 
 /** In the order of the columns. */
 export const SWEEP_MEASURES = [
-  { column: 'time_to_50_ms', title: 'time until messages are at 50 % of the nodes', number: 'timeTo50' },
-  { column: 'time_to_95_ms', title: 'time until messages are at 95 % of the nodes', number: 'timeTo95' },
-  { column: 'time_to_100_ms', title: 'time to all deliveries', number: 'timeTo100' },
-  { column: 'mean_delay_ms', title: 'mean time of a delivery', number: 'meanDelay' },
+  { column: 'time_to_50_ms', title: 'time to 50% coverage', number: 'timeTo50' },
+  { column: 'time_to_95_ms', title: 'time to 95% coverage', number: 'timeTo95' },
+  { column: 'time_to_100_ms', title: 'time to 100% coverage', number: 'timeTo100' },
+  { column: 'mean_delay_ms', title: 'mean delivery latency', number: 'meanDelay' },
   {
     column: 'last_delivery_ms',
-    title: 'time to the last delivery, also where others are missing',
+    title: 'time to the last delivery (even if coverage is incomplete)',
     number: 'lastDelivery',
   },
-  { column: 'residue', title: 'share of pairs of a message and a node that is missing at the end', number: 'residue' },
+  { column: 'residue', title: 'residue (fraction of deliveries missing at the end)', number: 'residue' },
   { column: 'rumors_per_delivery', title: 'rumors sent per delivery', number: 'rumorsPerDelivery' },
-  { column: 'packets_per_delivery', title: 'datagrams sent per delivery', number: 'packetsPerDelivery' },
+  { column: 'packets_per_delivery', title: 'packets sent per delivery', number: 'packetsPerDelivery' },
   {
     column: 'bytes_with_headers_per_delivery',
     title: 'bytes sent per delivery, with headers',
@@ -34,15 +34,15 @@ export const SWEEP_MEASURES = [
   },
   {
     column: 'strategy_packets_per_delivery',
-    title: 'datagrams of the strategy per delivery',
+    title: 'strategy packets per delivery',
     number: 'strategyPacketsPerDelivery',
   },
   {
     column: 'strategy_bytes_with_headers_per_delivery',
-    title: 'bytes of the strategy per delivery, with headers',
+    title: 'strategy bytes per delivery, with headers',
     number: 'strategyBytesWithHeadersPerDelivery',
   },
-  { column: 'max_packets_per_node', title: 'datagrams sent by the busiest node', number: 'maxPacketsPerNode' },
+  { column: 'max_packets_per_node', title: 'packets sent by the busiest node', number: 'maxPacketsPerNode' },
 ] as const satisfies readonly SweepMeasure[];
 
 type MeasureColumn = (typeof SWEEP_MEASURES)[number]['column'];
@@ -54,7 +54,7 @@ type MeasureNames = Omit<SweepMeasure, 'number'>;
 export function recordedMeasures(combinations: readonly SweepCombination[]): readonly MeasureNames[] {
   const columns = new Set(combinations.flatMap(({ runs }) => runs.flatMap(({ metrics }) => Object.keys(metrics))));
   for (const { column } of SWEEP_MEASURES) columns.delete(column);
-  return [...columns].map((column) => ({ column, title: column.replace(/_(mean|variance)$/, ': $1 of the nodes') }));
+  return [...columns].map((column) => ({ column, title: column.replace(/_(mean|variance)$/, ': $1 across nodes') }));
 }
 
 /** A measure as people see it: in a picture, and in a column of a table. */
@@ -66,7 +66,7 @@ export interface ShownMeasure extends MeasureNames {
 
 const PASS_RATE: ShownMeasure = {
   column: 'pass_rate',
-  title: 'runs that passed',
+  title: 'pass rate',
   unit: ' %',
   estimateOf: ({ rate }) => estimateShare(rate),
 };

@@ -27,9 +27,10 @@ function leadMarkup({ combinations, provenance }: SweepMedians): string {
   const runs = combinations.reduce((sum, each) => sum + each.runs, 0);
   const failed = combinations.reduce((sum, { rate }) => sum + rate.failed, 0);
   const outcome =
-    failed === 0 ? '' : ` <span class="broken">${formatCount(failed, 'run')} failed (runs.csv names them).</span>`;
-  const facts = `${formatCount(runs, 'run')} of ${formatCount(combinations.length, 'combination')} of parameters.${outcome}`;
-  const how = 'Points are medians, bars are their 95 % confidence intervals. Points with too few runs have no bar.';
+    failed === 0 ? '' : ` <span class="broken">${formatCount(failed, 'run')} failed (see runs.csv).</span>`;
+  const facts = `${formatCount(runs, 'run')} across ${formatCount(combinations.length, 'parameter combination')}.${outcome}`;
+  const how =
+    'Points show medians, and error bars show 95% confidence intervals. Points with too few runs have no error bar.';
   return `<p>${facts} ${how}</p>${provenanceMarkup(provenance)}`;
 }
 
@@ -42,7 +43,7 @@ function tableSection({ parameters, combinations }: SweepMedians, measures: read
   const rows = combinations.map((combination) => rowOf(combination, measures));
   return {
     heading: 'All medians',
-    caption: 'Below each its 95 % confidence interval. The name of a column sorts by it.',
+    caption: 'The 95% confidence interval is shown below each median. Click a column heading to sort.',
     content: `<div class="scroll" tabindex="0">${sortableTable(columns, rows)}</div>`,
   };
 }
@@ -86,7 +87,9 @@ function measureSection(sweep: SweepMedians, layout: ChartLayout, measure: Shown
   );
   return {
     heading: capitalize(measure.title),
-    ...(!isReached && { caption: 'Hollow marks at the upper edge: half of the runs or more never got there.' }),
+    ...(!isReached && {
+      caption: 'A hollow marker at the top edge means that at least half of the runs never reached the target.',
+    }),
     content: `${keysOf(parameters, layout)}<div${panels.size > 1 ? ' class="beside"' : ''}>${figures.join('')}</div>`,
   };
 }
@@ -138,7 +141,7 @@ function toPoint(
   const estimate = measure.estimateOf(combination);
   const result = [formatValue(estimate.value, measure.unit), formatInterval(estimate)]
     .filter(Boolean)
-    .join(', 95 % interval ');
+    .join(', 95% confidence interval ');
   return {
     label: values[across] as string,
     series: lines === undefined ? 0 : (parameters[lines] as SweepParameter).values.indexOf(values[lines] as string),
