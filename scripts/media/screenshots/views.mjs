@@ -4,9 +4,14 @@
 const MOVING = 100;
 const READING = 2_500;
 
+const LAYOUT_SETTLE_MS = 2_000;
+
 const SIZE = { width: 1280, height: 700 };
 
-/** For each view a network that it needs, and what is done in it. `shoot` takes a frame. */
+/**
+ * The network and the user actions for each view. `shoot` captures a frame. The first frame must make sense on its own,
+ * because viewers without APNG support show only that frame.
+ */
 export const VIEWS = [
   {
     name: 'network',
@@ -24,11 +29,12 @@ export const VIEWS = [
       });
       await api('NetworkService/SetSpeed', { network, speed: 0.3 });
       await page.goto(`${url}#/${network}`);
-      await page.getByText('Press a node').waitFor();
-      await film(page, shoot, 5);
+      await page.getByText('Click a node').waitFor();
+      await waitForGraph(page);
       await page.getByRole('button', { name: 'n3', exact: true }).press('Enter');
       await page.getByRole('button', { name: 'n3', exact: true }).blur();
-      await film(page, shoot, 25);
+      await page.getByText(/^Delivered \(([4-9]|1\d) of 24\)/).waitFor();
+      await film(page, shoot, 20);
       await api('NetworkService/HealFaults', { network });
       await film(page, shoot, 35);
       await shoot(READING);
@@ -40,14 +46,15 @@ export const VIEWS = [
     /** What one half of a cut network has heard comes to the other half once the cut is healed. */
     async play({ page, url, shoot }) {
       await page.goto(`${url}#/lesson-cut-1`);
-      const answer = page.getByRole('button', { name: 'The west' });
+      const answer = page.getByRole('button', { name: 'Only the west' });
       await answer.waitFor();
+      await waitForGraph(page);
       await film(page, shoot, 3);
       await answer.click();
       await film(page, shoot, 12);
       await page.getByRole('button', { name: 'Yes' }).click();
       await film(page, shoot, 25);
-      await page.getByText('You said: Yes').waitFor();
+      await page.getByText('Your answer: Yes').waitFor();
       await shoot(READING);
     },
   },
@@ -68,20 +75,20 @@ export const VIEWS = [
         api('NodeService/SendMessage', message, { 'peerster-network': 'friends', 'peerster-node': node });
       await fetch(`${url}files/minutes.txt?network=friends&node=bob`, {
         method: 'PUT',
-        body: 'What we agreed on.\n'.repeat(500),
+        body: 'Meeting minutes.\n'.repeat(500),
       });
       await page.goto(`${url}#/friends/ann`);
       await speak('eve', { text: 'The meeting is at noon.' });
       await page.locator('.message', { hasText: 'The meeting is at noon.' }).waitFor();
       await shoot(1_500);
-      await page.getByLabel('Message to everybody').fill('Who has the minutes of the last one?');
+      await page.getByLabel('Message to everyone').fill('Who has the minutes from the last meeting?');
       await shoot(1_000);
       await page.keyboard.press('Enter');
       await page.locator('.message', { hasText: 'Who has the minutes' }).waitFor();
       await speak('bob', { text: 'I do. Search for them.' });
       await page.locator('.message', { hasText: 'I do. Search for them.' }).waitFor();
       await shoot(1_500);
-      await page.getByLabel('Find files of other nodes').fill('minutes');
+      await page.getByLabel('Search for files on other nodes').fill('minutes');
       await page.getByRole('button', { name: 'Search' }).click();
       await page.getByRole('button', { name: 'Download' }).first().click();
       await shoot(1_500);
@@ -90,6 +97,12 @@ export const VIEWS = [
     },
   },
 ];
+
+/** Waits until the graph is drawn and its layout has settled. Node labels appear only after the first layout step. */
+async function waitForGraph(page) {
+  await page.locator('.handles button').first().waitFor({ state: 'attached' });
+  await page.waitForTimeout(LAYOUT_SETTLE_MS);
+}
 
 async function film(page, shoot, frames) {
   for (let frame = 0; frame < frames; frame++) {
