@@ -93,11 +93,11 @@ function LessonView({ api, name }: { readonly api: Api; readonly name: string })
 function FirstCall({ server }: { readonly server: Server }) {
   return server.kind === 'failed' ? (
     <p class="start failure" role="alert">
-      Nothing can be shown yet: {server.why}.
+      Cannot load the page: {server.why}.
     </p>
   ) : (
     <p class="start" role="status">
-      Connecting …
+      Connecting…
     </p>
   );
 }
@@ -141,7 +141,7 @@ async function describeServer(api: Api, signal: AbortSignal): Promise<Server> {
     const networks = await readAll((page) => api.networks.listNetworks(page, { signal }), 'networks');
     return { kind: 'networks', networks };
   } catch (error) {
-    return { kind: 'failed', why: `${describeError(error)}${isFinal(error) ? '' : '. Trying again'}` };
+    return { kind: 'failed', why: `${describeError(error)}${isFinal(error) ? '' : '. Retrying'}` };
   }
 }
 

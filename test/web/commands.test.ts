@@ -48,53 +48,53 @@ export function cutBetween(a: string, b: string): MessageInitShape<typeof FaultS
 }
 
 const RING = ['A-B', 'B-C', 'C-D', 'D-E', 'E-A'];
-const STAYS = 'a message stays in its part until there is a way again.';
+const STAYS = 'Messages cannot cross the partition until the nodes are reconnected.';
 
 describe('what comes of a command', () => {
   test('names the way that messages take round a cut link', () => {
     const network = knownNetwork({ links: RING, faults: [cutBetween('A', 'B')] });
     expect(afterParting('A', 'B', 'They are apart.')(network)).toBe(
-      'They are apart. Messages go another way, over E, D and C.',
+      'They are apart. Messages now travel via E, D and C.',
     );
   });
 
   test('names who is cut off where there is no other way', () => {
     const network = knownNetwork({ links: ['A-B', 'B-C'], faults: [cutBetween('B', 'A')] });
     expect(afterParting('A', 'B', 'They are apart.')(network)).toBe(
-      `They are apart. No way leads from A to the others: ${STAYS}`,
+      `They are apart. There is no path from A to the other nodes. ${STAYS}`,
     );
   });
 
   test('counts more than two parts', () => {
     const network = knownNetwork({ links: ['A-B', 'B-C'], states: { B: 'down', D: 'up' } });
-    expect(NODE_EFFECTS.crash(['B'])(network)).toBe(`B crashed. The network is in 3 parts: ${STAYS}`);
+    expect(NODE_EFFECTS.crash(['B'])(network)).toBe(`B crashed. The network is split into 3 groups. ${STAYS}`);
   });
 
   test('knows that messages do not go by way of nodes that are paused', () => {
     const network = knownNetwork({ links: ['A-B', 'B-C', 'C-D'], states: { B: 'paused' } });
-    expect(describeParts(network)).toBe(`No way leads from A to the others: ${STAYS}`);
+    expect(describeParts(network)).toBe(`There is no path from A to the other nodes. ${STAYS}`);
   });
 
   test('says that all is well where it is', () => {
     expect(describeParts(knownNetwork({ links: RING, states: { A: 'down' } }))).toBe(
-      'All others still reach one another.',
+      'The remaining nodes are still connected.',
     );
     expect(describeParts(knownNetwork({ links: ['A-B'], states: { A: 'down' } }))).toBe('Only one node is up.');
-    expect(describeParts(knownNetwork({ links: ['A-B'], states: { A: 'down', B: 'down' } }))).toBe('No node is up.');
+    expect(describeParts(knownNetwork({ links: ['A-B'], states: { A: 'down', B: 'down' } }))).toBe('No nodes are up.');
   });
 
   test('sees no cut in a link that loses a part, and one in a link that loses all', () => {
     const lossy = (value: number) =>
       knownNetwork({ links: ['A-B'], faults: [{ ...cutBetween('A', 'B'), kind: { case: 'loss', value } }] });
-    expect(describeParts(lossy(0.9))).toBe('All others still reach one another.');
-    expect(describeParts(lossy(1))).toContain('No way leads from B');
+    expect(describeParts(lossy(0.9))).toBe('The remaining nodes are still connected.');
+    expect(describeParts(lossy(1))).toContain('There is no path from B');
   });
 
   test('knows that a cut between groups leaves alone who is in none', () => {
     const groups = [{ names: ['A'] }, { names: ['B'] }];
     expect(
       describeParts(knownNetwork({ links: ['A-B', 'B-C', 'C-A'], faults: [{ kind: CUT, selection: { groups } }] })),
-    ).toBe('All others still reach one another.');
+    ).toBe('The remaining nodes are still connected.');
   });
 });
 

@@ -19,15 +19,15 @@ test('the first wrong step of a strategy is a neighbor that it left out, a datag
   const wrong = async (strategy: StrategyFactory, challenge: Challenge) =>
     (await judge({ default: strategy }, challenge)).wrong;
   expect((await wrong(toOne, everybody))?.text).toMatch(
-    /^n\d+ never got message 1 of n1\. Its neighbor n1 had it, and did not send it there\.$/,
+    /^n\d+ never received message 1 from n1\. Its neighbor n1 had the message but did not forward it\.$/,
   );
   const lost = await wrong(flood, lossy);
   const isLost =
-    /^(n\d+) never got message \d+ of n\d+\. Its neighbor (n\d+) had it, and sent it there, but it was lost, and not sent again/;
+    /^(n\d+) never received message \d+ from n\d+\. Its neighbor (n\d+) had the message but did not retransmit it after it was lost/;
   const [, node, neighbor] = isLost.exec(lost?.text as string) as unknown as [string, string, string];
   expect(lost?.datagrams).toContainEqual(expect.stringMatching(new RegExp(`^\\d+ ms: ${neighbor} → ${node}, lost$`)));
   expect((await wrong(flood, frugal))?.text).toMatch(
-    /^n\d+ sent message 1 of n1 to n\d+, which got it from another node/,
+    /^n\d+ sent message 1 from n1 to n\d+, which received it from another node/,
   );
 });
 
@@ -60,7 +60,7 @@ test('a strategy that answers each datagram with others, one that is async and o
     ...flood(node),
     onDuplicate: (rumor, from) => flood(node).onRumor?.(rumor, from),
   });
-  await expect(play(echo)).rejects.toThrow('does the strategy answer each with others?');
+  await expect(play(echo)).rejects.toThrow('check for a forwarding loop');
   await expect(play(() => ({ onRumor: () => Promise.resolve() as unknown as undefined }))).rejects.toThrow('async');
   await expect(play((node) => ({ onRumor: () => void node.connect('n7') }))).rejects.toThrow(
     'connect is not a function',

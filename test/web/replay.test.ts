@@ -27,13 +27,13 @@ describe('the address of a replay', () => {
   test('is refused where a part of it is missing, or it is none', async () => {
     const fragment = await encodeReplay(bytes);
     for (const broken of [fragment.slice(0, -20), `#replay=${fragment.slice(20)}`, '#replay=!', ''])
-      await expect(decodeReplay(broken)).rejects.toThrow('copy the whole address');
+      await expect(decodeReplay(broken)).rejects.toThrow('copy the entire URL');
   });
 
   test('is refused where it unpacks to more than a replay has', async () => {
     const unpacked = decodeReplay(await encodeReplay(new Uint8Array(5_000_001)));
     // Its length, because no failure can show so many bytes.
-    await expect(unpacked.then(({ length }) => length)).rejects.toThrow('copy the whole address');
+    await expect(unpacked.then(({ length }) => length)).rejects.toThrow('copy the entire URL');
   });
 });
 

@@ -55,8 +55,8 @@ test('a text is shortened between characters, and only where it is too long', ()
 const NOW = Date.UTC(2026, 5, 1, 12);
 
 test.each([
-  [500, 'now'],
-  [-3_000, 'now'],
+  [500, 'just now'],
+  [-3_000, 'just now'],
   [1_000, '1 second ago'],
   [125_000, '2 minutes ago'],
   [3 * 3_600_000, '3 hours ago'],

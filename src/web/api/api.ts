@@ -93,5 +93,5 @@ export function isFinal(error: unknown): boolean {
 
 /** The error of a call that nobody answers. */
 export function noAnswer(): ConnectError {
-  return new ConnectError('the server does not answer', Code.Unavailable);
+  return new ConnectError('the server is not responding', Code.Unavailable);
 }

@@ -157,7 +157,7 @@ const form = storedSignal('peerster.form', (kept) => (typeof kept === 'string' &
 export function LastCalls() {
   if (lastCalls.value.length === 0) return null;
   return (
-    <Details title={<h2>What you just did, as calls</h2>}>
+    <Details title={<h2>Recent API calls</h2>}>
       <select aria-label="Language" value={form} onChange={({ currentTarget }) => (form.value = currentTarget.value)}>
         {Object.keys(FORMS).map((name) => (
           <option key={name}>{name}</option>

@@ -60,7 +60,7 @@ interface Way {
 /** To all lessons, and to what comes after them: a strategy of one's own. It is played in the page in one file, which servers have, too. */
 function waysFor({ strategyEditor }: Api): readonly Way[] {
   const ways = LESSONS.map((lesson) => ({ title: lesson.title, href: linkTo(nameLesson(lesson)), lesson }));
-  return [...ways, { title: 'Write a strategy of your own', href: strategyEditor }];
+  return [...ways, { title: 'Write your own strategy', href: strategyEditor }];
 }
 
 /** What was tried, side by side: how many nodes got the message, and what it cost. */
@@ -73,11 +73,11 @@ function Results({ results }: { readonly results: readonly TrialResult[] }) {
           <dt>{label}</dt>
           <dd>
             <meter min={0} max={nodes} value={reached} aria-hidden="true" />
-            {reached} of {nodes} know it
+            {reached} of {nodes} reached
           </dd>
           <dd class="cost">
             <meter min={0} max={most} value={datagrams} aria-hidden="true" />
-            {datagrams.toLocaleString('en')} datagrams
+            {datagrams.toLocaleString('en')} packets
           </dd>
         </div>
       ))}
@@ -103,7 +103,7 @@ export function LessonList({ api, shown }: { readonly api: Api; readonly shown: 
             {place + 1}
             <span class="unseen">
               : {title}
-              {isDone && ', done'}
+              {isDone && ', completed'}
             </span>
           </a>
         );

@@ -18,39 +18,39 @@ warmUp: 0
 `,
   steps: [
     {
-      say: 'Nobody here knows everybody. Press a node to start a rumor.',
+      say: 'Each node knows only its neighbors. Click a node to start a rumor.',
       isOver: ({ model }) => model.rumors.newest.length > 0,
     },
     {
-      say: 'It told one neighbor. Whoever hears it tells the next.',
+      say: 'The node sent the rumor to one neighbor. Each node that receives it passes it on.',
       isOver: ({ model }) => model.rumors.newest.some((rumor) => isEverywhere(rumor, model)),
     },
     {
       say: ({ model }) =>
         isEverywhere(model.rumors.newest[0], model)
-          ? 'Now all know it, though none had a list of the others. Press a link to cut it.'
-          : 'Each rumor finds another way. Press a link to cut it.',
+          ? 'The rumor reached every node, even though no node has a list of all the others. Click a link to cut it.'
+          : 'Each rumor takes a different path. Click a link to cut it.',
       isOver: ({ model }) => model.changes.faults.size > 0,
     },
     {
-      say: 'Nothing gets over a red link. Press a node: does everybody hear its rumor now?',
+      say: 'A red link drops all packets. Click a node to see whether its rumor still reaches every node.',
       isOver: ({ model }) =>
         model.rumors.newest.some(
           (rumor) => model.changes.at(rumor.publishedAt).faults.size > 0 && isEverywhere(rumor, model),
         ),
     },
     {
-      say: 'It went another way. Press the red link to heal it.',
+      say: 'The rumor took a different path. Click the red link to heal it.',
       isOver: ({ model }) => model.changes.faults.size === 0,
     },
-    { say: 'That is gossip: no center, no list, and hard to stop.' },
+    { say: 'That is gossip: it needs no coordinator or membership list, and it is hard to stop.' },
   ],
 };
 
 /** How far a rumor gets by chance alone. */
 const chance: Lesson = {
   id: 'everybody',
-  title: 'Trust in chance',
+  title: 'Spread a rumor at random',
   speed: 0.3,
   writeFile: () => `
 nodes: 20
@@ -62,17 +62,20 @@ warmUp: 0
 `,
   steps: [
     {
-      say: 'Whoever hears it tells one neighbor, and tosses a coin: with heads, it tells another one. Who will know what n1 says?',
+      say: 'Each node forwards a new rumor to one neighbor, then flips a coin. On heads, it forwards the rumor again. How many nodes will a rumor from n1 reach?',
       answers: ['All 20', 'Most of them', 'Only a few'],
       act: (story) => story.speak('n1'),
       isOver: ({ model }) => model.rumors.newest.length > 0,
     },
-    { say: 'Wait until nobody tells it any more.', isOver: ({ model }) => isQuiet(model) },
+    { say: 'Wait until the rumor stops spreading.', isOver: ({ model }) => isQuiet(model) },
     {
       say: (story) => {
         const known = countHolders(story.model);
-        const result = known === 20 ? 'All 20 know it, by luck' : `${known} of 20 know it, and no other node ever will`;
-        return `${story.guess(0)}${result}: chance is quick and cheap, and promises nothing.`;
+        const result =
+          known === 20
+            ? 'By luck, the rumor reached all 20 nodes'
+            : `The rumor reached ${known} of 20 nodes and will never reach the rest`;
+        return `${story.guess(0)}${result}. Random forwarding is fast and cheap, but it does not guarantee delivery.`;
       },
     },
   ],
@@ -81,7 +84,7 @@ warmUp: 0
 /** Two halves that go on without one another, and merge again. */
 const cut: Lesson = {
   id: 'cut',
-  title: 'Survive a cut',
+  title: 'Survive a partition',
   speed: 0.4,
   writeFile: () => `
 nodes: [west1, west2, west3, west4, west5, east1, east2, east3, east4, east5]
@@ -108,25 +111,25 @@ timeline:
 `,
   steps: [
     {
-      say: 'Nothing gets over the red links. Who will hear what west2 says?',
-      answers: ['Everybody', 'The west', 'Nobody'],
+      say: 'The red links drop all packets. Which nodes will receive a rumor from west2?',
+      answers: ['All nodes', 'Only the west', 'None'],
       act: (story) => story.speak('west2'),
       isOver: ({ model }) => model.rumors.newest.length > 0,
     },
-    { say: 'It goes from neighbor to neighbor.', isOver: ({ model }) => countHolders(model) >= 5 },
+    { say: 'The rumor spreads from neighbor to neighbor.', isOver: ({ model }) => countHolders(model) >= 5 },
     {
-      say: 'Only the west knows it. If the links are healed and nobody says it again: will the east hear it?',
+      say: 'Only the west has the rumor. If the links are healed and the rumor is not published again, will it reach the east?',
       answers: ['Yes', 'No'],
       act: (story) => story.heal(),
       isOver: ({ model }) => model.changes.faults.size === 0,
     },
     {
-      say: 'The links are healed. Neighbors compare what they hold.',
+      say: 'The links are healed. Neighbors now compare which messages they have.',
       isOver: ({ model }) => isEverywhere(model.rumors.newest[0], model),
     },
     {
       say: (story) =>
-        `${story.guess(2)}Everybody heard it: neighbors compare what they hold, and so find what was missed.`,
+        `${story.guess(2)}The rumor reached every node. Neighbors regularly compare their messages and fill in the gaps, which is called anti-entropy.`,
     },
   ],
 };
@@ -134,7 +137,7 @@ timeline:
 /** A node that forgets everything and gets its own message back. */
 const memory: Lesson = {
   id: 'memory',
-  title: 'Get a lost memory back',
+  title: 'Recover lost data',
   speed: 0.4,
   writeFile: () => `
 nodes: [ann, bob, cem, dana, eli, fay, gus, hana]
@@ -146,12 +149,12 @@ workload: { from: ann, once: 500 ms, text: remember me }
 `,
   steps: [
     {
-      say: 'ann tells her neighbors something, once.',
+      say: 'Node ann publishes one message.',
       isOver: ({ model }) => isEverywhere(model.rumors.newest[0], model),
     },
     {
-      say: 'Now ann crashes, and her memory is lost. What will she know after her restart?',
-      answers: ['Nothing', 'Her own words'],
+      say: 'Next, ann will crash and lose all her data. What will she recover after she restarts?',
+      answers: ['Nothing', 'Her own message'],
       act: async ({ session: { api, name: network } }) => {
         const nodes = { names: ['ann'] };
         await api.networks.crashNodes({ network, nodes });
@@ -161,12 +164,12 @@ workload: { from: ann, once: 500 ms, text: remember me }
         model.changes.changes.some((change) => change.kind === 'node' && change.change === 'restarted-without-state'),
     },
     {
-      say: 'ann is back, and knows nothing. She compares with her neighbors.',
+      say: 'Node ann has restarted with no data and is syncing with her neighbors.',
       isOver: ({ model }) => isEverywhere(model.rumors.newest[0], model),
     },
     {
       say: (story) =>
-        `${story.guess(1)}Her neighbors told her what she once said: what all keep, no single one can lose.`,
+        `${story.guess(1)}Her neighbors sent her own message back to her. A message that is replicated on every node survives the failure of any one node.`,
     },
   ],
 };
@@ -174,16 +177,16 @@ workload: { from: ann, once: 500 ms, text: remember me }
 /** What it costs to be sure. */
 const traffic: Lesson = {
   id: 'traffic',
-  title: 'Spend fewer datagrams',
+  title: 'Send fewer packets',
   speed: 0.4,
   writeFile: () => trafficFile(0),
   steps: [
     {
-      say: 'n1 says something, once. Here neighbors never compare what they hold.',
+      say: 'Node n1 publishes one message. In this network, neighbors never compare which messages they have.',
       isOver: ({ model }) => isQuiet(model),
     },
     {
-      say: 'Comparing finds what was missed, but each time costs datagrams. How often should neighbors compare?',
+      say: 'Comparing finds missing messages, but every comparison costs packets. How often should neighbors compare?',
       answers: ['Never', 'Once a second', '20 times a second'],
       act: (story) =>
         story.compare([
@@ -196,7 +199,7 @@ const traffic: Lesson = {
       say: (story) => {
         const [never] = story.results.value;
         const isLucky = never !== undefined && never.reached === never.nodes;
-        return `${story.guess(1)}${isLucky ? 'Never was enough this time, by luck' : 'Never leaves some out: see the picture'}. Too often pays for nothing.`;
+        return `${story.guess(1)}${isLucky ? 'By luck, no comparison was needed this time' : 'Without comparisons, some nodes miss the message, as the graph shows'}. Comparing too often wastes packets.`;
       },
     },
   ],
@@ -222,7 +225,7 @@ const NAMES = ['ann', 'bob', 'cem', 'dana', 'eli', 'fay', 'gus', 'hana'];
  */
 const liar: Lesson = {
   id: 'liar',
-  title: 'Find the node that lies',
+  title: 'Find the lying node',
   speed: 0.4,
   past: 8_000,
   writeFile: (seed) => `
@@ -239,15 +242,15 @@ workload: { every: 500 ms, messages: 12, start: 100 ms, text: "Train {n} leaves 
     {
       say: ({ accused, seed }) =>
         accused === undefined || accused === liarOf(seed)
-          ? 'One node changes what it passes on. Purple nodes hold a wrong text: press the node that lies.'
-          : `${accused} only passes on what it got. Look where blue turns purple.`,
+          ? 'One node alters the messages that it forwards. Purple nodes received an altered message. Click the node that is lying.'
+          : `${accused} forwards messages unchanged. Look for the place where blue turns purple.`,
       answers: ['Show another message'],
       act: (story) => story.findLies(),
       isOver: ({ accused, seed }) => accused === liarOf(seed),
     },
     {
       say: ({ accused }) =>
-        `Yes: ${accused} had the true text and sent another one. Nobody can see that in the message itself: a signature would show it.`,
+        `Correct: ${accused} had the original message but forwarded an altered copy. Receivers cannot detect this unless messages are signed.`,
     },
   ],
 };

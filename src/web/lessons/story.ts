@@ -96,7 +96,7 @@ export class Story {
   /** The answer to a step, as a sentence; empty where somebody else has answered, or before the page was loaded anew. */
   guess(place: number): string {
     const answer = this.lesson.steps[place]?.answers?.[this.answers[place] ?? -1];
-    return answer === undefined ? '' : `You said: ${answer}. `;
+    return answer === undefined ? '' : `Your answer: ${answer}. `;
   }
 
   /** Goes on as far as the network has come. To be called whenever it has changed. */

@@ -69,7 +69,7 @@ export function pressLink(session: NetworkSession, link: string): Promise<void> 
   );
   if (own.length > 0) return healFaults(session, own);
   const cut = cutLink(session, model.nodes.namesOf(linkEnds(link)) as [string, string]);
-  return cut.then(() => void (session.effect.value += ' Press the link again to heal it.'));
+  return cut.then(() => void (session.effect.value += ' Click the link again to heal it.'));
 }
 
 /** A command to nodes, as the page offers it. */
@@ -86,22 +86,22 @@ interface NodeCommand {
 type Call = (networks: Api['networks'], request: { network: string; nodes: { names: string[] } }) => Promise<unknown>;
 
 export const NODE_COMMANDS: readonly NodeCommand[] = [
-  { name: 'crash', label: 'Crash', about: 'Stop it in the middle of whatever it does', from: ['up', 'paused'] },
-  { name: 'pause', label: 'Pause', about: 'It does nothing until it is resumed', from: ['up'] },
-  { name: 'resume', label: 'Resume', about: 'It goes on with what has waited', from: ['paused'] },
-  { name: 'restart', label: 'Restart', about: 'It comes back with all that it held', from: ['down'] },
+  { name: 'crash', label: 'Crash', about: 'Kill the node immediately', from: ['up', 'paused'] },
+  { name: 'pause', label: 'Pause', about: 'Suspend the node until you resume it', from: ['up'] },
+  { name: 'resume', label: 'Resume', about: 'Resume the node and process its queued packets', from: ['paused'] },
+  { name: 'restart', label: 'Restart', about: 'Restart the node with its stored messages', from: ['down'] },
   {
     name: 'forget',
-    label: 'Restart without memory',
-    about: 'It comes back as a new node under its old name',
+    label: 'Restart without state',
+    about: 'Restart the node under the same name with no stored messages',
     from: ['down'],
   },
   {
     name: 'remove',
     label: 'Remove',
-    about: 'End it for good',
+    about: 'Remove the node permanently',
     from: ['up', 'paused', 'down'],
-    question: 'Its name cannot be used again.',
+    question: 'Remove this node? Its name cannot be reused.',
   },
 ];
 
@@ -153,12 +153,12 @@ function drawNodes({ model }: NetworkSession, count: number): readonly number[] 
 
 export function linkNodes(session: NetworkSession, a: string, b: string): Promise<void> {
   const link = (): Promise<unknown> => session.api.networks.addLinks({ network: session.name, links: [{ a, b }] });
-  return giveCommand(session, link, () => `${a} and ${b} are neighbors now, and compare what they hold.`);
+  return giveCommand(session, link, () => `${a} and ${b} are now neighbors and will sync their messages.`);
 }
 
 export function unlinkNodes(session: NetworkSession, a: string, b: string): Promise<void> {
   const unlink = (): Promise<unknown> => session.api.networks.removeLinks({ network: session.name, links: [{ a, b }] });
-  return giveCommand(session, unlink, afterParting(a, b, `${a} and ${b} have forgotten one another.`));
+  return giveCommand(session, unlink, afterParting(a, b, `${a} and ${b} are no longer neighbors.`));
 }
 
 /** The names of two neighbors; undefined: all links are meant. */
@@ -206,7 +206,7 @@ export function setQuality(session: NetworkSession, between: Between, quality: L
 export function cutLink(session: NetworkSession, [a, b]: readonly [string, string]): Promise<void> {
   const fault = { kind: { case: 'linkFailure' as const, value: {} }, selection: toSelection([a, b]) };
   const cut = (): Promise<unknown> => session.api.networks.addFaults({ network: session.name, faults: [fault] });
-  return giveCommand(session, cut, afterParting(a, b, `${a} and ${b} do not hear one another any more.`));
+  return giveCommand(session, cut, afterParting(a, b, `${a} and ${b} can no longer reach each other directly.`));
 }
 
 /** No ids: all faults. */
@@ -228,10 +228,9 @@ function toFaults({ loss, delay }: LinkQuality) {
 
 function describeQuality({ loss, delay }: LinkQuality, between: Between): string {
   const where = between === undefined ? 'on all links' : `between ${between.join(' and ')}`;
-  const lost = `${formatPercent(loss)} of what is sent ${where} gets lost: nodes send it again, so messages take longer.`;
-  const late = `What is sent ${where} takes ${delay} ms longer.`;
-  if (loss === 0 && delay === 0)
-    return `Nothing is lost or delayed ${where} any more, but for what the network began with.`;
+  const lost = `Packet loss ${where} is now ${formatPercent(loss)}. Nodes retransmit lost messages, so delivery takes longer.`;
+  const late = `Packets ${where} are delayed by an extra ${delay} ms.`;
+  if (loss === 0 && delay === 0) return `Packet loss and delay ${where} are back to their initial values.`;
   return [...(loss === 0 ? [] : [lost]), ...(delay === 0 ? [] : [late])].join(' ');
 }
 

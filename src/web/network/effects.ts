@@ -13,17 +13,12 @@ const MOST_BETWEEN = 3;
 export const NODE_EFFECTS = {
   crash: (names) => (network) => `${listNames(names)} crashed. ${describeParts(network)}`,
   pause: (names) => (network) => {
-    const does = choose(names, 'does nothing until you resume it', 'do nothing until you resume them');
-    return `${listNames(names)} ${does}; what is sent there waits. ${describeParts(network)}`;
+    return `Paused ${listNames(names)}. Incoming packets are queued until you resume ${choose(names, 'it', 'them')}. ${describeParts(network)}`;
   },
-  resume: (names) => () =>
-    `${listNames(names)} ${choose(names, 'goes on and reads', 'go on and read')} what has waited.`,
-  restart: (names) => () =>
-    `${listNames(names)} ${choose(names, 'is back with what it knew, and asks', 'are back with what they knew, and ask')} for what is new.`,
-  forget: (names) => () =>
-    `${listNames(names)} ${choose(names, 'is back and knows', 'are back and know')} nothing: the neighbors send everything again.`,
-  remove: (names) => (network) =>
-    `${listNames(names)} ${choose(names, 'is', 'are')} gone for good. ${describeParts(network)}`,
+  resume: (names) => () => `Resumed ${listNames(names)}. Queued packets are now being processed.`,
+  restart: (names) => () => `Restarted ${listNames(names)} with saved state. Neighbors will send any missed messages.`,
+  forget: (names) => () => `Restarted ${listNames(names)} without state. Neighbors will resend all messages.`,
+  remove: (names) => (network) => `Removed ${listNames(names)} permanently. ${describeParts(network)}`,
 } as const satisfies Readonly<Record<string, (names: readonly string[]) => Effect>>;
 
 /** `did`: why two nodes do not hear one another any more. */
@@ -31,35 +26,36 @@ export function afterParting(a: string, b: string, did: string): Effect {
   return (network) => {
     const way = findWay(findReach(network), network.nodes.find(a) ?? -1, network.nodes.find(b) ?? -1);
     if (way === undefined) return `${did} ${describeParts(network)}`;
-    return `${did} Messages go another way, over ${listNames(network.nodes.namesOf(way), MOST_BETWEEN)}.`;
+    return `${did} Messages now travel via ${listNames(network.nodes.namesOf(way), MOST_BETWEEN)}.`;
   };
 }
 
 export function afterPartition(sides: readonly (readonly string[])[]): Effect {
   const [first, second] = sides.map((names) => listNames(names, 3));
   return () =>
-    `${first} do not hear ${second} any more. A message stays on its side until you heal the cut; then each side sends what the other lacks.`;
+    `${first} can no longer reach ${second}. Messages stay on their own side until you heal the partition, and then both sides catch up.`;
 }
 
 export function afterHealing(): string {
-  return 'Healed. Nodes that hear one another again compare what they hold, and send what is missing.';
+  return 'Healed. Reconnected nodes will exchange any missing messages.';
 }
 
 export function afterAdding(names: readonly string[], neighbors: readonly string[]): string {
-  const is = `${listNames(names)} ${choose(names, 'is', 'are')} new`;
-  if (neighbors.length === 0) return `${is}, without a neighbor yet: link ${choose(names, 'it', 'them')} with others.`;
-  return `${is}. ${listNames(neighbors)} ${choose(neighbors, 'sends', 'send')} what was said before.`;
+  const added = `Added ${listNames(names)}`;
+  if (neighbors.length === 0)
+    return `${added} with no neighbors. Add a link to connect ${choose(names, 'it', 'them')} to the network.`;
+  return `${added}. ${listNames(neighbors)} will send the earlier messages.`;
 }
 
 /** Who does not reach whom. */
 export function describeParts(network: KnownNetwork): string {
   const [largest, second, ...more] = findParts(findReach(network));
-  if (largest === undefined) return 'No node is up.';
+  if (largest === undefined) return 'No nodes are up.';
   if (second === undefined)
-    return largest.length === 1 ? 'Only one node is up.' : 'All others still reach one another.';
-  const stays = 'a message stays in its part until there is a way again.';
-  if (more.length > 0) return `The network is in ${more.length + 2} parts: ${stays}`;
-  return `No way leads from ${listNames(network.nodes.namesOf(second))} to the others: ${stays}`;
+    return largest.length === 1 ? 'Only one node is up.' : 'The remaining nodes are still connected.';
+  const stays = 'Messages cannot cross the partition until the nodes are reconnected.';
+  if (more.length > 0) return `The network is split into ${more.length + 2} groups. ${stays}`;
+  return `There is no path from ${listNames(network.nodes.namesOf(second))} to the other nodes. ${stays}`;
 }
 
 function choose(names: readonly string[], one: string, several: string): string {

@@ -64,10 +64,10 @@ const MOST_QUOTED = 80;
 const NODE_CHANGES: Readonly<Record<NodeChange, readonly [string, string]>> = {
   added: ['was added', 'were added'],
   crashed: ['crashed', 'crashed'],
-  restarted: ['came back with what it knew', 'came back with what they knew'],
-  'restarted-without-state': ['came back and knows nothing', 'came back and know nothing'],
+  restarted: ['restarted with saved state', 'restarted with saved state'],
+  'restarted-without-state': ['restarted without state', 'restarted without state'],
   paused: ['was paused', 'were paused'],
-  resumed: ['goes on', 'go on'],
+  resumed: ['was resumed', 'were resumed'],
   removed: ['was removed', 'were removed'],
 };
 
@@ -90,17 +90,17 @@ function describeChanges(changes: readonly [Change, ...Change[]], { nodes, fault
     const pairs = changes.flatMap((change) =>
       change.kind === 'link' ? [`${name(change.a)} and ${name(change.b)}`] : [],
     );
-    return `${formatNames(pairs, 3)} ${first.isUp ? 'are linked' : 'are linked no more'}`;
+    return `${formatNames(pairs, 3)} ${first.isUp ? 'were linked' : 'were unlinked'}`;
   }
   const faults = changes.flatMap((change) => (change.kind === 'fault' ? [faultsById.get(change.id)] : []));
   const words = faults.map((fault) => (fault === undefined ? 'a fault' : `the ${fault.description}`));
-  return `${formatNames(words, 3)} ${first.isInForce ? 'began' : 'ended'}`;
+  return `${formatNames(words, 3)} ${first.isInForce ? 'started' : 'ended'}`;
 }
 
 /** Names in a sentence, as `n1, n2 and n3`, or `n1, n2, n3 and 4 more`. */
 export function listNames(names: readonly string[], most = 5): string {
   const [last, ...before] = names.toReversed();
-  if (last === undefined) return 'nobody';
+  if (last === undefined) return 'no nodes';
   if (names.length > most + 1) return formatNames(names, most);
   return before.length === 0 ? last : `${before.toReversed().join(', ')} and ${last}`;
 }

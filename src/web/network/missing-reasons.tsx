@@ -15,7 +15,7 @@ export function ConvergenceQuestion({ session }: { readonly session: NetworkSess
   return (
     <>
       <button type="button" aria-expanded={isExplained.value} onClick={() => (isExplained.value = !isExplained.value)}>
-        What is missing, and why?
+        Explain missing messages
       </button>
       {isExplained.value && <MissingReasons session={session} />}
     </>

@@ -16,7 +16,7 @@ export function NetworkList({ api, networks }: { readonly api: Api; readonly net
   return (
     <div class="start">
       <h1>Networks</h1>
-      {present.length === 0 && <p>There is none yet. Create one below: it starts at once.</p>}
+      {present.length === 0 && <p>No networks yet. Create one below, and it will start immediately.</p>}
       <ul class="networks">
         {present.map((network) => (
           <li key={keyOf(network)}>
@@ -25,11 +25,11 @@ export function NetworkList({ api, networks }: { readonly api: Api; readonly net
               {network.nodeCount} nodes, {network.linkCount.toLocaleString('en')} links
             </span>{' '}
             <Question
-              question={`Delete ${network.name} with everything in it?`}
+              question={`Delete ${network.name} and all its data?`}
               answer="Delete"
               onCommand={() => remove(network)}
             >
-              Delete …
+              Delete…
             </Question>
           </li>
         ))}

@@ -57,10 +57,10 @@ export function NetworkView({ api, name, lesson, onEnded }: NetworkViewProps) {
 /** What the last command did and what comes of it. */
 function Caption({ session: { effect } }: { readonly session: NetworkSession }) {
   const advice = areToolsOpen.value
-    ? 'Select a node or a link to see what can be done to it.'
-    : 'Press a node to start a rumor, or a link to cut it.';
+    ? 'Select a node or a link to see the available actions.'
+    : 'Click a node to start a rumor, or click a link to cut it.';
   return (
-    <section class="caption" aria-label="What happens">
+    <section class="caption" aria-label="Network status">
       <p role="status">{effect.value || advice}</p>
     </section>
   );

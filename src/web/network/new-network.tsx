@@ -10,9 +10,9 @@ import { openNetwork } from './session.js';
 
 const FIRST_TEXT = `nodes: 20
 topology: regular:4     # or ring, line, star, grid, tree:2, small-world:4, complete
-strategy: mongering    # or tree: by the shortest ways
+strategy: mongering    # or tree, which uses the shortest paths
 links: { delay: 100-300 ms, loss: 0% }
-engine: emulated        # in virtual time; local: on real sockets of the server
+engine: emulated        # runs in virtual time; local uses real sockets on the server
 `;
 
 /** Lines of each node that its page can show. */
@@ -118,7 +118,7 @@ export function NewNetwork({ api }: { readonly api: Api }) {
       >
         <FileChoice />
         <label>
-          Text of the network file
+          Network file contents
           <textarea
             ref={editor}
             required
@@ -139,7 +139,7 @@ export function NewNetwork({ api }: { readonly api: Api }) {
 function FileChoice() {
   return (
     <label>
-      Network file, or a graph in GraphML, GML or CSV, with all files that it names
+      Upload a network file and the files it references, or a graph (GraphML, GML or CSV)
       <input type="file" multiple onChange={({ currentTarget }) => void takeFiles([...(currentTarget.files ?? [])])} />
     </label>
   );
@@ -160,11 +160,11 @@ function NamedFiles() {
     draft.value = { ...draft.value, others: new Map([...others].filter(([name]) => name !== left)) };
   };
   return (
-    <ul aria-label="Files that it names">
+    <ul aria-label="Referenced files">
       {[...others].map(([name, { length }]) => (
         <li key={name}>
           <bdi>{name}</bdi>, {formatBytes(length)}{' '}
-          <button type="button" aria-label={`Leave out ${name}`} onClick={() => leaveOut(name)}>
+          <button type="button" aria-label={`Remove ${name}`} onClick={() => leaveOut(name)}>
             ×
           </button>
         </li>

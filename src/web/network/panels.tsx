@@ -27,8 +27,7 @@ export function Panels({ session }: { readonly session: NetworkSession }) {
   return (
     <div class="panels">
       <p>
-        <a href={ALL_NETWORKS}>All networks</a>, new ones, and{' '}
-        <a href={session.api.strategyEditor}>a strategy of your own</a>
+        <a href={ALL_NETWORKS}>All networks</a> · <a href={session.api.strategyEditor}>Write your own strategy</a>
       </p>
       <SelectionPanel session={session} />
       <MessagePanel session={session} />
@@ -69,7 +68,7 @@ function SendForm({ session }: { readonly session: NetworkSession }) {
   };
   return (
     <CommandForm class="send" label="Send" disabled={sender === undefined} onCommand={send}>
-      <TextField label={`${sender ?? 'A node'} says`} text={text} required />
+      <TextField label={`Message from ${sender ?? 'a node'}`} text={text} required />
     </CommandForm>
   );
 }
@@ -93,7 +92,7 @@ function RumorList({ session }: { readonly session: NetworkSession }) {
   const up = shownShape.states.filter((state) => state === 'up').length;
   return (
     <>
-      {rumors.newest.length > FEW && <SearchField label="Find messages by sender, number or text" text={words} />}
+      {rumors.newest.length > FEW && <SearchField label="Filter messages by origin, ID or text" text={words} />}
       <ol class="rumors rows">
         {found.slice(0, length.value).map((rumor) => (
           <RumorRow
@@ -151,7 +150,7 @@ function FaultPanel({ session }: { readonly session: NetworkSession }) {
   return (
     <section aria-labelledby="faults">
       <h2 id="faults">Faults</h2>
-      {faults.length === 0 && <p class="quiet">None is in force.</p>}
+      {faults.length === 0 && <p class="quiet">No active faults.</p>}
       <ul class="faults">
         {faults.map((fault) => (
           <li key={fault.id}>
@@ -160,12 +159,12 @@ function FaultPanel({ session }: { readonly session: NetworkSession }) {
         ))}
       </ul>
       <div class="buttons">
-        {faults.length > 1 && <CommandButton onCommand={() => healFaults(session, [])}>Heal everything</CommandButton>}
+        {faults.length > 1 && <CommandButton onCommand={() => healFaults(session, [])}>Heal all</CommandButton>}
         <CommandButton disabled={present < 2} onCommand={() => partition(session, findHalves(model))}>
-          Cut the network in two
+          Partition the network
         </CommandButton>
       </div>
-      <h3>On all links</h3>
+      <h3>All links</h3>
       <QualityForm session={session} between={undefined} />
     </section>
   );
@@ -185,7 +184,7 @@ function NodesPanel({ session }: { readonly session: NetworkSession }) {
   return (
     <section aria-labelledby="nodes">
       <h2 id="nodes">Nodes</h2>
-      <SearchField label="Find nodes by name or state" text={words} />
+      <SearchField label="Filter nodes by name or state" text={words} />
       <div class="node-list">
         <Table columns={['Node', 'State', 'Links']}>
           {found.slice(0, length.value).map((node) => (
@@ -251,7 +250,7 @@ function NewNodes({ session }: { readonly session: NetworkSession }) {
         onValue={(value) => (count.value = value)}
       />
       <label>
-        Neighbors of each
+        Neighbors per node
         <select value={choice.value} onChange={({ currentTarget }) => (choice.value = currentTarget.value)}>
           <option value="0">none</option>
           <option value="1">1 at random</option>
@@ -273,11 +272,11 @@ function EventPanel({ session: { model } }: { readonly session: NetworkSession }
   const found = take(happeningsOf(model), length.value + 1);
   return (
     <section aria-labelledby="events">
-      <h2 id="events">What happened</h2>
+      <h2 id="events">Events</h2>
       <ol class="events rows">
         {found.slice(0, length.value).map((happening) => (
           <li key={keyOf(happening)}>
-            <button type="button" title="Show this moment" onClick={() => model.playback.seek(happening.at)}>
+            <button type="button" title="Jump to this event" onClick={() => model.playback.seek(happening.at)}>
               <time>{formatTime(happening.at)}</time>
               <span>{describeHappening(happening, model)}</span>
             </button>

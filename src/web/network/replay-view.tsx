@@ -30,7 +30,7 @@ export function ReplayView({ api, fragment }: ReplayViewProps) {
   );
   return (
     <section class="start" aria-labelledby="replay">
-      <h1 id="replay">Playing a run again</h1>
+      <h1 id="replay">Replay a run</h1>
       <Failure of={reading} />
       {replay.value !== undefined && !isAgreed.value && (
         <Question replay={replay.value} onAgreed={() => (isAgreed.value = true)} />
@@ -47,11 +47,11 @@ function Question({ replay, onAgreed }: { readonly replay: Replay; readonly onAg
   return (
     <>
       <p>
-        This link creates an emulated network on {location.host} and plays {formatTime(fromDuration(replay.endTime))} of
-        it with {replay.actions.filter(({ action }) => action.case !== 'settle').length} commands.
+        This link creates an emulated network on {location.host} and replays {formatTime(fromDuration(replay.endTime))}{' '}
+        of a run, including {replay.actions.filter(({ action }) => action.case !== 'settle').length} commands.
       </p>
       <button type="button" onClick={onAgreed}>
-        Play it
+        Start replay
       </button>
     </>
   );
@@ -71,18 +71,18 @@ function PlayingReplay({ api, replay }: { readonly api: Api; readonly replay: Re
   }, [api, replay, command, share]);
   return (
     <>
-      {command.error.value === '' && <progress aria-label="How far it is" value={share.value} />}
+      {command.error.value === '' && <progress aria-label="Replay progress" value={share.value} />}
       <Failure of={command} />
     </>
   );
 }
 
 function describeReplay({ isSame, broken }: PlayedReplay, { endTime, digest }: Replay): string {
-  const failure = broken.length === 0 ? '' : ` Broken: ${broken.join('; ')}.`;
-  const what = `This is the run of the link up to ${formatTime(fromDuration(endTime))}, where its time stands still.${failure}`;
+  const failure = broken.length === 0 ? '' : ` Failures: ${broken.join('; ')}.`;
+  const what = `The shared run was replayed up to ${formatTime(fromDuration(endTime))} and is now paused.${failure}`;
   if (isSame === undefined) return what;
-  if (isSame) return `${what} It is the same run: its digest is ${digest.slice(0, 12)}…, too.`;
-  return `${what} It went another way, though: its digest is not that of the link. Another version of Peerster may have made that.`;
+  if (isSame) return `${what} The replay matches the original run (digest ${digest.slice(0, 12)}…).`;
+  return `${what} The replay does not match the digest of the original run. The link may have been created by a different version of Peerster.`;
 }
 
 interface MadeLink {
@@ -104,9 +104,10 @@ export function ShareRun({ session: { api, name: network } }: { readonly session
     <div class="replay">
       <h3>Share this run</h3>
       <p class="quiet">
-        A link that plays the same network again, up to now, in any Peerster page: everything stands behind its #.
+        Create a link that replays this run up to the current time in any Peerster web UI. All the data is stored in the
+        URL fragment.
       </p>
-      <CommandButton onCommand={make}>Make a link</CommandButton>
+      <CommandButton onCommand={make}>Create link</CommandButton>
       {link.value !== undefined && <LinkFacts link={link.value} />}
     </div>
   );
@@ -131,7 +132,7 @@ function LinkFacts({ link: { address, replay, omitted } }: { readonly link: Made
       )}
       {omitted.length > 0 && (
         <>
-          <p>It is not quite the same run, for a link does not repeat what was done at single nodes:</p>
+          <p>The replay will differ from this run because the link omits these calls to individual nodes:</p>
           <ul>
             {omitted.map((command) => (
               <li key={command}>{command}</li>

@@ -104,7 +104,7 @@ export async function decodeReplay(fragment: string): Promise<Uint8Array> {
     const packed = Uint8Array.from(characters, (character) => character.charCodeAt(0));
     return await collect(toStream(packed).pipeThrough(new DecompressionStream('deflate-raw')), MOST_BYTES);
   } catch (cause) {
-    throw new Error('this link is not complete: copy the whole address', { cause });
+    throw new Error('this link is incomplete; copy the entire URL', { cause });
   }
 }
 
@@ -123,7 +123,7 @@ async function collect(stream: ReadableStream<Uint8Array>, most: number): Promis
   const reader = stream.getReader();
   for (let next = await reader.read(); !next.done; next = await reader.read()) {
     size += next.value.length;
-    if (size > most) throw new Error(`it has more than ${most} bytes`);
+    if (size > most) throw new Error(`the decompressed data exceeds ${most} bytes`);
     chunks.push(next.value);
   }
   const all = new Uint8Array(size);

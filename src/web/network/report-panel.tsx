@@ -12,9 +12,9 @@ const PERIOD = 2_000;
 
 const OUTCOMES: Readonly<Record<Outcome, string>> = {
   [Outcome.UNSPECIFIED]: 'Unknown',
-  [Outcome.PASS]: 'Passed so far: nothing that was asserted is broken, and no node has broken a rule',
+  [Outcome.PASS]: 'Passed so far: no failed assertions or protocol violations',
   [Outcome.FAIL]: 'Failed',
-  [Outcome.INVALID]: 'Invalid: this machine was not fit to decide',
+  [Outcome.INVALID]: 'Invalid: the machine was too overloaded for a reliable result',
 };
 
 /** The report of the network so far, and the way to share its run. It is asked for while it is open. */
@@ -41,7 +41,7 @@ function Report({ session: { api, name: network } }: { readonly session: Network
         ))}
       </ul>
       {rows.length > 0 && (
-        <Table columns={['All messages together', 'Now', 'At best']}>
+        <Table columns={['Metric (all messages)', 'Current', 'Lower bound']}>
           {rows.map(({ name, value, bound }) => (
             <tr key={name}>
               <td>{name}</td>
@@ -69,15 +69,15 @@ function toRows(report: NetworkReport): readonly ReportRow[] {
   if (rumorCount === 0n) return [];
   return [
     { name: 'Delivered', value: formatPercent(1 - residue), bound: '' },
-    timeRow(report, 0.5, 'Half of it after'),
-    timeRow(report, 0.95, '95 % of it after'),
-    { ...timeRow(report, 1, 'All of it after'), bound: formatTime(fromDuration(lowerBoundTime)) },
-    { name: 'Links on the longest way', value: String(maxHops), bound: String(lowerBoundHops) },
-    { ...costRow('Copies for each delivery', report.rumorsPerDelivery, 2), bound: '1' },
-    costRow('Datagrams for each delivery', report.packetsPerDelivery, 1),
-    costRow('Bytes for each delivery, with headers', report.bytesWithHeadersPerDelivery, 0),
-    costRow('Datagrams of the busiest node', Number(report.maxPacketsPerNode), 0),
-    { name: 'Datagrams lost', value: lostPacketCount.toLocaleString('en'), bound: '' },
+    timeRow(report, 0.5, 'Time to 50% coverage'),
+    timeRow(report, 0.95, 'Time to 95% coverage'),
+    { ...timeRow(report, 1, 'Time to 100% coverage'), bound: formatTime(fromDuration(lowerBoundTime)) },
+    { name: 'Max hops', value: String(maxHops), bound: String(lowerBoundHops) },
+    { ...costRow('Rumors sent per delivery', report.rumorsPerDelivery, 2), bound: '1' },
+    costRow('Packets per delivery', report.packetsPerDelivery, 1),
+    costRow('Bytes per delivery, with headers', report.bytesWithHeadersPerDelivery, 0),
+    costRow('Max packets per node', Number(report.maxPacketsPerNode), 0),
+    { name: 'Packets lost', value: lostPacketCount.toLocaleString('en'), bound: '' },
   ];
 }
 

@@ -45,16 +45,16 @@ function SelectedNode({ session, node }: SelectedNodeProps) {
       <h2 id="selection">{name}</h2>
       <p>
         {NODE_STATES[state]}. {describeArrival(session, node)}{' '}
-        {state === 'up' && <a href={linkTo(network, name)}>Its messages, peers and files</a>}
+        {state === 'up' && <a href={linkTo(network, name)}>View messages, peers and files</a>}
       </p>
       {neighbors.length > 0 && (
         <p>
-          Links with{' '}
+          Links to{' '}
           {neighbors.map((other) => (
             <button
               key={other}
               type="button"
-              aria-label={`Link with ${model.nodes.nameOf(other)}`}
+              aria-label={`Link to ${model.nodes.nameOf(other)}`}
               onClick={() => selection.selectLink(linkKey(node, other))}
             >
               {model.nodes.nameOf(other)}
@@ -71,9 +71,9 @@ function SelectedNode({ session, node }: SelectedNodeProps) {
 /** When a node got the shown rumor, and from whom. */
 function describeArrival({ model, shownRumor: rumor }: NetworkSession, node: number): string {
   if (rumor?.isHeldBy(node, model.now) !== true) return '';
-  if (node === rumor.source) return 'It published the shown message.';
+  if (node === rumor.source) return 'This node published the selected message.';
   const from = rumor.deliverers[node] ?? -1;
-  return `It got the shown message ${from < 0 ? '' : `from ${model.nodes.nameOf(from)} `}after ${formatNumber(rumor.arrivalAt(node) - rumor.publishedAt)} ms.`;
+  return `This node received the selected message ${from < 0 ? '' : `from ${model.nodes.nameOf(from)} `}after ${formatNumber(rumor.arrivalAt(node) - rumor.publishedAt)} ms.`;
 }
 
 interface NewLinkProps extends SelectedNodeProps {
@@ -93,7 +93,7 @@ function NewLink({ session, node }: NewLinkProps) {
   return (
     <p>
       <label>
-        New link with{' '}
+        New link to{' '}
         <select value={other} onChange={({ currentTarget }) => (chosen.value = currentTarget.value)}>
           {others.map((name) => (
             <option key={name} value={name}>
@@ -102,7 +102,7 @@ function NewLink({ session, node }: NewLinkProps) {
           ))}
         </select>
       </label>{' '}
-      <CommandButton onCommand={() => linkNodes(session, nodes.nameOf(node), other)}>Link</CommandButton>
+      <CommandButton onCommand={() => linkNodes(session, nodes.nameOf(node), other)}>Add link</CommandButton>
     </p>
   );
 }
@@ -120,14 +120,14 @@ function SelectedLink({ session, ends }: SelectedLinkProps) {
   return (
     <section class="selection" aria-labelledby="selection">
       <h2 id="selection">
-        Link of {a} and {b}
+        Link between {a} and {b}
       </h2>
       {isLinked ? (
         <LinkCommands session={session} between={[a, b]} />
       ) : (
         <p>
-          It is not there any more.{' '}
-          <CommandButton onCommand={() => linkNodes(session, a, b)}>Link them again</CommandButton>
+          This link has been removed.{' '}
+          <CommandButton onCommand={() => linkNodes(session, a, b)}>Restore link</CommandButton>
         </p>
       )}
     </section>
@@ -147,7 +147,7 @@ function LinkCommands({
       <div class="buttons">
         {cuts.length === 0 ? (
           <CommandButton
-            title="Let nothing through. Both stay neighbors and go on trying"
+            title="Drop all packets on this link. The nodes remain neighbors and keep retrying."
             onCommand={() => cutLink(session, between)}
           >
             Cut
@@ -164,13 +164,16 @@ function LinkCommands({
             Heal
           </CommandButton>
         )}
-        <CommandButton title="Both forget one another" onCommand={() => unlinkNodes(session, ...between)}>
+        <CommandButton
+          title="Remove the link so that the nodes are no longer neighbors"
+          onCommand={() => unlinkNodes(session, ...between)}
+        >
           Remove
         </CommandButton>
       </div>
       <p class="quiet">
-        Over a cut link the two still try to reach one another, as over a broken cable. Without the link they are no
-        neighbors.
+        A cut link is like a broken cable: the nodes keep trying to reach each other. If you remove the link, they are
+        no longer neighbors.
       </p>
       <QualityForm session={session} between={between} />
     </>
@@ -195,7 +198,7 @@ function NodeButtons({ session, node }: SelectedNodeProps) {
           </CommandButton>
         ) : (
           <Question key={name} question={question} answer={label} onCommand={give}>
-            {label} …
+            {label}…
           </Question>
         );
       })}
@@ -235,9 +238,9 @@ export function QualityForm({ session, between }: QualityFormProps) {
     typed.value = {};
   };
   return (
-    <CommandForm class="fields" label="Set" onCommand={set}>
+    <CommandForm class="fields" label="Apply" onCommand={set}>
       <NumberField
-        label="Loss, %"
+        label="Packet loss (%)"
         value={loss}
         min={0}
         max={100}
@@ -246,7 +249,7 @@ export function QualityForm({ session, between }: QualityFormProps) {
         onValue={(text) => (typed.value = { ...typed.value, loss: text })}
       />
       <NumberField
-        label="Delay, ms"
+        label="Delay (ms)"
         value={delay}
         min={0}
         max={60_000}

@@ -28,12 +28,12 @@ export function RumorPanel({ session }: { readonly session: NetworkSession }) {
   return (
     <section aria-labelledby="spread">
       <h2 id="spread">
-        Message {rumor.id} of <bdi>{rumor.origin}</bdi>
+        Message {rumor.id} from <bdi>{rumor.origin}</bdi>
       </h2>
       <p class="text">{rumor.text}</p>
       <p class="spread">{describeCoverage(coverage, age)}</p>
       <button type="button" onClick={replay}>
-        Show again slowly
+        Replay in slow motion
       </button>
       <CoverageChart coverage={coverage} age={age} onSeek={(to) => model.playback.seek(rumor.publishedAt + to)} />
     </section>
@@ -81,18 +81,18 @@ export function coverageOf({ arrivals, earliest, publishedAt }: RumorRecord, sta
 
 /** How far a rumor has come so many ms after its publication, in words. */
 export function describeCoverage({ nodes, others, arrivals, bound }: Coverage, age: number): string {
-  if (age < 0) return 'Not published yet at this time.';
-  const all = others === 0 ? `${nodes} nodes` : `${nodes} nodes that are up`;
+  if (age < 0) return 'The message had not been published yet at this point.';
+  const all = others === 0 ? `${nodes} nodes` : `${nodes} running nodes`;
   const reached = reachedBy(arrivals, age);
   if (reached < nodes) {
-    const possible = bound === undefined ? '' : ` Without faults it could have reached ${reachedBy(bound, age)}.`;
-    return `${reached} of ${all} have it ${formatNumber(age)} ms after its publication.${possible}`;
+    const possible = bound === undefined ? '' : ` Without faults, it could have reached ${reachedBy(bound, age)}.`;
+    return `Delivered to ${reached} of ${all} after ${formatNumber(age)} ms.${possible}`;
   }
   const possible =
     bound?.times.length === nodes
-      ? ` Without faults it takes ${formatNumber(bound.times.at(-1) ?? 0)} ms at least.`
+      ? ` The lower bound without faults is ${formatNumber(bound.times.at(-1) ?? 0)} ms.`
       : '';
-  return `All ${all} have it. The last one got it after ${formatNumber(arrivals.times.at(-1) ?? 0)} ms.${possible}`;
+  return `Delivered to all ${all} in ${formatNumber(arrivals.times.at(-1) ?? 0)} ms.${possible}`;
 }
 
 function reachedBy({ times }: ArrivalCurve, age: number): number {
@@ -130,7 +130,7 @@ function CoverageChart({ coverage: { nodes, arrivals, bound }, age, onSeek }: Co
         class="chart"
         viewBox={`0 0 ${CHART_SIZE.width} ${CHART_SIZE.height}`}
         role="img"
-        aria-label="Share of the nodes that have it, over time"
+        aria-label="Fraction of nodes that have the message, over time"
         onPointerDown={seek}
         onPointerMove={seek}
       >
@@ -140,8 +140,8 @@ function CoverageChart({ coverage: { nodes, arrivals, bound }, age, onSeek }: Co
         {age >= 0 && age <= end && <path class="shown" d={`M${x(age)},${y(0)}V${y(1)}`} />}
       </svg>
       <figcaption>
-        <span class="curve-key">nodes that have it</span>
-        <span class="bound-key">at best, without faults</span>
+        <span class="curve-key">Delivered</span>
+        <span class="bound-key">Best case without faults</span>
       </figcaption>
     </figure>
   );
@@ -159,7 +159,7 @@ export function CoverageAxes({ x, y }: { readonly x: Scale; readonly y: Scale })
         <g key={share}>
           <path class="grid" d={`M${CHART_EDGE.left},${y(share)}H${CHART_SIZE.width - CHART_EDGE.right}`} />
           <text text-anchor="end" x={CHART_EDGE.left - 5} y={y(share) + 4}>
-            {share * 100} %
+            {share * 100}%
           </text>
         </g>
       ))}

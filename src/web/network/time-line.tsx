@@ -17,12 +17,12 @@ export function TimeLine({ session }: { readonly session: NetworkSession }) {
     <div class="time-line">
       <Track session={session} />
       <div class="time-controls">
-        <button type="button" aria-label="Go to the event before" onClick={() => goToNeighbor(session, 'before')}>
+        <button type="button" aria-label="Go to the previous event" onClick={() => goToNeighbor(session, 'before')}>
           <Icon shape="back" />
         </button>
         <button
           type="button"
-          aria-label={playback.isPlaying.value ? 'Pause the picture' : 'Play'}
+          aria-label={playback.isPlaying.value ? 'Pause playback' : 'Play'}
           onClick={() => playback.toggle()}
         >
           <Icon shape={playback.isPlaying.value ? 'pause' : 'play'} />
@@ -36,10 +36,10 @@ export function TimeLine({ session }: { readonly session: NetworkSession }) {
         </button>
         {about.value?.engine === NetworkEngine.EMULATED && <VirtualTimeControls session={session} />}
         <details>
-          <summary>Keys</summary>
-          Space stops the picture or lets it go on. Arrows go a little back or forward, with Shift to the next event,
-          Home and End to the beginning and to the present. In the picture arrows move it, plus and minus change its
-          size, and 0 shows all of it.
+          <summary>Keyboard shortcuts</summary>
+          Space pauses or resumes playback. The left and right arrow keys step backward and forward; hold Shift to jump
+          between events. Home jumps to the start, and End returns to the live view. When the graph has focus, the arrow
+          keys pan, plus and minus zoom, and 0 resets the view.
         </details>
       </div>
     </div>
@@ -73,7 +73,7 @@ function Track({ session }: { readonly session: NetworkSession }) {
     <div class="track">
       <input
         type="range"
-        aria-label="Time that is shown"
+        aria-label="Playback position"
         aria-valuetext={formatTime(playback.isPlaying.value ? spoken : shown)}
         min={span.begin}
         max={span.end}
@@ -156,9 +156,9 @@ function VirtualTimeControls({ session }: { readonly session: NetworkSession }) 
   const command = useCommand();
   const speed = session.model.about.value?.speed ?? 0;
   return (
-    <fieldset class="virtual-time" aria-label="Time of the network">
+    <fieldset class="virtual-time" aria-label="Virtual time">
       <label>
-        Network{' '}
+        Speed{' '}
         <select
           value={speed}
           onChange={({ currentTarget }) => void command.run(() => setSpeed(session, Number(currentTarget.value)))}
@@ -167,7 +167,7 @@ function VirtualTimeControls({ session }: { readonly session: NetworkSession }) 
             .toSorted((a, b) => a - b)
             .map((choice) => (
               <option key={choice} value={choice}>
-                {choice === 0 ? 'stands still' : `× ${choice}`}
+                {choice === 0 ? 'Paused' : `${choice}×`}
               </option>
             ))}
         </select>
@@ -177,7 +177,7 @@ function VirtualTimeControls({ session }: { readonly session: NetworkSession }) 
         <CommandButton
           key={ms}
           isRepeatable
-          title={`Let ${label} pass, then stand still`}
+          title={`Advance by ${label}, then pause`}
           onCommand={() => advance(session, ms)}
         >
           +{label}

@@ -55,13 +55,13 @@ interface SharePanelProps {
 function SharePanel({ uploads, names }: SharePanelProps) {
   const problem = useSignal('');
   const { ref, isOver } = useFileDrop<HTMLDivElement>((files, directories) => {
-    problem.value = directories > 0 ? 'A directory cannot be shared: drop the files in it.' : '';
+    problem.value = directories > 0 ? 'Directories cannot be shared. Drop individual files instead.' : '';
     uploads.add(files, names);
   });
   return (
     <div class={isOver.value ? 'drop over' : 'drop'} ref={ref}>
       <label>
-        Share files: choose them, or drop them here
+        Choose files to share, or drop them here
         <input
           type="file"
           multiple
@@ -87,11 +87,11 @@ function UploadItem({ upload, uploads }: { readonly upload: Upload; readonly upl
   return (
     <li>
       <FileName name={file.name} /> <span class="quiet">{formatBytes(file.size)}</span>{' '}
-      {state.kind === 'running' && <progress aria-label={`Sending ${file.name}`} value={state.share} />}
-      {state.kind === 'waiting' && <span class="quiet">waits</span>}
+      {state.kind === 'running' && <progress aria-label={`Uploading ${file.name}`} value={state.share} />}
+      {state.kind === 'waiting' && <span class="quiet">Queued</span>}
       {state.kind === 'failed' && (
         <span class="failure" role="alert">
-          not shared: {state.why}
+          Upload failed: {state.why}
         </span>
       )}{' '}
       <button type="button" onClick={() => uploads.remove(upload)}>
@@ -163,7 +163,7 @@ function FileActions({
   return (
     <>
       <button type="button" onClick={() => downloads.start(download ?? { name, metahash, sources: [] })}>
-        {download === undefined ? 'Go on' : 'Try again'}
+        {download === undefined ? 'Resume' : 'Retry'}
       </button>{' '}
       {download !== undefined && (
         <button type="button" onClick={() => downloads.forget(download)}>
@@ -183,7 +183,7 @@ function DownloadProgress({ row }: { readonly row: FileRow }) {
   const count = row.chunkCount || Number(progress?.chunkCount ?? 0);
   return (
     <div class="download">
-      <progress aria-label={`Download of ${name}`} {...(count > 0 && { value: held, max: count })} />
+      <progress aria-label={`Download progress for ${name}`} {...(count > 0 && { value: held, max: count })} />
       <p class="quiet">
         {count > 0 ? `${held} of ${count} chunks` : 'waiting for the metafile'}
         {progress !== undefined && describeRate(progress, count - held)}
@@ -206,8 +206,8 @@ function describeRate({ bytesPerSecond: rate }: Progress, chunksLeft: number): s
 }
 
 function describeSources({ sources }: Progress): string {
-  if (sources.length === 0) return 'looking for nodes that have it';
-  return `from ${sources.map(({ name, unresponsive }) => (unresponsive ? `${name} (does not answer)` : name)).join(', ')}`;
+  if (sources.length === 0) return 'looking for nodes that have the file';
+  return `from ${sources.map(({ name, unresponsive }) => (unresponsive ? `${name} (not responding)` : name)).join(', ')}`;
 }
 
 /** Nodes that a search reaches which is asked to go further. */
@@ -240,7 +240,7 @@ function SearchPanel({ session, rows }: SearchPanelProps) {
           start(readKeywords(text.value), 0);
         }}
       >
-        <TextField label="Find files of other nodes" text={text} placeholder="words in the name, * for anything" />
+        <TextField label="Search for files on other nodes" text={text} placeholder="Keywords, or * for all files" />
         <button disabled={readKeywords(text.value).length === 0}>Search</button>
       </form>
       {search.value && (
@@ -267,12 +267,12 @@ function SearchResults({ session, rows, search, onMore }: SearchResultsProps) {
   return (
     <div class="results">
       <p role="status">
-        {end === undefined ? `Searching: ${found} so far` : `Search ${end}. ${found} found.`}{' '}
+        {end === undefined ? `Searching: ${found} so far` : `Search ${end}. Found ${found}.`}{' '}
         {end === undefined ? (
           <CommandButton onCommand={() => search.cancel()}>Stop</CommandButton>
         ) : (
           <button type="button" onClick={() => onMore(search.keywords)}>
-            Ask more nodes
+            Search more nodes
           </button>
         )}
       </p>
@@ -294,7 +294,7 @@ function FoundItem({ session: { downloads }, rows, file }: SearchPanelProps & { 
     <li>
       <FileName name={file.name} />{' '}
       {row !== undefined && isComplete(row) ? (
-        <span class="quiet">This node has it.</span>
+        <span class="quiet">Already on this node</span>
       ) : (
         <button
           type="button"
@@ -306,7 +306,7 @@ function FoundItem({ session: { downloads }, rows, file }: SearchPanelProps & { 
       )}
       <p class="quiet">
         {describeHolders(file)}
-        {!isAvailable(file) && ' (not all of it was found so far)'}
+        {!isAvailable(file) && ' (some chunks have not been found yet)'}
       </p>
     </li>
   );
@@ -345,10 +345,10 @@ function DownloadForm({ session: { downloads }, names }: DownloadFormProps) {
           text={metahash}
           required
           pattern="\s*[0-9a-fA-F]{64}\s*"
-          title="64 hex digits, as a node that has the file shows them"
+          title="The 64-digit hexadecimal metahash, shown by any node that has the file"
         />
         <TextField label="Save as" text={name} required />
-        <TextField label="From these nodes" text={nodes} placeholder="whoever a search found" />
+        <TextField label="Source nodes" text={nodes} placeholder="Default: nodes found by a search" />
         <button>Download</button>
       </form>
     </details>

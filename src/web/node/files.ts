@@ -209,7 +209,7 @@ function firstState({ size }: File): UploadState {
   if (size > LIMITS.fileBytes)
     return {
       kind: 'failed',
-      why: `it has ${formatBytes(size)}, and a node shares at most ${formatBytes(LIMITS.fileBytes)}: share it in parts`,
+      why: `file size ${formatBytes(size)} exceeds the limit of ${formatBytes(LIMITS.fileBytes)}; split it into smaller files`,
     };
   return { kind: 'waiting' };
 }
@@ -266,9 +266,9 @@ const SEARCH_RETRY = 1_000;
 const LATE = 2_000;
 
 const ENDS: Readonly<Record<SearchEndReason, string>> = {
-  [SearchEndReason.UNSPECIFIED]: 'over',
+  [SearchEndReason.UNSPECIFIED]: 'ended',
   [SearchEndReason.FOUND]: 'finished',
-  [SearchEndReason.EXHAUSTED]: 'over: no more nodes answer',
+  [SearchEndReason.EXHAUSTED]: 'ended: no more nodes responded',
   [SearchEndReason.CANCELED]: 'stopped',
 };
 
@@ -293,7 +293,7 @@ export class FileSearch {
       try {
         await this.read();
       } catch (error) {
-        if (!isLost(error)) this.end.value = describeError(error);
+        if (!isLost(error)) this.end.value = `failed: ${describeError(error)}`;
         else await wait(SEARCH_RETRY);
       }
     }
@@ -365,8 +365,8 @@ export function describeHolders({ holders, chunkCount }: FoundFile): string {
   const whole = holders.filter(({ chunks }) => chunks.length === chunkCount).map(({ node }) => node);
   const parts = holders
     .filter(({ chunks }) => chunks.length < chunkCount)
-    .map(({ node, chunks }) => `${chunks.length} of ${chunkCount} chunks at ${node}`);
-  return [...(whole.length > 0 ? [`whole at ${whole.join(', ')}`] : []), ...parts].join('; ');
+    .map(({ node, chunks }) => `${chunks.length} of ${chunkCount} chunks on ${node}`);
+  return [...(whole.length > 0 ? [`complete on ${whole.join(', ')}`] : []), ...parts].join('; ');
 }
 
 /** Whether the nodes have all of it together. */

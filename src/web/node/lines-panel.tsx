@@ -26,9 +26,9 @@ export function LinesPanel({
   const found = answer.value?.lines.filter((line) => isFound(line, words.value)).toReversed();
   return (
     <>
-      <SearchField label="Only lines with" text={words} />
+      <SearchField label="Filter output lines" text={words} />
       <Failure of={{ error }} />
-      <ol class="lines" aria-label="Printed lines, the last one first">
+      <ol class="lines" aria-label="Output lines, newest first">
         {found?.map((line, place) => (
           <li key={place}>{line}</li>
         ))}

@@ -25,7 +25,7 @@ export function MessagesPanel({
   return (
     <section class="messages" aria-labelledby="conversation">
       <ConversationList session={session} routes={routes} />
-      <h2 id="conversation">{partner === undefined ? 'Everybody' : <bdi>{partner}</bdi>}</h2>
+      <h2 id="conversation">{partner === undefined ? 'Everyone' : <bdi>{partner}</bdi>}</h2>
       <MessageList key={partner} session={session} conversation={conversation} />
       <MessageForm key={partner ?? ''} session={session} conversation={conversation} />
     </section>
@@ -50,16 +50,18 @@ function ConversationList({ session, routes }: { readonly session: NodeSession; 
   const found = partners.filter((partner) => isFound(partner, filter.value));
   return (
     <nav class="conversations rows" aria-label="Conversations">
-      {partners.length > MANY && <SearchField label="Find a node" text={filter} />}
+      {partners.length > MANY && <SearchField label="Filter nodes" text={filter} />}
       <ul>
         <ConversationItem session={session} partner={undefined} unread={inbox.unreadWith(undefined)} />
         {found.slice(0, MOST_PARTNERS).map((partner) => (
           <ConversationItem key={partner} session={session} partner={partner} unread={inbox.unreadWith(partner)} />
         ))}
       </ul>
-      {partners.length === 0 && <p class="quiet">Other nodes appear here once something has come from them.</p>}
+      {partners.length === 0 && (
+        <p class="quiet">Other nodes appear here after this node receives a message from them.</p>
+      )}
       {found.length > MOST_PARTNERS && (
-        <p class="quiet">{found.length - MOST_PARTNERS} more: write a part of the name.</p>
+        <p class="quiet">{found.length - MOST_PARTNERS} more. Type part of a name to filter.</p>
       )}
     </nav>
   );
@@ -77,7 +79,7 @@ function ConversationItem({ session: { inbox }, partner, unread }: ConversationI
   return (
     <li>
       <button type="button" aria-current={inbox.shown.value === partner} onClick={() => (inbox.shown.value = partner)}>
-        {partner === undefined ? 'Everybody' : <bdi>{partner}</bdi>}
+        {partner === undefined ? 'Everyone' : <bdi>{partner}</bdi>}
         {unread > 0 && (
           <b class="unread">
             {unread > 99 ? '99+' : unread}
@@ -123,7 +125,7 @@ function MessageList({ session, conversation }: MessageListProps) {
       <Announcement newest={conversation.messages.at(-1)} />
       {!isAtEnd && (
         <button type="button" class="newest" onClick={() => void showNewest()}>
-          {unread > 0 ? `${unread} new` : 'To the newest'} ↓
+          {unread > 0 ? `${unread} new` : 'Jump to latest'} ↓
         </button>
       )}
     </div>
@@ -179,7 +181,7 @@ function EarlierMessages({ session, conversation, first }: EarlierMessagesProps)
   return (
     <>
       <button type="button" ref={button} class="earlier" onClick={read} disabled={command.isRunning.value}>
-        Earlier messages
+        Load earlier messages
       </button>
       <Failure of={command} />
     </>
@@ -205,11 +207,11 @@ class MessageRow extends Component<MessageRowProps> {
       <li class={isOwn ? 'message own' : 'message'}>
         <p class="about">
           <bdi class="author">{origin}</bdi>{' '}
-          {kind === MessageKind.RUMOR && <span title={`Message ${id} of ${origin}`}>#{id}</span>}{' '}
+          {kind === MessageKind.RUMOR && <span title={`Message ${id} from ${origin}`}>#{id}</span>}{' '}
           {acceptTime && <time>{formatMoment(acceptTime)}</time>}{' '}
           {via !== '' && (
             <span>
-              from <bdi>{via}</bdi>
+              via <bdi>{via}</bdi>
             </span>
           )}
         </p>
@@ -254,7 +256,7 @@ export function splitLinks(text: string): readonly TextPart[] {
 /** Bytes that are left from which on they are shown. */
 const FEW = 500;
 
-/** Writes to everybody or to one node. Enter sends, with Shift it begins a new line. */
+/** Writes to everyone or to one node. Enter sends, with Shift it begins a new line. */
 function MessageForm({
   session,
   conversation,
@@ -284,8 +286,8 @@ function MessageForm({
       }}
     >
       <textarea
-        aria-label={partner === undefined ? 'Message to everybody' : `Message to ${partner}`}
-        placeholder={partner === undefined ? 'Write to everybody' : `Write to ${partner}`}
+        aria-label={partner === undefined ? 'Message to everyone' : `Message to ${partner}`}
+        placeholder={partner === undefined ? 'Write to everyone' : `Write to ${partner}`}
         rows={Math.min(8, draft.value.split('\n').length)}
         value={draft.value}
         onInput={({ currentTarget }) => (draft.value = currentTarget.value)}
@@ -308,8 +310,8 @@ function Room({ left }: { readonly left: number }) {
     <p class="quiet">{left} bytes left</p>
   ) : (
     <p class="failure" role="alert">
-      This text is {(-left).toLocaleString('en')} bytes too long: a message has at most {limit}. Send it in parts, or as
-      a file.
+      This message is {(-left).toLocaleString('en')} bytes over the {limit}-byte limit. Split it up or share it as a
+      file.
     </p>
   );
 }

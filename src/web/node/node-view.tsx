@@ -45,11 +45,11 @@ function Parts({ session, routes }: { readonly session: NodeSession; readonly ro
         <Details title={<h2>Files</h2>} isOpen={isWide()}>
           <FilesPanel session={session} />
         </Details>
-        <Details title={<h2>Peers and next hops</h2>} isOpen={isWide()}>
+        <Details title={<h2>Peers and routes</h2>} isOpen={isWide()}>
           <PeersPanel session={session} routes={routes} />
         </Details>
         {name !== undefined && (
-          <Details title={<h2>Printed lines</h2>}>
+          <Details title={<h2>Output</h2>}>
             <LinesPanel session={session} name={name} />
           </Details>
         )}
@@ -91,7 +91,7 @@ function NodeHeader({ session, about }: { readonly session: NodeSession; readonl
       {name === undefined && about && <StartCommand peer={about.gossipAddress} />}
       {name === undefined && (
         <Question
-          question="Shut this node down? Its page ends with it."
+          question="Shut down this node? This page will stop working."
           answer="Shut down"
           onCommand={() => session.shutDown()}
         >
@@ -105,7 +105,7 @@ function NodeHeader({ session, about }: { readonly session: NodeSession; readonl
 function Facts({ about: { gossipAddress, uiAddress, startTime, strategy, version } }: { readonly about: Node }) {
   return (
     <dl class="facts">
-      {!gossipAddress.startsWith('virtual:') && <Address label="Gossips on" address={gossipAddress} />}
+      {!gossipAddress.startsWith('virtual:') && <Address label="Gossip address" address={gossipAddress} />}
       {uiAddress !== '' && <Address label="API" address={uiAddress} />}
       {startTime && (
         <div>
@@ -142,7 +142,8 @@ function StartCommand({ peer }: { readonly peer: string }) {
     <details class="start-command">
       <summary>Start a neighbor</summary>
       <p>
-        On this machine, in a terminal: <code>{command}</code> <CopyButton text={command} what="the command" />
+        Run this command in a terminal on the same machine: <code>{command}</code>{' '}
+        <CopyButton text={command} what="the command" />
       </p>
     </details>
   );
@@ -169,17 +170,17 @@ function RestartButtons({
   if (state === NodeState.PAUSED)
     return (
       <p>
-        <CommandButton onCommand={() => networks.resumeNodes(request)}>Let {node} go on</CommandButton>
+        <CommandButton onCommand={() => networks.resumeNodes(request)}>Resume {node}</CommandButton>
       </p>
     );
   if (state !== NodeState.DOWN) return null;
   return (
     <p>
       <CommandButton onCommand={() => networks.restartNodes({ ...request, memory: NodeMemory.KEPT })}>
-        Restart with what it knew
+        Restart with saved state
       </CommandButton>{' '}
       <CommandButton onCommand={() => networks.restartNodes({ ...request, memory: NodeMemory.LOST })}>
-        Restart with nothing
+        Restart without state
       </CommandButton>
     </p>
   );

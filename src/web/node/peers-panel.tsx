@@ -35,9 +35,11 @@ export function PeersPanel({ session, routes }: { readonly session: NodeSession;
     <>
       <AddPeer session={session} onAdded={() => list.refresh()} />
       <Failure of={list} />
-      {peers?.length === 0 && <p class="quiet">No peers: add one, or wait until one writes to this node.</p>}
+      {peers?.length === 0 && (
+        <p class="quiet">No peers yet. Add a peer, or wait for another node to contact this one.</p>
+      )}
       {peers !== undefined && peers.length > 0 && (
-        <Table columns={['Peer', 'Known', 'Last heard', 'Dialect']} hasActions more={peers.length - MOST_PEERS}>
+        <Table columns={['Peer', 'Type', 'Last seen', 'Dialect']} hasActions more={peers.length - MOST_PEERS}>
           {peers.slice(0, MOST_PEERS).map((peer) => (
             <PeerRow key={peer.address} session={session} peer={peer} onRemoved={() => list.refresh()} />
           ))}
@@ -62,11 +64,11 @@ function PeerRow({
   return (
     <tr>
       <th scope="row">{session.names.of(address)}</th>
-      <td>{configured ? 'configured' : 'learned'}</td>
+      <td>{configured ? 'configured' : 'discovered'}</td>
       <td>{lastHeardTime === undefined ? 'never' : formatAge(lastHeardTime)}</td>
       <td>{DIALECTS[dialect]}</td>
       <td>
-        <CommandButton onCommand={remove} title="It is learned again if it is heard from">
+        <CommandButton onCommand={remove} title="The peer will be rediscovered if it sends another packet">
           Remove
         </CommandButton>
       </td>
@@ -87,7 +89,7 @@ function AddPeer({
   const add = async (): Promise<void> => {
     note.value = '';
     const { peer } = await client.addPeer({ address: address.value.trim() });
-    if (peer === undefined) note.value = 'This is the address of the node itself.';
+    if (peer === undefined) note.value = 'A node cannot add its own address as a peer.';
     else address.value = '';
     onAdded();
   };
@@ -98,7 +100,7 @@ function AddPeer({
           label="Add a peer"
           text={address}
           required
-          placeholder={name === undefined ? '127.0.0.1:5001' : '127.0.0.1:5001, or the name of a node'}
+          placeholder={name === undefined ? '127.0.0.1:5001' : '127.0.0.1:5001 or a node name'}
         />
       </CommandForm>
       {note.value !== '' && <p role="status">{note.value}</p>}
@@ -117,10 +119,9 @@ function RouteTable({
   readonly session: NodeSession;
   readonly routes: readonly Route[];
 }) {
-  if (routes.length === 0)
-    return <p class="quiet">No next hops yet: the way to a node is learned from what comes from it.</p>;
+  if (routes.length === 0) return <p class="quiet">No routes yet. Routes are learned from incoming messages.</p>;
   return (
-    <Table caption="Next hops" columns={['To', 'By', 'Newest message']} more={routes.length - MOST_ROUTES}>
+    <Table caption="Routes" columns={['Destination', 'Next hop', 'Latest message']} more={routes.length - MOST_ROUTES}>
       {routes.slice(0, MOST_ROUTES).map(({ destination, nextHop, rumorId }) => (
         <tr key={destination}>
           <td>

@@ -15,10 +15,7 @@ export function createEmulatorApi(): Api {
   const broken = new AbortController();
   worker.addEventListener('error', ({ message }) =>
     broken.abort(
-      new ConnectError(
-        `the emulator in this page has stopped: ${message}. Reload the page to begin again`,
-        Code.Internal,
-      ),
+      new ConnectError(`the in-browser emulator stopped: ${message}. Reload the page to restart it`, Code.Internal),
     ),
   );
   const api: Api = new Api(

@@ -81,7 +81,7 @@ export class WorkerTransport implements Transport {
         trailer: new Headers(),
         message: fromBinary(method.output, response),
       };
-    throw new ConnectError('the emulator has not answered', Code.Internal);
+    throw new ConnectError('the emulator returned no response', Code.Internal);
   }
 
   private async callStream<I extends DescMessage, O extends DescMessage>(

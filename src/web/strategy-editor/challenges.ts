@@ -20,9 +20,13 @@ timeout: 25 s
 `;
 
 export const CHALLENGES: readonly [Challenge, ...Challenge[]] = [
-  { title: 'Reach everybody', file: networkFile('0%') },
-  { title: 'Reach everybody though a fifth is lost', file: networkFile('20%') },
-  { title: 'By 32 datagrams a message, within 450 ms', file: networkFile('0%'), limits: { datagrams: 32, time: 450 } },
+  { title: 'Reach every node', file: networkFile('0%') },
+  { title: 'Reach every node with 20% packet loss', file: networkFile('20%') },
+  {
+    title: 'Deliver in 450 ms with at most 32 packets per message',
+    file: networkFile('0%'),
+    limits: { datagrams: 32, time: 450 },
+  },
 ];
 
 /** By which nodes acknowledge what they have got: every strategy has these for nothing. */

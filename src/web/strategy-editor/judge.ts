@@ -100,10 +100,10 @@ async function play(
 
 function strategyOf({ default: create, parameters = {} }: StrategyExports, log: SendLog): NamedStrategy {
   if (typeof create !== 'function')
-    throw new Error('there is no strategy: write "export default (node) => ({ onRumor(rumor, from) { … } })"');
+    throw new Error('no strategy is exported; add "export default (node) => ({ onRumor(rumor, from) { … } })"');
   const run = (act: () => unknown): void => {
     if (act() instanceof Promise)
-      throw new Error('a function of the strategy is async: write it with node.after for what comes later');
+      throw new Error('strategy callbacks must not be async; use node.after to schedule work for later');
   };
   const createWatched = (node: StrategyContext): Strategy => checkStrategy(create(log.watch(node)), 'the strategy');
   return {
@@ -135,7 +135,7 @@ class SendLog implements NetworkObserver {
     const send = node.send.bind(node);
     const sendNoted: typeof send = (rumor, to) => {
       if (this.sent.length >= MOST_SENT)
-        throw new Error(`more than ${MOST_SENT / 1_000},000 datagrams: does the strategy answer each with others?`);
+        throw new Error(`the strategy sent more than ${MOST_SENT / 1_000},000 packets; check for a forwarding loop`);
       const isSent = send(rumor, to);
       if (isSent) this.leaving.push(rumor);
       return isSent;
@@ -187,11 +187,13 @@ class Way {
   private describeGap(from: number, to: number): WrongStep {
     const tries = this.sent.filter((each) => each.from === from && each.to === to);
     const arrived = tries.find(({ delay }) => delay !== DROP);
-    const late = arrived && `sent it there only after ${this.age(arrived.at)} ms`;
-    const did =
-      late ?? (tries.length === 0 ? 'did not send it there' : 'sent it there, but it was lost, and not sent again');
-    const got = this.message.holds(to) ? `got ${this.title} too late` : `never got ${this.title}`;
-    return this.step({ from, to }, (neighbor, node) => `${node} ${got}. Its neighbor ${neighbor} had it, and ${did}.`);
+    const late = arrived && `did not forward it until ${this.age(arrived.at)} ms after publication`;
+    const did = late ?? (tries.length === 0 ? 'did not forward it' : 'did not retransmit it after it was lost');
+    const got = this.message.holds(to) ? `received ${this.title} too late` : `never received ${this.title}`;
+    return this.step(
+      { from, to },
+      (neighbor, node) => `${node} ${got}. Its neighbor ${neighbor} had the message but ${did}.`,
+    );
   }
 
   /** The first datagram to a node that got the message from another one. */
@@ -199,12 +201,12 @@ class Way {
     const needless = this.sent.find(({ from, to, delay }) => delay !== DROP && this.message.deliveredBy(to) !== from);
     return (
       needless &&
-      this.step(needless, (from, to) => `${from} sent ${this.title} to ${to}, which got it from another node.`)
+      this.step(needless, (from, to) => `${from} sent ${this.title} to ${to}, which received it from another node.`)
     );
   }
 
   private get title(): string {
-    return `message ${this.message.id} of ${this.message.origin}`;
+    return `message ${this.message.id} from ${this.message.origin}`;
   }
 
   private step({ from, to }: Pick<Sent, 'from' | 'to'>, describe: (from?: string, to?: string) => string): WrongStep {

@@ -44,7 +44,7 @@ function awaitAnswer(
   return new Promise((resolve) => {
     let timer: ReturnType<typeof setTimeout>;
     const tooLong = (): void =>
-      resolve({ message: `a call of the strategy does not return: it has taken ${LONGEST_CALL / 1_000} s` });
+      resolve({ message: `timed out after ${LONGEST_CALL / 1_000} s waiting for a strategy callback to return` });
     port.addEventListener('message', ({ data }: MessageEvent<StrategyAnswer>) => {
       clearTimeout(timer);
       if (data === 'going on') timer = setTimeout(tooLong, LONGEST_CALL);

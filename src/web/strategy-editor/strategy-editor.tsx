@@ -26,7 +26,7 @@ const FIRST_STRATEGY = `export default (node) => ({
 `;
 
 export function StrategyEditor({ fragment }: { readonly fragment: string }) {
-  useTitle('Your own strategy');
+  useTitle('Strategy editor');
   const { isGiven, place, source, answer, field, play } = useStrategy(fragment);
   return (
     <>
@@ -37,16 +37,17 @@ export function StrategyEditor({ fragment }: { readonly fragment: string }) {
       </header>
       <main class="strategy">
         <div onInput={() => (answer.value = undefined)}>
-          <h1>Your own strategy</h1>
+          <h1>Strategy editor</h1>
           <p>
-            25 nodes have four neighbors each. This strategy runs at every node, and decides to whom a message goes.{' '}
+            The network has 25 nodes with four neighbors each. This strategy runs on every node and decides where to
+            forward each message.{' '}
             {isGiven
-              ? 'It came with the link, and runs when you press Play, in this page only.'
-              : 'Change it, and press Play.'}
+              ? 'The code was loaded from a shared link. It runs only in this page, and only after you click Run.'
+              : 'Edit the code, then click Run.'}
           </p>
-          <CommandForm class="fields" label="Play" onCommand={play}>
+          <CommandForm class="fields" label="Run" onCommand={play}>
             <label>
-              The goal
+              Goal
               <select
                 value={CHALLENGES[place.value]?.title}
                 onChange={({ currentTarget }) => (place.value = currentTarget.selectedIndex)}
@@ -58,7 +59,7 @@ export function StrategyEditor({ fragment }: { readonly fragment: string }) {
             </label>
             <CodeField source={source} field={field} />
           </CommandForm>
-          <Details title="What a strategy can use">
+          <Details title="API reference">
             <dl>
               {Object.entries(WORDS).map(([word, meaning]) => [
                 <dt key={word}>{word}</dt>,
@@ -126,7 +127,7 @@ function CodeField({ source: text, field }: Pick<ReturnType<typeof useStrategy>,
   return (
     <textarea
       ref={field}
-      aria-label="The strategy, in JavaScript. Tab indents, and leads on after Escape."
+      aria-label="Strategy code in JavaScript. Tab indents. To leave the editor, press Escape and then Tab."
       rows={12}
       wrap="off"
       spellcheck={false}
@@ -141,49 +142,54 @@ function NextGoal({ place: { value: place }, play }: Pick<ReturnType<typeof useS
   const next = CHALLENGES[place + 1];
   return next === undefined ? null : (
     <button type="button" onClick={() => void play(place + 1)}>
-      Play it for the next goal: {next.title}
+      Try the next goal: {next.title}
     </button>
   );
 }
 
 /** The part of docs/strategies.md that the goals need. */
 const WORDS = {
-  'onRumor(rumor, from)': 'a message is new here; from is undefined where it was published',
-  'onDuplicate(rumor, from)': 'a neighbor has sent one that is here already',
-  'onMessage(bytes, from)': 'a neighbor has sent this by node.sendMessage',
-  'node.send(rumor, peer)': 'sends a message to a neighbor',
-  'node.sendMessage(bytes, peer)': 'sends up to 1,024 bytes to the strategy of a neighbor',
-  'node.peers': 'the neighbors; node.randomPeer(except) is one of them',
-  'node.after(ms, action)': 'calls action later; node.every does so again and again',
-  rumor: 'has origin, id and text',
+  'onRumor(rumor, from)': 'Called for each new rumor. The from argument is undefined if this node published the rumor.',
+  'onDuplicate(rumor, from)': 'Called when a neighbor sends a rumor that this node already has.',
+  'onMessage(bytes, from)': 'Called when a neighbor sends data with node.sendMessage.',
+  'node.send(rumor, peer)': 'Sends a rumor to a neighbor.',
+  'node.sendMessage(bytes, peer)': 'Sends up to 1,024 bytes to the strategy running on a neighbor.',
+  'node.peers': 'The neighbors of this node. node.randomPeer(except) picks one at random.',
+  'node.after(ms, action)': 'Calls action once after a delay. node.every calls it repeatedly.',
+  rumor: 'An object with the fields origin, id and text.',
 };
 
 /** What the strategy did, beside the built-in strategies and what none can do without. */
 function AnswerView({ answer, next }: { readonly answer: StrategyAnswer; readonly next: ComponentChildren }) {
-  if (answer === 'going on') return <p>Playing …</p>;
+  if (answer === 'going on') return <p>Running…</p>;
   if ('message' in answer)
     return (
       <>
-        <h2 class="failure">{answer.line === undefined ? 'The strategy does not run' : `Line ${answer.line}`}</h2>
+        <h2 class="failure">
+          {answer.line === undefined ? 'The strategy failed to run' : `Error on line ${answer.line}`}
+        </h2>
         <p>{answer.message}</p>
-        {/SyntaxError/.test(answer.message) && <p>A strategy is plain JavaScript here: leave out imports and types.</p>}
+        {/SyntaxError/.test(answer.message) && (
+          <p>The editor accepts only plain JavaScript. Remove any imports and type annotations.</p>
+        )}
       </>
     );
   const { reports, wrong } = answer;
   return (
     <>
-      <h2 class={wrong === undefined ? 'done' : ''}>{wrong === undefined ? '✓ The goal is reached' : 'Not yet'}</h2>
+      <h2 class={wrong === undefined ? 'done' : ''}>{wrong === undefined ? '✓ Goal reached' : 'Goal not reached'}</h2>
       <Curves reports={reports} />
       <FigureTable reports={reports} />
       <p class="quiet">
-        Nodes have the strategies tree and mongering built in. The dashed line is the least possible time.
+        The built-in tree and mongering strategies are shown for comparison. The dashed line marks the lower bound on
+        delivery time.
       </p>
       {wrong === undefined && next}
       {wrong !== undefined && (
         <>
-          <h3>The first wrong step</h3>
+          <h3>First problem</h3>
           <p>
-            {wrong.text} {wrong.datagrams.length > 0 && 'Datagrams with it, near these two nodes:'}
+            {wrong.text} {wrong.datagrams.length > 0 && 'These packets carried the message near the two nodes:'}
           </p>
           <ol>
             {wrong.datagrams.map((datagram) => (
@@ -193,8 +199,8 @@ function AnswerView({ answer, next }: { readonly answer: StrategyAnswer; readonl
         </>
       )}
       <p>
-        <CopyButton text={location.href} what="a link to this strategy" /> a link to this strategy: its reader decides
-        whether it is played.
+        <CopyButton text={location.href} what="a link to this strategy" /> a link to this strategy. The code does not
+        run until the recipient clicks Run.
       </p>
     </>
   );
@@ -204,14 +210,14 @@ function FigureTable({ reports }: Pick<Judgment, 'reports'>) {
   const rows = reports.map((report, place) => {
     const arrived =
       report.residue > 0
-        ? `never: ${formatPercent(1 - report.residue)} arrive`
+        ? `never (${formatPercent(1 - report.residue)} delivered)`
         : formatValue(report.coverage.at(-1)?.ms ?? 0, ' ms');
     return [['yours', 'tree', 'mongering'][place], arrived, formatNumber(datagramsOf(report))];
   });
   const [{ lowerBounds, rumors }] = reports;
-  const least = ['the least possible', formatValue(lowerBounds.ms, ' ms'), formatNumber(lowerBounds.payloads / rumors)];
+  const least = ['lower bound', formatValue(lowerBounds.ms, ' ms'), formatNumber(lowerBounds.payloads / rumors)];
   return (
-    <Table columns={['Strategy', 'Everybody after', 'Datagrams a message']}>
+    <Table columns={['Strategy', 'Time to reach all nodes', 'Packets per message']}>
       {[...rows, least].map(([name, ...figures], place) => (
         <tr key={name}>
           <th scope="row" class={`strategy-${place}`}>
@@ -238,7 +244,7 @@ function Curves({ reports }: Pick<Judgment, 'reports'>) {
       class="chart"
       viewBox={`0 0 ${CHART_SIZE.width} ${CHART_SIZE.height}`}
       role="img"
-      aria-label="Share of the deliveries over time"
+      aria-label="Delivery coverage over time"
     >
       <CoverageAxes x={x} y={y} />
       <path class="bound" d={`M${x(reports[0].lowerBounds.ms)},${y(0)}V${y(1)}`} />

@@ -150,7 +150,7 @@ export function Question({ question, answer, onCommand, children }: QuestionProp
       {question}{' '}
       <CommandButton onCommand={() => onCommand().then(() => (isAsked.value = false))}>{answer}</CommandButton>{' '}
       <button type="button" onClick={singlePress(() => (isAsked.value = false))}>
-        No
+        Cancel
       </button>
     </span>
   );
@@ -257,7 +257,7 @@ export function SearchField({ label, text }: SearchFieldProps) {
     <input
       type="search"
       aria-label={label}
-      placeholder="Find"
+      placeholder="Filter"
       value={text.value}
       onInput={({ currentTarget }) => (text.value = currentTarget.value)}
     />
@@ -321,7 +321,7 @@ export function Table({ caption, columns, hasActions = false, more = 0, children
         </thead>
         <tbody>{children}</tbody>
       </table>
-      {more > 0 && <p class="quiet">{more.toLocaleString('en')} more are not shown.</p>}
+      {more > 0 && <p class="quiet">{more.toLocaleString('en')} more not shown.</p>}
     </div>
   );
 }
@@ -378,6 +378,6 @@ export function ConnectionBanner({ of: { state }, hasNetworks = true }: Connecti
 }
 
 function describeState(state: ConnectionState): string {
-  if (state.kind === 'lost') return `Connection lost: ${state.why}. Trying again; nothing will be missed.`;
-  return state.kind === 'ended' ? `Nothing to show: ${state.why}.` : 'Connecting …';
+  if (state.kind === 'lost') return `Connection lost: ${state.why}. Reconnecting; no updates will be lost.`;
+  return state.kind === 'ended' ? `Disconnected: ${state.why}.` : 'Connecting…';
 }

@@ -33,7 +33,7 @@ export function formatAge(time: Timestamp, now = Date.now()): string {
   if (isVirtual(date)) return `at ${formatVirtual(date)}`;
   const age = now - date.getTime();
   const unit = TIME_UNITS.find(({ ms }) => age >= ms);
-  if (unit === undefined) return 'now';
+  if (unit === undefined) return 'just now';
   const count = Math.floor(age / unit.ms);
   return `${count} ${unit.name}${count === 1 ? '' : 's'} ago`;
 }

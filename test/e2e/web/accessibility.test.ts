@@ -47,24 +47,24 @@ test('has no fault that axe finds: the first screen, the networks, one of them w
 }) => {
   await page.goto(server.url);
   await page.evaluate(AXE);
-  await page.getByText('Nobody here knows everybody').waitFor();
+  await page.getByText('Each node knows only its neighbors').waitFor();
   expect(await violationsOf(page)).toEqual([]);
   await page.getByRole('link', { name: 'All networks' }).click();
   await page.getByRole('button', { name: 'Create' }).waitFor();
   expect(await violationsOf(page)).toEqual([]);
 
   await page.getByRole('button', { name: 'Create' }).click();
-  await page.getByRole('textbox', { name: /says/ }).fill('hello');
+  await page.getByRole('textbox', { name: /^Message from/ }).fill('hello');
   await page.getByRole('button', { name: 'Send' }).click();
-  await page.getByRole('button', { name: 'Cut the network in two' }).click();
-  await page.getByRole('heading', { name: 'Message 1 of n1' }).waitFor();
+  await page.getByRole('button', { name: 'Partition the network' }).click();
+  await page.getByRole('heading', { name: 'Message 1 from n1' }).waitFor();
   expect(await violationsOf(page)).toEqual([]);
 
   await page
     .getByRole('region', { name: 'Nodes', exact: true })
     .getByRole('button', { name: 'n3', exact: true })
     .click();
-  await page.getByRole('link', { name: 'Its messages, peers and files' }).click();
+  await page.getByRole('link', { name: 'View messages, peers and files' }).click();
   await page.getByRole('heading', { name: 'n3' }).waitFor();
   expect(await violationsOf(page)).toEqual([]);
   expect(await page.evaluate(() => document.documentElement.scrollWidth <= innerWidth)).toBe(true);
@@ -138,17 +138,17 @@ thoroughly(() =>
     await page.goto(`${server.url}#networks`);
     await page.getByRole('link', { name: 'net\\u202e' }).click();
     const nodes = page.getByRole('region', { name: 'Nodes' });
-    await page.getByRole('textbox', { name: 'says' }).fill('hello \u202e');
+    await page.getByRole('textbox', { name: 'Message from' }).fill('hello \u202e');
     await page.getByRole('button', { name: 'Send' }).click();
-    await page.getByRole('heading', { name: 'Message 1 of evil\\u202egnp.exe' }).waitFor();
+    await page.getByRole('heading', { name: 'Message 1 from evil\\u202egnp.exe' }).waitFor();
     await nodes.getByRole('button', { name: LONG, exact: true }).click();
     await check();
-    await page.getByRole('button', { name: 'Link with evil\\u202egnp.exe' }).click();
+    await page.getByRole('button', { name: 'Link to evil\\u202egnp.exe' }).click();
     await page.getByRole('button', { name: 'Cut', exact: true }).click();
     await page.locator('.caption', { hasText: 'evil\\u202egnp.exe' }).waitFor();
     await check();
     await nodes.getByRole('button', { name: 'evil\\u202egnp.exe', exact: true }).click();
-    await page.getByRole('link', { name: 'Its messages, peers and files' }).click();
+    await page.getByRole('link', { name: 'View messages, peers and files' }).click();
     await page.locator('.message', { hasText: 'hello \\u202e' }).waitFor();
     await check();
 

@@ -56,7 +56,7 @@ function delayAnswers(most: number): void {
 function findContradictions(): void {
   const read = (selector: string): string => document.querySelector(selector)?.textContent ?? '';
   const countIn = (text: string): string | undefined =>
-    /^(?:All (\d+)|(\d+ of \d+))/.exec(text)?.slice(1).find(Boolean);
+    /^(?:Delivered to all (\d+)|(?:Delivered to |Delivered \()?(\d+ of \d+))/.exec(text)?.slice(1).find(Boolean);
   const look = (): void => {
     const legend = countIn(read('.legend .reached'));
     if (legend === undefined) return;
@@ -70,9 +70,9 @@ function findContradictions(): void {
         !(isEverywhere && spread === up) &&
         'the sentence on the shown message',
       isEverywhere && document.querySelector('.missing button') !== null && 'the question why it is missing',
-      !isEverywhere && /^(Now all|Everybody) know/.test(read('.caption')) && 'the lesson',
+      !isEverywhere && /^The rumor reached every node, even/.test(read('.caption')) && 'the lesson',
       document.querySelector('.legend .fault') !== null &&
-        read('.panels').includes('None is in force') &&
+        read('.panels').includes('No active faults') &&
         'the list of faults',
     ].filter(Boolean);
     if (wrong.length > 0)

@@ -21,16 +21,16 @@ test('the calls of ten actions, copied from the page into a shell, do the same a
   };
   await page.goto(`${server.url}#networks`);
   await page.getByRole('button', { name: 'Create' }).click();
-  await page.getByRole('textbox', { name: /says/ }).fill(`it's "here" \\ \``);
+  await page.getByRole('textbox', { name: /^Message from/ }).fill(`it's "here" \\ \``);
   await page.getByRole('button', { name: 'Send' }).click();
-  for (const name of ['Cut the network in two', 'Heal']) await page.getByRole('button', { name, exact: true }).click();
+  for (const name of ['Partition the network', 'Heal']) await page.getByRole('button', { name, exact: true }).click();
   await page.getByRole('region', { name: 'Nodes' }).getByRole('button', { name: 'n3', exact: true }).click();
   for (const name of ['Pause', 'Resume', 'Crash', 'Restart', 'Crash'])
     await page.getByRole('button', { name, exact: true }).click();
   await page.getByRole('button', { name: 'Restart', exact: true }).waitFor();
   const before = await state();
 
-  await page.getByRole('heading', { name: 'What you just did' }).click();
+  await page.getByRole('heading', { name: 'Recent API calls' }).click();
   await expect.poll(() => page.locator('.calls pre').count()).toBe(10); // an answer may come after what it is about
   const copied = new Map<string, readonly string[]>();
   for (const form of Object.keys(RUN)) {

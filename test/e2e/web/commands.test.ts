@@ -12,7 +12,7 @@ function effect(page: Page): Promise<string | null> {
 /** Creates a network by its file in the page. */
 async function createFromFile(page: Page, url: string, text: string): Promise<void> {
   await page.goto(`${url}#networks`);
-  await page.getByRole('textbox', { name: 'Text of the network file' }).fill(text);
+  await page.getByRole('textbox', { name: 'Network file contents' }).fill(text);
   await page.getByRole('button', { name: 'Create' }).click();
 }
 
@@ -25,29 +25,29 @@ test('nodes and links are found without the picture; each command says what come
   await createFromFile(page, server.url, RING);
   const nodes = page.getByRole('region', { name: 'Nodes' });
   await nodes.getByRole('button', { name: 'n3', exact: true }).click();
-  await page.getByRole('button', { name: 'Link with n4' }).click();
+  await page.getByRole('button', { name: 'Link to n4' }).click();
   await page.getByRole('button', { name: 'Cut', exact: true }).click();
   await expect
     .poll(() => effect(page))
-    .toContain('n3 and n4 do not hear one another any more. Messages go another way, over n2, n1, n6 and n5.');
+    .toContain('n3 and n4 can no longer reach each other directly. Messages now travel via n2, n1, n6 and n5.');
 
   await nodes.getByRole('button', { name: 'n6', exact: true }).click();
   await page.getByRole('button', { name: 'Crash' }).click();
-  await expect.poll(() => effect(page)).toContain('n6 crashed. No way leads from n4 and n5 to the others');
+  await expect.poll(() => effect(page)).toContain('n6 crashed. There is no path from n4 and n5 to the other nodes');
   await nodes.getByRole('searchbox').fill('crashed');
   await expect
     .poll(() => nodes.getByRole('row').allTextContents())
     .toEqual([expect.stringContaining('Node'), expect.stringContaining('n6')]);
 
-  await page.getByRole('button', { name: 'Restart without memory' }).click();
-  await expect.poll(() => effect(page)).toContain('n6 is back and knows nothing');
+  await page.getByRole('button', { name: 'Restart without state' }).click();
+  await expect.poll(() => effect(page)).toContain('Restarted n6 without state');
   const faults = page.getByRole('region', { name: 'Faults' });
   await faults.getByRole('button', { name: 'Heal' }).click();
-  await faults.getByText('None is in force.').waitFor();
+  await faults.getByText('No active faults.').waitFor();
 
   // A double click is one press, and never presses what appears under the pointer.
   await nodes.getByRole('button', { name: 'Add', exact: true }).dblclick();
-  await expect.poll(() => effect(page)).toContain('n7 is new');
+  await expect.poll(() => effect(page)).toContain('Added n7');
   await nodes.getByRole('searchbox').fill('');
   await nodes.getByRole('button', { name: 'n3', exact: true }).click();
   await page.getByRole('button', { name: 'Crash', exact: true }).dblclick();
@@ -61,18 +61,18 @@ test('a network comes from a graph or from a file, whose mistakes lead to their 
 }) => {
   await page.goto(`${server.url}#networks`);
   const graph = { name: 'three.csv', mimeType: 'text/csv', buffer: Buffer.from('a,b\nb,c\n') };
-  await page.getByLabel('Network file, or a graph').setInputFiles(graph);
+  await page.getByLabel('Upload a network file').setInputFiles(graph);
   await page.getByRole('button', { name: 'Create' }).click();
   await page.getByRole('region', { name: 'Nodes' }).getByRole('button', { name: 'c', exact: true }).waitFor();
 
   await page.goto(`${server.url}#networks`);
-  const question = page.getByRole('alertdialog', { name: 'Delete net1 with everything in it?' });
-  await page.getByRole('button', { name: 'Delete …' }).dblclick();
-  await question.getByRole('button', { name: 'No' }).press('Enter');
+  const question = page.getByRole('alertdialog', { name: 'Delete net1 and all its data?' });
+  await page.getByRole('button', { name: 'Delete…' }).dblclick();
+  await question.getByRole('button', { name: 'Cancel' }).press('Enter');
   await question.waitFor({ state: 'detached' });
-  await page.getByRole('button', { name: 'Delete …' }).click();
+  await page.getByRole('button', { name: 'Delete…' }).click();
   await question.getByRole('button', { name: 'Delete' }).click();
-  await page.getByText('There is none yet.').waitFor();
+  await page.getByText('No networks yet.').waitFor();
   await callApi(server.url, 'NetworkService/CreateNetwork', { name: 'net1' });
   await page.getByRole('link', { name: 'net1' }).waitFor(); // though one of this name was deleted
 
@@ -89,19 +89,19 @@ test('a network comes from a graph or from a file, whose mistakes lead to their 
 thoroughly(() =>
   test('a link replays the same run, and says so where a part of it is missing', async ({ server, page }) => {
     await createFromFile(page, server.url, RING);
-    await page.getByRole('textbox', { name: /says/ }).fill('hello');
+    await page.getByRole('textbox', { name: /^Message from/ }).fill('hello');
     await page.getByRole('button', { name: 'Send' }).click();
-    await page.getByRole('button', { name: 'Cut the network in two' }).click();
-    await expect.poll(() => effect(page)).toContain('any more');
+    await page.getByRole('button', { name: 'Partition the network' }).click();
+    await expect.poll(() => effect(page)).toContain('can no longer reach');
     await page.getByText('Report', { exact: true }).click();
-    await page.getByRole('button', { name: 'Make a link' }).click();
+    await page.getByRole('button', { name: 'Create link' }).click();
     const address = await page.getByRole('textbox', { name: 'Link to this run' }).inputValue();
 
     await page.goto(address.slice(0, -20));
-    await page.getByRole('alert').getByText('copy the whole address').waitFor();
+    await page.getByRole('alert').getByText('copy the entire URL').waitFor();
     await page.goto(address);
-    await page.getByRole('button', { name: 'Play it' }).click();
-    await expect.poll(() => effect(page)).toContain('It is the same run');
+    await page.getByRole('button', { name: 'Start replay' }).click();
+    await expect.poll(() => effect(page)).toContain('The replay matches the original run');
     await page.getByRole('button', { name: /^n1 1 hello/ }).waitFor();
     await page.getByRole('region', { name: 'Faults' }).getByRole('button', { name: 'Heal' }).waitFor();
   }),

@@ -9,22 +9,22 @@ test('the page of an empty server begins with a living network that nobody else 
 }) => {
   const page = await pages.open({ hasTools: false });
   await page.goto(server.url);
-  await page.getByText('Nobody here knows everybody').waitFor();
+  await page.getByText('Each node knows only its neighbors').waitFor();
   const press = (name: RegExp): Promise<void> => page.getByRole('button', { name }).first().press('Enter');
   await press(/^n5/);
-  await page.getByText('Press a link to cut it').waitFor();
-  await press(/^Link of n1 and/);
+  await page.getByText('Click a link to cut it').waitFor();
+  await press(/^Link between n1 and/);
   await press(/^n2/);
-  await page.getByText('Press the red link to heal it').waitFor();
-  await press(/^Link of n1 and/);
-  await page.getByRole('link', { name: 'Next: Trust in chance' }).waitFor();
+  await page.getByText('Click the red link to heal it').waitFor();
+  await press(/^Link between n1 and/);
+  await page.getByRole('link', { name: 'Next: Spread a rumor at random' }).waitFor();
   expect(await callApi(server.url, 'NetworkService/ListNetworks', {})).toEqual({});
 
   const other = await pages.open({ hasTools: false });
   await other.goto(server.url);
-  await other.getByText('Nobody here knows everybody').waitFor();
+  await other.getByText('Each node knows only its neighbors').waitFor();
   await other.goto(page.url());
-  await other.getByText('24 of 24 know it').waitFor(); // who has the link sees the same network
+  await other.getByText('Delivered (24 of 24)').waitFor(); // who has the link sees the same network
 });
 
 test('a lesson begins though its first call was lost, its first answer counts, and the way home leads to a network made meanwhile', async ({
@@ -39,7 +39,7 @@ test('a lesson begins though its first call was lost, its first answer counts, a
   await page.locator('.answers').evaluate((answers) => {
     for (const button of answers.querySelectorAll('button')) button.click();
   });
-  await page.getByText('You said: Never.').waitFor();
+  await page.getByText('Your answer: Never.').waitFor();
   await callApi(server.url, 'NetworkService/CreateNetwork', { name: 'mine', topology: { name: 'ring', nodes: 5 } });
   await page.getByRole('link', { name: 'Peerster' }).click();
   await page.getByRole('link', { name: 'mine' }).waitFor();
@@ -65,17 +65,17 @@ test('a learner guesses, sees what happens, goes on, and finds the progress agai
   const page = await pages.open({ hasTools: false });
   await page.goto(`${server.url}#/lesson-cut`);
   const placeOfPicture = () => page.locator('canvas').boundingBox();
-  await page.getByRole('button', { name: 'The west' }).click();
+  await page.getByRole('button', { name: 'Only the west' }).click();
   const before = await placeOfPicture();
-  await page.getByText('Only the west knows it').waitFor();
+  await page.getByText('Only the west has the rumor').waitFor();
   await page.getByRole('button', { name: 'No', exact: true }).click();
-  await page.getByText('You said: No. Everybody heard it').waitFor();
+  await page.getByText('Your answer: No. The rumor reached every node').waitFor();
   expect(await placeOfPicture()).toEqual(before);
   expect(await namesOnNodes(page)).toEqual([]);
-  await page.getByRole('link', { name: 'Next: Get a lost memory back' }).click();
-  await page.getByText('ann tells her neighbors something').waitFor();
+  await page.getByRole('link', { name: 'Next: Recover lost data' }).click();
+  await page.getByText('ann publishes one message').waitFor();
   await page.reload();
   const lessons = page.getByRole('navigation', { name: 'Lessons' });
-  await lessons.getByRole('link', { name: 'Survive a cut, done' }).waitFor();
-  expect(await lessons.getByRole('link', { name: ', done' }).count()).toBe(1);
+  await lessons.getByRole('link', { name: 'Survive a partition, completed' }).waitFor();
+  expect(await lessons.getByRole('link', { name: ', completed' }).count()).toBe(1);
 });

@@ -41,7 +41,7 @@ test('the rumors are without private messages; keys go to the events of the past
   await page.keyboard.press('End');
   await page.getByRole('button', { name: 'Live', pressed: true }).waitFor();
 
-  await page.getByRole('button', { name: 'What is missing, and why?' }).click();
+  await page.getByRole('button', { name: 'Explain missing messages' }).click();
   const answer = page.getByRole('status').filter({ hasText: /C.* lack.* rumors 1 to 7 of A/ });
   await expect.poll(() => answer.textContent()).toContain('nothing gets from A to C');
 

@@ -14,13 +14,13 @@ const NODES = 5;
 async function createNetwork(page: Page, url: string): Promise<void> {
   await page.goto(`${url}#networks`);
   await page
-    .getByRole('textbox', { name: 'Text of the network file' })
+    .getByRole('textbox', { name: 'Network file contents' })
     .fill(`nodes: ${NODES}\ntopology: complete\nlinks: { delay: 100-300 ms }`);
   await page.getByRole('button', { name: 'Create' }).click();
 }
 
 async function send(page: Page, text: string): Promise<void> {
-  await page.getByRole('textbox', { name: /says/ }).fill(text);
+  await page.getByRole('textbox', { name: /^Message from/ }).fill(text);
   await page.getByRole('button', { name: 'Send' }).click();
 }
 
@@ -50,7 +50,7 @@ test('a message reaches all nodes; a cut keeps the halves apart until it is heal
   await send(page, 'to all');
   await untilAt(page, 'to all', NODES);
 
-  await page.getByRole('button', { name: 'Cut the network in two' }).click();
+  await page.getByRole('button', { name: 'Partition the network' }).click();
   await send(page, 'to one half');
   const [own, others] = await sidesOfCut(server.url);
   const [one, rest, other] = [own.length, others.length, others[0] ?? ''];
@@ -67,7 +67,7 @@ test('a message reaches all nodes; a cut keeps the halves apart until it is heal
   await untilAt(page, 'to one half', one);
   await untilAt(page, 'to the other half', rest);
   // Until then each packet would cost the page ten times as much.
-  await page.getByRole('group', { name: 'Time of the network' }).getByRole('combobox').selectOption('× 10');
+  await page.getByRole('group', { name: 'Virtual time' }).getByRole('combobox').selectOption('10×');
   await page.getByRole('region', { name: 'Faults' }).getByRole('button', { name: 'Heal' }).click();
   await untilAt(page, 'to one half', NODES);
   await untilAt(page, 'to the other half', NODES);
@@ -110,7 +110,7 @@ thoroughly(() =>
     await server.kill();
     await lost.waitFor();
     await server.start();
-    await page.getByText('there is no network net1').waitFor();
+    await page.getByText('network "net1" does not exist').waitFor();
     await create();
     await publish('to the second server');
     await page.getByRole('listitem').filter({ hasText: 'to the second server' }).getByText('5 of 5').waitFor();

@@ -40,7 +40,7 @@ test('Enter sends what a user writes, which is shown as text; a private message 
   await createPair(server.url);
   await openNode(page, server.url, 'n1');
   const text = '<img src=x onerror="document.title = 1">\nand a second line';
-  await page.getByLabel('Message to everybody').fill(text);
+  await page.getByLabel('Message to everyone').fill(text);
   await page.keyboard.press('Enter');
   await page.getByRole('button', { name: 'n2', exact: true }).first().click();
   await page.getByLabel('Message to n2').fill('between us');
@@ -74,13 +74,13 @@ thoroughly(() =>
     const [poem, empty] = [join(directory, 'a poem.txt'), join(directory, 'empty.txt')];
     writeFileSync(poem, 'Hope is the thing with feathers\n'.repeat(2_000));
     writeFileSync(empty, '');
-    await page.getByLabel('Share files').setInputFiles([empty, poem]);
-    await page.getByText('not shared: empty.txt is empty').waitFor();
+    await page.getByLabel('Choose files to share').setInputFiles([empty, poem]);
+    await page.getByText('Upload failed: empty.txt is empty').waitFor();
     const save = page.getByRole('link', { name: 'Save' });
     await save.waitFor();
 
     await openNode(page, server.url, 'n2');
-    await page.getByLabel('Find files of other nodes').fill('poem');
+    await page.getByLabel('Search for files on other nodes').fill('poem');
     await page.keyboard.press('Enter');
     await page.getByRole('button', { name: 'Download', exact: true }).first().click();
     await save.waitFor();
@@ -109,9 +109,9 @@ test('earlier messages come as the reader scrolls up; a node that crashed says s
   pages.expected.push(/status of 503/);
   await callApi(server.url, 'NetworkService/CrashNodes', { network: 'pair', nodes: { names: ['n1'] } });
   await page.getByText('Connection lost').waitFor();
-  await page.getByRole('button', { name: 'Restart with what it knew' }).click();
+  await page.getByRole('button', { name: 'Restart with saved state' }).click();
   await page.getByText('Connection lost').waitFor({ state: 'detached' });
-  await page.getByLabel('Message to everybody').fill('after');
+  await page.getByLabel('Message to everyone').fill('after');
   await page.keyboard.press('Enter');
   await page.locator('.message', { hasText: 'after' }).waitFor();
   const all = Array.from({ length: MESSAGES }, (_, index) => `number ${index + 1}`);

@@ -91,7 +91,7 @@ function outermost(events: readonly TraceEvent[]): TraceEvent[] {
 
 /** ms from the press on the time line to the picture of that time: at some places from the beginning to the end. */
 export function measureScrubs(page: Page, places: number): Promise<readonly number[]> {
-  return page.getByRole('slider', { name: 'Time that is shown' }).evaluate(async (slider: HTMLInputElement, places) => {
+  return page.getByRole('slider', { name: 'Playback position' }).evaluate(async (slider: HTMLInputElement, places) => {
     const frame = (): Promise<number> => new Promise((resolve) => void requestAnimationFrame(resolve));
     const times: number[] = [];
     for (let place = 0; place < places; place++) {

@@ -20,10 +20,10 @@ test('the playground opens from a file with a network in which messages spread; 
   page,
 }) => {
   await page.goto(PLAYGROUND);
-  await page.getByText('Nobody here knows everybody').waitFor();
-  await page.getByRole('textbox', { name: 'says' }).fill('without a server');
+  await page.getByText('Each node knows only its neighbors').waitFor();
+  await page.getByRole('textbox', { name: 'Message from' }).fill('without a server');
   await page.getByRole('button', { name: 'Send' }).click();
-  await page.getByText('24 of 24 know it').waitFor();
+  await page.getByText('Delivered (24 of 24)').waitFor();
 
   await page.evaluate(async () => {
     const { files } = peerster;
@@ -78,8 +78,8 @@ test('a failed run has a link that plays it again in the browser, packet for pac
   await page.goto(link ?? '');
   await page.getByText(/C lacks rumors 1 to 7 of A/).waitFor();
   await page.getByText('nothing gets from B to C').waitFor();
-  await page.getByText('Broken: none lost').waitFor();
-  await page.getByText('It is the same run').waitFor();
+  await page.getByText('Failures: none lost').waitFor();
+  await page.getByText('The replay matches the original run').waitFor();
   // It would be played with the settings of the file.
   expect(run('--set', 'hopLimit=9').stderr).toMatch(/^(?!.*see why: ).* --set hopLimit=9/s);
 });

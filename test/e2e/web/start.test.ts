@@ -23,7 +23,7 @@ test('the page begins with the only network, and stays there when another one co
   await page.getByRole('region', { name: 'Nodes' }).getByRole('button', { name: 'n1', exact: true }).click();
   const place = (): Promise<number> => page.locator('main').evaluate(({ scrollTop }) => scrollTop);
   expect(await place()).toBeGreaterThan(0);
-  await page.getByRole('link', { name: 'Its messages, peers and files' }).click();
+  await page.getByRole('link', { name: 'View messages, peers and files' }).click();
   await page.getByRole('heading', { name: 'n1', exact: true }).waitFor();
   expect(await place()).toBe(0);
 });
@@ -62,7 +62,7 @@ test('the picture comes back after the graphics card lost it', async ({ pages, s
   await create(server.url, 'net');
   await page.goto(server.url);
   await page.addStyleTag({ content: '.handles { display: none }' });
-  const canvas = page.getByRole('img', { name: 'The network.' });
+  const canvas = page.getByRole('img', { name: 'Network graph.' });
   /** Colors in the picture: an empty one has a single one. */
   const countColors = async (): Promise<number> =>
     page.evaluate(

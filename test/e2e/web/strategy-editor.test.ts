@@ -13,8 +13,8 @@ const FLOOD = `export default (node) => ({
 
 /** Plays a strategy, and waits for a heading of its result. */
 async function play(page: Page, strategy: string, result: string): Promise<void> {
-  await page.getByRole('textbox', { name: 'The strategy' }).fill(strategy);
-  await page.getByRole('button', { name: 'Play' }).click();
+  await page.getByRole('textbox', { name: 'Strategy code' }).fill(strategy);
+  await page.getByRole('button', { name: 'Run' }).click();
   await page.getByRole('heading', { name: result }).waitFor();
 }
 
@@ -25,8 +25,8 @@ test('from the first page of a server, four actions lead to the result of an own
   const page = await pages.open({ hasTools: false });
   await page.goto(server.url);
   await page.getByRole('button', { name: 'Tools' }).click();
-  await page.getByRole('link', { name: 'a strategy of your own', exact: true }).click();
-  await play(page, FLOOD, 'The goal is reached');
+  await page.getByRole('link', { name: 'Write your own strategy', exact: true }).click();
+  await play(page, FLOOD, 'Goal reached');
   expect(
     await page
       .getByRole('row', { name: /^yours/ })
@@ -38,10 +38,10 @@ test('from the first page of a server, four actions lead to the result of an own
   );
   const reader = await pages.open();
   await reader.goto(page.url());
-  await expect.poll(() => reader.getByRole('textbox', { name: 'The strategy' }).inputValue()).toBe(FLOOD);
+  await expect.poll(() => reader.getByRole('textbox', { name: 'Strategy code' }).inputValue()).toBe(FLOOD);
   expect(await reader.locator('section').textContent()).toBe('');
-  await page.getByRole('button', { name: 'Play it for the next goal' }).click();
-  await page.getByRole('heading', { name: 'Not yet' }).waitFor();
+  await page.getByRole('button', { name: 'Try the next goal' }).click();
+  await page.getByRole('heading', { name: 'Goal not reached' }).waitFor();
 });
 
 test('a mistake is shown at its line, be it one of writing or of running, and a strategy that does not return is ended', async ({
@@ -49,12 +49,12 @@ test('a mistake is shown at its line, be it one of writing or of running, and a 
   page,
 }) => {
   await page.goto(`${server.url}playground.html#strategy`);
-  await play(page, FLOOD.replace('peer of', 'peer off'), 'Line 3');
+  await play(page, FLOOD.replace('peer of', 'peer off'), 'Error on line 3');
   await page.getByText('SyntaxError').waitFor();
-  await page.getByText('leave out imports and types').waitFor();
-  await play(page, FLOOD.replace('node.peers', 'node.friends'), 'Line 3');
+  await page.getByText('Remove any imports and type annotations').waitFor();
+  await play(page, FLOOD.replace('node.peers', 'node.friends'), 'Error on line 3');
   await page.getByText('TypeError: node.friends is not iterable').waitFor();
-  await play(page, FLOOD.replace('for (const', 'for (;;); for (const'), 'The strategy does not run');
+  await play(page, FLOOD.replace('for (const', 'for (;;); for (const'), 'The strategy failed to run');
   await expect.poll(() => page.workers().length).toBe(1); // the emulator of the page
 });
 
@@ -63,12 +63,12 @@ test('a strategy that is changed while it plays stays as it is written, without 
   page,
 }) => {
   await page.goto(`${server.url}playground.html#strategy`);
-  const field = page.getByRole('textbox', { name: 'The strategy' });
+  const field = page.getByRole('textbox', { name: 'Strategy code' });
   await field.fill('for (;;);');
   await field.press('Control+Enter');
-  await page.getByText('Playing …').waitFor();
+  await page.getByText('Running…').waitFor();
   await field.press('x');
-  await page.locator('button:enabled', { hasText: 'Play' }).waitFor();
+  await page.locator('button:enabled', { hasText: 'Run' }).waitFor();
   expect([await field.inputValue(), await page.locator('section').textContent()]).toEqual(['for (;;);x', '']);
 });
 
@@ -99,7 +99,7 @@ test('a strategy reaches neither the network nor the API nor the page', async ({
   );
   const attempt = reachOut(server.url, `http://127.0.0.1:${(other.address() as AddressInfo).port}/`);
   const lateToo = FLOOD.replace('({', "{ if (node.name === 'n1') reachOut(); return {").replace('});', '}};');
-  await play(page, `${attempt}\n${lateToo}\nfunction reachOut() { ${attempt} }`, 'The goal is reached');
+  await play(page, `${attempt}\n${lateToo}\nfunction reachOut() { ${attempt} }`, 'Goal reached');
   const { networks } = await callApi<{ networks: { name: string }[] }>(server.url, 'NetworkService/ListNetworks', {});
   expect([networks.map(({ name }) => name), reached, await page.evaluate(() => indexedDB.databases())]).toEqual([
     ['kept'],

@@ -93,13 +93,13 @@ test('a rumor reaches everybody, also beside a cut link', async () => {
   const { api, name: network } = player;
   const selection = { senders: { names: ['n1'] }, receivers: { names: ['n2'] } };
   await player.pass(3_000);
-  expect(player.story.words).toContain('Press a node to start a rumor');
+  expect(player.story.words).toContain('Click a node to start a rumor');
   await player.story.speak('n2');
-  await player.until('Press a link to cut it');
+  await player.until('Click a link to cut it');
   await api.networks.addFaults({ network, faults: [{ selection, kind: { case: 'linkFailure', value: {} } }] });
-  await player.until('Press a node: does everybody hear its rumor now?');
+  await player.until('Click a node to see whether its rumor still reaches every node');
   await player.story.speak('n1');
-  await player.until('Press the red link to heal it');
+  await player.until('Click the red link to heal it');
   await player.story.heal();
   await player.until('That is gossip');
   expect(player.story.isAtEnd).toBe(true);
@@ -112,25 +112,25 @@ test('chance alone leaves some out', async () => {
   await player.pass(10_000);
   expect(player.story.isAtEnd).toBe(false);
   player.model.isWatched = true;
-  await player.until('You said: All 20. 1');
-  expect(player.story.words).toMatch(/1\d of 20 know it, and no other node ever will/);
+  await player.until('Your answer: All 20. The rumor reached 1');
+  expect(player.story.words).toMatch(/1\d of 20 nodes and will never reach the rest/);
 });
 
 test('what one side of a cut has said comes to the other side once it is healed', async () => {
   const player = await LessonPlayer.start(LESSONS[1] as Lesson);
-  await player.answer('The west');
-  await player.until('Only the west knows it');
+  await player.answer('Only the west');
+  await player.until('Only the west has the rumor');
   await player.pass(5_000);
   expect(player.story.isAtEnd).toBe(false);
   await player.answer('No');
-  await player.until('You said: No. Everybody heard it');
+  await player.until('Your answer: No. The rumor reached every node');
 });
 
 test('a lost memory is given back', async () => {
   const player = await LessonPlayer.start(LESSONS[2] as Lesson);
-  await player.until('What will she know after her restart?');
+  await player.until('What will she recover after she restarts?');
   await player.answer('Nothing');
-  await player.until('Her neighbors told her');
+  await player.until('Her neighbors sent her own message back');
 });
 
 test('the three results stand side by side, and no network is left of them', async () => {
@@ -157,7 +157,7 @@ test('the node from which on another text is held is the one that lies', async (
     .filter((from) => isTrue.get(from) === true);
   expect(new Set(nodes.namesOf(changedBy))).toEqual(new Set(['bob']));
   player.story.accuse('ann');
-  expect(player.story.words).toContain('ann only passes on what it got');
+  expect(player.story.words).toContain('ann forwards messages unchanged');
   player.story.accuse('bob');
   expect(player.story.isAtEnd).toBe(true);
 });

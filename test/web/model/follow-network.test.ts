@@ -299,7 +299,7 @@ describe('a page that follows a network', () => {
       server.network = undefined;
       server.notify();
       await page.settle();
-      expect(page.state).toEqual({ kind: 'ended', why: 'there is no network net' });
+      expect(page.state).toEqual({ kind: 'ended', why: 'network "net" does not exist' });
       server.network = new FakeNetwork('second');
       send(server, 3);
       await page.settle();

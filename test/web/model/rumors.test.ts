@@ -112,7 +112,7 @@ describe('the coverage of a rumor', () => {
     expect(coverage.bound).toEqual({ times: [0, 5, 5, 10, 15], mean: [0.2, 0.4, 0.6, 0.8, 1] });
     expect(coverage.arrivals.mean.at(-1)).toBe(0.8);
     expect(describeCoverage(coverage, 12)).toBe(
-      '2 of 5 nodes have it 12 ms after its publication. Without faults it could have reached 4.',
+      'Delivered to 2 of 5 nodes after 12 ms. Without faults, it could have reached 4.',
     );
   });
 
@@ -120,9 +120,9 @@ describe('the coverage of a rumor', () => {
     const rumor = spread();
     rumor.earliest = Float64Array.of(1_000, 1_005, 1_005, 1_010);
     const coverage = coverageOf(rumor, UP);
-    expect(describeCoverage(coverage, -1)).toBe('Not published yet at this time.');
+    expect(describeCoverage(coverage, -1)).toBe('The message had not been published yet at this point.');
     expect(describeCoverage(coverage, 3_000)).toBe(
-      'All 4 nodes that are up have it. The last one got it after 40 ms. Without faults it takes 10 ms at least.',
+      'Delivered to all 4 running nodes in 40 ms. The lower bound without faults is 10 ms.',
     );
   });
 });

@@ -145,7 +145,7 @@ describe('what happened to a network', () => {
     const model = played();
     expect([...happeningsOf(model)].map((happening) => [happening.at, describeHappening(happening, model)])).toEqual([
       [1_000, 'A published message 2'],
-      [400, 'n0 came back and knows nothing'],
+      [400, 'n0 restarted without state'],
       [200, 'n0, n1, n2, n3, n4 and 3 more crashed'],
       [100, 'A published message 1'],
     ]);
@@ -164,8 +164,8 @@ describe('what happened to a network', () => {
     model.changes.add({ kind: 'link', at: 1, a, b, isUp: false });
     model.changes.add({ kind: 'fault', at: 2, id: 'f', isInForce: true });
     expect([...happeningsOf(model)].map((happening) => describeHappening(happening, model))).toEqual([
-      'a fault began',
-      'A and B are linked no more',
+      'a fault started',
+      'A and B were unlinked',
     ]);
   });
 

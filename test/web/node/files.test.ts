@@ -69,7 +69,7 @@ describe('the files of a node', () => {
     );
     expect(files).toHaveLength(1);
     expect(files[0]).toMatchObject({ name: 'bob.txt', chunkCount: 3 });
-    expect(describeHolders(files[0] as FoundFile)).toBe('whole at cid; 2 of 3 chunks at bob');
+    expect(describeHolders(files[0] as FoundFile)).toBe('complete on cid; 2 of 3 chunks on bob');
   });
 
   test('a file is available if its holders have all of it together', () => {
@@ -120,7 +120,7 @@ describe('uploads', () => {
     uploads.add([huge], NONE);
     expect(uploads.all.value[0]?.state.value).toMatchObject({
       kind: 'failed',
-      why: expect.stringContaining('at most 1.0 GiB') as string,
+      why: expect.stringContaining('exceeds the limit of 1.0 GiB') as string,
     });
     expect(send).not.toHaveBeenCalled();
   });
@@ -339,7 +339,7 @@ describe('a search', () => {
     const { search } = searchWith([[new ConnectError('64 searches are going on', Code.ResourceExhausted)]]);
     void search.run();
     await vi.advanceTimersByTimeAsync(0);
-    expect(search.end.value).toBe('64 searches are going on');
+    expect(search.end.value).toBe('failed: 64 searches are going on');
     search.leave();
   });
 });

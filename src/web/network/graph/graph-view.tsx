@@ -23,7 +23,7 @@ export function GraphView({ session, press }: { readonly session: NetworkSession
         ref={canvas}
         tabIndex={0}
         role="img"
-        aria-label="The network. Arrows move it, plus and minus change its size; the list of nodes says the same in words."
+        aria-label="Network graph. Use the arrow keys to pan, and plus and minus to zoom. The node list shows the same information as text."
         onKeyDown={(event) => drawing.value !== undefined && onKey(event, drawing.value)}
         onWheel={(event) => {
           event.preventDefault();

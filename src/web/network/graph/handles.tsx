@@ -48,12 +48,12 @@ export function Handles(props: HandlesProps) {
       {nodes.map((node) => (
         <Handle key={node} {...props} at={`${node}`} isFirst={node === nodes[0]}>
           <span class={sides.get(node) ?? 'unseen'}>{model.nodes.nameOf(node)}</span>
-          {session.shownRumor?.isHeldBy(node) === true && <span class="unseen">knows the rumor</span>}
+          {session.shownRumor?.isHeldBy(node) === true && <span class="unseen">has the rumor</span>}
         </Handle>
       ))}
       {links.map((link) => (
         <Handle key={link} {...props} at={link}>
-          <span class="unseen">Link of {model.nodes.namesOf(linkEnds(link)).join(' and ')}</span>
+          <span class="unseen">Link between {model.nodes.namesOf(linkEnds(link)).join(' and ')}</span>
         </Handle>
       ))}
     </div>

@@ -4,11 +4,11 @@ import { MOST_TRACED } from './network-drawing.js';
 
 /** What datagrams are for, by their colors. */
 const PACKETS = {
-  rumor: 'the rumor on its way',
-  status: 'a node says what it knows',
-  private: 'private message',
-  file: 'file',
-  search: 'search',
+  rumor: 'Rumor packet',
+  status: 'Status packet',
+  private: 'Private message',
+  file: 'File transfer',
+  search: 'Search',
 } as const;
 
 /** Says what each color of the picture stands for: what is in it, in the order in which it came. */
@@ -20,25 +20,25 @@ export function Legend({ session }: { readonly session: NetworkSession }) {
   const up = states.filter((state) => state === 'up').length;
   const hasOff = states.some((state) => state === 'down' || state === 'paused');
   return (
-    <ul class="legend" aria-label="Colors">
-      <li class="source">began it</li>
+    <ul class="legend" aria-label="Legend">
+      <li class="source">Origin</li>
       <li class="reached">
         {texts.value !== undefined
-          ? 'hold the true text'
+          ? 'Original message'
           : shownRumor === undefined
-            ? 'know it'
-            : `${known} of ${up} know it`}
+            ? 'Delivered'
+            : `Delivered (${known} of ${up})`}
       </li>
-      <li class="empty">do not yet</li>
-      {model.shownShape.links.size <= MOST_TRACED && <li class="way">the way it took</li>}
-      {texts.value !== undefined && <li class="misled">hold another text</li>}
+      <li class="empty">Not yet delivered</li>
+      {model.shownShape.links.size <= MOST_TRACED && <li class="way">Delivery path</li>}
+      {texts.value !== undefined && <li class="misled">Altered message</li>}
       {PACKET_COLORS.filter((color, place) => place < 2 || model.packets.seen.has(color)).map((color) => (
         <li key={color} class={`packet ${color}`}>
           {PACKETS[color]}
         </li>
       ))}
-      {faults.size > 0 && <li class="fault">cut or faulty</li>}
-      {hasOff && <li class="off">off</li>}
+      {faults.size > 0 && <li class="fault">Cut or faulty link</li>}
+      {hasOff && <li class="off">Crashed or paused</li>}
     </ul>
   );
 }

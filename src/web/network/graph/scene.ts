@@ -22,7 +22,7 @@ export class Scene {
   /** Throws an Error where the browser has no WebGL2. */
   static create(canvas: HTMLCanvasElement, model: NetworkModel): Scene {
     const gl = canvas.getContext('webgl2', { antialias: true, premultipliedAlpha: false });
-    if (gl === null) throw new Error('this browser cannot draw the network: it has no WebGL 2');
+    if (gl === null) throw new Error('cannot draw the network: this browser does not support WebGL 2');
     return new Scene(gl, model);
   }
 
@@ -364,7 +364,8 @@ class Program {
     const parallel = gl.getExtension('KHR_parallel_shader_compile');
     if (parallel !== null && gl.getProgramParameter(program, parallel.COMPLETION_STATUS_KHR) === false) return false;
     this.isLinked = gl.getProgramParameter(program, gl.LINK_STATUS) === true;
-    if (!this.isLinked && !gl.isContextLost()) throw new Error(gl.getProgramInfoLog(program) ?? 'no program');
+    if (!this.isLinked && !gl.isContextLost())
+      throw new Error(gl.getProgramInfoLog(program) ?? 'cannot link the WebGL program');
     return this.isLinked;
   }
 

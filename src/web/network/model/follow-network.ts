@@ -157,7 +157,7 @@ export class NetworkFollower {
     if (this.isOver) return;
     if (!(error instanceof ConnectError)) console.error(error); // a mistake of this page
     const { code } = ConnectError.from(error);
-    if (code === Code.NotFound) this.state.value = { kind: 'ended', why: `there is no network ${this.network}` };
+    if (code === Code.NotFound) this.state.value = { kind: 'ended', why: `network "${this.network}" does not exist` };
     else this.state.value = { kind: isFinal(error) ? 'ended' : 'lost', why: describeError(error) };
     // What followed is kept no more: the next watch begins with the oldest event that is.
     if (code !== Code.OutOfRange) return;

@@ -7,7 +7,7 @@ import { type CallFailure, type Port, type PortCall, readPort, writePort } from 
 
 /** The API of emulated networks and their nodes for a page without a server. Runs in a web worker. */
 export function startEmulator(page: Pick<Port, 'addEventListener'>): void {
-  const networks = new Networks({ allowsPrograms: false, advice: 'play the file with peerster network run' });
+  const networks = new Networks({ allowsPrograms: false, advice: 'run the file with "peerster network run"' });
   serveCalls(page, localApiOf(networks, { onInternalError: (message, error) => console.error(message, error) }));
 }
 
@@ -25,7 +25,7 @@ function answer({ headers, timeout, request, responses }: PortCall, method: Meth
   const requests =
     request instanceof Uint8Array
       ? request
-      : readPort(request, left.signal, () => new Error('the caller could not go on'));
+      : readPort(request, left.signal, () => new Error('the request stream failed on the client'));
   writePort(responses, {
     messages: method.call(requests, context),
     toFailure: (error) => toFailure(error, context),
