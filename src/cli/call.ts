@@ -31,16 +31,16 @@ const EXAMPLES = [
 export const callCommand = commanderCommand((io) =>
   nodeClientParser(
     'call',
-    'Calls a method of the gRPC API and prints each response as a line of JSON. Without a method it lists them all.',
+    'Calls a gRPC method and prints each response as a line of JSON. Lists all methods if no method is specified.',
     EXAMPLES,
   )
-    .argument('[method]', 'its name, with its service if several have it')
+    .argument('[method]', 'method name, prefixed with the service name if ambiguous')
     .argument(
       '[json]',
-      'the request in proto3 JSON; a stream of requests has one per line; "-" reads standard input',
+      'request in proto3 JSON (one per line for client-streaming methods); use - for standard input',
       '{}',
     )
-    .option('--timeout <seconds>', 'deadline of the call, in seconds or with a unit (500ms)')
+    .option('--timeout <seconds>', 'call timeout, in seconds or with a unit such as 500ms')
     .action(async (method: string | undefined, json: string, flags: CallFlags) => {
       if (method === undefined) io.out(listMethods().map(formatMethod).join(''));
       else await callMethod(findMethod(method), await readArgument(json, io, 'the request'), flags, io);
@@ -100,7 +100,7 @@ function deadlineOf({ timeout }: CallFlags): { deadline?: number } {
   const ms = parseQuantity(timeout, DURATION_UNITS, 's');
   if (ms === undefined || ms === 0)
     throw new UsageError(
-      `--timeout is "${timeout}"; it must be a number of seconds above 0 or a duration, for example 500ms`,
+      `invalid --timeout value "${timeout}": must be a positive number of seconds or a duration, for example 500ms`,
     );
   return { deadline: Date.now() + ms };
 }
@@ -114,9 +114,10 @@ async function describeFailure(
   const error = await toCallError(new ClientError('call', Status[status[code] as keyof typeof Status], text), trailer);
   const { reason, details } = error;
   if (reason !== '' && reason !== 'UNTRUSTED_SERVER') return `${Status[error.code]} (${reason}): ${details}`;
-  if (error.code === Status.DEADLINE_EXCEEDED) return `DEADLINE_EXCEEDED: not over within --timeout ${timeout}`;
+  if (error.code === Status.DEADLINE_EXCEEDED)
+    return `DEADLINE_EXCEEDED: the call did not finish within --timeout ${timeout}`;
   if (error.code === Status.UNAVAILABLE)
-    return `UNAVAILABLE: no node answers at ${address}; --address says where it is`;
+    return `UNAVAILABLE: cannot reach a node at ${address}; use --address to specify a different address`;
   return `${Status[error.code]}: ${details}`;
 }
 
@@ -152,6 +153,6 @@ export function findMethod(name: string): DescMethod {
     methods.map((method) => method.name),
   );
   throw new UsageError(
-    `there is no method "${name}"; ${near === undefined ? 'peerster call without a method lists them' : `did you mean ${near}?`}`,
+    `unknown method "${name}"; ${near === undefined ? 'run "peerster call" for a list of methods' : `did you mean "${near}"?`}`,
   );
 }

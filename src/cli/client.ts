@@ -10,7 +10,9 @@ async function run(values: FlagValues, io: Io): Promise<number> {
   if (typeof request === 'string') {
     io.out(`${request}\n`);
     if (request === BAD_COMBINATION)
-      io.err('peerster client: say what to do, e.g. -msg=hello; -help lists the combinations\n');
+      io.err(
+        'peerster client: specify an action, for example -msg=hello; use -help to list the valid flag combinations\n',
+      );
     return 1;
   }
   const host = values.text('UIAddr') as string;
@@ -18,7 +20,7 @@ async function run(values: FlagValues, io: Io): Promise<number> {
   try {
     const response = await call({ address, tls: values.text('tls'), tokenFile: values.text('token-file') }, request);
     if (io.isInteractive && 'file' in response && response.file !== undefined)
-      io.err(`peerster client: ${response.file.name} is shared; its metahash is ${response.file.metahash}\n`);
+      io.err(`peerster client: shared ${response.file.name} with metahash ${response.file.metahash}\n`);
     return 0;
   } catch (error) {
     return reportFailure(error as ServiceError, address, values, io);
@@ -27,9 +29,9 @@ async function run(values: FlagValues, io: Io): Promise<number> {
 
 function reportFailure(error: ServiceError, address: string, values: FlagValues, io: Io): number {
   if (error.code === status.DEADLINE_EXCEEDED || error.code === status.UNAVAILABLE) {
-    return warn(`no node answers at ${address}; as far as it shows, nothing was delivered`, values, io);
+    return warn(`cannot reach a node at ${address}; the request was probably not delivered`, values, io);
   }
-  if (error.code === status.NOT_FOUND) return warn(`${error.details}; nothing was done`, values, io);
+  if (error.code === status.NOT_FOUND) return warn(`${error.details}; the command had no effect`, values, io);
   io.err(`peerster client: ${error.details}\n`);
   return 1;
 }
@@ -42,42 +44,44 @@ function warn(message: string, values: FlagValues, io: Io): number {
 
 export const CLIENT_FLAGS: readonly Flag[] = [
   { name: 'UIPort', value: 'PORT', fallback: '10000', about: "the node's UIPort" },
-  { name: 'UIAddr', value: 'ADDRESS', fallback: '127.0.0.1', about: 'the address that UIPort is on' },
-  { name: 'tls', value: 'DIR', about: 'directory of certificates, for a node that speaks TLS (docs/remote.md)' },
-  { name: 'token-file', value: 'FILE', about: 'file with a token that the node knows' },
-  { name: 'msg', value: 'TEXT', about: 'a text for all nodes, or with -dest for one' },
-  { name: 'dest', alias: 'Dest', value: 'NAME', about: 'the destination of a text, or the node to download from' },
+  { name: 'UIAddr', value: 'ADDRESS', fallback: '127.0.0.1', about: "the node's host name or IP address" },
+  { name: 'tls', value: 'DIR', about: 'connect over TLS with the certificates in this directory (see docs/remote.md)' },
+  { name: 'token-file', value: 'FILE', about: 'authenticate with the bearer token in this file' },
+  { name: 'msg', value: 'TEXT', about: 'message to publish, or to send privately with -dest' },
+  { name: 'dest', alias: 'Dest', value: 'NAME', about: 'recipient of a private message, or the node to download from' },
   {
     name: 'file',
     value: 'NAME',
-    about: 'alone: share this file of _SharedFiles; with -request: save the download under this name',
+    about: 'file in _SharedFiles to share; with -request, the name to save the download as',
   },
-  { name: 'index', value: 'NAME', about: 'share this file of _SharedFiles, as -file alone does' },
+  { name: 'index', value: 'NAME', about: 'share this file from _SharedFiles; same as -file without -request' },
   { name: 'request', value: 'HASH', about: 'download the file with this metahash (64 hex digits)' },
   {
     name: 'keywords',
     value: 'A,B',
-    about: 'search for files whose names contain one of these; * stands for any characters',
+    about: 'search for files whose names contain any of these keywords; * is a wildcard',
   },
-  { name: 'budget', value: 'N', about: 'how many nodes a search may reach; without it the search widens by itself' },
-  { name: 'strict', about: 'exit with 1 if the command had no effect, instead of a warning and 0' },
+  { name: 'budget', value: 'N', about: 'maximum number of nodes to search (default: expand the search automatically)' },
+  { name: 'strict', about: 'exit with status 1 if the command had no effect, instead of only printing a warning' },
 ];
 
 const CLIENT_USAGE = `Usage: peerster client [FLAGS]
 
-Sends one message or command to a node and exits, as the client of the course
-programs does.
+Sends one message or command to a node and exits. This command is compatible
+with the client from the EPFL course (CS-438).
 `;
 
-const CLIENT_NOTES = `Combinations:
-  -msg                        a rumor for all nodes
-  -msg -dest                  a private message
-  -file, or -index            share a file
+const CLIENT_NOTES = `Valid flag combinations:
+  -msg                        publish a rumor to all nodes
+  -msg -dest                  send a private message
+  -file or -index              share a file
   -file -request [-dest]      download a file
   -keywords [-budget]         search for files
-Any other prints ERROR (Bad argument combination) and exits with 1. If there is no
-route to -dest, or no such file, the client reports it on standard error. It
-returns when the node has started a download or a search, not at its end.
+
+Any other combination prints "ERROR (Bad argument combination)" and exits with
+status 1. If there is no route to -dest or the file does not exist, the client
+reports the problem on standard error. The client does not wait for downloads or
+searches to finish.
 
 Examples:
   peerster client -UIPort=10000 -msg=hello
@@ -85,9 +89,9 @@ Examples:
   peerster client -UIPort=10000 -file=film.mp4
   peerster client -UIPort=10001 -file=copy.mp4 -request=9f86…0a08 -dest=alice
 
-The client waits up to 3 s for its node. If none answers, it prints a warning to
-standard error and exits with 0, like a program that sends one datagram; with
--strict it exits with 1.
+The client waits up to 3 s for the node. If the node does not respond, the
+client prints a warning to standard error and exits with status 0, as a UDP
+client would. With -strict, it exits with status 1.
 `;
 
 /** `peerster client`: one command to a node, as the course programs' client gives it. */

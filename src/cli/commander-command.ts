@@ -55,7 +55,7 @@ function configure(parser: Parser, io: Io): void {
     writeErr: (text) => io.err(text), // the help, where a subcommand is missing
     outputError: (text, write) => write(formatError(parser, text)),
   });
-  parser.helpOption('-h, --help', 'this help').helpCommand(false);
+  parser.helpOption('-h, --help', 'show this help').helpCommand(false);
   takeNegativeValues(parser);
   const namesVariables = parser.options.some((option) => isVariableNamed(option, parser));
   const styleTitle = (title: string): string =>
@@ -119,7 +119,7 @@ function readEnvironment(command: Parser, { env }: Io): void {
 function parseValue(option: Option, variable: string, text: string): unknown {
   if (option.variadic) return text.split(/[\s,]+/).filter((value) => value !== '');
   const value = option.required ? parseArgument(option, variable, text) : parseSwitch(text);
-  if (value === undefined) throw new UsageError(`${variable} is "${text}"; it must be true or false`);
+  if (value === undefined) throw new UsageError(`invalid ${variable} value "${text}": must be true or false`);
   return value;
 }
 
@@ -127,25 +127,33 @@ function parseArgument({ parseArg }: Option, variable: string, text: string): un
   try {
     return parseArg === undefined ? text : parseArg(text, undefined);
   } catch (error) {
-    throw error instanceof InvalidArgumentError ? new UsageError(`${variable} is "${text}". ${error.message}`) : error;
+    throw error instanceof InvalidArgumentError
+      ? new UsageError(`invalid ${variable} value "${text}": ${error.message}`)
+      : error;
   }
 }
 
 function formatOption(option: Option, parser: Parser): string {
   if (option.long === '--help') return option.description;
   const value = option.negate ? '' : (option.defaultValueDescription ?? String(option.defaultValue ?? ''));
-  const facts = [option.argChoices?.join(', ') ?? '', value === '' ? '' : `default ${value}`].filter(
-    (fact) => fact !== '',
-  );
+  const facts = [
+    option.argChoices === undefined ? '' : `choices: ${option.argChoices.join(', ')}`,
+    value === '' ? '' : `default: ${value}`,
+  ].filter((fact) => fact !== '');
   const variable = isVariableNamed(option, parser)
     ? ` [${optionVariable(option, parser)}${option.negate ? '=false' : ''}]`
     : '';
   return `${option.description}${facts.length === 0 ? '' : ` (${facts.join('; ')})`}${variable}`;
 }
 
-/** An error message of commander on one line: it puts hints on a second one. */
+/** Formats a commander error as one line, and reports invalid values in the same form as the other commands. */
 function formatError(parser: Parser, text: string): string {
-  const line = text.trim().replace(/^error: /, '');
+  const line = text
+    .trim()
+    .replace(/^error: /, '')
+    .replace(/^option '(?:-\w, )?(--[\w-]+)[^']*' argument '(.*?)' is invalid\. /s, 'invalid $1 value "$2": ')
+    .replace(/^command-argument value '(.*?)' is invalid for argument '([^']*)'\. /s, 'invalid <$2> value "$1": ')
+    .replace(/: Allowed choices are (.*)\.$/, ': must be one of $1');
   return `${fullName(parser)}: ${printable(line.replaceAll('\n', ' '))}\n`;
 }
 
@@ -163,9 +171,12 @@ export interface CredentialFlags {
 export function addCredentialOptions(parser: Parser): Parser {
   return parser
     .addOption(
-      new ConnectionOption('--tls <dir>', 'directory of certificates, for a server that speaks TLS (docs/remote.md)'),
+      new ConnectionOption(
+        '--tls <dir>',
+        'connect over TLS with the certificates in this directory (see docs/remote.md)',
+      ),
     )
-    .addOption(new ConnectionOption('--token-file <file>', 'file with a token that the server knows'));
+    .addOption(new ConnectionOption('--token-file <file>', 'authenticate with the bearer token in this file'));
 }
 
 /** The credentials that the options name; empty where they name none, so that the client does not read the environment again. Throws CallError for a file that cannot be read. */
@@ -185,21 +196,22 @@ export function integerParser(min: number, max: number): (text: string) => numbe
   return (text) => {
     const value = Number(text);
     if (/^\d+$/.test(text) && value >= min && value <= max) return value;
-    throw new InvalidArgumentError(`It must be a whole number from ${min} to ${max}.`);
+    throw new InvalidArgumentError(`must be an integer between ${min} and ${max}`);
   };
 }
 
 /** Reads a fraction or a percentage. */
 export function parseFraction(text: string): number {
   const value = parseText(fraction, text);
-  if (value === undefined) throw new InvalidArgumentError('It must be a fraction from 0 to 1, as 0.2 or 20%.');
+  if (value === undefined) throw new InvalidArgumentError('must be a fraction between 0 and 1, for example 0.2 or 20%');
   return value;
 }
 
 /** Reads a delay or a range of delays, in ms where it has no unit. */
 export function parseDelayRange(text: string): DelayRange {
   const range = linkTimeRange.parse(/\d$/.test(text) ? `${text} ms` : text);
-  if (range === undefined) throw new InvalidArgumentError('It must be ms, as 50 or 100-300, the shorter first.');
+  if (range === undefined)
+    throw new InvalidArgumentError('must be a delay or a MIN-MAX range in milliseconds, for example 50 or 100-300');
   return range;
 }
 
@@ -207,51 +219,57 @@ export function parseDelayRange(text: string): DelayRange {
 export function parseTimeLimit(text: string): number {
   const ms = parseQuantity(text, DURATION_UNITS, 's');
   if (ms !== undefined && ms > 0 && ms <= 86_400_000) return ms / 1_000;
-  throw new InvalidArgumentError('It must be above 0 and at most one day, for example 30 (seconds) or 2min.');
+  throw new InvalidArgumentError('must be greater than 0 and at most one day, for example 30 (seconds) or 2min');
 }
 
 /** ms of a duration with its unit, as 500ms or 2s. Throws UsageError. */
 export function parseMs(text: string, label: string): number {
   const ms = parseText(duration, text);
-  if (ms === undefined) throw new UsageError(`${label} is "${text}"; it must be ${duration.title}`);
+  if (ms === undefined)
+    throw new UsageError(`invalid ${label.replace(/^the /, '')} value "${text}": must be ${duration.title}`);
   return ms;
 }
 
 /** `--address` of a command that calls a node or a server of networks. */
 export function addressOption(about: string, port: number): ConnectionOption {
-  return new ConnectionOption('-a, --address <host:port>', `${about}; a port alone means this machine`)
+  return new ConnectionOption('-a, --address <host:port>', `${about}; the host defaults to 127.0.0.1`)
     .default(`127.0.0.1:${port}`)
     .argParser(parseUiAddress);
 }
 
 /** The address of a UIPort: host:port, or a port of this machine. Throws commander's InvalidArgumentError. */
 export function parseUiAddress(text: string): string {
-  if (!/:|^\d+$/.test(text)) throw new InvalidArgumentError(`Write HOST:PORT, e.g. ${text || '127.0.0.1'}:10000.`);
+  if (!/:|^\d+$/.test(text))
+    throw new InvalidArgumentError(`must be HOST:PORT, for example ${text || '127.0.0.1'}:10000`);
   try {
     const address = parseAddress(text.replace(/^:?(?=\d+$)/, '127.0.0.1:'), 'bind');
     if (address.port > 0) return formatAddress(address);
   } catch (error) {
-    if (error instanceof PeersterError) throw new InvalidArgumentError(`${error.message}.`);
+    if (error instanceof PeersterError) throw new InvalidArgumentError(error.message);
     throw error;
   }
-  throw new InvalidArgumentError('No node answers at port 0.');
+  throw new InvalidArgumentError('the port must not be 0');
 }
 
 const ADVICE: ReadonlyMap<string, string> = new Map([
   [
     'stdio',
-    '; a node written with gossipnode has sockets, too: leave this option out. "peerster conform" checks others: docs/stdio-nodes.md',
+    '; omit this option for nodes built with gossipnode, which also support sockets, or use "peerster conform" for other stdio nodes (see docs/stdio-nodes.md)',
   ],
-  ['maelstrom', '; "peerster network run FILE --node COMMAND --interface maelstrom" plays it: docs/maelstrom.md'],
-  ['http', '; "peerster grade --profile 2021" has this interface without the option: docs/course-since-2021.md'],
+  [
+    'maelstrom',
+    '; to run a Maelstrom node, use "peerster network run FILE --node COMMAND --interface maelstrom" (see docs/maelstrom.md)',
+  ],
+  [
+    'http',
+    '; to grade HTTP nodes, use "peerster grade --profile 2021" without this option (see docs/course-since-2021.md)',
+  ],
 ]);
 
 /** The option --interface for commands that judge nodes of some interfaces: it says what to do with the others. */
 export function interfaceOption(about: string, ...known: readonly ProgramInterface[]): Option {
   return new Option('--interface <name>', about).argParser((name) => {
     if (known.some((each) => each === name)) return name;
-    throw new InvalidArgumentError(
-      `This command checks nodes that have ${known.join(' or ')}${ADVICE.get(name) ?? ''}.`,
-    );
+    throw new InvalidArgumentError(`this command supports only ${known.join(' or ')}${ADVICE.get(name) ?? ''}`);
   });
 }

@@ -13,7 +13,7 @@ Examples:
   source <(peerster completion zsh)       # in ~/.zshrc, after compinit
   peerster completion fish | source       # in ~/.config/fish/config.fish
 
-If peerster is an alias, put this line after it.`;
+If peerster is an alias, load the script after defining the alias.`;
 
 /** Undefined for a command without words of its own. */
 type LoadCommand = (name: string) => Promise<Command> | undefined;
@@ -23,10 +23,10 @@ export function completionCommand(load: LoadCommand): Command {
   return commanderCommand((io) =>
     new Parser('peerster completion')
       .description(
-        'Prints a script by which a shell completes commands, options and their values, also the names of networks and nodes where a server answers.',
+        'Prints a shell script that completes commands, options and values. Network and node names are also completed if a network server is reachable.',
       )
-      .addArgument(new Argument('<shell>', 'which shell').choices(Object.keys(SHELLS)))
-      .addOption(new Option('--line <line>', 'print the words that may stand at the end of this line').hideHelp())
+      .addArgument(new Argument('<shell>', 'shell to generate the script for').choices(Object.keys(SHELLS)))
+      .addOption(new Option('--line <line>', 'print the completions for this command line').hideHelp())
       .addHelpText('after', EXAMPLES)
       .action(async (shell: keyof typeof SHELLS, { line }: { readonly line?: string }) => {
         const { script, format } = SHELLS[shell];
@@ -42,7 +42,7 @@ interface Shell {
   readonly format: (candidate: Candidate) => string;
 }
 
-const BASH = String.raw`# Bash splits words at = and : as well; what it has split off is no part of an answer.
+const BASH = String.raw`# Bash also splits words at = and :, so strip that prefix from each completion.
 _peerster() {
   local line=${'$'}{COMP_LINE:0:COMP_POINT}
   local word=${'$'}{line##*[[:space:]]}

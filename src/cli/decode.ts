@@ -1,6 +1,7 @@
 // `peerster decode`: explains datagrams, given as hex or taken from a capture of Wireshark or tcpdump.
 import { readFile } from 'node:fs/promises';
 import { Option, Command as Parser } from 'commander';
+import { formatCount } from '../core/format.js';
 import { toHex } from '../core/hashing/hash.js';
 import type { Dialect } from '../core/protocol/packet.js';
 import { verifyEd25519 } from '../node/ed25519.js';
@@ -20,8 +21,8 @@ interface DecodeFlags {
 }
 
 const EXAMPLES = `
-Each field is explained; then what the datagram shows about its sender, and why a
-node would drop it.
+The output describes each field, what the datagram reveals about its sender, and
+any reason a node would drop the datagram.
 
 Examples:
   peerster decode 120c0a014110011a0548656c6c6f
@@ -35,12 +36,15 @@ Examples:
  */
 export const decodeCommand = commanderCommand((io) =>
   new Parser('peerster decode')
-    .description('Explains datagrams: given as hex, as lines of hex on standard input, or in a capture.')
-    .argument('[hex...]', 'datagrams (default: standard input, unless --pcap is given)')
-    .option('--pcap <file>', 'a capture in the classic pcap format; - for standard input')
-    .option('--port <number>', 'only datagrams from or to this port of the capture', integerParser(1, 65_535))
+    .description('Decodes datagrams from hex arguments, hex lines on standard input, or a packet capture.')
+    .argument('[hex...]', 'hex-encoded datagrams (default: read standard input, unless --pcap is set)')
+    .option('--pcap <file>', 'read a capture in classic pcap format; use - for standard input')
+    .option('--port <number>', 'decode only captured datagrams sent to or from this port', integerParser(1, 65_535))
     .addOption(
-      new Option('--dialect <dialect>', 'how to read a private message, unless the capture has a Status of its sender')
+      new Option(
+        '--dialect <dialect>',
+        'dialect for decoding private messages if the capture has no Status packet from the sender',
+      )
         .choices(['course', 'reference'])
         .default('course'),
     )
@@ -56,7 +60,7 @@ async function decode(hex: readonly string[], flags: DecodeFlags, io: Io): Promi
 
 async function* explainAll(args: readonly string[], flags: DecodeFlags, io: Io): AsyncGenerator<ExplainedDatagram> {
   if (flags.pcap !== undefined) yield* explainFile(flags.pcap, args, flags, io);
-  else if (flags.port !== undefined) throw new UsageError('--port goes with --pcap; hex has no port');
+  else if (flags.port !== undefined) throw new UsageError('--port requires --pcap');
   else if (args.length > 0 && args[0] !== '-') yield* args.map((hex, i) => explainHex(hex, `argument ${i + 1}`, flags));
   else yield* explainLines(flags, io);
 }
@@ -67,10 +71,10 @@ async function* explainFile(
   flags: DecodeFlags,
   io: Io,
 ): AsyncGenerator<ExplainedDatagram> {
-  if (args.length > 0) throw new UsageError('give either datagrams as hex or --pcap, not both');
+  if (args.length > 0) throw new UsageError('hex arguments cannot be combined with --pcap');
   const warn = (line: string) => io.err(`peerster decode: ${file}: ${line}\n`);
   try {
-    const bytes = file === '-' ? await readInput(io, 'a capture') : await readFile(file);
+    const bytes = file === '-' ? await readInput(io, 'a packet capture') : await readFile(file);
     yield* explainCapture(bytes, flags, warn);
   } catch (error) {
     throw new Error(`${file}: ${describeError(error)}`, { cause: error });
@@ -79,13 +83,13 @@ async function* explainFile(
 
 function describeError(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
-  return 'code' in error && error.code === 'ENOENT' ? 'there is no such file' : error.message;
+  return 'code' in error && error.code === 'ENOENT' ? 'no such file' : error.message;
 }
 
 /** Empty lines and those that begin with # are passed over. */
 async function* explainLines(flags: DecodeFlags, io: Io): AsyncGenerator<ExplainedDatagram> {
   let number = 0;
-  for await (const line of linesOf(standardInput(io, 'datagrams as hex'))) {
+  for await (const line of linesOf(standardInput(io, 'hex-encoded datagrams'))) {
     number++;
     if (line.trim() !== '' && !line.startsWith('#')) yield explainHex(line, `line ${number}`, flags);
   }
@@ -102,8 +106,8 @@ function parseHex(hex: string): Uint8Array | string {
   const digits = hex.replace(/^\s*0x/i, '').replace(/[\s:]/g, '');
   const wrong = /[^0-9a-f]/i.exec(digits)?.[0];
   if (wrong !== undefined)
-    return `${JSON.stringify(wrong)} is not a hex digit; a datagram is written as hex, e.g. 1a021200, a capture follows --pcap`;
-  if (digits.length % 2 === 1) return `there are ${digits.length} hex digits; each byte takes two`;
+    return `${JSON.stringify(wrong)} is not a hex digit; pass a datagram in hex, for example 1a021200, or use --pcap to read a capture`;
+  if (digits.length % 2 === 1) return `odd number of hex digits (${digits.length}); each byte requires two`;
   return Uint8Array.from(digits.match(/../g) ?? [], (pair) => Number.parseInt(pair, 16));
 }
 
@@ -129,7 +133,7 @@ async function* explainCapture(
   const capture = openCapture(bytes);
   const layer = LINK_LAYERS.get(capture.linkType);
   if (layer === undefined)
-    throw new Error(`its link type ${capture.linkType} is not known; Ethernet, Linux cooked, loopback and raw IP are`);
+    throw new Error(`unsupported link type ${capture.linkType}: must be Ethernet, Linux cooked, loopback or raw IP`);
   const skipped = { fragments: 0, truncated: 0 };
   /** By source address: a Status shows the dialect of its sender. */
   const dialects = new Map<string, Dialect>();
@@ -143,9 +147,11 @@ async function* explainCapture(
     }
   }
   if (skipped.fragments > 0)
-    warn(`${skipped.fragments} fragments of datagrams were left out; capture where they are whole, e.g. on loopback`);
+    warn(
+      `skipped ${formatCount(skipped.fragments, 'IP fragment')}; capture on an interface that does not fragment datagrams, such as loopback`,
+    );
   if (skipped.truncated > 0)
-    warn(`${skipped.truncated} datagrams were cut short by the capture and left out; capture with tcpdump -s 0`);
+    warn(`skipped ${formatCount(skipped.truncated, 'truncated datagram')}; use "tcpdump -s 0" to capture full packets`);
 }
 
 function explainDatagram(
@@ -286,25 +292,24 @@ export function openCapture(file: Uint8Array): Capture {
   const view = new DataView(file.buffer, file.byteOffset, file.byteLength);
   if (view.byteLength >= 4 && view.getUint32(0) === PCAPNG) {
     throw new Error(
-      'it is a pcapng file; convert it first: tcpdump -r FILE -w FILE.pcap, or editcap -F pcap FILE FILE.pcap',
+      'pcapng files are not supported; convert the file with "tcpdump -r FILE -w FILE.pcap" or "editcap -F pcap FILE FILE.pcap"',
     );
   }
-  if (view.byteLength < FILE_HEADER) throw new Error('it is not a pcap file: it is shorter than a header');
+  if (view.byteLength < FILE_HEADER) throw new Error('not a pcap file: too short to contain a pcap header');
   const isLittleEndian = [MICROSECONDS, NANOSECONDS].includes(view.getUint32(0, true));
   const magic = view.getUint32(0, isLittleEndian);
-  if (magic !== MICROSECONDS && magic !== NANOSECONDS)
-    throw new Error('it is not a pcap file: it begins with other bytes');
+  if (magic !== MICROSECONDS && magic !== NANOSECONDS) throw new Error('not a pcap file: unrecognized magic number');
   const linkType = view.getUint32(20, isLittleEndian) & 0xffff;
   return { linkType, frames: readFrames(view, isLittleEndian, magic === NANOSECONDS ? 1e-9 : 1e-6) };
 }
 
 function* readFrames(view: DataView, isLittleEndian: boolean, unit: number): Generator<CapturedFrame> {
   for (let at = FILE_HEADER; at < view.byteLength; ) {
-    if (view.byteLength - at < FRAME_HEADER) throw new Error('the file ends within the header of a frame');
+    if (view.byteLength - at < FRAME_HEADER) throw new Error('unexpected end of file in a frame header');
     const time = view.getUint32(at, isLittleEndian) + view.getUint32(at + 4, isLittleEndian) * unit;
     const length = view.getUint32(at + 8, isLittleEndian);
     at += FRAME_HEADER;
-    if (length > view.byteLength - at) throw new Error('the file ends within a frame');
+    if (length > view.byteLength - at) throw new Error('unexpected end of file in a frame');
     yield { time, bytes: subview(view, at, at + length) };
     at += length;
   }
@@ -338,7 +343,7 @@ function checkSignatures(bytes: Uint8Array): readonly CheckedSignature[] {
 }
 
 function formatSignature({ origin, id, key, valid }: CheckedSignature): string {
-  return `signature of ${origin} ${id}: ${valid ? 'valid' : 'NOT valid'} for the key ${key}`;
+  return `signature on rumor ${id} from ${origin}: ${valid ? 'valid' : 'NOT valid'} for key ${key}`;
 }
 
 /** A datagram and where it was. */

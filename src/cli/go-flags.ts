@@ -91,13 +91,13 @@ function readFlag(
   given: Map<string, readonly string[]>,
 ): number {
   const match = /^--?([^-=][^=]*)(?:=(.*))?$/s.exec(argv[i] as string);
-  if (match === null) throw new UsageError(`"${argv[i]}" is not a flag; flags are written -name=value`);
+  if (match === null) throw new UsageError(`unexpected argument "${argv[i]}": flags must have the form -name=value`);
   const [, name, attached] = match as unknown as [string, string, string | undefined];
   const flag = flags.find((candidate) => candidate.name === name || candidate.alias === name);
   if (flag === undefined && (name === 'h' || name === 'help')) throw new HelpRequested();
   if (flag === undefined) throw new UsageError(describeUnknownFlag(flags, name));
   const value = attached ?? (isSwitch(flag) ? 'true' : argv[i + 1]);
-  if (value === undefined) throw new UsageError(`-${name} needs a value: -${name}=${flag.value}`);
+  if (value === undefined) throw new UsageError(`-${name} requires a value: use -${name}=${flag.value}`);
   if (PATHS.has(flag.value ?? '')) checkTypedPath(`-${name}`, value);
   given.set(flag.name, [...(given.get(flag.name) ?? []), checkValue(flag, value, `-${name}`)]);
   return attached === undefined && !isSwitch(flag) ? 2 : 1;
@@ -107,7 +107,7 @@ function checkValue(flag: Flag, value: string, label: string): string {
   if (!isSwitch(flag)) return value;
   const isOn = parseSwitch(value);
   if (isOn !== undefined) return String(isOn);
-  throw new UsageError(`${label} is "${value}"; it must be true or false`);
+  throw new UsageError(`invalid ${label} value "${value}": must be true or false`);
 }
 
 /** The boolean of a text by Go's rules; undefined for any other text. */
@@ -119,7 +119,7 @@ export function parseSwitch(text: string): boolean | undefined {
 function describeUnknownFlag(flags: readonly Flag[], name: string): string {
   const names = flags.map((flag) => flag.name);
   const near = suggestSpelling(name, names);
-  return `there is no flag -${name}; ${near === undefined ? '-help lists them' : `did you mean -${near}?`}`;
+  return `unknown flag -${name}; ${near === undefined ? 'use -help for a list of flags' : `did you mean -${near}?`}`;
 }
 
 /** The flags as two lines each: how it is written, with its environment variable where that is named, and what it does. */
@@ -131,7 +131,7 @@ function formatFlag(flag: Flag, namesVariables: boolean): string {
   const spellings = [flag.name, flag.alias ?? []]
     .flat()
     .map((name) => `-${name}${isSwitch(flag) ? '' : `=${flag.value}`}`);
-  const fallback = flag.fallback === undefined ? '' : ` (default ${flag.fallback})`;
+  const fallback = flag.fallback === undefined ? '' : ` (default: ${flag.fallback})`;
   return `  ${spellings.join(', ')}${namesVariables ? `  [${flagVariable(flag)}]` : ''}\n      ${flag.about}${fallback}\n`;
 }
 
@@ -139,7 +139,7 @@ function formatFlag(flag: Flag, namesVariables: boolean): string {
 export function parseInteger(label: string, text: string, min: number, max: number): number {
   const value = Number(text);
   if (!/^\d+$/.test(text) || value < min || value > max) {
-    throw new UsageError(`${label} is "${text}"; it must be a whole number from ${min} to ${max}`);
+    throw new UsageError(`invalid ${label} value "${text}": must be an integer between ${min} and ${max}`);
   }
   return value;
 }

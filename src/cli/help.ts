@@ -5,27 +5,27 @@ import type { Io } from './io.js';
 /** The commands with their summaries, in the order of the help. Loaded at every start: keep it light. */
 export const COMMANDS = [
   ['node', 'run a node'],
-  ['client', 'hand one message or command to a node, as the course programs do'],
-  ['send', 'publish a text, or send it to one node'],
-  ['messages', 'list what a node has accepted'],
-  ['watch', 'follow what a node accepts, across restarts and cuts'],
-  ['peers', 'list, add and remove the peers of a node'],
-  ['search', 'find files of other nodes'],
-  ['routes', 'list the nodes that a node has a route to'],
+  ['client', "send one message or command to a node, using the EPFL course's flags"],
+  ['send', 'publish a message, or send a private message to one node'],
+  ['messages', 'list the messages that a node has accepted'],
+  ['watch', 'stream new messages from a node, reconnecting automatically'],
+  ['peers', "list, add or remove a node's peers"],
+  ['search', 'search for files on other nodes'],
+  ['routes', "show a node's routing table"],
   ['share', 'share a file with other nodes'],
   ['files', 'list the files that a node has'],
   ['download', 'download a file from other nodes'],
-  ['log', 'check, print, shorten and back up the log of a data directory'],
-  ['call', 'call any method of the gRPC API with JSON'],
-  ['tls', 'make certificates for those who call a server from other machines'],
-  ['network', 'run networks of nodes, and control those of a server'],
-  ['conform', 'check a node against the requirements of the protocol'],
-  ['grade', 'grade the submissions of a class'],
-  ['course', 'run a node of the course since 2021, as its own program'],
-  ['keys', 'make the keys of nodes that sign their messages'],
-  ['decode', 'explain datagrams given as hex or in a capture'],
-  ['completion', 'complete commands in bash, zsh or fish when Tab is pressed'],
-  ['help', 'explain a command: peerster help node'],
+  ['log', "check, export, compact, back up or restore a node's log"],
+  ['call', 'call any gRPC method with a JSON request'],
+  ['tls', 'manage TLS certificates for remote access'],
+  ['network', 'run, simulate and control networks of nodes'],
+  ['conform', 'test a node implementation for protocol conformance'],
+  ['grade', 'grade student submissions'],
+  ['course', 'run a reference node for the EPFL course (2021 and later)'],
+  ['keys', 'generate message signing keys'],
+  ['decode', 'decode datagrams from hex or a packet capture'],
+  ['completion', 'generate a completion script for bash, zsh or fish'],
+  ['help', 'show help for a command'],
   ['version', 'print the version'],
 ] as const;
 
@@ -44,24 +44,28 @@ Examples:
   peerster send "hello" && peerster watch --address 127.0.0.1:10001 --from-beginning
   peerster network up
 
-peerster help COMMAND explains a command with its options and examples.
+Run "peerster help COMMAND" for a command's options and examples.
 
-Every option has an environment variable, as PEERSTER_NETWORK_UP_NODES; the help names
-those that deployments set. It counts where the option is not given; an empty one is
-as none. Commas separate the values of a list, as of --public-url; an option that may be
-repeated, as --set, takes one value. For all commands,
-PEERSTER_ADDRESS is the node or server that they call, PEERSTER_NETWORK the network,
-PEERSTER_NODE the node, and PEERSTER_TLS the directory of certificates by which that
-server knows them.
+Environment variables:
+  PEERSTER_ADDRESS  address of the node or network server to connect to
+  PEERSTER_NETWORK  network to select on a network server
+  PEERSTER_NODE     node to select on a network server
+  PEERSTER_TLS      directory that contains the client's TLS certificates
 
-Exit status: 0 done, 1 failed, 2 used wrongly.
+Every option can also be set with an environment variable, for example
+PEERSTER_NETWORK_UP_NODES. Each command's help lists the variables commonly used
+in deployments. Options override variables, and empty variables are ignored.
+For a list option such as --public-url, separate the values with commas. For a
+repeatable option such as --set, the variable holds a single value.
+
+Exit status: 0 success, 1 failure, 2 usage error.
 `;
 
 /** One line for a command that does not exist. */
 export function unknownCommand(name: string): string {
   const names = COMMANDS.map(([command]) => command);
   const near = suggestSpelling(name, names);
-  return `peerster: there is no command "${name}"; ${near === undefined ? 'peerster help lists them' : `did you mean ${near}?`}\n`;
+  return `peerster: unknown command "${name}"; ${near === undefined ? 'run "peerster help" for a list of commands' : `did you mean "${near}"?`}\n`;
 }
 
 /** Prints help and version without loading a command. Returns the exit status; undefined for all other arguments. */
@@ -79,7 +83,7 @@ export function tryFastPath(argv: readonly string[], io: Pick<Io, 'out' | 'err'>
     io.out(
       rest[0] === 'help'
         ? HELP
-        : 'Usage: peerster version\n\nPrints the version of the program, and the commit that it was built from.\n',
+        : 'Usage: peerster version\n\nPrints the Peerster version and the commit it was built from.\n',
     );
     return 0;
   }

@@ -133,7 +133,7 @@ type Input = Pick<Io, 'stdin' | 'isInputTerminal' | 'err'>;
 
 /** Standard input, for a command that reads it. On a terminal, where nothing else shows that it waits, it says so. `content`: what is to be typed. */
 export function standardInput(io: Input, content: string): AsyncIterable<Uint8Array> {
-  if (io.isInputTerminal) io.err(`waiting for ${content} from this terminal; Ctrl-D on an empty line ends it\n`);
+  if (io.isInputTerminal) io.err(`reading ${content} from standard input; press Ctrl-D on an empty line to finish\n`);
   return io.stdin;
 }
 
@@ -158,13 +158,14 @@ export class UsageError extends Error {}
  */
 export function checkTyped(option: string, value: string): void {
   if (value === '')
-    throw new UsageError(`${option} is empty: give it a value, or leave it out (is a shell variable not set?)`);
+    throw new UsageError(`${option} is empty; provide a value or omit it (check for an unset shell variable)`);
 }
 
 /** The same for a path. One that begins with a dash is more likely the next option, whose own value got lost. Throws UsageError. */
 export function checkTypedPath(option: string, path: string): void {
   checkTyped(option, path);
-  if (/^-./.test(path)) throw new UsageError(`${option} has ${path} as its value: if that is a path, write ./${path}`);
+  if (/^-./.test(path))
+    throw new UsageError(`invalid ${option} value "${path}": looks like an option; if it is a path, use ./${path}`);
 }
 
 /** A command has failed, and there is more to say: an address of a page that shows why, or reasons. It is printed below the message. */
@@ -180,7 +181,7 @@ export class ExplainedError extends Error {
 /** A command has ended with this exit status and has printed all that there is to print. */
 export class ExitError extends Error {
   constructor(readonly status: number) {
-    super(`ended with status ${status}`);
+    super(`exited with status ${status}`);
   }
 }
 

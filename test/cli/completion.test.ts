@@ -65,8 +65,8 @@ describe('Tab completes', () => {
   });
 
   test('what each word means, where the shell shows it', async () => {
-    expect(await complete('dec', 'zsh')).toEqual(['decode:explain datagrams given as hex or in a capture']);
-    expect(await complete('dec', 'fish')).toEqual(['decode\texplain datagrams given as hex or in a capture']);
+    expect(await complete('dec', 'zsh')).toEqual(['decode:decode datagrams from hex or a packet capture']);
+    expect(await complete('dec', 'fish')).toEqual(['decode\tdecode datagrams from hex or a packet capture']);
   });
 });
 

@@ -83,11 +83,11 @@ describe('peerster decode used wrongly', () => {
   test.each([
     [
       ['12zz'],
-      'argument 1: "z" is not a hex digit; a datagram is written as hex, e.g. 1a021200, a capture follows --pcap',
+      'argument 1: "z" is not a hex digit; pass a datagram in hex, for example 1a021200, or use --pcap to read a capture',
     ],
-    [[RUMOR, '123'], 'argument 2: there are 3 hex digits; each byte takes two'],
-    [['--port', '5000', RUMOR], '--port goes with --pcap; hex has no port'],
-    [['--pcap', 'file', RUMOR], 'give either datagrams as hex or --pcap, not both'],
+    [[RUMOR, '123'], 'argument 2: odd number of hex digits (3); each byte requires two'],
+    [['--port', '5000', RUMOR], '--port requires --pcap'],
+    [['--pcap', 'file', RUMOR], 'hex arguments cannot be combined with --pcap'],
   ])('%j says what to do', async (argv, message) => {
     await expect(run(argv)).rejects.toThrow(new UsageError(message));
   });
@@ -206,27 +206,31 @@ describe('peerster decode with a capture', () => {
     const cut = at(ethernet(ipv4(rumor)).slice(0, -3));
     const { out, err } = await run(['--pcap', store(createCapture(plain, [first, later, ofSix, cut]))]);
     expect(out).toBe('');
-    expect(err).toMatch(/3 fragments .* left out.*\n.*1 datagrams were cut short/);
+    expect(err).toMatch(/skipped 3 IP fragments;.*\n.*skipped 1 truncated datagram;/);
   });
 
   test.each([
     [
       'pcapng',
       bytesOf('0a0d0d0a1c000000'),
-      'it is a pcapng file; convert it first: tcpdump -r FILE -w FILE.pcap, or editcap -F pcap FILE FILE.pcap',
+      'pcapng files are not supported; convert the file with "tcpdump -r FILE -w FILE.pcap" or "editcap -F pcap FILE FILE.pcap"',
     ],
-    ['something else', new Uint8Array(100), 'it is not a pcap file: it begins with other bytes'],
-    ['an empty file', new Uint8Array(0), 'it is not a pcap file: it is shorter than a header'],
+    ['something else', new Uint8Array(100), 'not a pcap file: unrecognized magic number'],
+    ['an empty file', new Uint8Array(0), 'not a pcap file: too short to contain a pcap header'],
     [
       'wireless',
       createCapture({ ...plain, linkType: 105 }, []),
-      'its link type 105 is not known; Ethernet, Linux cooked, loopback and raw IP are',
+      'unsupported link type 105: must be Ethernet, Linux cooked, loopback or raw IP',
     ],
-    ['a file cut within a frame', createCapture(plain, [at([1, 2, 3])]).slice(0, -1), 'the file ends within a frame'],
+    [
+      'a file cut within a frame',
+      createCapture(plain, [at([1, 2, 3])]).slice(0, -1),
+      'unexpected end of file in a frame',
+    ],
     [
       'a file cut within a header',
       createCapture(plain, [at([])]).slice(0, -1),
-      'the file ends within the header of a frame',
+      'unexpected end of file in a frame header',
     ],
   ])('refuses %s with one line', async (_, content, message) => {
     const file = store(content);
@@ -234,6 +238,6 @@ describe('peerster decode with a capture', () => {
   });
 
   test('refuses a file that is not there', async () => {
-    await expect(run(['--pcap', join(directory, 'none')])).rejects.toThrow('there is no such file');
+    await expect(run(['--pcap', join(directory, 'none')])).rejects.toThrow('no such file');
   });
 });

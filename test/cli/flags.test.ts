@@ -81,13 +81,13 @@ describe('flags in the manner of Go', () => {
   });
 
   test.each([
-    [['-nonsense=1'], /no flag -nonsense/],
+    [['-nonsense=1'], /unknown flag -nonsense/],
     [['-uiport=1'], /did you mean -UIPort\?/],
-    [['-simple', 'true'], /"true" is not a flag/],
-    [['-UIPort'], /-UIPort needs a value: -UIPort=PORT/],
-    [['-simple=maybe'], /-simple is "maybe"; it must be true or false/],
-    [['-'], /is not a flag/],
-    [['---x=1'], /is not a flag/],
+    [['-simple', 'true'], /unexpected argument "true"/],
+    [['-UIPort'], /-UIPort requires a value: use -UIPort=PORT/],
+    [['-simple=maybe'], /invalid -simple value "maybe": must be true or false/],
+    [['-'], /unexpected argument/],
+    [['---x=1'], /unexpected argument/],
   ])('%j is refused in one line', (argv, message) => {
     expect(() => parse(argv)).toThrow(UsageError);
     expect(() => parse(argv)).toThrow(message);
@@ -102,11 +102,11 @@ describe('flags in the manner of Go', () => {
     const help = formatFlags(FLAGS, true);
     for (const flag of FLAGS) expect(help).toContain(`[${flagVariable(flag)}]`);
     expect(help).toContain('-dest=NAME, -Dest=NAME');
-    expect(help).toContain('a port (default 10000)');
+    expect(help).toContain('a port (default: 10000)');
   });
 
   test.each(['', '-1', '1.5', '0x10', '65536', 'ten', '1e3'])('"%s" is no port', (text) => {
-    expect(() => parseInteger('-UIPort', text, 1, 65_535)).toThrow(/must be a whole number from 1 to 65535/);
+    expect(() => parseInteger('-UIPort', text, 1, 65_535)).toThrow(/must be an integer between 1 and 65535/);
   });
 });
 
@@ -172,11 +172,10 @@ describe('the flags of a node', () => {
   });
 
   test('refuse a setting of another strategy than the node gets without a choice: it would do nothing', () => {
-    const message =
-      'coin is a setting of mongering, and nodes spread by tree unless told otherwise: add -strategy=mongering';
+    const message = 'coin is a setting of mongering, and nodes spread by tree by default; add -strategy=mongering';
     expect(() => readIn({ PEERSTER_STRATEGY: 'tree' }, '-set=coin=0.3')).toThrow(message);
     expect(() => read('-set=treeGraftTimeout=20')).toThrow(
-      /^treeGraftTimeout is a setting of tree, .*: add -strategy=tree$/,
+      /^treeGraftTimeout is a setting of tree, .*; add -strategy=tree$/,
     );
     expect(read('-strategy=tree', '-set=coin=0.3').settings).toMatchObject({ coin: 0.3 });
   });
@@ -210,17 +209,17 @@ describe('the flags of a node', () => {
   });
 
   test.each([
-    ['-UIPort=65536', /-UIPort is "65536"/],
-    ['-GUIPort=x', /-GUIPort is "x"/],
-    ['-rtimer=-1', /-rtimer is "-1"; it must be 0 to 3600 seconds/],
-    ['-antiEntropy=often', /-antiEntropy is "often"/],
-    ['-seed=x', /-seed is "x"/],
+    ['-UIPort=65536', /invalid -UIPort value "65536"/],
+    ['-GUIPort=x', /invalid -GUIPort value "x"/],
+    ['-rtimer=-1', /invalid -rtimer value "-1": must be between 0 and 3600 seconds/],
+    ['-antiEntropy=often', /invalid -antiEntropy value "often"/],
+    ['-seed=x', /invalid -seed value "x"/],
     ['-strategy=treee', /there is no dissemination strategy "treee"; did you mean tree\?/],
     [
       '-strategy=flood',
       /there is no dissemination strategy "flood"; take mongering, tree, simple, or a strategy of your own by its path/,
     ],
-    ['-set=coin', /-set has "coin"; write NAME=VALUE/],
+    ['-set=coin', /invalid -set value "coin": must be NAME=VALUE/],
     ['-set=coin=many', /coin=many: many must be a share, as 0.2 or 20%, from 0 to 1/],
     ['-set=sendWindow=80%', /80% must be a number from 1 to 1024/],
     ['-log-level=loud', /must be one of error, warn, info, debug/],
@@ -233,10 +232,10 @@ describe('the flags of a node', () => {
     '-%s is refused where its value got lost',
     (flag) => {
       expect(() => read(`-${flag}=`)).toThrow(
-        `-${flag} is empty: give it a value, or leave it out (is a shell variable not set?)`,
+        `-${flag} is empty; provide a value or omit it (check for an unset shell variable)`,
       );
       expect(() => read(`-${flag}`, '-insecure')).toThrow(
-        `-${flag} has -insecure as its value: if that is a path, write ./-insecure`,
+        `invalid -${flag} value "-insecure": looks like an option; if it is a path, use ./-insecure`,
       );
     },
   );
@@ -251,15 +250,13 @@ describe('the flags of a node', () => {
   test.each(['-sync=always', '-retention-size=500kB', '-retention-age=30d'])(
     '%s is refused without a log on disk',
     (argument) => {
-      expect(() => read(argument)).toThrow('is about the log on disk, and this node has none: add -data=DIR');
+      expect(() => read(argument)).toThrow('requires a data directory; add -data=DIR');
       expect(() => read(argument, '-data=data')).not.toThrow();
     },
   );
 
   test('-simple and another strategy contradict one another', () => {
-    expect(() => read('-simple', '-strategy=tree')).toThrow(
-      '-simple and -strategy=tree contradict one another: give one of them',
-    );
+    expect(() => read('-simple', '-strategy=tree')).toThrow('-simple cannot be combined with -strategy=tree');
   });
 });
 

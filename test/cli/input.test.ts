@@ -44,7 +44,7 @@ describe('- is standard input', () => {
     const to = ['--network', encoding];
     expect(await run(['send', '-', ...to], text)).toEqual({
       status: 0,
-      printed: 'published as rumor 1 of n1\n',
+      printed: 'published as rumor 1 from n1\n',
       complained: '',
     });
     const { printed } = await run(['messages', '--json', ...to]);
@@ -70,14 +70,14 @@ describe('- is standard input', () => {
   });
 
   test.each([
-    [['decode'], 'datagrams as hex'],
-    [['send', '-'], 'the text'],
+    [['decode'], 'hex-encoded datagrams'],
+    [['send', '-'], 'the message'],
     [['call', 'SendMessage', '-'], 'the request'],
     [['share', '-', '--as', 'x'], 'the file'],
     [['network', 'check', '-'], 'a network file'],
   ])('%j says on a terminal what it waits for', async (argv, content) => {
     const { complained } = await run(argv, undefined, true);
-    expect(complained).toMatch(new RegExp(`^waiting for ${content} from this terminal; Ctrl-D `));
+    expect(complained).toMatch(new RegExp(`^reading ${content} from standard input; press Ctrl-D `));
   });
 });
 
@@ -93,7 +93,7 @@ test('an empty file on standard input is not shared', async () => {
 test.each([
   [
     ['share', directory],
-    `${directory} is a directory; share it as one file: tar c ${directory} | peerster share - --as NAME`,
+    `${directory} is a directory; share it as an archive instead: tar c ${directory} | peerster share - --as NAME`,
   ],
   [
     ['network', 'check', '-'],

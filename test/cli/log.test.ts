@@ -55,8 +55,8 @@ function damage(): void {
 describe('peerster log', () => {
   test('check shows the segments, and that all is well', async () => {
     const { status, out } = await run('check', data);
-    expect(out).toMatch(/^SEGMENT +MESSAGES +SIZE +BEGUN\n00000001\.segment +1 to 3 /);
-    expect(out).toContain('The log is whole: 3 messages of 1 origin.\n');
+    expect(out).toMatch(/^SEGMENT +MESSAGES +SIZE +CREATED\n00000001\.segment +1 to 3 /);
+    expect(out).toContain('The log is intact: 3 messages from 1 origin.\n');
     expect(status).toBe(0);
   });
 
@@ -98,9 +98,9 @@ describe('peerster log', () => {
     expect((await run('export', data)).status).toMatch(/is damaged/);
     expect((await run('export', data, '--skip-damaged')).out).toMatch(/^.*text 2.*\n.*text 3.*\n$/);
     expect((await run('compact', data)).status).toMatch(/is damaged/);
-    expect((await run('compact', data, '--skip-damaged')).out).toMatch(/ before, .* now\n$/);
+    expect((await run('compact', data, '--skip-damaged')).out).toMatch(/^compacted the log from .* to .*\n$/);
     expect((await run('check', data)).status).toMatch(
-      /^parts of the log were damaged.*; readers may get some messages twice/,
+      /^parts of the log were damaged.*; clients may receive some messages twice/,
     );
     expect(openLog(openLogDirectory(data)).read.texts).toEqual(['text 2', 'text 3']);
   });
@@ -129,7 +129,7 @@ describe('peerster log', () => {
 
   test('compact leaves the log of a running node alone', async () => {
     const { fd, journal } = await openDataDirectory(data);
-    expect((await run('compact', data)).status).toBe(`a node is running with ${data}: end it first`);
+    expect((await run('compact', data)).status).toBe(`${data} is in use by a running node; stop the node first`);
     journal?.close();
     closeSync(fd);
     expect((await run('compact', data)).status).toBe(0);
@@ -152,13 +152,13 @@ describe('peerster log', () => {
       expect([status, out]).toEqual([
         0,
         expect.stringMatching(
-          /^The backup is as it was written: 3 files .* 1 to 3 .*The log is whole: 3 messages of 1 origin/s,
+          /^The backup is intact: verified checksums for 3 files\..* 1 to 3 .*The log is intact: 3 messages from 1 origin/s,
         ),
       ]);
       expect(execFileSync('sha256sum', ['--check', 'SHA256SUMS'], { cwd: backup, encoding: 'utf8' })).toBe(
         'log/00000001.segment: OK\nsign-key.pem: OK\ntls/ca.pem: OK\n',
       );
-      expect((await run('backup', data, backup)).status).toMatch(/is there already: name a new directory/);
+      expect((await run('backup', data, backup)).status).toMatch(/already exists; specify a new directory/);
     });
 
     test('is put into a new directory, and into one with a log only if that is wanted', async () => {
@@ -172,7 +172,7 @@ describe('peerster log', () => {
       writeFileSync(join(data, 'sign-key.pem'), 'another key');
       damage();
       expect((await run('restore', backup, data)).status).toMatch(
-        /has a log: name a new directory, or give --replace to lose that log/,
+        /already contains a log; specify a new directory, or use --replace to overwrite the log/,
       );
       expect((await run('restore', backup, data, '--replace')).status).toBe(0);
       expect([textsIn(data), readFileSync(join(data, 'sign-key.pem'), 'utf8')]).toEqual([
@@ -187,11 +187,11 @@ describe('peerster log', () => {
       mkdirSync(join(data, 'tls/old'));
       await run('backup', data, backup);
       renameSync(join(data, 'log'), join(data, 'log.new'));
-      expect((await run('check', data)).status).toMatch(/was being replaced .* start its node/);
+      expect((await run('check', data)).status).toMatch(/killed while replacing the log .* start the node/);
       mkdirSync(join(data, 'log')); // as a first restore has it
-      expect((await run('check', data)).status).toMatch(/was being replaced .* restore the backup again/);
+      expect((await run('check', data)).status).toMatch(/killed while replacing the log .* restore the backup again/);
       rmSync(join(data, 'log'), { recursive: true });
-      expect((await run('restore', backup, data)).status).toMatch(/has a log/);
+      expect((await run('restore', backup, data)).status).toMatch(/already contains a log/);
       renameSync(join(data, 'log'), join(data, 'log.new'));
       expect((await run('restore', backup, data, '--replace')).status).toBe(0);
       expect([textsIn(data).length, readFileSync(join(data, 'tls/store.p12'))]).toEqual([3, key]);
@@ -212,13 +212,13 @@ describe('peerster log', () => {
       expect(textsIn(data)).toHaveLength(3);
       damage();
       expect((await run('backup', data, `${backup}-2`)).status).toMatch(/is damaged at byte/);
-      expect((await run('restore', `${backup}-2`, data)).status).toMatch(/is no backup/);
+      expect((await run('restore', `${backup}-2`, data)).status).toMatch(/is not a complete backup/);
     });
   });
 
   test('a directory without a log is named', async () => {
     expect((await run('check', join(data, 'log'))).status).toMatch(
-      /has no log: give the directory that a node has as -data/,
+      /no log found in .*; specify the directory passed to "peerster node -data"/,
     );
   });
 });

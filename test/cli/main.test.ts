@@ -25,10 +25,10 @@ describe('the command line', () => {
   });
 
   test.each([
-    ['nod', 'peerster: there is no command "nod"; did you mean node?\n'],
-    ['mesages', 'peerster: there is no command "mesages"; did you mean messages?\n'],
-    ['Watch', 'peerster: there is no command "Watch"; did you mean watch?\n'],
-    ['constructor', 'peerster: there is no command "constructor"; peerster help lists them\n'],
+    ['nod', 'peerster: unknown command "nod"; did you mean "node"?\n'],
+    ['mesages', 'peerster: unknown command "mesages"; did you mean "messages"?\n'],
+    ['Watch', 'peerster: unknown command "Watch"; did you mean "watch"?\n'],
+    ['constructor', 'peerster: unknown command "constructor"; run "peerster help" for a list of commands\n'],
   ])('%s is no command, and one line says so', async (word, line) => {
     const { status, io } = await run(word);
     expect([status, io.stderr, io.stdout]).toEqual([2, line, '']);
@@ -83,9 +83,9 @@ describe('the command line', () => {
     const env = { PEERSTER_ADDRESS: '127.0.0.1:1', PEERSTER_DECODE_DIALECT: 'reference', PEERSTER_DECODE_PORT: '' };
     const [variable, given, private_] = [new FakeIo(env), new FakeIo(env), new FakeIo(env)];
     await main(['peers'], variable);
-    expect(variable.stderr).toContain('no node answers at 127.0.0.1:1;');
+    expect(variable.stderr).toContain('cannot reach a node at 127.0.0.1:1;');
     await main(['peers', '--address', '127.0.0.1:2'], given);
-    expect(given.stderr).toContain('no node answers at 127.0.0.1:2;');
+    expect(given.stderr).toContain('cannot reach a node at 127.0.0.1:2;');
     await main(['decode', '220e0a014110011a014222024869280a'], private_);
     expect(private_.stdout).toMatch(/3 destination +bytes +"B"/);
   });
@@ -94,13 +94,17 @@ describe('the command line', () => {
     [
       ['peers'],
       { PEERSTER_PEERS_JSON: 'maybe' },
-      'peerster peers: PEERSTER_PEERS_JSON is "maybe"; it must be true or false\n',
+      'peerster peers: invalid PEERSTER_PEERS_JSON value "maybe": must be true or false\n',
     ],
-    [['peers'], { PEERSTER_ADDRESS: 'x' }, 'peerster peers: PEERSTER_ADDRESS is "x". Write HOST:PORT, e.g. x:10000.\n'],
+    [
+      ['peers'],
+      { PEERSTER_ADDRESS: 'x' },
+      'peerster peers: invalid PEERSTER_ADDRESS value "x": must be HOST:PORT, for example x:10000\n',
+    ],
     [
       ['network', 'up'],
       { PEERSTER_NETWORK_UP_NODES: '1' },
-      'peerster network: PEERSTER_NETWORK_UP_NODES is "1". It must be a whole number from 2 to 300.\n',
+      'peerster network: invalid PEERSTER_NETWORK_UP_NODES value "1": must be an integer between 2 and 300\n',
     ],
   ])('%j with %j is a wrong use, and one line says so', async (argv, env, line) => {
     const io = new FakeIo(env);
@@ -142,7 +146,7 @@ describe('the command line', () => {
   test('a flag in the manner of Go is told by its variable, unless it is given', async () => {
     const io = new FakeIo({ PEERSTER_UIPORT: '1', PEERSTER_STRICT: 'maybe' });
     await main(['client', '-strict=false', '-msg=x', '-UIPort=2'], io);
-    expect(io.stderr).toContain('no node answers at 127.0.0.1:2;');
+    expect(io.stderr).toContain('cannot reach a node at 127.0.0.1:2;');
   });
 
   test.each([
@@ -152,7 +156,10 @@ describe('the command line', () => {
     [['network', 'serve', '--token-file', ''], '--token-file is empty'],
     [['network', 'render', 'compose', 'x.yaml', '--image', ''], '--image is empty'],
     [['network', 'sweep', 'x.yaml', '--output-dir', ''], '--output-dir is empty'],
-    [['network', 'render', 'compose', 'x.yaml', '--output-dir', '-lab'], '--output-dir has -lab as its value'],
+    [
+      ['network', 'render', 'compose', 'x.yaml', '--output-dir', '-lab'],
+      'invalid --output-dir value "-lab": looks like an option',
+    ],
     [['tls', 'renew', 'x', '--host', 'a', ''], '--host is empty'],
     [['log', 'compact', ''], '<dir> is empty'],
   ])('%j has lost a value, and nothing is done without it', async (argv, message) => {
@@ -189,7 +196,7 @@ describe('the command line', () => {
 
   test.each(['1', ':1'])('a port alone is an address on this machine: %s', async (port) => {
     const { status, io } = await run('peers', '-a', port);
-    expect([status, io.stderr]).toEqual([1, expect.stringContaining('no node answers at 127.0.0.1:1;')]);
+    expect([status, io.stderr]).toEqual([1, expect.stringContaining('cannot reach a node at 127.0.0.1:1;')]);
   });
 
   test.each([['send', 'x'], ['messages'], ['watch'], ['peers'], ['call', 'GetNode']])(

@@ -101,7 +101,7 @@ describe('the verbs of a server of networks', () => {
   test('publish a text once, however often it is sent with one id', async () => {
     await said('create', '--topology', 'line', '--nodes', '2');
     const send = () => run('send', 'hello', '--node', 'n1', '--request-id', 'once');
-    for (const { printed } of [await send(), await send()]) expect(printed).toBe('published as rumor 1 of n1\n');
+    for (const { printed } of [await send(), await send()]) expect(printed).toBe('published as rumor 1 from n1\n');
   });
 
   test('send the files that a network file names', async () => {
@@ -197,11 +197,11 @@ describe('the verbs of a server of networks', () => {
     await said('create', '--topology', 'line', '--nodes', '2');
     const at = ['--node', 'n1'];
     for (const [argv, hint] of [
-      [['messages'], 'no messages yet; publish one with peerster send TEXT'],
-      [['messages', '--origin', 'n2'], 'no such messages yet'],
-      [['messages', '--conversation', 'n2'], 'no private messages yet; send one with peerster send --to n2 TEXT'],
-      [['files'], 'no files yet; share one with peerster share FILE'],
-      [['routes'], 'no routes yet; a node learns them'],
+      [['messages'], 'no messages yet; publish one with "peerster send TEXT"'],
+      [['messages', '--origin', 'n2'], 'no matching messages yet'],
+      [['messages', '--conversation', 'n2'], 'no private messages yet; send one with "peerster send --to n2 TEXT"'],
+      [['files'], 'no files yet; share one with "peerster share FILE"'],
+      [['routes'], 'no routes yet; routes are learned'],
     ] as const) {
       const { status, printed, complained } = await run(...argv, ...at);
       expect([status, printed, complained]).toEqual([0, '', expect.stringContaining(hint)]);
@@ -266,7 +266,7 @@ describe('the verbs of a server of networks', () => {
       ['fault', 'linkFailure', '--on', 'a', '--into', 'b'],
       /--on, --into and --out-of exclude one another/,
     ],
-    ['a time without a unit', ['advance', '2'], /the time is "2"; it must be a duration with a unit/],
+    ['a time without a unit', ['advance', '2'], /invalid time value "2": must be a duration with a unit/],
     [
       'a condition that is none',
       ['run-until', 'sunset'],
@@ -276,7 +276,7 @@ describe('the verbs of a server of networks', () => {
     ['an event that is none', ['watch', '--kind', 'packt'], /--kind is "packt"; there are packet, accepted/],
     ['neither file nor topology', ['create'], /give a network file, or --topology and --nodes/],
     ['a file that is not there', ['create', join(directory, 'none.yaml')], /there is no file .*none\.yaml/],
-    ['a port that there is not', ['serve', '--port', '65536'], /whole number from 0 to 65535/],
+    ['a port that there is not', ['serve', '--port', '65536'], /integer between 0 and 65535/],
     ['a word too many', ['serve', 'extra'], /too many arguments/],
     ['an unknown engine', ['create', '--topology', 'ring', '--engine', 'cloud'], /emulated, local, processes/],
   ])('%s is used wrongly', async (_name, argv, complaint) => {

@@ -135,7 +135,7 @@ test.each([
   ],
   [['kubernetes', file, '--port', '30001', '--tls', 'certificates'], /with --tls they are called/],
   [['kubernetes', file, '--port', '65534'], /from 65534 on there are only 2: take fewer nodes/],
-  [['swarm', file], /Allowed choices are kubernetes, compose, podman/],
+  [['swarm', file], /must be one of kubernetes, compose, podman/],
   [['podman', join(directory, 'none.yaml')], /there is no file/],
 ])('%j is refused', async (argv, message) => {
   const { status, io } = await render(...argv);

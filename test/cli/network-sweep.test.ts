@@ -186,7 +186,7 @@ test.each([
   [['--vary', 'coin=0.3'], 'coin is a setting of mongering'],
   [['--vary', 'coin=0,1', '--runs', '5000001'], 'these are 10,000,002 runs'],
   [['--shard', '4/3'], 'Write it as INDEX/COUNT'],
-  [['--engine', 'attached'], 'Allowed choices are emulated, local, processes'],
+  [['--engine', 'attached'], 'must be one of emulated, local, processes'],
   [['--engine', 'local', '--jobs', '2'], "take each other's time"],
 ])('%j is refused before anything runs', async (flags, message) => {
   const { status, io } = await sweep(file, ...flags, '--output-dir', results());

@@ -13,16 +13,16 @@ async function peerster(...argv: readonly string[]): Promise<readonly [number, s
 // How the demo goes: test/e2e/network-up.test.ts.
 describe('peerster network up', () => {
   test.each([
-    [['--nodes', '1'], '--nodes <number>.*whole number from 2 to 300'],
+    [['--nodes', '1'], 'invalid --nodes value "1": must be an integer between 2 and 300'],
     [['--nodes', '1000000'], 'whole number from 2 to 300.*write "nodes: 1000000" into a network file'],
     [['--topology', 'rnig'], 'no topology "rnig"; there are: line, ring'],
     [['--topology', 'regular:3', '--nodes', '5'], 'one of the two must be even'],
-    [['--delay', 'fast'], 'must be ms, as 50 or 100-300'],
+    [['--delay', 'fast'], 'range in milliseconds, for example 50 or 100-300'],
     [['--delay', '300-100'], 'the shorter first'],
-    [['--loss', '2'], 'fraction from 0 to 1'],
+    [['--loss', '2'], 'fraction between 0 and 1'],
     [['--ui-port', '10000', '--engine', 'emulated'], '--ui-port goes with --engine local'],
     [['--engine', 'real'], 'emulated, local, processes, attached'],
-    [['--ui-port', '70000'], 'whole number from 0 to 65535'],
+    [['--ui-port', '70000'], 'integer between 0 and 65535'],
     [['--sead', '1'], 'unknown option'],
     [['extra'], 'too many arguments'],
   ])('bad flags %j are one line and status 2', async (args, message) => {

@@ -14,7 +14,7 @@ test('no default of an option is shown as an object', () => {
 
 test('an option with a choice shows all values', () => {
   expect(LINES.join(' ').replaceAll(/ +/g, ' ')).toContain(
-    '--kind <kind> only messages of this kind (rumor, simple, private)',
+    '--kind <kind> show only messages of this kind (choices: rumor, simple, private)',
   );
 });
 

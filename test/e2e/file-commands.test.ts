@@ -33,7 +33,7 @@ describe('the verbs for files', () => {
     const order = [metahash as string, '--as', 'film', '--from', 'alice', '--output', output];
     expect(await runCommand('download', ...order, ...atBob)).toEqual({
       status: 0,
-      lines: [`film is there: 5.0 MiB, and in ${output}`],
+      lines: [`downloaded film (5.0 MiB) and copied it to ${output}`],
       complaints: [],
     });
     for (const file of [join(directory, 'got', 'film'), output])
@@ -46,7 +46,7 @@ describe('the verbs for files', () => {
     ).toEqual({
       status: 0,
       lines: ['one', 'two'],
-      complaints: [expect.stringMatching(/^note is there: 8 bytes/)],
+      complaints: [expect.stringMatching(/^downloaded note \(8 bytes\)/)],
     });
     expect(bob.stdout).toContain('DOWNLOADING metafile of film from alice\n');
     expect(bob.stdout).toContain('DOWNLOADING film chunk 641 from alice\n');

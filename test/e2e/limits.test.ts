@@ -58,7 +58,7 @@ test('a node whose disk takes no more ends with status 1, says why, and has kept
   const compaction = programs.run('sh', ['-c', limited.replace('64', '8'), process.execPath, PROGRAM, ...compact]);
   expect(await compaction.exited).toBe(1);
   expect(compaction.errorLines.at(-1)).toMatch(
-    /the new log cannot be written beside the old one, which stays as it was: EFBIG/,
+    /cannot write the compacted log \(the existing log is unchanged\): EFBIG/,
   );
   expect(existsSync(join(directory, 'data', 'log.new'))).toBe(false);
   const again = connect((await programs.node(...flags)).is.uiAddress);

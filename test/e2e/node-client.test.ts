@@ -13,7 +13,7 @@ describe('the friendly verbs', () => {
     const at = ['--address', alice.is.uiAddress];
     expect(await runCommand('send', 'hello', ...at)).toEqual({
       status: 0,
-      lines: ['published as rumor 1 of alice'],
+      lines: ['published as rumor 1 from alice'],
       complaints: [],
     });
     const second = await runCommand('send', 'a\tb\nc', '--json', ...at);
@@ -32,7 +32,7 @@ describe('the friendly verbs', () => {
     expect((await runCommand('messages', '--json', '--origin', 'bob', ...atBob)).lines).toEqual([]);
 
     expect((await runCommand('peers', ...at)).lines[1]).toMatch(
-      new RegExp(`^${bob.is.gossipAddress} +learned +[\\d.]+ s ago +peerster$`),
+      new RegExp(`^${bob.is.gossipAddress} +discovered +[\\d.]+ s ago +peerster$`),
     );
     expect((await runCommand('peers', 'add', '127.0.0.1:9', ...at)).lines).toEqual(['added 127.0.0.1:9']);
     const itself = await runCommand('peers', 'add', alice.is.gossipAddress, ...at);
@@ -58,7 +58,7 @@ describe('the friendly verbs', () => {
       new RegExp(`^alice +${alice.is.gossipAddress} +1$`),
     );
     const sent = await runCommand('send', '--to', 'alice', 'only for you', ...atBob);
-    expect(sent).toEqual({ status: 0, lines: ['sent to alice as a private message of bob'], complaints: [] });
+    expect(sent).toEqual({ status: 0, lines: ['sent to alice as a private message from bob'], complaints: [] });
     await alice.until(({ stdout }) => stdout.includes('PRIVATE origin bob hop-limit 9 contents only for you\n'));
     await bob.until(({ stdout }) => stdout.includes('CLIENT MESSAGE only for you dest alice\n'));
     const [heard, said] = [
@@ -81,8 +81,8 @@ describe('the friendly verbs', () => {
     const search = await runCommand('search', 'rep*t', '--budget', '5', ...atBob);
     expect([search.status, search.complaints]).toEqual([0, ['peerster search: finished: 2 full matches']]);
     expect(search.lines.toSorted()).toEqual([
-      expect.stringMatching(/^[0-9a-f]{64} {2}another report {2}at alice: all of it$/),
-      expect.stringMatching(/^[0-9a-f]{64} {2}one report {2}at alice: all of it$/),
+      expect.stringMatching(/^[0-9a-f]{64} {2}another report {2}at alice: complete$/),
+      expect.stringMatching(/^[0-9a-f]{64} {2}one report {2}at alice: complete$/),
     ]);
     await bob.until(({ stdout }) => /^SEARCH FINISHED$/m.test(stdout));
     expect(bob.stdout).toMatch(/^FOUND match one report at alice metafile=[0-9a-f]{64} chunks=1$/m);
@@ -94,7 +94,7 @@ describe('the friendly verbs', () => {
     expect(json.lines.map((line) => JSON.parse(line))).toMatchObject([
       { fileName: 'another report', node: 'alice', chunks: [1], chunkCount: '1' },
     ]);
-    expect(json.complaints).toEqual(['peerster search: over: 1 full match, and nobody answers any more']);
+    expect(json.complaints).toEqual(['peerster search: stopped with 1 full match: no more replies']);
   });
 
   test('a full disk is told in one line, with status 1, and a copy of a download may be left by its reader', async () => {
@@ -113,7 +113,7 @@ describe('the friendly verbs', () => {
     const { lines } = await shell(`head -c 1000000 /dev/zero | peerster share - --as zeros ${at}`);
     const download = `peerster download ${lines.at(-1)} ${at} --output`;
     expect((await shell(`${download} - | head -c 1 >/dev/null`)).complaints).toEqual([
-      expect.stringContaining('is there'),
+      expect.stringContaining('downloaded '),
     ]);
     expect((await shell(`${download} /dev/full`)).complaints).toEqual([
       expect.stringContaining('cannot write /dev/full: ENOSPC'),
@@ -136,7 +136,7 @@ describe('the friendly verbs', () => {
     await keeper.until(({ stdout }) => stdout.includes('contents one'));
 
     await first.stop('SIGKILL');
-    await watcher.until(({ stderr }) => stderr.includes('the connection was lost'));
+    await watcher.until(({ stderr }) => stderr.includes('connection lost'));
     await runCommand('send', 'three', '-a', keeper.is.uiAddress);
     const second = await programs.localNode('-name=watched', peers, `-UIPort=${first.is.uiAddress.split(':')[1]}`);
     await runCommand('send', 'four', '-a', second.is.uiAddress);

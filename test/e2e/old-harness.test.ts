@@ -190,7 +190,7 @@ describe('a harness written for the Go programs', () => {
     expect(await client(nobody, '-msg=x')).toEqual({
       status: 0,
       lines: [],
-      complaints: [expect.stringContaining('no node answers')],
+      complaints: [expect.stringContaining('cannot reach a node')],
     });
     expect((await client(nobody, '-msg=x', '-strict')).status).toBe(1);
   });

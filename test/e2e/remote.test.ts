@@ -27,7 +27,7 @@ describe('with the three files that a node names, from another directory', () =>
     expect(statSync(join(server, 'ca-key.pem')).mode & 0o777).toBe(0o600);
     const at = ['--address', node.is.uiAddress, '--tls', copyForClient(server)];
     expect(await runCommand('send', 'hello', ...at)).toMatchObject({
-      lines: ['published as rumor 1 of alice'],
+      lines: ['published as rumor 1 from alice'],
       complaints: [],
     });
     expect((await runCommand('call', 'GetVersionVector', ...at)).lines).toEqual([
@@ -57,7 +57,7 @@ test('nobody goes round a server of networks that asks for a token: the nodes it
   ] as const) {
     const network = ['--network', engine];
     await run('network', 'create', '--topology=line', '--nodes=2', '--engine', engine, ...network);
-    expect((await run('send', 'hello', '--node=n1', ...network)).lines).toEqual(['published as rumor 1 of n1']);
+    expect((await run('send', 'hello', '--node=n1', ...network)).lines).toEqual(['published as rumor 1 from n1']);
     expect((await run('network', 'run-until', 'converged', ...network)).status).toBe(0);
     const { nodes } = JSON.parse(
       (await run('call', 'ListNodes', JSON.stringify({ network: engine }))).lines.join(''),
@@ -70,7 +70,7 @@ test('nobody goes round a server of networks that asks for a token: the nodes it
     const around = await runCommand('send', 'x', '--address', uiAddress, '--token-file', tokens);
     expect([around.status, around.complaints]).toEqual([1, [expect.stringMatching(refusal as RegExp)]]);
     await run('network', 'delete', engine);
-    expect((await runCommand('send', 'x', '--address', uiAddress)).complaints.join()).toContain('no node answers');
+    expect((await runCommand('send', 'x', '--address', uiAddress)).complaints.join()).toContain('cannot reach a node');
   }
 });
 
@@ -131,7 +131,7 @@ test('a teacher gives out a directory that only lets look, and a token that can 
   );
   expect([made.status, made.lines]).toEqual([
     0,
-    [expect.stringContaining(`${join(directory, 'bob')} is the directory of bob, with the scope read, until `)],
+    [expect.stringContaining(`wrote a certificate for bob to ${join(directory, 'bob')} (scope read, valid until `)],
   ]);
   const at = ['--address', node.is.uiAddress];
   expect((await runCommand('peers', '--json', ...at, '--tls', join(directory, 'bob'))).status).toBe(0);

@@ -24,7 +24,7 @@ test('nodes with one GUIPort all start, and all but one warn that they have no p
   const nodes = await Promise.all(Array.from({ length: 3 }, () => programs.localNode(`-GUIPort=${guiPort}`)));
   const pages = nodes.flatMap(({ is }) => is.webUrl ?? []);
   expect(pages).toEqual([`http://127.0.0.1:${guiPort}`]);
-  const warning = `there is no web page on GUIPort ${guiPort}: the port is in use`;
+  const warning = `cannot serve the web UI on GUIPort ${guiPort}: the port is in use`;
   for (const node of nodes)
     if (node.is.webUrl === undefined) await node.until(({ stderr }) => stderr.includes(warning));
   expect(await (await call(pages[0] as string, 'NodeService/GetNode')).json()).toMatchObject({

@@ -112,7 +112,7 @@ func TestANodeThatDoesNotStartSaysWhy(t *testing.T) {
 		peerstertest.StartNode(failed, "alice", "-set=nonsense")
 	}()
 	failed.end()
-	if !strings.Contains(failed.why, "-set has") {
+	if !strings.Contains(failed.why, "invalid -set value") {
 		t.Fatalf("it says %q", failed.why)
 	}
 }

@@ -36,7 +36,7 @@ async function listFiles({ json, ...to }: NodeClientFlags, io: Io): Promise<void
     await printList(
       ['NAME', 'SIZE', 'CHUNKS', 'METAHASH'],
       files.map(fileCells),
-      'no files yet; share one with peerster share FILE',
+      'no files yet; share one with "peerster share FILE"',
       io,
     );
 }
@@ -63,13 +63,13 @@ const READ_BYTES = 262_144;
 export const shareCommand = commanderCommand((io) =>
   nodeClientParser(
     'share',
-    'Shares a file. Others find it by its name and download it by its metahash, which is printed.',
+    'Shares a file and prints its metahash. Other nodes can search for the file by name and download it by metahash.',
     SHARE_EXAMPLES,
   )
-    .argument('<file>', 'a file on this machine, or - for standard input')
+    .argument('<file>', 'local file to share, or - for standard input')
     .option(...JSON_OPTION)
-    .option('--as <name>', "the name to share it under (default: the file's own)")
-    .option('--shared', "the file is a path in the node's shared directory")
+    .option('--as <name>', 'name to share the file as (default: the file name)')
+    .option('--shared', "treat <file> as a path in the node's shared directory")
     .action((file: string, flags: ShareFlags) => shareFile(file, flags, io)),
 );
 
@@ -81,14 +81,16 @@ async function shareFile(file: string, flags: ShareFlags, io: Io): Promise<void>
     return node.share(flags.as ?? basename(file), withProgress(bytes, size, io));
   });
   if (flags.json) io.out(formatJsonMessage(NodeFile, shared));
-  else io.out(`${shownName(shared.name)} is shared; others get it by\n${shared.metahash}\n`);
+  else io.out(`shared ${shownName(shared.name)} with metahash\n${shared.metahash}\n`);
 }
 
 /** Fails for what cannot be shared before the node is called. */
 async function sizeOf(file: string): Promise<number> {
   const stats = await stat(file);
   if (stats.isDirectory())
-    throw new UsageError(`${file} is a directory; share it as one file: tar c ${file} | peerster share - --as NAME`);
+    throw new UsageError(
+      `${file} is a directory; share it as an archive instead: tar c ${file} | peerster share - --as NAME`,
+    );
   return stats.size;
 }
 
@@ -123,19 +125,19 @@ const DOWNLOAD_EXAMPLES = [
 export const downloadCommand = commanderCommand((io) =>
   nodeClientParser(
     'download',
-    "Downloads a file into the node's downloads directory. After Ctrl-C the node continues; the same command follows it again.",
+    "Downloads a file to the node's downloads directory. The download continues on the node after Ctrl-C; run the command again to follow its progress.",
     DOWNLOAD_EXAMPLES,
   )
-    .argument('<metahash>', 'of the file: 64 hex digits')
+    .argument('<metahash>', "the file's metahash (64 hex digits)")
     .option(...JSON_OPTION)
-    .option('--as <name>', 'the name to save it under (default: the metahash)')
+    .option('--as <name>', 'name to save the file as (default: the metahash)')
     .option(
       '--from <node>',
-      'download only from this node; may be repeated (default: any that a search found)',
+      'download only from this node; can be repeated (default: any node found by a search)',
       append,
       [],
     )
-    .option('--output <file>', 'also copy it to this file on this machine; - for standard output')
+    .option('--output <file>', 'also write the download to this local file; use - for standard output')
     .option('--cancel', 'cancel a running download; the chunks received so far are kept')
     .action((metahash: string, flags: DownloadFlags) => runDownload(metahash, flags, io)),
 );
@@ -145,7 +147,7 @@ function append(name: string, names: readonly string[] | undefined): readonly st
 }
 
 async function runDownload(metahash: string, flags: DownloadFlags, io: Io): Promise<void> {
-  if (!/^[0-9a-f]{64}$/i.test(metahash)) throw new UsageError(`"${metahash}" is no metahash: it must be 64 hex digits`);
+  if (!/^[0-9a-f]{64}$/i.test(metahash)) throw new UsageError(`invalid metahash "${metahash}": must be 64 hex digits`);
   await withNode(flags, async (node) => {
     if (flags.cancel) return node.cancelDownload(metahash);
     const file = await download(node, metahash, flags, io);
@@ -157,7 +159,7 @@ async function runDownload(metahash: string, flags: DownloadFlags, io: Io): Prom
 }
 
 function formatDownloaded({ name, sizeBytes }: NodeFile, { output = '-' }: DownloadFlags): string {
-  return `${shownName(name)} is there: ${formatBytes(Number(sizeBytes))}${output === '-' ? '' : `, and in ${output}`}\n`;
+  return `downloaded ${shownName(name)} (${formatBytes(Number(sizeBytes))})${output === '-' ? '' : ` and copied it to ${output}`}\n`;
 }
 
 async function download(node: Node, metahash: string, { as, from }: DownloadFlags, io: Io): Promise<NodeFile> {
@@ -173,7 +175,7 @@ async function download(node: Node, metahash: string, { as, from }: DownloadFlag
 
 function formatProgress({ storedChunkCount, chunkCount, bytesPerSecond, sources }: DownloadProgress): string {
   const answering = sources.filter(({ unresponsive }) => !unresponsive).map(({ name }) => name);
-  const from = answering.length === 0 ? '  nobody answers' : `  from ${answering.join(', ')}`;
+  const from = answering.length === 0 ? '  (no sources are responding)' : `  from ${answering.join(', ')}`;
   return chunkCount === 0n
     ? `waiting for the metafile${from}`
     : formatProgressBar(Number(storedChunkCount), Number(chunkCount), bytesPerSecond, from);
@@ -205,12 +207,12 @@ const SEARCH_EXAMPLES = [
 export const searchCommand = commanderCommand((io) =>
   nodeClientParser(
     'search',
-    'Searches other nodes for files by keywords in their names, and prints each match as it arrives.',
+    'Searches other nodes for files whose names contain any of the keywords, and prints each match as it arrives.',
     SEARCH_EXAMPLES,
   )
-    .argument('<keyword...>', 'part of a file name, where * stands for any characters; one match is enough')
+    .argument('<keyword...>', 'substring to look for in file names; * is a wildcard')
     .option(...JSON_OPTION)
-    .option('--budget <n>', 'how many nodes the search may reach; without it the search widens by itself')
+    .option('--budget <n>', 'maximum number of nodes to search (default: expand the search automatically)')
     .action((keywords: string[], flags: SearchFlags) => search(keywords, flags, io)),
 );
 
@@ -225,14 +227,14 @@ async function search(keywords: string[], { json, budget = '0', ...to }: SearchF
 }
 
 function formatMatch({ fileName, node, metahash, chunks, chunkCount }: SearchMatch): string {
-  const part = BigInt(chunks.length) === chunkCount ? 'all of it' : `${chunks.length} of ${chunkCount} chunks`;
+  const part = BigInt(chunks.length) === chunkCount ? 'complete' : `${chunks.length} of ${chunkCount} chunks`;
   return `${metahash}  ${shownName(fileName)}  at ${shownName(node)}: ${part}\n`;
 }
 
 function formatEnd({ reason: verdict, fullMatchCount }: SearchEnded): string {
   const full = `${fullMatchCount} full ${fullMatchCount === 1 ? 'match' : 'matches'}`;
-  if (verdict === SearchEndReason.SEARCH_END_REASON_CANCELED) return `canceled, with ${full}`;
+  if (verdict === SearchEndReason.SEARCH_END_REASON_CANCELED) return `canceled after ${full}`;
   return verdict === SearchEndReason.SEARCH_END_REASON_FOUND
     ? `finished: ${full}`
-    : `over: ${full}, and nobody answers any more`;
+    : `stopped with ${full}: no more replies`;
 }

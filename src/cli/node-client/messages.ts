@@ -31,9 +31,9 @@ const LIST_EXAMPLES = [
 export const messagesCommand = commanderCommand((io) =>
   nodeClientParser('messages', 'Lists the messages that a node has accepted, oldest first.', LIST_EXAMPLES)
     .option(...JSON_OPTION)
-    .option('--origin <node>', 'only of this origin')
+    .option('--origin <node>', 'show only messages from this origin')
     .addOption(KIND_OPTION)
-    .option('--conversation <node>', 'only private messages with this node')
+    .option('--conversation <node>', 'show only private messages exchanged with this node')
     .action((flags: NodeClientFlags & FilterFlags) => printMessages(flags, io)),
 );
 
@@ -49,7 +49,7 @@ async function printMessages(flags: NodeClientFlags & FilterFlags, io: Io): Prom
     const rows = all.map((message) => messageCells(message, filter));
     // Private messages have a destination and no id, all others an id and no destination.
     const headings = [
-      'NUMBER',
+      'OFFSET',
       'TIME',
       'ORIGIN',
       filter.kind === MessageKind.MESSAGE_KIND_PRIVATE ? 'TO' : 'ID',
@@ -63,10 +63,10 @@ async function printMessages(flags: NodeClientFlags & FilterFlags, io: Io): Prom
 /** What to do where no message is listed. */
 function hintFor({ kind, origin, conversation }: FilterFlags): string {
   if (kind === 'private' || conversation !== undefined)
-    return `no private messages yet; send one with peerster send --to ${conversation ?? 'NAME'} TEXT`;
+    return `no private messages yet; send one with "peerster send --to ${conversation ?? 'NAME'} TEXT"`;
   return kind === undefined && origin === undefined
-    ? 'no messages yet; publish one with peerster send TEXT'
-    : 'no such messages yet';
+    ? 'no messages yet; publish one with "peerster send TEXT"'
+    : 'no matching messages yet';
 }
 
 interface FilterFlags {
@@ -75,7 +75,11 @@ interface FilterFlags {
   readonly conversation?: string;
 }
 
-const KIND_OPTION = new Option('--kind <kind>', 'only messages of this kind').choices(['rumor', 'simple', 'private']);
+const KIND_OPTION = new Option('--kind <kind>', 'show only messages of this kind').choices([
+  'rumor',
+  'simple',
+  'private',
+]);
 
 function readFilter({ origin = '', conversation = '', kind }: FilterFlags): MessageFilter {
   return { origin, conversation, kind: toEnum(MessageKind, kind ?? (conversation === '' ? 'unspecified' : 'private')) };
@@ -123,14 +127,17 @@ const SEND_EXAMPLES = [
 
 /** `peerster send TEXT`. */
 export const sendCommand = commanderCommand((io) =>
-  nodeClientParser('send', 'Publishes a text as a rumor, or sends it to one node.', SEND_EXAMPLES)
-    .argument('<text...>', 'the text, or - for standard input')
+  nodeClientParser('send', 'Publishes a message as a rumor, or sends a private message to one node.', SEND_EXAMPLES)
+    .argument('<text...>', 'message text, or - for standard input')
     .option(...JSON_OPTION)
-    .option('--to <node>', 'only for this node: a private message')
-    .option('--request-id <id>', 'a repeat with the same id publishes nothing and returns the first answer')
+    .option('--to <node>', 'send a private message to this node')
+    .option(
+      '--request-id <id>',
+      'idempotency key; a retry with the same ID returns the original response without publishing again',
+    )
     .option(
       '--min-replicas <number>',
-      'wait until this node and neighbors, so many together, hold the text; for 10 s at the most',
+      'wait up to 10 s until this many nodes, including this one, have stored the message',
       integerParser(1, 1_000),
     )
     .action((words: string[], flags: SendFlags) => sendText(singleText(words), flags, io)),
@@ -138,30 +145,30 @@ export const sendCommand = commanderCommand((io) =>
 
 function singleText(words: readonly string[]): string {
   if (words.length === 1) return words[0] as string;
-  throw new UsageError(`a text of several words goes into quotes: peerster send "${words.join(' ')}"`);
+  throw new UsageError(`quote messages that contain spaces: peerster send "${words.join(' ')}"`);
 }
 
 /** Sends a text, with `-` that of standard input, through a node and prints its origin and id. */
 async function sendText(argument: string, flags: SendFlags, io: Io): Promise<void> {
-  const text = await readArgument(argument, io, 'the text');
+  const text = await readArgument(argument, io, 'the message');
   const requestId = flags.requestId ?? (flags.minReplicas === undefined ? undefined : randomUUID().slice(0, 8));
   const sent = (node: Node) => node.send(text, { to: flags.to, requestId, minReplicas: flags.minReplicas });
   const answer = await withNode(flags, (node) => sent(node).catch((error: unknown) => throwWait(error, requestId)));
   if (flags.json) io.out(formatJsonMessage(SendMessageResponse, answer));
-  else if (flags.to) io.out(`sent to ${shownName(flags.to)} as a private message of ${shownName(answer.origin)}\n`);
+  else if (flags.to) io.out(`sent to ${shownName(flags.to)} as a private message from ${shownName(answer.origin)}\n`);
   else
     io.out(
-      `published as ${answer.id === 0 ? 'a simple message' : `rumor ${answer.id}`} of ${shownName(answer.origin)}\n`,
+      `published as ${answer.id === 0 ? 'a simple message' : `rumor ${answer.id}`} from ${shownName(answer.origin)}\n`,
     );
 }
 
 /** Names the id by which a repeat goes on waiting for copies: the same command would publish the text once more. */
 function throwWait(error: unknown, requestId: string | undefined): never {
   if (!(error instanceof CallError) || error.reason !== 'TIMED_OUT' || requestId === undefined) throw error;
-  const without = error.metadata['id'] === '0' ? '' : '; without it the text is published once more';
+  const without = error.metadata['id'] === '0' ? '' : '; otherwise the message will be published again';
   throw new ExplainedError(
     error.metadata['commandLine'] ?? error.details,
-    `To go on waiting, add --request-id ${requestId}${without}.`,
+    `To keep waiting, retry with --request-id ${requestId}${without}.`,
   );
 }
 
@@ -181,18 +188,18 @@ const WATCH_EXAMPLES = [
 export const watchCommand = commanderCommand((io) =>
   nodeClientParser(
     'watch',
-    'Follows the messages that a node accepts until Ctrl-C. It continues by itself after a lost connection or a restart of the node.',
+    'Streams the messages that a node accepts until you press Ctrl-C. Reconnects automatically if the connection drops or the node restarts.',
     WATCH_EXAMPLES,
   )
     .option(...JSON_OPTION)
-    .option('--from-beginning', 'start with the oldest message, not with the next one')
+    .option('--from-beginning', 'start with the oldest stored message instead of showing only new messages')
     .addOption(
       new Option(
         '--resume-token <token>',
-        'go on after a message: the "resumeToken" that --json has shown with it',
+        'resume after the message with this token (the "resumeToken" field in --json output)',
       ).conflicts('fromBeginning'),
     )
-    .option('--origin <node>', 'only of this origin')
+    .option('--origin <node>', 'show only messages from this origin')
     .addOption(KIND_OPTION)
     .action((flags: WatchFlags) => watchMessages(flags, io)),
 );
@@ -210,10 +217,10 @@ async function watchMessages(flags: WatchFlags, io: Io): Promise<void> {
       advanceTime: false, // an emulated network stands still, or goes at its speed, while a terminal looks on
       onSubscribed: (isReconnect) => {
         isCut = false;
-        io.err(isReconnect ? 'peerster watch: connected again\n' : `peerster watch: watching ${flags.address}\n`);
+        io.err(isReconnect ? 'peerster watch: reconnected\n' : `peerster watch: watching ${flags.address}\n`);
       },
       onCut: () => {
-        if (!isCut) io.err('peerster watch: the connection was lost; trying again\n');
+        if (!isCut) io.err('peerster watch: connection lost; reconnecting\n');
         isCut = true;
       },
     });
@@ -229,26 +236,26 @@ const PEERS_EXAMPLES = [
 
 /** `peerster peers [list|add|remove]`. */
 export const peersCommand = commanderCommand((io) =>
-  nodeClientParser('peers', 'Lists, adds and removes the peers of a node.', PEERS_EXAMPLES)
-    .addArgument(new Argument('[action]', 'what to do').choices(['list', 'add', 'remove']).default('list'))
-    .argument('[peer]', 'the gossip address to add or remove, host:port')
+  nodeClientParser('peers', "Lists, adds or removes a node's peers.", PEERS_EXAMPLES)
+    .addArgument(new Argument('[action]', 'action to perform').choices(['list', 'add', 'remove']).default('list'))
+    .argument('[peer]', 'gossip address (HOST:PORT) of the peer to add or remove')
     .option(...JSON_OPTION)
     .action((action: string, peer: string | undefined, flags: NodeClientFlags, parser) => {
       if (action === 'list' && peer === undefined) return listPeers(flags, io);
       if (action === 'add' && peer !== undefined) return addPeer(peer, flags, io);
       if (action === 'remove' && peer !== undefined) return removePeer(peer, flags, io);
       return parser.error(
-        `"${[action, peer].join(' ').trim()}" is not understood; write list, add ADDRESS or remove ADDRESS`,
+        `invalid arguments "${[action, peer].join(' ').trim()}": expected list, add ADDRESS or remove ADDRESS`,
       );
     }),
 );
 
-const NO_PEERS = 'no peers yet; add one with peerster peers add HOST:PORT';
+const NO_PEERS = 'no peers yet; add one with "peerster peers add HOST:PORT"';
 
 async function listPeers({ json, ...to }: NodeClientFlags, io: Io): Promise<void> {
   const peers = await withNode(to, (node) => node.peers());
   if (json) io.out(peers.map((peer) => formatJsonMessage(Peer, peer)).join(''));
-  else await printList(['ADDRESS', 'KNOWN', 'LAST HEARD', 'DIALECT'], peers.map(peerCells), NO_PEERS, io);
+  else await printList(['ADDRESS', 'SOURCE', 'LAST HEARD', 'DIALECT'], peers.map(peerCells), NO_PEERS, io);
 }
 
 async function addPeer(peer: string, { json, ...to }: NodeClientFlags, io: Io): Promise<void> {
@@ -258,12 +265,12 @@ async function addPeer(peer: string, { json, ...to }: NodeClientFlags, io: Io): 
 
 async function removePeer(peer: string, { json, ...to }: NodeClientFlags, io: Io): Promise<void> {
   await withNode(to, (node) => node.removePeer(peer));
-  if (!json) io.out(`${peer} is no peer now\n`);
+  if (!json) io.out(`removed ${peer}\n`);
 }
 
 function peerCells({ address, configured, lastHeardTime, dialect }: Peer): string[] {
   const shownDialect = dialect === PeerDialect.PEER_DIALECT_UNSPECIFIED ? '-' : toWord(PeerDialect, dialect);
-  return [address, configured ? 'configured' : 'learned', formatAge(lastHeardTime), shownDialect];
+  return [address, configured ? 'configured' : 'discovered', formatAge(lastHeardTime), shownDialect];
 }
 
 function formatAge(time: Peer['lastHeardTime']): string {
@@ -273,12 +280,12 @@ function formatAge(time: Peer['lastHeardTime']): string {
 }
 
 const NO_ROUTES =
-  'no routes yet; a node learns them from rumors of others, which peerster node -rtimer=SECONDS sends by itself';
+  'no routes yet; routes are learned from rumors, so publish a message on another node or start that node with -rtimer=SECONDS';
 const ROUTES_EXAMPLES = ['peerster routes', 'peerster routes --address 127.0.0.1:10001 --json'];
 
 /** `peerster routes`. */
 export const routesCommand = commanderCommand((io) =>
-  nodeClientParser('routes', 'Lists the nodes that a node has a route to, each with the next hop.', ROUTES_EXAMPLES)
+  nodeClientParser('routes', "Shows a node's routing table: each known destination and its next hop.", ROUTES_EXAMPLES)
     .option(...JSON_OPTION)
     .action((flags: NodeClientFlags) => listRoutes(flags, io)),
 );
@@ -291,5 +298,5 @@ async function listRoutes({ json, ...to }: NodeClientFlags, io: Io): Promise<voi
     rumorId === 0 ? '-' : String(rumorId),
   ]);
   if (json) io.out(routes.map((route) => formatJsonMessage(Route, route)).join(''));
-  else await printList(['DESTINATION', 'NEXT HOP', 'BY RUMOR'], rows, NO_ROUTES, io);
+  else await printList(['DESTINATION', 'NEXT HOP', 'RUMOR ID'], rows, NO_ROUTES, io);
 }

@@ -25,9 +25,9 @@ export interface NodeClientFlags extends ConnectionFlags {
 export function nodeClientParser(name: string, about: string, examples: readonly string[]): Parser {
   const parser = new Parser(`peerster ${name}`)
     .description(about)
-    .addOption(addressOption('UIPort of the node', 10_000))
-    .addOption(new ConnectionOption('--node <node>', 'which node, if the address is that of a server of networks'))
-    .addOption(new ConnectionOption('--network <network>', 'which network, if that server has several'));
+    .addOption(addressOption("address of the node's gRPC API", 10_000))
+    .addOption(new ConnectionOption('--node <node>', 'node to select if --address points to a network server'))
+    .addOption(new ConnectionOption('--network <network>', 'network to select if the server has more than one'));
   return addCredentialOptions(parser).addHelpText(
     'after',
     `\nExamples:\n${examples.map((example) => `  ${example}`).join('\n')}`,
@@ -54,7 +54,6 @@ function describeFailure(error: CallError, { address, node }: ConnectionFlags): 
   const { code, details, metadata } = error;
   if (!isUnanswered(error) && (code !== Status.UNAVAILABLE || node !== undefined))
     return (metadata['commandLine'] ?? details) || Status[code];
-  const [who, command] =
-    node === undefined ? ['node', 'peerster node'] : ['server of networks', 'peerster network serve'];
-  return `no ${who} answers at ${address}; start one with ${command}, or say where it is with --address`;
+  const [who, command] = node === undefined ? ['node', 'peerster node'] : ['network server', 'peerster network serve'];
+  return `cannot reach a ${who} at ${address}; start one with "${command}" or specify a different --address`;
 }

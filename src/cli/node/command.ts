@@ -43,7 +43,7 @@ async function run(values: FlagValues, io: Io): Promise<number> {
   const logWriter = new LineWriter(io.errFd);
   const logger = new Logger({ ...options, name: options.name ?? options.defaultName, to: logWriter });
   const lineWriter = new LineWriter(io.outFd, (reason) =>
-    logger.log('warn', `lines for standard output are lost: ${reason}`),
+    logger.log('warn', `dropping lines written to standard output: ${reason}`),
   );
   if (options.format === 'json') logFailures(options.name, logWriter);
   let stopRequestedAt = performance.now();
@@ -196,7 +196,7 @@ class NodeProgram {
     try {
       return await serveWeb(server, { page: findPage(), port: guiPort === ui.port ? server.port : guiPort, origins });
     } catch (error) {
-      this.outputs.logger.log('warn', `there is no web page on GUIPort ${guiPort}: ${reasonOf(error, '-GUIPort')}`);
+      this.outputs.logger.log('warn', `cannot serve the web UI on GUIPort ${guiPort}: ${reasonOf(error, '-GUIPort')}`);
       return undefined;
     }
   }
@@ -252,7 +252,7 @@ function toStartError({ code, message, metadata }: PeersterError): Error {
   return new Error(metadata.system === 'EADDRINUSE' ? `${message}; ${SECOND_NODE_HINT}` : message);
 }
 
-const SECOND_NODE_HINT = 'a second node on this machine needs its own -gossipAddr and -UIPort (port 0: any free one)';
+const SECOND_NODE_HINT = 'each node on a machine needs its own -gossipAddr and -UIPort (port 0 picks a free port)';
 
 /** Where a node writes. */
 interface Outputs {
@@ -295,7 +295,7 @@ function formatReady(name: string, facts: object, output: Output): string {
 function warnOfIdleSettings({ strategy, settings }: NodeArguments, logger: Logger): void {
   const { path } = parseStrategyReference(strategy);
   for (const idle of findIdleSettings(settings, [path])) {
-    const advice = `; a parameter of that strategy follows its path: -strategy='${path}?${idle.name}=${settings[idle.name]}'`;
+    const advice = `; to pass a parameter to a custom strategy, append it to the path: -strategy='${path}?${idle.name}=${settings[idle.name]}'`;
     logger.log('warn', describeIdleSetting(idle) + (isStrategyName(strategy) ? '' : advice));
   }
 }

@@ -17,157 +17,171 @@ import { type Flag, type FlagValues, parseInteger } from '../go-flags.js';
 import { UsageError, withUsageErrors } from '../io.js';
 
 export const NODE_FLAGS: readonly Flag[] = [
-  { name: 'UIPort', value: 'PORT', fallback: '10000', about: 'port of the gRPC API; 0 for any free one' },
-  { name: 'UIAddr', value: 'ADDRESS', fallback: '127.0.0.1', about: 'address that UIPort and GUIPort are opened on' },
+  { name: 'UIPort', value: 'PORT', fallback: '10000', about: 'TCP port for the gRPC API; 0 picks a free port' },
+  { name: 'UIAddr', value: 'ADDRESS', fallback: '127.0.0.1', about: 'bind address for UIPort and GUIPort' },
   {
     name: 'tls',
     value: 'DIR',
     variable: 'PEERSTER_NODE_TLS', // PEERSTER_TLS is the copy of who calls
     about:
-      'encrypt UIPort and GUIPort, and let in only who has a certificate of this directory; it is made if it is missing (docs/remote.md)',
+      'serve UIPort and GUIPort over mutual TLS with the certificates in this directory (created if missing; see docs/remote.md)',
   },
   {
     name: 'token-file',
     value: 'FILE',
     variable: 'PEERSTER_NODE_TOKEN_FILE',
-    about: 'let in who sends one of the tokens in this file; it is made if it is missing',
+    about: 'accept the bearer tokens listed in this file (created if missing)',
   },
   {
     name: 'insecure',
-    about:
-      'allow an address for UIPort and GUIPort that other machines can reach, although nothing is encrypted: for laboratories',
+    about: 'allow UIPort and GUIPort to listen on a non-loopback address without TLS; use only in test environments',
   },
   {
     name: 'gossipAddr',
     value: 'IP:PORT',
     fallback: '127.0.0.1:5000',
-    about: 'where to gossip over UDP: 0.0.0.0:5000 where peers are on other machines, port 0 for any free one',
+    about:
+      'UDP address to listen on for gossip; use 0.0.0.0:5000 if peers run on other machines; port 0 picks a free port',
   },
-  { name: 'advertise', value: 'IP:PORT', about: 'the gossip address as other nodes see it, if it differs' },
+  {
+    name: 'advertise',
+    value: 'IP:PORT',
+    about: 'gossip address to advertise to other nodes, if different from -gossipAddr',
+  },
   {
     name: 'name',
     value: 'NAME',
     about:
-      'the origin of its messages (default "node-", the gossip port and a hash of machine and address; for port 0 a random name)',
+      'node name, used as the origin of its messages (default: node-PORT-HASH, derived from the machine and gossip address; random if the gossip port is 0)',
   },
-  { name: 'peers', value: 'IP:PORT,…', about: 'the first peers: addresses or host names' },
-  { name: 'simple', about: 'simple mode, as -strategy=simple: every text goes to all peers, without mongering' },
+  { name: 'peers', value: 'IP:PORT,…', about: 'comma-separated list of initial peers; host names are allowed' },
+  { name: 'simple', about: 'broadcast every message to all peers, without rumor mongering; same as -strategy=simple' },
   {
     name: 'strategy',
     value: 'STRATEGY',
     fallback: 'mongering',
     about:
-      'how rumors spread: mongering, tree, simple, or a module with a strategy of your own, as ./my-strategy.ts (docs/strategies.md)',
+      'dissemination strategy: mongering, tree, simple, or the path to a custom strategy such as ./my-strategy.ts; see docs/strategies.md',
   },
   {
     name: 'antiEntropy',
     value: 'SECONDS',
     fallback: '1',
-    about: 'period of the Status sent to a random peer; 0 turns it off',
+    about: 'interval between Status packets sent to a random peer; 0 disables anti-entropy',
   },
   {
     name: 'rtimer',
     value: 'SECONDS',
     fallback: '0',
-    about: 'period of the route rumors, from which others learn a route to this node; 0 for none',
+    about: 'interval between route rumors, which let other nodes learn a route to this node; 0 disables them',
   },
-  { name: 'shared', value: 'DIR', fallback: '_SharedFiles', about: 'directory of the files that may be shared' },
-  { name: 'downloads', value: 'DIR', fallback: '_Downloads', about: 'directory for downloads' },
+  {
+    name: 'shared',
+    value: 'DIR',
+    fallback: '_SharedFiles',
+    about: 'directory containing the files that can be shared',
+  },
+  { name: 'downloads', value: 'DIR', fallback: '_Downloads', about: 'directory for downloaded files' },
   {
     name: 'data',
     value: 'DIR',
-    about:
-      'directory that keeps the log, the peers and the chunks of files for the next run of this node (default: none, it begins anew)',
+    about: 'persist the log, peers and file chunks in this directory across restarts (default: no persistence)',
   },
   {
     name: 'forget-peers',
-    about: 'begin without the peers that -data has kept: for a network in which addresses change',
+    about: 'ignore the peers stored in the data directory; useful if addresses change between runs',
   },
   {
     name: 'sync',
     value: 'MODE',
     fallback: 'always',
     about:
-      'when a message in -data counts as saved: always (synced), or interval (written; a crash of the machine may take the last 100 ms)',
+      'log sync mode: "always" syncs each message to disk before acknowledging it; "interval" syncs periodically, so a machine crash can lose the last 100 ms',
   },
   {
     name: 'retention-size',
     value: 'SIZE',
-    about: 'bytes that the log in -data may take, as 500MB or 10GiB; the oldest messages go (default: no limit)',
+    about:
+      'maximum size of the log on disk, for example 500MB or 10GiB; the oldest messages are deleted first (default: no limit)',
   },
   {
     name: 'retention-age',
     value: 'DURATION',
-    about: 'age from which messages may go from -data, as 12h or 30d (default: no limit)',
+    about:
+      'allow messages older than this to be deleted from the log on disk, for example 12h or 30d (default: no limit)',
   },
   {
     name: 'sign',
-    about: 'sign messages, and take those of other nodes that sign only with their signatures (as -set=signatures=1)',
+    about: 'sign outgoing messages and require valid signatures from nodes that sign theirs; same as -set=signatures=1',
   },
   {
     name: 'sign-key',
     value: 'FILE',
     about:
-      'the private key, made where it is missing (default: sign-key.pem in the directory of -data; without that a new one for each start)',
+      'private signing key, created if missing (default: sign-key.pem in the data directory, or a new key on each start without -data)',
   },
   {
     name: 'trusted-keys',
     value: 'FILE',
     about:
-      "take only messages signed with the public keys in this list (default: a name belongs to the first key seen); see 'peerster keys'",
+      'accept only messages signed with the public keys in this file; see "peerster keys" (default: trust the first key seen for each name)',
   },
   {
     name: 'GUIPort',
     value: 'PORT',
     about:
-      'port of the web page and of the API as JSON; it may be that of UIPort; 0 for any free one (default: no page)',
+      'TCP port for the web UI and the JSON API; can be the same as UIPort; 0 picks a free port (default: disabled)',
   },
   {
     name: 'public-url',
     value: 'URL,…',
     about:
-      'where else browsers find the page, as https://lab.example.org, if a proxy stands in front of GUIPort (docs/remote.md)',
+      'public URLs of the web UI if GUIPort is behind a proxy, for example https://lab.example.org (see docs/remote.md)',
   },
-  { name: 'v', about: 'print "Gossiper running" once the node is up' },
-  { name: 'ready', about: 'print one line of JSON with the real addresses once the node is up' },
-  { name: 'set', value: 'NAME=VALUE,…', about: 'protocol settings, as coin=80% (docs/settings.md); may be repeated' },
-  { name: 'seed', value: 'NUMBER', about: "seed of the node's random choices (default: a random one)" },
+  { name: 'v', about: 'print "Gossiper running" when the node is ready' },
+  { name: 'ready', about: 'print a JSON line with the bound addresses when the node is ready' },
+  {
+    name: 'set',
+    value: 'NAME=VALUE,…',
+    about: 'override protocol settings, for example coin=80%; can be repeated (see docs/settings.md)',
+  },
+  { name: 'seed', value: 'NUMBER', about: "seed for the node's random number generator (default: random)" },
   {
     name: 'log-level',
     value: 'LEVEL',
     fallback: 'warn',
-    about: `least severe level that is logged to standard error: ${LOG_LEVELS.join(', ')}`,
+    about: `minimum level to log to standard error: ${LOG_LEVELS.join(', ')}`,
   },
   {
     name: 'log-format',
     value: 'FORMAT',
-    about: `format of that log: ${LOG_FORMATS.join(' or ')} (default: json with -output=json, else pretty)`,
+    about: `log format: ${LOG_FORMATS.join(' or ')} (default: json with -output=json, otherwise pretty)`,
   },
   {
     name: 'output',
     value: 'FORMAT',
     fallback: 'text',
     about:
-      'what standard output has: text, the lines that course programs print; json, the same events as one object a line; or none',
+      "format of the events on standard output: text (the EPFL course's format), json (one object per line) or none",
   },
   {
     name: 'allow-attach',
     about:
-      'let others take this node into runs of network files, with faults on its links: for laboratories (peerster network run --attach, docs/attached.md)',
+      'allow "peerster network run --attach" to control this node and inject faults into its links; use only in test environments (see docs/attached.md)',
   },
   {
     name: 'metrics',
     value: '[ADDRESS:]PORT',
     about:
-      'serve /metrics for Prometheus, /livez and /readyz over HTTP (docs/monitoring.md); a port alone is open to this machine only, 0 is any free one',
+      'serve Prometheus metrics (/metrics) and health probes (/livez, /readyz) over HTTP; the address defaults to loopback, and port 0 picks a free port (see docs/monitoring.md)',
   },
 ];
 
 export const NODE_USAGE = `Usage: peerster node [FLAGS]
 
-Runs one node until SIGTERM or Ctrl-C. Its events go to standard output in the
-format of the course programs (RUMOR, STATUS, PEERS, MONGERING, …), its log to
-standard error.
+Runs a node until it receives SIGTERM or Ctrl-C. The node prints events to
+standard output in the EPFL course's format (RUMOR, STATUS, PEERS, MONGERING, …)
+and logs to standard error.
 `;
 
 export const NODE_NOTES = `Examples:
@@ -175,8 +189,8 @@ export const NODE_NOTES = `Examples:
   peerster node -name bob -UIPort 10001 -gossipAddr 127.0.0.1:5001 -peers 127.0.0.1:5000,127.0.0.1:5002
   peerster node -UIPort=0 -gossipAddr=127.0.0.1:0 -ready -set=coin=0.3,ackTimeout=500
 
-Exit status: 0 after SIGTERM, Ctrl-C or Shutdown; 1 if it cannot start (a busy
-port, an impossible address); 2 for bad flags.
+Exit status: 0 after SIGTERM, Ctrl-C or a Shutdown call; 1 if the node cannot
+start (for example, because a port is in use); 2 for invalid flags.
 `;
 
 /** What the flags for retention say; undefined: no limit. `dashes`: how the command's flags begin. Throws UsageError. */
@@ -193,7 +207,7 @@ function parseLimit(flag: string, text: string | undefined, units: Units, exampl
   const limit = parseQuantity(text, units);
   if (limit !== undefined && limit > 0) return limit;
   throw new UsageError(
-    `${flag} is "${text}"; it must be a positive number with a unit (${units.names}), for example ${examples}`,
+    `invalid ${flag} value "${text}": must be a positive number with a unit (${units.names}), for example ${examples}`,
   );
 }
 
@@ -278,7 +292,7 @@ export function parseNodeArguments(values: FlagValues): NodeArguments {
 function checkLogFlags(values: FlagValues): void {
   const flag = ['sync', 'retention-size', 'retention-age', 'forget-peers'].find((name) => values.isTyped(name));
   if (flag !== undefined && values.text('data') === undefined)
-    throw new UsageError(`-${flag} is about the log on disk, and this node has none: add -data=DIR`);
+    throw new UsageError(`-${flag} requires a data directory; add -data=DIR`);
 }
 
 function parseUi(values: FlagValues): NodeArguments['ui'] {
@@ -308,7 +322,7 @@ function defaultName(gossipAddress: string): string {
 function parseStrategy(values: FlagValues): string {
   const [strategy, isTyped] = [values.text('strategy') as string, values.isTyped('strategy')];
   if (values.isOn('simple') && isTyped && strategy !== 'simple')
-    throw new UsageError(`-simple and -strategy=${strategy} contradict one another: give one of them`);
+    throw new UsageError(`-simple cannot be combined with -strategy=${strategy}`);
   if (values.isOn('simple')) return 'simple';
   const checked = withUsageErrors(() => checkStrategyName(strategy));
   if (!isStrategyName(checked)) return mapStrategyPath(checked, resolve);
@@ -317,7 +331,7 @@ function parseStrategy(values: FlagValues): string {
       checkSettingsOfStrategy(
         parseSettings(values.list('set')),
         checked,
-        (needed) => `unless told otherwise: add -strategy=${needed}`,
+        (needed) => `by default; add -strategy=${needed}`,
       ),
     );
   return checked;
@@ -341,7 +355,9 @@ function parseSeconds(name: string, values: FlagValues): number {
   const text = values.text(name) as string;
   const ms = parseQuantity(text, DURATION_UNITS, 's');
   if (ms === undefined || ms > 3_600_000)
-    throw new UsageError(`-${name} is "${text}"; it must be 0 to 3600 seconds, for example 10 or 500ms`);
+    throw new UsageError(
+      `invalid -${name} value "${text}": must be between 0 and 3600 seconds, for example 10 or 500ms`,
+    );
   return Number(ms.toPrecision(12)); // removes the floating-point error of the unit conversion
 }
 
@@ -353,7 +369,7 @@ function parseSettings(lists: readonly string[]): Record<string, number> {
 function parseChange(pair: string): [string, number] {
   const [, name, value] = /^\s*([^=]+?)\s*=\s*(.*\S)\s*$/.exec(pair) ?? [];
   if (name === undefined || value === undefined)
-    throw new UsageError(`-set has "${pair}"; write NAME=VALUE, as -set=coin=80%`);
+    throw new UsageError(`invalid -set value "${pair}": must be NAME=VALUE, for example -set=coin=80%`);
   const setting = SETTING_NAMES.find((each) => each === name);
   return [name, setting === undefined ? Number.NaN : withUsageErrors(() => parseSetting(setting, value))]; // a node refuses other names
 }
@@ -361,6 +377,7 @@ function parseChange(pair: string): [string, number] {
 function parseChoice<T extends string>(name: string, choices: readonly T[], values: FlagValues): T {
   const text = values.text(name) as string;
   const choice = choices.find((each) => each === text);
-  if (choice === undefined) throw new UsageError(`-${name} is "${text}"; it must be one of ${choices.join(', ')}`);
+  if (choice === undefined)
+    throw new UsageError(`invalid -${name} value "${text}": must be one of ${choices.join(', ')}`);
   return choice;
 }

@@ -10,19 +10,22 @@ import { commanderCommand } from '../commander-command.js';
 import { type Io, withUsageErrors } from '../io.js';
 
 const NOTES = `
-Each node gets its own private key, and the list with the public keys of all:
+Give each node its own private key and the shared list of public keys:
   peerster keys keys alice bob
   peerster node -name=alice -sign-key=keys/alice.pem -trusted-keys=keys/trusted-keys
   peerster node -name=bob -sign-key=keys/bob.pem -trusted-keys=keys/trusted-keys
 
-What is there already stays as it is: further names can be added at any time. Nodes that run find them there.`;
+Existing keys are kept, so you can add names at any time. Running nodes pick up
+the new public keys automatically.`;
 
 /** `peerster keys`: makes the keys of a network whose nodes sign. */
 export const keysCommand = commanderCommand((io) =>
   new Parser('peerster keys')
-    .description('Makes signing keys for nodes, DIR/NAME.pem, and the list of their public keys, DIR/trusted-keys.')
-    .argument('<dir>', 'where the keys are kept')
-    .argument('<name...>', 'the names of nodes')
+    .description(
+      'Generates a private signing key for each node (DIR/NAME.pem) and a list of their public keys (DIR/trusted-keys).',
+    )
+    .argument('<dir>', 'directory to store the keys in')
+    .argument('<name...>', 'node names')
     .addHelpText('after', NOTES)
     .action((directory: string, names: string[]) => makeKeys(directory, names, io)),
 );
@@ -37,5 +40,5 @@ function makeKeys(directory: string, names: readonly string[], io: Io): void {
     io.out(`${file}  ${toHex(keys.get(name) as Uint8Array)}\n`);
   }
   writeFileSync(list, Array.from(keys, ([name, key]) => `${formatKey(name, key)}\n`).join(''));
-  io.out(`${list}  the public keys of ${formatCount(keys.size, 'node')}\n`);
+  io.out(`${list}  public keys for ${formatCount(keys.size, 'node')}\n`);
 }

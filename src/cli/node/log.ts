@@ -37,11 +37,12 @@ interface Subcommand {
   readonly run: (directory: string, flags: object, io: Io, other: string) => Promise<void>;
 }
 
-const DATA_DIRECTORY = ['<dir>', 'the data directory of the node'] as const;
+const DATA_DIRECTORY = ['<dir>', "the node's data directory"] as const;
 
 const CHECK: Subcommand = {
   name: 'check',
-  about: 'Reads the whole log of a node, or of a backup, and shows what it holds. The node may be running.',
+  about:
+    'Verifies the log in a data directory or backup and summarizes its contents. Safe to use while the node is running.',
   options: [],
   examples: ['peerster log check /var/lib/peerster/alice'],
   run: checkLog,
@@ -50,10 +51,10 @@ const CHECK: Subcommand = {
 const EXPORT: Subcommand = {
   name: 'export',
   about:
-    'Prints the messages of a log, oldest first, a line of JSON each, as peerster messages --json does. The node may be running.',
+    'Prints the messages in a log as JSON Lines, oldest first, in the same format as "peerster messages --json". Safe to use while the node is running.',
   options: [
-    ['--metadata', 'print instead what the log holds beside messages: peers, answered requests and so on'],
-    ['--skip-damaged', 'leave out what is damaged, and print all else'],
+    ['--metadata', 'print metadata records, such as peers and request IDs, instead of messages'],
+    ['--skip-damaged', 'skip damaged records and print the rest'],
   ],
   examples: ['peerster log export data > messages.jsonl', 'peerster log export data | jq -r .text'],
   run: exportLog,
@@ -62,11 +63,14 @@ const EXPORT: Subcommand = {
 const COMPACT: Subcommand = {
   name: 'compact',
   about:
-    'Writes the log of a node anew, without what is outdated. The node must not be running. The old log goes when the new one is complete.',
+    "Rewrites a node's log without obsolete records. Stop the node first. The old log is deleted only after the new log is complete.",
   options: [
-    ['--retention-size <size>', 'remove the oldest messages until the log is no larger, as 500MB or 10GiB'],
-    ['--retention-age <duration>', 'remove messages that are older, as 12h or 30d'],
-    ['--skip-damaged', 'leave out what is damaged, and keep all else'],
+    [
+      '--retention-size <size>',
+      'delete the oldest messages until the log fits in this size, for example 500MB or 10GiB',
+    ],
+    ['--retention-age <duration>', 'delete messages older than this, for example 12h or 30d'],
+    ['--skip-damaged', 'discard damaged records and keep the rest'],
   ],
   examples: [
     'peerster log compact data',
@@ -79,8 +83,8 @@ const COMPACT: Subcommand = {
 const BACKUP: Subcommand = {
   name: 'backup',
   about:
-    'Copies the log of a node, and its keys, to a new directory, with checksums that "sha256sum --check SHA256SUMS" verifies there. The node may be running.',
-  directories: [DATA_DIRECTORY, ['<backup>', 'the new directory']],
+    'Copies the log and keys of a node to a new directory. To verify the backup, run "sha256sum --check SHA256SUMS" in that directory. Safe to use while the node is running.',
+  directories: [DATA_DIRECTORY, ['<backup>', 'backup directory to create']],
   options: [],
   examples: ['peerster log backup data backups/monday', 'peerster log check backups/monday'],
   run: backUp,
@@ -88,9 +92,9 @@ const BACKUP: Subcommand = {
 
 const RESTORE: Subcommand = {
   name: 'restore',
-  about: 'Verifies a backup and puts its log and keys into a data directory. The node must not be running.',
-  directories: [['<backup>', 'what peerster log backup has made'], DATA_DIRECTORY],
-  options: [['--replace', 'remove the log that the directory has, and replace its keys']],
+  about: 'Verifies a backup and restores its log and keys to a data directory. Stop the node first.',
+  directories: [['<backup>', 'directory created by "peerster log backup"'], DATA_DIRECTORY],
+  options: [['--replace', 'overwrite the existing log and keys in the data directory']],
   examples: ['peerster log restore backups/monday data', 'peerster log restore backups/monday data --replace'],
   run: restore,
 };
@@ -99,7 +103,7 @@ const RESTORE: Subcommand = {
 export const logCommand = commanderCommand((io) =>
   new Parser('peerster log')
     .description(
-      'Checks, prints, shortens and backs up the log that a node keeps in its data directory (peerster node -data).',
+      "Checks, exports, compacts, backs up and restores the log in a node's data directory (peerster node -data).",
     )
     .addCommand(subcommandParser(CHECK, io))
     .addCommand(subcommandParser(EXPORT, io))
@@ -124,21 +128,19 @@ const NO_READER: LogReader = { onStart() {}, onMessage() {} };
 /** Prints what a log holds. Throws an Error of one line for one that is damaged or in doubt. */
 async function checkLog(directory: string, _flags: object, io: Io): Promise<void> {
   if (isBackup(directory))
-    io.out(
-      `The backup is as it was written: ${formatCount(verifyBackup(directory).length, 'file')} with the right checksum.\n`,
-    );
+    io.out(`The backup is intact: verified checksums for ${formatCount(verifyBackup(directory).length, 'file')}.\n`);
   const disk = findLog(directory);
   const contents = readOrExplain(disk, io);
   io.out(formatSegments(contents));
   const { segments, state, cutBytes, doubt } = contents;
   if (doubt !== undefined && !isBackup(directory))
-    throw new Error(`${doubt}; readers may get some messages twice once the node has started`);
+    throw new Error(`${doubt}; clients may receive some messages twice after the node starts`);
   const messages = formatCount(state.position - (segments[0]?.position ?? 0), 'message');
   const rest =
     cutBytes === 0
       ? ''
-      : `; ${formatNumber(cutBytes)} bytes at its end are not complete, and were never reported as saved`;
-  io.out(`The log is whole: ${messages} of ${formatCount(state.nextIds.size, 'origin')}${rest}.\n`);
+      : `; the last ${formatNumber(cutBytes)} bytes are an incomplete write that was never acknowledged`;
+  io.out(`The log is intact: ${messages} from ${formatCount(state.nextIds.size, 'origin')}${rest}.\n`);
 }
 
 /** Shows also what is readable of a damaged log, before it throws. */
@@ -169,7 +171,7 @@ function formatSegments({ segments, state }: LogContents): string {
     const messages = end === position ? '-' : `${formatNumber(position + 1)} to ${formatNumber(end)}`;
     return [segmentName(number), messages, formatBytes(bytes), new Date(at).toISOString()];
   });
-  return formatTable(['SEGMENT', 'MESSAGES', 'SIZE', 'BEGUN'], rows);
+  return formatTable(['SEGMENT', 'MESSAGES', 'SIZE', 'CREATED'], rows);
 }
 
 interface CompactFlags {
@@ -192,14 +194,14 @@ async function compact(
     await compactLog(directory, { retention, onDamage, now: Date.now, random: () => randomInt(2 ** 32) }).catch(
       explainUnwritten,
     );
-    io.out(`${formatBytes(before)} before, ${formatBytes(sizeOf(directory))} now\n`);
+    io.out(`compacted the log from ${formatBytes(before)} to ${formatBytes(sizeOf(directory))}\n`);
   });
 }
 
 /** Keeps nodes out of a data directory meanwhile. Throws an Error of one line where one is running. */
 async function whileLocked(directory: string, act: () => Promise<void>): Promise<void> {
   const lock = await openLocked(join(directory, 'chunks'));
-  if (lock === undefined) throw new Error(`a node is running with ${directory}: end it first`);
+  if (lock === undefined) throw new Error(`${directory} is in use by a running node; stop the node first`);
   try {
     await act();
   } finally {
@@ -210,7 +212,7 @@ async function whileLocked(directory: string, act: () => Promise<void>): Promise
 /** `error`: of a compaction. It has a cause where the new log could not be written. */
 function explainUnwritten(error: Error): never {
   if (!(error.cause instanceof Error)) throw error;
-  throw new Error(`the new log cannot be written beside the old one, which stays as it was: ${error.cause.message}`);
+  throw new Error(`cannot write the compacted log (the existing log is unchanged): ${error.cause.message}`);
 }
 
 function sizeOf(dataDirectory: string): number {
@@ -221,7 +223,7 @@ function sizeOf(dataDirectory: string): number {
 /** Makes a backup of a data directory. Throws an Error of one line. */
 async function backUp(directory: string, _flags: object, io: Io, backup: string): Promise<void> {
   findLog(directory);
-  if (existsSync(backup)) throw new Error(`${backup} is there already: name a new directory`);
+  if (existsSync(backup)) throw new Error(`${backup} already exists; specify a new directory`);
   writeBackup(directory, backup);
   try {
     await checkLog(backup, {}, io);
@@ -238,16 +240,19 @@ async function restore(
   io: Io,
   directory: string,
 ): Promise<void> {
-  if (!isBackup(backup)) throw new Error(`${backup} is no backup that peerster log backup has made to its end`);
-  if (isBackup(directory)) throw new Error(`${directory} is a backup: name the data directory of the node`);
+  if (!isBackup(backup)) throw new Error(`${backup} is not a complete backup created by "peerster log backup"`);
+  if (isBackup(directory))
+    throw new Error(`cannot restore to ${directory} because it is a backup; specify the node's data directory`);
   ensureDirectory(directory);
   await whileLocked(directory, async () => {
     if (listSegments(openLogDirectory(directory)).length > 0 && !replace)
-      throw new Error(`${directory} has a log: name a new directory, or give --replace to lose that log`);
+      throw new Error(
+        `${directory} already contains a log; specify a new directory, or use --replace to overwrite the log`,
+      );
     await restoreBackup(backup, directory, replace);
   });
   io.out(
-    `${directory} has the log of ${backup}. Start the node with peers: they send what came later, its own messages included.\n`,
+    `Restored ${backup} to ${directory}. Start the node with peers to recover newer messages, including its own.\n`,
   );
 }
 
@@ -289,8 +294,8 @@ function findLog(dataDirectory: string): LogDisk {
   if (listSegments(disk).length > 0) return disk;
   if (existsSync(logDirectory(dataDirectory, 'written'))) {
     const isRestored = existsSync(logDirectory(dataDirectory)); // into a directory that had no log: what is written is not whole
-    const advice = isRestored ? 'restore the backup again' : 'start its node, which ends it, and try again';
-    throw new Error(`the log of ${dataDirectory} was being replaced when that process was killed: ${advice}`);
+    const advice = isRestored ? 'restore the backup again' : 'start the node to finish the replacement, then try again';
+    throw new Error(`a process was killed while replacing the log in ${dataDirectory}; ${advice}`);
   }
-  throw new Error(`${dataDirectory} has no log: give the directory that a node has as -data`);
+  throw new Error(`no log found in ${dataDirectory}; specify the directory passed to "peerster node -data"`);
 }

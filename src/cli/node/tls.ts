@@ -23,14 +23,16 @@ Examples:
   peerster tls show certificates
   peerster tls renew certificates --host node1.example.org
 
-Everything about calls from other machines: docs/remote.md.`;
+See docs/remote.md for more about remote access.`;
 
-const DIRECTORY = ['<dir>', "the server's directory of certificates: that of its -tls"] as const;
+const DIRECTORY = ['<dir>', "the server's certificate directory, as passed to -tls"] as const;
 
 /** `peerster tls`. */
 export const tlsCommand = commanderCommand((io) =>
   new Parser('peerster tls')
-    .description('Makes, shows and renews the certificates by which a server and its callers know one another.')
+    .description(
+      'Issues, shows and renews the TLS certificates that servers and clients use to authenticate each other.',
+    )
     .addCommand(clientParser(io))
     .addCommand(showParser(io))
     .addCommand(renewParser(io))
@@ -39,25 +41,27 @@ export const tlsCommand = commanderCommand((io) =>
 
 function clientParser(io: Io): Parser {
   return new Parser('client')
-    .summary('make or renew the directory of somebody who may call the server')
-    .description('Makes the directory that somebody needs to call the server, or renews the certificate in it.')
+    .summary('issue or renew a client certificate')
+    .description(
+      'Creates a directory with the certificates that a client needs to connect to the server, or renews the client certificate in that directory.',
+    )
     .argument(...DIRECTORY)
-    .addOption(new Option('--name <name>', 'who it is').makeOptionMandatory())
+    .addOption(new Option('--name <name>', 'name of the client').makeOptionMandatory())
     .addOption(
-      new Option('--scope <scope>', 'what it allows: to look, to send and change, or everything')
+      new Option('--scope <scope>', 'permission level: read-only access, read and write access, or full access')
         .choices(SCOPES)
         .default('write'),
     )
     .addOption(daysOption(VALID_DAYS.client))
-    .option('--output-dir <dir>', 'the directory to make (default: the name)')
+    .option('--output-dir <dir>', 'directory to write the certificates to (default: the client name)')
     .action((directory, flags) => makeClient(directory, flags, io));
 }
 
 function showParser(io: Io): Parser {
   return new Parser('show')
-    .summary('show whom the certificates of a directory are for, and until when')
-    .description('Shows whom the certificates of a directory are for, and until when.')
-    .argument('<dir>', "a server's directory, or the copy of a client")
+    .summary('list the certificates in a directory')
+    .description('Lists the certificates in a directory with their subjects and expiration dates.')
+    .argument('<dir>', 'certificate directory of a server or client')
     .action((directory) => showCertificates(directory, io));
 }
 
@@ -65,16 +69,16 @@ function renewParser(io: Io): Parser {
   return new Parser('renew')
     .summary("renew the server's certificate")
     .description(
-      "Renews the server's certificate. A server that runs takes it up within seconds; its clients need nothing new.",
+      "Renews the server's certificate. A running server reloads it within seconds, and existing client certificates remain valid.",
     )
     .argument(...DIRECTORY)
-    .option('--host <name...>', 'further names or addresses by which browsers and other tools find the server')
+    .option('--host <name...>', 'additional host names or IP addresses to include in the certificate')
     .addOption(daysOption(VALID_DAYS.server))
     .action((directory, flags) => renewCertificate(directory, flags, io));
 }
 
 function daysOption(fallback: number): Option {
-  return new Option('--days <n>', 'how long it is valid; with 0 it has expired at once')
+  return new Option('--days <n>', 'validity period in days; 0 issues an expired certificate')
     .default(fallback)
     .argParser(integerParser(0, VALID_DAYS.authority));
 }
@@ -90,13 +94,13 @@ interface RenewFlags {
 
 async function makeClient(directory: string, { outputDir: to, ...identity }: ClientFlags, io: Io): Promise<void> {
   const { name, scope } = identity;
-  if (name.trim() === '' || name.length > 64) throw new UsageError('--name must have 1 to 64 characters');
+  if (name.trim() === '' || name.length > 64) throw new UsageError('--name must be 1 to 64 characters long');
   if (to === undefined && /[/\\]|^\.+$/.test(name))
-    throw new UsageError(`the name ${name} is no directory's: say by --output-dir where its files go`);
+    throw new UsageError(`cannot use "${name}" as a directory name; specify a directory with --output-dir`);
   const copy = new CertificateDirectory(to ?? name);
   const certificate = await issueClient(open(directory), copy, identity);
   io.out(
-    `${copy.path} is the directory of ${name}, with the scope ${scope}, until ${dateOf(certificate)}; it goes with --tls or PEERSTER_TLS\n`,
+    `wrote a certificate for ${name} to ${copy.path} (scope ${scope}, valid until ${dateOf(certificate)}); pass this directory to --tls or set PEERSTER_TLS\n`,
   );
 }
 
@@ -111,7 +115,7 @@ async function showCertificates(path: string, io: Io): Promise<void> {
   await printList(
     ['FILE', 'NAME', 'SCOPE', 'VALID UNTIL', 'HOSTS'],
     rows,
-    `there are no certificates in ${directory.path}`,
+    `no certificates found in ${directory.path}`,
     io,
   );
 }
@@ -123,7 +127,8 @@ async function renewCertificate(path: string, { host = [], days }: RenewFlags, i
 }
 
 function open(path: string): CertificateDirectory {
-  if (!existsSync(path)) throw new Error(`there is no directory ${path}; peerster node -tls=${path} makes it`);
+  if (!existsSync(path))
+    throw new Error(`directory ${path} does not exist; run "peerster node -tls=${path}" to create it`);
   return new CertificateDirectory(path);
 }
 
