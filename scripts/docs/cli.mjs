@@ -28,9 +28,9 @@ function helpReader() {
   };
 }
 
-/** The names in the `Commands:` part of a help text. */
+/** Returns the command names under `Commands:` or under group headings such as `Node commands:`. */
 function commandsIn(help) {
-  const part = /^Commands:\n((?: +\S.*\n)+)/m.exec(help)?.[1] ?? '';
+  const part = [...help.matchAll(/^(?:[A-Z][a-z ]* c|C)ommands:\n((?: +\S.*\n)+)/gm)].map((match) => match[1]).join('');
   return [...part.matchAll(/^ {2}(\S+)/gm)].map((match) => match[1]).filter((name) => name !== 'help');
 }
 

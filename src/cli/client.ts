@@ -97,7 +97,7 @@ client would. With -strict, it exits with status 1.
 /** `peerster client`: one command to a node, as the course programs' client gives it. */
 export const clientCommand = goCommand({
   usage: CLIENT_USAGE,
-  flags: CLIENT_FLAGS,
+  flagGroups: { Flags: CLIENT_FLAGS },
   notes: CLIENT_NOTES,
   isDeployed: false,
   run,

@@ -29,6 +29,9 @@ export interface Flag {
   readonly about: string;
 }
 
+/** Flags by help heading, in help order. */
+export type FlagGroups = Readonly<Record<string, readonly Flag[]>>;
+
 /** Values by flag name; a switch is 'true' or 'false'. A flag that was not given and has no fallback is absent. */
 export interface FlagValues {
   text(name: string): string | undefined;
@@ -122,7 +125,7 @@ function describeUnknownFlag(flags: readonly Flag[], name: string): string {
   return `unknown flag -${name}; ${near === undefined ? 'use -help for a list of flags' : `did you mean -${near}?`}`;
 }
 
-/** The flags as two lines each: how it is written, with its environment variable where that is named, and what it does. */
+/** Formats each flag as a line with its syntax and, optionally, its environment variable, followed by its description. */
 export function formatFlags(flags: readonly Flag[], namesVariables: boolean): string {
   return flags.map((flag) => formatFlag(flag, namesVariables)).join('');
 }
@@ -132,7 +135,31 @@ function formatFlag(flag: Flag, namesVariables: boolean): string {
     .flat()
     .map((name) => `-${name}${isSwitch(flag) ? '' : `=${flag.value}`}`);
   const fallback = flag.fallback === undefined ? '' : ` (default: ${flag.fallback})`;
-  return `  ${spellings.join(', ')}${namesVariables ? `  [${flagVariable(flag)}]` : ''}\n      ${flag.about}${fallback}\n`;
+  return `  ${spellings.join(', ')}${namesVariables ? `  [${flagVariable(flag)}]` : ''}\n${wrapDescription(`${flag.about}${fallback}`)}`;
+}
+
+const HELP_WIDTH = 80;
+const DESCRIPTION_INDENT = '      ';
+
+/** Indents a flag description and wraps it at HELP_WIDTH columns. Longer words are not split. */
+function wrapDescription(description: string): string {
+  const lines: string[] = [];
+  for (const word of description.split(' ')) {
+    const line = lines.at(-1);
+    if (line !== undefined && line.length + 1 + word.length <= HELP_WIDTH) lines[lines.length - 1] = `${line} ${word}`;
+    else lines.push(`${DESCRIPTION_INDENT}${word}`);
+  }
+  return `${lines.join('\n')}\n`;
+}
+
+function formatFlagGroups(groups: FlagGroups, namesVariables: boolean): string {
+  const syntax = `Flags can be written as -name=value, -name value or --name=value. Boolean flags
+can be written as -name, -name=true or -name=false.
+${namesVariables ? 'The environment variable for each flag is shown in brackets.\n' : ''}`;
+  const sections = Object.entries(groups).map(
+    ([heading, flags]) => `${heading}:\n${formatFlags(flags, namesVariables)}`,
+  );
+  return [syntax, ...sections].join('\n');
 }
 
 /** A whole number within bounds. Throws UsageError. */
@@ -147,7 +174,7 @@ export function parseInteger(label: string, text: string, min: number, max: numb
 interface GoCommandOptions {
   /** The help above the flags. */
   readonly usage: string;
-  readonly flags: readonly Flag[];
+  readonly flagGroups: FlagGroups;
   /** The help below them. */
   readonly notes: string;
   /** Whether deployments start it: its help names the environment variables. */
@@ -156,14 +183,14 @@ interface GoCommandOptions {
 }
 
 /** A command with Go-style flags and its help. */
-export function goCommand({ usage, flags, notes, isDeployed, run }: GoCommandOptions): Command {
-  const title = `Flags (-x=v, -x v or --x=v; a switch alone or =true, =false)${isDeployed ? ' [and environment\nvariables]' : ''}:`;
+export function goCommand({ usage, flagGroups, notes, isDeployed, run }: GoCommandOptions): Command {
+  const flags = Object.values(flagGroups).flat();
   const command = async (argv: readonly string[], io: Io): Promise<number> => {
     try {
       return await run(parseFlags(flags, argv, io.env), io);
     } catch (error) {
       if (!(error instanceof HelpRequested)) throw error;
-      io.out(`${usage}\n${title}\n${formatFlags(flags, isDeployed)}\n${notes}`);
+      io.out(`${usage}\n${formatFlagGroups(flagGroups, isDeployed)}\n${notes}`);
       return 0;
     }
   };

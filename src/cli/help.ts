@@ -2,46 +2,71 @@ import { suggestSpelling } from '../core/protocol/spelling.js';
 import { COMMIT, VERSION, versionInWords } from '../version.js';
 import type { Io } from './io.js';
 
-/** The commands with their summaries, in the order of the help. Loaded at every start: keep it light. */
-export const COMMANDS = [
-  ['node', 'run a node'],
-  ['client', "send one message or command to a node, using the EPFL course's flags"],
-  ['send', 'publish a message, or send a private message to one node'],
-  ['messages', 'list the messages that a node has accepted'],
-  ['watch', 'stream new messages from a node, reconnecting automatically'],
-  ['peers', "list, add or remove a node's peers"],
-  ['search', 'search for files on other nodes'],
-  ['routes', "show a node's routing table"],
-  ['share', 'share a file with other nodes'],
-  ['files', 'list the files that a node has'],
-  ['download', 'download a file from other nodes'],
-  ['log', "check, export, compact, back up or restore a node's log"],
-  ['call', 'call any gRPC method with a JSON request'],
-  ['tls', 'manage TLS certificates for remote access'],
-  ['network', 'run, simulate and control networks of nodes'],
-  ['conform', 'test a node implementation for protocol conformance'],
-  ['grade', 'grade student submissions'],
-  ['course', 'run a reference node for the EPFL course (2021 and later)'],
-  ['keys', 'generate message signing keys'],
-  ['decode', 'decode datagrams from hex or a packet capture'],
-  ['completion', 'generate a completion script for bash, zsh or fish'],
-  ['help', 'show help for a command'],
-  ['version', 'print the version'],
-] as const;
+/** Commands and their summaries by help heading. Every invocation loads this module, so keep its imports small. */
+const COMMAND_GROUPS = {
+  'Node commands': [
+    ['node', 'run a node'],
+    ['peers', "list, add or remove a node's peers"],
+    ['routes', "show a node's routing table"],
+  ],
+  'Message commands': [
+    ['send', 'publish a message, or send a private message to one node'],
+    ['messages', 'list the messages that a node has accepted'],
+    ['watch', 'stream new messages from a node, reconnecting automatically'],
+  ],
+  'File commands': [
+    ['share', 'share a file with other nodes'],
+    ['search', 'search for files on other nodes'],
+    ['download', 'download a file from other nodes'],
+    ['files', 'list the files that a node has'],
+  ],
+  'Administration commands': [
+    ['log', "check, export, compact, back up or restore a node's log"],
+    ['tls', 'manage TLS certificates for remote access'],
+    ['keys', 'generate message signing keys'],
+  ],
+  'Testing and debugging commands': [
+    ['network', 'run, simulate and control networks of nodes'],
+    ['call', 'call any gRPC method with a JSON request'],
+    ['decode', 'decode datagrams from hex or a packet capture'],
+  ],
+  'Coursework commands': [
+    ['client', "send a message or command to a node with the EPFL course's flags"],
+    ['conform', 'test a node implementation for protocol conformance'],
+    ['grade', 'grade student submissions'],
+    ['course', 'run a reference node for the EPFL course (2021 and later)'],
+  ],
+  'Other commands': [
+    ['completion', 'generate a completion script for bash, zsh or fish'],
+    ['help', 'show help for a command'],
+    ['version', 'print the version'],
+  ],
+} as const;
+
+/** All commands and their summaries, in help order. */
+export const COMMANDS = Object.values(COMMAND_GROUPS).flat();
 
 export type CommandName = (typeof COMMANDS)[number][0];
+
+function formatCommandGroups(): string {
+  const sections = Object.entries(COMMAND_GROUPS).map(([heading, commands]) =>
+    [`${heading}:`, ...commands.map(([name, summary]) => `  ${name.padEnd(12)}${summary}`)].join('\n'),
+  );
+  return sections.join('\n\n');
+}
 
 const HELP = `Peerster: a gossip node over UDP with a gRPC API.
 
 Usage: peerster COMMAND [ARGUMENTS]
 
-Commands:
-${COMMANDS.map(([name, about]) => `  ${name.padEnd(12)}${about}`).join('\n')}
+${formatCommandGroups()}
 
 Examples:
   peerster node -name=alice -UIPort=10000 -gossipAddr=127.0.0.1:5000
-  peerster node -name=bob -UIPort=10001 -gossipAddr=127.0.0.1:5001 -peers=127.0.0.1:5000
-  peerster send "hello" && peerster watch --address 127.0.0.1:10001 --from-beginning
+  peerster node -name=bob -UIPort=10001 -gossipAddr=127.0.0.1:5001 \\
+    -peers=127.0.0.1:5000
+  peerster send "hello"
+  peerster watch --address 127.0.0.1:10001 --from-beginning
   peerster network up
 
 Run "peerster help COMMAND" for a command's options and examples.

@@ -18,6 +18,18 @@ describe('the command line', () => {
     for (const [name, about] of COMMANDS) expect(io.stdout).toMatch(new RegExp(`^  ${name} +${about}$`, 'm'));
   });
 
+  test.each([
+    [['help'], /^Message commands:\n {2}send .*\n {2}messages .*\n {2}watch .*\n\n/m],
+    [['help', 'node'], /^Storage flags:\n {2}-data=DIR /m],
+  ])('%j groups its entries under headings', async (argv, group) => {
+    expect((await run(...argv)).io.stdout).toMatch(group);
+  });
+
+  test.each(['help', 'help node', 'help client'])('%s fits in 80 columns', async (line) => {
+    const { io } = await run(...line.split(' '));
+    expect(io.stdout.split('\n').filter(({ length }) => length > 80)).toEqual([]);
+  });
+
   test('without a command it shows the help on standard error and has status 2', async () => {
     const { status, io } = await run();
     expect([status, io.stdout]).toEqual([2, '']);

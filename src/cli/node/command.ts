@@ -26,12 +26,19 @@ import { type Io, UsageError } from '../io.js';
 import { formatCredentials, programName } from '../output/format-values.js';
 import { logFailures } from '../output/log-failures.js';
 import { findPage } from '../page-file.js';
-import { NODE_FLAGS, NODE_NOTES, NODE_USAGE, type NodeArguments, type Output, parseNodeArguments } from './flags.js';
+import {
+  NODE_FLAG_GROUPS,
+  NODE_NOTES,
+  NODE_USAGE,
+  type NodeArguments,
+  type Output,
+  parseNodeArguments,
+} from './flags.js';
 
 /** `peerster node`: one node with its gRPC API, until a signal or a Shutdown call. */
 export const nodeCommand = goCommand({
   usage: NODE_USAGE,
-  flags: NODE_FLAGS,
+  flagGroups: NODE_FLAG_GROUPS,
   notes: NODE_NOTES,
   isDeployed: true,
   run,

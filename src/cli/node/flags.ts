@@ -13,169 +13,191 @@ import type { Retention } from '../../node/storage/log/log-store.js';
 import type { UdpNodeOptions } from '../../node/udp/open-udp-node.js';
 import { mapStrategyPath } from '../../testbed/scenario/strategy-reference.js';
 import { parseSetting } from '../../testbed/scenario/yaml/shape/setting-value.js';
-import { type Flag, type FlagValues, parseInteger } from '../go-flags.js';
+import { type Flag, type FlagGroups, type FlagValues, parseInteger } from '../go-flags.js';
 import { UsageError, withUsageErrors } from '../io.js';
 
-export const NODE_FLAGS: readonly Flag[] = [
-  { name: 'UIPort', value: 'PORT', fallback: '10000', about: 'TCP port for the gRPC API; 0 picks a free port' },
-  { name: 'UIAddr', value: 'ADDRESS', fallback: '127.0.0.1', about: 'bind address for UIPort and GUIPort' },
-  {
-    name: 'tls',
-    value: 'DIR',
-    variable: 'PEERSTER_NODE_TLS', // PEERSTER_TLS is the copy of who calls
-    about:
-      'serve UIPort and GUIPort over mutual TLS with the certificates in this directory (created if missing; see docs/remote.md)',
-  },
-  {
-    name: 'token-file',
-    value: 'FILE',
-    variable: 'PEERSTER_NODE_TOKEN_FILE',
-    about: 'accept the bearer tokens listed in this file (created if missing)',
-  },
-  {
-    name: 'insecure',
-    about: 'allow UIPort and GUIPort to listen on a non-loopback address without TLS; use only in test environments',
-  },
-  {
-    name: 'gossipAddr',
-    value: 'IP:PORT',
-    fallback: '127.0.0.1:5000',
-    about:
-      'UDP address to listen on for gossip; use 0.0.0.0:5000 if peers run on other machines; port 0 picks a free port',
-  },
-  {
-    name: 'advertise',
-    value: 'IP:PORT',
-    about: 'gossip address to advertise to other nodes, if different from -gossipAddr',
-  },
-  {
-    name: 'name',
-    value: 'NAME',
-    about:
-      'node name, used as the origin of its messages (default: node-PORT-HASH, derived from the machine and gossip address; random if the gossip port is 0)',
-  },
-  { name: 'peers', value: 'IP:PORT,…', about: 'comma-separated list of initial peers; host names are allowed' },
-  { name: 'simple', about: 'broadcast every message to all peers, without rumor mongering; same as -strategy=simple' },
-  {
-    name: 'strategy',
-    value: 'STRATEGY',
-    fallback: 'mongering',
-    about:
-      'dissemination strategy: mongering, tree, simple, or the path to a custom strategy such as ./my-strategy.ts; see docs/strategies.md',
-  },
-  {
-    name: 'antiEntropy',
-    value: 'SECONDS',
-    fallback: '1',
-    about: 'interval between Status packets sent to a random peer; 0 disables anti-entropy',
-  },
-  {
-    name: 'rtimer',
-    value: 'SECONDS',
-    fallback: '0',
-    about: 'interval between route rumors, which let other nodes learn a route to this node; 0 disables them',
-  },
-  {
-    name: 'shared',
-    value: 'DIR',
-    fallback: '_SharedFiles',
-    about: 'directory containing the files that can be shared',
-  },
-  { name: 'downloads', value: 'DIR', fallback: '_Downloads', about: 'directory for downloaded files' },
-  {
-    name: 'data',
-    value: 'DIR',
-    about: 'persist the log, peers and file chunks in this directory across restarts (default: no persistence)',
-  },
-  {
-    name: 'forget-peers',
-    about: 'ignore the peers stored in the data directory; useful if addresses change between runs',
-  },
-  {
-    name: 'sync',
-    value: 'MODE',
-    fallback: 'always',
-    about:
-      'log sync mode: "always" syncs each message to disk before acknowledging it; "interval" syncs periodically, so a machine crash can lose the last 100 ms',
-  },
-  {
-    name: 'retention-size',
-    value: 'SIZE',
-    about:
-      'maximum size of the log on disk, for example 500MB or 10GiB; the oldest messages are deleted first (default: no limit)',
-  },
-  {
-    name: 'retention-age',
-    value: 'DURATION',
-    about:
-      'allow messages older than this to be deleted from the log on disk, for example 12h or 30d (default: no limit)',
-  },
-  {
-    name: 'sign',
-    about: 'sign outgoing messages and require valid signatures from nodes that sign theirs; same as -set=signatures=1',
-  },
-  {
-    name: 'sign-key',
-    value: 'FILE',
-    about:
-      'private signing key, created if missing (default: sign-key.pem in the data directory, or a new key on each start without -data)',
-  },
-  {
-    name: 'trusted-keys',
-    value: 'FILE',
-    about:
-      'accept only messages signed with the public keys in this file; see "peerster keys" (default: trust the first key seen for each name)',
-  },
-  {
-    name: 'GUIPort',
-    value: 'PORT',
-    about:
-      'TCP port for the web UI and the JSON API; can be the same as UIPort; 0 picks a free port (default: disabled)',
-  },
-  {
-    name: 'public-url',
-    value: 'URL,…',
-    about:
-      'public URLs of the web UI if GUIPort is behind a proxy, for example https://lab.example.org (see docs/remote.md)',
-  },
-  { name: 'v', about: 'print "Gossiper running" when the node is ready' },
-  { name: 'ready', about: 'print a JSON line with the bound addresses when the node is ready' },
-  {
-    name: 'set',
-    value: 'NAME=VALUE,…',
-    about: 'override protocol settings, for example coin=80%; can be repeated (see docs/settings.md)',
-  },
-  { name: 'seed', value: 'NUMBER', about: "seed for the node's random number generator (default: random)" },
-  {
-    name: 'log-level',
-    value: 'LEVEL',
-    fallback: 'warn',
-    about: `minimum level to log to standard error: ${LOG_LEVELS.join(', ')}`,
-  },
-  {
-    name: 'log-format',
-    value: 'FORMAT',
-    about: `log format: ${LOG_FORMATS.join(' or ')} (default: json with -output=json, otherwise pretty)`,
-  },
-  {
-    name: 'output',
-    value: 'FORMAT',
-    fallback: 'text',
-    about:
-      "format of the events on standard output: text (the EPFL course's format), json (one object per line) or none",
-  },
-  {
-    name: 'allow-attach',
-    about:
-      'allow "peerster network run --attach" to control this node and inject faults into its links; use only in test environments (see docs/attached.md)',
-  },
-  {
-    name: 'metrics',
-    value: '[ADDRESS:]PORT',
-    about:
-      'serve Prometheus metrics (/metrics) and health probes (/livez, /readyz) over HTTP; the address defaults to loopback, and port 0 picks a free port (see docs/monitoring.md)',
-  },
-];
+export const NODE_FLAG_GROUPS: FlagGroups = {
+  'Gossip flags': [
+    {
+      name: 'name',
+      value: 'NAME',
+      about:
+        'node name, used as the origin of its messages (default: node-PORT-HASH, derived from the machine and gossip address; random if the gossip port is 0)',
+    },
+    {
+      name: 'gossipAddr',
+      value: 'IP:PORT',
+      fallback: '127.0.0.1:5000',
+      about:
+        'UDP address to listen on for gossip; use 0.0.0.0:5000 if peers run on other machines; port 0 picks a free port',
+    },
+    {
+      name: 'advertise',
+      value: 'IP:PORT',
+      about: 'gossip address to advertise to other nodes, if different from -gossipAddr',
+    },
+    { name: 'peers', value: 'IP:PORT,…', about: 'comma-separated list of initial peers; host names are allowed' },
+  ],
+  'Protocol flags': [
+    {
+      name: 'strategy',
+      value: 'STRATEGY',
+      fallback: 'mongering',
+      about:
+        'dissemination strategy: mongering, tree, simple, or the path to a custom strategy such as ./my-strategy.ts; see docs/strategies.md',
+    },
+    {
+      name: 'simple',
+      about: 'broadcast every message to all peers, without rumor mongering; same as -strategy=simple',
+    },
+    {
+      name: 'antiEntropy',
+      value: 'SECONDS',
+      fallback: '1',
+      about: 'interval between Status packets sent to a random peer; 0 disables anti-entropy',
+    },
+    {
+      name: 'rtimer',
+      value: 'SECONDS',
+      fallback: '0',
+      about: 'interval between route rumors, which let other nodes learn a route to this node; 0 disables them',
+    },
+    {
+      name: 'set',
+      value: 'NAME=VALUE,…',
+      about: 'override protocol settings, for example coin=80%; can be repeated (see docs/settings.md)',
+    },
+  ],
+  'API and web UI flags': [
+    { name: 'UIPort', value: 'PORT', fallback: '10000', about: 'TCP port for the gRPC API; 0 picks a free port' },
+    { name: 'UIAddr', value: 'ADDRESS', fallback: '127.0.0.1', about: 'bind address for UIPort and GUIPort' },
+    {
+      name: 'GUIPort',
+      value: 'PORT',
+      about:
+        'TCP port for the web UI and the JSON API; can be the same as UIPort; 0 picks a free port (default: disabled)',
+    },
+    {
+      name: 'public-url',
+      value: 'URL,…',
+      about:
+        'public URLs of the web UI if GUIPort is behind a proxy, for example https://lab.example.org (see docs/remote.md)',
+    },
+    {
+      name: 'tls',
+      value: 'DIR',
+      variable: 'PEERSTER_NODE_TLS', // PEERSTER_TLS is the copy of who calls
+      about:
+        'serve UIPort and GUIPort over mutual TLS with the certificates in this directory (created if missing; see docs/remote.md)',
+    },
+    {
+      name: 'token-file',
+      value: 'FILE',
+      variable: 'PEERSTER_NODE_TOKEN_FILE',
+      about: 'accept the bearer tokens listed in this file (created if missing)',
+    },
+    {
+      name: 'insecure',
+      about: 'allow UIPort and GUIPort to listen on a non-loopback address without TLS; use only in test environments',
+    },
+  ],
+  'Storage flags': [
+    {
+      name: 'data',
+      value: 'DIR',
+      about: 'persist the log, peers and file chunks in this directory across restarts (default: no persistence)',
+    },
+    {
+      name: 'sync',
+      value: 'MODE',
+      fallback: 'always',
+      about:
+        'log sync mode: "always" syncs each message to disk before acknowledging it; "interval" syncs periodically, so a machine crash can lose the last 100 ms',
+    },
+    {
+      name: 'retention-size',
+      value: 'SIZE',
+      about:
+        'maximum size of the log on disk, for example 500MB or 10GiB; the oldest messages are deleted first (default: no limit)',
+    },
+    {
+      name: 'retention-age',
+      value: 'DURATION',
+      about:
+        'allow messages older than this to be deleted from the log on disk, for example 12h or 30d (default: no limit)',
+    },
+    {
+      name: 'forget-peers',
+      about: 'ignore the peers stored in the data directory; useful if addresses change between runs',
+    },
+  ],
+  'File sharing flags': [
+    {
+      name: 'shared',
+      value: 'DIR',
+      fallback: '_SharedFiles',
+      about: 'directory containing the files that can be shared',
+    },
+    { name: 'downloads', value: 'DIR', fallback: '_Downloads', about: 'directory for downloaded files' },
+  ],
+  'Signing flags': [
+    {
+      name: 'sign',
+      about:
+        'sign outgoing messages and require valid signatures from nodes that sign theirs; same as -set=signatures=1',
+    },
+    {
+      name: 'sign-key',
+      value: 'FILE',
+      about:
+        'private signing key, created if missing (default: sign-key.pem in the data directory, or a new key on each start without -data)',
+    },
+    {
+      name: 'trusted-keys',
+      value: 'FILE',
+      about:
+        'accept only messages signed with the public keys in this file; see "peerster keys" (default: trust the first key seen for each name)',
+    },
+  ],
+  'Output and monitoring flags': [
+    {
+      name: 'output',
+      value: 'FORMAT',
+      fallback: 'text',
+      about:
+        "format of the events on standard output: text (the EPFL course's format), json (one object per line) or none",
+    },
+    {
+      name: 'log-level',
+      value: 'LEVEL',
+      fallback: 'warn',
+      about: `minimum level to log to standard error: ${LOG_LEVELS.join(', ')}`,
+    },
+    {
+      name: 'log-format',
+      value: 'FORMAT',
+      about: `log format: ${LOG_FORMATS.join(' or ')} (default: json with -output=json, otherwise pretty)`,
+    },
+    {
+      name: 'metrics',
+      value: '[ADDRESS:]PORT',
+      about:
+        'serve Prometheus metrics (/metrics) and health probes (/livez, /readyz) over HTTP; the address defaults to loopback, and port 0 picks a free port (see docs/monitoring.md)',
+    },
+    { name: 'v', about: 'print "Gossiper running" when the node is ready' },
+    { name: 'ready', about: 'print a JSON line with the bound addresses when the node is ready' },
+  ],
+  'Testing flags': [
+    { name: 'seed', value: 'NUMBER', about: "seed for the node's random number generator (default: random)" },
+    {
+      name: 'allow-attach',
+      about:
+        'allow "peerster network run --attach" to control this node and inject faults into its links; use only in test environments (see docs/attached.md)',
+    },
+  ],
+};
+
+export const NODE_FLAGS: readonly Flag[] = Object.values(NODE_FLAG_GROUPS).flat();
 
 export const NODE_USAGE = `Usage: peerster node [FLAGS]
 
@@ -186,8 +208,10 @@ and logs to standard error.
 
 export const NODE_NOTES = `Examples:
   peerster node -name=alice -UIPort=10000 -gossipAddr=127.0.0.1:5000
-  peerster node -name bob -UIPort 10001 -gossipAddr 127.0.0.1:5001 -peers 127.0.0.1:5000,127.0.0.1:5002
-  peerster node -UIPort=0 -gossipAddr=127.0.0.1:0 -ready -set=coin=0.3,ackTimeout=500
+  peerster node -name bob -UIPort 10001 -gossipAddr 127.0.0.1:5001 \\
+    -peers 127.0.0.1:5000,127.0.0.1:5002
+  peerster node -UIPort=0 -gossipAddr=127.0.0.1:0 -ready \\
+    -set=coin=0.3,ackTimeout=500
 
 Exit status: 0 after SIGTERM, Ctrl-C or a Shutdown call; 1 if the node cannot
 start (for example, because a port is in use); 2 for invalid flags.
