@@ -52,7 +52,7 @@ describe('a node as a process', () => {
       await expect(events.next()).rejects.toThrow('UNAVAILABLE');
       connection.close();
       expect((await watch.text()).trimEnd().split('\n').at(-1)).toContain('"reason":"CLOSED"');
-      expect(node.errorLines).toEqual([]);
+      expect(node.errorLines).toEqual([expect.stringContaining('node started')]);
       const again = await programs.localNode(`-UIPort=${uiAddress.split(':')[1]}`, `-gossipAddr=${gossipAddress}`);
       expect(again.is).toMatchObject({ uiAddress, gossipAddress });
     },

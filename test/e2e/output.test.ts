@@ -52,9 +52,12 @@ describe('a node with -output=json', () => {
       fault,
       "process.on('SIGUSR2', () => { process.emitWarning('old'); setImmediate(() => { throw new Error('broken'); }); });",
     );
-    const node = programs.start(['node', '-output=json', '-UIPort=0', '-gossipAddr=127.0.0.1:0', '-ready'], {
-      NODE_OPTIONS: `--require=${fault}`,
-    });
+    const node = programs.start(
+      ['node', '-output=json', '-UIPort=0', '-gossipAddr=127.0.0.1:0', '-ready', '-log-level=warn'],
+      {
+        NODE_OPTIONS: `--require=${fault}`,
+      },
+    );
     await node.ready();
     expect(await node.stop('SIGUSR2')).toBe(1);
     expect(parseAll(node).slice(1)).toMatchObject([
@@ -64,8 +67,39 @@ describe('a node with -output=json', () => {
   });
 });
 
+describe('the startup log line', () => {
+  test.each([[[]], [['-log-level=info']]])('reports the name, addresses and strategy with flags %j', async (flags) => {
+    const node = await programs.localNode('-name=alice', '-strategy=tree', '-GUIPort=0', ...flags);
+    const { gossipAddress, uiAddress, webUrl } = node.is;
+    expect(node.stderr.replace(/^\S+Z /, '')).toBe(
+      `info [alice] node started (gossipAddress=${gossipAddress} uiAddress=${uiAddress} webUrl=${webUrl} strategy=tree)\n`,
+    );
+    expect(node.stdout).toMatch(/^\{"ready":true.*\n$/);
+  });
+
+  test('is a JSON object with -log-format=json', async () => {
+    const node = await programs.localNode('-name=alice', '-log-format=json');
+    const { gossipAddress, uiAddress } = node.is;
+    expect(JSON.parse(node.stderr)).toEqual({
+      ...COMMON,
+      level: 'info',
+      node: 'alice',
+      message: 'node started',
+      gossipAddress,
+      uiAddress,
+      strategy: 'mongering',
+    });
+  });
+
+  test.each(['warn', 'error'])('is suppressed by -log-level=%s', async (level) => {
+    const node = await programs.localNode(`-log-level=${level}`);
+    expect(await node.stop()).toBe(0);
+    expect(node.stderr).toBe('');
+  });
+});
+
 test('a node with -output=none writes nothing but what it was asked for', async () => {
-  const node = await programs.localNode('-output=none');
+  const node = await programs.localNode('-output=none', '-log-level=warn');
   expect((await runCommand('send', 'hello', '-a', node.is.uiAddress)).status).toBe(0);
   expect(await node.stop()).toBe(0);
   expect([node.stdout, node.stderr]).toEqual([expect.stringMatching(/^.*\n$/), '']);

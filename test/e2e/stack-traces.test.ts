@@ -9,7 +9,14 @@ import { TestProcesses } from './test-processes.js';
 const programs = new TestProcesses();
 afterEach(() => programs.killAll());
 
-const NODE_ARGS = ['node', '-UIPort=0', '-gossipAddr=127.0.0.1:0', '-peers=127.0.0.1:9', '-set=antiEntropy=50'];
+const NODE_ARGS = [
+  'node',
+  '-UIPort=0',
+  '-gossipAddr=127.0.0.1:0',
+  '-peers=127.0.0.1:9',
+  '-set=antiEntropy=50',
+  '-log-level=warn',
+];
 const FAIL = `() => { throw new Error('injected'); }`;
 /** Makes the node throw when it sends its first datagram. */
 const FAIL_UDP_SEND = `require('node:dgram').Socket.prototype.send = ${FAIL};`;

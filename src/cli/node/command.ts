@@ -12,6 +12,7 @@ import { createEventLogger, loggedKinds } from '../../node/logging/event-logger.
 import { formatJsonLine, lineFields } from '../../node/logging/json-line.js';
 import { LineFormatter, PRINTED_KINDS } from '../../node/logging/line-formatter.js';
 import { LineWriter } from '../../node/logging/line-writer.js';
+import { formatLogLine } from '../../node/logging/log-line.js';
 import { Logger } from '../../node/logging/logger.js';
 import { openUdpNode, type UdpNodeOptions } from '../../node/udp/open-udp-node.js';
 import type { UdpNode } from '../../node/udp/udp-node.js';
@@ -210,14 +211,26 @@ class NodeProgram {
 
   /** Says that the node is up, in each way that its user has asked for. */
   private announce(node: UdpNode, { access }: ListeningServer, metrics: NodeMetricsServer | undefined): void {
-    const { format, output, verbose, ready } = this.options;
+    const { format, output, verbose, ready, logsStartup, strategy } = this.options;
     const { lineWriter, logWriter, isInteractive } = this.outputs;
     const { name, gossipAddress, uiAddress, incarnation } = node.info;
     const page = this.web?.url;
-    const pageHint = page === undefined ? '' : `, or in a browser at ${page}`;
-    const send = `${programName(process.argv[1])} send --address ${uiAddress}${formatCredentials(access)} "hello"`;
-    if (isInteractive && format !== 'json')
-      logWriter.write(`${name} gossips at ${gossipAddress}; talk to it with ${send}${pageHint}\n`);
+    if (logsStartup) {
+      // Bypasses the logger, which would load winston in every node just for this line.
+      const fields = {
+        gossipAddress,
+        uiAddress,
+        ...(page !== undefined && { webUrl: page }),
+        ...(metrics !== undefined && { metricsUrl: metrics.url }),
+        strategy,
+      };
+      logWriter.write(`${formatLogLine({ name, format }, 'info', 'node started', fields)}\n`);
+      if (isInteractive && format !== 'json') {
+        const send = `${programName(process.argv[1])} send --address ${uiAddress}${formatCredentials(access)} "hello"`;
+        logWriter.write(`To publish a message, run: ${send}\n`);
+      }
+      logWriter.flush();
+    }
     if (verbose) lineWriter.write(formatRunning(name, output));
     const { tls, tokenFile } = access ?? {};
     if (ready)

@@ -170,8 +170,7 @@ export const NODE_FLAG_GROUPS: FlagGroups = {
     {
       name: 'log-level',
       value: 'LEVEL',
-      fallback: 'warn',
-      about: `minimum level to log to standard error: ${LOG_LEVELS.join(', ')}`,
+      about: `minimum level to log to standard error: ${LOG_LEVELS.join(', ')} (default: warn, plus one info line at startup)`,
     },
     {
       name: 'log-format',
@@ -253,6 +252,8 @@ export interface NodeArguments
   /** What standard output has. */
   readonly output: Output;
   readonly level: LogLevel;
+  /** Whether to log the startup line. Only an explicit log level of warn or error suppresses it. */
+  readonly logsStartup: boolean;
   readonly format: LogFormat;
   /** Where Prometheus and probes ask; undefined: nowhere. */
   readonly metrics: MetricsAddress | undefined;
@@ -268,6 +269,7 @@ export type Output = (typeof OUTPUTS)[number];
 export function parseNodeArguments(values: FlagValues): NodeArguments {
   const output = parseChoice('output', OUTPUTS, values);
   const metrics = values.text('metrics') ?? '';
+  const level = values.text('log-level') === undefined ? undefined : parseChoice('log-level', LOG_LEVELS, values);
   checkLogFlags(values);
   return {
     name: values.text('name'),
@@ -300,7 +302,8 @@ export function parseNodeArguments(values: FlagValues): NodeArguments {
     verbose: values.isOn('v'),
     ready: values.isOn('ready'),
     output,
-    level: parseChoice('log-level', LOG_LEVELS, values),
+    level: level ?? 'warn',
+    logsStartup: level !== 'warn' && level !== 'error',
     format:
       values.text('log-format') === undefined
         ? output === 'json'

@@ -1,0 +1,19 @@
+import { shownName } from '../../core/protocol/names.js';
+import { formatJsonLine } from './json-line.js';
+import type { LogFacts, LoggerOptions, LogLevel } from './log-options.js';
+
+/**
+ * Formats a log entry as one line, without the line terminator. The pretty format is
+ * `2026-11-02T10:11:12.131Z warn [alice] message (key=value)`.
+ */
+export function formatLogLine(
+  { name, format }: Pick<LoggerOptions, 'name' | 'format'>,
+  level: LogLevel,
+  message: string,
+  fields: LogFacts,
+): string {
+  if (format === 'json') return formatJsonLine({ node: name, level, message }, fields);
+  const pairs = Object.entries(fields).map(([key, value]) => `${key}=${shownName(String(value))}`);
+  const suffix = pairs.length > 0 ? ` (${pairs.join(' ')})` : '';
+  return `${new Date().toISOString()} ${level} [${shownName(name)}] ${message}${suffix}`.replace(/\r?\n/g, ' | ');
+}
