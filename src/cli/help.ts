@@ -6,6 +6,7 @@ import type { Io } from './io.js';
 const COMMAND_GROUPS = {
   'Node commands': [
     ['node', 'run a node'],
+    ['status', "show a node's configuration, state and traffic counters"],
     ['peers', "list, add or remove a node's peers"],
     ['routes', "show a node's routing table"],
   ],

@@ -8,6 +8,7 @@ import { type Command, ExitError, ExplainedError, type Io, UsageError } from './
 const LOADERS: Readonly<Record<Exclude<CommandName, 'help' | 'version'>, () => Promise<Command>>> = {
   node: async () => (await import('./node/command.js')).nodeCommand,
   client: async () => (await import('./client.js')).clientCommand,
+  status: async () => (await import('./node-client/status.js')).statusCommand,
   send: async () => (await import('./node-client/messages.js')).sendCommand,
   messages: async () => (await import('./node-client/messages.js')).messagesCommand,
   watch: async () => (await import('./node-client/messages.js')).watchCommand,

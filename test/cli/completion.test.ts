@@ -43,6 +43,8 @@ describe('Tab completes', () => {
     ['completion z', ['zsh']],
     ['network get --network ', ['small', 'large']],
     ['network delete s', ['small']],
+    ['sta', ['status']],
+    ['status --network small --node ', ['n1', 'n2', 'n3']],
     ['send --network small --node ', ['n1', 'n2', 'n3']],
     ['send --network small --node n1 --to n', ['n1', 'n2', 'n3']],
     ['network crash --network large n1 n11', ['n11']],

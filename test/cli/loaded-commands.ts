@@ -8,6 +8,7 @@ import '../../src/cli/decode.js';
 import '../../src/cli/network/run/run-file.js';
 import '../../src/cli/node-client/files.js';
 import '../../src/cli/node-client/messages.js';
+import '../../src/cli/node-client/status.js';
 import '../../src/cli/network/up.js';
 import '../../src/cli/network/client/commands.js';
 import '../../src/cli/network/command.js';

@@ -211,7 +211,7 @@ describe('the command line', () => {
     expect([status, io.stderr]).toEqual([1, expect.stringContaining('cannot reach a node at 127.0.0.1:1;')]);
   });
 
-  test.each([['send', 'x'], ['messages'], ['watch'], ['peers'], ['call', 'GetNode']])(
+  test.each([['send', 'x'], ['messages'], ['watch'], ['peers'], ['status'], ['call', 'GetNode']])(
     '%s %s without a node: one line and status 1',
     async (...argv) => {
       const { status, io } = await run(...argv.filter((word) => word !== undefined), '--address', '127.0.0.1:1');

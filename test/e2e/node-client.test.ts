@@ -1,10 +1,27 @@
+import { createSocket } from 'node:dgram';
 import { afterEach, describe, expect, test } from 'vitest';
 import { PROGRAM } from '../support/build.js';
 import { runCommand } from '../support/run-command.js';
+import { newDirectory } from '../support/test-directory.js';
 import { TestProcesses } from './test-processes.js';
 
 const programs = new TestProcesses();
 afterEach(() => programs.killAll());
+
+test('peerster status shows the addresses, uptime, storage, signing key and drops of a standalone node', async () => {
+  const directory = newDirectory();
+  const { is } = await programs.localNode('-name=alice', `-data=${directory}`, '-sign');
+  const status = async () => (await runCommand('status', '--address', is.uiAddress)).lines.join('\n');
+  const output = await status();
+  expect(output).toContain(`Gossip address:  ${is.gossipAddress}\nAPI address:     ${is.uiAddress}\n`);
+  expect(output).toContain(`${directory} (sync mode: always)`);
+  expect(output).toMatch(/^Uptime: +\d+ s$/m);
+  expect(output).toMatch(/^Signing: +enabled \(public key [0-9a-f]{64}\)\nPeers: +0\nRoutes: +0\nMessages: +0$/m);
+
+  const socket = createSocket('udp4');
+  socket.send(Buffer.from([0xff]), Number(is.gossipAddress.split(':')[1]), '127.0.0.1', () => socket.close());
+  await expect.poll(status).toMatch(/^DROP REASON +PACKETS\nmalformed +1$/m);
+});
 
 describe('the friendly verbs', () => {
   test('publish, list and tell peers, as tables and as JSON', async () => {

@@ -1,0 +1,138 @@
+// `peerster status`: a summary of one node's configuration, state and traffic.
+import { fromTimestamp } from '../../../clients/typescript/src/durations.js';
+import type { Node } from '../../../clients/typescript/src/node.js';
+import { toWord } from '../../api/messages/enums.js';
+import { positionOf } from '../../api/messages/resume-token.js';
+import { formatBytes, formatNumber } from '../../core/format.js';
+import { shownName } from '../../core/protocol/names.js';
+import {
+  GetVersionVectorResponse,
+  Node as NodeInfo,
+  SyncMode,
+  type VersionVectorEntry,
+} from '../../gen/peerster/v1/node.js';
+import { commanderCommand } from '../commander-command.js';
+import { formatMinutes } from '../output/format-values.js';
+import { formatTable } from '../output/table.js';
+import { type NodeClientFlags, nodeClientParser, withNode } from './node-client-parser.js';
+
+/** Maximum number of version vector entries in the text output. The JSON output has all entries. */
+const MAX_SHOWN_ORIGINS = 20;
+
+const EXAMPLES = [
+  'peerster status',
+  'peerster status --address 10100 --node n3',
+  'peerster status --json | jq .peerCount',
+];
+
+/** `peerster status`. */
+export const statusCommand = commanderCommand((io) =>
+  nodeClientParser('status', "Shows a node's configuration, state and traffic counters.", EXAMPLES)
+    .option('--json', 'print the status as one JSON object')
+    .action(async (flags: NodeClientFlags) => {
+      const status = await withNode(flags, fetchStatus);
+      io.out(flags.json ? formatJson(status) : formatText(status));
+    }),
+);
+
+interface NodeStatus {
+  readonly info: NodeInfo;
+  /** Undefined for a node without an API address of its own, because such a node may run in virtual time. */
+  readonly uptimeSeconds: number | undefined;
+  readonly peerCount: number;
+  readonly routeCount: number;
+  /** Number of messages in the log, excluding messages that retention has deleted. */
+  readonly messageCount: number;
+  readonly versionVector: VersionVectorEntry[];
+}
+
+async function fetchStatus(node: Node): Promise<NodeStatus> {
+  // The first call runs alone so that a connection error is reported once, with no other calls in flight.
+  const info = await node.info();
+  const [peers, routes, { versionVector }] = await Promise.all([
+    node.peers(),
+    node.routes(),
+    node.rpc.getVersionVector({}),
+  ]);
+  return {
+    info,
+    uptimeSeconds: uptimeOf(info),
+    peerCount: peers.length,
+    routeCount: routes.length,
+    // The API has no message count, but the node's resume token encodes the end of the log.
+    messageCount: positionOf(info.resumeToken) - Number(info.oldestOffset) + 1,
+    versionVector,
+  };
+}
+
+function uptimeOf({ startTime, uiAddress }: NodeInfo): number | undefined {
+  if (startTime === undefined || uiAddress === '') return undefined;
+  return Math.max(0, Math.round((Date.now() - fromTimestamp(startTime)) / 1_000));
+}
+
+/** Formats the node as in the proto3 JSON of GetNode, with the counts and the version vector added. */
+function formatJson({ info, versionVector, ...counts }: NodeStatus): string {
+  const vector = GetVersionVectorResponse.toJSON({ versionVector }) as object;
+  return `${JSON.stringify({ ...(NodeInfo.toJSON(info) as object), ...counts, versionVector: [], ...vector })}\n`;
+}
+
+function formatText(status: NodeStatus): string {
+  const sections = [
+    formatSummary(status),
+    formatVersionVector(status.versionVector),
+    formatTraffic(status.info),
+    formatDrops(status.info),
+  ];
+  return sections.filter((section) => section !== '').join('\n');
+}
+
+function formatSummary({ info, uptimeSeconds, peerCount, routeCount, messageCount }: NodeStatus): string {
+  const { storage, signing } = info;
+  const rows: readonly (readonly [label: string, value: string])[] = [
+    ['Name', info.name],
+    ['Version', info.version],
+    ['Gossip address', info.gossipAddress],
+    ['API address', info.uiAddress],
+    ['Strategy', info.strategy || 'custom'],
+    ['Uptime', uptimeSeconds === undefined ? '' : formatMinutes(uptimeSeconds)],
+    [
+      'Storage',
+      storage === undefined
+        ? 'in memory'
+        : `${storage.dataDirectory} (sync mode: ${toWord(SyncMode, storage.syncMode)})`,
+    ],
+    ['Signing', signing === undefined ? 'disabled' : `enabled (public key ${signing.publicKey})`],
+    ['Peers', formatNumber(peerCount)],
+    ['Routes', formatNumber(routeCount)],
+    ['Messages', formatNumber(messageCount)],
+  ];
+  return rows.map(([label, value]) => `${`${label}:`.padEnd(17)}${value === '' ? '-' : shownName(value)}\n`).join('');
+}
+
+function formatVersionVector(entries: readonly VersionVectorEntry[]): string {
+  const rows = entries.slice(0, MAX_SHOWN_ORIGINS).map(({ origin, lastId }) => [origin, String(lastId)]);
+  const omitted = entries.length - rows.length;
+  const note = omitted > 0 ? `... and ${formatNumber(omitted)} more; use --json to list all origins\n` : '';
+  return formatSection(['ORIGIN', 'LAST ID'], rows) + note;
+}
+
+function formatTraffic({ counters }: NodeInfo): string {
+  const rows = (counters?.packets ?? []).map(({ kind, packetsIn, bytesIn, packetsOut, bytesOut }) => [
+    kind,
+    formatNumber(Number(packetsIn)),
+    formatBytes(Number(bytesIn)),
+    formatNumber(Number(packetsOut)),
+    formatBytes(Number(bytesOut)),
+  ]);
+  return formatSection(['PACKET KIND', 'PACKETS IN', 'BYTES IN', 'PACKETS OUT', 'BYTES OUT'], rows);
+}
+
+function formatDrops({ counters }: NodeInfo): string {
+  const rows = (counters?.drops ?? []).map(({ reason, count }) => [reason, formatNumber(Number(count))]);
+  return formatSection(['DROP REASON', 'PACKETS'], rows);
+}
+
+/** Formats a table, or returns an empty string if there are no rows. */
+function formatSection(headings: readonly string[], rows: readonly (readonly string[])[]): string {
+  return rows.length === 0 ? '' : formatTable(headings, rows);
+}
