@@ -91,12 +91,12 @@ function checkWords(command: Parser): void {
   for (const option of command.options) {
     const name = option.attributeName();
     if (command.getOptionValueSource(name) !== 'cli') continue;
-    const check = /<(file|directory)>/.test(option.flags) ? checkTypedPath : checkTyped;
+    const check = /<(file|dir)>/.test(option.flags) ? checkTypedPath : checkTyped;
     for (const value of [command.getOptionValue(name)].flat())
       if (typeof value === 'string') check(option.long as string, value);
   }
   for (const [i, argument] of command.registeredArguments.entries())
-    if (/^(file|directory)$/.test(argument.name()) && [command.processedArgs[i]].flat().includes(''))
+    if (/^(file|dir)$/.test(argument.name()) && [command.processedArgs[i]].flat().includes(''))
       checkTyped(`<${argument.name()}>`, '');
 }
 
