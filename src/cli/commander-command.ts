@@ -211,7 +211,7 @@ export function parseFraction(text: string): number {
 export function parseDelayRange(text: string): DelayRange {
   const range = linkTimeRange.parse(/\d$/.test(text) ? `${text} ms` : text);
   if (range === undefined)
-    throw new InvalidArgumentError('must be a delay or a MIN-MAX range in milliseconds, for example 50 or 100-300');
+    throw new InvalidArgumentError('must be a delay or an ascending range in milliseconds, for example 50 or 100-300');
   return range;
 }
 

@@ -35,7 +35,7 @@ const COMMAND_GROUPS = {
     ['client', "send a message or command to a node with the EPFL course's flags"],
     ['conform', 'test a node implementation for protocol conformance'],
     ['grade', 'grade student submissions'],
-    ['course', 'run a reference node for the EPFL course (2021 and later)'],
+    ['course', 'run a reference node for the EPFL course, 2021 and later'],
   ],
   'Other commands': [
     ['completion', 'generate a completion script for bash, zsh or fish'],

@@ -18,7 +18,7 @@ describe('peerster network up', () => {
     [['--topology', 'rnig'], 'no topology "rnig"; there are: line, ring'],
     [['--topology', 'regular:3', '--nodes', '5'], 'one of the two must be even'],
     [['--delay', 'fast'], 'range in milliseconds, for example 50 or 100-300'],
-    [['--delay', '300-100'], 'the shorter first'],
+    [['--delay', '300-100'], 'ascending range'],
     [['--loss', '2'], 'fraction between 0 and 1'],
     [['--ui-port', '10000', '--engine', 'emulated'], '--ui-port goes with --engine local'],
     [['--engine', 'real'], 'emulated, local, processes, attached'],

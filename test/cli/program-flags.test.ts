@@ -175,7 +175,7 @@ describe('peerster conform', () => {
     [['--only', 'G99', '--', './Peerster'], 'unknown requirement "G99"'],
     [['--client', "'", '--', './Peerster'], 'a quote has no end'],
     [['--directory', 'no/such', '--', './Peerster'], 'invalid --directory value "no/such": no such directory'],
-    [['--jobs', '0', '--', './Peerster'], 'from 1 to 64'],
+    [['--jobs', '0', '--', './Peerster'], 'between 1 and 64'],
   ])('used wrongly, %j, it says in one line what is wrong', async (argv, complaint) => {
     const { status, io } = await run('conform', ...argv);
     expect([status, io.stderr]).toEqual([2, expect.stringMatching(/^peerster conform: [^\n]+\n$/)]);

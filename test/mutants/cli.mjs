@@ -13,7 +13,7 @@ export const CLI = [
     'if (text !== undefined && !isGiven)',
     'if (text !== undefined)',
   ],
-  ['next-option-is-taken-for-a-path', 'io.ts', 'if (/^-./.test(path)) throw', 'if (path === undefined) throw'],
+  ['next-option-is-taken-for-a-path', 'io.ts', 'if (/^-./.test(path))', 'if (path === undefined)'],
   [
     'first-of-two-flags-wins',
     'go-flags.ts',

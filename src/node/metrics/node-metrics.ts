@@ -188,7 +188,7 @@ function addLog(metrics: MetricRegistry, control: NodeControl): void {
   metrics.gauge({ name: 'peerster_log_disk_bytes', help: 'Size of the log on disk, in bytes.' }, () => storage.bytes);
   const noteSync = metrics.durations({
     name: 'peerster_log_sync_duration_seconds',
-    help: 'Latency of syncing the log to disk, in seconds. By default, SendMessage waits for a sync.',
+    help: 'Latency of syncing the log to disk, in seconds. By default, publishing a message waits for a sync.',
     buckets: SYNC_BUCKETS,
   });
   logDisk.onSync = (ms) => noteSync(ms / 1_000);
