@@ -346,10 +346,10 @@ export class Node {
   }
 
   private makeSigner({ name, signing, storage }: NodeOptions): RumorSigner {
-    if (signing === undefined) throw new PeersterError('UNSUPPORTED', 'this node has no keys to sign with');
+    if (signing === undefined) throw new PeersterError('UNSUPPORTED', 'cannot enable signatures: this node has no signing key');
     if (this.parts.rumors.areSpreadInAnyOrder)
       throw invalidSetting(
-        'signatures is 1: a signed rumor is checked after those before it, and the dissemination strategy takes any order',
+        'signatures=1 requires in-order delivery, but the dissemination strategy accepts rumors in any order',
       );
     const signer = new RumorSigner(name, this.parts.random, this.parts.rumors, signing(name));
     for (const origin of storage?.restored.origins ?? [])

@@ -35,7 +35,7 @@ export function openSigning(name: string, files: SigningFiles, history: SigningH
   const host = new Ed25519(path === undefined ? generateKey() : openKeyFile(path));
   if (files.trustedKeys !== undefined && path === undefined)
     throw invalidRequest(
-      `a list of keys cannot have the key of "${name}", a new one for each start: add -sign-key=FILE or -data=DIR`,
+      `-trusted-keys requires a persistent signing key, but "${name}" generates a new key at each start; add -sign-key=FILE or -data=DIR`,
     );
   const keys = files.trustedKeys === undefined ? undefined : new KeyListFile(files.trustedKeys);
   if (keys !== undefined) checkOwnKey(name, host.key, keys, files.trustedKeys as string);
@@ -49,7 +49,7 @@ function checkSameKey(name: string, path: string, signingKey: string): void {
   const isThere = existsSync(path);
   if (isThere && toHex(publicKeyOf(openKeyFile(path))) === signingKey) return;
   throw invalidRequest(
-    `${path} is ${isThere ? 'another key' : 'missing'}, and others take messages of "${name}" only with the key that it has signed with before: put that key back, or take another name and another data directory`,
+    `${path} ${isThere ? 'contains a different key' : 'is missing'}: other nodes accept messages from "${name}" only with its original signing key; restore that key, or use a new name and a new data directory`,
   );
 }
 
@@ -58,8 +58,8 @@ function checkOwnKey(name: string, key: Uint8Array, keys: KeyList, path: string)
   const listed = keys.get(name);
   if (listed !== undefined && areEqual(listed, key)) return;
   const what =
-    listed === undefined ? `has no key for "${name}"` : `has another key for "${name}" than this node signs with`;
-  throw invalidRequest(`${path} ${what}: write "${formatKey(name, key)}" there, at every node`);
+    listed === undefined ? `has no key for "${name}"` : `has a key for "${name}" that does not match this node's signing key`;
+  throw invalidRequest(`${path} ${what}; put the line "${formatKey(name, key)}" in that file on every node`);
 }
 
 /**
@@ -74,14 +74,14 @@ export function openKeyFile(path: string): KeyObject {
     const reason = (error as Error).message;
     throw new PeersterError(
       'UNREADABLE_FILE',
-      `the signing key ${path} cannot be used (${reason}): put back what peerster keys or the first start has made`,
+      `cannot load signing key ${path}: ${reason}; restore the key that was created by "peerster keys" or at the node's first start`,
     );
   }
 }
 
 function checkKind(key: KeyObject): KeyObject {
   if (key.asymmetricKeyType === 'ed25519') return key;
-  throw new Error(`it is for ${key.asymmetricKeyType}, and rumors are signed with ed25519`);
+  throw new Error(`key type must be ed25519, got ${key.asymmetricKeyType}`);
 }
 
 /** The public keys of nodes by their names. */
@@ -128,7 +128,7 @@ export function readKeyList(path: string): KeyList {
   try {
     text = readFileSync(path, 'utf8');
   } catch (error) {
-    throw new PeersterError('UNREADABLE_FILE', `the list of keys ${path} cannot be read: ${(error as Error).message}`);
+    throw new PeersterError('UNREADABLE_FILE', `cannot read trusted keys file ${path}: ${(error as Error).message}`);
   }
   return parseKeyList(text, path);
 }
@@ -143,8 +143,8 @@ export function parseKeyList(text: string, path: string): KeyList {
     const key = fromHex(digits);
     const where = `${path}, line ${index + 1}`;
     if (key === undefined || name === '')
-      throw invalidRequest(`${where}: write the 64 hex digits of a public key, a blank and the node's name`);
-    if (keys.has(name)) throw invalidRequest(`${where}: "${name}" has a key already; a node has one`);
+      throw invalidRequest(`${where}: expected a public key (64 hex digits), a space and a node name`);
+    if (keys.has(name)) throw invalidRequest(`${where}: duplicate key for "${name}"; each node must have exactly one key`);
     keys.set(checkName(name), key);
   }
   return keys;

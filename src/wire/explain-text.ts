@@ -1,13 +1,13 @@
 import { type ExplainedField, type Explanation, explain, type FieldValue } from './explain.js';
 import { describeJsonMessage, type JsonPacket, parseJsonPacket } from './json-packets.js';
 
-const SINCE_2021 = 'a packet of the course since 2021';
+const SINCE_2021 = 'JSON packet (EPFL course, 2021 and later)';
 
 /** A datagram in one line. */
 export function describeDatagram(bytes: Uint8Array): string {
   const json = parseJsonPacket(bytes);
   if (json !== undefined) return `${SINCE_2021}: ${shortened(describeJsonMessage(json.Msg))}`;
-  return bytes.length === 0 ? 'nothing: an empty datagram' : formatDatagramSummary(explain(bytes, 'course'));
+  return bytes.length === 0 ? 'empty datagram' : formatDatagramSummary(explain(bytes, 'course'));
 }
 
 /** Characters of a text, and bytes of a byte string, that are told. */
@@ -49,11 +49,11 @@ export function formatExplanation(explanation: Explanation): readonly string[] {
 }
 
 function jsonLines({ Header: { Source, RelayedBy, Destination }, Msg }: JsonPacket): readonly string[] {
-  const way = `from ${Source} for ${Destination}${RelayedBy === Source ? '' : `, passed on by ${RelayedBy}`}`;
+  const way = `from ${Source} to ${Destination}${RelayedBy === Source ? '' : `, relayed by ${RelayedBy}`}`;
   return [
     `${SINCE_2021}, ${way}`,
     `  ${describeJsonMessage(Msg)}`,
-    'dropped: malformed: nodes of 2018 and 2019 have packets of protobuf',
+    'dropped: malformed: the 2018 and 2019 protocol requires protobuf packets',
   ];
 }
 
@@ -78,10 +78,10 @@ function formatValue(value: FieldValue): string {
 }
 
 function dialectLine({ senderDialect, capabilities, dialect }: Explanation): string {
-  if (senderDialect === 'reference') return 'dialect: reference (its Status has field 2)';
-  if (senderDialect === null) return `dialect: not told by this datagram; read as ${dialect}`;
+  if (senderDialect === 'reference') return 'dialect: reference (the Status has field 2)';
+  if (senderDialect === null) return `dialect: cannot be determined from this datagram; decoded as ${dialect}`;
   return capabilities === 0
-    ? 'dialect: course (its Status has no field 2)'
+    ? 'dialect: course (the Status has no field 2)'
     : `dialect: course, with extensions (capabilities ${capabilities})`;
 }
 

@@ -63,21 +63,21 @@ function dispositionOf(
 }
 
 const WHY_REFUSED: Partial<Record<DropReason, string>> = {
-  'bad-id': `ids go from 1 to ${LIMITS.maxRumorId}`,
-  oversize: `a message of a dissemination strategy has at most ${LIMITS.strategyMessageBytes} bytes`,
-  'bad-name': `a name has 1 to ${LIMITS.nameBytes} bytes`,
+  'bad-id': `rumor IDs must be between 1 and ${LIMITS.maxRumorId}`,
+  oversize: `a strategy message must be at most ${LIMITS.strategyMessageBytes} bytes long`,
+  'bad-name': `a name must be 1 to ${LIMITS.nameBytes} bytes long`,
 };
 
 function whyUnread(reason: DropReason, fields: readonly ExplainedField[], where: string, bytes: number): string {
   const messages = fields.filter((field) => 'message' in field.value).map((field) => field.name);
-  if (reason === 'oversize') return `${bytes} bytes; a UDP datagram carries at most ${LIMITS.datagramBytes}`;
+  if (reason === 'oversize') return `${bytes} bytes exceeds the UDP datagram limit of ${LIMITS.datagramBytes} bytes`;
   if (reason === 'malformed') return where;
-  if (reason === 'bad-status') return 'a Status speaks of a range or of a list, not of both';
+  if (reason === 'bad-status') return 'a Status must not specify both a range and a list of origins';
   if (reason === 'unknown-kind')
-    return `it holds only fields that are not known: ${fields.map((field) => field.number).join(', ')}`;
+    return `the packet contains only unknown fields: ${fields.map((field) => field.number).join(', ')}`;
   return messages.length === 0
-    ? 'it is empty'
-    : `it holds ${messages.length} messages (${messages.join(', ')}) where there must be one`;
+    ? 'the packet is empty'
+    : `the packet contains ${messages.length} messages (${messages.join(', ')}), expected exactly one`;
 }
 
 type WireTypeName = 'varint' | 'fixed64' | 'bytes' | 'fixed32';
@@ -153,8 +153,8 @@ class DatagramParser {
     const number = Math.floor(tag / 8);
     const wireType = WIRE_TYPE_NAMES[tag % 8];
     if (this.failure !== undefined) return undefined;
-    if (number === 0) return this.fail(offset, 'there is no field 0');
-    if (wireType === undefined) return this.fail(offset, `wire type ${tag % 8} is not used`);
+    if (number === 0) return this.fail(offset, 'invalid field number 0');
+    if (wireType === undefined) return this.fail(offset, `unsupported wire type ${tag % 8}`);
     const known = findField(message, number, this.dialect);
     const value = this.value(known, wireType, end, offset);
     return value && { offset, bytes: this.at - offset, number, name: known?.name ?? null, wireType, value };
@@ -167,7 +167,7 @@ class DatagramParser {
     offset: number,
   ): FieldValue | undefined {
     if (known !== undefined && !isAllowedWireType(known, wireType)) {
-      return this.fail(offset, `${known.name} is written as ${wireType}; it must be ${expectedWireType(known)}`);
+      return this.fail(offset, `${known.name} has wire type ${wireType}, expected ${expectedWireType(known)}`);
     }
     if (wireType === 'varint') return this.number(known, end);
     if (wireType === 'bytes') return this.delimited(known, end);
@@ -187,7 +187,7 @@ class DatagramParser {
     if (this.failure !== undefined) return undefined;
     const left = end - this.at;
     if (length > left)
-      return this.fail(offset, `${known?.name ?? 'a field'} claims ${length} bytes where ${left} are left`);
+      return this.fail(offset, `${known?.name ?? 'a field'} declares a length of ${length} bytes, but only ${left} remain`);
     return this.body(known, this.at + length);
   }
 
@@ -208,7 +208,7 @@ class DatagramParser {
 
   private fixed(length: number, end: number): FieldValue | undefined {
     if (length > end - this.at)
-      return this.fail(this.at, `${length} bytes are announced where ${end - this.at} are left`);
+      return this.fail(this.at, `a fixed-width field requires ${length} bytes, but only ${end - this.at} remain`);
     this.at += length;
     return { hex: toHex(this.bytes.subarray(this.at - length, this.at)) };
   }
@@ -220,10 +220,10 @@ class DatagramParser {
       const byte = BigInt(this.bytes[this.at++] as number);
       value |= (byte & 0x7fn) << (7n * i);
       if (byte > 0x7fn) continue;
-      if (value > max) this.fail(offset, `${what} is ${value}; the most is ${max}`);
+      if (value > max) this.fail(offset, `${what} is out of range: ${value} (maximum: ${max})`);
       return value;
     }
-    this.fail(offset, this.at < end ? `${what} goes on for more than ten bytes` : `${what} ends in the middle`);
+    this.fail(offset, this.at < end ? `${what} is longer than the 10-byte varint limit` : `${what} is truncated`);
     return 0n;
   }
 

@@ -74,5 +74,5 @@ export function openPrivate({ Type, Payload }: JsonMessage, address: string): Js
 export function describeJsonMessage(message: JsonMessage): string {
   const rumors = rumorsOf({ Msg: message });
   if (rumors.length === 0) return `${message.Type} ${JSON.stringify(message.Payload ?? {})}`;
-  return `rumor { ${rumors.map(({ Origin, Sequence, Msg }) => `${Sequence} of ${Origin}: ${describeJsonMessage(Msg)}`).join(', ')} }`;
+  return `rumor { ${rumors.map(({ Origin, Sequence, Msg }) => `${Sequence} from ${Origin}: ${describeJsonMessage(Msg)}`).join(', ')} }`;
 }

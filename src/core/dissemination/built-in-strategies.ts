@@ -46,7 +46,7 @@ export function checkStrategyName(text: string): string {
   const near = suggestSpelling(text, names);
   const advice =
     near === undefined
-      ? `take ${names.join(', ')}, or a strategy of your own by its path, as ./my-strategy.ts`
-      : `did you mean ${near}?`;
-  throw invalidRequest(`there is no dissemination strategy "${text}"; ${advice}`);
+      ? `use ${names.join(', ')} or the path of a custom strategy, for example ./my-strategy.ts`
+      : `did you mean "${near}"?`;
+  throw invalidRequest(`unknown dissemination strategy "${text}"; ${advice}`);
 }

@@ -154,10 +154,10 @@ export function checkStrategy(strategy: Strategy | undefined, source: string): S
   const unknown = names.find((name) => /^on[A-Z]/.test(name) && !METHODS.includes(name));
   if (unknown === undefined) return strategy;
   const near = suggestSpelling(unknown, METHODS);
-  const advice = near === undefined ? `there are: ${METHODS.join(', ')}` : `did you mean ${near}?`;
-  throw invalidRequest(`${source}: nothing calls "${unknown}" of a strategy; ${advice}`);
+  const advice = near === undefined ? `valid callbacks: ${METHODS.join(', ')}` : `did you mean "${near}"?`;
+  throw invalidRequest(`${source}: unknown strategy callback "${unknown}"; ${advice}`);
 }
 
 function notStrategy(source: string, found: string): PeersterError {
-  return invalidRequest(`${source}: the strategy must be an object, as { onRumor(rumor, from) { … } }; it is ${found}`);
+  return invalidRequest(`${source}: the strategy must be an object such as { onRumor(rumor, from) { … } }, got ${found}`);
 }

@@ -160,7 +160,7 @@ export class StrategyMessages {
     const { peers, vector } = this.parts;
     if (content.length > LIMITS.strategyMessageBytes)
       throw new RangeError(
-        `a message of a strategy has at most ${LIMITS.strategyMessageBytes} bytes; this one has ${content.length}`,
+        `strategy message is too large: ${content.length} bytes (limit: ${LIMITS.strategyMessageBytes})`,
       );
     if (vector.capabilities === 0 || !peers.has(to)) return false;
     if (peers.hasShownDialect(to) || this.parts.capabilitiesOf?.(to) !== undefined) return this.sendNow(content, to);
@@ -231,7 +231,7 @@ class StrategyTimers implements Timer {
   /** Returns what cancels it. Throws RangeError for what is no time. */
   plan(ms: number, isPeriodic: boolean, run: () => void): () => void {
     if (!(ms >= 0 && ms < Number.POSITIVE_INFINITY))
-      throw new RangeError(`a timer takes a number of ms, 0 or more; it is ${ms}`);
+      throw new RangeError(`invalid timer delay ${ms}: must be a finite, non-negative number of milliseconds`);
     const wait = Math.max(1, Math.ceil(ms)); // after 0 ms the same turn would go on for ever
     const action = { at: this.context.now + wait, period: isPeriodic ? wait : undefined, run };
     this.insert(action);
@@ -279,32 +279,32 @@ class StrategyTimers implements Timer {
  */
 function checkPeer(peer: Peer | undefined): Peer {
   if (typeof peer?.port === 'number') return peer;
-  const advice = peer === undefined ? '; randomPeer returns undefined where there is no other neighbor' : '';
+  const advice = peer === undefined ? '; randomPeer returns undefined if there is no other neighbor' : '';
   throw new TypeError(
-    `a peer is one of node.peers, or the "from" of a call; this one is ${describeValue(peer)}${advice}`,
+    `peer must be an element of node.peers or the "from" argument of a callback, got ${describeValue(peer)}${advice}`,
   );
 }
 
 function checkAddress(address: string): string {
   if (typeof address === 'string') return address;
   throw new TypeError(
-    `node.connect takes the text of an address, as node.address is one; this one is ${describeValue(address)}`,
+    `node.connect requires an address string such as node.address, got ${describeValue(address)}`,
   );
 }
 
 function checkRumor(rumor: Rumor | undefined): Rumor {
   if (rumor?.kind === 'rumor') return rumor;
   throw new TypeError(
-    `node.send takes a rumor as the node has handed it over, and then a peer; this one is ${describeValue(rumor)}`,
+    `the first argument of node.send must be a rumor provided by the node, got ${describeValue(rumor)}`,
   );
 }
 
 function checkContent(content: Uint8Array): Uint8Array {
   if (content instanceof Uint8Array) return content;
-  throw new TypeError(`node.sendMessage takes a Uint8Array, and then a peer; this one is ${describeValue(content)}`);
+  throw new TypeError(`the first argument of node.sendMessage must be a Uint8Array, got ${describeValue(content)}`);
 }
 
 function describeValue(value: unknown): string {
-  if (typeof value === 'string') return `the text "${value.slice(0, 40)}"`;
-  return typeof value === 'object' && value !== null ? 'another object' : String(value);
+  if (typeof value === 'string') return `the string "${value.slice(0, 40)}"`;
+  return typeof value === 'object' && value !== null ? 'an object of another type' : String(value);
 }

@@ -9,7 +9,7 @@ export function baseName(name: string): string {
     const shown = name.slice(0, 80).replace(/\p{Cc}/gu, '?');
     throw new PeersterError(
       'INVALID_FILE',
-      `"${shown}" cannot be the name of a file: write 1 to ${LIMITS.nameBytes} bytes, without control characters`,
+      `invalid file name "${shown}": must be 1 to ${LIMITS.nameBytes} bytes long, must not be "." or "..", and must not contain control characters`,
     );
   }
   return base;

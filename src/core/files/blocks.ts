@@ -56,7 +56,7 @@ export function readHashBlock(bytes: Uint8Array, expected: ExpectedBlock | undef
   if (typeof block === 'string' || expected === undefined) return block;
   return block.level === expected.level && block.size === expected.size
     ? block
-    : 'a block of its tree is not what the one above it tells';
+    : 'a hash tree block does not have the level and size that its parent specifies';
 }
 
 /** A tree block's bytes. */
@@ -77,11 +77,11 @@ function isTreeBlock(bytes: Uint8Array): boolean {
 
 function readMetafile(bytes: Uint8Array, size: number | undefined): HashBlock | string {
   const count = bytes.length / HASH_BYTES;
-  if (count === 0) return 'its metafile is empty';
+  if (count === 0) return 'the metafile is empty';
   if (!Number.isInteger(count) || bytes.length > CHUNK_BYTES)
-    return `its metafile has ${bytes.length} bytes, which are not 1 to 256 hashes`;
+    return `invalid metafile size of ${bytes.length} bytes: must contain 1 to 256 complete hashes`;
   if (size !== undefined && Math.ceil(size / CHUNK_BYTES) !== count)
-    return 'a metafile of its tree names another number of chunks';
+    return 'a metafile in the hash tree lists the wrong number of chunks';
   return createHashBlock(0, size, bytes, 0);
 }
 
@@ -89,10 +89,10 @@ function readTreeBlock(bytes: Uint8Array): HashBlock | string {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   const level = bytes[MAGIC.length] as number;
   const size = view.getUint32(8) * 4_294_967_296 + view.getUint32(12);
-  if (level < 1 || size > LIMITS.fileBytes) return `it claims ${size} bytes; a file has at most ${LIMITS.fileBytes}`;
+  if (level < 1 || size > LIMITS.fileBytes) return `invalid hash tree block: level ${level}, size ${size} bytes (maximum file size: ${LIMITS.fileBytes} bytes)`;
   const count = (bytes.length - HEADER_BYTES) / HASH_BYTES;
   if (size <= coveredBytes(level - 1) || Math.ceil(size / coveredBytes(level - 1)) !== count || count > TREE_CHILDREN)
-    return 'a block of its tree does not fit its size';
+    return 'the number of hashes in a hash tree block does not match its declared size';
   return createHashBlock(level, size, bytes, HEADER_BYTES);
 }
 

@@ -94,7 +94,7 @@ export class Catalog {
     if (!this.byName.has(file.name) && this.byName.size >= LIMITS.sharedFiles)
       throw new PeersterError(
         'TOO_MANY_FILES',
-        `a node has at most ${LIMITS.sharedFiles} files; start another node for more`,
+        `too many files (limit: ${LIMITS.sharedFiles} per node); start another node to share more`,
       );
     this.byName.set(file.name, file);
     return file;

@@ -104,7 +104,7 @@ export class Download implements BlockReceiver {
   onRead(bytes: Uint8Array | undefined): void {
     if (this.state !== 'running') return;
     this.isHashBlockPending = false;
-    if (bytes === undefined) return this.fail('DISK_FAILED', 'the store of chunks cannot be read');
+    if (bytes === undefined) return this.fail('DISK_FAILED', 'cannot read from the chunk store');
     if (this.addHashBlock(bytes)) this.advance();
   }
 
@@ -127,7 +127,7 @@ export class Download implements BlockReceiver {
     const had =
       this.file === undefined
         ? ''
-        : `; ${this.file.storedChunkCount} of ${this.file.chunkCount} chunks are kept: ask again to go on`;
+        : `; ${this.file.storedChunkCount} of ${this.file.chunkCount} chunks are stored; start the download again to resume`;
     this.end('failed', new PeersterError(code, `${why}${had}`));
   }
 
@@ -145,7 +145,7 @@ export class Download implements BlockReceiver {
 
   private timeoutMessage(): string {
     const seconds = this.shared.settings.downloadIdleTimeout / 1_000;
-    return `nothing of ${this.order.name} has come for ${seconds} s: ${this.scheduler.stallReason}`;
+    return `timed out after ${seconds} s waiting for data for ${this.order.name}: ${this.scheduler.stallReason}`;
   }
 
   private assemble(): void {
@@ -192,7 +192,7 @@ export class Download implements BlockReceiver {
     const before = this.hashTree.parts.length;
     const error = this.hashTree.addBlock(new Uint8Array(bytes));
     if (error !== undefined) {
-      this.fail('CORRUPT_FILE', `${this.order.name} cannot be downloaded: ${error}`);
+      this.fail('CORRUPT_FILE', `cannot download ${this.order.name}: ${error}`);
       return false;
     }
     this.file ??= this.findOrAddFile();
@@ -222,7 +222,7 @@ export class Download implements BlockReceiver {
     if (length > CHUNK_BYTES || (expectedLength !== undefined && expectedLength !== length))
       return this.fail(
         'CORRUPT_FILE',
-        `${this.order.name} cannot be downloaded: a chunk has not the length that its tree tells`,
+        `cannot download ${this.order.name}: the length of a chunk does not match the hash tree`,
       );
     this.receivedBytes += length;
     this.file?.addChunk(part.firstChunk + at);

@@ -69,7 +69,7 @@ export class Files implements Timer {
    */
   download(metahash: string, name: string, from: readonly string[]): Download {
     const hash = fromHex(metahash);
-    if (hash === undefined) throw new PeersterError('INVALID_REQUEST', 'a metahash is 64 hex digits');
+    if (hash === undefined) throw new PeersterError('INVALID_REQUEST', 'invalid metahash: must be 64 hex digits');
     const order = { id: ++this.lastId, name: baseName(name), metahash: toHex(hash), hash, from };
     const running = this.downloads.get(order.metahash);
     if (running !== undefined) return joinDownload(running, order.name);
@@ -154,13 +154,13 @@ export class Files implements Timer {
     if (this.downloads.size >= LIMITS.concurrentDownloads)
       throw new PeersterError(
         'TOO_MANY_FILES',
-        `a node downloads at most ${LIMITS.concurrentDownloads} files at a time; wait for one to end`,
+        `too many concurrent downloads (limit: ${LIMITS.concurrentDownloads}); wait for a download to finish`,
       );
     const { metahash, name } = download.order;
     if (download.scheduler.sources.length > 0 || this.find(metahash)?.isComplete === true) return;
     throw new PeersterError(
       'NO_SOURCE',
-      `nobody is known to have ${name}: search for it first, or name a node that has it`,
+      `no known source for ${name}; search for the file first, or specify a node that has it`,
     );
   }
 
@@ -176,7 +176,7 @@ function joinDownload(running: Download, name: string): Download {
   if (known === name) return running;
   throw new PeersterError(
     'INVALID_STATE',
-    `this file is being downloaded as ${known} already: wait for it, or cancel it`,
+    `this file is already being downloaded as ${known}; wait for that download to finish, or cancel it`,
   );
 }
 

@@ -57,11 +57,11 @@ export class RequestScheduler {
 
   /** Why nothing comes, for people. */
   get stallReason(): string {
-    if (this.sources.length === 0) return 'nobody is known to have it';
+    if (this.sources.length === 0) return 'no node is known to have the file';
     const { now } = this.shared.context;
     const blocked = this.sources.filter((source) => source.blockedUntil >= now - ROUTE_RETRY);
-    if (blocked.length === this.sources.length) return `there is no route to ${joinNames(blocked)}`;
-    return `${joinNames(this.sources)} ${this.sources.length === 1 ? 'does' : 'do'} not answer for what is missing`;
+    if (blocked.length === this.sources.length) return `no route to ${joinNames(blocked)}`;
+    return `no reply from ${joinNames(this.sources)} to requests for the missing blocks`;
   }
 
   /** A block that must come before anything else can. */

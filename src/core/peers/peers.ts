@@ -174,7 +174,7 @@ export class Peers extends PeerTable {
       if (this.configured >= LIMITS.configuredPeers)
         throw new PeersterError(
           'TOO_MANY_PEERS',
-          `a node has at most ${LIMITS.configuredPeers} configured peers; remove one first`,
+          `too many configured peers (limit: ${LIMITS.configuredPeers}); remove a peer first`,
         );
       this.trust(peer);
       const state = at < 0 ? [] : this.removeWithState(at, peer);

@@ -10,25 +10,25 @@ const UNPRINTABLE = /[\p{Cc}\u2028\u2029]/gu;
  * Throws INVALID_NAME.
  */
 export function checkName(name: string, owner = 'node'): string {
-  if (typeof name !== 'string') throw new PeersterError('INVALID_NAME', `a ${owner} needs a name, as name: 'alice'`); // of a program without types
+  if (typeof name !== 'string') throw new PeersterError('INVALID_NAME', `a ${owner} name is required, for example name: 'alice'`); // of a program without types
   const problem = problemWith(name);
   if (problem === undefined) return name;
   const shown = name.slice(0, 80).replace(UNPRINTABLE, '?');
-  throw new PeersterError('INVALID_NAME', `a ${owner} cannot be called "${shown}": ${problem}`);
+  throw new PeersterError('INVALID_NAME', `invalid ${owner} name "${shown}": ${problem}`);
 }
 
 /** The same for a node of a network, in which `*` stands for all nodes. */
 export function checkNameInNetwork(name: string): string {
   if (name === '*')
-    throw new PeersterError('INVALID_NAME', 'a node of a network cannot be called "*", which stands for all its nodes');
+    throw new PeersterError('INVALID_NAME', 'invalid node name "*": reserved as the wildcard for all nodes in a network');
   return checkName(name);
 }
 
 function problemWith(name: string): string | undefined {
-  if (name === '') return 'the name is empty';
-  if (name.search(UNPRINTABLE) >= 0) return 'the name contains a control character or a line break';
-  if (/\p{Cs}/u.test(name)) return 'the name is not well-formed Unicode';
-  if (name.trim() !== name) return 'the name begins or ends with a blank';
-  if (utf8Length(name) > LIMITS.nameBytes) return `the name is longer than ${LIMITS.nameBytes} bytes`;
+  if (name === '') return 'must not be empty';
+  if (name.search(UNPRINTABLE) >= 0) return 'must not contain control characters or line breaks';
+  if (/\p{Cs}/u.test(name)) return 'must be well-formed Unicode';
+  if (name.trim() !== name) return 'must not start or end with whitespace';
+  if (utf8Length(name) > LIMITS.nameBytes) return `must be at most ${LIMITS.nameBytes} bytes long`;
   return undefined;
 }

@@ -458,12 +458,12 @@ export function settings(changes: Partial<Record<string, number>>): Settings {
     if (definition === undefined)
       throw new PeersterError(
         'INVALID_SETTING',
-        `there is no setting "${name}"; there are: ${SETTING_NAMES.join(', ')}`,
+        `unknown setting "${name}"; valid settings: ${SETTING_NAMES.join(', ')}`,
       );
     if (!(value >= definition.min && value <= definition.max)) {
       throw new PeersterError(
         'INVALID_SETTING',
-        `${name} is ${value}; it must be ${definition.min} to ${definition.max} (${definition.unit})`,
+        `invalid ${name} value ${value}: must be between ${definition.min} and ${definition.max} (${definition.unit})`,
       );
     }
     all[name] = value;
@@ -473,7 +473,7 @@ export function settings(changes: Partial<Record<string, number>>): Settings {
 
 /** Throws INVALID_SETTING for a node with the strategy `simple` that is to sign. */
 export function checkSettingsOfSimpleMode({ signatures }: Partial<Settings>): void {
-  if (signatures === 1) throw invalidSetting('signatures is 1: simple mode has no rumors that could be signed');
+  if (signatures === 1) throw invalidSetting('signatures=1 is not supported in simple mode, which has no rumors to sign');
 }
 
 /** A setting that was changed, and belongs to another dissemination strategy than the nodes have. */
@@ -498,14 +498,14 @@ export function findIdleSettings(
 }
 
 export function describeIdleSetting({ name, needed, strategies }: IdleSetting): string {
-  return `${name} is a setting of ${needed}, and nodes spread by ${strategies.join(' and ')}`;
+  return `setting ${name} applies only to the ${needed} strategy, but nodes use ${strategies.join(' and ')}`;
 }
 
 /** Throws INVALID_SETTING for an idle setting, unless it has its default. For users who have chosen no strategy and get `strategy`; `advise` says how to choose the other one. */
 export function checkSettingsOfStrategy(
   changes: Partial<Record<string, number>>,
   strategy: string,
-  advise = (needed: string) => `unless told otherwise: add strategy: ${needed}`,
+  advise = (needed: string) => `by default; add strategy: ${needed}`,
 ): void {
   const idle = findIdleSettings(changes, [strategy]).find(
     ({ name }) => changes[name] !== SETTING_DEFINITIONS[name].default,

@@ -39,14 +39,14 @@ function isName(name: string): boolean {
 
 /** Throws INVALID_TEXT or TEXT_TOO_LONG for a text that no message can carry. */
 export function checkText(text: string): void {
-  if (text === '') throw new PeersterError('INVALID_TEXT', 'a message needs a text: an empty one is a route rumor');
+  if (text === '') throw new PeersterError('INVALID_TEXT', 'message text must not be empty (empty text is reserved for route rumors)');
   if (/\p{Cs}/u.test(text))
-    throw new PeersterError('INVALID_TEXT', 'the text is not well-formed Unicode: a character of it is cut in half');
+    throw new PeersterError('INVALID_TEXT', 'message text is not well-formed Unicode: it contains an unpaired surrogate');
   const bytes = utf8Length(text);
   if (bytes > LIMITS.messageBytes) {
     throw new PeersterError(
       'TEXT_TOO_LONG',
-      `the text has ${bytes} bytes; ${LIMITS.messageBytes} is the most that fits a message`,
+      `message text is too long: ${bytes} bytes (limit: ${LIMITS.messageBytes})`,
       {
         limit: String(LIMITS.messageBytes),
       },

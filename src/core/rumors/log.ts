@@ -87,7 +87,7 @@ export class Log {
     if (position < this.oldest) {
       throw new PeersterError(
         'RESUME_TOKEN_EXPIRED',
-        `message ${position + 1} is no longer kept; the oldest is ${this.oldest + 1}`,
+        `message ${position + 1} is no longer in the log; the oldest available offset is ${this.oldest + 1}`,
         {
           oldestOffset: String(this.oldest + 1),
         },
@@ -98,7 +98,7 @@ export class Log {
     if (entry === undefined)
       throw new PeersterError(
         'OFFSET_OUT_OF_RANGE',
-        `position ${position} is not written yet; the next is ${this.end}`,
+        `log position ${position} has not been written yet; the next position is ${this.end}`,
         {
           endOffset: String(this.end),
         },

@@ -142,7 +142,7 @@ export class Searches implements Timer {
     if (this.searches.length >= LIMITS.searches && !this.forgetOldest())
       throw new PeersterError(
         'TOO_MANY_SEARCHES',
-        `a node has at most ${LIMITS.searches} searches at a time; wait for one, or cancel one`,
+        `too many concurrent searches (limit: ${LIMITS.searches}); wait for a search to finish, or cancel one`,
       );
   }
 
@@ -163,16 +163,16 @@ export class Searches implements Timer {
 
 function checkQuery(keywords: readonly string[], budget: number): void {
   if (keywords.length === 0)
-    throw new PeersterError('INVALID_REQUEST', 'a search needs a keyword; "*" finds every file');
+    throw new PeersterError('INVALID_REQUEST', 'a search requires at least one keyword; use "*" to match every file');
   if (keywords.reduce((sum, keyword) => sum + utf8Length(keyword), 0) > LIMITS.searchKeywordBytes)
     throw new PeersterError(
       'INVALID_REQUEST',
-      `the keywords are longer than ${LIMITS.searchKeywordBytes} bytes together; use fewer`,
+      `the keywords exceed ${LIMITS.searchKeywordBytes} bytes in total; use fewer keywords`,
     );
   if (!Number.isSafeInteger(budget) || budget < 0)
     throw new PeersterError(
       'INVALID_REQUEST',
-      `budget is ${budget}; it must be 0 (the search widens by itself) to 2^53 - 1`,
+      `invalid budget ${budget}: must be an integer between 0 (expand the search automatically) and 2^53 - 1`,
     );
 }
 

@@ -66,9 +66,9 @@ const LAST_ID = 2 ** 32 - 1;
 function noRoute(destination: string, ownName: string): PeersterError {
   const reason =
     destination === ownName
-      ? 'that is this node itself'
-      : 'nothing of it has come yet; it shows itself by a message, a search or an answer to one, or by route rumors (-rtimer)';
-  return new PeersterError('NO_ROUTE', `there is no route to "${destination}": ${reason}`, { destination });
+      ? 'the destination is this node'
+      : 'no packet from that node has been received yet; wait for it to publish, search or reply to a search, or start it with -rtimer';
+  return new PeersterError('NO_ROUTE', `no route to "${destination}": ${reason}`, { destination });
 }
 
 /** Recognizes copies of a private message that the network made, by its id. Only nodes of this program give it one. */

@@ -153,7 +153,7 @@ function missingError(missing: readonly MissingRange[]): PeersterError {
   const rest = missing.length - words.count;
   return new PeersterError(
     'TIMED_OUT',
-    `still missing: ${words.text}${rest > 0 ? ` and of ${rest} more origins` : ''}`,
+    `timed out waiting for rumors: ${words.text}${rest > 0 ? `, and rumors from ${rest} more origins` : ''}`,
     {
       missing: `[${list.text}]`,
       missingOriginCount: String(missing.length),
@@ -162,7 +162,7 @@ function missingError(missing: readonly MissingRange[]): PeersterError {
 }
 
 function formatRange({ origin, firstId, lastId }: MissingRange): string {
-  return `${firstId === lastId ? `id ${firstId}` : `ids ${firstId} to ${lastId}`} of ${origin}`;
+  return `${firstId === lastId ? `ID ${firstId}` : `IDs ${firstId} to ${lastId}`} from ${origin}`;
 }
 
 /** The first one always fits: a name has at most 255 bytes. */

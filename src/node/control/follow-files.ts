@@ -81,7 +81,7 @@ export async function* followDownload(
 /** Ends a download; its chunks are kept. Throws UNKNOWN_FILE where none of this metahash is running. */
 export function cancelDownload(control: Pick<NodeControl, 'command'>, metahash: string): void {
   if (control.command(({ files }) => files.cancel(metahash))) return;
-  throw new PeersterError('UNKNOWN_FILE', 'no download of this metahash is running');
+  throw new PeersterError('UNKNOWN_FILE', 'no download is in progress for this metahash');
 }
 
 /** Measures a download's progress and rate between two readings. */

@@ -16,8 +16,8 @@ export function createEventLogger(logger: Logger, now = (): number => performanc
   const counts = { collision: 0, 'name-conflict': 0 };
   const refusals = new RefusalWarnings(logger, now);
   return (event) => {
-    if (event.kind === 'peer-discovered') logger.log('info', 'learned a peer', { peer: formatAddress(event.peer) });
-    else if (event.kind === 'peer-removed') logger.log('info', 'forgot a peer', { peer: formatAddress(event.peer) });
+    if (event.kind === 'peer-discovered') logger.log('info', 'discovered a peer', { peer: formatAddress(event.peer) });
+    else if (event.kind === 'peer-removed') logger.log('info', 'removed a peer', { peer: formatAddress(event.peer) });
     else if (event.kind === 'dropped') {
       refusals.add(event);
       if (logger.isEnabled('debug')) logger.log('debug', 'dropped a datagram', dropFacts(event));
@@ -54,17 +54,17 @@ const MINUTE = 60_000;
 const MOST_WARNED = 1_024;
 
 function refusalWarning(origin: string): string {
-  return `messages of "${shownName(origin)}" come without a valid signature and are dropped: they are forged, that node signs with another key or not at all, or the list of -trusted-keys lacks its name`;
+  return `dropping messages from "${shownName(origin)}" that have no valid signature: the messages are forged, the origin signs with a different key or does not sign, or the origin is missing from -trusted-keys`;
 }
 
 const WARNINGS = {
-  collision: 'another text came for a rumor already held; the first is kept',
+  collision: 'received a rumor with the same origin and ID as a stored rumor but different text; keeping the first',
   'name-conflict':
-    'another node publishes under the name of this one, or messages of an earlier run come only now: give each node a name of its own (-name)',
+    "another node is publishing under this node's name, or messages from an earlier run arrived late; give each node a unique -name",
 };
 
 function forkWarning({ rumor: { origin, id } }: NodeEvent & { kind: 'forked' }): string {
-  return `"${shownName(origin)}" has signed two messages with the id ${id}: it says different things to different nodes, or its key is in other hands; the first is kept`;
+  return `"${shownName(origin)}" signed two different messages with ID ${id}: the origin is equivocating or its key is compromised; keeping the first message`;
 }
 
 function rumorFacts({ rumor, from }: NodeEvent & { kind: 'collision' | 'name-conflict' }, count: number): LogFacts {

@@ -75,7 +75,7 @@ export class LineWriter {
   private enqueue(bytes: Buffer): void {
     if (this.unread + bytes.length > UNREAD_LIMIT) {
       this.dropped += bytes.length;
-      this.reportLoss('their reader does not read');
+      this.reportLoss('the reader is not keeping up');
       return;
     }
     this.queue.push(bytes);

@@ -126,7 +126,7 @@ export class NodeStorage implements DurableLog, StorageControl {
   /** For the node that is made now, and only once: what is held longer than the log needs it takes memory. */
   openLog(): OpenedLog {
     const { restored } = this;
-    if (restored === undefined) throw new Error('a node was made from this storage already');
+    if (restored === undefined) throw new Error('this storage is already in use by a node');
     this.restored = undefined;
     return { log: this, restored };
   }
@@ -298,7 +298,7 @@ export class NodeStorage implements DurableLog, StorageControl {
     if (this.full === undefined) {
       this.full = new PeersterError(
         'DISK_FAILED',
-        `${this.store.full?.message}; until then the node can be read, and publishes nothing`,
+        `${this.store.full?.message}; until then, the node serves reads but cannot publish`,
       );
       this.options.onFull(this.full);
       this.store.whenSaved(() => {
@@ -312,8 +312,8 @@ export class NodeStorage implements DurableLog, StorageControl {
   private unknownOutcome(error: PeersterError): PeersterError {
     const outcome =
       error === this.store.full
-        ? 'this is in memory only, and is saved and sent once there is room'
-        : 'it is not known whether this is on the disk, and the node stops';
+        ? 'the write is buffered in memory and will be stored and sent when disk space is available'
+        : 'the write may not have reached the disk, and the node is stopping';
     return new PeersterError('WRITE_FAILED', `${outcome}: ${error.message}`);
   }
 

@@ -35,9 +35,9 @@ async function lock(fd: number): Promise<boolean> {
     once(program, 'close'),
     text(program.stderr as NodeJS.ReadableStream),
   ]).catch(({ code, message }: NodeJS.ErrnoException) => {
-    if (code !== 'ENOENT') throw new Error(`the program flock, which locks it, cannot be run: ${message}`);
-    throw new Error('the program flock is missing, which locks it (Linux has it in the package util-linux)');
+    if (code !== 'ENOENT') throw new Error(`cannot run flock to acquire the lock: ${message}`);
+    throw new Error('locking requires the flock program, which was not found (on Linux, install the util-linux package)');
   });
-  if (status !== 0 && (status !== 1 || complaint !== '')) throw new Error(`it cannot be locked: ${complaint.trim()}`);
+  if (status !== 0 && (status !== 1 || complaint !== '')) throw new Error(`cannot acquire the lock: ${complaint.trim()}`);
   return status === 0;
 }

@@ -64,7 +64,7 @@ function openStore(disk: LogDisk, options: NodeStorageOptions, reader: LogReader
     return openLogStore(disk, { ...options, now: () => clock.toWall(clock.now()) }, reader, messages);
   } catch (error) {
     throw error instanceof PeersterError
-      ? new PeersterError(error.code, `the log in ${directory}: ${error.message}`, error.metadata)
+      ? new PeersterError(error.code, `cannot open the log in ${directory}: ${error.message}`, error.metadata)
       : error;
   }
 }
@@ -76,7 +76,7 @@ function takeName(store: LogStore, { name, defaultName, directory }: NodeStorage
     store.close(() => {});
     throw new PeersterError(
       'INVALID_NAME',
-      `${directory} has the log of the node "${stored}", not of "${name}": start it under that name, or give this node a directory of its own`,
+      `data directory ${directory} belongs to node "${stored}", not "${name}"; start the node as "${stored}", or use a different directory`,
     );
   }
   if (stored !== undefined) return stored;

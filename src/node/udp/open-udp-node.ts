@@ -100,7 +100,7 @@ function checkOptions(options: UdpNodeOptions) {
     signing,
   } = options;
   if (strategy === undefined)
-    checkSettingsOfStrategy(changes, DEFAULT_STRATEGY, (needed) => `unless told otherwise: add strategy: '${needed}'`);
+    checkSettingsOfStrategy(changes, DEFAULT_STRATEGY, (needed) => `by default; add strategy: '${needed}'`);
   const factory = typeof strategy === 'object' ? strategy : strategyOf(strategy ?? DEFAULT_STRATEGY);
   return {
     name: name === undefined ? undefined : checkName(name),
@@ -128,7 +128,7 @@ function strategyOf(strategy: string | StrategyFactory): DisseminationFactory {
   if (typeof strategy === 'function') return factoryOfFunction(strategy);
   if (isStrategyName(strategy)) return BUILT_IN_STRATEGIES[strategy];
   throw invalidRequest(
-    `${checkStrategyName(strategy)} is a path: give a strategy of your own as a function, (node) => ({ onRumor(rumor, from) { … } })`,
+    `cannot load a strategy from the path ${checkStrategyName(strategy)}; pass a custom strategy as a function, for example (node) => ({ onRumor(rumor, from) { … } })`,
   );
 }
 
@@ -196,7 +196,7 @@ async function loadSigning(
     if (storage?.signingKey !== undefined)
       report(
         'warn',
-        `"${name}" has signed before, and this node does not sign: nodes that know its key drop its messages; start it with -sign`,
+        `"${name}" previously signed its messages but signing is now disabled, so nodes that know its key will drop its messages; start the node with -sign`,
       );
     return undefined;
   }
@@ -232,13 +232,13 @@ async function openData(directory: string, options: CheckedOptions, book: Addres
         return peer;
       },
       onDoubt: (doubt) =>
-        report('warn', `messages of the log in ${directory} may be missing: ${doubt}; positions begin anew`, {
+        report('warn', `possible data loss in ${directory}: ${doubt}; starting a new log incarnation, which invalidates earlier resume tokens`, {
           directory,
         }),
       onFull: (error) =>
         report(
           error === undefined ? 'info' : 'warn',
-          error?.message ?? 'there is room on the disk again, and all is saved',
+          error?.message ?? 'disk space is available again, and all pending writes are stored',
           { directory },
         ),
     });

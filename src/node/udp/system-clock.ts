@@ -9,7 +9,7 @@ export const LONGEST_TIMER = 2 ** 31 - 1;
  */
 export function timeoutSignal(ms: number): AbortSignal {
   const controller = new AbortController();
-  const abort = (): void => controller.abort(new DOMException('the time is over', 'TimeoutError'));
+  const abort = (): void => controller.abort(new DOMException('the operation timed out', 'TimeoutError'));
   setTimeout(abort, Math.min(ms, LONGEST_TIMER)).unref();
   return controller.signal;
 }

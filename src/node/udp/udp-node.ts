@@ -109,7 +109,7 @@ export class UdpNode extends ListenedNode implements NodeControl {
   command<T>(act: (node: Node) => T): T {
     this.closing.throwIfAborted();
     if (this.backlog !== undefined)
-      throw new PeersterError('INVALID_STATE', 'the node stands still: it was paused, or has crashed');
+      throw new PeersterError('INVALID_STATE', 'the node is paused or has crashed');
     this.flushScheduler.requestFlush();
     return this.endpoint.act(this.clock.now(), act);
   }
@@ -212,7 +212,7 @@ export class UdpNode extends ListenedNode implements NodeControl {
     if (log.oldest === this.oldestAtStart) return;
     this.hasReportedFullLog = true;
     const messages = log.end - log.oldest;
-    this.parts.report('warn', `the log is full with ${messages} messages: from now on the oldest are forgotten`, {
+    this.parts.report('warn', `the log is full (${messages} messages); the oldest messages will be discarded from now on`, {
       messages,
     });
   }
@@ -225,8 +225,8 @@ export class UdpNode extends ListenedNode implements NodeControl {
     const { origin } = withheld;
     const peer = formatAddress(withheld.peer);
     const reason =
-      'there is a long gap between the ids of its messages, which only its signature explains, and that node checks none';
-    this.parts.report('warn', `messages of "${origin}" are not sent to ${peer}: ${reason}; start it with -sign`, {
+      "the origin's rumor IDs have a large gap that only a signature can validate, and the peer does not verify signatures";
+    this.parts.report('warn', `not sending messages from "${origin}" to ${peer}: ${reason}; start the peer with -sign`, {
       origin,
       peer,
     });

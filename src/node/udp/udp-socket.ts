@@ -80,7 +80,7 @@ export class UdpSocket {
     const host = error.address === undefined ? undefined : canonicalHost(error.address);
     const to = host === undefined ? '' : ` to ${formatAddress({ host, port: error.port ?? 0 })}`;
     const reason = (host !== undefined && this.explainUnreachable(host)) || (error.code ?? error.message);
-    this.report('warn', `cannot send${to}: ${reason} (${this.sendErrorCount} datagrams so far)`);
+    this.report('warn', `cannot send${to}: ${reason} (failed sends so far: ${this.sendErrorCount})`);
   }
 
   /** The usual mistake of a first node on a network. Systems only say that an argument or an address is wrong. */
@@ -88,7 +88,7 @@ export class UdpSocket {
     const { address } = this;
     if (!isLoopback(address.host) || isLoopback(host)) return undefined;
     const open = formatAddress({ host: address.family === 6 ? '::' : '0.0.0.0', port: address.port });
-    return `${address.host} is open to this machine only; for peers on others start the node with -gossipAddr=${open}`;
+    return `${address.host} is a loopback address; to reach peers on other machines, start the node with -gossipAddr=${open}`;
   }
 
   private raiseReceiveBuffer(): void {
@@ -102,7 +102,7 @@ export class UdpSocket {
     if (granted >= RECEIVE_BUFFER) return;
     this.report(
       'info',
-      `the system grants a receive buffer of ${granted} bytes instead of ${RECEIVE_BUFFER}; see net.core.rmem_max`,
+      `the operating system limited the UDP receive buffer to ${granted} bytes (requested: ${RECEIVE_BUFFER}); see net.core.rmem_max`,
       {
         granted,
       },
@@ -151,9 +151,9 @@ export type DatagramPath = Pick<UdpSocket, 'send' | 'receive'>;
 
 const REASONS: Readonly<Record<string, string>> = {
   EADDRINUSE: 'the port is in use by another program',
-  EADDRNOTAVAIL: 'this machine has no such address',
-  EACCES: 'the system does not allow it (ports below 1024 need a privilege)',
-  EAFNOSUPPORT: 'this machine does not have that kind of address',
+  EADDRNOTAVAIL: 'the address is not assigned to this machine',
+  EACCES: 'permission denied (ports below 1024 require elevated privileges)',
+  EAFNOSUPPORT: 'this machine does not support the address family',
 };
 
 /** Why a socket cannot listen at an address: INVALID_ADDRESS with the system's code as the metadata key `system`. */

@@ -269,10 +269,10 @@ function pageOf(slot: number): number {
 }
 
 function throwUnwritable(error: Error): never {
-  const advice = isFullDisk(error) ? '; make room on its disk' : '';
-  throw new PeersterError('DISK_FAILED', `the store of chunks cannot be written: ${error.message}${advice}`);
+  const advice = isFullDisk(error) ? '; free up disk space' : '';
+  throw new PeersterError('DISK_FAILED', `cannot write to the chunk store: ${error.message}${advice}`);
 }
 
 function throwUnreadable(error: Error): never {
-  throw new PeersterError('DISK_FAILED', `the store of chunks cannot be read: ${error.message}`);
+  throw new PeersterError('DISK_FAILED', `cannot read from the chunk store: ${error.message}`);
 }

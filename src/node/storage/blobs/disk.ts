@@ -84,11 +84,11 @@ export class Disk implements FileHost, FileControl {
   content(metahash: string): AsyncIterable<Uint8Array> {
     const file = this.command((files) => files.find(metahash));
     if (file === undefined)
-      throw new PeersterError('UNKNOWN_FILE', 'the node has no file of this metahash: download it first');
+      throw new PeersterError('UNKNOWN_FILE', 'no file with this metahash; download the file first');
     if (!file.isComplete)
       throw new PeersterError(
         'INVALID_STATE',
-        `${file.chunkCount - file.storedChunkCount} chunks of ${file.name} are missing`,
+        `${file.name} is incomplete: ${file.chunkCount - file.storedChunkCount} of ${file.chunkCount} chunks are missing`,
       );
     return readStoredFile(this.store, metahash);
   }
@@ -117,7 +117,7 @@ export class Disk implements FileHost, FileControl {
   private openStore(volume: Volume): BlockStore {
     const onRoom = (): void => this.notifyFiles((files) => files.onRoom());
     const onFailure = ({ message }: Error): void =>
-      this.notifyFiles((files) => files.onFailure(`the store of chunks fails: ${message}`));
+      this.notifyFiles((files) => files.onFailure(`the chunk store failed: ${message}`));
     return new BlockStore({ onRoom, onFailure }, volume);
   }
 
@@ -166,7 +166,7 @@ export class DownloadWriter {
       this.discard();
       throw new PeersterError(
         'DISK_FAILED',
-        `${name} cannot be saved in ${this.directory}: ${(error as Error).message}`,
+        `cannot save ${name} in ${this.directory}: ${(error as Error).message}`,
       );
     }
   }
@@ -197,7 +197,7 @@ export class DownloadWriter {
     for (let done = 0; done < bytes; done += WRITE_BYTES) {
       const piece = this.buffer.subarray(0, bytes - done);
       await this.store.copy(slot, done, piece);
-      if (this.isDiscarded) throw new Error('it was given up');
+      if (this.isDiscarded) throw new Error('the download was aborted');
       await this.open().write(piece, at + done);
       this.size += piece.length;
     }
@@ -213,7 +213,7 @@ export class DownloadWriter {
 }
 
 function throwMissing(): never {
-  throw new Error('a chunk is missing in the store');
+  throw new Error('a chunk is missing from the chunk store');
 }
 
 /** Another program may have removed the directory meanwhile. */
@@ -258,7 +258,7 @@ export async function resolveUnder(directory: string, path: string): Promise<str
   }
   throw new PeersterError(
     'INVALID_FILE',
-    `"${path.replace(/\p{Cc}/gu, '?')}" is not a path under ${directory}: only what is in there can be shared`,
+    `cannot share "${path.replace(/\p{Cc}/gu, '?')}": the path must be inside ${directory}`,
   );
 }
 

@@ -13,7 +13,7 @@ export class OpenFile {
   read(target: Buffer, at: number): Promise<void> {
     return this.track(async () => {
       const count = await call((done) => read(this.fd, target, 0, target.length, at, done));
-      if (count < target.length) throw new Error('its end is missing');
+      if (count < target.length) throw new Error('unexpected end of file');
     });
   }
 

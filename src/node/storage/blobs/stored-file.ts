@@ -61,7 +61,7 @@ async function readBlock(store: BlockStore, hash: string): Promise<Uint8Array> {
 }
 
 function throwMissing(): never {
-  throw new PeersterError('DISK_FAILED', 'a chunk cannot be read from the store');
+  throw new PeersterError('DISK_FAILED', 'cannot read a chunk from the chunk store');
 }
 
 /** Another text after each change of a file. Throws what the system throws. */
@@ -85,7 +85,7 @@ export async function indexFile(store: BlockStore, file: string, path: string): 
     const shared = await indexBytes(store, path, readContent(handle, path));
     const after = await handle.stat();
     if (after.size !== shared.size || after.mtimeMs !== before.mtimeMs)
-      throw new PeersterError('FILE_CHANGED', `${path} changed while it was read: share it again once it is complete`);
+      throw new PeersterError('FILE_CHANGED', `${path} changed while it was being read; share the file again when it is complete`);
     return shared;
   } finally {
     await handle.close();
@@ -116,11 +116,11 @@ export async function indexBytes(
 }
 
 function checkSize(name: string, size: number): void {
-  if (size === 0) throw new PeersterError('INVALID_FILE', `${name} is empty: there is nothing to share`);
+  if (size === 0) throw new PeersterError('INVALID_FILE', `cannot share ${name}: the file is empty`);
   if (size > LIMITS.fileBytes)
     throw new PeersterError(
       'INVALID_FILE',
-      `${name} has more than ${LIMITS.fileBytes} bytes, the most that a shared file may have`,
+      `cannot share ${name}: the file exceeds the limit of ${LIMITS.fileBytes} bytes`,
     );
 }
 
@@ -132,7 +132,7 @@ export async function openFile(file: string, path: string): Promise<FileHandle> 
   const handle = await openAtOnce(file, path);
   if ((await handle.stat()).isFile()) return handle;
   await handle.close();
-  throw new PeersterError('INVALID_FILE', `${path} is not a file`);
+  throw new PeersterError('INVALID_FILE', `${path} is not a regular file`);
 }
 
 async function openAtOnce(file: string, path: string): Promise<FileHandle> {
@@ -140,8 +140,8 @@ async function openAtOnce(file: string, path: string): Promise<FileHandle> {
     return await open(file, constants.O_RDONLY | constants.O_NONBLOCK);
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
-    if (code === 'ENOENT' || code === 'ENOTDIR') throw new PeersterError('UNKNOWN_FILE', `there is no file ${file}`);
-    throw unreadable(path, code === 'EACCES' ? 'the system does not allow it' : message);
+    if (code === 'ENOENT' || code === 'ENOTDIR') throw new PeersterError('UNKNOWN_FILE', `no such file: ${file}`);
+    throw unreadable(path, code === 'EACCES' ? 'permission denied' : message);
   }
 }
 
@@ -156,5 +156,5 @@ async function* readContent(handle: FileHandle, path: string): AsyncGenerator<Ui
 }
 
 function unreadable(path: string, why: string): PeersterError {
-  return new PeersterError('UNREADABLE_FILE', `${path} cannot be read: ${why}`);
+  return new PeersterError('UNREADABLE_FILE', `cannot read ${path}: ${why}`);
 }

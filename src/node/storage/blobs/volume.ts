@@ -92,7 +92,7 @@ export function openTemporaryVolume(): Volume {
     removeDirectory(directory);
     return { fd, blocks: new BlockIndex(), slots: 0, journal: undefined };
   } catch (error) {
-    throw new PeersterError('DISK_FAILED', `there is no place for the chunks of files: ${(error as Error).message}`);
+    throw new PeersterError('DISK_FAILED', `cannot create a temporary chunk store: ${(error as Error).message}`);
   }
 }
 
@@ -166,21 +166,21 @@ export async function openDataDirectory(directory: string): Promise<Volume> {
     if (fd === undefined)
       throw new PeersterError(
         'DISK_FAILED',
-        `${directory} is the data directory of another running node: give each node its own`,
+        `data directory ${directory} is in use by another node; give each node its own directory`,
       );
     return await openVolume(directory, fd);
   } catch (error) {
     if (error instanceof PeersterError) throw error;
     throw new PeersterError(
       'DISK_FAILED',
-      `${directory} cannot be a data directory: ${(error as Error).message}${adviceFor(error as NodeJS.ErrnoException)}`,
+      `cannot open data directory ${directory}: ${(error as Error).message}${adviceFor(error as NodeJS.ErrnoException)}`,
     );
   }
 }
 
 /** A directory of the host in a container, or one that root has made, belongs to somebody else than the node runs as. */
 function adviceFor({ code }: NodeJS.ErrnoException): string {
-  return code === 'EACCES' ? `; the node runs as the user ${process.getuid?.()}, who must be able to write there` : '';
+  return code === 'EACCES' ? `; the node runs as user ${process.getuid?.()}, which needs write access to the directory` : '';
 }
 
 /** `fd`: of the file of slots; closed where this fails. */

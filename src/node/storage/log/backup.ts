@@ -53,8 +53,8 @@ function writeNew(path: string, contents: Uint8Array | string): void {
     ensureDirectory(dirname(path), 0o700);
     writeFileSync(path, contents, { mode: 0o600, flag: 'wx', flush: true });
   } catch (error) {
-    const advice = isFullDisk(error) ? ': make room on that disk, and try again' : '';
-    throw new Error(`${path} cannot be written: ${(error as Error).message}${advice}`, { cause: error });
+    const advice = isFullDisk(error) ? '; free up disk space and try again' : '';
+    throw new Error(`cannot write ${path}: ${(error as Error).message}${advice}`, { cause: error });
   }
 }
 
@@ -69,14 +69,14 @@ export function verifyBackup(backup: string): string[] {
   const names = lines.map((line) => {
     const [sum, name = ''] = line.split('  ');
     if (!PARTS.test(name))
-      throw new Error(`${join(backup, SUMS)} has a line that is not of a backup: ${JSON.stringify(line)}`);
+      throw new Error(`${join(backup, SUMS)} contains an invalid line: ${JSON.stringify(line)}`);
     if (!existsSync(join(backup, name)) || toHex(sha256(readFileSync(join(backup, name)))) !== sum)
-      throw new Error(`${join(backup, name)} is not as it was written: take another backup`);
+      throw new Error(`${join(backup, name)} is missing or does not match its checksum; use a different backup`);
     return name;
   });
   const unknown = listParts(backup).find((name) => !names.includes(name));
   if (unknown !== undefined)
-    throw new Error(`${join(backup, SUMS)} has lost the line of ${unknown}: take another backup`);
+    throw new Error(`${join(backup, SUMS)} has no checksum for ${unknown}; use a different backup`);
   return names;
 }
 

@@ -178,7 +178,7 @@ class DirectoryFile implements LogFile {
   read(at: number, target: Uint8Array): void {
     for (let done = 0; done < target.length; ) {
       const count = readSync(this.fd, target, done, target.length - done, at + done);
-      if (count === 0) throw new Error('a file of the log has become shorter');
+      if (count === 0) throw new Error('a log segment was truncated unexpectedly');
       done += count;
     }
   }

@@ -61,6 +61,6 @@ export type SyncMode = (typeof SYNC_MODES)[number];
 /** Throws INVALID_REQUEST. */
 export function checkSyncMode(text: string): SyncMode {
   const mode = SYNC_MODES.find((each) => each === text);
-  if (mode === undefined) throw invalidRequest(`sync is "${text}"; it must be ${SYNC_MODES.join(' or ')}`);
+  if (mode === undefined) throw invalidRequest(`invalid sync mode "${text}": must be ${SYNC_MODES.join(' or ')}`);
   return mode;
 }

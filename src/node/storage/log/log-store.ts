@@ -277,7 +277,7 @@ export class LogStore {
     this.isWriting = false;
     this.full = new PeersterError(
       'DISK_FAILED',
-      `the disk is full, and the log cannot be saved (${error.message}): make room on it`,
+      `cannot write the log because the disk is full (${error.message}); free up disk space`,
     );
     this.full.cause = error;
     for (const { waiters } of this.groups) {
@@ -289,10 +289,10 @@ export class LogStore {
   }
 
   private fail(error: Error): void {
-    const advice = isFullDisk(error) ? 'make room on the disk' : 'check the disk';
+    const advice = isFullDisk(error) ? 'free up disk space' : 'check the disk';
     this.failure = new PeersterError(
       'DISK_FAILED',
-      `the log cannot be saved, and nothing more is accepted: ${error.message}; ${advice}, then start the node again`,
+      `cannot write the log: ${error.message}; no further writes are accepted; ${advice}, then restart the node`,
     );
     this.failure.cause = error;
     const waiters = [...this.groups.flatMap((group) => group.waiters.splice(0)), ...this.earlyWaiters.splice(0)];
@@ -355,7 +355,7 @@ class Group {
   }
 
   add(kind: number, body: Uint8Array): void {
-    if (body.length > MAX_BODY_BYTES) throw new RangeError(`a record of the log has more than ${MAX_BODY_BYTES} bytes`);
+    if (body.length > MAX_BODY_BYTES) throw new RangeError(`log record exceeds the limit of ${MAX_BODY_BYTES} bytes`);
     const [at, end] = [this.used, this.used + FRAME_BYTES + body.length];
     if (end > this.bytes.length) this.enlarge(2 * end);
     this.bytes.set(body, at + FRAME_BYTES);

@@ -165,7 +165,7 @@ class LogReading {
     if (segment.findBehind(RecordKind.groupAfterSync) >= 0 || (isLost && !segment.isCutShort))
       throw segment.damageError();
     this.cutBytes = segment.bytes.length - segment.at;
-    if (!segment.isCutShort) this.doubt = `the end of the log was damaged, and ${this.cutBytes} bytes are lost`;
+    if (!segment.isCutShort) this.doubt = `the end of the log was damaged and ${this.cutBytes} bytes were lost`;
   }
 
   private checkRun(last: Segment, { identity }: Link): void {
@@ -173,16 +173,16 @@ class LogReading {
     const [state, bootId] = run.split(' ');
     if (run.startsWith(DOUBT)) this.doubt ??= run.slice(DOUBT.length);
     this.checkProgress(); // says more than that the log is a copy
-    if (identity !== last.identity) this.doubt ??= 'the log is a copy, and may be older than what the node had';
+    if (identity !== last.identity) this.doubt ??= 'the log is a copy and may be out of date';
     if (state === 'interval' && (bootId === '' || bootId !== this.disk.bootId))
-      this.doubt ??= 'the machine has stopped without warning, and what was not synced yet is lost';
+      this.doubt ??= 'the machine shut down unexpectedly, so unsynced writes may have been lost';
   }
 
   /** A backup that is copied over the files of a log leaves them their identity. */
   private checkProgress(): void {
     const [end, known] = [this.state.position, this.disk.progress?.end ?? 0];
     if (end < known)
-      this.doubt ??= `the log ends with message ${end}, and the directory has had ${known}, as where an old backup lies over it`;
+      this.doubt ??= `the log ends at offset ${end} but previously reached offset ${known}, possibly because an old backup was copied over it`;
   }
 }
 
@@ -198,12 +198,12 @@ function throwDamaged(segment: Segment): never {
 
 function wrongOrder(number: number): PeersterError {
   return diskFailed(
-    `${segmentName(number)} does not continue the segment before it, as where files of two backups are mixed`,
+    `${segmentName(number)} does not follow the previous segment, possibly because files from two backups were mixed`,
   );
 }
 
 function diskFailed(message: string): PeersterError {
-  return new PeersterError('DISK_FAILED', `${message}: ${WAYS_OUT}`);
+  return new PeersterError('DISK_FAILED', `${message}; ${WAYS_OUT}`);
 }
 
 /** What takes the messages of a log as it is read. */
@@ -312,7 +312,7 @@ function* readWhole(segment: Segment, end: number, onDamage: (description: strin
       const from = segment.at;
       const next = segment.findBehind();
       segment.at = next < 0 ? end : next;
-      onDamage(`${segmentName(segment.number)}: bytes ${from} to ${segment.at} are left out`);
+      onDamage(`${segmentName(segment.number)}: skipped damaged bytes ${from} to ${segment.at}`);
     }
   }
 }

@@ -21,7 +21,7 @@ export const FILE_HEADER_BYTES = MAGIC.length + 3 * 4;
 const HEAD_BYTES = 4_096;
 /** What to do with a log that cannot be used as it is. */
 export const WAYS_OUT =
-  'restore a backup with peerster log restore --replace, or keep what is readable with peerster log compact --skip-damaged';
+  'restore a backup with "peerster log restore --replace", or salvage the readable records with "peerster log compact --skip-damaged"';
 /** What a disk keeps or loses as a whole. */
 const SECTOR_BYTES = 512;
 
@@ -128,7 +128,7 @@ export class Segment {
   damageError(): PeersterError {
     return new PeersterError(
       'DISK_FAILED',
-      `${segmentName(this.number)} is damaged at byte ${this.at}, among messages that were saved: ${WAYS_OUT}`,
+      `${segmentName(this.number)} is damaged at byte ${this.at}, within data that was already synced; ${WAYS_OUT}`,
     );
   }
 }

@@ -44,48 +44,48 @@ export function isLoopback(host: string): boolean {
 }
 
 export function invalidAddress(text: string, why: string): PeersterError {
-  return new PeersterError('INVALID_ADDRESS', `"${excerpt(text)}" is not a usable address: ${why}`, { address: text });
+  return new PeersterError('INVALID_ADDRESS', `invalid address "${excerpt(text)}": ${why}`, { address: text });
 }
 
 function split(text: string): [host: string, port: string] {
-  if (/[\s\p{Cc}]/u.test(text)) throw invalidAddress(text, 'it contains blanks or control characters');
+  if (/[\s\p{Cc}]/u.test(text)) throw invalidAddress(text, 'must not contain whitespace or control characters');
   if (text.startsWith('[')) return splitBracketed(text);
   const colon = text.lastIndexOf(':');
   if (colon < 0) throw invalidAddress(text, missingPart(text));
   const host = text.slice(0, colon);
   if (host.includes(':'))
-    throw invalidAddress(text, `write IPv6 in brackets, e.g. [${isIPv6(text) ? text : '::1'}]:5000`);
+    throw invalidAddress(text, `an IPv6 address must be in brackets, for example [${isIPv6(text) ? text : '::1'}]:5000`);
   if (host === '')
-    throw invalidAddress(text, `the host is missing; write 127.0.0.1${text}, or 0.0.0.0${text} for every interface`);
+    throw invalidAddress(text, `missing host; use 127.0.0.1${text}, or 0.0.0.0${text} for all interfaces`);
   return [host, text.slice(colon + 1)];
 }
 
 function splitBracketed(text: string): [host: string, port: string] {
   const end = text.indexOf(']');
   const host = text.slice(1, end);
-  if (end < 0 || !isIPv6(host)) throw invalidAddress(text, 'there is no IPv6 address between its brackets');
-  if (text[end + 1] !== ':') throw invalidAddress(text, `the port is missing; write [${host}]:5000`);
+  if (end < 0 || !isIPv6(host)) throw invalidAddress(text, 'expected an IPv6 address between the brackets');
+  if (text[end + 1] !== ':') throw invalidAddress(text, `missing port; use [${host}]:5000, for example`);
   return [host, text.slice(end + 2)];
 }
 
 function missingPart(text: string): string {
-  if (/^\d{1,5}$/.test(text)) return `it is a bare port; write 127.0.0.1:${text}`;
-  return text === '' ? 'it is empty; write host:port' : `the port is missing; write ${text}:5000`;
+  if (/^\d{1,5}$/.test(text)) return `missing host; use 127.0.0.1:${text}, for example`;
+  return text === '' ? 'must not be empty; use host:port' : `missing port; use ${text}:5000, for example`;
 }
 
 function parsePort(digits: string, text: string, use: AddressUse): number {
   if (!/^\d{1,6}$/.test(digits))
-    throw invalidAddress(text, digits === '' ? 'the port is missing' : `"${excerpt(digits)}" is not a port`);
+    throw invalidAddress(text, digits === '' ? 'missing port' : `"${excerpt(digits)}" is not a valid port number`);
   const port = Number(digits);
-  if (port > 65_535) throw invalidAddress(text, 'ports end at 65535');
-  if (port === 0 && use === 'peer') throw invalidAddress(text, 'nothing can be sent to port 0');
+  if (port > 65_535) throw invalidAddress(text, 'port must be at most 65535');
+  if (port === 0 && use === 'peer') throw invalidAddress(text, "a peer's port must not be 0");
   return port;
 }
 
 function familyOf(host: string, text: string): 4 | 6 | 0 {
   const family = isIP(host);
   if (family === 4 || family === 6) return family;
-  if (/^[\d.]+$/.test(host)) throw invalidAddress(text, `${host} is not an IPv4 address (four numbers, 0 to 255)`);
+  if (/^[\d.]+$/.test(host)) throw invalidAddress(text, `${host} is not a valid IPv4 address (expected four numbers from 0 to 255)`);
   if (host.length > 253 || !host.split('.').every(isLabel))
     throw invalidAddress(text, `${excerpt(host)} is neither an IP address nor a host name`);
   return 0;
@@ -99,9 +99,9 @@ function isLabel(label: string, index: number, all: readonly string[]): boolean 
 function refuseUnreachable(host: string, text: string): void {
   const plain = canonicalHost(host);
   if (isUnspecified(plain))
-    throw invalidAddress(text, `${host} stands for every interface of this machine, not for a peer`);
+    throw invalidAddress(text, `${host} is a wildcard address and cannot identify a peer`);
   const group = isIPv4(plain) ? Number(plain.split('.')[0]) >= 224 : /^ff[0-9a-f]{2}:/i.test(plain);
-  if (group) throw invalidAddress(text, `${host} is a group or broadcast address, not a peer's`);
+  if (group) throw invalidAddress(text, `${host} is a multicast or broadcast address and cannot identify a peer`);
 }
 
 function compressIpv6(host: string): string {

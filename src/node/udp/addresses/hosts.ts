@@ -21,7 +21,7 @@ export async function resolveHost(address: Address, bound: Address): Promise<str
     return (await lookup(address.host, { family })).address;
   } catch (error) {
     const why = (error as { code?: string }).code ?? String(error);
-    throw invalidAddress(formatAddress(address), `the name ${address.host} cannot be resolved (${why})`);
+    throw invalidAddress(formatAddress(address), `cannot resolve host ${address.host} (${why})`);
   }
 }
 
@@ -42,11 +42,11 @@ export async function tryResolveHost(
   report: DiagnosticReporter,
 ): Promise<string | undefined> {
   if (address.family !== 0) return resolveHost(address, bound);
-  const late = setTimeout(RESOLVE_MS, undefined, { ref: false }).then(() => Promise.reject(new Error('no answer yet')));
+  const late = setTimeout(RESOLVE_MS, undefined, { ref: false }).then(() => Promise.reject(new Error('timed out waiting for the DNS lookup')));
   try {
     return await Promise.race([resolveHost(address, bound), late]);
   } catch (error) {
-    report('warn', `${(error as Error).message}; trying again`, { address: formatAddress(address) });
+    report('warn', `${(error as Error).message}; retrying`, { address: formatAddress(address) });
     return undefined;
   }
 }
@@ -130,7 +130,7 @@ export class HostnameResolver {
     if (resolved === undefined || resolved === entry.peer || this.entries.get(name) !== entry) return;
     const before = entry.peer;
     entry.peer = resolved;
-    this.options.report('info', `${name} is now ${formatAddress(resolved)}`);
+    this.options.report('info', `${name} now resolves to ${formatAddress(resolved)}`);
     this.options.onMoved(before, resolved);
   }
 }
