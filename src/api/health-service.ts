@@ -24,7 +24,7 @@ export function healthService(
   };
   return {
     check: async ({ service }) => {
-      if (!names.includes(service)) throw new ServerError(Status.NOT_FOUND, `there is no service "${service}"`);
+      if (!names.includes(service)) throw new ServerError(Status.NOT_FOUND, `unknown service "${service}"`);
       return { status: statusOf(service) };
     },
     async *watch({ service }, { signal }) {

@@ -103,7 +103,7 @@ function decodeRequest(type: MessageType, bytes: Uint8Array): unknown {
   try {
     return type.decode(bytes);
   } catch (error) {
-    throw invalidRequest(`the request is not the method's message: ${(error as Error).message}`);
+    throw invalidRequest(`cannot decode the request message: ${(error as Error).message}`);
   }
 }
 

@@ -123,8 +123,8 @@ class MessageSender {
     const held = id === 0 ? 0 : 1 + control.query((node) => node.replication.holdersOf(id));
     const sentence: ApiSentence = (say) =>
       id === 0
-        ? `the text is not published: too few neighbors have answered; a repeat with the same ${say('request_id')} is safe`
-        : `${held} of ${minReplicas} nodes hold the text so far; a repeat with the same ${say('request_id')} goes on waiting`;
+        ? `the message was not published because too few neighbors responded; it is safe to retry with the same ${say('request_id')}`
+        : `${held} of ${minReplicas} nodes have stored the message so far; retry with the same ${say('request_id')} to keep waiting`;
     throw apiError('TIMED_OUT', sentence, { replicaCount: String(held), id: String(id) });
   }
 
@@ -170,12 +170,12 @@ function checkMinReplicas(control: NodeControl, { minReplicas, destination }: Se
   if (simple || destination !== '')
     throw apiError(
       'INVALID_REQUEST',
-      (say) => `no neighbor keeps a ${simple ? 'simple' : 'private'} message: leave ${say('min_replicas')} out`,
+      (say) => `${say('min_replicas')} cannot be used with ${simple ? 'simple' : 'private'} messages, which are not replicated`,
     );
   const peers = neighbors.length;
   if (minReplicas <= peers + 1) return;
   const sentence: ApiSentence = (say) =>
-    `${say('min_replicas')} is ${minReplicas}, but this node and its neighbors are only ${peers + 1}: ask for fewer, or add peers`;
+    `${say('min_replicas')} is ${minReplicas}, but the maximum is ${peers + 1} (this node and its neighbors); request fewer replicas, or add peers`;
   throw apiError('TOO_FEW_PEERS', sentence, { peerCount: String(peers) });
 }
 

@@ -48,7 +48,7 @@ function forNode(name: string, method: Method, noFiles?: string): Method {
     if (wanted === undefined || wanted === name || decodePercent(wanted) === name) return;
     throw new PeersterError(
       'UNKNOWN_NODE',
-      `there is a single node here, called ${name}, and the call is for ${decodePercent(wanted)}`,
+      `unknown node "${decodePercent(wanted)}"; this server runs only node "${name}"`,
     );
   };
   const call: Method['call'] = (requests, context) => {
@@ -61,7 +61,7 @@ function forNode(name: string, method: Method, noFiles?: string): Method {
 /** Answers every call of AttachmentService with the flag that is missing. In bytes, so that nothing of that service is loaded. */
 function refusedAttachments(): Method[] {
   const call = (): never => {
-    throw new PeersterError('UNSUPPORTED', 'this node takes no part in runs of others: start it with -allow-attach');
+    throw new PeersterError('UNSUPPORTED', 'this node does not allow a testbed to attach; start it with -allow-attach');
   };
   return methodPaths('peerster.v1alpha.AttachmentService').map((path) => ({
     path,

@@ -71,7 +71,7 @@ export function answerError(
 ): ServerError {
   if (error instanceof ServerError) return error;
   const status = error instanceof PeersterError ? toStatus(error) : signal.aborted ? canceled() : internal();
-  if (status.error.code === Status.INTERNAL) onInternalError('a call of the control API failed', error);
+  if (status.error.code === Status.INTERNAL) onInternalError('internal error while handling an API call', error);
   trailer.set(DETAILS_KEY, status.details);
   return status.error;
 }
@@ -82,7 +82,7 @@ export function toStatus({ code, message, metadata }: PeersterError): DetailedSt
 
 /** The status for a fault of this program. The cause goes to the log, not to the caller. */
 function internal(): DetailedStatus {
-  return detailed(Status.INTERNAL, 'INTERNAL', 'Peerster has a fault here; the log of its process has the details');
+  return detailed(Status.INTERNAL, 'INTERNAL', 'internal error; see the server log for details');
 }
 
 function canceled(): DetailedStatus {

@@ -28,8 +28,8 @@ interface IncomingCall {
 /** ms after which it is looked again whether a running call is still allowed. */
 const CHECK_INTERVAL = 1_000;
 
-const NO_TOKEN = 'the call has no token: send one of the file that this server was given by -token-file';
-const UNKNOWN_TOKEN = 'the token is not, or no longer, in the file that this server was given by -token-file';
+const NO_TOKEN = "missing bearer token; send a token from the server's -token-file";
+const UNKNOWN_TOKEN = "invalid bearer token: not found in the server's -token-file";
 
 /** Decides who may call what: by certificates where a port speaks TLS, and by tokens where there is a file of them. */
 export class AccessControl {
@@ -90,7 +90,7 @@ export class AccessControl {
     if (needed === undefined)
       throw new PeersterError(
         'MISSING_SCOPE',
-        `no scope allows ${method}: it is no method, or a new one that lacks a scope`,
+        `cannot authorize ${method}: the method is unknown or has no scope assigned`,
       );
     if (!includesScope(scope, needed)) throw missingScope(method, needed, scope);
     return scope;
@@ -127,10 +127,10 @@ interface Caller {
   readonly expiresAt: number;
 }
 
-const THREE_FILES = 'ca.pem, client.pem and client-key.pem of the directory that this server was given by -tls';
+const THREE_FILES = "ca.pem, client.pem and client-key.pem from the server's -tls directory";
 
-const PLAIN_TEXT = `this port speaks TLS, and the call came in plain text: connect with ${THREE_FILES} (peerster: --tls DIR)`;
-const NO_CERTIFICATE = `the client has shown no certificate: connect with ${THREE_FILES} (peerster: --tls DIR)`;
+const PLAIN_TEXT = `this port requires TLS, but the request was sent in plaintext; connect with ${THREE_FILES} (peerster --tls DIR)`;
+const NO_CERTIFICATE = `missing client certificate; connect with ${THREE_FILES} (peerster --tls DIR)`;
 
 /** The client of a connection, as its certificate says; where there is none that counts, the reason as a sentence. */
 function identifyCaller(socket: Socket | TLSSocket): Caller | string {
@@ -140,13 +140,13 @@ function identifyCaller(socket: Socket | TLSSocket): Caller | string {
   const [name, scope] = [subjectOf(certificate, 'CN'), subjectOf(certificate, 'OU')];
   if (!socket.authorized) return describeProblem(String(socket.authorizationError), name, certificate);
   if (!isScope(scope))
-    return `the certificate of ${name} has no scope: its subject needs OU=read, OU=write or OU=admin`;
+    return `the certificate for ${name} has no scope: its subject must include OU=read, OU=write or OU=admin`;
   return { scope, expiresAt: Date.parse(certificate.validTo) };
 }
 
 function expiredCertificate(expiresAt: number): string {
   const date = new Date(expiresAt).toISOString().slice(0, 10);
-  return `the certificate of the client expired on ${date}: have a new one made by peerster tls client`;
+  return `the client certificate expired on ${date}; issue a new one with "peerster tls client"`;
 }
 
 export function isEncrypted(socket: Socket | TLSSocket): socket is TLSSocket {
@@ -157,10 +157,10 @@ export function isEncrypted(socket: Socket | TLSSocket): socket is TLSSocket {
 function describeProblem(code: string, name: string, { validFrom, validTo }: X509Certificate): string {
   if (code === 'CERT_HAS_EXPIRED') return expiredCertificate(Date.parse(validTo));
   if (code === 'CERT_NOT_YET_VALID')
-    return `the certificate of ${name} is valid only from ${validFrom}: compare the clocks of the two machines`;
+    return `the certificate for ${name} is not valid until ${validFrom}; check the clocks on the client and the server`;
   if (code === 'INVALID_PURPOSE')
-    return `the certificate of ${name} is none for clients: take client.pem and client-key.pem`;
-  return `the certificate of ${name} is of another authority: copy ${THREE_FILES} (${code})`;
+    return `the certificate for ${name} is not a client certificate; use client.pem and client-key.pem`;
+  return `the certificate for ${name} was not issued by this server's certificate authority (${code}); use ${THREE_FILES}`;
 }
 
 /**

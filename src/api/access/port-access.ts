@@ -55,13 +55,13 @@ export async function openPortAccess({ tls, tokenFile, onAdvice = () => {} }: Ac
 
 function adviceOn(directory: CertificateDirectory, isNew: boolean): string[] {
   const copy =
-    'who calls from another machine needs a copy of ca.pem, client.pem and client-key.pem, and adds --tls COPY';
-  if (isNew) return [`the certificates in ${directory.path} are new: ${copy}`];
+    'to connect from another machine, copy ca.pem, client.pem and client-key.pem to a directory there and pass --tls DIR';
+  if (isNew) return [`created certificates in ${directory.path}; ${copy}`];
   const { validTo } = new X509Certificate(directory.read('server.pem'));
   return Date.parse(validTo) > Date.now()
     ? []
     : [
-        `server.pem in ${directory.path} has expired, so clients refuse it: peerster tls renew DIR, where ca-key.pem is`,
+        `server.pem in ${directory.path} has expired, so clients will reject it; run "peerster tls renew DIR" on the directory that contains ca-key.pem`,
       ];
 }
 
@@ -69,7 +69,7 @@ function takeOver(options: SharedPortOptions, control: AccessControl): SharedPor
   if (options.listeners.length === 0)
     throw new PeersterError(
       'UNSUPPORTED',
-      'certificates and tokens need Node.js 20.16 or later (22.3 or later of version 22)',
+      'TLS and token authentication require Node.js 20.16 or later (22.3 or later on Node.js 22)',
     );
   for (const listener of options.listeners) protectGrpc(listener, control);
   return new SharedPort(options);

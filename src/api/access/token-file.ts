@@ -25,11 +25,11 @@ export class TokenFile {
     try {
       createFile(
         this.path,
-        `# Tokens, one a line, with their scopes: ${SCOPES.join(', ')}.\nadmin ${randomBytes(32).toString('hex')}\n`,
+        `# Bearer tokens, one per line, in the form "SCOPE TOKEN". Scopes: ${SCOPES.join(', ')}.\nadmin ${randomBytes(32).toString('hex')}\n`,
       );
       this.scopes = parseTokens(readFileSync(this.path, 'utf8'));
     } catch (error) {
-      throw invalidSetting(`the token file ${path} cannot be used: ${(error as Error).message}`);
+      throw invalidSetting(`cannot load token file ${path}: ${(error as Error).message}`);
     }
   }
 
@@ -50,7 +50,7 @@ export class TokenFile {
       this.replaceTokens(text);
     } catch (error) {
       if (this.scopes.size > 0)
-        this.onFault(`no token counts until the token file can be read: ${(error as Error).message}`);
+        this.onFault(`rejecting all tokens until the token file can be read: ${(error as Error).message}`);
       [this.scopes, this.version] = [new Map(), ''];
     }
   }
@@ -61,7 +61,7 @@ export class TokenFile {
       this.scopes = parseTokens(text);
     } catch (error) {
       this.onFault(
-        `the token file ${this.path} has changed, and its old tokens count until it is mended: ${(error as Error).message}`,
+        `cannot reload token file ${this.path}: ${(error as Error).message}; the previous tokens remain valid until the file is fixed`,
       );
     }
   }
@@ -79,10 +79,10 @@ function parseTokens(text: string): ReadonlyMap<string, AccessScope> {
 /** `TOKEN`, of the scope admin, or `SCOPE TOKEN`. */
 function parseLine(line: string, number: number): [hash: string, scope: AccessScope] {
   const [first = '', second, ...rest] = line.split(/\s+/);
-  if (line.includes('#')) throw new Error(`line ${number}: a token cannot have a #, which begins a comment`);
+  if (line.includes('#')) throw new Error(`line ${number}: a token must not contain "#", which starts a comment`);
   if (second === undefined && !isScope(first)) return [hash(first), 'admin']; // a scope alone has lost its token
   if (second !== undefined && isScope(first) && rest.length === 0) return [hash(second), first];
-  throw new Error(`line ${number}: write a token on a line of its own, with ${SCOPES.join(', ')} or nothing before it`);
+  throw new Error(`line ${number}: expected "TOKEN" or "SCOPE TOKEN", where SCOPE is one of ${SCOPES.join(', ')}`);
 }
 
 function hash(token: string): string {

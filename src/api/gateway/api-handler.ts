@@ -104,11 +104,11 @@ function createCallHandler(encoded: readonly Method[]): CallHandler {
     const [method, connectHandler] = [methods.get(path), connectHandlers.get(path)];
     const type = request.headers['content-type'] ?? '';
     if (method === undefined || connectHandler === undefined)
-      return refuse(response, 404, 'there is no such page or method');
+      return refuse(response, 404, 'no such page or method');
     if (request.method !== 'POST')
-      return refuse(response.setHeader('allow', 'POST'), 405, 'call a method by POST, with its request as JSON');
+      return refuse(response.setHeader('allow', 'POST'), 405, 'API methods require POST with a JSON request body');
     if (!CONTENT_TYPES.test(type))
-      return refuse(response, 415, 'send the request as JSON, with the header "content-type: application/json"');
+      return refuse(response, 415, 'unsupported content type; send JSON with the header "content-type: application/json"');
     if (JSON_TYPE.test(type) && request.headers['content-encoding'] === undefined)
       return answerJson(request, response, method, signal);
     return answerByConnect(request, response, connectHandler, signal);
@@ -253,7 +253,7 @@ function createFileHandler(methods: readonly Method[]): CallHandler {
       if (request.method === 'PUT') await receiveFile(request, response, node, segments.join('/'));
       else if (request.method === 'GET' || request.method === 'HEAD')
         await sendFile(response, node, signal, ...segments);
-      else refuse(response.setHeader('allow', 'GET, HEAD, PUT'), 405, 'share a file by PUT, read it by GET');
+      else refuse(response.setHeader('allow', 'GET, HEAD, PUT'), 405, 'method not allowed; use PUT to share a file or GET to read it');
     } catch (error) {
       throw toFinalError(error, context);
     }
@@ -267,7 +267,7 @@ function parseUrl(url: string): { readonly segments: readonly [string, ...string
     const segments = path.slice(FILES_PATH.length).split('/').map(decodeURIComponent) as [string, ...string[]];
     return { segments, query: new URLSearchParams(query) };
   } catch {
-    throw new ConnectError('the address has a % that begins no character: write %25 for one', Code.InvalidArgument);
+    throw new ConnectError('invalid percent-encoding in the URL; use %25 for a literal %', Code.InvalidArgument);
   }
 }
 
@@ -347,7 +347,7 @@ async function* readPieces(request: IncomingMessage): AsyncGenerator<Buffer, voi
   try {
     for await (const piece of request.iterator({ destroyOnReturn: false })) yield piece as Buffer;
   } catch {
-    throw new ServerError(Status.CANCELLED, 'the client broke off');
+    throw new ServerError(Status.CANCELLED, 'the client aborted the request');
   } finally {
     request.resume();
   }
@@ -360,7 +360,7 @@ async function readMessage(request: IncomingMessage): Promise<Buffer> {
   for await (const piece of readPieces(request)) {
     length += piece.length;
     if (length > MOST_BYTES)
-      throw new ConnectError(`the request has more than ${MOST_BYTES} bytes`, Code.ResourceExhausted);
+      throw new ConnectError(`the request exceeds the limit of ${MOST_BYTES} bytes`, Code.ResourceExhausted);
     pieces.push(piece);
   }
   return Buffer.concat(pieces);

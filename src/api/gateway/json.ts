@@ -30,7 +30,7 @@ function parse(type: DescMessage, text: string): JsonValue {
   try {
     return JSON.parse(text);
   } catch (error) {
-    throw invalidRequest(`this is no ${type.name} in JSON: ${(error as Error).message.replaceAll('\n', ' ')}`);
+    throw invalidRequest(`invalid JSON for ${type.name}: ${(error as Error).message.replaceAll('\n', ' ')}`);
   }
 }
 
@@ -47,7 +47,7 @@ function checkMessage(type: DescMessage, json: JsonValue, path: string): void {
 
 function asObject(json: JsonValue, path: string, name: string): Readonly<Record<string, JsonValue>> {
   if (typeof json === 'object' && json !== null && !Array.isArray(json)) return json;
-  return refuseValue(path, json, `a ${name}: an object in braces`);
+  return refuseValue(path, json, `a JSON object (${name})`);
 }
 
 /** Both spellings are right: `requestId` and `request_id`. */
@@ -55,8 +55,8 @@ function fieldOf(type: DescMessage, key: string, path: string): DescField {
   const field = type.fields.find(({ name, jsonName }) => key === name || key === jsonName);
   if (field !== undefined) return field;
   const known =
-    type.fields.length === 0 ? 'it has none' : `it has ${type.fields.map(({ jsonName }) => jsonName).join(', ')}`;
-  throw invalidRequest(`${formatPath(path)}${type.name} has no field "${key}"; ${known}`);
+    type.fields.length === 0 ? 'this message type has no fields' : `valid fields: ${type.fields.map(({ jsonName }) => jsonName).join(', ')}`;
+  throw invalidRequest(`${formatPath(path)}unknown field "${key}" in ${type.name}; ${known}`);
 }
 
 /** A field stands once, and of the fields of a oneof one. */
@@ -64,13 +64,13 @@ function checkExclusive(claimed: Map<object, string>, field: DescField, key: str
   const slot = field.oneof ?? field;
   const other = claimed.get(slot);
   if (other !== undefined)
-    throw invalidRequest(`${formatPath(path)}"${other}" and "${key}" exclude each other; leave one of them out`);
+    throw invalidRequest(`${formatPath(path)}"${other}" and "${key}" are mutually exclusive; set only one of them`);
   claimed.set(slot, key);
 }
 
 function checkField(field: DescField, json: JsonValue, path: string): void {
   if (field.fieldKind === 'list') {
-    if (!Array.isArray(json)) refuseValue(path, json, 'a list in square brackets');
+    if (!Array.isArray(json)) refuseValue(path, json, 'a JSON array');
     json.forEach((item, at) => checkValue(field, item, `${path}[${at}]`, [item]));
   } else if (field.fieldKind === 'map') {
     for (const [key, value] of Object.entries(asObject(json, path, 'map')))
@@ -85,7 +85,7 @@ function checkValue(field: DescField, json: JsonValue, path: string, whole: Json
   if (isReadable(field, whole)) return;
   if (enumeration === undefined) refuseValue(path, json, describeType(field));
   const names = enumeration.values.map(({ name }) => name).join(', ');
-  throw invalidRequest(`${formatPath(path)}${enumeration.name} has no value ${JSON.stringify(json)}; it has ${names}`);
+  throw invalidRequest(`${formatPath(path)}unknown ${enumeration.name} value ${JSON.stringify(json)}; valid values: ${names}`);
 }
 
 function isReadable({ parent, jsonName }: DescField, json: JsonValue): boolean {
@@ -100,7 +100,7 @@ function isReadable({ parent, jsonName }: DescField, json: JsonValue): boolean {
 function refuseValue(path: string, json: JsonValue, expected: string): never {
   const shown = JSON.stringify(json);
   throw invalidRequest(
-    `${formatPath(path)}${shown.length > 40 ? `${shown.slice(0, 40)}…` : shown} is not right here; it must be ${expected}`,
+    `${formatPath(path)}invalid value ${shown.length > 40 ? `${shown.slice(0, 40)}…` : shown}: must be ${expected}`,
   );
 }
 
@@ -117,16 +117,16 @@ const TIMES: ReadonlyMap<string, string> = new Map([
 
 /** What the API has of protobuf's types, for error messages. */
 const SCALARS: Readonly<Partial<Record<ScalarType, string>>> = {
-  [ScalarType.STRING]: 'a text in quotes',
+  [ScalarType.STRING]: 'a string',
   [ScalarType.BOOL]: 'true or false',
-  [ScalarType.BYTES]: 'base64 in quotes',
-  [ScalarType.INT32]: `a whole number from ${-(2 ** 31)} to ${2 ** 31 - 1}`,
-  [ScalarType.UINT32]: `a whole number from 0 to ${2 ** 32 - 1}`,
-  [ScalarType.INT64]: `a whole number from ${-(2n ** 63n)} to ${2n ** 63n - 1n}, in quotes`,
-  [ScalarType.UINT64]: `a whole number from 0 to ${2n ** 64n - 1n}, in quotes`,
+  [ScalarType.BYTES]: 'a base64-encoded string',
+  [ScalarType.INT32]: `an integer between ${-(2 ** 31)} and ${2 ** 31 - 1}`,
+  [ScalarType.UINT32]: `an integer between 0 and ${2 ** 32 - 1}`,
+  [ScalarType.INT64]: `a quoted integer between ${-(2n ** 63n)} and ${2n ** 63n - 1n}`,
+  [ScalarType.UINT64]: `a quoted integer between 0 and ${2n ** 64n - 1n}`,
 };
 
 function describeType({ message, scalar }: DescField): string {
-  if (message !== undefined) return `a text such as "${TIMES.get(message.typeName)}"`;
+  if (message !== undefined) return `a string such as "${TIMES.get(message.typeName)}"`;
   return SCALARS[scalar as ScalarType] ?? 'a number';
 }

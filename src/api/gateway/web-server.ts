@@ -122,7 +122,7 @@ function redirectToTls(
   response: ServerResponse,
 ): void {
   const host = headers.host ?? formatAddress({ host: localAddress, port: localPort }); // HTTP/1.0 needs none
-  refuse(response.setHeader('location', `https://${host}/`), 308, `this port speaks TLS: open https://${host}/`);
+  refuse(response.setHeader('location', `https://${host}/`), 308, `this port requires TLS; use https://${host}/`);
 }
 
 /** Its libraries are loaded with the first call, so that a node that nobody looks at starts as quickly as ever. */
@@ -153,7 +153,7 @@ function onSilence(request: IncomingMessage, response: ServerResponse, limit: nu
   refuse(
     response.setHeader('connection', 'close'),
     408,
-    `the rest of the request has not come within ${limit / 1_000} s: send it again`,
+    `timed out after ${limit / 1_000} s waiting for the rest of the request; send the request again`,
   );
 }
 
@@ -182,7 +182,7 @@ class Callers {
     const name = parseUrl(`http://${host}`)?.hostname;
     if (name !== undefined && ((this.isOpen && LOCAL_NAME.test(name)) || isOwnHost(name) || this.hosts.has(name)))
       return undefined;
-    return `the host "${host}" is not this machine: use its address, localhost or ${hostname()}, or start it with the option origin (docs/remote.md)`;
+    return `host "${host}" is not allowed; use this machine's IP address, localhost or ${hostname()}, or start the server with --public-url (see docs/remote.md)`;
   }
 
   /** Why a request is refused for where it comes from; undefined: it is not. Pages of other origins must not use the API of this machine. */
@@ -194,7 +194,7 @@ class Callers {
         ? /^(none|same-origin)$/.test(headers['sec-fetch-site'] ?? 'none')
         : parseUrl(origin)?.origin === parseUrl(`${scheme}://${headers.host}`)?.origin;
     if (isSame || (origin !== undefined && this.origins.has(origin))) return undefined;
-    return `pages of ${origin ?? 'another site'} may not use this API, unless it was started with the option origin (docs/remote.md)`;
+    return `cross-origin requests from ${origin ?? 'another site'} are not allowed; to allow them, start the server with --public-url (see docs/remote.md)`;
   }
 }
 
@@ -223,9 +223,9 @@ function createPageHandler(file: string, services: readonly string[]): RequestLi
   let page: Page | undefined;
   return (request, response) => {
     page ??= loadPage(file, services);
-    if (page === undefined) return refuse(response, 404, 'the page was not built: run make build');
+    if (page === undefined) return refuse(response, 404, 'the web UI has not been built; run "make build"');
     if (request.method !== 'GET' && request.method !== 'HEAD')
-      return refuse(response.setHeader('allow', 'GET, HEAD'), 405, 'read the page by GET');
+      return refuse(response.setHeader('allow', 'GET, HEAD'), 405, 'method not allowed; use GET to load the web UI');
     sendPage(page, request, response);
   };
 }

@@ -9,7 +9,7 @@ const MOST_MS = 31_557_600_000_000;
 export function toMilliseconds(duration: Duration, field: string): number {
   const { seconds, nanos } = duration;
   if (seconds < 0n || nanos < 0 || nanos > 999_999_999) {
-    throw invalidRequest(`${field} must not be negative, and its nanos must be 0 to 999,999,999`);
+    throw invalidRequest(`${field} must not be negative, and its nanos field must be between 0 and 999,999,999`);
   }
   return Math.min(MOST_MS, fromDuration(duration));
 }

@@ -27,7 +27,7 @@ export const API_KINDS = Object.fromEntries(EVENT_KINDS.map((kind) => [kind, toE
 export function toEventKinds(asked: readonly ApiKind[]): ReadonlySet<EventKind> {
   const kinds = asked.map((number) => {
     const kind = EVENT_KINDS.find((candidate) => API_KINDS[candidate] === number);
-    if (kind === undefined) throw invalidRequest(`kinds: ${number} does not exist; see EventKind`);
+    if (kind === undefined) throw invalidRequest(`invalid kinds value ${number}: must be an EventKind`);
     return kind;
   });
   return new Set(kinds.length === 0 ? EVENT_KINDS : kinds);

@@ -55,7 +55,7 @@ export function toEntryFilter(filter: MessageFilter | undefined): EntryFilter {
   const { origin = '', conversation = '', kind: number = MessageKind.MESSAGE_KIND_UNSPECIFIED } = filter ?? {};
   const kind = toKind(number);
   if (conversation !== '' && kind !== undefined && kind !== 'private')
-    throw invalidRequest('filter.conversation is about private messages: leave filter.kind empty, or 3');
+    throw invalidRequest('filter.conversation applies only to private messages; leave filter.kind unset, or set it to 3 (private)');
   return {
     kind: conversation === '' ? kind : 'private',
     origin: origin || undefined,
@@ -72,6 +72,6 @@ export function matchesFilter(entry: Entry, { kind, origin, conversation }: Entr
 function toKind(wanted: MessageKind): EntryKind | undefined {
   const kind = toWord(MessageKind, wanted);
   if (kind === '')
-    throw invalidRequest(`filter.kind ${wanted} does not exist; use 1 (rumor), 2 (simple) or 3 (private)`);
+    throw invalidRequest(`invalid filter.kind value ${wanted}: must be 1 (rumor), 2 (simple) or 3 (private)`);
   return kind === 'unspecified' ? undefined : (kind as EntryKind);
 }

@@ -24,7 +24,7 @@ export function pageSizeOf(
   { pageSize }: Pick<PageRequest, 'pageSize'>,
   { fallback, most }: PageBounds = SMALL_ITEMS,
 ): number {
-  if (pageSize < 0) throw invalidRequest(`page_size is ${pageSize}; it must be 0 (${fallback}) to ${most}`);
+  if (pageSize < 0) throw invalidRequest(`invalid page_size ${pageSize}: must be between 0 and ${most} (0 selects the default of ${fallback})`);
   return pageSize === 0 ? fallback : Math.min(pageSize, most);
 }
 
@@ -51,6 +51,6 @@ export function readPageToken({ pageToken }: Pick<PageRequest, 'pageToken'>, wha
   const place = pageToken.split('.').slice(0, -1).map(Number);
   if (writePageToken(what, ...place) === pageToken) return place;
   throw invalidRequest(
-    'page_token is of another list or filter, or not one that this API has returned; leave it empty to begin',
+    'invalid page_token: it is malformed or belongs to a different list or filter; omit it to start from the first page',
   );
 }

@@ -60,7 +60,7 @@ export function readResumeToken(token: string, log: NumberedLog, incarnation: st
   const start = decodeResumeToken(token, log, incarnation);
   if (start.number < log.oldest)
     throw gone(
-      'what follows `resume_token` is no longer kept; begin with the oldest that is, or with what comes now',
+      'resume_token has expired: the next message is no longer in the log; set from_beginning to start at the oldest message, or omit the token to receive only new messages',
       log,
     );
   return start;
@@ -77,7 +77,7 @@ export function decodeResumeToken(
   field = 'resume_token',
 ): StartPosition {
   if (!/^[\w~]{17}$/.test(token))
-    throw invalidRequest(`${field} is not a text that this API has returned: leave it out to begin anew`);
+    throw invalidRequest(`invalid ${field}: must be a token returned by this API; omit it to start over`);
   const number = positionOf(token);
   const checksum = read(token, POSITION, CHECKSUM);
   if (read(token, CHECKSUM, INCARNATION) !== idOf(incarnation) || number > log.end)

@@ -35,12 +35,12 @@ export const shareFile: NodeMethod<'shareFile'> = async ({ control }, requests, 
   if (first?.$case === 'path') return { file: toFile(await control.files.share(first.value)) };
   if (first?.$case === 'name')
     return { file: toFile(await control.files.shareBytes(first.value, dataOf(stream, call.signal))) };
-  throw invalidRequest('begin with the path of a file, or with the name of one whose data follow');
+  throw invalidRequest('the first request must contain either a file path, or a file name with the data in subsequent requests');
 };
 
 /** A path is of the machine that the node runs on. Throws MISSING_SCOPE. */
 export function checkPathScope(content: ShareFileRequest['content'], call: CallContext): void {
-  if (content?.$case === 'path') requireScope(call, 'admin', 'sharing a file by its path');
+  if (content?.$case === 'path') requireScope(call, 'admin', 'sharing a file by path');
 }
 
 export const listFiles: NodeMethod<'listFiles'> = ({ control }, request) => {
@@ -62,7 +62,7 @@ export async function* dataOf(
     const next = await stream.next();
     if (next.done === true) return signal.throwIfAborted(); // a call that breaks off ends its stream too
     const content = contentOf(next);
-    if (content?.$case !== 'data') throw invalidRequest('only data can follow the name of a file');
+    if (content?.$case !== 'data') throw invalidRequest('requests after the file name must contain only data');
     yield content.value;
   }
 }
@@ -129,6 +129,6 @@ function begin({ control }: ServiceContext, { keywords, budget, searchId }: Sear
 function findSearch(control: ServiceContext['control'], id: number): Search {
   const known = control.query(({ services }) => services.searches.find(id));
   if (known === undefined)
-    throw new PeersterError('UNKNOWN_SEARCH', `there is no search ${id}, or it is forgotten by now`);
+    throw new PeersterError('UNKNOWN_SEARCH', `search ${id} does not exist or has expired`);
   return known;
 }

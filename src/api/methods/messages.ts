@@ -42,7 +42,7 @@ export const listMessages: NodeMethod<'listMessages', ReadonlyServiceContext> = 
   await savedForReaders(control);
   let page = pageOf(context, request);
   if (request.waitTimeout === undefined) return page;
-  if (request.newestFirst) throw invalidRequest('wait_timeout is for what comes next: leave newest_first out');
+  if (request.newestFirst) throw invalidRequest('wait_timeout cannot be combined with newest_first');
   const hasMore = (): boolean => {
     page = pageOf(context, { ...request, pageToken: page.resumeToken });
     return page.messages.length > 0 || page.nextPageToken !== '';
@@ -107,7 +107,7 @@ function startAfter(token: string, isBackward: boolean, { log, incarnation }: Re
   const { number, logReset } = decodeResumeToken(token, log, incarnation, 'page_token');
   if (!logReset && (isBackward || number >= log.oldest)) return isBackward ? number - 2 : number;
   throw gone(
-    `what follows page_token is ${logReset ? 'in another log' : 'no longer kept'}; begin again without one`,
+    `page_token has expired: ${logReset ? 'the log was reset' : 'the next message is no longer in the log'}; omit the token to start over`,
     log,
   );
 }
@@ -173,7 +173,7 @@ function progressInterval(request: WatchRumorsRequest): number {
   if (request.progressInterval === undefined) return PROGRESS_INTERVAL.usual;
   const interval = toMilliseconds(request.progressInterval, 'progress_interval');
   if (interval < PROGRESS_INTERVAL.least)
-    throw invalidRequest(`progress_interval is ${interval} ms; it must be at least ${PROGRESS_INTERVAL.least} ms`);
+    throw invalidRequest(`invalid progress_interval of ${interval} ms: must be at least ${PROGRESS_INTERVAL.least} ms`);
   return Math.min(interval, LONGEST_TIMER);
 }
 
@@ -237,12 +237,12 @@ export function waitOf({ timeout }: { readonly timeout?: Duration | undefined },
 function checkVector(origins: readonly VersionVectorEntry[]): void {
   for (const { origin, lastId } of origins) {
     if (origin === '')
-      throw invalidRequest('an entry of version_vector has no origin: name the node whose rumors to wait for');
+      throw invalidRequest('every version_vector entry requires an origin (the name of the node whose rumors to wait for)');
     if (textSize(origin) > LIMITS.nameBytes)
-      throw invalidRequest(`an origin is longer than ${LIMITS.nameBytes} bytes: no node has such a name`);
+      throw invalidRequest(`invalid origin: a node name must be at most ${LIMITS.nameBytes} bytes long`);
     if (lastId === 0)
       throw invalidRequest(
-        `last_id of "${origin}" is 0; give the id of the last rumor to wait for, from 1; a private message has none, and is watched for at its destination`,
+        `invalid last_id 0 for "${origin}": must be the ID of the last rumor to wait for, starting at 1; private messages have no ID, so watch for them at the destination`,
       );
   }
 }

@@ -11,7 +11,7 @@ export const addPeer: NodeMethod<'addPeer'> = async (context, { address }) => {
   const peer = await context.control.resolve(address);
   const added = context.control.command((node) => node.addPeer(peer));
   if (added === undefined)
-    throw new PeersterError('INVALID_ADDRESS', `${address} is the address of this node itself, which is no peer`);
+    throw new PeersterError('INVALID_ADDRESS', `cannot add ${address} as a peer: it is this node's own address`);
   await savePeers(context);
   return { peer: toPeer(context, added) };
 };
@@ -66,7 +66,7 @@ export const announceRoute: NodeMethod<'announceRoute'> = async ({ control }, _,
   await control.ready(signal);
   control.command((node) => {
     if (node.simple)
-      throw new PeersterError('INVALID_STATE', 'a node in simple mode has no routes; start it without -simple');
+      throw new PeersterError('INVALID_STATE', 'routing is not available in simple mode; start the node without -simple');
     node.issueRoute();
   });
   return {};

@@ -68,7 +68,7 @@ function createMetricsHandler(metrics: MetricRegistry, health: Health): HttpHand
     const answerProbe = (problem: string | undefined): void =>
       answer(problem === undefined ? 200 : 503, `${problem ?? 'ok'}\n`);
     const [path = ''] = url.split('?', 1);
-    if (method !== 'GET' && method !== 'HEAD') return answer(405, 'only GET is answered here\n');
+    if (method !== 'GET' && method !== 'HEAD') return answer(405, 'method not allowed; use GET\n');
     switch (path) {
       case '/metrics':
         return answer(200, await metrics.format(), metrics.contentType);
@@ -77,7 +77,7 @@ function createMetricsHandler(metrics: MetricRegistry, health: Health): HttpHand
       case '/readyz':
         return answerProbe(health.readinessProblem());
       default:
-        return answer(404, 'there are /metrics, /livez and /readyz\n');
+        return answer(404, 'not found; valid paths: /metrics, /livez, /readyz\n');
     }
   };
 }

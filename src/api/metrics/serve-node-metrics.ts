@@ -40,7 +40,7 @@ export function healthOfNode(control: NodeControl, standsStill = (): boolean => 
       await setImmediate();
       const overdue = control.clock.now() - control.query(({ nextDeadline }) => nextDeadline);
       return overdue > LATE && !control.closing.aborted && !standsStill()
-        ? `the node has stood still for ${Math.round(overdue / 1_000)} s`
+        ? `the node has been stalled for ${Math.round(overdue / 1_000)} s`
         : undefined;
     },
     readinessProblem() {
@@ -48,7 +48,7 @@ export function healthOfNode(control: NodeControl, standsStill = (): boolean => 
       const isReady = control.query(({ isSettled }) => isSettled);
       return isReady
         ? undefined
-        : 'the node may not issue ids yet: it waits for a peer to say which ones it has used before';
+        : 'the node cannot publish yet: waiting for a peer to report which rumor IDs this node has already used';
     },
   };
 }

@@ -41,10 +41,10 @@ export function checkBindHost({ host, insecure, tls, tokenFile, labels = UI_PORT
   if (insecure || tls !== undefined || isLoopback(plain)) return plain;
   const { port, command, hostFlag, tlsFlag, insecureFlag } = labels;
   const danger =
-    tokenFile === undefined ? 'anybody could send and shut down' : 'anybody on the way could read the tokens';
+    tokenFile === undefined ? 'anyone could send messages or shut down the server' : 'anyone on the network path could read the tokens';
   throw new PeersterError(
     'INVALID_ADDRESS',
-    `the ${port} would be open to others on ${host}, and ${danger}. Type: ${command} ${hostFlag}=${host} ${tlsFlag}=certificates (a directory, made if it is missing), with your other options; in a laboratory ${insecureFlag} will do`,
+    `refusing to expose the ${port} on ${host} without TLS: ${danger}. Run "${command} ${hostFlag}=${host} ${tlsFlag}=certificates" with your other options (the directory is created if missing), or use ${insecureFlag} in a test environment`,
   );
 }
 
@@ -67,9 +67,9 @@ export async function openPort(server: Server, host: string, port: number): Prom
 /** Why a port cannot be bound. `portFlag`: the flag that chooses another. */
 export function reasonOf(error: unknown, portFlag: string): string {
   const { code, message } = error as NodeJS.ErrnoException;
-  if (code === 'EADDRINUSE') return `the port is in use; choose another with ${portFlag}, or 0 for any free one`;
-  if (code === 'EADDRNOTAVAIL' || code === 'ENOTFOUND') return 'this machine has no such address';
-  if (code === 'EACCES') return 'the system does not allow this port; choose one above 1023';
+  if (code === 'EADDRINUSE') return `the port is in use; choose a different port with ${portFlag} (0 selects a free port)`;
+  if (code === 'EADDRNOTAVAIL' || code === 'ENOTFOUND') return 'the address is not assigned to this machine';
+  if (code === 'EACCES') return 'permission denied; choose a port above 1023';
   return message;
 }
 
@@ -77,7 +77,7 @@ export function reasonOf(error: unknown, portFlag: string): string {
 export function readOrigins(urls: readonly string[]): string[] {
   return urls.map((url) => {
     if (!/^https?:/.test(url) || !URL.canParse(url))
-      throw invalidSetting(`"${url}" is no address of a page; write it as https://lab.example.org`);
+      throw invalidSetting(`invalid URL "${url}": must be an HTTP or HTTPS URL, for example https://lab.example.org`);
     return new URL(url).origin;
   });
 }

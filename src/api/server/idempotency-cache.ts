@@ -19,14 +19,14 @@ export class IdempotencyCache<Answer> {
     if (id.length > LIMITS.requestIdLength)
       throw apiError(
         'INVALID_REQUEST',
-        (say) => `${say('request_id')} is longer than ${LIMITS.requestIdLength} characters`,
+        (say) => `${say('request_id')} must be at most ${LIMITS.requestIdLength} characters long`,
       );
     const cached = this.answers.get(id);
     if (cached === undefined) return this.remember(id, fingerprint(request), act());
     if (cached.request !== fingerprint(request))
       throw apiError(
         'REQUEST_ID_REUSED',
-        (say) => `${say('request_id')} "${id}" was used for another text; use a new one for each text`,
+        (say) => `${say('request_id')} "${id}" was already used for a different message; use a unique ID for each message`,
       );
     return cached.answer();
   }

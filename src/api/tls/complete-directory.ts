@@ -32,7 +32,7 @@ export async function completeDirectory(directory: CertificateDirectory): Promis
     }
     return isNew;
   } catch (error) {
-    throw invalidSetting(`the directory of certificates ${directory.path} cannot be used: ${(error as Error).message}`);
+    throw invalidSetting(`cannot use certificate directory ${directory.path}: ${(error as Error).message}`);
   }
 }
 
@@ -54,10 +54,10 @@ export async function renewServer(
 /** The authority of a directory, which signs. Throws INVALID_SETTING where its key is elsewhere, or another's: nobody would trust what that signs. */
 export function signerOf(directory: CertificateDirectory): Signer {
   if (!directory.has('ca-key.pem'))
-    throw invalidSetting(`${directory.path} has no ca-key.pem, which signs: take the directory of the server's -tls`);
+    throw invalidSetting(`cannot sign certificates: ${directory.path} has no ca-key.pem; use the server's -tls directory`);
   const [certificate, key] = [directory.read('ca.pem'), directory.read('ca-key.pem')];
   if (!new X509Certificate(certificate).checkPrivateKey(createPrivateKey(key)))
-    throw invalidSetting(`ca-key.pem in ${directory.path} is not the key of the ca.pem there: put the right one back`);
+    throw invalidSetting(`ca-key.pem in ${directory.path} does not match ca.pem; restore the matching key`);
   return { certificate, key };
 }
 
@@ -74,7 +74,7 @@ async function createAuthority(directory: CertificateDirectory): Promise<void> {
   // Another process may be making them: it makes the authority first.
   const orphan = (['server.pem', 'client.pem'] as const).find((file) => directory.has(file));
   if (orphan !== undefined && !directory.has('ca.pem'))
-    throw new Error(`it has ${orphan}, but not the ca.pem of its authority; put that back, or take an empty directory`);
+    throw new Error(`found ${orphan} but no ca.pem; restore ca.pem, or use an empty directory`);
   const { signAuthority } = await import('./sign-certificate.js');
   directory.create(
     'ca.pem',
@@ -97,7 +97,7 @@ async function createClient(directory: CertificateDirectory): Promise<void> {
 function checkServer(directory: CertificateDirectory): void {
   if (lacksOne(directory, 'server.pem', 'server-key.pem'))
     throw new Error(
-      'it has neither server.pem with server-key.pem nor the ca-key.pem to make them: a copy for clients serves nobody; take another',
+      "a server requires server.pem and server-key.pem, or ca-key.pem to create them; use the server's directory instead of a client's copy",
     );
 }
 
@@ -171,7 +171,7 @@ export async function issueClient(
 
 function checkOwner(server: CertificateDirectory, copy: CertificateDirectory, name: string): void {
   const owner = copy.has('client.pem') ? subjectOf(new X509Certificate(copy.read('client.pem')), 'CN') : name;
-  if (owner !== name) throw invalidSetting(`${copy.path} is the directory of ${owner}: take another one for ${name}`);
+  if (owner !== name) throw invalidSetting(`${copy.path} already contains the certificate for ${owner}; use a different directory for ${name}`);
   if (copy.has('ca.pem') && copy.read('ca.pem') !== server.read('ca.pem'))
-    throw invalidSetting(`${copy.path} has the ca.pem of another server: take another directory`);
+    throw invalidSetting(`${copy.path} contains the ca.pem of a different server; use a different directory`);
 }

@@ -31,7 +31,7 @@ export function createSecureServer(
   try {
     loader.load();
   } catch (error) {
-    throw invalidSetting(`the certificates in ${directory.path} cannot be used: ${(error as Error).message}`);
+    throw invalidSetting(`cannot load the certificates in ${directory.path}: ${(error as Error).message}`);
   }
   server.prependListener('connection', () => loader.refresh());
   return server;
