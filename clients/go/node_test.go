@@ -21,7 +21,7 @@ func TestANodeSpreadsAlongTreesUnlessToldOtherwise(t *testing.T) {
 	t.Parallel()
 	ctx := soon(t)
 	_, err := peerster.StartNode(ctx, "alice", "-set=coin=0.3")
-	if err == nil || !strings.Contains(err.Error(), "coin is a setting of mongering, and nodes spread by tree unless told otherwise") {
+	if err == nil || !strings.Contains(err.Error(), "setting coin applies only to the mongering strategy, but nodes use tree by default") {
 		t.Fatalf("got %v", err)
 	}
 	peerstertest.StartNode(t, "alice", "-strategy=mongering", "-set=coin=0.3")

@@ -170,7 +170,8 @@ function checkMinReplicas(control: NodeControl, { minReplicas, destination }: Se
   if (simple || destination !== '')
     throw apiError(
       'INVALID_REQUEST',
-      (say) => `${say('min_replicas')} cannot be used with ${simple ? 'simple' : 'private'} messages, which are not replicated`,
+      (say) =>
+        `${say('min_replicas')} cannot be used with ${simple ? 'simple' : 'private'} messages, which are not replicated`,
     );
   const peers = neighbors.length;
   if (minReplicas <= peers + 1) return;

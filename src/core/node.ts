@@ -346,7 +346,8 @@ export class Node {
   }
 
   private makeSigner({ name, signing, storage }: NodeOptions): RumorSigner {
-    if (signing === undefined) throw new PeersterError('UNSUPPORTED', 'cannot enable signatures: this node has no signing key');
+    if (signing === undefined)
+      throw new PeersterError('UNSUPPORTED', 'cannot enable signatures: this node has no signing key');
     if (this.parts.rumors.areSpreadInAnyOrder)
       throw invalidSetting(
         'signatures=1 requires in-order delivery, but the dissemination strategy accepts rumors in any order',

@@ -58,7 +58,9 @@ function checkOwnKey(name: string, key: Uint8Array, keys: KeyList, path: string)
   const listed = keys.get(name);
   if (listed !== undefined && areEqual(listed, key)) return;
   const what =
-    listed === undefined ? `has no key for "${name}"` : `has a key for "${name}" that does not match this node's signing key`;
+    listed === undefined
+      ? `has no key for "${name}"`
+      : `has a key for "${name}" that does not match this node's signing key`;
   throw invalidRequest(`${path} ${what}; put the line "${formatKey(name, key)}" in that file on every node`);
 }
 
@@ -144,7 +146,8 @@ export function parseKeyList(text: string, path: string): KeyList {
     const where = `${path}, line ${index + 1}`;
     if (key === undefined || name === '')
       throw invalidRequest(`${where}: expected a public key (64 hex digits), a space and a node name`);
-    if (keys.has(name)) throw invalidRequest(`${where}: duplicate key for "${name}"; each node must have exactly one key`);
+    if (keys.has(name))
+      throw invalidRequest(`${where}: duplicate key for "${name}"; each node must have exactly one key`);
     keys.set(checkName(name), key);
   }
   return keys;

@@ -187,7 +187,10 @@ class DatagramParser {
     if (this.failure !== undefined) return undefined;
     const left = end - this.at;
     if (length > left)
-      return this.fail(offset, `${known?.name ?? 'a field'} declares a length of ${length} bytes, but only ${left} remain`);
+      return this.fail(
+        offset,
+        `${known?.name ?? 'a field'} declares a length of ${length} bytes, but only ${left} remain`,
+      );
     return this.body(known, this.at + length);
   }
 

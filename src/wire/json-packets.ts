@@ -70,7 +70,7 @@ export function openPrivate({ Type, Payload }: JsonMessage, address: string): Js
   return Recipients?.[address] === undefined ? undefined : Msg;
 }
 
-/** A message in one line, as `rumor { 3 of 127.0.0.1:4001: chat {"Message":"hi"} }`. */
+/** A message in one line, as `rumor { 3 from 127.0.0.1:4001: chat {"Message":"hi"} }`. */
 export function describeJsonMessage(message: JsonMessage): string {
   const rumors = rumorsOf({ Msg: message });
   if (rumors.length === 0) return `${message.Type} ${JSON.stringify(message.Payload ?? {})}`;

@@ -71,7 +71,7 @@ test('after its timeout AwaitRumors says which origins and ids are missing', asy
   ];
   const { code, reason, message, metadata } = await callError(client.awaitRumors({ versionVector, timeout: NOW }));
   expect({ code, reason }).toEqual({ code: Status.DEADLINE_EXCEEDED, reason: 'TIMED_OUT' });
-  expect(message).toBe('still missing: ids 2 to 4 of bob, id 1 of cid');
+  expect(message).toBe('timed out waiting for rumors: IDs 2 to 4 from bob, ID 1 from cid');
   expect(JSON.parse(metadata['missing'] as string)).toEqual([
     { origin: 'bob', firstId: 2, lastId: 4 },
     { origin: 'cid', firstId: 1, lastId: 1 },
@@ -84,7 +84,7 @@ test('the error stays small enough for every client when very much is missing', 
   const versionVector = Array.from({ length: 5_000 }, (_, i) => ({ origin: `${'語'.repeat(80)}${i}`, lastId: 1 }));
   const { message, metadata } = await callError(client.awaitRumors({ versionVector, timeout: NOW }));
   expect(metadata['missingOriginCount']).toBe('5000');
-  expect(message).toMatch(/^still missing: id 1 of .*and of 4999 more origins$/s);
+  expect(message).toMatch(/^timed out waiting for rumors: ID 1 from .*and rumors from 4999 more origins$/s);
 });
 
 test.each([

@@ -85,7 +85,7 @@ describe('files over gRPC', () => {
     expect(missing).toMatchObject({
       code: Status.NOT_FOUND,
       reason: 'UNKNOWN_FILE',
-      message: expect.stringContaining('there is no file'),
+      message: expect.stringContaining('no such file'),
     });
     for (const path of ['empty', 'sub', '../outside', '', '/etc/passwd'])
       expect(await callError(share(client, path))).toMatchObject({
@@ -112,12 +112,12 @@ describe('files over gRPC', () => {
     for (const path of ['outside', 'up/secret'])
       expect(await callError(share(client, path))).toMatchObject({
         reason: 'INVALID_FILE',
-        message: expect.stringContaining('only what is in there'),
+        message: expect.stringContaining('the path must be inside'),
       });
     spawnSync('mkfifo', [join(shared, 'pipe')]);
     expect(await callError(share(client, 'pipe'))).toMatchObject({
       reason: 'INVALID_FILE',
-      message: 'pipe is not a file',
+      message: 'pipe is not a regular file',
     });
   });
 
@@ -141,7 +141,7 @@ describe('files over gRPC', () => {
     expect(await callError(all(client.downloadFile({ metahash, name: 'x', sources: ['bob'] })))).toMatchObject({
       code: Status.DEADLINE_EXCEEDED,
       reason: 'SOURCES_UNRESPONSIVE',
-      message: expect.stringContaining('there is no route to bob'),
+      message: expect.stringContaining('no route to bob'),
     });
     expect(await callError(client.cancelDownload({ metahash }))).toMatchObject({ code: Status.NOT_FOUND });
     expect(await callError(all(client.readFile({ metahash })))).toMatchObject({ code: Status.NOT_FOUND });

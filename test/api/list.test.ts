@@ -77,7 +77,7 @@ test('with wait, a page after the last message comes once there is one, or empty
   const backward = client.listMessages({ newestFirst: true, waitTimeout: { seconds: 1n, nanos: 0 } });
   expect(await callError(backward)).toMatchObject({
     reason: 'INVALID_REQUEST',
-    message: expect.stringMatching(/leave newest_first out/),
+    message: expect.stringMatching(/cannot be combined with newest_first/),
   });
 });
 

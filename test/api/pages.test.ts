@@ -11,6 +11,6 @@ test('a list comes in pages, and a token of one list is refused by another', asy
   expect(rest.nextPageToken).toBe('');
   expect(await callError(client.listRoutes({ pageToken: first.nextPageToken }))).toMatchObject({
     reason: 'INVALID_REQUEST',
-    message: expect.stringContaining('page_token is of another list or filter'),
+    message: expect.stringContaining('belongs to a different list or filter'),
   });
 });

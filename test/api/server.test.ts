@@ -41,7 +41,7 @@ test('a call that is meant for another node, of a network, is refused and not ca
     const { reason, message } = await callError(client.sendMessage({ text: 'hi' }, callFor(name)));
     expect([reason, message]).toEqual([
       'UNKNOWN_NODE',
-      expect.stringContaining(`a single node here, called ann, and the call is for ${name}`),
+      expect.stringContaining(`unknown node "${name}"; this server runs only node "ann"`),
     ]);
   }
   expect(control.query((node) => node.nextId('ann'))).toBe(1);
@@ -75,7 +75,7 @@ test('a busy port is one clear error and nothing else', async () => {
   other.close();
   expect(error.code).toBe('INVALID_ADDRESS');
   expect(error.message).toBe(
-    `cannot serve the UIPort on 127.0.0.1:${port}: the port is in use; choose another with -UIPort, or 0 for any free one`,
+    `cannot serve the UIPort on 127.0.0.1:${port}: the port is in use; choose a different port with -UIPort (0 selects a free port)`,
   );
 });
 
@@ -97,7 +97,7 @@ test('an address that this machine does not have is one clear error', async () =
   const options = { host: '192.0.2.1', port: 0, version: '1', insecure: true };
   await expect(serveNode(new FakeControl(), options)).rejects.toMatchObject({
     code: 'INVALID_ADDRESS',
-    message: 'cannot serve the UIPort on 192.0.2.1:0: this machine has no such address',
+    message: 'cannot serve the UIPort on 192.0.2.1:0: the address is not assigned to this machine',
   });
 });
 

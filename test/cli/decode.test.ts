@@ -41,7 +41,7 @@ describe('peerster decode with hex', () => {
     expect(explained.map((one) => one['disposition'])).toEqual([
       { dropped: false, kind: 'rumor' },
       { dropped: false, kind: 'status' },
-      { dropped: true, reason: 'bad-message-count', message: 'it is empty' },
+      { dropped: true, reason: 'bad-message-count', message: 'the packet is empty' },
     ]);
   });
 
@@ -53,14 +53,14 @@ describe('peerster decode with hex', () => {
       Msg: { Type: 'rumor', Payload: { Rumors: [{ Origin: '1.2.3.4:1', Sequence: 3, Msg: chat }] } },
     };
     const { out } = await run([Buffer.from(JSON.stringify(packet)).toString('hex')]);
-    expect(out).toContain('course since 2021, from 1.2.3.4:1 for 1.2.3.4:3, passed on by 1.2.3.4:2\n');
-    expect(out).toContain('rumor { 3 of 1.2.3.4:1: chat {"Message":"hi"} }\n');
+    expect(out).toContain('2021 and later), from 1.2.3.4:1 to 1.2.3.4:3, relayed by 1.2.3.4:2\n');
+    expect(out).toContain('rumor { 3 from 1.2.3.4:1: chat {"Message":"hi"} }\n');
   });
 
   test('prints lines for people unless told otherwise, and exits 0 also for what is dropped', async () => {
     const { status, out } = await run(['0a']);
     expect(out).toBe(
-      '1 byte\ndialect: not told by this datagram; read as course\ndropped: malformed: at byte 1: a length ends in the middle\n\n',
+      '1 byte\ndialect: cannot be determined from this datagram; decoded as course\ndropped: malformed: at byte 1: a length is truncated\n\n',
     );
     expect(status).toBe(0);
   });

@@ -172,10 +172,11 @@ describe('the flags of a node', () => {
   });
 
   test('refuse a setting of another strategy than the node gets without a choice: it would do nothing', () => {
-    const message = 'coin is a setting of mongering, and nodes spread by tree by default; add -strategy=mongering';
+    const message =
+      'setting coin applies only to the mongering strategy, but nodes use tree by default; add -strategy=mongering';
     expect(() => readIn({ PEERSTER_STRATEGY: 'tree' }, '-set=coin=0.3')).toThrow(message);
     expect(() => read('-set=treeGraftTimeout=20')).toThrow(
-      /^treeGraftTimeout is a setting of tree, .*; add -strategy=tree$/,
+      /^setting treeGraftTimeout applies only to the tree strategy, .*; add -strategy=tree$/,
     );
     expect(read('-strategy=tree', '-set=coin=0.3').settings).toMatchObject({ coin: 0.3 });
   });
@@ -214,10 +215,10 @@ describe('the flags of a node', () => {
     ['-rtimer=-1', /invalid -rtimer value "-1": must be between 0 and 3600 seconds/],
     ['-antiEntropy=often', /invalid -antiEntropy value "often"/],
     ['-seed=x', /invalid -seed value "x"/],
-    ['-strategy=treee', /there is no dissemination strategy "treee"; did you mean tree\?/],
+    ['-strategy=treee', /unknown dissemination strategy "treee"; did you mean "tree"\?/],
     [
       '-strategy=flood',
-      /there is no dissemination strategy "flood"; take mongering, tree, simple, or a strategy of your own by its path/,
+      /unknown dissemination strategy "flood"; use mongering, tree, simple or the path of a custom strategy/,
     ],
     ['-set=coin', /invalid -set value "coin": must be NAME=VALUE/],
     ['-set=coin=many', /coin=many: many must be a share, as 0.2 or 20%, from 0 to 1/],

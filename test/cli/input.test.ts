@@ -86,7 +86,7 @@ test('an empty file on standard input is not shared', async () => {
   expect(await run(['share', '-', '--as', 'film', '--network', 'files'])).toEqual({
     status: 1,
     printed: '',
-    complained: 'peerster share: film is empty: there is nothing to share\n',
+    complained: 'peerster share: cannot share film: the file is empty\n',
   });
 });
 

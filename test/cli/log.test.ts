@@ -69,7 +69,7 @@ describe('peerster log', () => {
   test('check names the damaged place, and says how much is readable', async () => {
     damage();
     const { status, err } = await run('check', data);
-    expect(err).toMatch(/^00000001\.segment: bytes \d+ to \d+ are left out\n2 messages are readable\n$/);
+    expect(err).toMatch(/^00000001\.segment: skipped damaged bytes \d+ to \d+\n2 messages are readable\n$/);
     expect(status).toMatch(/is damaged at byte \d+, .*peerster log compact --skip-damaged/);
   });
 
@@ -201,14 +201,14 @@ describe('peerster log', () => {
       await run('backup', data, backup);
       const sums = readFileSync(join(backup, 'SHA256SUMS'), 'utf8');
       writeFileSync(join(backup, 'SHA256SUMS'), sums.slice(0, sums.indexOf('\n') + 1));
-      expect((await run('check', backup)).status).toMatch(/SHA256SUMS has lost the line of tls\/ca\.pem/);
+      expect((await run('check', backup)).status).toMatch(/SHA256SUMS has no checksum for tls\/ca\.pem/);
       writeFileSync(join(backup, 'SHA256SUMS'), sums);
       writeFileSync(join(backup, 'tls/ca.pem'), 'another key');
       for (const argv of [
         ['check', backup],
         ['restore', backup, data, '--replace'],
       ])
-        expect((await run(...argv)).status).toMatch(/ca\.pem is not as it was written/);
+        expect((await run(...argv)).status).toMatch(/ca\.pem is missing or does not match its checksum/);
       expect(textsIn(data)).toHaveLength(3);
       damage();
       expect((await run('backup', data, `${backup}-2`)).status).toMatch(/is damaged at byte/);

@@ -144,7 +144,7 @@ describe('peerster network run --compare', () => {
   test.each([
     [
       'fanOut=1',
-      "fanOut is a setting of mongering, and nodes spread by examples/strategies/flood.ts; .*'examples/strategies/flood.ts\\?fanOut=2'",
+      "setting fanOut applies only to the mongering strategy, but nodes use examples/strategies/flood.ts; .*'examples/strategies/flood.ts\\?fanOut=2'",
     ],
     ['strategy.parameters.fanOut=1', "parameters follow the path, as './my-strategy.ts\\?fanOut=2'"],
   ])('--set %s is refused where --strategy names a strategy of one’s own', async (set, message) => {
@@ -190,7 +190,9 @@ describe('peerster network run --compare', () => {
   test('a setting is noted by the strategy that is played, whichever the file has', async () => {
     const network = file('patient.yaml', `${NETWORK}strategy: mongering\nsettings: { treeGraftTimeout: 5, coin: 0.2 }`);
     const { io } = await run(network, '--strategy', 'tree');
-    expect(io.stdout.match(/^note: .*/gm)).toEqual(['note: coin is a setting of mongering, and nodes spread by tree']);
+    expect(io.stdout.match(/^note: .*/gm)).toEqual([
+      'note: setting coin applies only to the mongering strategy, but nodes use tree',
+    ]);
     const swept = await runCommand(
       'network',
       'sweep',
@@ -203,7 +205,7 @@ describe('peerster network run --compare', () => {
       join(directory, 'swept'),
     );
     expect(swept.io.stderr.match(/^note: .*/gm)).toEqual([
-      'note: treeGraftTimeout is a setting of tree, and nodes spread by mongering',
+      'note: setting treeGraftTimeout applies only to the tree strategy, but nodes use mongering',
     ]);
   });
 
@@ -237,7 +239,7 @@ describe('peerster network run --compare', () => {
     [['--compare', 'tree'], /Name two strategies or more with commas between them, as tree,mongering/],
     [['--compare', 'tree,'], /Name two strategies or more/],
     [['--compare', 'tree,tree'], /names a strategy twice/],
-    [['--compare', 'tree,gossip'], /there is no dissemination strategy "gossip"/],
+    [['--compare', 'tree,gossip'], /unknown dissemination strategy "gossip"/],
     [['--compare', 'tree,./nowhere.ts'], /nowhere\.ts/],
     [['--compare', 'tree,simple'], /in simple mode texts have no ids/],
     [['--compare', 'tree,mongering', '--strategy', 'tree'], /give one of them/],

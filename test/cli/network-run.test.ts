@@ -98,7 +98,7 @@ describe('peerster network run', () => {
     ['coin=2', 'coin=2: 2 must be a share, as 0.2 or 20%, from 0 to 1'],
     [
       'coin=0.9',
-      'coin is a setting of mongering, and nodes spread by tree unless told otherwise: add strategy: mongering',
+      'setting coin applies only to the mongering strategy, but nodes use tree by default; add strategy: mongering',
     ],
     ['antiEntropy=often', 'antiEntropy=often: "often" must be a number of ms or a duration'],
   ])('--set %s ends with 2 before anything runs', async (setting, message) => {

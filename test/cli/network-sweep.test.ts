@@ -183,7 +183,7 @@ test.each([
   [['--vary', 'coin=0.5,2', '--vary', 'strategy=mongering'], 'coin=2: 2 must be a share, as 0.2 or 20%, from 0 to 1'],
   [['--vary', 'loss=0,5%', '--vary', 'links.loss=1%'], 'links.loss is varied twice'],
   [['--vary', 'topology=ring,regular:9'], 'with topology=regular:9 has a problem'],
-  [['--vary', 'coin=0.3'], 'coin is a setting of mongering'],
+  [['--vary', 'coin=0.3'], 'setting coin applies only to the mongering strategy'],
   [['--vary', 'coin=0,1', '--runs', '5000001'], 'these are 10,000,002 runs'],
   [['--shard', '4/3'], 'Write it as INDEX/COUNT'],
   [['--engine', 'attached'], 'must be one of emulated, local, processes'],

@@ -216,22 +216,22 @@ describe('a strategy of the user', () => {
     [
       'a missing peer',
       (node: StrategyContext) => node.send(TEXT, node.randomPeer(node.peers.at(0)) as Peer),
-      /randomPeer returns undefined where/,
+      /randomPeer returns undefined if/,
     ],
     [
       'the name of a peer',
       (node: StrategyContext) => node.send(TEXT, 'n1' as unknown as Peer),
-      /one of node\.peers.*the text "n1"$/,
+      /an element of node\.peers.*the string "n1"$/,
     ],
     [
       'the text of a rumor',
       (node: StrategyContext) => node.send(TEXT.text as unknown as Rumor, node.peers.at(0) as Peer),
-      /takes a rumor.*"hello"$/,
+      /must be a rumor.*"hello"$/,
     ],
     [
       'a text as message',
       (node: StrategyContext) => node.sendMessage('hi' as unknown as Uint8Array, node.peers.at(0) as Peer),
-      /takes a Uint8Array/,
+      /must be a Uint8Array/,
     ],
   ])('that hands over %s learns it in that call, not when packets are sent', (_, act, message) => {
     const { create, views } = spy();
@@ -288,7 +288,9 @@ describe('a strategy of the user', () => {
     });
     network.run(1_000);
     expect(fired).toEqual(['once', 'twice', 'twice']);
-    expect(() => views[0]?.after(Number.NaN, () => {})).toThrow('a timer takes a number of ms, 0 or more; it is NaN');
+    expect(() => views[0]?.after(Number.NaN, () => {})).toThrow(
+      'invalid timer delay NaN: must be a finite, non-negative number of milliseconds',
+    );
   });
 });
 
@@ -359,7 +361,7 @@ describe('messages between strategies', () => {
     const [first] = views as [StrategyContext];
     const send = (bytes: number) => () => first.sendMessage(new Uint8Array(bytes), first.peers.at(0) as Peer);
     expect(send(1_024)).not.toThrow();
-    expect(send(1_025)).toThrow('a message of a strategy has at most 1024 bytes; this one has 1025');
+    expect(send(1_025)).toThrow('strategy message is too large: 1025 bytes (limit: 1024)');
   });
 
   test.each([

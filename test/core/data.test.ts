@@ -103,8 +103,8 @@ describe('settings', () => {
   );
 
   test('a name that does not exist is refused with those that do', () => {
-    expect(() => settings({ coyn: 1 })).toThrow(/no setting "coyn".*coin/);
-    expect(() => settings({ toString: 1 })).toThrow(/no setting/);
+    expect(() => settings({ coyn: 1 })).toThrow(/unknown setting "coyn".*coin/);
+    expect(() => settings({ toString: 1 })).toThrow(/unknown setting/);
   });
 });
 
@@ -253,10 +253,10 @@ describe('the name of a node', () => {
 
   it.each([
     ['', 'empty'],
-    [' A', 'blank'],
-    ['A ', 'blank'],
-    ['A\nB', 'control character or a line break'],
-    ['A\u2028B', 'control character or a line break'],
+    [' A', 'whitespace'],
+    ['A ', 'whitespace'],
+    ['A\nB', 'control characters or line breaks'],
+    ['A\u2028B', 'control characters or line breaks'],
     ['A\u0000', 'control character'],
     ['A\u0085', 'control character'],
     ['n'.repeat(256), '255 bytes'],
@@ -271,5 +271,5 @@ describe('the name of a node', () => {
 });
 
 it('says what to write to a program without types that gives none', () => {
-  expect(() => checkName(undefined as unknown as string)).toThrow("a node needs a name, as name: 'alice'");
+  expect(() => checkName(undefined as unknown as string)).toThrow("a node name is required, for example name: 'alice'");
 });

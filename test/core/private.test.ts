@@ -38,7 +38,7 @@ describe('a private message of a client', () => {
     const node = knowing();
     node.run((core) => core.services.sendPrivate('hi', 'Ann'));
     expect(() => node.run((core) => core.services.sendPrivate('hi', 'Nobody'))).toThrow(
-      'no route to "Nobody": nothing of it has come yet',
+      'no route to "Nobody": no packet from that node has been received yet',
     );
     expect(node.takeEvents('client').map(({ destination }) => destination)).toEqual(['Ann', 'Nobody']);
   });

@@ -197,7 +197,7 @@ describe('the log of an earlier run', () => {
     for (let id = 5; id <= 8; id++) log.append(entry(id));
     expect(gone).toEqual([1, 2, 3, 4, 5]);
     expect([log.oldest, log.next, log.at(15).id, log.bytes]).toEqual([15, 18, 6, 18]);
-    expect(() => log.at(14)).toThrow('the oldest is 16');
+    expect(() => log.at(14)).toThrow('the oldest available offset is 16');
   });
 
   test('what is evicted of an earlier run is not sent any more', () => {

@@ -165,7 +165,7 @@ test('nodes that cannot be had are named, with what to do', async () => {
   const refusal = async (...nodes: readonly Place[]) => (await runLine(nodes.length, nodes)).complaints.at(-1);
   const { is } = await programs.localNode('-name=n2');
   expect(await refusal(n1, { name: 'n2', api: is.uiAddress, gossip: is.gossipAddress })).toMatch(
-    /n2 at .*: start it with -allow-attach/,
+    /n2 at .*; start it with -allow-attach/,
   );
   expect(await refusal(n1, { ...n2, api: n3.api })).toMatch(/the node at .* is n3, not n2: .*-name=n2/);
   expect(await refusal(n1, { ...n2, gossip: n3.gossip }, { ...n3, gossip: n2.gossip })).toMatch(

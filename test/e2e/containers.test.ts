@@ -26,7 +26,7 @@ test(
     expect((await first.ready()).pid).toBe(1);
     const second = startInContainer();
     expect(await second.exited).not.toBe(0);
-    expect(second.stderr).toContain('data is the data directory of another running node: give each node its own');
+    expect(second.stderr).toContain('data is in use by another node; give each node its own directory');
     await first.stop('SIGKILL');
     expect((await startInContainer().ready()).pid).toBe(1);
   },

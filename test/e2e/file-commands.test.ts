@@ -105,10 +105,10 @@ describe('the verbs for files', () => {
     const hash = 'ab'.repeat(32);
     const failing = [
       [['share', join(directory, 'nothing')], 1, /ENOENT/],
-      [['share', '--shared', 'nothing'], 1, /: there is no file/],
+      [['share', '--shared', 'nothing'], 1, /: no such file/],
       [['download', 'xyz'], 2, /must be 64 hex digits/],
-      [['download', hash], 1, /: nobody is known to have/],
-      [['download', hash, '--from', 'bob'], 1, /there is no route to bob/],
+      [['download', hash], 1, /: no known source for/],
+      [['download', hash, '--from', 'bob'], 1, /no route to bob/],
       [['download', hash, '--cancel'], 1, /: no download/],
     ] as const;
     for (const [argv, status, complaint] of failing) {

@@ -51,7 +51,7 @@ test('a node whose disk takes no more ends with status 1, says why, and has kept
   await sendUntilFailure(connection, 'x'.repeat(1_000), answers);
   expect(await node.exited).toBe(1);
   expect(node.errorLines.at(-1)).toMatch(
-    /^peerster node: the log cannot be saved, and nothing more is accepted: .*EFBIG/,
+    /^peerster node: cannot write the log: .*EFBIG.*no further writes are accepted/,
   );
   connection.close();
   const compact = ['log', 'compact', join(directory, 'data')];

@@ -56,7 +56,7 @@ describe('the friendly verbs', () => {
     expect([itself.status, itself.lines, itself.complaints]).toEqual([
       1,
       [],
-      [expect.stringContaining('is the address of this node itself')],
+      [expect.stringContaining("as a peer: it is this node's own address")],
     ]);
     expect((await runCommand('peers', '--json', ...at)).lines.map((line) => JSON.parse(line))).toMatchObject([
       { address: '127.0.0.1:9', configured: true },
@@ -85,7 +85,7 @@ describe('the friendly verbs', () => {
     expect(heard.lines[1]).toMatch(new RegExp(`^1 +[\\d:.]+ +bob +alice +${bob.is.gossipAddress} +only for you$`));
     expect(said.lines[1]).toMatch(/^1 +[\d:.]+ +bob +alice +- +only for you$/);
     const lost = await runCommand('send', '--to', 'nobody', 'hello?', ...at);
-    expect([lost.status, lost.complaints]).toEqual([1, [expect.stringContaining('there is no route to "nobody"')]]);
+    expect([lost.status, lost.complaints]).toEqual([1, [expect.stringContaining('no route to "nobody"')]]);
     const excused = await runCommand('client', `-UIPort=${at[1]?.split(':')[1]}`, '-msg=hello?', '-dest=nobody');
     expect([excused.status, excused.complaints]).toEqual([0, [expect.stringContaining('no route to "nobody"')]]);
     await alice.until(({ stdout }) => stdout.split('CLIENT MESSAGE hello? dest nobody\n').length === 3);

@@ -202,11 +202,11 @@ describe('a harness written for the Go programs', () => {
     for (const [argv, status, complaint] of [
       [['-msg=x', '-dest=B'], 0, /no route to "B"/],
       [[`-msg=${'x'.repeat(9_000)}`], 1, /./],
-      [['-file=nothing'], 0, /^peerster client: there is no file /],
-      [['-file=nothing', '-strict'], 1, /there is no file/],
-      [['-file=empty'], 1, /^peerster client: empty is empty: there is nothing to share$/],
-      [['-file=../A.out'], 1, /is not a path under/],
-      [['-file=x', `-request=${'ab'.repeat(32)}`], 0, /nobody is known to have x/],
+      [['-file=nothing'], 0, /^peerster client: no such file: /],
+      [['-file=nothing', '-strict'], 1, /no such file/],
+      [['-file=empty'], 1, /^peerster client: cannot share empty: the file is empty$/],
+      [['-file=../A.out'], 1, /the path must be inside/],
+      [['-file=x', `-request=${'ab'.repeat(32)}`], 0, /no known source for x/],
     ] as const)
       expect([argv, await client(ui[0], ...argv)]).toEqual([
         argv,

@@ -34,7 +34,9 @@ describe('a node with -output=json', () => {
     expect(lines).toContainEqual(
       expect.objectContaining({ message: 'rumor', origin: 'bob', id: 1, text: 'hello', peer: other.is.gossipAddress }),
     );
-    expect(lines).toContainEqual(expect.objectContaining({ message: 'learned a peer', peer: other.is.gossipAddress }));
+    expect(lines).toContainEqual(
+      expect.objectContaining({ message: 'discovered a peer', peer: other.is.gossipAddress }),
+    );
   });
 
   test('says so in the same way when it cannot start', async () => {

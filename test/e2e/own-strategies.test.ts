@@ -66,7 +66,7 @@ test('a node whose own strategy is refused ends without having said that it is r
   writeNetwork('export default () => ({ onRumour() {} });\n');
   const refused = programs.localNode(`-strategy=${join(directory, 'my-strategy.ts')}`);
   await expect(refused).rejects.toThrow(
-    /^it has ended: peerster node: .*nothing calls "onRumour" of a strategy; did you mean onRumor\?$/m,
+    /^it has ended: peerster node: .*unknown strategy callback "onRumour"; did you mean "onRumor"\?$/m,
   );
 });
 
@@ -76,14 +76,16 @@ test('a node says that a setting of mongering does nothing with its own strategy
     `-strategy=${join(directory, 'my-strategy.ts')}`,
     '-set=fanOut=3,ackTimeout=500',
   );
-  await expect.poll(() => node.stderr).toContain('fanOut is a setting of mongering');
+  await expect.poll(() => node.stderr).toContain('setting fanOut applies only to the mongering strategy');
   expect(node.stderr).toContain(`-strategy='${join(directory, 'my-strategy.ts')}?fanOut=3'`);
   expect(node.stderr).not.toContain('ackTimeout');
 });
 
 test('so does a node in simple mode', async () => {
   const simple = await programs.localNode('-simple', '-set=fanOut=3');
-  await expect.poll(() => simple.stderr).toContain('fanOut is a setting of mongering, and nodes spread by simple');
+  await expect
+    .poll(() => simple.stderr)
+    .toContain('setting fanOut applies only to the mongering strategy, but nodes use simple');
 });
 
 test('the reports have the strategy with its parameters, its text and what it imports', async () => {

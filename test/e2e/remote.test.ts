@@ -22,7 +22,7 @@ describe('with the three files that a node names, from another directory', () =>
   test('each verb calls a node that speaks TLS', async () => {
     const server = join(directory, 'server');
     const node = await programs.localNode('-name=alice', `-tls=${server}`);
-    await node.until(({ stderr }) => stderr.includes('a copy of ca.pem, client.pem and client-key.pem'));
+    await node.until(({ stderr }) => stderr.includes('copy ca.pem, client.pem and client-key.pem'));
     expect(node.is).toMatchObject({ tls: server });
     expect(statSync(join(server, 'ca-key.pem')).mode & 0o777).toBe(0o600);
     const at = ['--address', node.is.uiAddress, '--tls', copyForClient(server)];
@@ -52,7 +52,7 @@ test('nobody goes round a server of networks that asks for a token: the nodes it
   const { address } = (await server.ready()) as unknown as { readonly address: string };
   const run = (...line: string[]) => runCommand(...line, '--address', address, '--token-file', tokens);
   for (const [engine, refusal] of [
-    ['processes', /the token is not, or no longer, in the file/],
+    ['processes', /invalid bearer token: not found/],
     ['local', undefined],
   ] as const) {
     const network = ['--network', engine];
@@ -95,7 +95,7 @@ describe('a refusal says what to do', () => {
       programs.localNode(`-tls=${join(directory, 'other')}`),
     ]);
     for (const [address, tls, complaint] of [
-      [secure.is.uiAddress, undefined, /this port speaks TLS.*--tls DIR/],
+      [secure.is.uiAddress, undefined, /this port requires TLS.*--tls DIR/],
       [plain.is.uiAddress, join(directory, 'secure'), /the server speaks no TLS: start it with -tls=DIR/],
       [other.is.uiAddress, join(directory, 'secure'), /the server's certificate is of another authority than ca.pem/],
       [secure.is.uiAddress, directory, /there is no .*ca.pem: copy ca.pem, client.pem and client-key.pem/],
@@ -136,7 +136,7 @@ test('a teacher gives out a directory that only lets look, and a token that can 
   const at = ['--address', node.is.uiAddress];
   expect((await runCommand('peers', '--json', ...at, '--tls', join(directory, 'bob'))).status).toBe(0);
   expect((await runCommand('send', 'x', ...at, '--tls', join(directory, 'bob'))).complaints).toEqual([
-    'peerster send: SendMessage needs the scope write, and yours is read',
+    'peerster send: SendMessage requires the write scope, but the caller has the read scope',
   ]);
   expect(readFileSync(tokens, 'utf8')).toMatch(/^admin [0-9a-f]{64}$/m);
   rmSync(join(server, 'client.pem'));

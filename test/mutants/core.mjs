@@ -374,7 +374,7 @@ export const CORE = [
     "if (data.length > CHUNK_BYTES || !areEqual(this.host.sha256(data), hashValue)) return 'bad-data';",
     "if (data.length > CHUNK_BYTES) return 'bad-data';",
   ],
-  ['empty-metafile-is-a-file', 'files/blocks.ts', "if (count === 0) return 'its metafile is empty';", ''],
+  ['empty-metafile-is-a-file', 'files/blocks.ts', "if (count === 0) return 'the metafile is empty';", ''],
   [
     'metafile-may-end-within-a-hash',
     'files/blocks.ts',

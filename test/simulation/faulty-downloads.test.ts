@@ -106,7 +106,7 @@ function faultOf({ at, file: { name, bytes }, download }: Begun, simulator: Simu
     return isEqual(simulator.network.fileDisk(at)?.results.get(name), bytes) ? undefined : `${name} has other bytes`;
   if (download.state !== 'failed') return `${name} is still ${download.state}`;
   const why = download.error?.message ?? '';
-  return /^nothing of .* has come for 20 s: (there is no route to|.*not answer)/.test(why)
+  return /^timed out after 20 s waiting for data for .*: (no route to|no reply from)/.test(why)
     ? undefined
     : `${name} failed: ${why}`;
 }

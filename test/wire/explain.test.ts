@@ -23,7 +23,7 @@ describe('an explanation', () => {
       '     2    1 origin                 bytes   "A"',
       '     5    2 id                     varint  1',
       '     7    3 text                   bytes   ""',
-      'dialect: not told by this datagram; read as course',
+      'dialect: cannot be determined from this datagram; decoded as course',
       'accepted: rumor',
     ]);
   });
@@ -86,28 +86,28 @@ describe('an explanation', () => {
 describe('the dialect', () => {
   const dialect = (hex: string) => lines(hex).at(-2);
   it('is told by field 2 of a Status, even when empty', () => {
-    expect(dialect('1a021200')).toBe('dialect: reference (its Status has field 2)');
-    expect(dialect('1a00')).toBe('dialect: course (its Status has no field 2)');
+    expect(dialect('1a021200')).toBe('dialect: reference (the Status has field 2)');
+    expect(dialect('1a00')).toBe('dialect: course (the Status has no field 2)');
     expect(dialect('1a03800101')).toBe('dialect: course, with extensions (capabilities 1)');
   });
 });
 
 describe('a datagram that is dropped', () => {
   it.each([
-    ['', 'dropped: bad-message-count: it is empty'],
-    ['1a001a00', 'dropped: bad-message-count: it holds 2 messages (status, status) where there must be one'],
-    ['5801', 'dropped: unknown-kind: it holds only fields that are not known: 11'],
-    ['0a', 'dropped: malformed: at byte 1: a length ends in the middle'],
-    ['12030a0541', 'dropped: malformed: at byte 3: origin claims 5 bytes where 1 are left'],
-    ['120020', 'dropped: malformed: at byte 2: private is written as varint; it must be bytes'],
-    ['0200', 'dropped: malformed: at byte 0: there is no field 0'],
-    ['5b', 'dropped: malformed: at byte 0: wire type 3 is not used'],
-    ['5d0102', 'dropped: malformed: at byte 1: 4 bytes are announced where 2 are left'],
-    ['1206108080808010', 'dropped: malformed: at byte 3: id is 4294967296; the most is 4294967295'],
-    ['58ffffffffffffffffffff01', 'dropped: malformed: at byte 1: a number goes on for more than ten bytes'],
-    ['1a068a0100900101', 'dropped: bad-status: a Status speaks of a range or of a list, not of both'],
-    ['12050a01411000', 'dropped: bad-id: ids go from 1 to 4294967294'],
-    ['12021001', 'dropped: bad-name: a name has 1 to 255 bytes'],
+    ['', 'dropped: bad-message-count: the packet is empty'],
+    ['1a001a00', 'dropped: bad-message-count: the packet contains 2 messages (status, status), expected exactly one'],
+    ['5801', 'dropped: unknown-kind: the packet contains only unknown fields: 11'],
+    ['0a', 'dropped: malformed: at byte 1: a length is truncated'],
+    ['12030a0541', 'dropped: malformed: at byte 3: origin declares a length of 5 bytes, but only 1 remain'],
+    ['120020', 'dropped: malformed: at byte 2: private has wire type varint, expected bytes'],
+    ['0200', 'dropped: malformed: at byte 0: invalid field number 0'],
+    ['5b', 'dropped: malformed: at byte 0: unsupported wire type 3'],
+    ['5d0102', 'dropped: malformed: at byte 1: a fixed-width field requires 4 bytes, but only 2 remain'],
+    ['1206108080808010', 'dropped: malformed: at byte 3: id is out of range: 4294967296 (maximum: 4294967295)'],
+    ['58ffffffffffffffffffff01', 'dropped: malformed: at byte 1: a number is longer than the 10-byte varint limit'],
+    ['1a068a0100900101', 'dropped: bad-status: a Status must not specify both a range and a list of origins'],
+    ['12050a01411000', 'dropped: bad-id: rumor IDs must be between 1 and 4294967294'],
+    ['12021001', 'dropped: bad-name: a name must be 1 to 255 bytes long'],
   ])('%s says why', (hex, line) => expect(verdict(hex)).toBe(line));
 
   it('for its size is not read at all', () => {

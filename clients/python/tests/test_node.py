@@ -23,7 +23,7 @@ def test_a_node_starts_with_others_as_its_peers(alice: Node, peerster_node: Star
 
 def test_a_node_spreads_along_trees_unless_told_otherwise_and_one_that_does_not_start_says_why(peerster_node: StartNode) -> None:
     flags = ["-set=coin=0.3"]
-    with pytest.raises(PeersterError, match="coin is a setting of mongering, and nodes spread by tree unless told otherwise"):
+    with pytest.raises(PeersterError, match="setting coin applies only to the mongering strategy, but nodes use tree by default"):
         peerster_node(flags=flags)
     node = peerster_node(strategy="mongering", flags=flags)
     assert {each.name: each.value for each in node.info().settings}["coin"] == 0.3

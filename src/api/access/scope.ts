@@ -41,8 +41,12 @@ export function requireScope({ metadata }: CallContext, needed: AccessScope, act
 }
 
 export function missingScope(action: string, needed: AccessScope, scope: string): PeersterError {
-  return new PeersterError('MISSING_SCOPE', `${action} requires the ${needed} scope, but the caller has the ${scope} scope`, {
-    requiredScope: needed,
-    scope,
-  });
+  return new PeersterError(
+    'MISSING_SCOPE',
+    `${action} requires the ${needed} scope, but the caller has the ${scope} scope`,
+    {
+      requiredScope: needed,
+      scope,
+    },
+  );
 }

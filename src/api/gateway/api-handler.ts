@@ -103,12 +103,15 @@ function createCallHandler(encoded: readonly Method[]): CallHandler {
     const [path = ''] = (request.url ?? '').split('?', 1);
     const [method, connectHandler] = [methods.get(path), connectHandlers.get(path)];
     const type = request.headers['content-type'] ?? '';
-    if (method === undefined || connectHandler === undefined)
-      return refuse(response, 404, 'no such page or method');
+    if (method === undefined || connectHandler === undefined) return refuse(response, 404, 'no such page or method');
     if (request.method !== 'POST')
       return refuse(response.setHeader('allow', 'POST'), 405, 'API methods require POST with a JSON request body');
     if (!CONTENT_TYPES.test(type))
-      return refuse(response, 415, 'unsupported content type; send JSON with the header "content-type: application/json"');
+      return refuse(
+        response,
+        415,
+        'unsupported content type; send JSON with the header "content-type: application/json"',
+      );
     if (JSON_TYPE.test(type) && request.headers['content-encoding'] === undefined)
       return answerJson(request, response, method, signal);
     return answerByConnect(request, response, connectHandler, signal);
@@ -253,7 +256,12 @@ function createFileHandler(methods: readonly Method[]): CallHandler {
       if (request.method === 'PUT') await receiveFile(request, response, node, segments.join('/'));
       else if (request.method === 'GET' || request.method === 'HEAD')
         await sendFile(response, node, signal, ...segments);
-      else refuse(response.setHeader('allow', 'GET, HEAD, PUT'), 405, 'method not allowed; use PUT to share a file or GET to read it');
+      else
+        refuse(
+          response.setHeader('allow', 'GET, HEAD, PUT'),
+          405,
+          'method not allowed; use PUT to share a file or GET to read it',
+        );
     } catch (error) {
       throw toFinalError(error, context);
     }

@@ -55,7 +55,9 @@ function fieldOf(type: DescMessage, key: string, path: string): DescField {
   const field = type.fields.find(({ name, jsonName }) => key === name || key === jsonName);
   if (field !== undefined) return field;
   const known =
-    type.fields.length === 0 ? 'this message type has no fields' : `valid fields: ${type.fields.map(({ jsonName }) => jsonName).join(', ')}`;
+    type.fields.length === 0
+      ? 'this message type has no fields'
+      : `valid fields: ${type.fields.map(({ jsonName }) => jsonName).join(', ')}`;
   throw invalidRequest(`${formatPath(path)}unknown field "${key}" in ${type.name}; ${known}`);
 }
 
@@ -85,7 +87,9 @@ function checkValue(field: DescField, json: JsonValue, path: string, whole: Json
   if (isReadable(field, whole)) return;
   if (enumeration === undefined) refuseValue(path, json, describeType(field));
   const names = enumeration.values.map(({ name }) => name).join(', ');
-  throw invalidRequest(`${formatPath(path)}unknown ${enumeration.name} value ${JSON.stringify(json)}; valid values: ${names}`);
+  throw invalidRequest(
+    `${formatPath(path)}unknown ${enumeration.name} value ${JSON.stringify(json)}; valid values: ${names}`,
+  );
 }
 
 function isReadable({ parent, jsonName }: DescField, json: JsonValue): boolean {

@@ -55,7 +55,9 @@ export function toEntryFilter(filter: MessageFilter | undefined): EntryFilter {
   const { origin = '', conversation = '', kind: number = MessageKind.MESSAGE_KIND_UNSPECIFIED } = filter ?? {};
   const kind = toKind(number);
   if (conversation !== '' && kind !== undefined && kind !== 'private')
-    throw invalidRequest('filter.conversation applies only to private messages; leave filter.kind unset, or set it to 3 (private)');
+    throw invalidRequest(
+      'filter.conversation applies only to private messages; leave filter.kind unset, or set it to 3 (private)',
+    );
   return {
     kind: conversation === '' ? kind : 'private',
     origin: origin || undefined,

@@ -24,7 +24,10 @@ export function pageSizeOf(
   { pageSize }: Pick<PageRequest, 'pageSize'>,
   { fallback, most }: PageBounds = SMALL_ITEMS,
 ): number {
-  if (pageSize < 0) throw invalidRequest(`invalid page_size ${pageSize}: must be between 0 and ${most} (0 selects the default of ${fallback})`);
+  if (pageSize < 0)
+    throw invalidRequest(
+      `invalid page_size ${pageSize}: must be between 0 and ${most} (0 selects the default of ${fallback})`,
+    );
   return pageSize === 0 ? fallback : Math.min(pageSize, most);
 }
 

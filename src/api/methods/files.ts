@@ -35,7 +35,9 @@ export const shareFile: NodeMethod<'shareFile'> = async ({ control }, requests, 
   if (first?.$case === 'path') return { file: toFile(await control.files.share(first.value)) };
   if (first?.$case === 'name')
     return { file: toFile(await control.files.shareBytes(first.value, dataOf(stream, call.signal))) };
-  throw invalidRequest('the first request must contain either a file path, or a file name with the data in subsequent requests');
+  throw invalidRequest(
+    'the first request must contain either a file path, or a file name with the data in subsequent requests',
+  );
 };
 
 /** A path is of the machine that the node runs on. Throws MISSING_SCOPE. */
@@ -128,7 +130,6 @@ function begin({ control }: ServiceContext, { keywords, budget, searchId }: Sear
 
 function findSearch(control: ServiceContext['control'], id: number): Search {
   const known = control.query(({ services }) => services.searches.find(id));
-  if (known === undefined)
-    throw new PeersterError('UNKNOWN_SEARCH', `search ${id} does not exist or has expired`);
+  if (known === undefined) throw new PeersterError('UNKNOWN_SEARCH', `search ${id} does not exist or has expired`);
   return known;
 }

@@ -237,7 +237,9 @@ export function waitOf({ timeout }: { readonly timeout?: Duration | undefined },
 function checkVector(origins: readonly VersionVectorEntry[]): void {
   for (const { origin, lastId } of origins) {
     if (origin === '')
-      throw invalidRequest('every version_vector entry requires an origin (the name of the node whose rumors to wait for)');
+      throw invalidRequest(
+        'every version_vector entry requires an origin (the name of the node whose rumors to wait for)',
+      );
     if (textSize(origin) > LIMITS.nameBytes)
       throw invalidRequest(`invalid origin: a node name must be at most ${LIMITS.nameBytes} bytes long`);
     if (lastId === 0)

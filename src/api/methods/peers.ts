@@ -66,7 +66,10 @@ export const announceRoute: NodeMethod<'announceRoute'> = async ({ control }, _,
   await control.ready(signal);
   control.command((node) => {
     if (node.simple)
-      throw new PeersterError('INVALID_STATE', 'routing is not available in simple mode; start the node without -simple');
+      throw new PeersterError(
+        'INVALID_STATE',
+        'routing is not available in simple mode; start the node without -simple',
+      );
     node.issueRoute();
   });
   return {};

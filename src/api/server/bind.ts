@@ -41,7 +41,9 @@ export function checkBindHost({ host, insecure, tls, tokenFile, labels = UI_PORT
   if (insecure || tls !== undefined || isLoopback(plain)) return plain;
   const { port, command, hostFlag, tlsFlag, insecureFlag } = labels;
   const danger =
-    tokenFile === undefined ? 'anyone could send messages or shut down the server' : 'anyone on the network path could read the tokens';
+    tokenFile === undefined
+      ? 'anyone could send messages or shut down the server'
+      : 'anyone on the network path could read the tokens';
   throw new PeersterError(
     'INVALID_ADDRESS',
     `refusing to expose the ${port} on ${host} without TLS: ${danger}. Run "${command} ${hostFlag}=${host} ${tlsFlag}=certificates" with your other options (the directory is created if missing), or use ${insecureFlag} in a test environment`,
@@ -67,7 +69,8 @@ export async function openPort(server: Server, host: string, port: number): Prom
 /** Why a port cannot be bound. `portFlag`: the flag that chooses another. */
 export function reasonOf(error: unknown, portFlag: string): string {
   const { code, message } = error as NodeJS.ErrnoException;
-  if (code === 'EADDRINUSE') return `the port is in use; choose a different port with ${portFlag} (0 selects a free port)`;
+  if (code === 'EADDRINUSE')
+    return `the port is in use; choose a different port with ${portFlag} (0 selects a free port)`;
   if (code === 'EADDRNOTAVAIL' || code === 'ENOTFOUND') return 'the address is not assigned to this machine';
   if (code === 'EACCES') return 'permission denied; choose a port above 1023';
   return message;

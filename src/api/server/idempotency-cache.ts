@@ -26,7 +26,8 @@ export class IdempotencyCache<Answer> {
     if (cached.request !== fingerprint(request))
       throw apiError(
         'REQUEST_ID_REUSED',
-        (say) => `${say('request_id')} "${id}" was already used for a different message; use a unique ID for each message`,
+        (say) =>
+          `${say('request_id')} "${id}" was already used for a different message; use a unique ID for each message`,
       );
     return cached.answer();
   }

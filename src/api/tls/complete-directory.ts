@@ -54,7 +54,9 @@ export async function renewServer(
 /** The authority of a directory, which signs. Throws INVALID_SETTING where its key is elsewhere, or another's: nobody would trust what that signs. */
 export function signerOf(directory: CertificateDirectory): Signer {
   if (!directory.has('ca-key.pem'))
-    throw invalidSetting(`cannot sign certificates: ${directory.path} has no ca-key.pem; use the server's -tls directory`);
+    throw invalidSetting(
+      `cannot sign certificates: ${directory.path} has no ca-key.pem; use the server's -tls directory`,
+    );
   const [certificate, key] = [directory.read('ca.pem'), directory.read('ca-key.pem')];
   if (!new X509Certificate(certificate).checkPrivateKey(createPrivateKey(key)))
     throw invalidSetting(`ca-key.pem in ${directory.path} does not match ca.pem; restore the matching key`);
@@ -171,7 +173,10 @@ export async function issueClient(
 
 function checkOwner(server: CertificateDirectory, copy: CertificateDirectory, name: string): void {
   const owner = copy.has('client.pem') ? subjectOf(new X509Certificate(copy.read('client.pem')), 'CN') : name;
-  if (owner !== name) throw invalidSetting(`${copy.path} already contains the certificate for ${owner}; use a different directory for ${name}`);
+  if (owner !== name)
+    throw invalidSetting(
+      `${copy.path} already contains the certificate for ${owner}; use a different directory for ${name}`,
+    );
   if (copy.has('ca.pem') && copy.read('ca.pem') !== server.read('ca.pem'))
     throw invalidSetting(`${copy.path} contains the ca.pem of a different server; use a different directory`);
 }

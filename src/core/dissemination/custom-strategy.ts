@@ -159,5 +159,7 @@ export function checkStrategy(strategy: Strategy | undefined, source: string): S
 }
 
 function notStrategy(source: string, found: string): PeersterError {
-  return invalidRequest(`${source}: the strategy must be an object such as { onRumor(rumor, from) { … } }, got ${found}`);
+  return invalidRequest(
+    `${source}: the strategy must be an object such as { onRumor(rumor, from) { … } }, got ${found}`,
+  );
 }

@@ -287,9 +287,7 @@ function checkPeer(peer: Peer | undefined): Peer {
 
 function checkAddress(address: string): string {
   if (typeof address === 'string') return address;
-  throw new TypeError(
-    `node.connect requires an address string such as node.address, got ${describeValue(address)}`,
-  );
+  throw new TypeError(`node.connect requires an address string such as node.address, got ${describeValue(address)}`);
 }
 
 function checkRumor(rumor: Rumor | undefined): Rumor {

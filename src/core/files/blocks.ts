@@ -89,7 +89,8 @@ function readTreeBlock(bytes: Uint8Array): HashBlock | string {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
   const level = bytes[MAGIC.length] as number;
   const size = view.getUint32(8) * 4_294_967_296 + view.getUint32(12);
-  if (level < 1 || size > LIMITS.fileBytes) return `invalid hash tree block: level ${level}, size ${size} bytes (maximum file size: ${LIMITS.fileBytes} bytes)`;
+  if (level < 1 || size > LIMITS.fileBytes)
+    return `invalid hash tree block: level ${level}, size ${size} bytes (maximum file size: ${LIMITS.fileBytes} bytes)`;
   const count = (bytes.length - HEADER_BYTES) / HASH_BYTES;
   if (size <= coveredBytes(level - 1) || Math.ceil(size / coveredBytes(level - 1)) !== count || count > TREE_CHILDREN)
     return 'the number of hashes in a hash tree block does not match its declared size';

@@ -52,7 +52,10 @@ export class UnicastServices {
   /** Throws INVALID_STATE in simple mode. */
   get searches(): Searches {
     if (this.isSimple)
-      throw new PeersterError('INVALID_STATE', 'search is not available in simple mode; start the node without -simple');
+      throw new PeersterError(
+        'INVALID_STATE',
+        'search is not available in simple mode; start the node without -simple',
+      );
     return this.ownSearches;
   }
 
@@ -60,7 +63,8 @@ export class UnicastServices {
   get files(): Files {
     if (this.fileSharing !== undefined) return this.fileSharing;
     const { context, settings } = this.parts;
-    if (this.fileHost === undefined) throw new PeersterError('UNSUPPORTED', 'file sharing is not available: this node has no file storage');
+    if (this.fileHost === undefined)
+      throw new PeersterError('UNSUPPORTED', 'file sharing is not available: this node has no file storage');
     const finder = {
       holders: (metahash: string) => this.matchIndex.holders(metahash),
       seek: (metahash: string) => void (this.isSimple || this.ownSearches.seek(metahash)),

@@ -10,7 +10,8 @@ const UNPRINTABLE = /[\p{Cc}\u2028\u2029]/gu;
  * Throws INVALID_NAME.
  */
 export function checkName(name: string, owner = 'node'): string {
-  if (typeof name !== 'string') throw new PeersterError('INVALID_NAME', `a ${owner} name is required, for example name: 'alice'`); // of a program without types
+  if (typeof name !== 'string')
+    throw new PeersterError('INVALID_NAME', `a ${owner} name is required, for example name: 'alice'`); // of a program without types
   const problem = problemWith(name);
   if (problem === undefined) return name;
   const shown = name.slice(0, 80).replace(UNPRINTABLE, '?');
@@ -20,7 +21,10 @@ export function checkName(name: string, owner = 'node'): string {
 /** The same for a node of a network, in which `*` stands for all nodes. */
 export function checkNameInNetwork(name: string): string {
   if (name === '*')
-    throw new PeersterError('INVALID_NAME', 'invalid node name "*": reserved as the wildcard for all nodes in a network');
+    throw new PeersterError(
+      'INVALID_NAME',
+      'invalid node name "*": reserved as the wildcard for all nodes in a network',
+    );
   return checkName(name);
 }
 

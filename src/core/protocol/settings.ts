@@ -473,7 +473,8 @@ export function settings(changes: Partial<Record<string, number>>): Settings {
 
 /** Throws INVALID_SETTING for a node with the strategy `simple` that is to sign. */
 export function checkSettingsOfSimpleMode({ signatures }: Partial<Settings>): void {
-  if (signatures === 1) throw invalidSetting('signatures=1 is not supported in simple mode, which has no rumors to sign');
+  if (signatures === 1)
+    throw invalidSetting('signatures=1 is not supported in simple mode, which has no rumors to sign');
 }
 
 /** A setting that was changed, and belongs to another dissemination strategy than the nodes have. */

@@ -39,9 +39,13 @@ function isName(name: string): boolean {
 
 /** Throws INVALID_TEXT or TEXT_TOO_LONG for a text that no message can carry. */
 export function checkText(text: string): void {
-  if (text === '') throw new PeersterError('INVALID_TEXT', 'message text must not be empty (empty text is reserved for route rumors)');
+  if (text === '')
+    throw new PeersterError('INVALID_TEXT', 'message text must not be empty (empty text is reserved for route rumors)');
   if (/\p{Cs}/u.test(text))
-    throw new PeersterError('INVALID_TEXT', 'message text is not well-formed Unicode: it contains an unpaired surrogate');
+    throw new PeersterError(
+      'INVALID_TEXT',
+      'message text is not well-formed Unicode: it contains an unpaired surrogate',
+    );
   const bytes = utf8Length(text);
   if (bytes > LIMITS.messageBytes) {
     throw new PeersterError(

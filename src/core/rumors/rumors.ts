@@ -115,7 +115,10 @@ export class Rumors {
   issue(text: string, signer?: { sign(rumor: Rumor): Rumor }): { rumor: Rumor; position: number } {
     const own = this.find(this.context.name) ?? this.admit(this.context.name, undefined, true);
     if (own.nextId > LIMITS.maxRumorId)
-      throw new PeersterError('IDS_EXHAUSTED', `origin "${own.name}" has run out of rumor IDs; restart the node with a different name`);
+      throw new PeersterError(
+        'IDS_EXHAUSTED',
+        `origin "${own.name}" has run out of rumor IDs; restart the node with a different name`,
+      );
     const plain = rumor(own.name, own.nextId, text);
     const next = signer?.sign(plain) ?? plain;
     const position = this.log.next;

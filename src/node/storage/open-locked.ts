@@ -36,8 +36,11 @@ async function lock(fd: number): Promise<boolean> {
     text(program.stderr as NodeJS.ReadableStream),
   ]).catch(({ code, message }: NodeJS.ErrnoException) => {
     if (code !== 'ENOENT') throw new Error(`cannot run flock to acquire the lock: ${message}`);
-    throw new Error('locking requires the flock program, which was not found (on Linux, install the util-linux package)');
+    throw new Error(
+      'locking requires the flock program, which was not found (on Linux, install the util-linux package)',
+    );
   });
-  if (status !== 0 && (status !== 1 || complaint !== '')) throw new Error(`cannot acquire the lock: ${complaint.trim()}`);
+  if (status !== 0 && (status !== 1 || complaint !== ''))
+    throw new Error(`cannot acquire the lock: ${complaint.trim()}`);
   return status === 0;
 }

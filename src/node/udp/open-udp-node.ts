@@ -232,9 +232,13 @@ async function openData(directory: string, options: CheckedOptions, book: Addres
         return peer;
       },
       onDoubt: (doubt) =>
-        report('warn', `possible data loss in ${directory}: ${doubt}; starting a new log incarnation, which invalidates earlier resume tokens`, {
-          directory,
-        }),
+        report(
+          'warn',
+          `possible data loss in ${directory}: ${doubt}; starting a new log incarnation, which invalidates earlier resume tokens`,
+          {
+            directory,
+          },
+        ),
       onFull: (error) =>
         report(
           error === undefined ? 'info' : 'warn',

@@ -108,8 +108,7 @@ export class UdpNode extends ListenedNode implements NodeControl {
 
   command<T>(act: (node: Node) => T): T {
     this.closing.throwIfAborted();
-    if (this.backlog !== undefined)
-      throw new PeersterError('INVALID_STATE', 'the node is paused or has crashed');
+    if (this.backlog !== undefined) throw new PeersterError('INVALID_STATE', 'the node is paused or has crashed');
     this.flushScheduler.requestFlush();
     return this.endpoint.act(this.clock.now(), act);
   }
@@ -212,9 +211,13 @@ export class UdpNode extends ListenedNode implements NodeControl {
     if (log.oldest === this.oldestAtStart) return;
     this.hasReportedFullLog = true;
     const messages = log.end - log.oldest;
-    this.parts.report('warn', `the log is full (${messages} messages); the oldest messages will be discarded from now on`, {
-      messages,
-    });
+    this.parts.report(
+      'warn',
+      `the log is full (${messages} messages); the oldest messages will be discarded from now on`,
+      {
+        messages,
+      },
+    );
   }
 
   /** Says once that a peer does not get all origins. */
@@ -226,10 +229,14 @@ export class UdpNode extends ListenedNode implements NodeControl {
     const peer = formatAddress(withheld.peer);
     const reason =
       "the origin's rumor IDs have a large gap that only a signature can validate, and the peer does not verify signatures";
-    this.parts.report('warn', `not sending messages from "${origin}" to ${peer}: ${reason}; start the peer with -sign`, {
-      origin,
-      peer,
-    });
+    this.parts.report(
+      'warn',
+      `not sending messages from "${origin}" to ${peer}: ${reason}; start the peer with -sign`,
+      {
+        origin,
+        peer,
+      },
+    );
   }
 
   private async lookUp(address: Address): Promise<UdpPeer> {

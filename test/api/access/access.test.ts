@@ -20,7 +20,7 @@ import { connectWith, makeClientDirectory, makeTokenFile, startSecureServer } fr
 test.each<[string, string, (client: NodeClient) => Promise<unknown>, readonly string[]]>([
   ['GetNode', 'GetNode', (client) => client.getNode({}), ['read', 'write', 'admin']],
   ['SendMessage', 'SendMessage', (client) => client.sendMessage({ text: 'x' }), ['write', 'admin']],
-  ['sharing a file by its path', 'ShareFile', (client) => client.shareFile(byPath('x')), ['admin']],
+  ['sharing a file by path', 'ShareFile', (client) => client.shareFile(byPath('x')), ['admin']],
   ['Shutdown', 'Shutdown', (client) => client.shutdown({}), ['admin']],
 ])('%s is for the scopes that allow it', async (action, method, call, allowed) => {
   const { server, directory } = await startSecureServer();
@@ -34,7 +34,7 @@ test.each<[string, string, (client: NodeClient) => Promise<unknown>, readonly st
     if (allowed.includes(scope)) continue;
     expect(error).toMatchObject({ reason: 'MISSING_SCOPE', metadata: { scope } });
     expect(error?.message).toBe(
-      `${scope === 'read' ? method : action} needs the scope ${error?.metadata['requiredScope']}, and yours is ${scope}`,
+      `${scope === 'read' ? method : action} requires the ${error?.metadata['requiredScope']} scope, but the caller has the ${scope} scope`,
     );
   }
 });
@@ -67,17 +67,17 @@ test('who has no certificate, one of another authority or one that has expired i
   for (const [client, reason] of [
     [
       connectWith(server.address, foreign),
-      /certificate of alice is of another authority: copy ca.pem, client.pem and client-key.pem/,
+      /certificate for alice was not issued by this server's certificate authority \(\w+\); use ca.pem, client.pem and client-key.pem/,
     ],
     [
       connectWith(server.address, expired),
-      /certificate of the client expired on \d{4}-\d\d-\d\d: have a new one made by peerster tls client/,
+      /client certificate expired on \d{4}-\d\d-\d\d; issue a new one with "peerster tls client"/,
     ],
     [
       connectWith(server.address, anonymous, 'none'),
-      /shown no certificate: connect with ca.pem, client.pem and client-key.pem/,
+      /missing client certificate; connect with ca.pem, client.pem and client-key.pem/,
     ],
-    [connectWith(server.address, ''), /speaks TLS, and the call came in plain text/],
+    [connectWith(server.address, ''), /requires TLS, but the request was sent in plaintext/],
   ] as const) {
     const error = await callError(client.sendMessage({ text: 'x' }));
     expect(error).toMatchObject({
@@ -115,11 +115,11 @@ test('a token opens a server with or without TLS, and its line says what it allo
     expect(await callError(reader.sendMessage({ text: 'x' }))).toMatchObject({ reason: 'MISSING_SCOPE' });
     expect(await callError(connectWith(address, tls, 'guessed').getNode({}))).toMatchObject({
       reason: 'UNAUTHENTICATED',
-      message: expect.stringContaining('the token is not, or no longer, in the file'),
+      message: expect.stringContaining('invalid bearer token: not found'),
     });
   }
   expect(await callError(plain.client.getNode({}))).toMatchObject({
-    message: expect.stringContaining('the call has no token'),
+    message: expect.stringContaining('missing bearer token'),
   });
   await expect(startTestServer(new FakeControl(), { tokenFile, host: '0.0.0.0' })).rejects.toThrow(
     'could read the tokens',
@@ -136,7 +136,7 @@ test('a watch ends when its token is taken back', async () => {
   writeFileSync(tokenFile, 'of-alice');
   await expect(bob.next()).rejects.toMatchObject({
     code: Status.UNAUTHENTICATED,
-    details: expect.stringContaining('no longer'),
+    details: expect.stringContaining('invalid bearer token'),
   });
   await connectWith(server.address, '', 'of-alice').sendMessage({ text: 'bob is gone' });
   expect(await alice.next()).toMatchObject({ event: { $case: 'batch' } });
@@ -190,14 +190,14 @@ test.each(['TLSv1.2', 'TLSv1.3'] as const)('who resumes a session of %s is exami
   };
   const { refusal, session } = await call({ cert, key });
   expect([refusal, session]).toEqual([undefined, expect.any(Buffer)]);
-  expect((await call({ session })).refusal).toContain('shown%20no%20certificate');
+  expect((await call({ session })).refusal).toContain('missing%20client%20certificate');
 });
 
 test('a token in plain text does not count where the port speaks TLS', async () => {
   const tokenFile = makeTokenFile('secret');
   const { server } = await startSecureServer({ tokenFile });
   expect(await callError(connectWith(server.address, '', 'secret').getNode({}))).toMatchObject({
-    message: expect.stringContaining('plain text'),
+    message: expect.stringContaining('plaintext'),
   });
 });
 

@@ -71,11 +71,13 @@ test.each([
   const reader = await makeClientDirectory(directory, 'read');
   expect(await askSecurely(method, reader, { body: { text: 'x' } })).toMatchObject({
     status: 403,
-    text: expect.stringMatching(/SendMessage needs the scope write, and yours is read.*MISSING_SCOPE/),
+    text: expect.stringMatching(
+      /SendMessage requires the write scope, but the caller has the read scope.*MISSING_SCOPE/,
+    ),
   });
   expect(await askSecurely(method, directory, { body: { text: 'x' }, anonymous: true })).toMatchObject({
     status: 401,
-    text: expect.stringMatching(/shown no certificate.*UNAUTHENTICATED/),
+    text: expect.stringMatching(/missing client certificate.*UNAUTHENTICATED/),
   });
   expect((await connectWith(server.address, directory).getNode({})).node?.name).toBe('ann');
 });
@@ -147,7 +149,7 @@ test('a call whose token is taken back ends with the reason', async () => {
   const lines = await send(`${service}/WatchRumors`, 'application/json', '{}');
   const frames = await send(`${service}/WatchEvents`, 'application/connect+json', Buffer.from('\0\0\0\0\x02{}'));
   writeFileSync(tokenFile, 'of-alice');
-  const reason = /"unauthenticated".*the token is not, or no longer, in the file.*"UNAUTHENTICATED"/;
+  const reason = /"unauthenticated".*invalid bearer token: not found.*"UNAUTHENTICATED"/;
   expect((await lines.text()).trimEnd().split('\n').at(-1)).toMatch(reason);
   expect(await frames.text()).toMatch(reason);
   for (const answer of await Promise.all([waiting, upload]))
@@ -158,7 +160,7 @@ test('who comes in plain text is led to TLS', async () => {
   const { server } = await startSecureWeb();
   const url = `http://${server.address}`;
   expect(await ask(url)).toMatchObject({ status: 308, headers: { location: `https://${server.address}/` } });
-  expect(await call(url, 'GetNode')).toMatchObject({ status: 401, text: expect.stringContaining('speaks TLS') });
+  expect(await call(url, 'GetNode')).toMatchObject({ status: 401, text: expect.stringContaining('requires TLS') });
   const old = connect(Number(new URL(url).port), '127.0.0.1').end('GET / HTTP/1.0\r\n\r\n');
   expect(await text(old)).toContain(`location: https://${server.address}/`);
 });

@@ -26,7 +26,7 @@ test.each([
   ['two tokens on a line', 'read one two\n'],
 ])('%s is refused, and allows nothing', (_, text) => {
   expect(() => open(text)).toThrow(
-    /cannot be used: line 1: (write a token on a line of its own|a token cannot have a #)/,
+    /cannot load token file .*: line 1: (expected "TOKEN" or "SCOPE TOKEN"|a token must not contain "#")/,
   );
 });
 
@@ -44,11 +44,13 @@ test('a wrong line in a file that is in use is reported once, and the tokens of 
     ['read', undefined],
   ]);
   expect(faults).toEqual([
-    expect.stringMatching(/its old tokens count until it is mended: line 2: write a token on a line of its own/),
+    expect.stringMatching(/line 2: expected "TOKEN" or "SCOPE TOKEN".*; the previous tokens remain valid/),
   ]);
   writeFileSync(tokens.path, 'write two\n');
   expect(search()).toEqual([undefined, 'write']);
   rmSync(tokens.path);
   expect([search(), search()].flat()).toEqual([undefined, undefined, undefined, undefined]);
-  expect(faults.slice(1)).toEqual([expect.stringMatching(/^no token counts until the token file can be read: ENOENT/)]);
+  expect(faults.slice(1)).toEqual([
+    expect.stringMatching(/^rejecting all tokens until the token file can be read: ENOENT/),
+  ]);
 });

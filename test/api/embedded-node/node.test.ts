@@ -28,7 +28,7 @@ describe('the library', () => {
     await a.awaitRumors({ B: (await b.send('all is here')).id });
     expect(coins).toBe(0); // mongering flips one for each
     const message =
-      "coin is a setting of mongering, and nodes spread by tree unless told otherwise: add strategy: 'mongering'";
+      "setting coin applies only to the mongering strategy, but nodes use tree by default; add strategy: 'mongering'";
     expect(await refusal(Node.open({ name: 'D', settings: { coin: 0.3 } }))).toMatchObject({
       code: 'INVALID_SETTING',
       message,
@@ -38,19 +38,19 @@ describe('the library', () => {
 
   it('refuses a strategy that does not exist, and the path of one', async () => {
     const refused = (strategy: string) => refusal(Node.open({ name: 'A', strategy: strategy as 'tree' }));
-    expect((await refused('treee')).message).toBe('there is no dissemination strategy "treee"; did you mean tree?');
+    expect((await refused('treee')).message).toBe('unknown dissemination strategy "treee"; did you mean "tree"?');
     expect((await refused('./my-strategy.ts')).message).toMatch(
-      /^\.\/my-strategy\.ts is a path: give a strategy of your own as a function, /,
+      /^cannot load a strategy from the path \.\/my-strategy\.ts; pass a custom strategy as a function, /,
     );
   });
 
   it.each([
-    [() => undefined, 'strategy: the strategy must be an object, as { onRumor(rumor, from) { … } }; it is undefined'],
+    [() => undefined, 'strategy: the strategy must be an object such as { onRumor(rumor, from) { … } }, got undefined'],
     [
       async () => Promise.resolve({}),
-      'strategy: the strategy must be an object, as { onRumor(rumor, from) { … } }; it is a promise',
+      'strategy: the strategy must be an object such as { onRumor(rumor, from) { … } }, got a promise',
     ],
-    [() => ({ onRumour: () => {} }), 'strategy: nothing calls "onRumour" of a strategy; did you mean onRumor?'],
+    [() => ({ onRumour: () => {} }), 'strategy: unknown strategy callback "onRumour"; did you mean "onRumor"?'],
   ])('refuses a function that creates no strategy: %s', async (create, message) => {
     const strategy = create as unknown as () => object;
     expect(await refusal(Node.open({ name: 'A', strategy }))).toMatchObject({ code: 'INVALID_REQUEST', message });

@@ -73,17 +73,16 @@ describe('nodes that sign with Ed25519', () => {
     await first.close();
     const pem = readFileSync(path);
     rmSync(path);
-    const advice =
-      'only with the key that it has signed with before: put that key back, or take another name and another data directory';
+    const advice = 'only with its original signing key; restore that key, or use a new name and a new data directory';
     const lost = await refusal(start('V', { directories: { data } }));
     expect([lost.message, existsSync(path)]).toEqual([
-      `${path} is missing, and others take messages of "V" ${advice}`,
+      `${path} is missing: other nodes accept messages from "V" ${advice}`,
       false,
     ]);
     const other = { key: join(directory, 'other.pem') };
     writeFileSync(other.key, generateKeyPairSync('ed25519').privateKey.export({ type: 'pkcs8', format: 'pem' }));
     expect((await refusal(start('V', { directories: { data }, signing: other }))).message).toContain(
-      'other.pem is another key, and others',
+      'other.pem contains a different key: other nodes',
     );
     writeFileSync(path, pem);
     expect((await (await start('V', { directories: { data } })).send('two')).id).toBe(2);
@@ -129,7 +128,9 @@ describe('nodes that sign with Ed25519', () => {
     await (await start('A', { directories: { data }, onDiagnostic: report })).close();
     expect(warnings).toEqual([]);
     await (await start('A', { directories: { data }, onDiagnostic: report, settings: { signatures: 0 } })).close();
-    expect(warnings).toEqual([expect.stringMatching(/^"A" has signed before, .* start it with -sign$/)]);
+    expect(warnings).toEqual([
+      expect.stringMatching(/^"A" previously signed its messages .* start the node with -sign$/),
+    ]);
   });
 
   test('refuse a key of another kind, and a list that does not know them', async () => {
@@ -138,13 +139,13 @@ describe('nodes that sign with Ed25519', () => {
     expect(await refusal(start('A', { signing: { key } }))).toMatchObject({ code: 'UNREADABLE_FILE' });
     writeFileSync(key, generateKeyPairSync('x25519').privateKey.export({ type: 'pkcs8', format: 'pem' }));
     expect((await refusal(start('A', { signing: { key } }))).message).toMatch(
-      /bad.pem cannot be used \(it is for x25519/,
+      /bad.pem: key type must be ed25519, got x25519/,
     );
     writeFileSync(keys, '');
     const { message } = await refusal(start('A', { signing: { key: join(directory, 'good.pem'), trustedKeys: keys } }));
-    expect(message).toMatch(/keys has no key for "A": write "[0-9a-f]{64} A" there, at every node$/);
+    expect(message).toMatch(/keys has no key for "A"; put the line "[0-9a-f]{64} A" in that file on every node$/);
     expect((await refusal(start('A', { signing: { trustedKeys: keys } }))).message).toMatch(
-      /a new one for each start: add -sign-key=FILE/,
+      /a new key at each start; add -sign-key=FILE/,
     );
   });
 
@@ -208,8 +209,8 @@ describe('a list of keys', () => {
   });
 
   test.each([
-    ['Ann', "keys, line 1: write the 64 hex digits of a public key, a blank and the node's name"],
-    [`${key} Ann\n${key} Ann`, 'keys, line 2: "Ann" has a key already; a node has one'],
+    ['Ann', 'keys, line 1: expected a public key (64 hex digits), a space and a node name'],
+    [`${key} Ann\n${key} Ann`, 'keys, line 2: duplicate key for "Ann"; each node must have exactly one key'],
   ])('is refused where a line says something else: %s', (text, message) => {
     expect(() => parseKeyList(text, 'keys')).toThrow(message);
   });

@@ -47,12 +47,16 @@ test('a request that is no JSON, or has what its message has not, is refused wit
 });
 
 test.each([
-  ['SendMessage', { txt: 'x' }, 'SendMessageRequest has no field "txt"; it has text, destination, requestId'],
-  ['AwaitRumors', { timeout: 5 }, 'timeout: 5 is not right here; it must be a text such as "1.5s"'],
+  [
+    'SendMessage',
+    { txt: 'x' },
+    'unknown field "txt" in SendMessageRequest; valid fields: text, destination, requestId',
+  ],
+  ['AwaitRumors', { timeout: 5 }, 'timeout: invalid value 5: must be a string such as "1.5s"'],
   [
     'ListMessages',
     { filter: { kind: 'rumor' } },
-    'filter.kind: MessageKind has no value "rumor"; it has MESSAGE_KIND_UNSPECIFIED, ',
+    'filter.kind: unknown MessageKind value "rumor"; valid values: MESSAGE_KIND_UNSPECIFIED, ',
   ],
 ])('a wrong request of %s is answered with what would be right', async (method, request, message) => {
   const { web } = await startWebServer();
@@ -127,7 +131,10 @@ test('a call that may take so long answers before, with what is missing', async 
     { versionVector: [{ origin: 'bob', lastId: 1 }] },
     { 'connect-timeout-ms': 1_000 },
   );
-  expect([answer.status, answer.text]).toEqual([504, expect.stringContaining('still missing: id 1 of bob')]);
+  expect([answer.status, answer.text]).toEqual([
+    504,
+    expect.stringContaining('timed out waiting for rumors: ID 1 from bob'),
+  ]);
 });
 
 /** Without the port of the server. */
@@ -160,7 +167,7 @@ test.each(FOREIGN_HOSTS)('a request for the host "%s" is refused, for the page, 
   for (const answer of [await call(web.url, 'GetNode', {}, { host }), await ask(web.url, { headers: { host } })]) {
     expect(answer.status).toBe(403);
     expect(answer.text.replaceAll('\\"', '"')).toContain(
-      `the host "${host}" is not this machine: use its address, localhost or`,
+      `host "${host}" is not allowed; use this machine's IP address, localhost or`,
     );
   }
   expect((await call(web.url, 'GetNode')).status).toBe(200);
@@ -169,7 +176,7 @@ test.each(FOREIGN_HOSTS)('a request for the host "%s" is refused, for the page, 
 
 test('a refused call is answered in its own protocol, so that its caller can show why', async () => {
   const { web } = await startWebServer();
-  const message = expect.stringContaining('pages of http://other.example may not use this API');
+  const message = expect.stringContaining('cross-origin requests from http://other.example are not allowed');
   const headers = { origin: 'http://other.example' };
   expect(JSON.parse((await call(web.url, 'GetNode', {}, headers)).text)).toEqual({
     code: 'permission_denied',
@@ -204,7 +211,7 @@ test('a proxy in front may have another name, and hands on what is streamed', as
 
 test('a request without a host is refused', async () => {
   const { web } = await startWebServer();
-  expect(await talk(web.url, 'GET / HTTP/1.0\r\n\r\n')).toMatch(/^HTTP\/1.1 403 .*the host "" is not this machine/s);
+  expect(await talk(web.url, 'GET / HTTP/1.0\r\n\r\n')).toMatch(/^HTTP\/1.1 403 .*host "" is not allowed/s);
   expect(await talk(web.url, 'GET / HTTP/1.1\r\nHost:\r\nConnection: close\r\n\r\n')).toMatch(/^HTTP\/1.1 403 /);
   expect(await talk(web.url, 'GET / HTTP/1.1\r\nConnection: close\r\n\r\n')).toMatch(/^HTTP\/1.1 400 /);
 });
@@ -240,7 +247,7 @@ test('a picture or a link of another site reads no file, but a link may lead to 
   for (const site of ['cross-site', 'same-site']) {
     const headers = { 'sec-fetch-site': site };
     expect((await ask(`${web.url}/files/${'ab'.repeat(32)}`, { headers })).status).toBe(403);
-    expect((await ask(web.url, { headers })).text).toContain('the page was not built');
+    expect((await ask(web.url, { headers })).text).toContain('the web UI has not been built');
   }
 });
 
@@ -270,7 +277,7 @@ test('the page is at the root, whatever the query, and compressed for who can re
 test('a page that was not built says so, and is there once it is', async () => {
   const page = makePagePath();
   const { web } = await startWebServer(undefined, { page });
-  expect(await ask(web.url)).toMatchObject({ status: 404, text: 'the page was not built: run make build\n' });
+  expect(await ask(web.url)).toMatchObject({ status: 404, text: 'the web UI has not been built; run "make build"\n' });
   writeFileSync(page, HTML);
   expect((await ask(web.url)).text).toBe(HTML);
 });

@@ -181,7 +181,7 @@ test('a request whose body does not come is refused with the reason, and its con
       ),
   );
   socket.write('PUT / HTTP/1.1\r\nHost: localhost\r\nContent-Length: 9\r\n\r\nhalf');
-  expect(await text(socket)).toMatch(/^HTTP\/1.1 408 [^]*the rest of the request has not come within 0.5 s/);
+  expect(await text(socket)).toMatch(/^HTTP\/1.1 408 [^]*timed out after 0.5 s waiting for the rest of the request/);
 });
 
 test('a slow body that goes on coming arrives, and an answer may take its time', async () => {

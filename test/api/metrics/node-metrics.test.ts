@@ -158,7 +158,7 @@ describe('the probes of a node', () => {
     const settings = { idRecoveryTimeout: 60_000 };
     const { node, probe, scrape } = await start('ann', { peers: [`127.0.0.1:${silent.address().port}`], settings });
     expect(await probe('/livez')).toEqual([200, 'ok\n']);
-    expect(await probe('/readyz')).toEqual([503, expect.stringContaining('waits for a peer')]);
+    expect(await probe('/readyz')).toEqual([503, expect.stringContaining('waiting for a peer')]);
     expect(valueOf(await scrape(), 'peerster_ready')).toBe(0);
     await start('bob', { peers: [node.info.gossipAddress] }); // it says at once what it holds: nothing of ann
     await node.ready();
@@ -173,7 +173,7 @@ describe('the probes of a node', () => {
       clock: { now: () => node.clock.now() + 60_000 },
     });
     expect(await healthOfNode(node).livenessProblem()).toBeUndefined();
-    expect(await healthOfNode(inAMinute).livenessProblem()).toMatch(/^the node has stood still for \d\d s$/);
+    expect(await healthOfNode(inAMinute).livenessProblem()).toMatch(/^the node has been stalled for \d\d s$/);
     expect(await healthOfNode(inAMinute, () => true).livenessProblem()).toBeUndefined();
   });
 
@@ -196,7 +196,7 @@ describe('the probes of a node', () => {
 
   test('are the only things there', async () => {
     const { server, probe } = await start('ann');
-    expect(await probe('/')).toEqual([404, 'there are /metrics, /livez and /readyz\n']);
+    expect(await probe('/')).toEqual([404, 'not found; valid paths: /metrics, /livez, /readyz\n']);
     expect((await fetch(server.url, { method: 'POST' })).status).toBe(405);
     expect((await fetch(server.url)).headers.get('content-type')).toBe('text/plain; version=0.0.4; charset=utf-8');
   });
@@ -207,7 +207,7 @@ describe('the port of metrics', () => {
     expect(parseMetricsAddress('9100', '-metrics')).toEqual({ host: '127.0.0.1', port: 9_100, flag: '-metrics' });
     expect(parseMetricsAddress('0.0.0.0:9100', '-metrics')).toMatchObject({ host: '0.0.0.0', port: 9_100 });
     expect(() => parseMetricsAddress(':9100', '-metrics')).toThrow(
-      'write 127.0.0.1:9100, or 0.0.0.0:9100 for every interface',
+      'use 127.0.0.1:9100, or 0.0.0.0:9100 for all interfaces',
     );
   });
 
@@ -216,7 +216,7 @@ describe('the port of metrics', () => {
     const { port } = new URL(server.url);
     expect(await refusal(serveNodeMetrics(node, parseMetricsAddress(port, '-metrics')))).toMatchObject({
       code: 'INVALID_ADDRESS',
-      message: `cannot serve metrics on 127.0.0.1:${port}: the port is in use; choose another with -metrics, or 0 for any free one`,
+      message: `cannot serve metrics on 127.0.0.1:${port}: the port is in use; choose a different port with -metrics (0 selects a free port)`,
     });
   });
 });

@@ -58,9 +58,9 @@ test('a second start changes nothing, and one in the last month renews the certi
 test('the copy of a client serves nobody, and a directory without its authority is not made anew', async () => {
   await completeDirectory(directory);
   for (const file of ['ca-key.pem', 'server.pem', 'server-key.pem']) rmSync(join(directory.path, file));
-  await expect(completeDirectory(directory)).rejects.toThrow('a copy for clients serves nobody');
+  await expect(completeDirectory(directory)).rejects.toThrow('a server requires server.pem and server-key.pem');
   rmSync(join(directory.path, 'ca.pem'));
-  await expect(completeDirectory(directory)).rejects.toThrow('it has client.pem, but not the ca.pem of its authority');
+  await expect(completeDirectory(directory)).rejects.toThrow('found client.pem but no ca.pem');
 });
 
 test('a file that is no certificate is named', async () => {
@@ -76,12 +76,12 @@ test('a server starts with no file that would let in strangers or nobody', async
   for (const file of ['ca.pem', 'server.pem', 'server-key.pem'] as const) {
     const text = directory.read(file);
     directory.replace(file, '');
-    expect(() => createSecureServer(directory, () => true)).toThrow('cannot be used');
+    expect(() => createSecureServer(directory, () => true)).toThrow('cannot load the certificates');
     directory.replace(file, text);
   }
   createSecureServer(directory, () => true);
   directory.create('ca-key.pem', directory.read('server-key.pem'));
-  await expect(renewServer(directory)).rejects.toThrow('is not the key of the ca.pem there');
+  await expect(renewServer(directory)).rejects.toThrow('does not match ca.pem');
   directory.replace('ca-key.pem', authority);
   await renewServer(directory);
 });

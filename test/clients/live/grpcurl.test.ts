@@ -100,7 +100,7 @@ describe('the transcript of the clients by hand, with grpcurl', requires('go'), 
     const refused = programs.run(GRPCURL, ['-plaintext', secured.is.uiAddress, 'peerster.v1.NodeService/GetNode']);
     expect([await refused.exited, refused.stderr]).toEqual([
       expect.any(Number),
-      expect.stringContaining('this port speaks TLS'),
+      expect.stringContaining('this port requires TLS'),
     ]);
     rmSync(directory, { recursive: true });
   });

@@ -4,7 +4,7 @@ import { startNode } from '../../../clients/typescript/src/testing/index.js';
 test('a node spreads along trees unless told otherwise, and paths in its flags begin in the working directory', async () => {
   const flags = ['-set=coin=0.3', '-shared=test/clients/live'];
   await expect(startNode({ flags })).rejects.toThrow(
-    'coin is a setting of mongering, and nodes spread by tree unless told otherwise',
+    'setting coin applies only to the mongering strategy, but nodes use tree by default',
   );
   await using node = await startNode({ flags, strategy: 'mongering' });
   expect((await node.info()).settings).toContainEqual(expect.objectContaining({ name: 'coin', value: 0.3 }));

@@ -89,9 +89,13 @@ describe('what names a file', () => {
     const { metahash, blocks } = indexed(5 * MiB, (at) => at & 0xff);
     const root = blocks.get(metahash) as Uint8Array;
     expect(readHashBlock(root, { level: 1, size: 5 * MiB })).toMatchObject({ level: 1, count: 3 });
-    expect(readHashBlock(root, { level: 2, size: 5 * MiB })).toContain('is not what the one above it tells');
-    expect(readHashBlock(root, { level: 1, size: 5 * MiB - 1 })).toContain('is not what the one above it tells');
-    expect(readHashBlock(new Uint8Array(64), { level: 0, size: CHUNK })).toContain('names another number of chunks');
+    expect(readHashBlock(root, { level: 2, size: 5 * MiB })).toContain(
+      'does not have the level and size that its parent specifies',
+    );
+    expect(readHashBlock(root, { level: 1, size: 5 * MiB - 1 })).toContain(
+      'does not have the level and size that its parent specifies',
+    );
+    expect(readHashBlock(new Uint8Array(64), { level: 0, size: CHUNK })).toContain('lists the wrong number of chunks');
   });
 });
 

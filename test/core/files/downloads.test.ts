@@ -126,11 +126,11 @@ describe('a download', () => {
   });
 
   it.each([
-    ['an empty metafile', new Uint8Array(0), 'its metafile is empty'],
-    ['a metafile that is not made of hashes', seededBytes(33), 'its metafile has 33 bytes'],
-    ['a tree that claims more than a file may have', tree(1, 2 ** 40), 'it claims 1099511627776 bytes'],
-    ['a tree that names fewer metafiles than its size needs', tree(1, 5 * MiB), 'does not fit its size'],
-    ['a tree of a file that needs none', tree(1, 5), 'does not fit its size'],
+    ['an empty metafile', new Uint8Array(0), 'the metafile is empty'],
+    ['a metafile that is not made of hashes', seededBytes(33), 'invalid metafile size of 33 bytes'],
+    ['a tree that claims more than a file may have', tree(1, 2 ** 40), 'size 1099511627776 bytes'],
+    ['a tree that names fewer metafiles than its size needs', tree(1, 5 * MiB), 'does not match its declared size'],
+    ['a tree of a file that needs none', tree(1, 5), 'does not match its declared size'],
   ])('of %s ends with a reason', (_, metafile, why) => {
     const harness = new FilesHarness();
     const hash = nativeSha256(metafile);
@@ -150,7 +150,7 @@ describe('a download', () => {
     expect(harness.now).toBe(60_000);
     expect(download.error).toMatchObject({
       code: 'SOURCES_UNRESPONSIVE',
-      message: expect.stringContaining('Bob does not answer'),
+      message: expect.stringContaining('no reply from Bob'),
     });
     expect(harness.takeEvents('downloading')).toEqual([
       { kind: 'downloading', file: 'copy', metahash: download.order.metahash, chunk: 0, from: 'Bob' },

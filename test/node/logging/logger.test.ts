@@ -74,7 +74,7 @@ describe('the log of a node', () => {
       }),
     );
     expect(line).toMatch(
-      /another node publishes under the name of this one.*-name.*\(origin=alice id=3 peer=127.0.0.1:5000/,
+      /another node is publishing under this node's name.*-name.*\(origin=alice id=3 peer=127.0.0.1:5000/,
     );
   });
 
@@ -92,7 +92,7 @@ describe('the log of a node', () => {
       }
     });
     expect(
-      lines.map((line) => /messages of "(\w+)".*\(reason=forged id=(\d+) /.exec(line)?.slice(1).join(' ')),
+      lines.map((line) => /messages from "(\w+)".*\(reason=forged id=(\d+) /.exec(line)?.slice(1).join(' ')),
     ).toEqual(['Ann 1', 'Bob 1', 'Ann 62', 'Bob 62']);
   });
 
@@ -116,8 +116,8 @@ describe('the log of a node', () => {
       listener({ kind: 'dropped', reason: 'malformed', from, bytes: 3 });
     });
     expect(lines.map((line) => line.slice(line.indexOf('Z ') + 2))).toEqual([
-      'info [alice] learned a peer (peer=[::1]:5000)',
-      'info [alice] forgot a peer (peer=[::1]:5000)',
+      'info [alice] discovered a peer (peer=[::1]:5000)',
+      'info [alice] removed a peer (peer=[::1]:5000)',
       'debug [alice] dropped a datagram (reason=malformed peer=[::1]:5000 bytes=3)',
     ]);
   });

@@ -24,11 +24,11 @@ test('a full disk stops writing, and nothing else; with room the node goes on by
   onTestFinished(() => disk.makeRoom());
   const request = { text: 'two', requestId: 'r2' };
   await expect(ann.sendMessage(request)).rejects.toThrow(
-    /UNKNOWN: this is in memory only.* the disk is full.*: make room on it/,
+    /UNKNOWN: the write is buffered in memory.* the disk is full.*; free up disk space/,
   );
-  await expect(ann.sendMessage(request)).rejects.toThrow(/UNKNOWN: this is in memory only/);
+  await expect(ann.sendMessage(request)).rejects.toThrow(/UNKNOWN: the write is buffered in memory/);
   await expect(ann.sendMessage({ text: 'three' })).rejects.toThrow(
-    /FAILED_PRECONDITION: the disk is full.* publishes nothing/,
+    /FAILED_PRECONDITION: cannot write the log because the disk is full.* cannot publish/,
   );
   await bob.sendMessage({ text: 'from Bob' });
   await ann.awaitRumors({ versionVector: [{ origin: 'Bob', lastId: 1 }], timeout: { seconds: 60n } });
@@ -43,6 +43,6 @@ test('a full disk stops writing, and nothing else; with room the node goes on by
   ]);
   expect(reports).toEqual([
     expect.stringMatching(/^the disk is full/),
-    'there is room on the disk again, and all is saved',
+    'disk space is available again, and all pending writes are stored',
   ]);
 });

@@ -72,7 +72,7 @@ test('a repeated request gets the answer of the run before, and publishes nothin
   const { client } = await startTestServer(second);
   expect(await client.sendMessage(request)).toEqual(answer);
   await expect(client.sendMessage({ ...request, text: 'other' })).rejects.toThrow(
-    'request_id "r1" was used for another text',
+    'request_id "r1" was already used for a different message',
   );
   expect(messagesOf(second)).toHaveLength(1);
 });
@@ -121,7 +121,7 @@ test('a directory with the log of another name is refused, and none is its name'
   const { code, message } = await refusal(start({ name: 'Eve' }));
   expect(code).toBe('INVALID_NAME');
   expect(message).toBe(
-    `${join(directory, 'data')} has the log of the node "Ann", not of "Eve": start it under that name, or give this node a directory of its own`,
+    `data directory ${join(directory, 'data')} belongs to node "Ann", not "Eve"; start the node as "Ann", or use a different directory`,
   );
   expect((await start({ name: undefined, defaultName: 'node-5000' })).info.name).toBe('Ann');
 });
@@ -155,7 +155,7 @@ test('a backup that is copied over the directory is recognized by the directory:
   const second = await start({ onDiagnostic: (_, message) => void warnings.push(message) });
   expect(warnings).toEqual([
     expect.stringMatching(
-      /the log ends with message 1, and the directory has had 3, as where an old backup lies over it/,
+      /the log ends at offset 1 but previously reached offset 3, possibly because an old backup was copied over it/,
     ),
   ]);
   await publish(second, 'four', 'five');

@@ -47,7 +47,7 @@ describe('the UDP socket', () => {
   it('refuses an address that is not of this machine', () => {
     const error = refusalOf(() => socketAt('192.0.2.77:0'));
     expect(error.metadata['system']).toBe('EADDRNOTAVAIL');
-    expect(error.message).toContain('this machine has no such address');
+    expect(error.message).toContain('the address is not assigned to this machine');
   });
 
   it('counts and tells what it cannot send, and says for whom', async () => {
@@ -57,7 +57,7 @@ describe('the UDP socket', () => {
     const failed: string[] = [];
     socket.onSendError = (host, port) => failed.push(`${host}:${port}`);
     socket.send(new Uint8Array(70_000), peerOf(socket));
-    expect(await message).toMatch(/^cannot send to 127\.0\.0\.1:\d+: EMSGSIZE \(1 datagrams so far\)$/);
+    expect(await message).toMatch(/^cannot send to 127\.0\.0\.1:\d+: EMSGSIZE \(failed sends so far: 1\)$/);
     expect(socket.sendErrorCount).toBe(1);
     expect(failed).toEqual([`127.0.0.1:${socket.address.port}`]);
   });
@@ -68,7 +68,7 @@ describe('the UDP socket', () => {
     const socket = socketAt('127.0.0.1:0', (text) => told(text));
     socket.send(new Uint8Array(1), new UdpPeer('192.0.2.77', 5000, '192.0.2.77', false));
     expect(await message).toBe(
-      `cannot send to 192.0.2.77:5000: 127.0.0.1 is open to this machine only; for peers on others start the node with -gossipAddr=0.0.0.0:${socket.address.port} (1 datagrams so far)`,
+      `cannot send to 192.0.2.77:5000: 127.0.0.1 is a loopback address; to reach peers on other machines, start the node with -gossipAddr=0.0.0.0:${socket.address.port} (failed sends so far: 1)`,
     );
   });
 

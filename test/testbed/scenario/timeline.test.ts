@@ -156,7 +156,7 @@ describe('the plan of a timeline', () => {
       [on(1, 'crash', 'n1'), send(2, 'n1')],
       /send n1: it is down since 1 ms; send while it is up/,
     ],
-    ['an empty text', [send(2, 'n1', '')], /a message needs a text/],
+    ['an empty text', [send(2, 'n1', '')], /message text must not be empty/],
     ['something after a removal', [on(1, 'remove', 'n1'), on(2, 'pause', 'n1')], /pause n1: it is removed since 1 ms/],
     [
       'a name that is used again',

@@ -41,7 +41,7 @@ test('only the scope admin runs code of its own on the machine of a server', asy
   ]) {
     expect(await callError(call('of-a-student'))).toMatchObject({
       message: expect.stringMatching(
-        /^(starting a program|running a dissemination strategy of your own) needs the scope admin, and yours is write$/,
+        /^(starting a program|running a dissemination strategy of your own) requires the admin scope, but the caller has the write scope$/,
       ),
       code: Status.PERMISSION_DENIED,
     });

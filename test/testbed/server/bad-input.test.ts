@@ -35,18 +35,18 @@ test.each<[string, Partial<CreateNetworkRequest>, string]>([
   [
     'a setting of another strategy',
     networkRequest('ring', 5, { settings: { coin: 0.3 } }),
-    'coin is a setting of mongering',
+    'setting coin applies only to the mongering strategy',
   ],
   [
     'a strategy that does not exist',
     networkRequest('ring', 5, { strategy: 'treee' }),
-    'there is no dissemination strategy "treee"; did you mean tree?',
+    'unknown dissemination strategy "treee"; did you mean "tree"?',
   ],
   ['two nodes of one name', networkRequest('ring', 3, { names: ['a', 'a'] }), '"a"'],
   [
     'a node with the name of all',
     networkRequest('ring', 3, { names: ['*', 'a', 'b'] }),
-    'cannot be called "*", which stands for all',
+    'invalid node name "*": reserved as the wildcard for all',
   ],
   [
     'more names than nodes',
@@ -155,10 +155,10 @@ test('a timeline that contradicts itself is refused as a whole, by the entry tha
   const add = (node: object) =>
     networks.runTimeline({ entries: [{ action: { $case: 'add', value: { neighbors: ['n1'], ...node } } }] });
   expect(await callError(add({ name: '*' }))).toMatchObject({
-    message: expect.stringContaining('cannot be called "*"'),
+    message: expect.stringContaining('invalid node name "*"'),
   });
   expect(await callError(add({ name: 'q', settings: { coin: 2 } }))).toMatchObject({
-    message: expect.stringContaining('coin is 2'),
+    message: expect.stringContaining('invalid coin value 2'),
   });
   const late = { at: { seconds: -5n, nanos: 0 }, action: crash.action };
   expect(await callError(networks.runTimeline({ entries: [late] }))).toMatchObject({
@@ -205,7 +205,7 @@ test('commands on nobody, unknown names and times that cannot be are refused', a
   expect(await refused(networks.explain({ rumor: { origin: 'n1', node: 'n2' } }))).toBe(
     'rumor needs an origin and an id from 1',
   );
-  expect(await refused(networks.listNodes({ pageToken: 'x' }))).toContain('leave it empty to begin');
+  expect(await refused(networks.listNodes({ pageToken: 'x' }))).toContain('omit it to start from the first page');
   expect((await networks.listNodes({})).nodes).toHaveLength(5);
 });
 
@@ -220,7 +220,7 @@ test.each(['two\nlines', '\u001b[31mred', 'n'.repeat(256)])(
     const { networks } = await startTestServer();
     expect(await callError(networks.createNetwork(networkRequest('ring', 3, { name })))).toMatchObject({
       reason: 'INVALID_NAME',
-      message: expect.stringContaining('a network cannot be called "'),
+      message: expect.stringContaining('invalid network name "'),
     });
   },
 );

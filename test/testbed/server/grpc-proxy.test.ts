@@ -31,7 +31,7 @@ test('calls, streams and errors of a node elsewhere come through as they are', a
   const late = node('n2').awaitRumors({ versionVector: [{ origin: 'nobody', lastId: 3 }], timeout: toDuration(10) });
   expect(await callError(late)).toMatchObject({
     reason: 'TIMED_OUT',
-    message: 'still missing: ids 1 to 3 of nobody',
+    message: 'timed out waiting for rumors: IDs 1 to 3 from nobody',
     metadata: { missing: '[{"origin":"nobody","firstId":1,"lastId":3}]', missingOriginCount: '1' },
   });
   expect(await callError(node('n1').sendMessage({ text: '' }))).toMatchObject({ reason: 'INVALID_TEXT' });
@@ -85,7 +85,7 @@ test('deadlines reach the node: it answers just before them, with what is missin
     );
   });
   raw.close();
-  expect(error?.details).toBe('still missing: id 1 of bob');
+  expect(error?.details).toBe('timed out waiting for rumors: ID 1 from bob');
   expect(error?.metadata.get('grpc-status-details-bin')).toHaveLength(1);
 });
 

@@ -41,7 +41,7 @@ test('at the end of its time the error says how many hold the text, and a repeat
   const request = { text: 'second', minReplicas: 3, requestId: 'r', timeout: toDuration(5_000) };
   expect(await callError(node('n1').sendMessage(request))).toMatchObject({
     reason: 'TIMED_OUT',
-    message: '2 of 3 nodes hold the text so far; a repeat with the same request_id goes on waiting',
+    message: '2 of 3 nodes have stored the message so far; retry with the same request_id to keep waiting',
     metadata: { replicaCount: '2', id: '2' },
   });
   await networks.restartNodes({ nodes: { names: ['n3'] } });
@@ -57,7 +57,8 @@ test('more copies than there are nodes for them are refused at once, and so are 
   const { node } = await startTestNetwork('line', 3);
   expect(await callError(node('n1').sendMessage({ text: 'x', minReplicas: 3 }))).toMatchObject({
     reason: 'TOO_FEW_PEERS',
-    message: 'min_replicas is 3, but this node and its neighbors are only 2: ask for fewer, or add peers',
+    message:
+      'min_replicas is 3, but the maximum is 2 (this node and its neighbors); request fewer replicas, or add peers',
     metadata: { peerCount: '1' },
   });
   expect(await callError(node('n1').sendMessage({ text: 'x', minReplicas: 2, destination: 'n2' }))).toMatchObject({

@@ -101,27 +101,27 @@ describe("a strategy of the user's own", () => {
     [
       'has a packet for no peer',
       'export default (node) => ({\n  onRumor(rumor) {\n    node.send(rumor, undefined);\n  },\n});\n',
-      /peer\.ts:3: TypeError: a peer is one of node\.peers/,
+      /peer\.ts:3: TypeError: peer must be an element of node\.peers/,
     ],
     [
       'connects to a peer',
       'export default (node) => {\n  node.connect(node.peers.at(0));\n};\n',
-      /peer\.ts:2: TypeError: node\.connect takes the text of an address/,
+      /peer\.ts:2: TypeError: node\.connect requires an address string/,
     ],
     [
       'has a misspelt method',
       'export default () => ({ onRumour() {} });\n',
-      /method\.ts: nothing calls "onRumour" of a strategy; did you mean onRumor\?$/,
+      /method\.ts: unknown strategy callback "onRumour"; did you mean "onRumor"\?$/,
     ],
     [
       'is of a class with another method',
       'class Strategy { onSomething() {} }\nexport default () => new Strategy();\n',
-      /method\.ts: nothing calls "onSomething" of a strategy; there are: onRumor, onDuplicate, /,
+      /method\.ts: unknown strategy callback "onSomething"; valid callbacks: onRumor, onDuplicate, /,
     ],
     [
       'is undefined',
       'export default () => {};\n',
-      /undefined\.ts: the strategy must be an object, as \{ onRumor\(rumor, from\) \{ … \} \}; it is undefined$/,
+      /undefined\.ts: the strategy must be an object such as \{ onRumor\(rumor, from\) \{ … \} \}, got undefined$/,
     ],
   ])('that %s ends the run, with the line of its source', async (what, text, message) => {
     await expect(run(write(`${what.split(' ').at(-1)}.ts`, text))).rejects.toThrow(message);

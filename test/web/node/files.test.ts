@@ -103,12 +103,12 @@ describe('uploads', () => {
       expect(++running).toBe(1);
       await Promise.resolve();
       running--;
-      if (name === 'empty') throw new ConnectError('empty is empty: there is nothing to share', Code.InvalidArgument);
+      if (name === 'empty') throw new ConnectError('cannot share empty: the file is empty', Code.InvalidArgument);
     });
     uploads.add([new File(['1'], 'one'), new File([], 'empty'), new File(['2'], 'two')], NONE);
     await expect.poll(() => uploads.shared.value).toBe(2);
     expect(uploads.all.value.map(({ state }) => state.value)).toEqual([
-      { kind: 'failed', why: 'empty is empty: there is nothing to share' },
+      { kind: 'failed', why: 'cannot share empty: the file is empty' },
     ]);
   });
 

@@ -164,10 +164,7 @@ export class DownloadWriter {
       return this.size;
     } catch (error) {
       this.discard();
-      throw new PeersterError(
-        'DISK_FAILED',
-        `cannot save ${name} in ${this.directory}: ${(error as Error).message}`,
-      );
+      throw new PeersterError('DISK_FAILED', `cannot save ${name} in ${this.directory}: ${(error as Error).message}`);
     }
   }
 

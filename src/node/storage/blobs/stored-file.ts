@@ -85,7 +85,10 @@ export async function indexFile(store: BlockStore, file: string, path: string): 
     const shared = await indexBytes(store, path, readContent(handle, path));
     const after = await handle.stat();
     if (after.size !== shared.size || after.mtimeMs !== before.mtimeMs)
-      throw new PeersterError('FILE_CHANGED', `${path} changed while it was being read; share the file again when it is complete`);
+      throw new PeersterError(
+        'FILE_CHANGED',
+        `${path} changed while it was being read; share the file again when it is complete`,
+      );
     return shared;
   } finally {
     await handle.close();

@@ -180,7 +180,9 @@ export async function openDataDirectory(directory: string): Promise<Volume> {
 
 /** A directory of the host in a container, or one that root has made, belongs to somebody else than the node runs as. */
 function adviceFor({ code }: NodeJS.ErrnoException): string {
-  return code === 'EACCES' ? `; the node runs as user ${process.getuid?.()}, which needs write access to the directory` : '';
+  return code === 'EACCES'
+    ? `; the node runs as user ${process.getuid?.()}, which needs write access to the directory`
+    : '';
 }
 
 /** `fd`: of the file of slots; closed where this fails. */

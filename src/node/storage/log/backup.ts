@@ -68,8 +68,7 @@ export function verifyBackup(backup: string): string[] {
   const lines = readFileSync(join(backup, SUMS), 'utf8').trimEnd().split('\n');
   const names = lines.map((line) => {
     const [sum, name = ''] = line.split('  ');
-    if (!PARTS.test(name))
-      throw new Error(`${join(backup, SUMS)} contains an invalid line: ${JSON.stringify(line)}`);
+    if (!PARTS.test(name)) throw new Error(`${join(backup, SUMS)} contains an invalid line: ${JSON.stringify(line)}`);
     if (!existsSync(join(backup, name)) || toHex(sha256(readFileSync(join(backup, name)))) !== sum)
       throw new Error(`${join(backup, name)} is missing or does not match its checksum; use a different backup`);
     return name;

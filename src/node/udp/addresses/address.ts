@@ -54,7 +54,10 @@ function split(text: string): [host: string, port: string] {
   if (colon < 0) throw invalidAddress(text, missingPart(text));
   const host = text.slice(0, colon);
   if (host.includes(':'))
-    throw invalidAddress(text, `an IPv6 address must be in brackets, for example [${isIPv6(text) ? text : '::1'}]:5000`);
+    throw invalidAddress(
+      text,
+      `an IPv6 address must be in brackets, for example [${isIPv6(text) ? text : '::1'}]:5000`,
+    );
   if (host === '')
     throw invalidAddress(text, `missing host; use 127.0.0.1${text}, or 0.0.0.0${text} for all interfaces`);
   return [host, text.slice(colon + 1)];
@@ -85,7 +88,8 @@ function parsePort(digits: string, text: string, use: AddressUse): number {
 function familyOf(host: string, text: string): 4 | 6 | 0 {
   const family = isIP(host);
   if (family === 4 || family === 6) return family;
-  if (/^[\d.]+$/.test(host)) throw invalidAddress(text, `${host} is not a valid IPv4 address (expected four numbers from 0 to 255)`);
+  if (/^[\d.]+$/.test(host))
+    throw invalidAddress(text, `${host} is not a valid IPv4 address (expected four numbers from 0 to 255)`);
   if (host.length > 253 || !host.split('.').every(isLabel))
     throw invalidAddress(text, `${excerpt(host)} is neither an IP address nor a host name`);
   return 0;
@@ -98,8 +102,7 @@ function isLabel(label: string, index: number, all: readonly string[]): boolean 
 
 function refuseUnreachable(host: string, text: string): void {
   const plain = canonicalHost(host);
-  if (isUnspecified(plain))
-    throw invalidAddress(text, `${host} is a wildcard address and cannot identify a peer`);
+  if (isUnspecified(plain)) throw invalidAddress(text, `${host} is a wildcard address and cannot identify a peer`);
   const group = isIPv4(plain) ? Number(plain.split('.')[0]) >= 224 : /^ff[0-9a-f]{2}:/i.test(plain);
   if (group) throw invalidAddress(text, `${host} is a multicast or broadcast address and cannot identify a peer`);
 }

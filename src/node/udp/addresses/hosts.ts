@@ -42,7 +42,9 @@ export async function tryResolveHost(
   report: DiagnosticReporter,
 ): Promise<string | undefined> {
   if (address.family !== 0) return resolveHost(address, bound);
-  const late = setTimeout(RESOLVE_MS, undefined, { ref: false }).then(() => Promise.reject(new Error('timed out waiting for the DNS lookup')));
+  const late = setTimeout(RESOLVE_MS, undefined, { ref: false }).then(() =>
+    Promise.reject(new Error('timed out waiting for the DNS lookup')),
+  );
   try {
     return await Promise.race([resolveHost(address, bound), late]);
   } catch (error) {

@@ -74,7 +74,7 @@ export class MemoryDisk implements FileHost {
 
   /** Stores the blocks of a file that is shared. Throws INVALID_FILE for an empty one. */
   index(name: string, bytes: Uint8Array): SharedFile {
-    if (bytes.length === 0) throw new PeersterError('INVALID_FILE', `${name} is empty: there is nothing to share`);
+    if (bytes.length === 0) throw new PeersterError('INVALID_FILE', `cannot share ${name}: the file is empty`);
     const indexer = new Indexer(this.sha256, (hash, block) => this.keep(toHex(hash), block));
     for (let at = 0; at < bytes.length; at += CHUNK_BYTES) {
       const chunk = bytes.subarray(at, at + CHUNK_BYTES);

@@ -111,7 +111,7 @@ describe('a data directory', () => {
     await fill(store, blocks(70));
     expect(await refusal(open().then(() => undefined))).toMatchObject({
       code: 'DISK_FAILED',
-      message: `${directory} is the data directory of another running node: give each node its own`,
+      message: `data directory ${directory} is in use by another node; give each node its own directory`,
     });
     await store.close();
     await (await open()).close();

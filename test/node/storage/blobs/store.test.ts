@@ -97,7 +97,7 @@ describe('the store of blocks', () => {
     expect([await waiting, await read(first, closing)]).toEqual([undefined, undefined]);
     expect(await refusal(closing.copy(0, 0, Buffer.alloc(1)))).toMatchObject({
       code: 'DISK_FAILED',
-      message: 'the store of chunks cannot be read: the node is closing',
+      message: 'cannot read from the chunk store: the node is closing',
     });
   });
 
@@ -205,18 +205,18 @@ describe('a file that is shared', () => {
     };
     expect(await refusal(indexFile(store, file, 'film'))).toMatchObject({
       code: 'FILE_CHANGED',
-      message: expect.stringContaining('share it again'),
+      message: expect.stringContaining('share the file again'),
     });
   });
 
   it('is refused where it cannot be read, with what to do or why', async () => {
     expect(await refusal(indexFile(store, put(new Uint8Array(0)), 'film'))).toMatchObject({
       code: 'INVALID_FILE',
-      message: 'film is empty: there is nothing to share',
+      message: 'cannot share film: the file is empty',
     });
     expect(await refusal(indexFile(store, directory, 'directory'))).toMatchObject({
       code: 'INVALID_FILE',
-      message: 'directory is not a file',
+      message: 'directory is not a regular file',
     });
     expect(await refusal(indexFile(store, join(directory, 'nothing'), 'nothing'))).toMatchObject({
       code: 'UNKNOWN_FILE',
@@ -231,7 +231,7 @@ describe('a file that is shared', () => {
     const asked = asNobody(() => refusal(indexFile(store, file, 'film')));
     expect(await asked).toMatchObject({
       code: 'UNREADABLE_FILE',
-      message: 'film cannot be read: the system does not allow it',
+      message: 'cannot read film: permission denied',
     });
   });
 

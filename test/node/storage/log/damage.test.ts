@@ -76,7 +76,7 @@ describe('a log whose end is damaged', () => {
         const { store, read } = openLog(flipBit(whole, at, bit));
         found.add(`${idsOf(read)}, doubt: ${store.doubt?.replace(/\d+/, 'N')}`);
       }
-    const doubt = 'doubt: the end of the log was damaged, and N bytes are lost';
+    const doubt = 'doubt: the end of the log was damaged and N bytes were lost';
     expect([...found]).toEqual([`1 2 3 4 5 6, ${doubt}`, `1 2 3 4 5 6 7, ${doubt}`, `1 2 3 4 5 6 7 8, ${doubt}`]);
   });
 
@@ -84,7 +84,7 @@ describe('a log whose end is damaged', () => {
     const { disk, lastGroup } = killedLog();
     disk.newest.bytes[lastGroup + 30] = 0;
     const { doubt } = openLog(disk.afterKill()).store;
-    expect(doubt).toContain(`${disk.newest.bytes.length - lastGroup - 12} bytes are lost`);
+    expect(doubt).toContain(`${disk.newest.bytes.length - lastGroup - 12} bytes were lost`);
     disk.create(segmentName(2));
     expect(openLog(disk.afterKill()).store.doubt).toBe(doubt);
   });
@@ -168,7 +168,7 @@ describe('a log whose newest file has lost its beginning', () => {
     saveEach(disk, openLog(disk).store, range(1, 100));
     disk.newest.bytes = disk.newest.bytes.slice().fill(0, 0, bytes);
     expect(tryToOpen(disk)).toMatch(
-      /^DISK_FAILED: 00000001\.segment is damaged at byte 28, .* peerster log compact --skip-damaged$/,
+      /^DISK_FAILED: 00000001\.segment is damaged at byte 28, .* "peerster log compact --skip-damaged"$/,
     );
     expect(disk.list()).toEqual([segmentName(1)]);
     expect(idsOf(salvage(disk).read)).toBe(range(first, 100).join(' '));
@@ -189,7 +189,7 @@ describe('a log that is damaged before messages that were saved later', () => {
       found.add(tryToOpen(flipBit(whole, at, 1 << (at % 8))).replace(/byte \d+/, 'byte N'));
     expect([...found].sort()).toEqual([
       '1 2 3 4 5 6 7 8 9',
-      expect.stringMatching(/^DISK_FAILED: 00000001\.segment is damaged at byte N, among messages that/),
+      expect.stringMatching(/^DISK_FAILED: 00000001\.segment is damaged at byte N, within data that/),
     ]);
   });
 
@@ -225,7 +225,7 @@ describe('a log that is damaged before messages that were saved later', () => {
     const payload = fake.slice(at, at + 1_000); // each record where it was in its own file
     const tryWith = (salt: number) => tryToOpen(flipBit(placeOf(payload, () => salt).disk, at - 2, 1));
     expect(tryWith(1)).toBe('1');
-    expect(tryWith(99)).toMatch(/among messages that were saved/);
+    expect(tryWith(99)).toMatch(/within data that was already synced/);
   });
 });
 

@@ -145,7 +145,7 @@ describe('a disk that fails', () => {
       found.add(
         `${errors.filter((error) => error !== undefined).length} refused, ${store.savedEnd} saved, ${read.messages.length} read, then ${ids.join(' ')}`,
       );
-      expect(store.full?.message).toMatch(/the disk is full.*ENOSPC.*make room on it$/);
+      expect(store.full?.message).toMatch(/the disk is full.*ENOSPC.*free up disk space$/);
       disk.room = Number.POSITIVE_INFINITY;
       store.flush(true);
       disk.run();
@@ -191,7 +191,7 @@ describe('a disk that fails', () => {
     save(4);
     expect(errors).toEqual(['DISK_FAILED', 'DISK_FAILED']);
     expect([disk.syncs, store.savedEnd]).toEqual([syncs, 2]);
-    expect(store.failure?.message).toMatch(/EIO.*start the node again/);
+    expect(store.failure?.message).toMatch(/EIO.*restart the node/);
   });
 });
 

@@ -122,7 +122,7 @@ describe('what cannot be', () => {
     [
       'signatures without rumors',
       'nodes: [ann, bob]\ntopology: line\nstrategy: simple\nsettings: {signatures: 1}',
-      '1: signatures is 1: simple mode has no rumors that could be signed',
+      '1: signatures=1 is not supported in simple mode, which has no rumors to sign',
     ],
     [
       'an unknown node in a fault',

@@ -50,7 +50,9 @@ assert: {coverage: {at: 1 s, atLeast: 1, to: [007]}}`);
     expect(notes('links: {loss: 20%, on: {between: [ann, bob]}}')).toEqual([]);
     const own =
       'strategy: mongering\noverrides: { nodes: ann, strategy: tree, settings: { fanOut: 3 } }\nsettings: { coin: 0.1 }';
-    expect(notesOf(read(`${SMALL}${own}`))).toEqual(['fanOut is a setting of mongering, and nodes spread by tree']);
+    expect(notesOf(read(`${SMALL}${own}`))).toEqual([
+      'setting fanOut applies only to the mongering strategy, but nodes use tree',
+    ]);
     const idle = (end: string) => notesOf(read(`nodes: 2\ntopology: line\nstrategy: ./my-strategy.ts\n${end}`));
     expect(idle('workload: { once: 0 }')).toEqual([
       expect.stringContaining('and with it what the strategy sends and records'),
@@ -324,19 +326,19 @@ timeline:
     ]);
   });
 
-  const ADVICE = 'is a setting of mongering, and nodes spread by tree unless told otherwise: add strategy: mongering';
+  const ADVICE = 'applies only to the mongering strategy, but nodes use tree by default; add strategy: mongering';
   test.each([
     [
       'a strategy that does not exist',
       'strategy: mongring',
-      '6: there is no dissemination strategy "mongring"; did you mean mongering?',
+      '6: unknown dissemination strategy "mongring"; did you mean "mongering"?',
     ],
-    ['a setting that does nothing without its strategy', 'settings: {coin: 0.8}', `6: coin ${ADVICE}`],
-    ['one of some nodes', 'overrides:\n  - nodes: ann\n    settings: {fanOut: 2}', `8: fanOut ${ADVICE}`],
+    ['a setting that does nothing without its strategy', 'settings: {coin: 0.8}', `6: setting coin ${ADVICE}`],
+    ['one of some nodes', 'overrides:\n  - nodes: ann\n    settings: {fanOut: 2}', `8: setting fanOut ${ADVICE}`],
     [
       'one of a node that joins',
       'timeline: {at: 0, add: {name: cid, neighbors: ann, settings: {coin: 1}}}',
-      `6: coin ${ADVICE}`,
+      `6: setting coin ${ADVICE}`,
     ],
   ])('%s is a problem of its line', (_what, more, problem) => {
     expect(problemsOf(SMALL + more)).toEqual([problem]);
@@ -352,7 +354,7 @@ timeline:
     const own = `${SMALL}strategy: ./my-strategy.ts\noverrides: {nodes: ann, strategy: './my-strategy.ts?fanOut=0'}\n`;
     expect(problemsOf(`${own}settings: {fanOut: 1}\n`)).toEqual([
       expect.stringMatching(
-        /^8: fanOut is a setting of mongering, and nodes spread by .\/my-strategy.ts; .* strategy.parameters.fanOut/,
+        /^8: setting fanOut applies only to the mongering strategy, but nodes use .\/my-strategy.ts; .* strategy.parameters.fanOut/,
       ),
     ]);
     expect(problemsOf(`${own}settings: {antiEntropy: 0}\n`)).toEqual([]);
