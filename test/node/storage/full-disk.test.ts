@@ -13,7 +13,7 @@ test('a full disk stops writing, and nothing else; with room the node goes on by
   const options = {
     settings,
     directories: { data: newDirectory() },
-    report: (_: string, message: string) => void reports.push(message),
+    onDiagnostic: (_: string, message: string) => void reports.push(message),
   };
   const { client: ann } = await startTestServer(
     await startUdpNode('Ann', { ...options, peers: [control.info.gossipAddress] }),
@@ -42,7 +42,7 @@ test('a full disk stops writing, and nothing else; with room the node goes on by
     ['one', 'from Bob', 'two'],
   ]);
   expect(reports).toEqual([
-    expect.stringMatching(/^the disk is full/),
+    expect.stringMatching(/^cannot write the log because the disk is full/),
     'disk space is available again, and all pending writes are stored',
   ]);
 });
