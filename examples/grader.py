@@ -31,7 +31,7 @@ if __name__ == "__main__":
     parser.add_argument("--timeout", type=float, default=120.0, help="seconds until everything has arrived")
     options = parser.parse_args()
     result = peerster.grade(
-        lambda network: play(network, options.within),
+        lambda network: play(network, options.timeout),
         topology="ring",
         nodes=10,
         engine=options.engine,

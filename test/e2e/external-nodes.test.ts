@@ -182,11 +182,11 @@ describe('a line of three external nodes with routes', () => {
     const watch = rumors[Symbol.asyncIterator]();
     expect((await watch.next()).value.event.$case).toBe('subscribed');
     const events = node('n2').watchEvents({})[Symbol.asyncIterator]();
-    expect((await events.next()).value.item.$case).toBe('subscribed');
+    expect((await events.next()).value.payload.$case).toBe('subscribed');
     await node('n1').sendMessage({ text: 'hello' });
     expect((await watch.next()).value.event.value.messages).toMatchObject([{ origin: 'n1', text: 'hello' }]);
     const kinds = new Set<number>();
-    while (kinds.size < 3) kinds.add((await events.next()).value.item.value.kind);
+    while (kinds.size < 3) kinds.add((await events.next()).value.payload.value.kind);
     await watch.return?.();
     await events.return?.();
   });

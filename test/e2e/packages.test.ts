@@ -156,7 +156,7 @@ test('client, helpers and library come with their types, and the examples of str
     const vector: Readonly<Record<string, number>> = await network.awaitConverged();
     export const code = (error: unknown) => (error instanceof PeersterError ? error.code : undefined);
     const strategy: StrategyFactory = (node) => ({ onRumor: (rumor) => void node.after(5, () => node.send(rumor, [...node.peers][0]!)) });
-    await using strategy: Node = await Node.open({ name: 'A', strategy });
+    await using custom: Node = await Node.open({ name: 'A', strategy });
   `;
   const examples = join(ROOT, 'examples/strategies');
   const pieces = piecesIn('ts').map(({ text }) => text);

@@ -36,7 +36,7 @@ test('nodes with one GUIPort all start, and all but one warn that they have no p
 test('a GUIPort that is the UIPort has the page, the API as JSON, and gRPC', async () => {
   const [port] = await freePorts(1);
   const { is } = await programs.localNode(`-UIPort=${port}`, `-GUIPort=${port}`, '-name=ann');
-  expect(is).toMatchObject({ uiAddress: `127.0.0.1:${port}`, page: `http://127.0.0.1:${port}` });
+  expect(is).toMatchObject({ uiAddress: `127.0.0.1:${port}`, webUrl: `http://127.0.0.1:${port}` });
   expect((await call(is.webUrl as string, 'NodeService/SendMessage', { text: 'over HTTP' })).status).toBe(200);
   expect((await runCommand('messages', '--address', is.uiAddress)).lines.join()).toContain('over HTTP');
 });
@@ -56,7 +56,7 @@ test('network up names the page of its network from the beginning, and SIGTERM e
   await demo.until(({ stdout }) => /in a browser, and break it: http\S+\n/.test(stdout));
   const [url] = /http:\S+/.exec(demo.stdout) as RegExpExecArray;
   expect(await (await call(url, 'NetworkService/GetNetwork')).json()).toMatchObject({
-    network: { name: 'net1', nodes: 3 },
+    network: { name: 'net1', nodeCount: 3 },
   });
   expect(await demo.stop()).toBe(0);
 });

@@ -17,7 +17,7 @@ type event struct {
 	Peers                                                      []string
 	Simple                                                     bool
 	Data                                                       []byte
-	Settings                                                   struct{ AntiEntropy, RouteRumors int64 }
+	Settings                                                   struct{ AntiEntropy, RouteRumorInterval int64 }
 }
 
 // action is a line of JSON that it writes.
@@ -94,7 +94,7 @@ func runInVirtualTime(start func(*Host) Node, input io.Reader, output io.Writer)
 func hostOf(start event, runner runner) *Host {
 	host := newHost(start.Name, start.Address, start.Peers, runner)
 	host.Random = rand.New(rand.NewSource(start.Seed))
-	return host.withPeriods(milliseconds(start.Settings.AntiEntropy), milliseconds(start.Settings.RouteRumors), start.Simple)
+	return host.withPeriods(milliseconds(start.Settings.AntiEntropy), milliseconds(start.Settings.RouteRumorInterval), start.Simple)
 }
 
 // react hands any other event to the node. Unknown ones are ignored.
