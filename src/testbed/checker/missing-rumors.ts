@@ -291,35 +291,35 @@ function hopsFrom(
 export type NameOf = (node: number) => string;
 
 export function formatRumors(origin: string, first: number, last: number): string {
-  return `${first === last ? `rumor ${first}` : `rumors ${first} to ${last}`} of ${origin}`;
+  return `${first === last ? `rumor ${first}` : `rumors ${first} to ${last}`} from ${origin}`;
 }
 
 export function formatObstacle(obstacle: Obstacle, nameOf: NameOf): string {
   switch (obstacle.kind) {
     case 'node-down':
-      return 'down until a restart';
+      return 'the node is down until it is restarted';
     case 'node-paused':
-      return 'paused until resumed';
+      return 'the node is paused until it is resumed';
     case 'no-replica':
-      return 'no node that is up holds it';
+      return 'no running node has the rumor';
     case 'no-path':
       return formatNoWay(obstacle.silent.map(nameOf));
     case 'link-failure':
-      return `nothing gets from ${nameOf(obstacle.from)} to ${nameOf(obstacle.to)}${formatFaults(obstacle.faults)}`;
+      return `the link from ${nameOf(obstacle.from)} to ${nameOf(obstacle.to)} is down${formatFaults(obstacle.faults)}`;
     case 'packet-loss':
-      return `${formatPercent(obstacle.share)} of what ${nameOf(obstacle.from)} sends to ${nameOf(obstacle.to)} is lost${formatFaults(obstacle.faults)}`;
+      return `${formatPercent(obstacle.share)} of the packets from ${nameOf(obstacle.from)} to ${nameOf(obstacle.to)} are lost${formatFaults(obstacle.faults)}`;
     case 'waiting':
       if (obstacle.due === Number.POSITIVE_INFINITY)
-        return `neighbor ${nameOf(obstacle.from)} holds it, and anti-entropy is off`;
-      return `neighbor ${nameOf(obstacle.from)} holds it${obstacle.due === undefined ? ': anti-entropy will bring it' : `; one of the two tells what it holds in ${Math.ceil(obstacle.due)} ms`}`;
+        return `neighbor ${nameOf(obstacle.from)} has the rumor, but anti-entropy is disabled`;
+      return obstacle.due === undefined ? `neighbor ${nameOf(obstacle.from)} has the rumor; anti-entropy will deliver it` : `neighbor ${nameOf(obstacle.from)} has the rumor; the next anti-entropy round is in ${Math.ceil(obstacle.due)} ms`;
     case 'in-flight':
-      return `on its way: the nearest node that holds it is ${obstacle.hops} hops away`;
+      return `the rumor is in flight; the nearest node that has it is ${obstacle.hops} hops away`;
   }
 }
 
 function formatNoWay(silent: readonly string[]): string {
-  if (silent.length === 0) return 'no links lead there from a node that holds it';
-  return `every way there leads over nodes that are down or paused: ${formatNames(silent)}`;
+  if (silent.length === 0) return 'there is no path from any node that has the rumor';
+  return `every path goes through nodes that are down or paused: ${formatNames(silent)}`;
 }
 
 function formatFaults(faults: readonly string[]): string {

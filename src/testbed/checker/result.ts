@@ -110,7 +110,7 @@ export function resultOf(
   const outcome: Outcome =
     reasons.length === 0 ? 'PASS' : isCertain || (isKnown && unfit.length === 0) ? 'FAIL' : 'INVALID';
   const remarks =
-    outcome === 'INVALID' ? unfit.map((why) => `the machine was not fit: ${why}`) : (observations?.overloads ?? []);
+    outcome === 'INVALID' ? unfit.map((why) => `the machine was overloaded: ${why}`) : (observations?.overloads ?? []);
   return {
     outcome,
     remark: observations?.remark,
@@ -208,12 +208,12 @@ function measure(assertion: Assertion, run: RecordedRun): Measurement {
     const broken = run.violations.find(({ requirement }) => requirement === assertion.requirement);
     return {
       passed: broken === undefined,
-      measured: broken === undefined ? 'kept' : `${run.names[broken.node]} ${broken.description}`,
+      measured: broken === undefined ? 'no violations' : `${run.names[broken.node]} ${broken.description}`,
     };
   }
   const deadline = deadlineOf(assertion);
   if (deadline !== undefined) return measureDelivered(deadline, run);
-  if (!run.isOrdered) return { passed: true, measured: 'not judged: these nodes hold sets, which have no order' };
+  if (!run.isOrdered) return { passed: true, measured: 'not tested: these nodes store messages as unordered sets' };
   const { count, examples } = run.report().outOfOrder;
   const skips = (early: Disorder, { origin, id }: Disorder) =>
     early.origin === origin && early.expected <= id && id < early.id;
@@ -221,8 +221,8 @@ function measure(assertion: Assertion, run: RecordedRun): Measurement {
     (each, at) => each.id < each.expected && !examples.slice(0, at).some((early) => skips(early, each)),
   );
   if (twice === undefined)
-    return { passed: count === 0, measured: count === 0 ? 'all in order' : `${count} out of order` };
-  const measured = `${run.names[twice.node]} processed message ${twice.id} of ${twice.origin} twice`;
+    return { passed: count === 0, measured: count === 0 ? 'all delivered in order' : `${count} delivered out of order` };
+  const measured = `${run.names[twice.node]} processed message ${twice.id} from ${twice.origin} twice`;
   return { passed: false, measured, isCertain: true };
 }
 
@@ -230,7 +230,7 @@ function measureDelivered({ to, fraction, within, by }: Deadline, run: RecordedR
   const pairs = [...pairsOf(run, to)];
   const { published } = run.recorder.deliveryTable;
   if (pairs.length === 0)
-    return { passed: false, measured: published.length === 0 ? 'nothing was published' : 'no such node lives' };
+    return { passed: false, measured: published.length === 0 ? 'no messages were published' : 'no matching node is running' };
   const inTime = pairs.filter(
     ({ age, published }) => age !== undefined && age <= (within ?? age) && published + age <= (by ?? published + age),
   );
@@ -243,7 +243,7 @@ function measureDelivered({ to, fraction, within, by }: Deadline, run: RecordedR
   // After its publication, or at a time of the run: as the assertion counts.
   const late =
     missing.length === 0
-      ? `the last ${within === undefined ? 'at' : 'after'} ${formatMs(last)}`
+      ? `last delivery ${within === undefined ? 'at' : 'after'} ${formatMs(last)}`
       : `${missing.length} of ${pairs.length} deliveries missing: ${formatMissing(missing, run.names)}`;
   return { passed: deliveredShare >= fraction, measured: `${formatPercent(deliveredShare)}, ${late}` };
 }
@@ -254,7 +254,7 @@ function formatMissing(missing: readonly Pair[], names: readonly string[]): stri
   const listed = rumors.slice(0, MOST_LISTED).map((rumor) => {
     const nodes = missing.filter((pair) => pair.rumor === rumor).map(({ node }) => names[node]);
     const more = nodes.length > MOST_LISTED ? ` and ${nodes.length - MOST_LISTED} more` : '';
-    return `message ${rumor.id} of ${rumor.origin} never reached ${nodes.slice(0, MOST_LISTED).join(', ')}${more}`;
+    return `message ${rumor.id} from ${rumor.origin} never reached ${nodes.slice(0, MOST_LISTED).join(', ')}${more}`;
   });
   return [...listed, ...(rumors.length > MOST_LISTED ? [`and ${rumors.length - MOST_LISTED} more messages`] : [])].join(
     '; ',
@@ -264,12 +264,12 @@ function formatMissing(missing: readonly Pair[], names: readonly string[]): stri
 function measureNumber(assertion: BoundedAssertion, run: RecordedRun): Measurement {
   const value = numberOf(assertion, run);
   const { atLeast = value, atMost = value } = assertion;
-  if (Number.isNaN(value)) return { passed: false, measured: 'not known', isInconclusive: true };
+  if (Number.isNaN(value)) return { passed: false, measured: 'not measured', isInconclusive: true };
   const isShare = assertionDefinition(assertion).fields['atLeast']?.unit === 'share';
   const measured = isShare ? formatPercent(value) : Number.isInteger(value) ? String(value) : value.toFixed(2);
   return {
     passed: value >= atLeast && value <= atMost,
-    measured: Number.isFinite(value) ? measured : 'nothing was delivered',
+    measured: Number.isFinite(value) ? measured : 'no messages were delivered',
   };
 }
 

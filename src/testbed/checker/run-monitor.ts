@@ -124,5 +124,5 @@ export class RunMonitor {
 function describeRestless([first, ...others]: readonly string[]): string[] {
   if (first === undefined) return [];
   const more = others.length === 0 ? '' : `, and ${others.length} more`;
-  return [`it took most of the processors itself, by a process that never slept: ${first}${more}`];
+  return [`the network's own processes used most of the CPU by busy-waiting: ${first}${more}`];
 }

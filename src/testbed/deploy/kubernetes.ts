@@ -152,8 +152,8 @@ function accessEnvironment({ kind }: PodAccess): Environment {
 function formatPortForward(service: string, pods: readonly string[], firstPort: number): string {
   const lines = pods.map((pod, at) => `forward ${pod} ${firstPort + at}`);
   return `#!/bin/sh
-${RENDERED}. It connects ports of this machine with the APIs of the pods, until Ctrl-C or until these are deleted.
-# Its arguments are options for kubectl, as --namespace NAME.
+${RENDERED}. Forwards local ports to the pods' APIs until you press Ctrl-C or the Service is deleted.
+# Arguments are passed to kubectl, for example --namespace NAME.
 options="$*"
 jobs=
 trap 'kill $jobs' INT TERM
@@ -162,7 +162,7 @@ isDeleted() {
   answer=$(kubectl get service ${service} $options --ignore-not-found --output name 2>&1) && [ -z "$answer" ]
 }
 
-# A connection ends with its pod. Then it is made anew.
+# kubectl port-forward exits when its pod stops, so restart it in a loop.
 forward() {
   (
     trap 'kill $! 2> /dev/null; exit' TERM

@@ -118,10 +118,10 @@ export function countNetwork(engine: Engine): NetworkCounts {
 
 /** The error for a node whose memory a crash has taken. */
 export function lostMemory(name: string): PeersterError {
-  const why = 'a killed process has lost its memory';
+  const why = 'a killed process loses its in-memory state';
   return apiError(
     'UNSUPPORTED',
     (say) =>
-      `${name} cannot come back with what it held; ${why}: restart it ${say('with memory lost')}, which leaves a log on disk as it is`,
+      `cannot restart ${name} with its memory because ${why}; restart it ${say('with memory lost')} (a log on disk is preserved)`,
   );
 }

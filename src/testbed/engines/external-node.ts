@@ -130,7 +130,7 @@ export abstract class ExternalNode {
 
   /** The error for a text that it has taken. `missing`: what did not follow. */
   protected async explainUnseen(missing: string): Promise<PeersterError> {
-    return new PeersterError('PROGRAM_FAILED', `${this.name}: it took the text, but ${missing}`);
+    return new PeersterError('PROGRAM_FAILED', `${this.name}: the node accepted the message, but ${missing}`);
   }
 
   /** Calls `listener` with each parsed line. Returns a function that removes it. */

@@ -64,14 +64,14 @@ function durationsOf(path: string, fields: FaultFields): readonly string[] {
 
 /** What a fault does. Throws INVALID_REQUEST for one without a kind, or without a number that it needs. */
 export function readFaultKind(kind: Message['kind']): Fault {
-  if (kind === undefined) throw invalidRequest(`a fault does nothing; give ${listed(FAULT_NAMES)}`);
+  if (kind === undefined) throw invalidRequest(`fault kind is required; set one of ${listed(FAULT_NAMES)}`);
   const { fields, distributions = {} } = definitionOf({ kind: kind.$case });
   if (fields !== undefined) return { kind: kind.$case, ...readNumbers(kind.$case, fields, kind.value) } as Fault;
   const { distribution } = kind.value as {
     readonly distribution?: { readonly $case: string; readonly value: unknown };
   };
   if (distribution === undefined)
-    throw invalidRequest(`a ${kind.$case} is empty; give ${listed(Object.keys(distributions))}`);
+    throw invalidRequest(`a ${kind.$case} fault requires a distribution; set one of ${listed(Object.keys(distributions))}`);
   const { $case: name, value } = distribution;
   return {
     kind: kind.$case,
@@ -91,7 +91,7 @@ function readNumbers(path: string, fields: FaultFields, value: unknown): object 
 function readNumber(path: string, { unit, about, default: usual }: FaultField, value: unknown): number {
   if (value !== undefined) return unit === 'ms' ? exactMs(toMilliseconds(value as Duration, path)) : Number(value);
   if (usual !== undefined) return usual;
-  throw invalidRequest(`a fault needs ${path}: ${about}`);
+  throw invalidRequest(`missing required fault field ${path} (${about})`);
 }
 
 /** A duration in whole ms; 0 if it is not set. */
@@ -113,13 +113,13 @@ export function readLinkSelection(
 ): LinkSelector {
   const { senders: from, receivers: to, groups = [], oneWay = false } = message ?? {};
   if (groups.length > 0 && (from !== undefined || to !== undefined))
-    throw invalidRequest('a selection has either senders and receivers, or groups');
+    throw invalidRequest('a link selection cannot combine groups with senders or receivers');
   if (groups.length > 0) return { links: oneWay ? 'oneWayAcross' : 'across', groups: groups.map(readNames) };
   if (from !== undefined && to !== undefined)
     return { links: oneWay ? 'oneWay' : 'between', groups: [readNames(from), readNames(to)] };
   if (from !== undefined) return { links: oneWay ? 'outOf' : 'of', groups: [readNames(from)] };
   if (to !== undefined) return { links: oneWay ? 'into' : 'of', groups: [readNames(to)] };
-  if (oneWay) throw invalidRequest('one_way needs senders, receivers or groups');
+  if (oneWay) throw invalidRequest('one_way requires senders, receivers or groups');
   return { links: 'all' };
 }
 
@@ -135,6 +135,6 @@ export function toLinkSelectionMessage(selection: LinkSelector): LinkSelection {
 /** Kept unless the message says otherwise. Throws INVALID_REQUEST. */
 export function readMemory(memory: NodeMemory): RestartMemory {
   const word = toWord(NodeMemory, memory);
-  if (word === '') throw invalidRequest(`memory ${String(memory)} does not exist; use 1 (kept) or 2 (lost)`);
+  if (word === '') throw invalidRequest(`invalid memory value ${String(memory)}: must be 1 (kept) or 2 (lost)`);
   return word === 'lost' ? 'lost' : 'kept';
 }

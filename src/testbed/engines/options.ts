@@ -85,7 +85,7 @@ export function strategyOfNode(
   if (strategy === undefined) return networkStrategy;
   const own = isStrategyName(strategy) ? BUILT_IN_STRATEGIES[strategy] : strategies?.get(strategy);
   if (own === undefined)
-    throw new PeersterError('UNSUPPORTED', `the strategy ${strategy} is not one with which this network began`);
+    throw new PeersterError('UNSUPPORTED', `strategy ${strategy} was not loaded when this network was created`);
   return own;
 }
 

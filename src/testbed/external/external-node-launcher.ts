@@ -93,7 +93,7 @@ async function launchOnce(
     if (instance instanceof HttpInstance) await instance.begin();
   };
   return instance.start(process, limits.start, wait, () =>
-    readyPattern === undefined ? `it has not opened ${ports.join(' and ')}` : `no line of it fits ${readyPattern}`,
+    readyPattern === undefined ? `the process has not opened port ${ports.join(' and port ')}` : `no output line matches ${readyPattern}`,
   );
 }
 
@@ -107,7 +107,7 @@ function argvOf(
   if (strategy.isSimple && !template.has('simple'))
     throw new PeersterError(
       'UNSUPPORTED',
-      `${name} is to be in simple mode, and its node command has no {simple}: say there where it goes`,
+      `cannot run ${name} in simple mode: its node command has no {simple} placeholder; add the placeholder to the command`,
     );
   return template.forNode({
     name,
@@ -126,7 +126,7 @@ async function waitForPorts(name: string, [gossip, ui]: readonly number[], signa
     if (isGossipOpen === undefined)
       throw new PeersterError(
         'UNSUPPORTED',
-        `this system does not show which ports are open: give the program of ${name} a ready pattern`,
+        `cannot detect open ports on this system; set a ready pattern for the program of ${name}`,
       );
     if (isGossipOpen && (ui === undefined || (await isPortOpen(ui, 'any')))) return;
     await setTimeout(POLL_INTERVAL, undefined, { signal });
@@ -165,7 +165,7 @@ class ExternalInstance extends SupervisedInstance {
     const surroundings = surroundingsOf(program, directory);
     const limits = { ...surroundings.limits, output: MOST_OUTPUT };
     const exit = await this.supervisor.runClient({ argv, ...surroundings, limits }, program.limits.client);
-    if (exit.status !== 0) throw programFailed(`the client of ${name}, ${argv[0]}`, exit);
+    if (exit.status !== 0) throw programFailed(`the client of ${name} (${argv[0]}) failed`, exit);
   }
 
   /** A course node has no command for this, but it learns every sender. */
@@ -189,8 +189,8 @@ class ExternalInstance extends SupervisedInstance {
 
   protected override async explainUnseen(missing: string): Promise<PeersterError> {
     const port = this.init.links.strayPortOf?.(this.init.node);
-    const stray = port === undefined ? '' : `: it sends from port ${port}, and not from where it listens (P1)`;
-    const why = `its client ended well, but ${missing}${stray}`;
+    const stray = port === undefined ? '' : `; the node sends from port ${port} instead of the port that it listens on (P1)`;
+    const why = `the client exited successfully, but ${missing}${stray}`;
     return programFailed(this.name, { why, lines: await this.printed(), isLate: true });
   }
 
@@ -199,13 +199,13 @@ class ExternalInstance extends SupervisedInstance {
     if (template === undefined)
       throw new PeersterError(
         'UNSUPPORTED',
-        `the program of ${name} has no client: add one, as ./client/client -UIPort={ui} -msg={text}`,
+        `the program of ${name} has no client command; add one, for example ./client/client -UIPort={ui} -msg={text}`,
       );
     for (const [placeholder, value] of Object.entries(call)) {
       if (value !== undefined && !template.has(placeholder))
         throw new PeersterError(
           'UNSUPPORTED',
-          `the client of ${name} has no {${placeholder}}: say in its command where it goes`,
+          `the client command of ${name} has no {${placeholder}} placeholder; add the placeholder to the command`,
         );
     }
     return template.expand({ ...call, ui: String(uiPort), name });

@@ -73,9 +73,9 @@ export class HttpInstance extends SupervisedInstance {
 
   async callClient({ text, dest, ...others }: ClientCall): Promise<void> {
     if (text === undefined || dest === undefined || Object.values(others).some((value) => value !== undefined))
-      throw new PeersterError('UNSUPPORTED', `${this.name} is controlled over HTTP, and here only for texts`);
+      throw new PeersterError('UNSUPPORTED', `${this.name} is controlled over HTTP, and the testbed supports only text messages for such nodes`);
     const address = this.init.addressOf(dest);
-    if (address === undefined) throw new PeersterError('UNKNOWN_NODE', `no node is called "${dest}"`);
+    if (address === undefined) throw new PeersterError('UNKNOWN_NODE', `unknown node "${dest}"`);
     await this.post('/messaging/unicast', { Dest: address, Msg: toChat(text) });
   }
 
@@ -111,7 +111,7 @@ export class HttpInstance extends SupervisedInstance {
   private async read(): Promise<void> {
     const answer = await this.call('/registry/messages');
     const messages = parseMessages(answer);
-    const why = `it answered /registry/messages with something that is no list of messages: ${answer.slice(0, 100)}`;
+    const why = `the response to /registry/messages is not a list of messages: ${answer.slice(0, 100)}`;
     if (messages === undefined) throw programFailed(this.name, { why, lines: await this.printed() });
     this.texts.addProcessed(messages, this.init.time.now);
   }
@@ -138,14 +138,14 @@ export class HttpInstance extends SupervisedInstance {
       const answer = await fetch(`http://${this.httpAddress}${path}`, { ...request, signal });
       const text = await answer.text();
       if (answer.ok) return text;
-      throw new Error(`it answered ${path} with status ${answer.status}: ${text.trim()}`);
+      throw new Error(`request to ${path} failed with status ${answer.status}: ${text.trim()}`);
     } catch (error) {
       this.ending.throwIfAborted();
       const isLate = signal.aborted;
       const lines = await this.printed();
       const { message, cause } = error as Error; // only a closed connection has a cause, as where Go prints that the handler has panicked
       const panics = lines.flatMap(({ text }) => /http: (panic) serving \S+(: .*)/.exec(text)?.slice(1).join('') ?? []);
-      const unanswered = `it has not answered ${path}`;
+      const unanswered = `no response to ${path}`;
       const reason = cause === undefined ? message : `${unanswered}: ${panics.at(-1) ?? (cause as Error).message}`;
       const why = isLate ? `${unanswered} within ${timeout / 1_000} s` : reason;
       throw programFailed(this.name, { why, lines, isLate });

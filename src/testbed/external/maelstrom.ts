@@ -44,7 +44,7 @@ export async function launchMaelstrom(
     for (const socket of [input, output]) socket.destroy();
     instance.socket.close();
   });
-  const describeMissing = () => `it has not answered ${instance.unanswered}`;
+  const describeMissing = () => `no reply to ${instance.unanswered}`;
   await instance.start(process, program.limits.start, () => instance.begin(), describeMissing);
   void instance.readUntilEnd();
   return instance;
@@ -66,7 +66,7 @@ function receiveLine(line: string, instance: MaelstromInstance, process: Process
     instance.receive(line);
   } catch (error) {
     if (!(error instanceof MessageError)) throw error;
-    void process.killBecause(`it wrote ${error.message}`, line);
+    void process.killBecause(`the process wrote ${error.message}`, line);
   }
 }
 
@@ -124,7 +124,7 @@ export class MaelstromInstance extends SupervisedInstance {
       this.texts.addAcknowledged(number, this.now),
     );
     if ((await Promise.race([isTaken.then(() => id), this.ended, isLate])) !== undefined) return id;
-    const why = `it has not acknowledged a "broadcast" within ${this.clientTimeout / 1_000} s`;
+    const why = `timed out after ${this.clientTimeout / 1_000} s waiting for the node to acknowledge a "broadcast" request`;
     throw programFailed(this.name, { why, lines: await this.printed(), isLate: true });
   }
 
@@ -135,7 +135,7 @@ export class MaelstromInstance extends SupervisedInstance {
   async callClient(): Promise<void> {
     throw new PeersterError(
       'UNSUPPORTED',
-      `${this.name} speaks Maelstrom's protocol, which has only texts for all nodes`,
+      `${this.name} uses the Maelstrom protocol, which supports only broadcast messages`,
     );
   }
 
@@ -153,7 +153,7 @@ export class MaelstromInstance extends SupervisedInstance {
     const askedAt = this.now;
     return this.request({ type: 'read' }, ({ messages }) => {
       // Go writes an empty list as null.
-      if (!Array.isArray(messages ?? [])) throw new MessageError('an answer to "read" whose "messages" are no list');
+      if (!Array.isArray(messages ?? [])) throw new MessageError('a "read" reply whose "messages" field is not an array');
       this.texts.addAnswer((messages ?? []) as readonly unknown[], askedAt, this.now);
     });
   }
@@ -199,14 +199,14 @@ export class MaelstromInstance extends SupervisedInstance {
   /** Sends a message to a node. One to a former neighbor is lost. Throws MessageError where it can reach nobody. */
   private send(message: string, to: string): void {
     const node = this.init.network.find(to);
-    if (node === undefined) throw new MessageError(`a message to "${to}", and there is no such node`);
+    if (node === undefined) throw new MessageError(`a message to unknown node "${to}"`);
     if (!this.linked.has(to)) {
-      const advice = 'a node that chooses its neighbors itself needs "topology: complete"';
-      throw new MessageError(`a message to "${to}", which is no neighbor of it: ${advice}`);
+      const advice = 'a node that chooses its own neighbors requires "topology: complete"';
+      throw new MessageError(`a message to "${to}", which is not its neighbor; ${advice}`);
     }
     const bytes = seal(message);
     if (bytes.length > LIMITS.datagramBytes)
-      throw new MessageError(`a message of ${bytes.length} bytes to "${to}": a datagram takes ${LIMITS.datagramBytes}`);
+      throw new MessageError(`a message of ${bytes.length} bytes to "${to}", which exceeds the datagram limit of ${LIMITS.datagramBytes} bytes`);
     const address = this.init.links.addressOf(node, this.number);
     if (address !== undefined) this.socket.send(bytes, new UdpPeer(address.host, address.port, address.host, false));
   }
@@ -228,11 +228,11 @@ export class MaelstromInstance extends SupervisedInstance {
     const request = this.pending.get(id);
     if (request === undefined)
       throw new MessageError(
-        'an answer to no request: "in_reply_to" is the "msg_id" of one that it has not answered yet',
+        'an unexpected reply: "in_reply_to" must be the "msg_id" of a pending request',
       );
-    if (type === 'error') throw new MessageError(`an error in answer to "${request.type}"`);
+    if (type === 'error') throw new MessageError(`an error reply to "${request.type}"`);
     if (type !== `${request.type}_ok`)
-      throw new MessageError(`an answer to "${request.type}" that is not of the type "${request.type}_ok"`);
+      throw new MessageError(`a reply to "${request.type}" whose type is not "${request.type}_ok"`);
     this.pending.delete(id);
     request.onAnswer(body);
   }
@@ -260,11 +260,11 @@ class MessageError extends Error {}
 /** Throws MessageError. */
 function parseMessage(line: string): MaelstromMessage {
   const message = parseJson(line);
-  if (!isObject(message)) throw new MessageError('a line that is no JSON object');
+  if (!isObject(message)) throw new MessageError('a line that is not a JSON object');
   const { src, dest, body } = message;
   if (typeof src !== 'string' || typeof dest !== 'string')
-    throw new MessageError('a message without the names "src" and "dest"');
-  if (!isObject(body)) throw new MessageError('a message whose "body" is no object');
+    throw new MessageError('a message without the string fields "src" and "dest"');
+  if (!isObject(body)) throw new MessageError('a message whose "body" is not an object');
   return { src, dest, body };
 }
 
@@ -272,7 +272,7 @@ function parseJson(line: string): unknown {
   try {
     return JSON.parse(line);
   } catch {
-    throw new MessageError('a line that is no JSON; whatever is no message belongs on standard error');
+    throw new MessageError('a line that is not valid JSON; write logs to standard error');
   }
 }
 
@@ -317,12 +317,12 @@ export class BroadcastSet extends HeldTexts {
   /** The node has answered a `read` of `askedAt`. Throws MessageError. */
   addAnswer(messages: readonly unknown[], askedAt: number, now: number): void {
     const answer = new Set(messages);
-    if (answer.size < messages.length) throw new MessageError('an answer to "read" that has a message twice');
+    if (answer.size < messages.length) throw new MessageError('a "read" reply that contains a duplicate message');
     for (const number of answer) this.show(number, now);
     for (const [number, due] of this.dueTimes) {
       if (due > askedAt || answer.has(number)) continue;
       throw new MessageError(
-        `an answer to "read" without ${number}, which it ${this.shown.has(number) ? 'had before' : 'has acknowledged'}`,
+        `a "read" reply that omits message ${number}, which it had already ${this.shown.has(number) ? 'returned' : 'acknowledged'}`,
       );
     }
   }
@@ -330,7 +330,7 @@ export class BroadcastSet extends HeldTexts {
   private show(number: unknown, now: number): void {
     if (this.shown.has(number)) return;
     if (this.holder.table.find(number) === undefined)
-      throw new MessageError(`an answer to "read" with ${JSON.stringify(number)}, which nobody has broadcast`);
+      throw new MessageError(`a "read" reply that contains ${JSON.stringify(number)}, which was never broadcast`);
     this.shown.add(number);
     this.hold(number as number, now, now);
   }

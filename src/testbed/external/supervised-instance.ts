@@ -54,9 +54,9 @@ export abstract class SupervisedInstance extends ExternalNode implements NodeIns
       const outcome = await Promise.race([isReady, process.exited, late]);
       if (outcome === 'late') {
         const exit = { why: describeMissing(), lines: await process.output(), isLate: true };
-        throw programFailed(`${this.name} is not ready after ${timeout / 1_000} s`, exit);
+        throw programFailed(`${this.name} was not ready after ${timeout / 1_000} s`, exit);
       }
-      if (outcome !== undefined) throw programFailed(`${this.name} has ended before it was ready`, outcome);
+      if (outcome !== undefined) throw programFailed(`${this.name} exited before it was ready`, outcome);
     } catch (error) {
       await process.kill();
       throw error;

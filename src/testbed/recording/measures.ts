@@ -39,11 +39,11 @@ export class RecordedMeasures {
 
   /** Throws TypeError for what is no number, and for a name that can be no column. */
   readonly record = (node: string, name: string, value: number): void => {
-    if (!Number.isFinite(value)) throw new TypeError(`node.record takes a finite number; ${name} is ${value}`);
+    if (!Number.isFinite(value)) throw new TypeError(`node.record: invalid value ${value} for metric "${name}": must be a finite number`);
     const isColumn = /^[a-z]\w*$/i.test(name) && !SAMPLE_COLUMNS.includes(name);
     if (!this.names.has(name) && (!isColumn || this.names.size === MOST_MEASURES))
       throw new TypeError(
-        `"${name}" cannot be a column: take up to ${MOST_MEASURES} names of a letter and then letters, digits and _, and none of ${SAMPLE_COLUMNS.join(', ')}`,
+        `cannot record metric "${name}": at most ${MOST_MEASURES} metrics are allowed, and a name must start with a letter, contain only letters, digits and underscores, and not be one of ${SAMPLE_COLUMNS.join(', ')}`,
       );
     this.samples(0);
     this.names.add(name);

@@ -137,7 +137,7 @@ class DeliveryTable {
   /** Throws INVALID_REQUEST for an unknown rumor. */
   get(origin: string, id: number): RumorRecord {
     const rumor = this.find(origin, id);
-    if (rumor === undefined) throw invalidRequest(`no rumor ${id} of "${origin}" was seen in this network`);
+    if (rumor === undefined) throw invalidRequest(`rumor ${id} from "${origin}" was not seen in this network`);
     return rumor;
   }
 

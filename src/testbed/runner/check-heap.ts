@@ -10,7 +10,6 @@ export function checkHeap(nodes: number, limit: number = getHeapStatistics().hea
   if (nodes * LEAST_NODE_BYTES <= limit) return;
   const megabytes = (bytes: number): number => Math.ceil(bytes / 2 ** 20);
   throw invalidSetting(
-    `${nodes.toLocaleString('en-GB')} nodes do not fit into the ${megabytes(limit).toLocaleString('en-GB')} MiB that are granted here: take fewer, ` +
-      `or set NODE_OPTIONS=--max-old-space-size=${megabytes(nodes * USUAL_NODE_BYTES)} for Node.js if this machine has as much`,
+    `${nodes.toLocaleString('en-US')} nodes do not fit in the heap limit of ${megabytes(limit).toLocaleString('en-US')} MiB; use fewer nodes, or set NODE_OPTIONS=--max-old-space-size=${megabytes(nodes * USUAL_NODE_BYTES)} if this machine has enough memory`,
   );
 }

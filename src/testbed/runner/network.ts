@@ -305,7 +305,7 @@ function describeEndedNodes(engine: Engine, down: Iterable<number>): readonly st
   const [first, ...others] = [...down].filter((node) => engine.failureOf?.(node) !== undefined);
   if (first === undefined) return [];
   const byName = others.toSorted((a, b) => a - b);
-  return [engine.failureOf?.(first) ?? '', ...(others.length > 0 ? [`${namesOf(engine, byName)} ended too`] : [])];
+  return [engine.failureOf?.(first) ?? '', ...(others.length > 0 ? [`${namesOf(engine, byName)} also exited`] : [])];
 }
 
 /** Whether an action failed because a disk does what the scenario asks: it is full, or has stopped its node. The others go on. */
@@ -330,7 +330,7 @@ async function externalFailure(
   if (firstNode !== undefined) {
     const lastLine = (await engine.printed(firstNode))?.at(-1)?.text ?? engine.failureOf?.(firstNode);
     throw (
-      first ?? new Error(`ended by itself: ${namesOf(engine, ownNodes)} (${lastLine ?? 'is its machine at fault?'})`)
+      first ?? new Error(`${namesOf(engine, ownNodes)} exited unexpectedly (${lastLine ?? 'no output; check the machine that it runs on'})`)
     );
   }
   if (ended.length > 0 || first === undefined) return undefined;

@@ -48,16 +48,16 @@ const ENGINES: Readonly<Record<EngineKind, () => Promise<Open>>> = {
  */
 export async function openEngine(kind: EngineKind, options: EngineOptions): Promise<Engine> {
   if (options.audit !== undefined && kind !== 'emulated') {
-    const advice = 'take the engine "emulated" for digests and invariants';
+    const advice = 'use the "emulated" engine';
     throw new PeersterError(
       'UNSUPPORTED',
-      `what happens outside virtual time cannot be looked at turn by turn; ${advice}`,
+      `digests and invariant checks require virtual time; ${advice}`,
     );
   }
   if (options.storage !== undefined && options.storage !== RELIABLE_DISK && kind !== 'emulated')
     throw new PeersterError(
       'UNSUPPORTED',
-      'disks of real nodes do not fail when they are told to: write "storage: true", or take the engine "emulated"',
+      'disk faults require the emulated engine; set "storage: true" or use the "emulated" engine',
     );
   const { nodes, programs = [] } = options;
   for (const { program } of programs) checkEngine(program, kind);
@@ -75,7 +75,7 @@ async function openProgramsOf(options: EngineOptions): Promise<OpenedPrograms> {
   if (options.audit?.invariants === true)
     throw new PeersterError(
       'UNSUPPORTED',
-      'invariants are checked inside of nodes of this program, which external programs are not; leave out --invariants',
+      'invariants cannot be checked in external programs; remove --invariants',
     );
   const { openPrograms } = await import('../external/stdio/open-programs.js');
   return openPrograms(options);

@@ -215,7 +215,7 @@ async function createObservers(
   if (scenario.engine === 'attached')
     throw new PeersterError(
       'UNSUPPORTED',
-      'no datagrams of attached nodes come here; take another engine for captures and logs of them',
+      'the attached engine cannot capture or log datagrams; use another engine',
     );
   const { RunMonitor: Monitor } = await import('../checker/run-monitor.js');
   if (!isChecked) return new Monitor(undefined, factories);
@@ -278,7 +278,7 @@ function checkSimpleModeLinks(links: Links): void {
   for (let start = 0; start < links.nodes; start++)
     if (parents[start] === UNSEEN && hasBranchedCircle(links, start, parents))
       throw invalidRequest(
-        'in simple mode a text would go round these links for ever, in more and more copies: take a ring, a line, a star or a tree, or the dissemination strategy tree or mongering',
+        'in simple mode, messages would multiply and circulate forever in this topology; use a ring, line, star or tree topology, or the tree or mongering strategy',
       );
 }
 

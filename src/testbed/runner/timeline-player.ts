@@ -220,7 +220,7 @@ export class TimelinePlayer {
 
   private find(name: string): number {
     const node = this.engine.find(name);
-    if (node === undefined) throw new PeersterError('UNKNOWN_NODE', `no node is called "${name}"`);
+    if (node === undefined) throw new PeersterError('UNKNOWN_NODE', `unknown node "${name}"`);
     return node;
   }
 }
@@ -249,7 +249,7 @@ function messageOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }
 
-const NO_FILES = 'files are for nodes of the course since 2021: leave "files" out of the workload';
+const NO_FILES = 'publishing files requires nodes for the EPFL course (2021 or later); remove "files" from the workload';
 
 /** Publishes the messages of workloads when they are due. Each message has its own random numbers, and so have the times of each sender. */
 export class WorkloadGenerator {
@@ -286,7 +286,7 @@ export class WorkloadGenerator {
   private sendersNamed(patterns: readonly string[]): number[] {
     const senders = this.engine.names.flatMap((name, node) => (isNamed(patterns, name) ? [node] : []));
     if (senders.length > 0) return senders;
-    throw new PeersterError('UNKNOWN_NODE', `no node is called ${patterns.join(', ')}; name one that sends`);
+    throw new PeersterError('UNKNOWN_NODE', `no node matches the workload's senders: ${patterns.join(', ')}`);
   }
 
   private startSender(workload: Workload, startTime: number, random: Random, node: number | undefined): void {

@@ -56,7 +56,7 @@ async function loadCompiler(): Promise<{ readonly build: typeof build }> {
     return await import('esbuild');
   } catch (error) {
     const message =
-      'a strategy of your own is compiled by the package esbuild, which is not installed beside this program: npm install esbuild';
+      'custom strategies require the esbuild package, which is not installed; run "npm install esbuild" where Peerster is installed';
     throw new PeersterError('UNSUPPORTED', message, { cause: (error as Error).message });
   }
 }
@@ -74,7 +74,7 @@ export function displayPath(path: string): string {
 
 /** The text of an error of a strategy, with the line of its source: `my-strategy.ts:12: …`. */
 export function formatStrategyError(error: unknown, path: string, compiled: CompiledModule): string {
-  if (!(error instanceof Error)) return `${displayPath(path)}: it threw ${String(error)}`;
+  if (!(error instanceof Error)) return `${displayPath(path)}: the strategy threw ${String(error)}`;
   return `${placeOf(error.stack ?? '', path, compiled)}: ${error.name}: ${error.message}`;
 }
 

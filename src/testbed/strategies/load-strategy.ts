@@ -38,7 +38,7 @@ export async function loadStrategy(
   const create = module['default'];
   if (typeof create !== 'function')
     throw invalidRequest(
-      `${displayPath(path)} has no strategy: write "export default (node) => ({ onRumor(rumor, from) { … } })"; docs/strategies.md`,
+      `${displayPath(path)} does not export a strategy; add "export default (node) => ({ onRumor(rumor, from) { … } })" (see docs/strategies.md)`,
     );
   const defaults = /\bparameters\b/.test(compiled.code) ? module['parameters'] : {}; // a module without the word reads none
   const factory = customStrategyFactory({
@@ -94,7 +94,7 @@ function refusePromise(returned: unknown, path: string): void {
   if (!(returned instanceof Promise)) return;
   returned.catch(() => {}); // the error below is enough
   throw invalidRequest(
-    `${displayPath(path)}: a function of the strategy is async; write it without promises, with node.after for what comes later`,
+    `${displayPath(path)}: strategy functions must not be async or return a promise; use node.after to schedule work for later`,
   );
 }
 
@@ -114,7 +114,7 @@ function attempt<T>(act: () => T, path: string, compiled: CompiledModule): T {
 function readOrder(module: string, exported: unknown): boolean {
   if (exported === undefined || exported === 'any') return exported === 'any';
   throw invalidRequest(
-    `${module}: "order" can only be 'any'; without it the strategy gets the rumors of an origin in the order of their ids`,
+    `${module}: "order" must be 'any' if it is exported; omit it to receive each origin's rumors in ID order`,
   );
 }
 
@@ -133,7 +133,7 @@ export function chooseParameters(
     return Object.fromEntries(Object.entries(chosen).map(([name, text]) => [name, guessValue(text)]));
   if (typeof exported !== 'object' || exported === null || !Object.values(exported).every(isValue))
     throw invalidRequest(
-      `${module}: "parameters" must be an object of numbers, texts, true and false, as { fanOut: 3 }`,
+      `${module}: "parameters" must be an object whose values are numbers, strings or booleans, for example { fanOut: 3 }`,
     );
   const defaults = exported as StrategyParameters;
   const values = Object.entries(chosen).map(([name, text]) => {
@@ -145,7 +145,7 @@ export function chooseParameters(
 
 function describeUnknown(module: string, name: string, names: readonly string[]): string {
   const near = suggestSpelling(name, names);
-  return `${module} has no parameter "${name}"; ${near === undefined ? `it has: ${names.join(', ') || 'none'}` : `did you mean ${near}?`}`;
+  return `${module}: unknown parameter "${name}"; ${near === undefined ? `valid parameters: ${names.join(', ') || 'none'}` : `did you mean "${near}"?`}`;
 }
 
 /** A value of the type of the default. */
@@ -153,7 +153,7 @@ function readAs(module: string, name: string, fallback: ParameterValue, text: st
   const value = typeof fallback === 'string' ? text : guessValue(text);
   if (typeof value === typeof fallback) return value;
   throw invalidRequest(
-    `${module}: the parameter ${name} is "${text}"; it must be ${typeof fallback === 'number' ? 'a number' : 'true or false'}`,
+    `${module}: invalid value "${text}" for parameter ${name}: must be ${typeof fallback === 'number' ? 'a number' : 'true or false'}`,
   );
 }
 
@@ -195,7 +195,7 @@ function noteCall(change: 1 | -1): void {
 }
 
 /** The event of this process by which it is ended. */
-const STUCK = 'a strategy does not return';
+const STUCK = 'a strategy call did not return';
 
 /** Ms of processor time, so that neither a busy machine nor a process that was stopped ends a run. */
 const LONGEST_CALL = 3_000;
@@ -239,7 +239,7 @@ function endProcess(): never {
   const places = (inside === undefined ? all : [inside])
     .map(([path, compiled]) => placeOf(stack, path, compiled))
     .join(', ');
-  writeSync(2, `peerster: ${places}: a call of the strategy does not return: it has taken ${LONGEST_CALL / 1_000} s\n`);
+  writeSync(2, `peerster: ${places}: a strategy call did not return after ${LONGEST_CALL / 1_000} s of CPU time\n`);
   closeSync(2); // Node would add that it waits for a debugger
   process.exit(1);
 }

@@ -81,11 +81,11 @@ export async function runIsolated(
   return status ?? 128 + constants.signals[killer ?? 'SIGKILL'];
 }
 
-const INSTALL = 'install bubblewrap, as with apt-get install bubblewrap';
+const INSTALL = 'install bubblewrap, for example with "apt-get install bubblewrap"';
 
 /** Why this system cannot sandbox programs, and what to do about it; undefined where it can. Tries it: a moment. */
 export function whySandboxUnavailable(): string | undefined {
-  if (process.platform !== 'linux') return `a sandbox needs Linux, and this system is ${process.platform}`;
+  if (process.platform !== 'linux') return `the sandbox requires Linux, but this system is ${process.platform}`;
   const directory = mkdtempSync(join(tmpdir(), 'peerster-sandbox-'));
   try {
     if (isSystemRoot()) run(handOverCommand(directory));
@@ -104,14 +104,14 @@ function run([command = '', ...args]: readonly string[], env = process.env): Spa
 
 function explain({ status, error, stderr }: SpawnSyncReturns<string>): string | undefined {
   if (status === 0) return undefined;
-  if (error !== undefined && 'code' in error && error.code === 'ENOENT') return `a sandbox needs bwrap: ${INSTALL}`;
+  if (error !== undefined && 'code' in error && error.code === 'ENOENT') return `the sandbox requires bwrap; ${INSTALL}`;
   const reason = error?.message ?? stderr.trim().split('\n', 1)[0];
-  return `this system refuses the namespaces that a sandbox needs (${reason}): ${advise()}`;
+  return `cannot create the namespaces that the sandbox requires (${reason}); ${advise()}`;
 }
 
 function advise(): string {
   const restricts = readProcFile('/proc/sys/kernel/apparmor_restrict_unprivileged_userns').trim() === '1';
   if (restricts)
-    return 'its AppArmor gives them to root only: start this with sudo, or see docs/external-nodes.md#in-a-sandbox';
-  return 'in a container they need its option --privileged: docs/external-nodes.md#in-a-sandbox';
+    return 'AppArmor restricts user namespaces to root, so run this command with sudo or see docs/external-nodes.md#in-a-sandbox';
+  return 'if this is a container, start it with --privileged (see docs/external-nodes.md#in-a-sandbox)';
 }

@@ -54,7 +54,7 @@ export class ProcessHandle {
     }, timeout);
     const exit = await this.exited;
     clearTimeout(timer);
-    return isLate ? { ...exit, isLate, why: `it was not over after ${timeout / 1_000} s` } : exit;
+    return isLate ? { ...exit, isLate, why: `timed out after ${timeout / 1_000} s` } : exit;
   }
 
   /** Sends a signal to the whole group; resolves once it is sent. */
@@ -105,7 +105,7 @@ export class ProcessHandle {
     if (this.exit !== undefined) return;
     killGroup(this.pid, 'SIGKILL');
     this.finish({
-      why: 'its supervisor was ended, and all programs with it: start the network again',
+      why: 'the supervisor was terminated, which stopped all programs; restart the network',
       status: undefined,
       lines: [],
     });
@@ -245,7 +245,7 @@ export function makePipesAtOnce(paths: readonly string[]): void {
 function refusePipes({ message }: Error): never {
   throw new PeersterError(
     'UNSUPPORTED',
-    `programs that are driven over stdio need named pipes, which this system does not make: ${message}`,
+    `cannot create the named pipes that stdio nodes require: ${message}`,
   );
 }
 
@@ -262,7 +262,7 @@ export function programFailed(who: string, exit: ExitSummary, metadata: Peerster
 
 /** The error for a node that has ended. */
 export function nodeEnded(name: string, exit: ExitSummary): PeersterError {
-  return new PeersterError('CLOSED', inWords(`${name} has ended`, exit));
+  return new PeersterError('CLOSED', inWords(`${name} exited`, exit));
 }
 
 /** The first line of what the run-time of a language prints when a program crashes; its own traces follow, often many. */
@@ -277,7 +277,7 @@ function lastLines(lines: ExitSummary['lines']): ExitSummary['lines'] {
   return [...lines.slice(crash, crash + half), ...lines.slice(-half)];
 }
 
-const LAST_LINES = '; it wrote last:';
+const LAST_LINES = '; last output:';
 
 /** What happened, and the last lines of the program, of the message of such an error. Only for showing: nothing may depend on what is found here. */
 export function splitFailure(message: string): { readonly title: string; readonly lines: readonly string[] } {
@@ -287,5 +287,5 @@ export function splitFailure(message: string): { readonly title: string; readonl
 
 function inWords(who: string, { why, lines }: ExitSummary): string {
   const last = lastLines(lines).map(({ text }) => `\n  ${visible(text.slice(0, SHOWN.characters))}`);
-  return `${who}: ${why}${last.length === 0 ? '; it wrote nothing' : `${LAST_LINES}${last.join('')}`}`;
+  return `${who}: ${why}${last.length === 0 ? '; no output' : `${LAST_LINES}${last.join('')}`}`;
 }

@@ -102,7 +102,7 @@ export function isSystemRoot(): boolean {
 
 /** Root needs no user namespace for the sandbox, but the system sets no limit to the number of its processes. */
 function withoutPrivileges(uid: number): readonly string[] {
-  if (uid === 0) throw new Error('a program in a sandbox does not run as root: hand its directory over first');
+  if (uid === 0) throw new Error('cannot run a sandboxed program as root; change the owner of its directory first');
   return ['setpriv', `--reuid=${uid}`, `--regid=${uid}`, '--clear-groups', '--inh-caps=-all', '--bounding-set=-all'];
 }
 

@@ -58,7 +58,7 @@ export class SupervisedProcess {
       const killer = signal ?? (launch.sandbox === undefined ? undefined : signalOf(code));
       const isKilled = killer === 'SIGKILL' && !this.isKilledHere;
       const why = isKilled
-        ? 'it was ended by SIGKILL, as when memory is short: it may take too much'
+        ? 'killed by SIGKILL, possibly because the system ran out of memory'
         : describeEnd(code, killer);
       const notStarted = code === 126 || code === 127 ? explainStart(launch) : undefined; // of a shell
       this.end(notStarted === undefined ? why : `${why}: ${notStarted}`, code ?? undefined, isKilled);
@@ -114,7 +114,7 @@ export class SupervisedProcess {
     const { output = Number.POSITIVE_INFINITY } = this.launch.limits ?? {};
     this.output.add(chunk);
     this.writtenLength += chunk.length;
-    if (this.writtenLength > output) this.killBecause(`it wrote more than the ${output} bytes that it may`);
+    if (this.writtenLength > output) this.killBecause(`exceeded the output limit of ${output} bytes`);
   }
 
   private watchUsage(): NodeJS.Timeout | undefined {
@@ -193,8 +193,8 @@ function sendSignal(pid: number, signal: NodeJS.Signals): void {
 }
 
 function describeEnd(status: number | null, signal: string | undefined): string {
-  if (signal === 'SIGXFSZ') return 'it wrote a larger file than it may';
-  return signal === undefined ? `it ended with status ${status}` : `it was ended by ${signal}`;
+  if (signal === 'SIGXFSZ') return 'exceeded the file size limit';
+  return signal === undefined ? `exit status ${status}` : `killed by ${signal}`;
 }
 
 /** Why the system does not start a program that is there: it only says that something is missing. Undefined where the file does not show it. */
@@ -203,15 +203,15 @@ function explainStart({ argv, directory = '.' }: LaunchOptions): string | undefi
   const file = resolve(directory, program);
   try {
     const found = statSync(file);
-    if (program.includes('/') && found.isDirectory()) return `${program} is a directory: name the program in it`;
+    if (program.includes('/') && found.isDirectory()) return `${program} is a directory; specify the executable inside it`;
     if (!program.includes('/') || !found.isFile() || found.size > LARGEST_SCRIPT) return undefined;
-    if ((found.mode & 0o111) === 0) return `${program} may not be executed: chmod +x ${program} mends it`;
+    if ((found.mode & 0o111) === 0) return `${program} is not executable; run "chmod +x ${program}"`;
     const [line = ''] = readFileSync(file, 'latin1').split('\n', 1);
     const [, interpreter] = /^#! *(\S+)/.exec(line) ?? [];
     if (interpreter === undefined) return undefined;
     if (line.endsWith('\r'))
-      return `the first line of ${program} ends as on Windows: sed -i 's/\\r$//' ${program} mends it`;
-    return existsSync(interpreter) ? undefined : `${program} needs ${interpreter}, which is not on this machine`;
+      return `${program} has Windows line endings; convert them with: sed -i 's/\\r$//' ${program}`;
+    return existsSync(interpreter) ? undefined : `${program} requires the interpreter ${interpreter}, which is not installed`;
   } catch {
     return undefined; // it has gone, or may not be read
   }

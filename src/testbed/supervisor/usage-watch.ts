@@ -15,13 +15,13 @@ export function watchUsage(pid: number, { directory, sandbox, limits = {} }: Lau
       ? undefined
       : new DiskWatch(sandbox === undefined ? [directory] : [directory, sandbox.home], disk);
   return () => {
-    const tooMany = `it started more than the ${processes} processes and threads that it may`;
+    const tooMany = `exceeded the limit of ${processes} processes and threads`;
     if (sandbox !== undefined && countInSandbox(pid) > processes) return tooMany;
     const tree = readProcessTree(pid);
     if (sum(tree.map(({ threads }) => threads)) > processes) return tooMany;
     if (sum(tree.map((each) => each.memory)) > memory)
-      return `it took more than the ${memory} bytes of memory that it may`;
-    return watch?.isExceeded() ? `it filled more than the ${disk} bytes of the disk that it may` : undefined;
+      return `exceeded the memory limit of ${memory} bytes`;
+    return watch?.isExceeded() ? `exceeded the disk usage limit of ${disk} bytes` : undefined;
   };
 }
 

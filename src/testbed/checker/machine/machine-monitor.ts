@@ -222,14 +222,14 @@ export function unfitReasons(
   const isBurned = busyProcesses.length > 0;
   return [
     ...(timerLag.max > LIMITS.late * ackTimeout && !isBurned
-      ? [`it stood still for ${Math.round(timerLag.max)} ms`]
+      ? [`the testbed process stalled for ${Math.round(timerLag.max)} ms`]
       : []),
     ...(slowdown.p90 > LIMITS.slowdown && !isBurned
-      ? [`work took ${slowdown.p90.toFixed(1)} times as long as at best`]
+      ? [`a CPU benchmark ran ${slowdown.p90.toFixed(1)} times slower than its best time`]
       : []),
-    ...(cpuSteal > LIMITS.stolen ? [`other machines took ${Math.round(cpuSteal * 100)} % of its processors`] : []),
+    ...(cpuSteal > LIMITS.stolen ? [`other virtual machines stole ${Math.round(cpuSteal * 100)} % of the CPU time`] : []),
     ...(cpuStarvation > LIMITS.starved
-      ? [`other programs kept a processor from nodes or clients for ${Math.round(cpuStarvation * 100)} % of the time`]
+      ? [`other programs starved nodes or clients of CPU for ${Math.round(cpuStarvation * 100)} % of the time`]
       : []),
     ...(isFlooded || isBurned ? [] : lostDatagrams(machine)),
   ];
@@ -237,8 +237,8 @@ export function unfitReasons(
 
 function lostDatagrams({ drops: { proxy, nodes } }: Omit<MachineReport, 'overloadReasons'>): string[] {
   return [
-    ...(proxy > 0 ? [`it lost ${proxy} datagrams before they were carried on`] : []),
-    ...Object.entries(nodes).map(([node, count]) => `it lost ${count} datagrams for ${node}, whose buffer was full`),
+    ...(proxy > 0 ? [`the kernel dropped ${proxy} datagrams before the proxy could forward them`] : []),
+    ...Object.entries(nodes).map(([node, count]) => `the kernel dropped ${count} datagrams because the receive buffer of ${node} was full`),
   ];
 }
 

@@ -11,10 +11,10 @@ import { outOfOrder } from './field-order.js';
 
 /** Requirements by the reason for which a datagram cannot be read. A kind that is not known here may be that of a later course. */
 const VIOLATIONS: Partial<Record<DropReason, readonly [TrafficRequirement, what: string]>> = {
-  malformed: ['W12', 'sent a datagram that ends too early or holds what cannot be'],
-  'bad-message-count': ['W2', 'sent a datagram with no message or with several'],
-  oversize: ['W17', 'sent a datagram longer than UDP allows'],
-  'bad-status': ['X9', 'sent a Status that is a list and a range'],
+  malformed: ['W12', 'sent a truncated or malformed datagram'],
+  'bad-message-count': ['W2', 'sent a datagram that does not contain exactly one message'],
+  oversize: ['W17', 'sent a datagram that exceeds the maximum UDP size'],
+  'bad-status': ['X9', 'sent a Status that contains both a list and a range'],
 };
 
 /** Datagrams of each kind of each node whose fields are checked: how a node writes does not change. */
@@ -29,7 +29,7 @@ export class DatagramCheck extends CheckOfState {
     const { violations } = this.state;
     violations.countKept('W2');
     if (validatePacket(seen.packet) === 'bad-name')
-      violations.add('I1', seen.from, seen.at, 'sent a packet with a name that is none', [seen]);
+      violations.add('I1', seen.from, seen.at, 'sent a packet with an invalid node name', [seen]);
     this.checkFieldOrder(seen);
   }
 
@@ -52,7 +52,7 @@ export class DatagramCheck extends CheckOfState {
     // Beside an own rumor a bundle may have others.
     if (fields[0]?.number === FIELD_OF.bundle) return;
     if (outOfOrder(fields) === undefined) return this.state.violations.countKept('W5');
-    this.state.violations.add('W5', from, at, 'wrote a field after one of a higher number', [seen]);
+    this.state.violations.add('W5', from, at, 'encoded fields out of field-number order', [seen]);
   }
 }
 
@@ -84,17 +84,17 @@ export class HopLimitCheck extends CheckOfState implements TrafficCheck {
     if (received === undefined || history.isIncomplete) return;
     const evidence = [...received, seen];
     if (packet.destination === name)
-      return this.state.violations.add('M6', from, at, 'sent on what is for itself', evidence);
+      return this.state.violations.add('M6', from, at, 'forwarded a packet that was addressed to itself', evidence);
     const hops = received.map((one) => one.packet.hopLimit);
     if (hops.includes(packet.hopLimit + 1)) return this.state.violations.countKept('M2');
-    const what = `sent on with hop limit ${packet.hopLimit} what came with ${hops.join(', ')}`;
+    const what = `forwarded a packet with hop limit ${packet.hopLimit} after receiving it with hop limit ${hops.join(', ')}`;
     this.state.violations.add(hops.every((hop) => hop === 0) ? 'M3' : 'M2', from, at, what, evidence);
   }
 
   /** `hopLimit`: the one that it begins with. In 2018 the source took nothing off. */
   private checkSource(seen: Seen, sent: number, hopLimit: number): void {
     if (sent === hopLimit - 1 || sent === hopLimit) return this.state.violations.countKept('M2');
-    const what = `sent a packet of its own with hop limit ${sent}, not with ${hopLimit - 1} or ${hopLimit}`;
+    const what = `originated a packet with hop limit ${sent}; expected ${hopLimit - 1} or ${hopLimit}`;
     this.state.violations.add('M2', seen.from, seen.at, what, [seen]);
   }
 }
@@ -134,7 +134,7 @@ export class SearchBudgetCheck extends CheckOfState implements TrafficCheck {
     const received = this.records.find(from)?.get(searchKeyOf(packet));
     if (packet.origin === name || received === undefined || history.isIncomplete) return;
     if (packet.budget < received.packet.budget) return this.state.violations.countKept('Q3');
-    const what = `sent on with budget ${packet.budget} a search request that came with ${received.packet.budget}`;
+    const what = `forwarded a search request with budget ${packet.budget} after receiving it with budget ${received.packet.budget}`;
     this.state.violations.add('Q3', from, at, what, [received, seen]);
   }
 }

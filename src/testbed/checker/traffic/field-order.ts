@@ -14,7 +14,7 @@ export function nestedMessages(
 export function outOfOrder(fields: readonly ExplainedField[]): string | undefined {
   for (const inner of [fields, ...nestedMessages(fields).map((message) => message.fields)]) {
     const late = inner.find(({ number }, i) => number < (inner[i - 1]?.number ?? 0));
-    if (late !== undefined) return `field ${late.number}${late.name === null ? '' : ` (${late.name})`} comes too late`;
+    if (late !== undefined) return `field ${late.number}${late.name === null ? '' : ` (${late.name})`} is out of order`;
   }
   return undefined;
 }

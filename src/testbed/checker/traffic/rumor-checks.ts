@@ -65,7 +65,7 @@ export class MongeringCheck extends CheckOfState implements TrafficCheck {
     if (record.pending !== undefined) record.withheld.push(record.pending.seen);
     record.pending = undefined;
     if (record.passedOn > 0 || (!this.state.isStrict('G3') && record.withheld.length < WITHHELD_LIMIT)) return;
-    const what = `passed on none of ${record.withheld.length} new rumors to another neighbor than the one that each came from`;
+    const what = `did not forward any of ${record.withheld.length} new rumors to a neighbor other than the sender`;
     this.state.violations.add('G3', node, now, what, record.withheld);
   }
 
@@ -141,7 +141,7 @@ export class AcceptanceCheck extends CheckOfState implements TrafficCheck {
     record.evidence = [...record.evidence.slice(-6), received, seen];
     const isRepeated = record.denials >= DENIAL_LIMIT && at - record.firstAt >= 2 * ackTimeout;
     if (!isRepeated && !this.state.isStrict('G3')) return;
-    const what = `said that it lacks rumor ${record.id} of ${origin}, the next of its origin, though it came${record.denials > 1 ? ` ${record.denials} times` : ''}`;
+    const what = `reported rumor ${record.id} from ${origin} as missing after receiving it in sequence${record.denials > 1 ? ` ${record.denials} times` : ''}`;
     this.state.violations.add('G3', from, at, what, record.evidence);
     this.records.find(from)?.delete(origin);
   }
@@ -166,7 +166,7 @@ export class OwnRumorCheck extends CheckOfState implements TrafficCheck {
   sent(seen: Seen): void {
     const { packet, from, at } = seen;
     if (packet.kind !== 'rumor' || packet.origin !== this.state.node(from).name) return;
-    if (packet.id === 0) return this.state.violations.add('G1', from, at, 'sent a rumor of its own with id 0', [seen]);
+    if (packet.id === 0) return this.state.violations.add('G1', from, at, 'originated a rumor with ID 0', [seen]);
     this.checkText({ ...seen, packet });
   }
 
@@ -194,7 +194,7 @@ export class OwnRumorCheck extends CheckOfState implements TrafficCheck {
       own.sent.set(rumor.id, seen);
       this.state.violations.countKept('G1');
     } else if (!isSameText(before.packet, rumor))
-      this.state.violations.add('I6', from, at, 'sent two texts under one id', [before, seen]);
+      this.state.violations.add('I6', from, at, 'sent two different messages with the same rumor ID', [before, seen]);
     else this.state.violations.countKept('I6');
     while (own.sent.has(own.missing)) resetMissing(own, own.missing + 1);
     if (rumor.id > own.missing) own.sentSince++;
@@ -207,7 +207,7 @@ export class OwnRumorCheck extends CheckOfState implements TrafficCheck {
   }
 
   private reportSkipped(node: number, at: number, own: OwnRumorRecord): void {
-    const what = `sent rumors of its own above ${own.missing}, and never that one, for which neighbors asked ${own.requests} times`;
+    const what = `skipped rumor ID ${own.missing}: it sent higher IDs, but never that one, although neighbors requested it ${own.requests} times`;
     this.state.violations.add('G1', node, at, what, [...[...own.sent.values()].slice(-2), ...own.evidence.slice(-2)]);
     resetMissing(own, own.missing);
   }
@@ -234,13 +234,13 @@ export class ForwardedRumorCheck extends CheckOfState implements TrafficCheck {
     if (packet.kind !== 'rumor' || packet.origin === name || history.isIncomplete) return;
     const received = history.find(packet.origin, packet.id);
     if (received === undefined)
-      return violations.add('R6', from, at, `sent rumor ${packet.id} of ${packet.origin}, which never came to it`, [
+      return violations.add('R6', from, at, `sent rumor ${packet.id} from ${packet.origin} without having received it`, [
         seen,
       ]);
     violations.countKept('R6');
     if ([received.rumor, ...received.others].some(({ text }) => text === packet.text))
       return violations.countKept('I6');
-    const what = `sent rumor ${packet.id} of ${packet.origin} with another text than it came with`;
+    const what = `changed the text of rumor ${packet.id} from ${packet.origin} before forwarding it`;
     violations.add('I6', from, at, what, [received.first, seen]);
   }
 }
@@ -262,7 +262,7 @@ export class VectorCheck extends CheckOfState implements TrafficCheck {
     const checked = this.records.ensure(() => new Map(), from);
     for (let id = checked.get(identifier) ?? 1; id < nextId; id++) {
       if (history.find(identifier, id) === undefined) {
-        const what = `said that its next id of ${identifier} is ${nextId}, and rumor ${id} never came to it`;
+        const what = `reported next ID ${nextId} for origin ${identifier} without having received rumor ${id}`;
         return this.state.violations.add('G2', from, at, what, [seen]);
       }
       checked.set(identifier, id + 1);
@@ -333,7 +333,7 @@ export class MissingRumorCheck extends CheckOfState implements TrafficCheck {
     lack.lastAt = at;
     const isRepeated = lack.evidence.length >= LACK_LIMIT && at - since >= 3 * Math.max(ackTimeout, antiEntropy);
     if (!isRepeated && !(this.state.isStrict('G10') && lack.evidence.length >= STRICT_LACK_LIMIT)) return;
-    const what = `sent ${this.state.node(from).name} nothing of what it lacks, as rumor ${nextId} of ${origin}, for which it asked ${lack.evidence.length} times`;
+    const what = `did not send ${this.state.node(from).name} any of its missing rumors, such as rumor ${nextId} from ${origin}, which was requested ${lack.evidence.length} times`;
     this.state.violations.add('G10', to, at, what, lack.evidence);
     this.records.delete(to, from);
   }

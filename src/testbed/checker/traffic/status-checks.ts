@@ -30,7 +30,7 @@ export class StatusLoopCheck extends CheckOfState implements TrafficCheck {
     this.state.violations.countKept('G14');
     series.evidence = [...series.evidence.slice(-3), seen];
     if (++series.count !== REPEAT_LIMIT) return;
-    const what = `said the same to ${this.state.node(to).name} ${REPEAT_LIMIT} times within ${Math.round(at - series.began)} ms`;
+    const what = `sent the same Status to ${this.state.node(to).name} ${REPEAT_LIMIT} times within ${Math.round(at - series.began)} ms`;
     this.state.violations.add('G14', from, at, what, series.evidence);
   }
 
@@ -96,7 +96,7 @@ export class IdleStatusCheck extends CheckOfState implements TrafficCheck {
     const times = record.answered.length / 2;
     const isRepeated = times >= ANSWERED_LIMIT && times >= ANSWERED_SHARE * record.idle;
     if (!isRepeated && !(this.state.isStrict('G14') && time === 0)) return; // one of anti-entropy is rarely due in that very ms
-    const what = `answered ${times} of ${record.idle} Statuses of ${this.state.node(to).name} with a Status, though the two were in sync`;
+    const what = `replied with a Status to ${times} of ${record.idle} Status packets from ${this.state.node(to).name}, although the two nodes were in sync`;
     this.state.violations.add('G14', from, at, what, record.answered);
   }
 
@@ -162,7 +162,7 @@ export class AcknowledgmentCheck extends CheckOfState implements TrafficCheck {
     if (!this.state.isStrict('G5') && (missed < UNANSWERED_LIMIT || missed < UNANSWERED_SHARE * (missed + answered)))
       return;
     const within = this.state.node(node).settings.ackTimeout;
-    const what = `left ${missed} of ${missed + answered} rumors of ${this.state.node(neighbor).name} without a Status for ${within} ms`;
+    const what = `did not acknowledge ${missed} of ${missed + answered} rumors from ${this.state.node(neighbor).name} with a Status within ${within} ms`;
     this.state.violations.add('G5', node, now, what, unanswered);
   }
 }
@@ -198,7 +198,7 @@ export class AntiEntropyCheck extends CheckOfState implements TrafficCheck {
       'A1',
       node,
       now,
-      `sent no Status for ${Math.round(now - at)} ms, though it has neighbors`,
+      `sent no Status for ${Math.round(now - at)} ms, although it has neighbors`,
       evidence,
     );
     this.records.delete(node);
@@ -250,7 +250,7 @@ export class CoinCheck extends CheckOfState implements TrafficCheck {
     record.evidence = [...record.evidence.slice(-3), seen];
     if (record.sent < LEAST_SENT || record.redundant < REDUNDANT_SHARE * record.sent)
       return this.state.violations.countKept('G13');
-    const what = `sent rumor ${id} of ${origin} ${record.sent} times, ${record.redundant} of them to peers that had said that they hold it`;
+    const what = `sent rumor ${id} from ${origin} ${record.sent} times, including ${record.redundant} times to peers that had already reported having it`;
     this.state.violations.add('G13', from, at, what, record.evidence);
   }
 
@@ -265,7 +265,7 @@ export class CoinCheck extends CheckOfState implements TrafficCheck {
     const isSecond = late !== undefined && isQuiet && sendings.every(isHeld);
     sendings.push(seen);
     if (!isSecond) return;
-    const what = `sent rumor ${id} of ${origin} on when the time for a Status was over, though ${this.state.node(late.to).name} had acknowledged it`;
+    const what = `sent rumor ${id} from ${origin} again after the acknowledgment timeout, although ${this.state.node(late.to).name} had acknowledged it`;
     this.state.violations.add('G13', from, at, what, [late, this.lastStatuses.find(from, late.to) as Seen, seen]);
   }
 

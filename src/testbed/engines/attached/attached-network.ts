@@ -153,7 +153,7 @@ async function detachOnFailure(attachment: NodeAttachment, act: () => Promise<vo
 function placeIn(places: ReadonlyMap<string, AttachedNode>, name: string): AttachedNode {
   const place = places.get(name);
   if (place !== undefined) return place;
-  throw invalidSetting(`${name} is not in the list of attached nodes: add it with its addresses`);
+  throw invalidSetting(`node "${name}" is not in the list of attached nodes; add it with its addresses`);
 }
 
 /** Who runs this, for others who want the nodes. */
@@ -343,13 +343,13 @@ export class AttachedLinks implements SocketLinks {
     if (reportedName !== '')
       throw new PeersterError(
         'INVALID_STATE',
-        `${name} reaches ${reportedName} at ${gossip}, not ${wrong}: correct "gossip" in the list of nodes`,
+        `${name} found ${reportedName} at ${gossip} instead of ${wrong}; correct "gossip" in the node list`,
       );
     if (!isLastTry) return false;
     const senders = unknownSenders.join(', ');
     const advice =
-      senders === '' ? 'UDP must be open there' : `datagrams come from ${senders}: is one of them its address?`;
-    throw new PeersterError('INVALID_STATE', `${name} hears nothing of ${wrong} at ${gossip} (${address}); ${advice}`);
+      senders === '' ? 'check that the UDP port is reachable' : `datagrams arrived from ${senders}; check whether one of these is the correct address`;
+    throw new PeersterError('INVALID_STATE', `${name} received no packets from ${wrong} at ${gossip} (${address}); ${advice}`);
   }
 
   private neighborNames(node: number): readonly string[] {

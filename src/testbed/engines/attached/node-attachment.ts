@@ -80,12 +80,12 @@ export class NodeAttachment {
     const { name, version } = attached.node as Node;
     if (name !== place.name)
       throw invalidSetting(
-        `the node at ${place.api} is ${name}, not ${place.name}: correct the list of nodes, or start it with -name=${place.name}`,
+        `the node at ${place.api} is named ${name}, not ${place.name}; correct the node list or start the node with -name=${place.name}`,
       );
     if (version !== VERSION && !IS_FROM_SOURCE)
       throw new PeersterError(
         'UNSUPPORTED',
-        `${name} has version ${version} and this is ${VERSION}: let all nodes run the same one`,
+        `version mismatch: ${name} runs version ${version}, but the testbed runs ${VERSION}; use the same version everywhere`,
       );
   }
 
@@ -168,7 +168,7 @@ export class NodeAttachment {
     if (error instanceof CallError && isUnanswered(error))
       return new PeersterError(
         'INVALID_STATE',
-        `no node answers at ${api}: start ${name} there, or correct "api" in the list of nodes`,
+        `no node is responding at ${api}; start ${name} at that address or correct "api" in the node list`,
       );
     if (error instanceof CallError && error.metadata['node'] === name)
       return new PeersterError('INVALID_STATE', error.details);

@@ -67,7 +67,7 @@ export class MemoryDisk implements FileHost {
       if (bytes !== undefined) this.results.set(name, bytes);
       files.onAssembled(
         id,
-        bytes?.length ?? new PeersterError('DISK_FAILED', `${name} cannot be put together: blocks are missing`),
+        bytes?.length ?? new PeersterError('DISK_FAILED', `cannot assemble ${name}: some chunks are missing`),
       );
     });
   }

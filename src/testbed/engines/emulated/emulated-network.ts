@@ -206,7 +206,7 @@ export class EmulatedNetwork extends Simulator implements Engine, VirtualNodeHos
   private async prepareProgram(program: ExternalProgram): Promise<void> {
     const { prepareProgram } = this.options;
     if (prepareProgram !== undefined) return prepareProgram(program);
-    const reason = 'a network in virtual time that began without external programs gets none later: create it with one';
+    const reason = 'cannot add an external program to an emulated network that was created without any; create the network with at least one external program';
     throw new PeersterError('UNSUPPORTED', reason);
   }
 
@@ -247,7 +247,7 @@ export class EmulatedNetwork extends Simulator implements Engine, VirtualNodeHos
     if (a !== b && this.areLinked(a, b) === isLinked) return;
     throw new PeersterError(
       'INVALID_STATE',
-      `${this.names[a]} and ${this.names[b]} are ${isLinked ? 'not linked' : 'linked already'}`,
+      `${this.names[a]} and ${this.names[b]} are ${isLinked ? 'not linked' : 'already linked'}`,
     );
   }
 
@@ -414,7 +414,7 @@ export class EmulatedNetwork extends Simulator implements Engine, VirtualNodeHos
     if (peer !== undefined) return peer;
     throw new PeersterError(
       'INVALID_ADDRESS',
-      `"${address}" is no node of this network; write a node's name or virtual:NUMBER`,
+      `unknown address "${address}": must be the name of a node in this network or virtual:NUMBER`,
     );
   }
 

@@ -100,7 +100,7 @@ export class EmulatedNodes {
   add(scenarioNode: ScenarioNode, now: number): number {
     const { name } = scenarioNode;
     if (this.numbers.has(name))
-      throw new PeersterError('NAME_IN_USE', `there is or was a node "${name}" in this network; take another name`);
+      throw new PeersterError('NAME_IN_USE', `node name "${name}" has already been used in this network; choose another name`);
     checkNameInNetwork(name);
     const index = this.nodes.push(new EmulatedNode(scenarioNode, settingsOf(scenarioNode, this.common), now)) - 1;
     this.names.push(name);
@@ -150,7 +150,7 @@ export class EmulatedNodes {
 }
 
 function refuse(index: number): never {
-  throw new PeersterError('UNKNOWN_NODE', `there is no node number ${index}`);
+  throw new PeersterError('UNKNOWN_NODE', `unknown node index ${index}`);
 }
 
 /** How to leave each state. */
@@ -158,5 +158,5 @@ const ADVICE: Readonly<Record<NodeState, string>> = {
   up: 'pause or crash it first',
   paused: 'resume it first',
   down: 'restart it first',
-  removed: 'add a new one under another name',
+  removed: 'add a new node with a different name',
 };

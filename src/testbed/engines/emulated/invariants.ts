@@ -71,7 +71,7 @@ export class Invariants {
     if (typeof packet === 'string' || !('hopLimit' in packet)) return;
     const { kind, hopLimit } = packet;
     if (!(hopLimit >= 0 && hopLimit < this.mostHops))
-      fail(6, node, `sent a packet (${kind}) with ${hopLimit} hops left`, now);
+      fail(6, node, `sent a ${kind} packet with invalid hop limit ${hopLimit}`, now);
   }
 
   /** Throws an error for the first broken invariant. */
@@ -82,9 +82,9 @@ export class Invariants {
     if (node.vectorVersion === state.version) return;
     state.version = node.vectorVersion;
     for (const { identifier, nextId } of node.vector()) this.checkNext(node, state, identifier, nextId, network.now);
-    if (state.nextIds.size > LIMITS.origins) fail(4, node, 'knows too many origins', network.now);
+    if (state.nextIds.size > LIMITS.origins) fail(4, node, 'exceeded the limit on the number of origins', network.now);
     if (node.neighbors.length > Math.max(LIMITS.configuredPeers, network.names.length) + LIMITS.discoveredPeers)
-      fail(4, node, 'knows too many peers', network.now);
+      fail(4, node, 'exceeded the limit on the number of peers', network.now);
   }
 
   private stateOf(index: number, node: Node): CheckedState {
@@ -100,9 +100,9 @@ export class Invariants {
     if (kind === 'private') this.checkPrivate(node, origin, destination ?? '', text, now);
     if (kind !== 'rumor') return;
     const ids = setOf(accepted, origin);
-    if (ids.has(id)) fail(1, node, `accepted ${origin}:${id} twice`, now);
+    if (ids.has(id)) fail(1, node, `accepted rumor ${origin}:${id} twice`, now);
     if (this.published.get(origin)?.has(text) !== true)
-      fail(2, node, `holds ${origin}:${id} "${text}", which nobody published`, now);
+      fail(2, node, `stored rumor ${origin}:${id} "${text}", which was never published`, now);
     ids.add(id);
     if (origin === node.name) setOf(this.issued, origin).add(id);
     for (let earlier = nextIds.get(origin) ?? 1; earlier < id; earlier++)
@@ -111,14 +111,14 @@ export class Invariants {
 
   private checkPrivate(node: Node, origin: string, destination: string, text: string, now: number): void {
     if (origin !== node.name && destination !== node.name)
-      fail(5, node, `keeps a message from ${origin} to ${destination}`, now);
+      fail(5, node, `stored a private message from ${origin} to ${destination} although it is neither the sender nor the recipient`, now);
     if (this.privateTexts.get(`${origin} to ${destination}`)?.has(text) === true) return;
-    fail(5, node, `holds "${text}" from ${origin} to ${destination}, which nobody sent`, now);
+    fail(5, node, `stored the private message "${text}" from ${origin} to ${destination}, which was never sent`, now);
   }
 
   private checkNext(node: Node, state: CheckedState, origin: string, nextId: number, now: number): void {
     const before = state.nextIds.get(origin) ?? 1;
-    if (nextId < before) fail(3, node, `told ${nextId} as next of ${origin} after ${before}`, now);
+    if (nextId < before) fail(3, node, `decreased its next ID for origin ${origin} from ${before} to ${nextId}`, now);
     state.nextIds.set(origin, nextId);
     for (let id = before; id < nextId; id++) this.checkHeld(node, origin, id, state.accepted.get(origin), now);
   }
@@ -128,7 +128,7 @@ export class Invariants {
     if (ids?.has(id) === true) return;
     if (origin === node.name) setOf(this.routes, origin).add(id);
     if (this.routes.get(origin)?.has(id) === true || this.issued.get(origin)?.has(id) !== true) return;
-    fail(3, node, `went past ${origin}:${id} without having accepted it`, now);
+    fail(3, node, `advanced past rumor ${origin}:${id} without accepting it`, now);
   }
 }
 

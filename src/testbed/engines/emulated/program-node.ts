@@ -140,7 +140,7 @@ export class ProgramNode implements Pick<Node, 'vectorVersion' | 'nextDeadline' 
     if (++this.sent > MOST_DATAGRAMS)
       throw new PeersterError(
         'PROGRAM_FAILED',
-        `${this.facts.name} sent more than ${MOST_DATAGRAMS} datagrams within a second, and was ended`,
+        `${this.facts.name} sent more than ${MOST_DATAGRAMS} datagrams in one second and was killed`,
       );
     const node = this.host.addresses.nodeOf(to);
     if (node !== undefined) this.host.send(data, node);

@@ -202,7 +202,7 @@ export class ProgramInstance extends ExternalNode {
     if (text === undefined || Object.values(others).some((value) => value !== undefined))
       throw new PeersterError(
         'UNSUPPORTED',
-        `${this.name} answers over stdio, which have no files: send texts, or run it on sockets`,
+        `${this.name} is a stdio node and does not support file sharing; send only messages, or run it on UDP sockets`,
       );
     this.send(text, dest);
   }
@@ -239,7 +239,7 @@ export class ProgramInstance extends ExternalNode {
 
   /** It has crashed or ended: rejects all waits. */
   end(): void {
-    this.ender.abort(new PeersterError('CLOSED', this.failure ?? `${this.name} has ended`));
+    this.ender.abort(new PeersterError('CLOSED', this.failure ?? `${this.name} exited`));
     this.node.end();
   }
 
@@ -247,6 +247,6 @@ export class ProgramInstance extends ExternalNode {
   private send(text: string, dest?: string): void {
     const refusal = this.network.act(this.number, () => this.node.send(text, dest));
     this.ending.throwIfAborted();
-    if (refusal !== undefined) throw new PeersterError('PROGRAM_FAILED', `${this.name} refuses the text: ${refusal}`);
+    if (refusal !== undefined) throw new PeersterError('PROGRAM_FAILED', `${this.name} rejected the message: ${refusal}`);
   }
 }

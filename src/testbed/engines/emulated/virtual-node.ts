@@ -144,7 +144,7 @@ class VirtualFiles implements FileControl {
   async share(path: string): Promise<OwnFile> {
     throw new PeersterError(
       'UNSUPPORTED',
-      `a node in virtual time has no directory in which "${path}" could be: send it a name and the bytes`,
+      `cannot share "${path}": emulated nodes have no file system; send the file name and content instead`,
     );
   }
 
@@ -158,12 +158,12 @@ class VirtualFiles implements FileControl {
   content(metahash: string): AsyncIterable<Uint8Array> {
     const file = this.act(({ files }) => files.find(metahash));
     if (file === undefined)
-      throw new PeersterError('UNKNOWN_FILE', 'the node has no file of this metahash: download it first');
+      throw new PeersterError('UNKNOWN_FILE', 'the node has no file with this metahash; download the file first');
     const bytes = file.isComplete ? this.disk()?.bytesOf(metahash) : undefined;
     if (bytes === undefined)
       throw new PeersterError(
         'INVALID_STATE',
-        `${file.chunkCount - file.storedChunkCount} chunks of ${file.name} are missing`,
+        `file ${file.name} is incomplete: ${file.chunkCount - file.storedChunkCount} chunks are missing`,
       );
     return inPieces(bytes);
   }

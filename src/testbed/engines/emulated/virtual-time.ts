@@ -80,7 +80,7 @@ export class VirtualTime implements Time {
     if (!(speed >= 0 && speed <= FASTEST)) {
       throw new PeersterError(
         'INVALID_SETTING',
-        `the speed is ${speed}; it must be 0 or times real time, up to ${FASTEST}`,
+        `invalid speed ${speed}: must be a multiple of real time between 0 and ${FASTEST}`,
       );
     }
     this.pace = speed === 0 ? undefined : { speed, since: this.loop.now(), from: this.now };

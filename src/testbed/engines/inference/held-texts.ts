@@ -117,7 +117,7 @@ export abstract class HeldTexts extends ExternalState {
 
 /** The texts of a node that prints a line for each. What it holds first, and no user has published, is its own. */
 export class PrintedTexts extends HeldTexts {
-  override readonly unseen = 'no line of it says that it holds it';
+  override readonly unseen = 'no output line reported its delivery';
 
   /** `pattern`: fits these lines; its first group, or else all that fits, is the text. */
   constructor(

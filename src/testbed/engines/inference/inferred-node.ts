@@ -5,7 +5,7 @@ import { type Rumor, type Status, type Want, want } from '../../../core/protocol
 export abstract class ExternalState {
   private readonly waiters = new Set<{ readonly text: string; readonly resolve: (id: number) => void }>();
   /** What is missing while a text that it took is not known to be published, in words. */
-  readonly unseen: string = 'no rumor with the text and a new id, 1 or higher, left it';
+  readonly unseen: string = 'no rumor with that text and a new ID (1 or higher) was sent';
 
   abstract vector(): readonly Want[];
   abstract nextId(origin: string): number;

@@ -57,7 +57,7 @@ export class LocalNetwork extends RealNetwork {
     if (hasPrivateNodes) return undefined;
     if (uiPort === 0) return 0;
     if (uiPort + node > 65_535)
-      throw new PeersterError('INVALID_ADDRESS', `UIPorts from ${uiPort} on: ports end at 65535`);
+      throw new PeersterError('INVALID_ADDRESS', `not enough UIPorts starting at ${uiPort}: the highest port is 65535`);
     return uiPort + node;
   }
 }

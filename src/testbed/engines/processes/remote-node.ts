@@ -86,7 +86,7 @@ export abstract class RemoteInstance implements NodeInstance {
       if (!late.aborted) throw error;
       throw new PeersterError(
         'TIMED_OUT',
-        `${this.init.name} has not answered within ${COMMAND_TIMEOUT / 1_000} s: does its process hang?`,
+        `timed out after ${COMMAND_TIMEOUT / 1_000} s waiting for ${this.init.name} to respond; its process may be hung`,
       );
     });
   }
@@ -126,7 +126,7 @@ export abstract class RemoteInstance implements NodeInstance {
 
   /** The node has ended, or is not wanted any more. */
   protected disconnect(): void {
-    this.ending.abort(new PeersterError('CLOSED', `${this.init.name} has ended`));
+    this.ending.abort(new PeersterError('CLOSED', `${this.init.name} exited`));
     this.watching.abort();
     this.connection.close();
   }

@@ -46,8 +46,8 @@ export function checkCapacity(links: Links, perNode: Omit<SystemLimits, 'ports'>
   for (const [resource, needed, left] of needs) {
     if (needed <= left) continue;
     const network = `${formatNumber(nodes)} nodes and ${formatNumber(ends / 2)} links on real sockets`;
-    const reason = `need ${formatNumber(needed)} ${resource}, and here are ${formatNumber(left)}`;
-    throw invalidSetting(`${network} ${reason}: take fewer, or the emulated engine, which needs none`);
+    const reason = `require ${formatNumber(needed)} ${resource}, but only ${formatNumber(left)} are available`;
+    throw invalidSetting(`${network} ${reason}; use a smaller network or the emulated engine`);
   }
 }
 

@@ -135,7 +135,7 @@ const ADVICE: Readonly<Record<NodeState, string>> = {
   up: ' already',
   paused: '; resume it first',
   down: '; restart it first',
-  removed: ', and its number is not used again',
+  removed: '; add a new node with a different name',
 };
 
 /** Runs `act`. Closes the resource and throws the reason if that fails, or as soon as the signal aborts it. */

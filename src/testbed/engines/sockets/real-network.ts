@@ -185,7 +185,7 @@ export abstract class RealNetwork<Links extends SocketLinks = SocketLinks> imple
   link(a: number, b: number): Promise<void> {
     return this.command([a, b], async () => {
       for (const node of [a, b]) this.slotOf(node).checkState('up', 'paused', 'down');
-      if (a === b || this.areLinked(a, b)) throw this.refusal(a, b, 'are linked already');
+      if (a === b || this.areLinked(a, b)) throw this.refusal(a, b, 'are already linked');
       await this.openLink(a, b);
       const told = await Promise.allSettled([this.addPeer(a, b), this.addPeer(b, a)]);
       this.observers.onLinkChange(this.time.now, a, b, true); // it is there, also where a node hangs and was not told
@@ -217,7 +217,7 @@ export abstract class RealNetwork<Links extends SocketLinks = SocketLinks> imple
     if (instance.publishFile === undefined)
       throw new PeersterError(
         'UNSUPPORTED',
-        `${this.names[node]} has no files here: they are for nodes of the course since 2021`,
+        `${this.names[node]} does not support publishing files; this requires a node for the EPFL course (2021 or later)`,
       );
     return instance.publishFile(content);
   }
@@ -294,7 +294,7 @@ export abstract class RealNetwork<Links extends SocketLinks = SocketLinks> imple
     resolveNode(this.options, scenarioNode, 0);
     const name = checkNameInNetwork(scenarioNode.name);
     if (this.numbers.has(name))
-      throw new PeersterError('NAME_IN_USE', `a node is or was called "${name}": choose another name`);
+      throw new PeersterError('NAME_IN_USE', `node name "${name}" has already been used in this network; choose another name`);
     const node = this.names.push(name) - 1;
     this.slots.push(new NodeSlot(scenarioNode));
     this.numbers.set(name, node);
@@ -305,7 +305,7 @@ export abstract class RealNetwork<Links extends SocketLinks = SocketLinks> imple
   private slotOf(node: number): NodeSlot {
     const slot = this.slots[node];
     if (slot === undefined)
-      throw new PeersterError('UNKNOWN_NODE', `there is no node number ${node}; there are ${this.slots.length}`);
+      throw new PeersterError('UNKNOWN_NODE', `unknown node index ${node}; the network has ${this.slots.length} nodes`);
     return slot;
   }
 

@@ -62,7 +62,7 @@ export class RealTime implements Time {
   }
 
   setSpeed(): never {
-    throw new PeersterError('UNSUPPORTED', 'this network has real time; take the engine "emulated" for another speed');
+    throw new PeersterError('UNSUPPORTED', 'cannot change the speed of a real-time network; use the "emulated" engine');
   }
 
   /** Nobody knows what is still to happen. */

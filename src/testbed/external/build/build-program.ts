@@ -72,7 +72,7 @@ function listDirectory(path: string) {
   try {
     return readdirSync(path, { withFileTypes: true });
   } catch (error) {
-    throw invalidRequest(`the directory ${path} cannot be read: ${(error as Error).message}`);
+    throw invalidRequest(`cannot read directory ${path}: ${(error as Error).message}`);
   }
 }
 
@@ -100,7 +100,7 @@ export async function copyDirectory(from: string, to: string): Promise<void> {
   } catch (error) {
     if (error instanceof PeersterError) throw error;
     const { code = '', message } = error as NodeJS.ErrnoException;
-    throw new PeersterError('INVALID_REQUEST', `${from} cannot be copied: ${message}; let the nodes share it`, {
+    throw new PeersterError('INVALID_REQUEST', `cannot copy ${from}: ${message}; run the program in place instead (--in-place or "inPlace: true")`, {
       system: code,
     });
   }
@@ -120,7 +120,7 @@ async function copyAll(from: string, to: string): Promise<void> {
       if (entry.isFile()) bytes += entry.size;
       if (bytes > MOST_COPIED)
         throw invalidRequest(
-          `${from} has more than ${MOST_COPIED} bytes, too many for a copy each: let the nodes share it`,
+          `${from} is too large to copy for each node (more than ${MOST_COPIED} bytes); run the program in place instead (--in-place or "inPlace: true")`,
         );
       return true;
     },
@@ -152,15 +152,15 @@ export async function runBuild(
       limits: buildLimits(program),
     });
     const exit = await process.exitWithin(program.limits.build);
-    const what = kind === 'fetch' ? 'the dependencies' : 'the build';
+    const what = kind === 'fetch' ? `cannot fetch the dependencies of ${program.directory}` : `cannot build ${program.directory}`;
     const isLate = exit.isLate === true || exit.status === 124 || kind === 'fetch'; // `timeout` ended it, or a network may be the reason
     if (exit.status === 0) return;
     const isMissing = [124, 126, 127].includes(exit.status ?? 0); // a shell was to run what is no program, or not yet
     const words = exit.lines.map(({ text }) => text).filter((text) => !text.startsWith('# ')); // go prints the package so
     const lacking = kind === 'build' ? findLacking([...words, exit.why].join('\n'), directory) : undefined;
-    const first = words.find((text) => /^[^\s:]+:\d+/.test(text)) ?? words[0] ?? 'no word';
+    const first = words.find((text) => /^[^\s:]+:\d+/.test(text)) ?? words[0] ?? 'no output';
     throw programFailed(
-      `${what} of ${program.directory}`,
+      what,
       { ...exit, isLate, why: `${first} (${command}: ${exit.why})` },
       {
         step: kind,
@@ -187,7 +187,7 @@ function findLacking(output: string, directory: string): string | undefined {
   const isHandedIn = (path: string): boolean =>
     `/${path}`.endsWith(`/${name}`) || basename(path).startsWith(`lib${name}.`);
   if (name === undefined || readSourceTree(directory).paths.some(isHandedIn)) return undefined;
-  return `the build finds no ${name}, neither in what was handed in nor on this machine: install it, or say another "build"`;
+  return `the build requires ${name}, which is neither in the submission nor installed on this machine; install it or set a different "build" command`;
 }
 
 /** Replaces what is there. Links are removed, also on the way: they may lead out of the directory. */

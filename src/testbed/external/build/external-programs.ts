@@ -107,7 +107,7 @@ export class ExternalPrograms {
       (each) => /(?<=^(?:env \S+ )?)(?!env )[\w.+-]+(?=\s|$)/.exec(each) ?? [],
     );
     const needed = [...new Set(tools)].map(
-      (tool) => `command -v ${tool} || { echo 'this machine has no ${tool}'; exit 1; }`,
+      (tool) => `command -v ${tool} || { echo '${tool} is not installed on this machine'; exit 1; }`,
     );
     const commands = [ROOM, ...needed, ...trial, ...(isFetching ? (fetchTrial ?? []) : [])];
     try {
@@ -131,10 +131,10 @@ export class ExternalPrograms {
     const { directory, isInPlace, files = {} } = program;
     if (directory === undefined) return undefined;
     if (!(await stat(directory).catch(() => undefined))?.isDirectory())
-      throw invalidRequest(`there is no directory ${directory}: name the one with the program`);
+      throw invalidRequest(`program directory ${directory} does not exist`);
     if (isInPlace && Object.keys(files).length > 0)
       throw invalidRequest(
-        `${directory} is built with ${Object.keys(files).join(', ')}, so it needs a copy: do not share it`,
+        `cannot run ${directory} in place: the build generates ${Object.keys(files).join(', ')}, which requires a copy of the directory`,
       );
     const buildDirectory = isInPlace ? directory : join(await this.rootDirectory(), `build-${number}`);
     if (!isInPlace) {
@@ -194,7 +194,7 @@ export class FreePorts {
       const port = this.next; // others take theirs while this one is tried
       if (await areFree([port])) return port;
     }
-    throw new Error(`every port from ${FIRST} to ${END - 1} is taken`);
+    throw new Error(`all ports from ${FIRST} to ${END - 1} are in use`);
   }
 }
 

@@ -85,11 +85,11 @@ export class StdioProcess implements ProgramProcess {
     for (let action = this.readAction(lines, limit); action !== 'done'; action = this.readAction(lines, limit)) {
       if (action.kind === 'reusable') this.isReusable = true;
       else if (actions.push(action) > MOST_ACTIONS)
-        throw new Error(`answered one event with more than ${MOST_ACTIONS} actions`);
+        throw new Error(`responded to one event with more than ${MOST_ACTIONS} actions`);
     }
     const { unread } = this.pipes;
     if (unread === '' || unread.trimStart().startsWith(ENDED)) return { lines, actions };
-    throw new Error(`wrote more after {"done":true}, though nothing may happen between turns: ${shorten(unread)}`);
+    throw new Error(`wrote output after {"done":true}, but output is not allowed between steps: ${shorten(unread)}`);
   }
 
   private readAction(lines: string[], limit: number): ProgramAction | 'done' {
@@ -98,10 +98,10 @@ export class StdioProcess implements ProgramProcess {
     while (line === '' && !watchdog.isLate) line = pipes.readLine(); // the watchdog ends the wait with an empty line
     if (watchdog.isLate)
       throw new Error(
-        `did not end its turn within ${limit / 1_000} s: it is to write {"done":true} after its actions, and to flush its output`,
+        `did not finish its step within ${limit / 1_000} s; it must write {"done":true} after its actions and flush its output`,
       );
     if (line === undefined)
-      throw programFailed(`${this.name} has ended`, { why: 'its supervisor was ended', lines: [] });
+      throw programFailed(`${this.name} exited`, { why: 'the supervisor was terminated', lines: [] });
     if (line.startsWith(ENDED)) throw this.endedBy(line);
     lines.push(line);
     try {
@@ -113,11 +113,11 @@ export class StdioProcess implements ProgramProcess {
 
   private endedBy(report: string): PeersterError {
     const { ended, lines } = JSON.parse(report) as { ended: string; lines: readonly string[] };
-    return programFailed(`${this.name} has ended`, { why: ended, lines: lines.map((text) => ({ wall: 0, text })) });
+    return programFailed(`${this.name} exited`, { why: ended, lines: lines.map((text) => ({ wall: 0, text })) });
   }
 
   private describe({ message }: Error, now: number, event: string): PeersterError {
-    const when = `at ${(now / 1_000).toFixed(3)} s, in answer to ${shorten(event.trimEnd())}`;
+    const when = `at ${(now / 1_000).toFixed(3)} s, in response to ${shorten(event.trimEnd())}`;
     return new PeersterError('PROGRAM_FAILED', `${this.name} ${message} (${when})`);
   }
 }
@@ -127,7 +127,7 @@ const EXAMPLES: Readonly<Record<string, string>> = {
   send: '{"send":"BASE64","to":"10.0.0.2:5000"}',
   timer: '{"timer":"anti-entropy","after":1000}',
   print: '{"print":"a line"}',
-  error: '{"error":"why a command was refused"}',
+  error: '{"error":"reason for rejecting the command"}',
   reusable: '{"reusable":true}',
   done: '{"done":true}',
 };
@@ -160,13 +160,13 @@ function parseObject(line: string): Readonly<Record<string, unknown>> {
   } catch {
     // It is no JSON at all.
   }
-  throw new Error('is no JSON object: standard output is for actions only, so write logs to standard error');
+  throw new Error('is not a JSON object (standard output is reserved for actions; write logs to standard error)');
 }
 
 function describeMistake(fields: Readonly<Record<string, unknown>>): string {
   const known = Object.keys(EXAMPLES).find((action) => Object.hasOwn(fields, action));
-  if (known !== undefined) return `is not complete, or has a value of another kind: write it as ${EXAMPLES[known]}`;
-  return `is no action that there is: use ${Object.keys(EXAMPLES).join(', ')} (docs/stdio-nodes.md)`;
+  if (known !== undefined) return `has a missing field or a value of the wrong type (expected format: ${EXAMPLES[known]})`;
+  return `is not a known action (valid actions: ${Object.keys(EXAMPLES).join(', ')}; see docs/stdio-nodes.md)`;
 }
 
 /** The line of an event, with its end. */
@@ -217,7 +217,7 @@ export class StdioPipes {
         return line;
       }
       searched = this.text.length - this.position;
-      if (searched > LONGEST_LINE) throw new Error(`wrote a line of more than ${LONGEST_LINE} characters`);
+      if (searched > LONGEST_LINE) throw new Error(`wrote a line longer than ${LONGEST_LINE} characters`);
       if (!this.read(this.output)) return undefined;
     }
   }

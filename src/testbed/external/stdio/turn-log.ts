@@ -35,10 +35,10 @@ function differs(node: string, event: ProgramEvent, answers: readonly [string, s
   const [before, now] = [linesBefore, linesNow].map((lines) => shorten(lines[at] ?? ''));
   const isOrder = linesBefore.toSorted().join() === linesNow.toSorted().join();
   const advice = isOrder
-    ? 'the lines are the same in another order, as a map or a set gives them: sort what comes from one'
-    : 'take all dice from the seed of the start event, neither from a clock nor from the order of a map, and keep nothing from before that event';
+    ? 'The same lines were written in a different order; sort the entries of maps and sets before iterating over them.'
+    : 'Derive all randomness from the seed in the start event, do not depend on the clock or on map iteration order, and keep no state from before the start event.';
   return new PeersterError(
     'PROGRAM_FAILED',
-    `${node} answered the same event otherwise than when the same seed was played first: ${advice}\n  event  ${shorten(toLine(event).trimEnd())}\n  first  ${before}\n  now    ${now}`,
+    `${node} is not deterministic: it responded differently to the same event in two runs with the same seed. ${advice}\n  event   ${shorten(toLine(event).trimEnd())}\n  first   ${before}\n  second  ${now}`,
   );
 }

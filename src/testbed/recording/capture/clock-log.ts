@@ -122,7 +122,7 @@ export function describeSending(bytes: Uint8Array, to: string): string {
 
 /** The same for one that came to it. */
 export function describeArrival(bytes: Uint8Array, from: string): string {
-  return `gets ${describeDatagram(bytes)} from ${from}`;
+  return `receives ${describeDatagram(bytes)} from ${from}`;
 }
 
 type Describe<Kind extends EventKind> = (event: Extract<NodeEvent, { kind: Kind }>) => string;
@@ -132,12 +132,12 @@ const DESCRIPTIONS: { readonly [Kind in EventKind]?: Describe<Kind> } = {
   client: ({ text, destination }) =>
     destination === undefined
       ? `publishes ${JSON.stringify(text)}`
-      : `writes ${JSON.stringify(text)} to ${destination}`,
-  coin: ({ heads, rumor: { origin, id } }) => `flips ${heads ? 'heads' : 'tails'} for ${origin} ${id}`,
-  collision: ({ rumor: { origin, id } }) => `finds another text under ${origin} ${id}`,
-  forked: ({ rumor: { origin, id } }) => `finds that ${origin} has forked at ${id}`,
-  'name-conflict': ({ rumor: { id } }) => `finds that another node has its name, by ${id}`,
-  dropped: ({ reason }) => `drops it: ${reason}`,
+      : `sends private message ${JSON.stringify(text)} to ${destination}`,
+  coin: ({ heads, rumor: { origin, id } }) => `flips ${heads ? 'heads' : 'tails'} for rumor ${origin}:${id}`,
+  collision: ({ rumor: { origin, id } }) => `detects conflicting text for rumor ${origin}:${id}`,
+  forked: ({ rumor: { origin, id } }) => `detects that origin ${origin} forked at ID ${id}`,
+  'name-conflict': ({ rumor: { id } }) => `detects another node with the same name (rumor ID ${id})`,
+  dropped: ({ reason }) => `drops the packet: ${reason}`,
 };
 
 export function isDescribed(kind: EventKind): boolean {
@@ -152,8 +152,8 @@ export function describeEvent(event: NodeEvent): string {
 const CHANGES: Readonly<Record<NodeChange, string>> = {
   added: 'joins',
   crashed: 'crashes',
-  restarted: 'is back with its memory',
-  'restarted-without-state': 'is back without its memory',
+  restarted: 'restarts with its state',
+  'restarted-without-state': 'restarts without its state',
   paused: 'is paused',
   resumed: 'is resumed',
   removed: 'leaves',

@@ -28,7 +28,7 @@ export class TrafficCapture implements RunObserver {
     try {
       ensureDirectory(directory);
     } catch (error) {
-      throw invalidRequest(`cannot write captures into ${directory}: ${(error as Error).message}`);
+      throw invalidRequest(`cannot write packet captures to ${directory}: ${(error as Error).message}`);
     }
     this.sentFile = new GrowingFile(join(directory, `${name}.sent.pcap`), encodePcapHeader());
     this.arrivedFile = new GrowingFile(join(directory, `${name}.received.pcap`), encodePcapHeader());

@@ -35,13 +35,13 @@ export interface Failure {
   readonly assertion?: Assertion;
 }
 
-const NOTHING_PUBLISHED = 'nothing was published';
-const BREAKS_ANYWAY = 'breaks anyway';
+const NOTHING_PUBLISHED = 'no messages were published';
+const BREAKS_ANYWAY = 'fails at any size';
 
 /** By manner, why a failure has no smaller case that shows anything. */
 export const UNSHRINKABLE: Readonly<Record<string, string>> = {
-  [NOTHING_PUBLISHED]: 'nothing was published, and a smaller network would publish nothing either',
-  [BREAKS_ANYWAY]: 'whatever is taken away breaks this bound all the more, so the smallest network would show nothing',
+  [NOTHING_PUBLISHED]: 'no messages were published, and a smaller network would not publish any either',
+  [BREAKS_ANYWAY]: 'any smaller network would also violate this bound, so a minimal reproduction would not be informative',
 };
 
 /** The share of the time of the original that nodes must have had at the least. */
@@ -77,7 +77,7 @@ function failureOf(assertion: Assertion, run: RecordedRun, paths: OpenPaths): Fa
 type Manner = Pick<Failure, 'manner' | 'openTime'>;
 
 function mannerOf(assertion: Assertion, run: RecordedRun, paths: OpenPaths): Manner {
-  if (assertion.kind === 'conforms') return { manner: 'breaks a requirement', openTime: 0 };
+  if (assertion.kind === 'conforms') return { manner: 'violates a requirement', openTime: 0 };
   const { rumors, deliveries } = run.report();
   if (rumors === 0) return { manner: NOTHING_PUBLISHED, openTime: 0 };
   if (assertion.kind === 'inOrder') return { manner: 'out of order', openTime: 0 };
@@ -87,7 +87,7 @@ function mannerOf(assertion: Assertion, run: RecordedRun, paths: OpenPaths): Man
     if (isTooLittle !== (assertion.kind === 'coverage')) return { manner: BREAKS_ANYWAY, openTime: 0 };
   }
   const deadline = deadlineOf(assertion) ?? (deliveries === 0 ? EVERYTHING : undefined);
-  return deadline === undefined ? { manner: 'too much', openTime: 0 } : mannerOfLate(deadline, run, paths);
+  return deadline === undefined ? { manner: 'limit exceeded', openTime: 0 } : mannerOfLate(deadline, run, paths);
 }
 
 /** Late pairs of a rumor and a node that are looked at: the first ones. */
@@ -103,7 +103,7 @@ function mannerOfLate(deadline: Deadline, run: RecordedRun, paths: OpenPaths): M
     .filter((pair) => pair.age === undefined || pair.published + pair.age > dueAt(pair))
     .slice(0, MOST_PAIRS);
   if (late.every((pair) => dueAt(pair) > end && Number.isFinite(dueAt(pair))))
-    return { manner: 'over before the rumor was due', openTime: 0 };
+    return { manner: 'run ended before the deadline', openTime: 0 };
   const longest = (ignored?: PathObstacle): number =>
     late.reduce(
       (most, pair) => Math.max(most, paths.openTime(pair.rumor, pair.node, run.began + dueAt(pair), ignored)),

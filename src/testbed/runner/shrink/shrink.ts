@@ -77,7 +77,7 @@ async function shrinkWith(
   if (failure === undefined) return undefined;
   const obstacle = UNSHRINKABLE[failure.manner];
   if (obstacle !== undefined)
-    throw new PeersterError('UNSUPPORTED', `${failure.description} cannot be shrunk: ${obstacle}`);
+    throw new PeersterError('UNSUPPORTED', `cannot shrink "${failure.description}": ${obstacle}`);
   const original = await explicitOrSame(
     { scenario: onlyFor(failure, { ...scenario, seed: options.seed }), failure },
     options,
@@ -201,7 +201,7 @@ export async function findLostMoment(
   const isLostWithout = (at: number): Promise<boolean> => fails(silentFrom(harmlessFrom(scenario, 0), at));
   const needsHarm = !(await isLostBy(0));
   if (!needsHarm && (await isLostWithout(0)))
-    return { at: 0, reason: 'it fails without any message, and without a fault' };
+    return { at: 0, reason: 'the run fails even without messages or faults' };
   const at = (await bisect(0, end, needsHarm ? isLostBy : isLostWithout)) - 1;
   return { at, reason: await describeMoment(scenario, options, at) };
 }
@@ -222,7 +222,7 @@ async function describeMoment(scenario: Scenario, options: PlayOptions, at: numb
   const { network, losses } = await playForLosses(scenario, { ...options, toEnd: true });
   const [event, isNow] = formatEvents(scenario, at);
   const lost = isNow ? undefined : losses.find((loss) => loss.at === at);
-  const loss = lost && `a datagram from ${lost.from} to ${lost.to} was lost`;
+  const loss = lost && `a packet from ${lost.from} to ${lost.to} was lost`;
   const happened = [loss, event].filter((part) => part !== undefined).join(', ') || 'the network had started';
   const spread = formatSpread(network, scenario.warmUp + at, happened);
   return [happened, spread].filter((part) => part !== '').join(isNow || event === undefined ? ' ' : ', ');
@@ -245,8 +245,8 @@ function formatSpread(network: Network, moment: number, happened: string): strin
   const holders = names.filter((_, node) => rumor !== undefined && Number.isFinite(rumor.heldSince(node, moment)));
   if (rumor === undefined || holders.length === 0 || holders.length === names.length) return '';
   if (holders.length === 1 && holders[0] === rumor.origin)
-    return `before ${isAbout(happened, rumor.origin) ? 'it' : rumor.origin} had told anybody`;
-  return `when only ${formatNames(holders)} had message ${rumor.id} of ${rumor.origin}`;
+    return `before ${isAbout(happened, rumor.origin) ? 'it' : rumor.origin} had sent the message to any peer`;
+  return `when only ${formatNames(holders)} had message ${rumor.id} from ${rumor.origin}`;
 }
 
 /** Whether a node is the subject of the last event, as in `n3 left` and `0.2 s after n3 published a message`. */
@@ -279,7 +279,7 @@ function pastEventsOf({ timeline, workload }: Scenario): readonly PastEvent[] {
   const steps = timeline.flatMap((entry) => [{ at: entry.at, text: describeAction(entry.action) }, ...endOf(entry)]);
   const messages = workload.map(({ from, start }) => ({
     at: start,
-    text: `${from === 'any' ? 'somebody' : formatNames(from)} published a message`,
+    text: `${from === 'any' ? 'a random node' : formatNames(from)} published a message`,
   }));
   return [...steps, ...messages].toSorted((a, b) => a.at - b.at);
 }

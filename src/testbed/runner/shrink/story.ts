@@ -250,7 +250,7 @@ class StoryTeller {
     const given = [...inputs, event].slice(-MOST_EVIDENCE).map((each) => this.describeInput(each, name));
     const text = splitFailure(message).title.replace(`${name} `, '');
     const end: StoryStep = { at: event.now, from: name, text, kind: 'wrong' };
-    return this.storyOf('a program answers each event, until its network is over', [...given, end]);
+    return this.storyOf('a program must respond to every event until the network stops', [...given, end]);
   }
 
   /**
@@ -320,7 +320,7 @@ class StoryTeller {
     const at = input.now;
     if (input.event === 'send') return { at, from: name, text: `publishes “${input.text}”`, kind: 'given' };
     if (input.event !== 'datagram')
-      return { at, from: name, text: `gets ${shorten(toLine(input).trimEnd())}`, kind: 'given' };
+      return { at, from: name, text: `receives ${shorten(toLine(input).trimEnd())}`, kind: 'given' };
     const from = this.names[addresses.nodeOf(input.from) as number] as string;
     return { at, from, to: name, text: describePacket(input.data), kind: 'given' };
   }
@@ -425,6 +425,6 @@ function describePacket(bytes: Uint8Array): string {
   if (typeof packet === 'string' || (packet.kind !== 'rumor' && packet.kind !== 'status'))
     return describeDatagram(bytes);
   if (packet.kind === 'rumor') return `rumor ${packet.origin} ${packet.id} “${packet.text}”`;
-  if (packet.want.length === 0) return 'status: I hold nothing';
-  return `status: ${packet.want.map(({ identifier, nextId }) => `${identifier} ${nextId}`).join(', ')} is next`;
+  if (packet.want.length === 0) return 'status: no rumors';
+  return `status: next ID ${packet.want.map(({ identifier, nextId }) => `${identifier} ${nextId}`).join(', ')}`;
 }

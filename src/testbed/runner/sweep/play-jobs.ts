@@ -132,7 +132,7 @@ async function ask({ child, ended }: Worker, request: SweepRunRequest): Promise<
   try {
     return ((await answered) as [RunAnswer])[0];
   } catch (error) {
-    throw ended.signal.aborted ? new Error('its process ended', { cause: error }) : error;
+    throw ended.signal.aborted ? new Error('the worker process exited', { cause: error }) : error;
   }
 }
 

@@ -108,22 +108,22 @@ export function cellsOf(written: readonly string[], unit?: string): Cells {
 
 /** What every run has of its own, or what only names a network: [name, what to do instead]. */
 const NOT_VARIED: Readonly<Record<string, string>> = {
-  seed: 'every run has its own: say --runs and --seed',
-  engine: 'say --engine',
-  name: 'it changes no run',
-  description: 'it changes no run',
-  pcap: 'a sweep writes no captures',
+  seed: 'each run has its own seed; use --runs and --seed',
+  engine: 'use --engine instead',
+  name: 'this key does not affect the results',
+  description: 'this key does not affect the results',
+  pcap: 'sweeps do not write packet captures',
 };
 
 /** A parameter as `loss=0,5%`: its name and its values as in a network file. Throws INVALID_REQUEST. */
 export function parseParameter(text: string): SweepParameter {
   const { name, values } = parseAssignment(text);
   const instead = NOT_VARIED[name];
-  if (instead !== undefined) throw invalidRequest(`${name} cannot be varied: ${instead}`);
+  if (instead !== undefined) throw invalidRequest(`cannot vary ${name}: ${instead}`);
   const [part, setting] = findPath(name);
   const { unit, cells } = cellsOf(values, part === 'settings' ? unitOfSetting(setting) : undefined);
   const twice = values.find((_, at) => cells.indexOf(cells[at] as string) < at);
-  if (twice !== undefined) throw invalidRequest(`${name} has the value ${twice} twice: name each one once`);
+  if (twice !== undefined) throw invalidRequest(`duplicate value ${twice} for parameter ${name}; list each value once`);
   return { name, column: unit === undefined ? name : `${name}_${unit}`, values, cells };
 }
 
@@ -131,7 +131,7 @@ export function parseParameter(text: string): SweepParameter {
 export function checkParameters(parameters: readonly SweepParameter[]): void {
   const places = parameters.map(({ name }) => findPath(name).join('.'));
   const twice = parameters.find((_, at) => places.indexOf(places[at] as string) < at);
-  if (twice !== undefined) throw invalidRequest(`${twice.name} is varied twice: put all its values into one list`);
+  if (twice !== undefined) throw invalidRequest(`parameter ${twice.name} is specified twice; put all of its values in one list`);
 }
 
 function unitOfSetting(name = ''): string | undefined {
@@ -159,7 +159,7 @@ export class SweepDirectory {
   /** The directory of a sweep that has begun. Throws INVALID_REQUEST where there is none. */
   static open(path: string): SweepDirectory {
     const sweep = readProvenance(path);
-    if (sweep === undefined) throw invalidRequest(`${path} is not the directory of a sweep: it has no ${PROVENANCE}`);
+    if (sweep === undefined) throw invalidRequest(`${path} is not a sweep directory: ${PROVENANCE} is missing`);
     return new SweepDirectory(path, sweep);
   }
 
@@ -170,7 +170,7 @@ export class SweepDirectory {
       before && CONDITIONS.find(([, valueOf]) => JSON.stringify(valueOf(before)) !== JSON.stringify(valueOf(sweep)));
     if (difference !== undefined)
       throw invalidRequest(
-        `${path} has the runs of another sweep, with another ${difference[0]}: take another directory`,
+        `${path} contains results from a sweep with a different ${difference[0]}; use another directory`,
       );
     const isNew = before?.runs !== sweep.runs || before.until !== sweep.until;
     const directory = new SweepDirectory(path, isNew ? sweep : before);
@@ -219,7 +219,7 @@ export class SweepDirectory {
     try {
       ensureDirectory(this.shardDirectory);
     } catch (error) {
-      throw new PeersterError('DISK_FAILED', `cannot write into ${this.path}: ${(error as Error).message}`);
+      throw new PeersterError('DISK_FAILED', `cannot write to ${this.path}: ${(error as Error).message}`);
     }
     removeAbandoned(this.shardDirectory);
     const { bavail, bsize } = statfsSync(this.shardDirectory);
@@ -227,7 +227,7 @@ export class SweepDirectory {
     if (free < bytes)
       throw new PeersterError(
         'DISK_FAILED',
-        `the disk of ${this.path} is full: ${formatBytes(bytes)} are needed, ${formatBytes(free)} are free`,
+        `not enough disk space for ${this.path}: ${formatBytes(bytes)} required, ${formatBytes(free)} available`,
       );
   }
 }
@@ -237,11 +237,11 @@ function readProvenance(path: string): SweepProvenance | undefined {
   if (!existsSync(file)) return undefined;
   try {
     const sweep = JSON.parse(readFileSync(file, 'utf8')) as SweepProvenance | null;
-    if (!Array.isArray(sweep?.parameters)) throw new Error('it describes no sweep');
+    if (!Array.isArray(sweep?.parameters)) throw new Error('not a sweep description');
     return sweep;
   } catch (error) {
     throw invalidRequest(
-      `${file} cannot be read (${(error as Error).message}): remove it, and the command of the sweep makes it again`,
+      `cannot read ${file}: ${(error as Error).message}; delete the file and rerun the sweep to recreate it`,
     );
   }
 }
@@ -297,10 +297,10 @@ function writeShard(path: string, header: ShardHeader, runs: FinishedRuns): void
 function readShard(path: string, header: ShardHeader, runs: FinishedRuns): void {
   if (!existsSync(path)) return;
   const [{ sweep, version }, ...lines] = parseLines(path);
-  const remedy = `take ${basename(path)} out of the directory`;
+  const remedy = `remove ${basename(path)} from the directory`;
   if (version !== header.version)
-    throw invalidRequest(`${path} was made by Peerster ${version}, the others by ${header.version}: ${remedy}`);
-  if (sweep !== header.sweep) throw invalidRequest(`${path} is a shard of another sweep: ${remedy}`);
+    throw invalidRequest(`${path} was written by Peerster ${version}, but the sweep uses version ${header.version}; ${remedy}`);
+  if (sweep !== header.sweep) throw invalidRequest(`${path} is a shard of a different sweep; ${remedy}`);
   for (const { run, ...rest } of lines as (SweepRun & { readonly run: number })[])
     if (!runs.has(run)) runs.set(run, reviveRun(rest));
 }
@@ -309,11 +309,11 @@ function parseLines(path: string): [ShardHeader, ...unknown[]] {
   try {
     const lines = readFileSync(path, 'utf8').trimEnd().split('\n');
     const [first, ...others] = lines.map((line) => JSON.parse(line) as unknown);
-    if (typeof (first as ShardHeader | null)?.sweep !== 'string') throw new Error('its first line names no sweep');
+    if (typeof (first as ShardHeader | null)?.sweep !== 'string') throw new Error('the first line is not a shard header');
     return [first as ShardHeader, ...others];
   } catch (error) {
     throw invalidRequest(
-      `${path} cannot be read (${(error as Error).message}): remove it, and its runs are played again`,
+      `cannot read ${path}: ${(error as Error).message}; delete the file and rerun the sweep to repeat its runs`,
     );
   }
 }
@@ -374,9 +374,9 @@ export interface SweepProvenance extends SweepPlan, Provenance {
 
 /** What decides the result of a run, in words. Directories and commands do not, nor does the number of runs. */
 const CONDITIONS: readonly (readonly [what: string, valueOf: (sweep: SweepProvenance) => unknown])[] = [
-  ['version of Peerster', ({ version }) => version],
+  ['Peerster version', ({ version }) => version],
   ['network file, graph, trace or strategy', ({ files }) => files.map(({ sha256 }) => sha256)],
-  ['list of varied values', ({ parameters }) => parameters.map(({ name, values }) => [name, values])],
+  ['list of parameter values', ({ parameters }) => parameters.map(({ name, values }) => [name, values])],
   ['engine', ({ engine }) => engine],
   ['first seed', ({ seed }) => seed],
 ];

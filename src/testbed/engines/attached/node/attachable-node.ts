@@ -80,8 +80,8 @@ export class RunAttachment {
   check(run: string): void {
     if (run === this.options.run) return;
     const seconds = Math.max(1, Math.ceil((this.expiresAt - performance.now()) / 1_000));
-    const advice = `end that one, or wait; it lasts ${seconds} s more unless it is renewed`;
-    throw nodeError('INVALID_STATE', this.name, `takes part in a run of ${this.options.holder}: ${advice}`, {
+    const advice = `stop that run, or wait ${seconds} s for its lease to expire (unless the lease is renewed)`;
+    throw nodeError('INVALID_STATE', this.name, `is already attached to a run started by ${this.options.holder}; ${advice}`, {
       retryAfterSeconds: String(seconds),
     });
   }
@@ -139,7 +139,7 @@ function makeDirectory(node: string): string {
     throw nodeError(
       'INVALID_STATE',
       node,
-      `has no place for the log and the keys of a run (TMPDIR says where): ${message}`,
+      `cannot create a temporary directory for the run's log and keys (check TMPDIR): ${message}`,
     );
   }
 }
@@ -222,7 +222,7 @@ export class AttachableNode {
       { ...request, strategy: this.strategyFor(request.strategy) },
       this.current.info.name,
       (bytes, to) => this.socket?.send(bytes, to),
-      () => this.fail(new Error('it had not heard of it for too long')),
+      () => this.fail(new Error('the lease expired')),
     );
     this.attachment = attachment;
     this.ownPeers = ownPeers.map(({ peer }) => formatAddress(peer as UdpPeer));
@@ -245,7 +245,7 @@ export class AttachableNode {
   /** Throws CLOSED while the node begins anew. */
   get current(): UdpNode {
     if (this.node !== undefined && !this.node.closing.aborted) return this.node;
-    throw new PeersterError('CLOSED', 'the node is beginning anew: try again');
+    throw new PeersterError('CLOSED', 'the node is restarting; try again');
   }
 
   /** Throws INVALID_STATE, and INVALID_ADDRESS where its port is taken meanwhile. */
@@ -254,7 +254,7 @@ export class AttachableNode {
     const node = this.current;
     if (attachment.state === state) return;
     if (state === 'paused' && attachment.state === 'down')
-      throw nodeError('INVALID_STATE', node.info.name, 'is down; let it come back first');
+      throw nodeError('INVALID_STATE', node.info.name, 'is down; restart it first');
     if (attachment.state === 'down' && memory === 'lost') return this.beginAnew();
     const before = attachment.state;
     attachment.state = state;
@@ -285,8 +285,8 @@ export class AttachableNode {
   }
 
   private notInRun(run: string): PeersterError {
-    const reason = this.failure?.run === run ? this.failure.reason : 'it has been started again meanwhile';
-    return nodeError('INVALID_STATE', this.current.info.name, `takes no part in this run any more: ${reason}`);
+    const reason = this.failure?.run === run ? this.failure.reason : 'the node was restarted';
+    return nodeError('INVALID_STATE', this.current.info.name, `is no longer attached to this run: ${reason}`);
   }
 
   private async leave(): Promise<void> {
@@ -316,8 +316,8 @@ export class AttachableNode {
     ]);
     if (messages === 0 && files === 0) return;
     const held = messages > 0 ? formatCount(messages, 'message') : formatCount(files, 'file');
-    const advice = 'start it again, or with -data, where they are kept';
-    throw nodeError('INVALID_STATE', info.name, `holds ${held} that a run would take from it: ${advice}`);
+    const advice = 'restart the node to discard them, or start it with -data to keep them';
+    throw nodeError('INVALID_STATE', info.name, `has ${held} in memory that attaching would discard; ${advice}`);
   }
 
   /** Modules of users are on this machine, maybe elsewhere than on that of the run. */
@@ -330,7 +330,7 @@ export class AttachableNode {
     throw nodeError(
       'INVALID_SETTING',
       name,
-      `has no dissemination strategy ${wanted}: start it with -strategy=./${wanted}`,
+      `has not loaded the dissemination strategy ${wanted}; start it with -strategy=./${wanted}`,
     );
   }
 }

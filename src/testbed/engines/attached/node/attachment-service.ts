@@ -54,9 +54,9 @@ const LEASE = { min: 1_000, max: 600_000 };
 
 function attach(node: AttachableNode, request: AttachRequest) {
   const lease = request.leaseDuration === undefined ? 0 : toMilliseconds(request.leaseDuration, 'lease_duration');
-  if (request.runId === '') throw invalidRequest('run_id is empty: give the run an id of its own');
+  if (request.runId === '') throw invalidRequest('run_id is required; set it to a unique ID for the run');
   if (lease < LEASE.min || lease > LEASE.max)
-    throw invalidRequest(`lease_duration is ${lease} ms; it must be from 1 s to 10 min`);
+    throw invalidRequest(`invalid lease_duration ${lease} ms: must be between 1 s and 10 min`);
   const described = describeNode(node.current, VERSION);
   node.attach({
     run: request.runId,
@@ -107,7 +107,7 @@ async function resolve(
 }
 
 function readFault({ id, selection, kind }: Fault): OwnView['faults'][number] {
-  if (id === '') throw invalidRequest('a fault has no id');
+  if (id === '') throw invalidRequest('every fault must have an ID');
   return { id, on: readLinkSelection(selection, (nodes) => nodes?.names ?? []), fault: readFaultKind(kind) };
 }
 
@@ -118,7 +118,7 @@ async function setState(node: AttachableNode, { runId, state, memory }: SetNodeS
 
 function readState(state: NodeState): RunAttachment['state'] {
   const wanted = (['up', 'paused', 'down'] as const).find((each) => each === toWord(NodeState, state));
-  if (wanted === undefined) throw invalidRequest(`state is ${state}; it must be 1 (up), 2 (paused) or 3 (down)`);
+  if (wanted === undefined) throw invalidRequest(`invalid state ${state}: must be 1 (up), 2 (paused) or 3 (down)`);
   return wanted;
 }
 
@@ -155,7 +155,7 @@ export async function serveAttachableNode(node: AttachableNode, options: ServeOp
   let { calls } = options;
   const routed = routedMethods(() => {
     if (route !== undefined) return route;
-    throw new PeersterError('CLOSED', 'the node is beginning: try again');
+    throw new PeersterError('CLOSED', 'the node is starting; try again');
   });
   const forwarded = calls && { add: () => {}, begin: (method: MethodShape) => (calls as CallObserver).begin(method) };
   const server = await listen({ ...options, calls: forwarded, ending }, [

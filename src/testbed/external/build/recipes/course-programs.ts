@@ -65,8 +65,8 @@ export function chooseOutermost<T extends Source>(
   const depth = Math.min(...candidates.map(({ path }) => depthOf(path)));
   const [first, second] = candidates.filter(({ path }) => depthOf(path) === depth);
   if (second === undefined) return first;
-  const names = candidates.map(({ path }) => path || 'the directory itself').join(', ');
-  throw noRecipe(`there is more than one ${what}: ${names}`);
+  const names = candidates.map(({ path }) => path || 'the top-level directory').join(', ');
+  throw noRecipe(`found more than one ${what}: ${names}`);
 }
 
 /**
@@ -127,7 +127,7 @@ function definesFlag(text: string, name: string): boolean {
 
 /** The step that says where the programs are. An empty path is the directory itself. */
 export function describePrograms(language: string, node: Source, client: Source | undefined): string {
-  const place = ({ path }: Source): string => path || 'its directory';
-  const without = isSince2021(node.text) ? 'which is controlled over HTTP' : 'and no client';
-  return `found a node in ${language} in ${place(node)}, ${client === undefined ? without : `and its client in ${place(client)}`}`;
+  const place = ({ path }: Source): string => path || 'the top-level directory';
+  const without = isSince2021(node.text) ? 'controlled over HTTP' : 'but no client';
+  return `found a ${language} node in ${place(node)}, ${client === undefined ? without : `and its client in ${place(client)}`}`;
 }

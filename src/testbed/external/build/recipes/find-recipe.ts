@@ -47,11 +47,11 @@ export function findRecipe(tree: SourceTree, purpose: Purpose = {}): Recipe {
     const found = isForWhole(tree, recipe, purpose) ? widen(recipe, '') : recipe;
     return found.client === undefined && purpose.client === undefined ? withOtherClient(tree, found, purpose) : found;
   }
-  if (tree.paths.length === 0) throw new PeersterError('PROGRAM_FAILED', 'there is no file');
-  if (tree.paths.some((path) => path.endsWith('.go'))) throw noRecipe('no main package with -gossipAddr found');
+  if (tree.paths.length === 0) throw new PeersterError('PROGRAM_FAILED', 'the directory contains no files');
+  if (tree.paths.some((path) => path.endsWith('.go'))) throw noRecipe('cannot find a main package that defines -gossipAddr');
   const node = tree.paths.find((path) => !isTest(path) && isNode(tree.read(path)));
   throw noRecipe(
-    node === undefined ? 'no program with -gossipAddr found' : `nothing shows how its node is built, ${node}`,
+    node === undefined ? 'cannot find a program that defines -gossipAddr' : `cannot determine how to build the node in ${node}`,
   );
 }
 
@@ -103,7 +103,7 @@ function withOtherClient(tree: SourceTree, narrow: Recipe, purpose: Purpose): Re
     : { python: 'node', steps: [], fetch: [], fetchTrial: [] };
   return {
     ...recipe,
-    steps: [...recipe.steps, `took ${script.path} for its client`, ...own.steps],
+    steps: [...recipe.steps, `used ${script.path} as the client`, ...own.steps],
     bin: recipe.bin ?? own.bin,
     fetch: [...(recipe.fetch ?? []), ...own.fetch],
     fetchTrial: [...(recipe.fetchTrial ?? []), ...own.fetchTrial],
@@ -127,7 +127,7 @@ function withMadeClient(tree: SourceTree, narrow: Recipe): Recipe {
   const makefile = pathFrom(recipe.directory, client.path);
   return {
     ...recipe,
-    steps: [...recipe.steps, `built its client with make, as ${client.path} says`],
+    steps: [...recipe.steps, `built the client with make, using ${client.path}`],
     trial: [...(recipe.trial ?? []), 'cc --version'],
     build: [
       `${convertLineEnds(makefile)}; make -i -C ${formatShellWord(`./${directoryOf(makefile)}`)}; test -x ${program}`,
@@ -158,7 +158,7 @@ function findExecutableRecipe(tree: SourceTree): Recipe | undefined {
   if (system !== undefined)
     throw new PeersterError(
       'PROGRAM_FAILED',
-      `${node.path} was built for ${system}, and there are no sources of a node`,
+      `${node.path} was built for ${system}, and the node's source code was not found`,
     );
   const directory = directoryOf(node.path);
   const client = candidates.find(
@@ -172,7 +172,7 @@ function findExecutableRecipe(tree: SourceTree): Recipe | undefined {
   const found = programs.map(({ path }) => formatShellWord(pathFrom(directory, path)));
   return {
     directory,
-    steps: [`took ${found.join(' and ')} as handed in: there are no sources of a node`],
+    steps: [`used ${found.join(' and ')} as submitted, because the node's source code was not found`],
     build: [...(scripts.length > 0 ? [convertLineEnds(...scripts)] : []), `chmod +x ${found.join(' ')}`],
     ...nodeCommand(`./${found[0]}`, [{ text: '"UIPort"' }]),
     client: client === undefined ? undefined : `./${found[1]} ${clientFlags('')}`,
@@ -211,12 +211,12 @@ function recipeForBuilt(
   const others = programs.filter((name) => name !== client);
   const node =
     others.find((name) => /peerster|gossip|node/i.test(name)) ?? (others.length === 1 ? others[0] : undefined);
-  if (node === undefined) throw noRecipe(`${file} does not show which program is the node`);
+  if (node === undefined) throw noRecipe(`cannot determine from ${file} which program is the node`);
   const make = (name: string): string => `test -x ${formatShellWord(name)} || make ${formatShellWord(name)}`;
   return {
     directory,
     steps: [
-      `built ${node}${client === undefined ? '' : ` and ${client}`} with ${command.split(' ')[0]}, as ${file} says`,
+      `built ${node}${client === undefined ? '' : ` and ${client}`} with ${command.split(' ')[0]}, using ${file}`,
     ],
     // The first target of a Makefile may be another one, as a help. A client that cannot be built so is no reason to have no node.
     build: [convertLineEnds(nameOf(file)), command, `${client === undefined ? '' : `${make(client)}; `}${make(node)}`],
@@ -297,8 +297,8 @@ function findRustRecipe(tree: SourceTree): Recipe | undefined {
   return {
     directory,
     steps: [
-      `found a node in Rust, ${node.name}, ${client === undefined ? 'and no client' : `and its client, ${client.name}`}`,
-      ...(hasDependencies ? ['fetched the crates of Cargo.toml'] : []),
+      `found a Rust node (${node.name}), ${client === undefined ? 'but no client' : `and its client (${client.name})`}`,
+      ...(hasDependencies ? ['fetched the crates listed in Cargo.toml'] : []),
     ],
     fetch: hasDependencies
       ? [`rm -rf ${TOOL_SETTINGS} && mkdir .cargo && cargo vendor ${OUTPUT}/crates > .cargo/config.toml`]
@@ -357,7 +357,7 @@ function findJavaRecipe(tree: SourceTree): Recipe | undefined {
   if (node === undefined) return undefined;
   const directory = projectDirectory(tree, node);
   const sources = all.filter(({ path }) => isInside(path, directory) && !`/${path}`.includes('/src/test/'));
-  const client = chooseOutermost(started, 'class of a client', (each) => sources.includes(each) && isClient(each.text));
+  const client = chooseOutermost(started, 'client class', (each) => sources.includes(each) && isClient(each.text));
   const jars = tree.paths.filter(
     (path) => path.endsWith('.jar') && isInside(path, directory) && !/(?:^|\/)(?:\.mvn|gradle)\//.test(path),
   );
@@ -372,7 +372,7 @@ function findJavaRecipe(tree: SourceTree): Recipe | undefined {
     directory,
     steps: [
       describePrograms('Java', node, client),
-      `compiled its sources with javac${libraries.length === 0 ? '' : ` and the libraries that were handed in: ${libraries.join(', ')}`}`,
+      `compiled the sources with javac${libraries.length === 0 ? '' : ` and the submitted libraries: ${libraries.join(', ')}`}`,
     ],
     files: { [SOURCES]: sources.map(({ path }) => `"${pathFrom(directory, path)}"\n`).join('') },
     build: [
@@ -411,5 +411,5 @@ function importsOfOthers(sources: readonly Source[]): string[] {
 
 function formatMissing(missing: readonly string[]): string {
   const shown = missing.slice(0, 3).join(', ');
-  return `the Java sources import ${shown}, and Maven and Gradle fetch no libraries without running code of the project: put the jars into lib, as "mvn dependency:copy-dependencies -DoutputDirectory=lib" does`;
+  return `the Java sources import ${shown}, but Maven and Gradle cannot fetch libraries without running the project's code; copy the JAR files to lib, for example with "mvn dependency:copy-dependencies -DoutputDirectory=lib"`;
 }

@@ -135,7 +135,7 @@ function checkOwnPackages({ program, module }: GoProgram, tree: SourceTree, pack
       const found = packages.find((each) => each.path === directory);
       if (found !== undefined) needed.add(found);
       else if (isBuilt(`${directory}/any.go`) && !directory.split('/').some((name) => SKIPPED.has(name)))
-        throw new PeersterError('PROGRAM_FAILED', `the package ${path}, of its own module, was not handed in`);
+        throw new PeersterError('PROGRAM_FAILED', `package ${path} belongs to the submitted module but is missing from the submission`);
     }
   }
 }
@@ -186,10 +186,10 @@ function prepareModule(
       ...(module.isDeclared ? [] : [describeGoMod(tree, module)]),
       ...(Object.keys(renamed).length === 0
         ? []
-        : [`changed imports to ${module.path}/… in ${Object.keys(renamed).join(', ')}`]),
-      ...moved.map(({ from, to }) => `took ${to} for ${from}, its new name`),
-      ...(isHandedIn ? ['took the dependencies that were handed in, in vendor'] : []),
-      ...(needsFetch ? [`fetched its dependencies: ${dependencies.join(', ') || 'those of its go.mod'}`] : []),
+        : [`rewrote imports to ${module.path}/… in ${Object.keys(renamed).join(', ')}`]),
+      ...moved.map(({ from, to }) => `replaced ${from} with its new module path ${to}`),
+      ...(isHandedIn ? ['used the submitted dependencies in the vendor directory'] : []),
+      ...(needsFetch ? [`fetched dependencies: ${dependencies.join(', ') || 'all modules listed in go.mod'}`] : []),
     ],
   };
 }
@@ -260,7 +260,7 @@ function describeGoMod(tree: SourceTree, { directory, path }: GoModule): string 
   const importing = tree.paths.find(
     (each) => isBuilt(each) && isInside(each, directory) && tree.read(each).includes(`"${path}/`),
   );
-  return `wrote a go.mod for module ${path}${importing === undefined ? '' : `, which ${pathFrom(directory, importing)} imports`}`;
+  return `generated a go.mod file for module ${path}${importing === undefined ? '' : `, which ${pathFrom(directory, importing)} imports`}`;
 }
 
 /** Whether the go command takes the path of a package in a module: blanks and accents are refused. */

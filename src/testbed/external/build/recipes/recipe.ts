@@ -55,7 +55,7 @@ export function convertLineEnds(...files: readonly string[]): string {
 
 /** What to do where no recipe fits. */
 const BY_HAND =
-  'say how it is built and started: --build, --node and --client, or build, node and client in the network file';
+  'specify the commands with --build, --node and --client, or with "build", "node" and "client" in the network file';
 
 /** The error for a program that no recipe fits, though it may be right: a teacher is asked for its commands. */
 export function noRecipe(reason: string): PeersterError {

@@ -38,7 +38,7 @@ export function findPythonRecipe(tree: SourceTree, purpose: Purpose): Recipe | u
   const node = findScript(scripts, isNode, 'Python file with -gossipAddr');
   if (node === undefined) return undefined;
   const client =
-    findScript(scripts, isClient, 'Python file of a client') ?? (usesGossipnode(node.text) ? node : undefined);
+    findScript(scripts, isClient, 'Python client file') ?? (usesGossipnode(node.text) ? node : undefined);
   const directory = projectDirectory(tree, node.path);
   const inside = client !== undefined && isInside(client.path, directory) ? client : undefined;
   const { python, steps, ...packages } = installForPython(
@@ -72,16 +72,16 @@ export function installForPython(tree: SourceTree, scripts: readonly Source[], {
   ];
   const packages = lines.filter((line) => REQUIREMENT.test(line));
   const refused = lines.filter((line) => !packages.includes(line)).join(', ');
-  const reason = `${source} asks for ${refused}, which pip would have to build: that runs its code`;
+  const reason = `${source} requires ${refused}, which pip cannot install without running the package's build code`;
   if (refused !== '' && !mayLackPackages) throw noRecipe(reason);
-  const lacking = refused === '' ? [] : [`${reason}, so it counts only if it is installed on this machine`];
+  const lacking = refused === '' ? [] : [`${reason}; it is available only if it is already installed on this machine`];
   if (packages.length === 0) return { python: 'python3', steps: lacking, fetch: [], fetchTrial: [] };
   const [directory, log] = [`${OUTPUT}/python`, `${OUTPUT}/pip.log`];
-  const hint = 'if only a wheel is missing, install it on this machine with python3 -m pip install';
+  const hint = 'if the package has no wheel, install it on this machine with python3 -m pip install';
   return {
     python: `${directory}/bin/python`,
     bin: `${directory}/bin`,
-    steps: [`installed what ${source} lists, as far as there are wheels: ${packages.join(', ')}`, ...lacking],
+    steps: [`installed wheels for the packages listed in ${source}: ${packages.join(', ')}`, ...lacking],
     fetch: [
       `python3 -I -m venv --clear --without-pip --system-site-packages ${directory}`,
       `python3 -I -m pip -q --disable-pip-version-check --python ${directory}/bin/python install --only-binary :all: ${packages.map(formatShellWord).join(' ')} 2> ${log} || { echo "$(tail -n 1 ${log}): ${hint}"; exit 127; }`,
@@ -186,7 +186,7 @@ export function findJavaScriptRecipe(tree: SourceTree): Recipe | undefined {
   const directory = findDirectoryWith(['package.json'], tree, node.path) ?? directoryOf(node.path);
   const client = chooseOutermost(
     sources,
-    'file of a client',
+    'client file',
     ({ path, text }) => isInside(path, directory) && isClient(text),
   );
   const manifest = readManifest(tree, directory);
@@ -200,7 +200,7 @@ export function findJavaScriptRecipe(tree: SourceTree): Recipe | undefined {
       describePrograms(language, node, client),
       ...(packages.length === 0
         ? []
-        : [`installed the packages of package.json without their install scripts: ${packages.join(', ')}`]),
+        : [`installed the packages listed in package.json without running their install scripts: ${packages.join(', ')}`]),
     ],
     fetch: packages.length === 0 ? [] : [fetchCommand(tree, directory)],
     fetchTrial: ['npm view semver version'],
@@ -217,7 +217,7 @@ function readManifest(tree: SourceTree, directory: string): Manifest {
   try {
     return JSON.parse(tree.read(path)) as Manifest;
   } catch (error) {
-    throw new PeersterError('PROGRAM_FAILED', `${path} is no JSON: ${(error as Error).message}`);
+    throw new PeersterError('PROGRAM_FAILED', `${path} is not valid JSON: ${(error as Error).message}`);
   }
 }
 
@@ -233,7 +233,7 @@ function buildCommands({ scripts = {}, devDependencies, dependencies }: Manifest
   if (scripts['build'] !== undefined) return ['npm run build'];
   if (!isTyped) return [];
   if ({ ...dependencies, ...devDependencies }['typescript'] !== undefined) return ['node_modules/.bin/tsc'];
-  throw noRecipe('package.json has neither a script "build" nor the package typescript');
+  throw noRecipe('package.json has neither a "build" script nor a dependency on typescript');
 }
 
 /** Where the compiler puts a file: by `outDir` and `rootDir` of tsconfig.json, or beside it. */
