@@ -311,7 +311,9 @@ export function formatObstacle(obstacle: Obstacle, nameOf: NameOf): string {
     case 'waiting':
       if (obstacle.due === Number.POSITIVE_INFINITY)
         return `neighbor ${nameOf(obstacle.from)} has the rumor, but anti-entropy is disabled`;
-      return obstacle.due === undefined ? `neighbor ${nameOf(obstacle.from)} has the rumor; anti-entropy will deliver it` : `neighbor ${nameOf(obstacle.from)} has the rumor; the next anti-entropy round is in ${Math.ceil(obstacle.due)} ms`;
+      return obstacle.due === undefined
+        ? `neighbor ${nameOf(obstacle.from)} has the rumor; anti-entropy will deliver it`
+        : `neighbor ${nameOf(obstacle.from)} has the rumor; the next anti-entropy round is in ${Math.ceil(obstacle.due)} ms`;
     case 'in-flight':
       return `the rumor is in flight; the nearest node that has it is ${obstacle.hops} hops away`;
   }

@@ -221,7 +221,10 @@ function measure(assertion: Assertion, run: RecordedRun): Measurement {
     (each, at) => each.id < each.expected && !examples.slice(0, at).some((early) => skips(early, each)),
   );
   if (twice === undefined)
-    return { passed: count === 0, measured: count === 0 ? 'all delivered in order' : `${count} delivered out of order` };
+    return {
+      passed: count === 0,
+      measured: count === 0 ? 'all delivered in order' : `${count} delivered out of order`,
+    };
   const measured = `${run.names[twice.node]} processed message ${twice.id} from ${twice.origin} twice`;
   return { passed: false, measured, isCertain: true };
 }
@@ -230,7 +233,10 @@ function measureDelivered({ to, fraction, within, by }: Deadline, run: RecordedR
   const pairs = [...pairsOf(run, to)];
   const { published } = run.recorder.deliveryTable;
   if (pairs.length === 0)
-    return { passed: false, measured: published.length === 0 ? 'no messages were published' : 'no matching node is running' };
+    return {
+      passed: false,
+      measured: published.length === 0 ? 'no messages were published' : 'no matching node is running',
+    };
   const inTime = pairs.filter(
     ({ age, published }) => age !== undefined && age <= (within ?? age) && published + age <= (by ?? published + age),
   );

@@ -69,7 +69,8 @@ function findProblem(scenario: Scenario): string | undefined {
     return 'storage: disk faults require the emulated engine; set "storage: true" or use the "emulated" engine';
   if (churn.some(({ kind }) => kind === 'joins'))
     return 'churn: containers cannot be started while the network is running; schedule each joining node with an "add" action in the timeline, or use the "emulated" engine';
-  if (pcap !== undefined) return 'pcap: packet capture is not supported because containers exchange datagrams directly; remove "pcap"';
+  if (pcap !== undefined)
+    return 'pcap: packet capture is not supported because containers exchange datagrams directly; remove "pcap"';
   return sizeProblem('attached', scenario.nodes.length);
 }
 

@@ -71,7 +71,9 @@ export function readFaultKind(kind: Message['kind']): Fault {
     readonly distribution?: { readonly $case: string; readonly value: unknown };
   };
   if (distribution === undefined)
-    throw invalidRequest(`a ${kind.$case} fault requires a distribution; set one of ${listed(Object.keys(distributions))}`);
+    throw invalidRequest(
+      `a ${kind.$case} fault requires a distribution; set one of ${listed(Object.keys(distributions))}`,
+    );
   const { $case: name, value } = distribution;
   return {
     kind: kind.$case,

@@ -93,7 +93,9 @@ async function launchOnce(
     if (instance instanceof HttpInstance) await instance.begin();
   };
   return instance.start(process, limits.start, wait, () =>
-    readyPattern === undefined ? `the process has not opened port ${ports.join(' and port ')}` : `no output line matches ${readyPattern}`,
+    readyPattern === undefined
+      ? `the process has not opened port ${ports.join(' and port ')}`
+      : `no output line matches ${readyPattern}`,
   );
 }
 
@@ -189,7 +191,8 @@ class ExternalInstance extends SupervisedInstance {
 
   protected override async explainUnseen(missing: string): Promise<PeersterError> {
     const port = this.init.links.strayPortOf?.(this.init.node);
-    const stray = port === undefined ? '' : `; the node sends from port ${port} instead of the port that it listens on (P1)`;
+    const stray =
+      port === undefined ? '' : `; the node sends from port ${port} instead of the port that it listens on (P1)`;
     const why = `the client exited successfully, but ${missing}${stray}`;
     return programFailed(this.name, { why, lines: await this.printed(), isLate: true });
   }

@@ -73,7 +73,10 @@ export class HttpInstance extends SupervisedInstance {
 
   async callClient({ text, dest, ...others }: ClientCall): Promise<void> {
     if (text === undefined || dest === undefined || Object.values(others).some((value) => value !== undefined))
-      throw new PeersterError('UNSUPPORTED', `${this.name} is controlled over HTTP, and the testbed supports only text messages for such nodes`);
+      throw new PeersterError(
+        'UNSUPPORTED',
+        `${this.name} is controlled over HTTP, and the testbed supports only text messages for such nodes`,
+      );
     const address = this.init.addressOf(dest);
     if (address === undefined) throw new PeersterError('UNKNOWN_NODE', `unknown node "${dest}"`);
     await this.post('/messaging/unicast', { Dest: address, Msg: toChat(text) });

@@ -153,7 +153,8 @@ export class MaelstromInstance extends SupervisedInstance {
     const askedAt = this.now;
     return this.request({ type: 'read' }, ({ messages }) => {
       // Go writes an empty list as null.
-      if (!Array.isArray(messages ?? [])) throw new MessageError('a "read" reply whose "messages" field is not an array');
+      if (!Array.isArray(messages ?? []))
+        throw new MessageError('a "read" reply whose "messages" field is not an array');
       this.texts.addAnswer((messages ?? []) as readonly unknown[], askedAt, this.now);
     });
   }
@@ -206,7 +207,9 @@ export class MaelstromInstance extends SupervisedInstance {
     }
     const bytes = seal(message);
     if (bytes.length > LIMITS.datagramBytes)
-      throw new MessageError(`a message of ${bytes.length} bytes to "${to}", which exceeds the datagram limit of ${LIMITS.datagramBytes} bytes`);
+      throw new MessageError(
+        `a message of ${bytes.length} bytes to "${to}", which exceeds the datagram limit of ${LIMITS.datagramBytes} bytes`,
+      );
     const address = this.init.links.addressOf(node, this.number);
     if (address !== undefined) this.socket.send(bytes, new UdpPeer(address.host, address.port, address.host, false));
   }
@@ -227,9 +230,7 @@ export class MaelstromInstance extends SupervisedInstance {
     const { type, in_reply_to: id } = body;
     const request = this.pending.get(id);
     if (request === undefined)
-      throw new MessageError(
-        'an unexpected reply: "in_reply_to" must be the "msg_id" of a pending request',
-      );
+      throw new MessageError('an unexpected reply: "in_reply_to" must be the "msg_id" of a pending request');
     if (type === 'error') throw new MessageError(`an error reply to "${request.type}"`);
     if (type !== `${request.type}_ok`)
       throw new MessageError(`a reply to "${request.type}" whose type is not "${request.type}_ok"`);

@@ -39,7 +39,8 @@ export class RecordedMeasures {
 
   /** Throws TypeError for what is no number, and for a name that can be no column. */
   readonly record = (node: string, name: string, value: number): void => {
-    if (!Number.isFinite(value)) throw new TypeError(`node.record: invalid value ${value} for metric "${name}": must be a finite number`);
+    if (!Number.isFinite(value))
+      throw new TypeError(`node.record: invalid value ${value} for metric "${name}": must be a finite number`);
     const isColumn = /^[a-z]\w*$/i.test(name) && !SAMPLE_COLUMNS.includes(name);
     if (!this.names.has(name) && (!isColumn || this.names.size === MOST_MEASURES))
       throw new TypeError(

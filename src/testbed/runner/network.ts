@@ -330,7 +330,10 @@ async function externalFailure(
   if (firstNode !== undefined) {
     const lastLine = (await engine.printed(firstNode))?.at(-1)?.text ?? engine.failureOf?.(firstNode);
     throw (
-      first ?? new Error(`${namesOf(engine, ownNodes)} exited unexpectedly (${lastLine ?? 'no output; check the machine that it runs on'})`)
+      first ??
+      new Error(
+        `${namesOf(engine, ownNodes)} exited unexpectedly (${lastLine ?? 'no output; check the machine that it runs on'})`,
+      )
     );
   }
   if (ended.length > 0 || first === undefined) return undefined;

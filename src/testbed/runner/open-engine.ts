@@ -49,10 +49,7 @@ const ENGINES: Readonly<Record<EngineKind, () => Promise<Open>>> = {
 export async function openEngine(kind: EngineKind, options: EngineOptions): Promise<Engine> {
   if (options.audit !== undefined && kind !== 'emulated') {
     const advice = 'use the "emulated" engine';
-    throw new PeersterError(
-      'UNSUPPORTED',
-      `digests and invariant checks require virtual time; ${advice}`,
-    );
+    throw new PeersterError('UNSUPPORTED', `digests and invariant checks require virtual time; ${advice}`);
   }
   if (options.storage !== undefined && options.storage !== RELIABLE_DISK && kind !== 'emulated')
     throw new PeersterError(
@@ -73,10 +70,7 @@ export async function openEngine(kind: EngineKind, options: EngineOptions): Prom
 /** Loaded only for networks that have programs: a browser can have none. */
 async function openProgramsOf(options: EngineOptions): Promise<OpenedPrograms> {
   if (options.audit?.invariants === true)
-    throw new PeersterError(
-      'UNSUPPORTED',
-      'invariants cannot be checked in external programs; remove --invariants',
-    );
+    throw new PeersterError('UNSUPPORTED', 'invariants cannot be checked in external programs; remove --invariants');
   const { openPrograms } = await import('../external/stdio/open-programs.js');
   return openPrograms(options);
 }

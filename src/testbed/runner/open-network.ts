@@ -213,10 +213,7 @@ async function createObservers(
   const isChecked = hasDatagrams(scenario);
   if (!isChecked && factories.length === 0) return undefined;
   if (scenario.engine === 'attached')
-    throw new PeersterError(
-      'UNSUPPORTED',
-      'the attached engine cannot capture or log datagrams; use another engine',
-    );
+    throw new PeersterError('UNSUPPORTED', 'the attached engine cannot capture or log datagrams; use another engine');
   const { RunMonitor: Monitor } = await import('../checker/run-monitor.js');
   if (!isChecked) return new Monitor(undefined, factories);
   const { ackTimeout, antiEntropy } = settings(scenario.settings);

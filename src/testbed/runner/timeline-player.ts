@@ -249,7 +249,8 @@ function messageOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }
 
-const NO_FILES = 'publishing files requires nodes for the EPFL course (2021 or later); remove "files" from the workload';
+const NO_FILES =
+  'publishing files requires nodes for the EPFL course (2021 or later); remove "files" from the workload';
 
 /** Publishes the messages of workloads when they are due. Each message has its own random numbers, and so have the times of each sender. */
 export class WorkloadGenerator {

@@ -55,7 +55,9 @@ export function checkAllNodesMethod(path: string): void {
   const names: readonly string[] = Object.values(SERVICE.methods).map(({ name }) => name);
   const name = path.slice(path.lastIndexOf('/') + 1);
   if (!names.includes(name))
-    throw invalidRequest(`${name} is for one node: name it in place of *, which has only ${watchRumors.name}`);
+    throw invalidRequest(
+      `${name} requires a single node; specify a node name instead of *, which supports only ${watchRumors.name}`,
+    );
 }
 
 /** For a reader that has nothing yet. */
@@ -133,7 +135,7 @@ function readNexts(text: string, isKnown: (node: string) => boolean): ResumeToke
     // refused below
   }
   throw invalidRequest(
-    'resume_token is not a text that the watch of all nodes has returned; without it a watch begins now, or with from_beginning at the oldest message',
+    'invalid resume_token: must be a token returned by a watch of all nodes; omit it to watch new messages, or set from_beginning to start at the oldest message',
   );
 }
 
@@ -359,7 +361,7 @@ async function awaitMessage(
 ): Promise<api.ListMessagesResponse> {
   const { engine } = served;
   if (request.waitTimeout === undefined)
-    throw invalidRequest('the messages of all nodes are not listed: watch them from the beginning');
+    throw invalidRequest('cannot list the messages of all nodes; use WatchRumors with from_beginning instead');
   const limit = toMilliseconds(request.waitTimeout, 'wait_timeout');
   const isThere = engine.time.isVirtual
     ? await engine.time.until(makeCheck(engine, request), limit, AbortSignal.any([call.signal, served.closing]))

@@ -19,7 +19,7 @@ function openLocally(): ServerConnection {
   const networks = new Networks({
     allowsPrograms: false,
     allowsStrategies: true, // they are of whoever runs this process
-    advice: 'start a server with startNetwork of peerster/testing',
+    advice: 'start a server with startNetwork from peerster/testing',
   });
   const methods = localApiOf(networks);
   return {

@@ -45,22 +45,24 @@ export function externalNodeService(
 ): Handlers<typeof api.NodeServiceDefinition> {
   const files = new ExternalNodeFiles(node);
   const unsupported = (reason: ApiSentence) => () => {
-    throw apiError('UNSUPPORTED', (say) => `${node.name} is an external program: ${reason(say)}`);
+    throw apiError('UNSUPPORTED', (say) => `${node.name} is an external program and ${reason(say)}`);
   };
   return {
     getNode: () => ({ node: describeNode(node, context) }),
     sendMessage: messageSender(node, onPublish),
     listMessages: (request, call) => listMessages(context, request, call),
     watchRumors: (request, call) => watchRumors(context, request, call),
-    addPeer: unsupported((say) => `no command of it adds a peer; ${say('AddLinks')} of the network makes it learn one`),
+    addPeer: unsupported((say) => `does not support adding peers; use ${say('AddLinks')} to link it to another node`),
     removePeer: unsupported(
-      (say) => `no command of it removes a peer; ${say('RemoveLinks')} of the network cuts the way to one`,
+      (say) => `does not support removing peers; use ${say('RemoveLinks')} to unlink it from a peer`,
     ),
     listPeers: (request, call) => listPeers(context, request, call),
     searchFiles: (request, call) => search(node, request, call),
-    cancelSearch: unsupported(() => 'no command of it ends a search; it ends by itself'),
+    cancelSearch: unsupported(() => 'does not support canceling a search; wait for the search to finish'),
     listRoutes: (request, call) => listRoutes(context, request, call),
-    announceRoute: unsupported(() => 'no command of it shows a route to it; it may do so by itself, if it has -rtimer'),
+    announceRoute: unsupported(
+      () => 'does not support announcing routes on request; start it with -rtimer to announce them periodically',
+    ),
     shareFile: (requests, call) => files.share(requests, call),
     listFiles: (request) => {
       const { page, nextPageToken } = pageOf(files.list, request, `files of ${node.name}`);
@@ -68,7 +70,7 @@ export function externalNodeService(
     },
     downloadFile: (request, call) => download(files, request, call),
     readFile: ({ metahash }) => files.read(metahash),
-    cancelDownload: unsupported(() => 'no command of it ends a download'),
+    cancelDownload: unsupported(() => 'does not support canceling a download'),
     getVersionVector: () => getVersionVector(context),
     awaitRumors: (request, call) => awaitRumors(context, request, call),
     watchEvents: (request, call) => watchEvents(context, request, call),
@@ -109,7 +111,7 @@ function messageSender(
     if (minReplicas > 1)
       throw apiError(
         'UNSUPPORTED',
-        (say) => `${node.name} is an external program: it waits for no copies; leave ${say('min_replicas')} out`,
+        (say) => `${node.name} is an external program and cannot wait for replicas; omit ${say('min_replicas')}`,
       );
     if (requestId === '') return publish(node, request, onPublish);
     const content = destination === '' ? text : `${destination}\0${text}`;
@@ -125,7 +127,10 @@ async function publish(
   const { text, destination } = request;
   checkText(text);
   if (text.includes('\0'))
-    throw new PeersterError('INVALID_TEXT', 'the text has a NUL, which no command can be given: leave it out');
+    throw new PeersterError(
+      'INVALID_TEXT',
+      'the message contains a NUL character, which cannot be passed as a command-line argument',
+    );
   onPublish(request);
   let id = 0;
   if (destination === '') id = await node.publish(text);
@@ -208,11 +213,10 @@ class ExternalNodeFiles {
     if (first?.$case === 'name')
       await this.writeShared(join(shared, baseName(first.value)), dataOf(stream, call.signal));
     else if (first?.$case !== 'path')
-      throw invalidRequest('begin with the path of a file, or with the name of one whose data follow');
+      throw invalidRequest('the first request must contain either a file path, or a file name followed by data');
     const name = first.$case === 'name' ? baseName(first.value) : first.value;
     const file = await this.indexFile(await resolveUnder(shared, name), name);
-    if (file === undefined)
-      throw new PeersterError('UNKNOWN_FILE', `there is no file ${name} in ${shared}, or it is empty`);
+    if (file === undefined) throw new PeersterError('UNKNOWN_FILE', `file ${name} in ${shared} is missing or empty`);
     await this.node.callClient({ file: name });
     return { file };
   }
@@ -221,7 +225,7 @@ class ExternalNodeFiles {
   async *read(metahash: string): AsyncGenerator<api.ReadFileResponse> {
     const known = this.filesByMetahash.get(metahash.toLowerCase());
     if (known === undefined)
-      throw new PeersterError('UNKNOWN_FILE', 'no file of this metahash was shared or downloaded through this API');
+      throw new PeersterError('UNKNOWN_FILE', 'no file with this metahash was shared or downloaded through this API');
     for await (const data of createReadStream(known.path, { highWaterMark: READ_BYTES }))
       yield { data: data as Buffer };
   }
@@ -336,8 +340,8 @@ function progressTo(chunk: number): api.DownloadFileResponse {
 }
 
 function corruptFile(name: string, metahashOnDisk: string | undefined): PeersterError {
-  const found = metahashOnDisk === undefined ? 'is not there' : `is ${metahashOnDisk}`;
-  return new PeersterError('CORRUPT_FILE', `it printed RECONSTRUCTED, and _Downloads/${name} ${found}`);
+  const found = metahashOnDisk === undefined ? 'does not exist' : `has the wrong metahash (${metahashOnDisk})`;
+  return new PeersterError('CORRUPT_FILE', `the node printed RECONSTRUCTED, but _Downloads/${name} ${found}`);
 }
 
 /** Programs of the course learn routes from rumors only. */
@@ -345,17 +349,19 @@ function silentSources({ name: own, record }: ExternalNode, name: string, source
   const hasRoute = source === undefined || record.routeList().some(({ destination }) => destination === source);
   const hint = hasRoute
     ? ''
-    : `: no rumor of ${source} has come to ${own}, so it may know no route; publish something there first`;
+    : `; ${own} has not received a rumor from ${source} and may have no route to it, so publish a message on ${source} first`;
   return new PeersterError(
     'SOURCES_UNRESPONSIVE',
-    `nothing was heard of the download of ${name} for ${DOWNLOAD_SILENCE / 1_000} s${hint}`,
+    `timed out after ${DOWNLOAD_SILENCE / 1_000} s waiting for the download of ${name} to make progress${hint}`,
   );
 }
 
 function checkRequest(metahash: string, { sources }: api.DownloadFileRequest): void {
-  if (fromHex(metahash) === undefined) throw invalidRequest('metahash must be 64 hex digits');
+  if (fromHex(metahash) === undefined) throw invalidRequest('metahash must be 64 hexadecimal digits');
   if (sources.length > 1)
-    throw invalidRequest('a node of the course asks one source: name one, or none after a search found the file');
+    throw invalidRequest(
+      'EPFL course nodes download from a single source; specify one source, or none if a search has already found the file',
+    );
 }
 
 /** ms without a match after which a search ends: a node doubles its budget up to 32 in 5 s. */
@@ -368,8 +374,11 @@ const search: NodeMethod<'searchFiles', ExternalNode> = async function* (
   { signal },
 ) {
   if (searchId !== 0)
-    throw new PeersterError('UNKNOWN_SEARCH', 'a search of an external node cannot be followed: begin one');
-  if (keywords.length === 0) throw invalidRequest('a search needs a keyword');
+    throw new PeersterError(
+      'UNKNOWN_SEARCH',
+      'cannot watch an existing search on an external node; start a new search',
+    );
+  if (keywords.length === 0) throw invalidRequest('a search requires at least one keyword');
   const lines = new PrintedLines(node);
   let [fullMatchCount, silentAt] = [0, performance.now() + SEARCH_SILENCE];
   const end = (reason: api.SearchEndReason): api.SearchFilesResponse => ({

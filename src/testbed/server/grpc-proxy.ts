@@ -62,7 +62,7 @@ export class GrpcProxy {
     if (code === status.UNAVAILABLE && metadata?.get(DETAILS_KEY).length === 0) {
       return new PeersterError(
         'CLOSED',
-        `${this.name} does not answer at ${this.address}: it has just stopped, or it is not up yet`,
+        `${this.name} is not responding at ${this.address}; it has just stopped or is still starting`,
       );
     }
     copyMetadata(metadata, incoming.trailer);

@@ -85,7 +85,7 @@ export function saveChange(served: ServedNetwork): void {
   } catch (error) {
     throw new PeersterError(
       'DISK_FAILED',
-      `what was changed is in force, and will be kept once that works: ${(error as Error).message}`,
+      `the change was applied but could not be saved yet: ${(error as Error).message}`,
     );
   }
 }

@@ -35,11 +35,11 @@ export async function takeNetworkDirectory(directory: string): Promise<() => voi
     const fd = await openLocked(join(directory, LOCK));
     if (fd !== undefined) return () => closeSync(fd);
   } catch (error) {
-    throw new PeersterError('DISK_FAILED', `no networks can be kept in ${directory}: ${(error as Error).message}`);
+    throw new PeersterError('DISK_FAILED', `cannot store networks in ${directory}: ${(error as Error).message}`);
   }
   throw new PeersterError(
     'DISK_FAILED',
-    `${directory} keeps the networks of another running server: give each server its own`,
+    `data directory ${directory} is in use by another server; give each server its own directory`,
   );
 }
 
@@ -68,7 +68,7 @@ export class NetworkDirectory {
     if (existsSync(path) && readdirSync(path).length > 0)
       throw new PeersterError(
         'NAME_IN_USE',
-        `${path} is there already, and of no network: take another name, or remove it`,
+        `${path} already exists but does not contain a network; choose another name or remove the directory`,
       );
     ensureDirectory(path, 0o700);
     writeFileSync(created.mark, '');
@@ -95,10 +95,7 @@ export class NetworkDirectory {
       replaceFile(this.file, JSON.stringify(saved));
       rmSync(this.mark, { force: true });
     } catch (error) {
-      throw new PeersterError(
-        'DISK_FAILED',
-        `the network as it stands cannot be kept in ${this.path}: ${(error as Error).message}`,
-      );
+      throw new PeersterError('DISK_FAILED', `cannot save the network in ${this.path}: ${(error as Error).message}`);
     }
   }
 
@@ -107,10 +104,10 @@ export class NetworkDirectory {
     try {
       const saved = JSON.parse(readFileSync(this.file, 'utf8')) as Partial<SavedNetwork> | null;
       if (saved?.request === undefined || saved.nodes === undefined)
-        throw new Error('it is not what a server has written');
+        throw new Error('not a network saved by a Peerster server');
       return saved as SavedNetwork;
     } catch (error) {
-      throw invalidRequest(`${this.file} cannot be read: ${(error as Error).message}`);
+      throw invalidRequest(`cannot read ${this.file}: ${(error as Error).message}`);
     }
   }
 

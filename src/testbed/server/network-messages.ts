@@ -130,7 +130,7 @@ function readEach<Read>(entries: readonly api.TimelineEntry[], read: (entry: api
       return read(entry);
     } catch (error) {
       if (!(error instanceof PeersterError)) throw error;
-      throw new PeersterError(error.code, `entry ${index + 1} of the timeline: ${error.message}`, {
+      throw new PeersterError(error.code, `timeline entry ${index + 1}: ${error.message}`, {
         ...error.metadata,
         entryIndex: String(index),
       });
@@ -139,8 +139,9 @@ function readEach<Read>(entries: readonly api.TimelineEntry[], read: (entry: api
 }
 
 function readAction(engine: Engine, command: api.TimelineEntry['action'], random: Random): TimelineAction {
-  if (command === undefined) throw invalidRequest('nothing is to be done; give it a command');
-  if (command.$case === 'settle') throw invalidRequest('only a replay can settle; play it with defer_validation');
+  if (command === undefined) throw invalidRequest('an action is required');
+  if (command.$case === 'settle')
+    throw invalidRequest('the settle action is allowed only in a replay; set defer_validation to run a replay');
   if (command.$case === 'fault') {
     const { fault, duration } = readFault(engine, command.value, random, readLaterPatterns);
     return duration === undefined ? { do: 'fault', fault } : { do: 'fault', fault, duration };
@@ -198,11 +199,11 @@ function readLaterPatterns(engine: Engine, selection: api.NodeSelection | undefi
 }
 
 function checkNewNode({ name, program }: api.NewNode): void {
-  if (name === '') throw invalidRequest('a node to be added by a timeline needs a name');
+  if (name === '') throw invalidRequest('a node added by a timeline requires a name');
   if (program !== undefined)
     throw apiError(
       'UNSUPPORTED',
-      (say) => `a node that a timeline adds is as the others; ${say('AddNodes')} takes a program`,
+      (say) => `a node added by a timeline cannot have its own program; use ${say('AddNodes')} instead`,
     );
 }
 
@@ -221,7 +222,7 @@ function readUnresolvedPatterns(selection: api.NodeSelection | readonly string[]
   if (!('names' in selection)) return selection;
   if (selection.count > 0 || hasShares([selection.names]))
     throw invalidRequest(
-      'a timeline draws no nodes, so that its replay is the same run: name them, without count and shares',
+      'a timeline cannot select nodes at random because its replay must be deterministic; list the nodes by name, without a count or percentages',
     );
   return selection.all ? ['*'] : selection.names;
 }
@@ -238,12 +239,12 @@ export function readStrategy(text: string, policy: ProgramPolicy = NO_PROGRAMS):
 export function checkServedStrategy(name: string, { allowsStrategies = false, checkCaller }: ProgramPolicy): string {
   if (isStrategyName(name)) return name;
   if (allowsStrategies) {
-    checkCaller?.('running a dissemination strategy of your own');
+    checkCaller?.('running a custom strategy');
     return name;
   }
   throw new PeersterError(
     'UNSUPPORTED',
-    `${name} is a strategy of your own: it is code, which a server runs only for a whole network and when started with --allow-strategies; or play it from a network file with peerster network run`,
+    `cannot run custom strategy ${name}: the server runs custom strategies only for a whole network and only if started with --allow-strategies; alternatively, run a network file with "peerster network run"`,
   );
 }
 

@@ -128,7 +128,7 @@ export async function serveNetworkMetrics(address: MetricsAddress, ending: Abort
   const calls = new CallMetrics(metrics);
   const server = await serveMetrics(address, metrics, {
     livenessProblem: () => Promise.resolve(undefined), // an event loop that stands still does not answer
-    readinessProblem: () => (ending.aborted ? 'the server is closing' : undefined),
+    readinessProblem: () => (ending.aborted ? 'the server is shutting down' : undefined),
   });
   return { ...server, calls, onNetwork: networks.add };
 }

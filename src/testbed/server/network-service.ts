@@ -307,6 +307,6 @@ function findNode(networks: Networks, call: CallContext): FoundNode {
   throw apiError(
     'INVALID_REQUEST',
     (say) =>
-      `say which node the call is for: ${say('add the metadata "peerster-node: NAME" to it')}; ${describeNames(engine)}`,
+      `no node specified; ${say('add the metadata "peerster-node: NAME" to the call')} (${describeNames(engine)})`,
   );
 }

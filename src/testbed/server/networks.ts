@@ -52,7 +52,7 @@ export class Networks {
     if (name === '' && first !== undefined)
       throw apiError(
         'INVALID_REQUEST',
-        (say) => `there are several networks: ${say('say which')}, one of ${this.formatNames()}`,
+        (say) => `the server has several networks (${this.formatNames()}); ${say('specify one in the request')}`,
       );
     const found = this.byName.get(name);
     if (found === undefined) throw this.unknownNetwork(name);
@@ -97,7 +97,7 @@ export class Networks {
     if (this.engines.includes(engine)) return;
     throw new PeersterError(
       'UNSUPPORTED',
-      `the engine "${engine}" needs a server: take "emulated" here, or start peerster network serve`,
+      `the "${engine}" engine requires a server; use the "emulated" engine or run "peerster network serve"`,
     );
   }
 
@@ -111,7 +111,7 @@ export class Networks {
       return ended.finally(() => this.ending.delete(served.name));
     }
     pendingNetwork.abortController.abort(
-      new PeersterError('CLOSED', `the network ${name} was deleted while it was being set up`),
+      new PeersterError('CLOSED', `network "${name}" was deleted while it was being created`),
     );
     await pendingNetwork.settled;
   }
@@ -141,10 +141,10 @@ export class Networks {
     if (this.isTaken(name))
       throw new PeersterError(
         'NAME_IN_USE',
-        `there is a network "${name}" already; take another name or delete it first`,
+        `network "${name}" already exists; choose another name or delete the network first`,
       );
     const lost = this.describeLost(name);
-    if (lost !== undefined) throw new PeersterError('NAME_IN_USE', `${lost}. Or take another name`); // a new one would hide it
+    if (lost !== undefined) throw new PeersterError('NAME_IN_USE', `${lost}, or choose another name`); // a new one would hide it
     return name;
   }
 
@@ -161,7 +161,7 @@ export class Networks {
     const directory = this.dataDirectory === undefined ? undefined : NetworkDirectory.find(this.dataDirectory, name);
     const reason = directory && this.lost.get(directory.path);
     if (reason === undefined) return undefined;
-    return `the network "${name}" has not come back: ${reason}. Its messages are in ${directory?.path}: start the server again once that is mended`;
+    return `cannot restore network "${name}": ${reason}. Its messages are in ${directory?.path}; fix the problem and restart the server`;
   }
 
   private isTaken(name: string): boolean {
@@ -169,23 +169,23 @@ export class Networks {
   }
 
   private unknownNetwork(name: string): PeersterError {
-    if (this.isClosed) return new PeersterError('CLOSED', 'the networks here have been closed');
+    if (this.isClosed) return new PeersterError('CLOSED', 'all networks have been closed');
     if (this.pending.has(name))
       return apiError(
         'INVALID_STATE',
-        (say) => `the network ${name} is being set up: wait for ${say('CreateNetwork')}`,
+        (say) => `network "${name}" is still being created; wait for ${say('CreateNetwork')} to finish`,
       );
     const lost = this.describeLost(name);
     if (lost !== undefined) return new PeersterError('UNKNOWN_NETWORK', lost);
     if (this.listed.length === 0)
-      return apiError('UNKNOWN_NETWORK', (say) => `there is no network yet; ${say('CreateNetwork')} makes one`);
+      return apiError('UNKNOWN_NETWORK', (say) => `no network exists yet; create one with ${say('CreateNetwork')}`);
     const near = suggestSpelling(
       name,
       this.listed.map((served) => served.name),
     );
     return new PeersterError(
       'UNKNOWN_NETWORK',
-      `there is no network "${name}"; ${near === undefined ? `there are ${this.formatNames()}` : `did you mean ${near}?`}`,
+      `unknown network "${name}"; ${near === undefined ? `available networks: ${this.formatNames()}` : `did you mean "${near}"?`}`,
     );
   }
 

@@ -85,15 +85,15 @@ export function readProgram(
 
 /** Throws UNSUPPORTED for a server that starts no programs of its callers, and MISSING_SCOPE for a caller whose programs it does not start. */
 export function checkProgramsAllowed({ allowsPrograms, advice, checkCaller }: ProgramPolicy): void {
-  const toDo = advice ?? 'start it with --allow-programs, if it is to run whatever they say';
-  if (!allowsPrograms) throw new PeersterError('UNSUPPORTED', `this server starts no programs of its callers: ${toDo}`);
+  const toDo = advice ?? 'start it with --allow-programs to let clients run arbitrary commands';
+  if (!allowsPrograms) throw new PeersterError('UNSUPPORTED', `this server does not allow external programs; ${toDo}`);
   checkCaller?.('starting a program');
 }
 
 /** Throws INVALID_SETTING for a relative path: clients do not know where the server runs. */
 export function checkDirectory({ directory }: ExternalProgram): void {
   if (directory !== undefined && !isAbsolute(directory))
-    throw invalidSetting(`the directory ${directory} is to be an absolute path on the machine of the server`);
+    throw invalidSetting(`invalid directory "${directory}": must be an absolute path on the server`);
 }
 
 /** Throws UNSUPPORTED where this system has no sandbox for the programs that ask for one. */
@@ -104,7 +104,7 @@ export async function checkSandboxAvailable(programs: readonly (ExternalProgram 
   if (reason !== undefined)
     throw new PeersterError(
       'UNSUPPORTED',
-      `${reason}. Without "sandboxed" the program runs with the rights of the server`,
+      `${reason}. Without "sandboxed", the program runs with the server's privileges`,
     );
 }
 
@@ -112,20 +112,23 @@ export async function checkSandboxAvailable(programs: readonly (ExternalProgram 
 function checkSandbox(program: ExternalProgram): void {
   const { isInPlace, directory } = program;
   if (directory === undefined)
-    throw invalidRequest('a sandbox shows a program only its own directory: name that as "directory"');
-  if (isInPlace) throw invalidRequest('in a sandbox each node has a copy of the directory: leave out "in_place"');
+    throw invalidRequest('a sandboxed program requires "directory", because it can access only its own directory');
+  if (isInPlace)
+    throw invalidRequest(
+      '"in_place" cannot be combined with a sandbox, because each sandboxed node runs in its own copy of the directory',
+    );
   if (!hasSockets(program)) return;
-  const advice = 'take the interface STDIO, or play a network file with peerster network run --sandbox';
+  const advice = 'use the STDIO interface, or run a network file with "peerster network run --sandbox"';
   throw new PeersterError(
     'UNSUPPORTED',
-    `nodes on sockets have the network of this server, so a server has no sandbox for them: ${advice}`,
+    `the server cannot sandbox nodes that use sockets, because they share its network access; ${advice}`,
   );
 }
 
 function readInterface(requested: api.ProgramInterface): ProgramInterface {
   const found = toWord(api.ProgramInterface, requested);
   if (found === '')
-    throw invalidRequest(`interface ${requested} does not exist; use 1 (sockets), 2 (stdio) or 3 (maelstrom)`);
+    throw invalidRequest(`invalid interface ${requested}: must be 1 (sockets), 2 (stdio) or 3 (maelstrom)`);
   return found === 'unspecified' ? 'sockets' : (found as ProgramInterface);
 }
 

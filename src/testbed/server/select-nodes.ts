@@ -18,23 +18,25 @@ export function nodeNumber(engine: Engine, name: string): number {
   if (node !== undefined && engine.state(node) !== 'removed') return node;
   if (node !== undefined) throw new PeersterError('UNKNOWN_NODE', `${name} has been removed from the network`);
   const near = suggestSpelling(name, engine.names.slice(0, MAX_NAMES_COMPARED));
-  const advice = near === undefined ? describeNames(engine) : `did you mean ${near}?`;
-  throw new PeersterError('UNKNOWN_NODE', `no node is called "${name}"; ${advice}`);
+  const advice = near === undefined ? describeNames(engine) : `did you mean "${near}"?`;
+  throw new PeersterError('UNKNOWN_NODE', `unknown node "${name}"; ${advice}`);
 }
 
 /** The names that a call may give, in words: the first ones, and how many more there are. */
 export function describeNames(engine: Engine): string {
   const present = engine.names.filter((_, node) => engine.state(node) !== 'removed');
-  return present.length === 0 ? 'this network has no nodes yet' : `there are ${formatNames(present)}`;
+  return present.length === 0 ? 'this network has no nodes yet' : `available nodes: ${formatNames(present)}`;
 }
 
 /** The numbers of the nodes selected, each once, in their order. Throws UNKNOWN_NODE; INVALID_REQUEST where nothing is selected. */
 export function selectNodes(engine: Engine, selection: NodeSelection | undefined, random: Random): number[] {
   if (selection === undefined || (selection.names.length === 0 && !selection.all))
-    throw invalidRequest('no node is selected; give names, or all');
+    throw invalidRequest('no nodes selected; specify node names or select all nodes');
   const ranges = selection.names.filter((name) => isGlob(name) || name.includes('..')).length;
   if (ranges > MOST_RANGES)
-    throw invalidRequest(`${ranges} ranges and patterns are too many: name the nodes, or ask several times`);
+    throw invalidRequest(
+      `too many ranges and patterns: got ${ranges}, but the limit is ${MOST_RANGES}; list the nodes by name or split the request`,
+    );
   const found = selection.all
     ? presentNodes(engine)
     : [...new Set(selection.names.flatMap((name) => resolveName(engine, name)))];
@@ -64,19 +66,20 @@ function resolveName(engine: Engine, text: string): number[] {
   const found = presentNodes(engine).filter((node) =>
     matchesGlob(text.normalize(), (engine.names[node] as string).normalize()),
   );
-  if (found.length === 0) throw new PeersterError('UNKNOWN_NODE', `no node fits the pattern "${text}"`);
+  if (found.length === 0) throw new PeersterError('UNKNOWN_NODE', `no node matches the pattern "${text}"`);
   return found;
 }
 
 function nodesInRange(engine: Engine, first: string, last: string): number[] {
   const [from, to] = [nodeNumber(engine, first), nodeNumber(engine, last)];
-  if (from > to) throw invalidRequest(`"${first}..${last}" goes backward; write ${last}..${first}`);
+  if (from > to)
+    throw invalidRequest(`invalid range "${first}..${last}": the nodes are in reverse order; use ${last}..${first}`);
   return presentNodes(engine).filter((node) => node >= from && node <= to);
 }
 
 /** So many of these nodes, in their order; 0: all. Throws INVALID_REQUEST where there are not so many. */
 export function drawNodes(from: readonly number[], count: number, random: Random): number[] {
-  if (count > from.length) throw invalidRequest(`count is ${count}, but the selection has only ${from.length} nodes`);
+  if (count > from.length) throw invalidRequest(`invalid count ${count}: the selection has only ${from.length} nodes`);
   const nodes = [...from];
   if (count === 0) return nodes;
   for (let at = 0; at < count; at++) {

@@ -42,7 +42,9 @@ function locate(reference: string, directory: string, files: SentFiles): string 
   const { path } = parseStrategyReference(reference);
   if (isAbsolute(path)) return reference;
   if (!Object.hasOwn(files, path))
-    throw invalidRequest(`the strategy ${path} is missing: send its content in "files", under this name`);
+    throw invalidRequest(
+      `the request does not include strategy ${path}; add its content to "files" under the same name`,
+    );
   return `${join(directory, path)}${reference.slice(path.length)}`;
 }
 

@@ -138,6 +138,6 @@ async function restoreNetworks(networks: Networks, options: ServeNetworksOptions
       await restoreFrom(directory, networks, service, call);
     } catch (error) {
       networks.lost.set(directory.path, (error as Error).message);
-      onAdvice(`the network in ${directory.path} has not come back: ${(error as Error).message}`);
+      onAdvice(`cannot restore the network in ${directory.path}: ${(error as Error).message}`);
     }
 }

@@ -146,7 +146,7 @@ export class ServedNetwork {
   }
 
   private async closeAll(): Promise<void> {
-    this.closeController.abort(new PeersterError('CLOSED', `the network ${this.name} is ending`));
+    this.closeController.abort(new PeersterError('CLOSED', `network "${this.name}" is shutting down`));
     this.history.stop();
     this.lines.stop();
     this.faults.close();
@@ -178,17 +178,18 @@ class NodeRoutes {
     const { engine } = this;
     const name = engine.names[node] as string;
     const state = engine.state(node);
-    if (state === 'paused') throw apiError('CLOSED', (say) => `${name} is paused; ${say('ResumeNodes')} lets it go on`);
+    if (state === 'paused')
+      throw apiError('CLOSED', (say) => `${name} is paused; use ${say('ResumeNodes')} to resume it`);
     const external = engine.externalNode?.(node);
     const isKilled = external !== undefined || engine.kind === 'processes'; // such a node has no memory to come back with
     if (state !== 'up')
       throw apiError(
         'CLOSED',
         (say) =>
-          `${name} is down; ${say('RestartNodes')}${isKilled ? ` ${say('with memory lost')}` : ''} brings it back`,
+          `${name} is down; use ${say('RestartNodes')}${isKilled ? ` ${say('with memory lost')}` : ''} to restart it`,
       );
     const location = external ?? engine.control(node) ?? engine.uiAddress(node);
-    if (location === undefined) throw new PeersterError('CLOSED', `${name} is not reached yet; try again`);
+    if (location === undefined) throw new PeersterError('CLOSED', `${name} is not reachable yet; try again`);
     const existing = this.byNode.get(node);
     if (existing?.location === location) return existing.route;
     existing?.route.close();
@@ -290,7 +291,7 @@ class TimedFaults {
     if (unknown !== undefined)
       throw apiError(
         'UNKNOWN_FAULT',
-        (say) => `there is no fault "${unknown}"; ${say('ListFaults')} tells which are in force`,
+        (say) => `unknown fault "${unknown}"; use ${say('ListFaults')} to list the active faults`,
       );
     const ids = requested.length === 0 ? inForce : inForce.filter((id) => requested.includes(id));
     for (const id of ids) this.faults.remove(id);
@@ -359,7 +360,10 @@ class CommandHistory {
   /** Notes a command that is done now. */
   add(command: TimelineCommand): void {
     const { now: at, rounds, isVirtual, isMidway } = this.time;
-    if (isMidway === true) this.omit(`${command.$case} between the events of one ms: it comes after all of them`);
+    if (isMidway === true)
+      this.omit(
+        `the exact timing of a "${command.$case}" command (replayed after all other events in the same millisecond)`,
+      );
     if (isVirtual && this.commands.length <= MOST_COMMANDS) this.commands.push({ at, rounds, command });
   }
 
@@ -373,17 +377,18 @@ class CommandHistory {
     if (!time.isVirtual)
       throw new PeersterError(
         'UNSUPPORTED',
-        'a network on real sockets runs differently each time; only emulated ones have replays',
+        'only emulated networks can be replayed, because networks on real sockets are not deterministic',
       );
     if (request === undefined)
       throw apiError(
         'INVALID_STATE',
-        (say) => `the command line made this network; those that ${say('CreateNetwork')} makes have replays`,
+        (say) =>
+          `cannot replay a network that was started from the command line; create the network with ${say('CreateNetwork')} instead`,
       );
     if (commands.length > MOST_COMMANDS)
       throw new PeersterError(
         'INVALID_STATE',
-        `this network was given more than ${MOST_COMMANDS} commands, too many for a replay`,
+        `cannot replay this network: it has received more than ${MOST_COMMANDS} commands`,
       );
     return { request, commands: this.withSettling() };
   }
@@ -424,14 +429,14 @@ function recordCommands(
     else if (minReplicas <= 1) history.add({ $case: 'publish', value: { node, text } });
   });
   const sendMessage = (request: SendMessageRequest, call: CallContext): Promise<SendMessageResponse> => {
-    if (request.minReplicas > 1) history.omit(`a text with copies from ${node}`); // nodes ask one another for these, also before it is published
+    if (request.minReplicas > 1) history.omit(`a message with min_replicas from ${node}`); // nodes ask one another for these, also before it is published
     return service.sendMessage(request, call) as Promise<SendMessageResponse>;
   };
   return { ...service, sendMessage, ...Object.fromEntries(OMITTED.map((name) => [name, omitted(name)])) };
 
   function omitted(name: (typeof OMITTED)[number]) {
     return (request: never, call: CallContext): unknown => {
-      history.omit(`${name} at ${node}`);
+      history.omit(`a call to ${name} on ${node}`);
       return service[name](request, call);
     };
   }

@@ -42,7 +42,8 @@ function readInterval({ aggregateInterval, resumeToken, fromBeginning }: api.Wat
   if (resumeToken !== '' || fromBeginning)
     throw apiError(
       'INVALID_REQUEST',
-      (say) => `sums begin now: leave out ${say('resume_token and from_beginning,')} or ${say('aggregate_interval')}`,
+      (say) =>
+        `${say('aggregate_interval')} cannot be combined with ${say('resume_token or from_beginning')}, because aggregation starts at the current time`,
     );
   return interval;
 }
@@ -296,10 +297,10 @@ function readKinds(requested: readonly api.NetworkEventKind[], isTraced: boolean
   const trace = api.NetworkEventKind.NETWORK_EVENT_KIND_TRACE;
   if (requested.length === 0) return new Set(KINDS.filter((kind) => kind !== trace || isTraced));
   const unknown = requested.find((kind) => !KINDS.includes(kind));
-  if (unknown !== undefined) throw invalidRequest(`filter.kinds: ${unknown} does not exist; see NetworkEventKind`);
+  if (unknown !== undefined) throw invalidRequest(`invalid filter.kinds value ${unknown}: must be a NetworkEventKind`);
   if (requested.includes(trace) !== isTraced)
     throw invalidRequest(
-      'traces need both: NETWORK_EVENT_KIND_TRACE in filter.kinds (or no kinds) and their own kinds in filter.trace_kinds',
+      'watching traces requires both NETWORK_EVENT_KIND_TRACE in filter.kinds (or an empty filter.kinds) and at least one kind in filter.trace_kinds',
     );
   return new Set(requested);
 }

@@ -25,7 +25,10 @@ export function findBuiltProgram(script: string | undefined = process.argv[1]): 
     if (existsSync(built)) return built;
     if (directory === dirname(directory)) break;
   }
-  throw new PeersterError('UNSUPPORTED', 'running nodes as separate processes requires the built program; run "make build"');
+  throw new PeersterError(
+    'UNSUPPORTED',
+    'running nodes as separate processes requires the built program; run "make build"',
+  );
 }
 
 /** The value of -set for these settings: those that differ from the defaults, and those for which the program has flags of its own. */

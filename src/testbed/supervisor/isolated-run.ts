@@ -104,7 +104,8 @@ function run([command = '', ...args]: readonly string[], env = process.env): Spa
 
 function explain({ status, error, stderr }: SpawnSyncReturns<string>): string | undefined {
   if (status === 0) return undefined;
-  if (error !== undefined && 'code' in error && error.code === 'ENOENT') return `the sandbox requires bwrap; ${INSTALL}`;
+  if (error !== undefined && 'code' in error && error.code === 'ENOENT')
+    return `the sandbox requires bwrap; ${INSTALL}`;
   const reason = error?.message ?? stderr.trim().split('\n', 1)[0];
   return `cannot create the namespaces that the sandbox requires (${reason}); ${advise()}`;
 }

@@ -243,10 +243,7 @@ export function makePipesAtOnce(paths: readonly string[]): void {
 }
 
 function refusePipes({ message }: Error): never {
-  throw new PeersterError(
-    'UNSUPPORTED',
-    `cannot create the named pipes that stdio nodes require: ${message}`,
-  );
+  throw new PeersterError('UNSUPPORTED', `cannot create the named pipes that stdio nodes require: ${message}`);
 }
 
 /** Last lines of a program's output in an error message, and characters of each. */

@@ -203,7 +203,8 @@ function explainStart({ argv, directory = '.' }: LaunchOptions): string | undefi
   const file = resolve(directory, program);
   try {
     const found = statSync(file);
-    if (program.includes('/') && found.isDirectory()) return `${program} is a directory; specify the executable inside it`;
+    if (program.includes('/') && found.isDirectory())
+      return `${program} is a directory; specify the executable inside it`;
     if (!program.includes('/') || !found.isFile() || found.size > LARGEST_SCRIPT) return undefined;
     if ((found.mode & 0o111) === 0) return `${program} is not executable; run "chmod +x ${program}"`;
     const [line = ''] = readFileSync(file, 'latin1').split('\n', 1);
@@ -211,7 +212,9 @@ function explainStart({ argv, directory = '.' }: LaunchOptions): string | undefi
     if (interpreter === undefined) return undefined;
     if (line.endsWith('\r'))
       return `${program} has Windows line endings; convert them with: sed -i 's/\\r$//' ${program}`;
-    return existsSync(interpreter) ? undefined : `${program} requires the interpreter ${interpreter}, which is not installed`;
+    return existsSync(interpreter)
+      ? undefined
+      : `${program} requires the interpreter ${interpreter}, which is not installed`;
   } catch {
     return undefined; // it has gone, or may not be read
   }

@@ -19,8 +19,7 @@ export function watchUsage(pid: number, { directory, sandbox, limits = {} }: Lau
     if (sandbox !== undefined && countInSandbox(pid) > processes) return tooMany;
     const tree = readProcessTree(pid);
     if (sum(tree.map(({ threads }) => threads)) > processes) return tooMany;
-    if (sum(tree.map((each) => each.memory)) > memory)
-      return `exceeded the memory limit of ${memory} bytes`;
+    if (sum(tree.map((each) => each.memory)) > memory) return `exceeded the memory limit of ${memory} bytes`;
     return watch?.isExceeded() ? `exceeded the disk usage limit of ${disk} bytes` : undefined;
   };
 }

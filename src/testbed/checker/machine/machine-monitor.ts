@@ -227,7 +227,9 @@ export function unfitReasons(
     ...(slowdown.p90 > LIMITS.slowdown && !isBurned
       ? [`a CPU benchmark ran ${slowdown.p90.toFixed(1)} times slower than its best time`]
       : []),
-    ...(cpuSteal > LIMITS.stolen ? [`other virtual machines stole ${Math.round(cpuSteal * 100)} % of the CPU time`] : []),
+    ...(cpuSteal > LIMITS.stolen
+      ? [`other virtual machines stole ${Math.round(cpuSteal * 100)} % of the CPU time`]
+      : []),
     ...(cpuStarvation > LIMITS.starved
       ? [`other programs starved nodes or clients of CPU for ${Math.round(cpuStarvation * 100)} % of the time`]
       : []),
@@ -238,7 +240,9 @@ export function unfitReasons(
 function lostDatagrams({ drops: { proxy, nodes } }: Omit<MachineReport, 'overloadReasons'>): string[] {
   return [
     ...(proxy > 0 ? [`the kernel dropped ${proxy} datagrams before the proxy could forward them`] : []),
-    ...Object.entries(nodes).map(([node, count]) => `the kernel dropped ${count} datagrams because the receive buffer of ${node} was full`),
+    ...Object.entries(nodes).map(
+      ([node, count]) => `the kernel dropped ${count} datagrams because the receive buffer of ${node} was full`,
+    ),
   ];
 }
 

@@ -234,9 +234,13 @@ export class ForwardedRumorCheck extends CheckOfState implements TrafficCheck {
     if (packet.kind !== 'rumor' || packet.origin === name || history.isIncomplete) return;
     const received = history.find(packet.origin, packet.id);
     if (received === undefined)
-      return violations.add('R6', from, at, `sent rumor ${packet.id} from ${packet.origin} without having received it`, [
-        seen,
-      ]);
+      return violations.add(
+        'R6',
+        from,
+        at,
+        `sent rumor ${packet.id} from ${packet.origin} without having received it`,
+        [seen],
+      );
     violations.countKept('R6');
     if ([received.rumor, ...received.others].some(({ text }) => text === packet.text))
       return violations.countKept('I6');

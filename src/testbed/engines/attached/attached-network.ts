@@ -348,8 +348,13 @@ export class AttachedLinks implements SocketLinks {
     if (!isLastTry) return false;
     const senders = unknownSenders.join(', ');
     const advice =
-      senders === '' ? 'check that the UDP port is reachable' : `datagrams arrived from ${senders}; check whether one of these is the correct address`;
-    throw new PeersterError('INVALID_STATE', `${name} received no packets from ${wrong} at ${gossip} (${address}); ${advice}`);
+      senders === ''
+        ? 'check that the UDP port is reachable'
+        : `datagrams arrived from ${senders}; check whether one of these is the correct address`;
+    throw new PeersterError(
+      'INVALID_STATE',
+      `${name} received no packets from ${wrong} at ${gossip} (${address}); ${advice}`,
+    );
   }
 
   private neighborNames(node: number): readonly string[] {

@@ -206,7 +206,8 @@ export class EmulatedNetwork extends Simulator implements Engine, VirtualNodeHos
   private async prepareProgram(program: ExternalProgram): Promise<void> {
     const { prepareProgram } = this.options;
     if (prepareProgram !== undefined) return prepareProgram(program);
-    const reason = 'cannot add an external program to an emulated network that was created without any; create the network with at least one external program';
+    const reason =
+      'cannot add an external program to an emulated network that was created without any; create the network with at least one external program';
     throw new PeersterError('UNSUPPORTED', reason);
   }
 

@@ -100,7 +100,10 @@ export class EmulatedNodes {
   add(scenarioNode: ScenarioNode, now: number): number {
     const { name } = scenarioNode;
     if (this.numbers.has(name))
-      throw new PeersterError('NAME_IN_USE', `node name "${name}" has already been used in this network; choose another name`);
+      throw new PeersterError(
+        'NAME_IN_USE',
+        `node name "${name}" has already been used in this network; choose another name`,
+      );
     checkNameInNetwork(name);
     const index = this.nodes.push(new EmulatedNode(scenarioNode, settingsOf(scenarioNode, this.common), now)) - 1;
     this.names.push(name);

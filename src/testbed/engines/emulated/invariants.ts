@@ -111,7 +111,12 @@ export class Invariants {
 
   private checkPrivate(node: Node, origin: string, destination: string, text: string, now: number): void {
     if (origin !== node.name && destination !== node.name)
-      fail(5, node, `stored a private message from ${origin} to ${destination} although it is neither the sender nor the recipient`, now);
+      fail(
+        5,
+        node,
+        `stored a private message from ${origin} to ${destination} although it is neither the sender nor the recipient`,
+        now,
+      );
     if (this.privateTexts.get(`${origin} to ${destination}`)?.has(text) === true) return;
     fail(5, node, `stored the private message "${text}" from ${origin} to ${destination}, which was never sent`, now);
   }

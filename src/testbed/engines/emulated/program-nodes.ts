@@ -247,6 +247,7 @@ export class ProgramInstance extends ExternalNode {
   private send(text: string, dest?: string): void {
     const refusal = this.network.act(this.number, () => this.node.send(text, dest));
     this.ending.throwIfAborted();
-    if (refusal !== undefined) throw new PeersterError('PROGRAM_FAILED', `${this.name} rejected the message: ${refusal}`);
+    if (refusal !== undefined)
+      throw new PeersterError('PROGRAM_FAILED', `${this.name} rejected the message: ${refusal}`);
   }
 }

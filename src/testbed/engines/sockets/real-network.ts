@@ -294,7 +294,10 @@ export abstract class RealNetwork<Links extends SocketLinks = SocketLinks> imple
     resolveNode(this.options, scenarioNode, 0);
     const name = checkNameInNetwork(scenarioNode.name);
     if (this.numbers.has(name))
-      throw new PeersterError('NAME_IN_USE', `node name "${name}" has already been used in this network; choose another name`);
+      throw new PeersterError(
+        'NAME_IN_USE',
+        `node name "${name}" has already been used in this network; choose another name`,
+      );
     const node = this.names.push(name) - 1;
     this.slots.push(new NodeSlot(scenarioNode));
     this.numbers.set(name, node);

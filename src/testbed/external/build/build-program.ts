@@ -100,9 +100,13 @@ export async function copyDirectory(from: string, to: string): Promise<void> {
   } catch (error) {
     if (error instanceof PeersterError) throw error;
     const { code = '', message } = error as NodeJS.ErrnoException;
-    throw new PeersterError('INVALID_REQUEST', `cannot copy ${from}: ${message}; run the program in place instead (--in-place or "inPlace: true")`, {
-      system: code,
-    });
+    throw new PeersterError(
+      'INVALID_REQUEST',
+      `cannot copy ${from}: ${message}; run the program in place instead (--in-place or "inPlace: true")`,
+      {
+        system: code,
+      },
+    );
   }
 }
 
@@ -152,7 +156,8 @@ export async function runBuild(
       limits: buildLimits(program),
     });
     const exit = await process.exitWithin(program.limits.build);
-    const what = kind === 'fetch' ? `cannot fetch the dependencies of ${program.directory}` : `cannot build ${program.directory}`;
+    const what =
+      kind === 'fetch' ? `cannot fetch the dependencies of ${program.directory}` : `cannot build ${program.directory}`;
     const isLate = exit.isLate === true || exit.status === 124 || kind === 'fetch'; // `timeout` ended it, or a network may be the reason
     if (exit.status === 0) return;
     const isMissing = [124, 126, 127].includes(exit.status ?? 0); // a shell was to run what is no program, or not yet

@@ -165,7 +165,8 @@ function parseObject(line: string): Readonly<Record<string, unknown>> {
 
 function describeMistake(fields: Readonly<Record<string, unknown>>): string {
   const known = Object.keys(EXAMPLES).find((action) => Object.hasOwn(fields, action));
-  if (known !== undefined) return `has a missing field or a value of the wrong type (expected format: ${EXAMPLES[known]})`;
+  if (known !== undefined)
+    return `has a missing field or a value of the wrong type (expected format: ${EXAMPLES[known]})`;
   return `is not a known action (valid actions: ${Object.keys(EXAMPLES).join(', ')}; see docs/stdio-nodes.md)`;
 }
 

@@ -41,7 +41,8 @@ const BREAKS_ANYWAY = 'fails at any size';
 /** By manner, why a failure has no smaller case that shows anything. */
 export const UNSHRINKABLE: Readonly<Record<string, string>> = {
   [NOTHING_PUBLISHED]: 'no messages were published, and a smaller network would not publish any either',
-  [BREAKS_ANYWAY]: 'any smaller network would also violate this bound, so a minimal reproduction would not be informative',
+  [BREAKS_ANYWAY]:
+    'any smaller network would also violate this bound, so a minimal reproduction would not be informative',
 };
 
 /** The share of the time of the original that nodes must have had at the least. */

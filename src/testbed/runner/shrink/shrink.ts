@@ -200,8 +200,7 @@ export async function findLostMoment(
   const isLostBy = (at: number): Promise<boolean> => fails(harmlessFrom(scenario, at));
   const isLostWithout = (at: number): Promise<boolean> => fails(silentFrom(harmlessFrom(scenario, 0), at));
   const needsHarm = !(await isLostBy(0));
-  if (!needsHarm && (await isLostWithout(0)))
-    return { at: 0, reason: 'the run fails even without messages or faults' };
+  if (!needsHarm && (await isLostWithout(0))) return { at: 0, reason: 'the run fails even without messages or faults' };
   const at = (await bisect(0, end, needsHarm ? isLostBy : isLostWithout)) - 1;
   return { at, reason: await describeMoment(scenario, options, at) };
 }

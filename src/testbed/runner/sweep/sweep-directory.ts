@@ -131,7 +131,8 @@ export function parseParameter(text: string): SweepParameter {
 export function checkParameters(parameters: readonly SweepParameter[]): void {
   const places = parameters.map(({ name }) => findPath(name).join('.'));
   const twice = parameters.find((_, at) => places.indexOf(places[at] as string) < at);
-  if (twice !== undefined) throw invalidRequest(`parameter ${twice.name} is specified twice; put all of its values in one list`);
+  if (twice !== undefined)
+    throw invalidRequest(`parameter ${twice.name} is specified twice; put all of its values in one list`);
 }
 
 function unitOfSetting(name = ''): string | undefined {
@@ -299,7 +300,9 @@ function readShard(path: string, header: ShardHeader, runs: FinishedRuns): void 
   const [{ sweep, version }, ...lines] = parseLines(path);
   const remedy = `remove ${basename(path)} from the directory`;
   if (version !== header.version)
-    throw invalidRequest(`${path} was written by Peerster ${version}, but the sweep uses version ${header.version}; ${remedy}`);
+    throw invalidRequest(
+      `${path} was written by Peerster ${version}, but the sweep uses version ${header.version}; ${remedy}`,
+    );
   if (sweep !== header.sweep) throw invalidRequest(`${path} is a shard of a different sweep; ${remedy}`);
   for (const { run, ...rest } of lines as (SweepRun & { readonly run: number })[])
     if (!runs.has(run)) runs.set(run, reviveRun(rest));
@@ -309,7 +312,8 @@ function parseLines(path: string): [ShardHeader, ...unknown[]] {
   try {
     const lines = readFileSync(path, 'utf8').trimEnd().split('\n');
     const [first, ...others] = lines.map((line) => JSON.parse(line) as unknown);
-    if (typeof (first as ShardHeader | null)?.sweep !== 'string') throw new Error('the first line is not a shard header');
+    if (typeof (first as ShardHeader | null)?.sweep !== 'string')
+      throw new Error('the first line is not a shard header');
     return [first as ShardHeader, ...others];
   } catch (error) {
     throw invalidRequest(

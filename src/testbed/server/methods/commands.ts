@@ -82,7 +82,10 @@ function assignNames({ engine, formerNames }: ServedNetwork, requests: readonly 
   let nextNumber = engine.names.length;
   return requests.map(({ name }) => {
     if (isUsed(name) || assigned.has(name))
-      throw new PeersterError('NAME_IN_USE', `${name} is or was a node of this network; take another name`);
+      throw new PeersterError(
+        'NAME_IN_USE',
+        `node name "${name}" has already been used in this network; choose another name`,
+      );
     if (name !== '') {
       assigned.add(name);
       return name;
@@ -100,14 +103,14 @@ interface Change {
   readonly advice: ApiSentence;
 }
 
-const bringsBack: ApiSentence = (say) => `${say('RestartNodes')} brings it back`;
+const bringsBack: ApiSentence = (say) => `use ${say('RestartNodes')} to restart it`;
 const COMMANDS = {
   remove: { to: 'removed', from: ['up', 'paused', 'down'], advice: () => '' },
   crash: { to: 'down', from: ['up', 'paused'], advice: () => '' },
   pause: { to: 'paused', from: ['up'], advice: bringsBack },
   resume: { to: 'up', from: ['paused'], advice: bringsBack },
 } as const satisfies Record<string, Change>;
-const RESTART: Change = { to: 'up', from: ['down'], advice: (say) => `${say('ResumeNodes')} lets it go on` };
+const RESTART: Change = { to: 'up', from: ['down'], advice: (say) => `use ${say('ResumeNodes')} to resume it` };
 
 /**
  * Applies a command to all selected nodes but those that are so already: who got no answer may repeat it. Throws UNKNOWN_NODE, INVALID_REQUEST and
@@ -177,7 +180,7 @@ function readLinkEnds(engine: Engine, links: readonly api.NetworkLink[]): [numbe
 }
 
 function checkLinkEnds(a: string, b: string): void {
-  if (a === b) throw invalidRequest(`no link leads from ${a} to itself; name two nodes`);
+  if (a === b) throw invalidRequest(`cannot link ${a} to itself; specify two different nodes`);
 }
 
 /** The selected nodes, and those of them that are not yet so. A `count` draws among those that can change; `all` and patterns leave out the others. */

@@ -162,7 +162,7 @@ export async function openOrCreate(
  */
 async function findExisting(networks: Networks, request: CreateNetworkRequest): Promise<ServedNetwork | undefined> {
   if (!request.openExisting) return undefined;
-  if (request.name === '') throw invalidRequest('name the network that is to be opened');
+  if (request.name === '') throw invalidRequest('a name is required to open an existing network');
   const found = await networks.findLater(request.name);
   if (found?.request === undefined) return found;
   const made = CreateNetworkRequest.toJSON(found.request) as Record<string, unknown>;
@@ -173,7 +173,7 @@ async function findExisting(networks: Networks, request: CreateNetworkRequest): 
   if (other.length === 0) return found;
   throw new PeersterError(
     'NAME_IN_USE',
-    `there is a network "${request.name}" that was made with another ${other.join(' and another ')}: leave that out to open it, or take another name`,
+    `network "${request.name}" already exists with different values for: ${other.join(', ')}; omit these options to open it, or choose another name`,
   );
 }
 
@@ -184,14 +184,17 @@ export function notesOnOpening(
   existed: boolean,
 ): string[] {
   const isEmpty = openExisting && !existed && engine.names.length === 0;
-  const empty = isEmpty ? [`there was no network "${name}": this one is new and has no nodes`] : [];
+  const empty = isEmpty ? [`network "${name}" did not exist, so an empty network was created`] : [];
   const expectsMore = openExisting || (hasStorage && !engine.time.isVirtual); // an emulated one has data to test disks that fail
   if (!expectsMore || hasStorage === (directory !== undefined)) return empty;
   if (directory !== undefined)
-    return [...empty, 'the network comes back with its server, and its messages do not: open it with "storage"'];
+    return [
+      ...empty,
+      'the network will be restored when the server restarts, but its messages will be lost; open it with "storage" to keep them',
+    ];
   return [
     ...empty,
-    'this network ends with its server, and its data with it: those on "local" and "processes" come back, of a server with --data DIR',
+    'this network and its data will be lost when the server stops; to keep them, use the "local" or "processes" engine on a server started with --data DIR',
   ];
 }
 
@@ -272,7 +275,9 @@ function* scenarioFromFile(
     Object.keys(settings).length > 0 ||
     links !== undefined
   )
-    throw invalidRequest('a file says everything but name, engine, seed and strategy; leave the rest out');
+    throw invalidRequest(
+      'a network file can be combined only with name, engine, seed and strategy; omit the other options',
+    );
   const scenario = yield* parseNetworkFileIncrementally(text, 'file', (path) => readSentFile(request, path));
   const strategy = readStrategy(request.strategy, policy) ?? scenario.strategy;
   for (const each of strategiesOf({ ...scenario, strategy })) checkServedStrategy(each, policy);
@@ -280,7 +285,7 @@ function* scenarioFromFile(
   if (scenario.pcap !== undefined)
     throw new PeersterError(
       'UNSUPPORTED',
-      'a server writes captures for nobody; play the file with peerster network run --pcap',
+      'the server does not write packet captures; run the file with "peerster network run --pcap" instead',
     );
   for (const { program: each } of scenario.programs) checkDirectory(each);
   if (scenario.attached.length > 0) policy.checkCaller?.('attaching nodes');
@@ -302,23 +307,22 @@ function* scenarioFromFile(
 /** A file that the network file names. Throws where the request does not have it. */
 function readSentFile({ files }: CreateNetworkRequest, path: string): string {
   const bytes = Object.hasOwn(files, path) ? files[path] : undefined;
-  if (bytes === undefined) throw new Error('send its content in "files", under this name');
+  if (bytes === undefined)
+    throw new Error('the request does not include this file; add its content to "files" under the same name');
   return decodeText(bytes);
 }
 
 function readEngine(requested: NetworkEngine): EngineKind | undefined {
   const kind = toWord(NetworkEngine, requested);
   if (kind === '')
-    throw invalidRequest(
-      `engine ${requested} does not exist; use 1 (emulated), 2 (local), 3 (processes) or 4 (attached)`,
-    );
+    throw invalidRequest(`invalid engine ${requested}: must be 1 (emulated), 2 (local), 3 (processes) or 4 (attached)`);
   return kind === 'unspecified' ? undefined : (kind as EngineKind);
 }
 
 function readSeed(requested: bigint | undefined): number | undefined {
   if (requested === undefined) return undefined;
   if (requested <= BigInt(Number.MAX_SAFE_INTEGER)) return Number(requested);
-  throw invalidRequest(`seed is ${requested}; it must be at most ${Number.MAX_SAFE_INTEGER}`);
+  throw invalidRequest(`invalid seed ${requested}: must be at most ${Number.MAX_SAFE_INTEGER}`);
 }
 
 function* readGraph(
@@ -330,11 +334,13 @@ function* readGraph(
   if (shape?.$case === 'topology') {
     const { name, nodes } = shape.value;
     checkSize(engine, nodes);
-    if (names.length > nodes) throw invalidRequest(`names has ${names.length} entries for ${nodes} nodes`);
+    if (names.length > nodes)
+      throw invalidRequest(`too many names: got ${names.length} for a topology of ${nodes} nodes`);
     const all = Array.from({ length: nodes }, (_, at) => names[at] ?? `n${at + 1}`);
     return { nodes: scenarioNodesFor(request, all, policy), topology: name, describedLinks: [], notes: [] };
   }
-  if (names.length > 0) throw invalidRequest('names go with a topology; links and nodes have names of their own');
+  if (names.length > 0)
+    throw invalidRequest('names requires a topology; links and nodes already include the node names');
   const notes: string[] = [];
   const { names: all, links, described = [] } = yield* readNamedGraph(shape, (note) => notes.push(note));
   checkSize(engine, all.length);

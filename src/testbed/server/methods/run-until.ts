@@ -38,7 +38,7 @@ const NEVER: WaitCondition = { holds: () => false };
 
 /** Waits until so much time of the network has passed. Throws INVALID_REQUEST, CLOSED. */
 export const advance: NetworkMethod<'advance'> = async (served, { duration }, { signal }) => {
-  if (duration === undefined) throw invalidRequest('duration is missing; say how much time is to pass');
+  if (duration === undefined) throw invalidRequest('duration is required');
   await wait(served, NEVER, toMilliseconds(duration, 'duration'), signal);
   return { time: toDuration(served.engine.time.now) };
 };
@@ -75,7 +75,11 @@ export const awaitConverged: NetworkMethod<'awaitConverged'> = async (served, { 
   } finally {
     cancelDeadline();
   }
-  if (!holds()) throw new PeersterError('TIMED_OUT', `not converged: ${explainMissing(served, undefined).description}`);
+  if (!holds())
+    throw new PeersterError(
+      'TIMED_OUT',
+      `the network has not converged: ${explainMissing(served, undefined).description}`,
+    );
   const versionVector = [...network.texts.nextIds()].map(([origin, nextId]) => ({ origin, lastId: nextId - 1 }));
   return { time: toDuration(engine.time.now), versionVector };
 };
@@ -119,7 +123,9 @@ function vectorCondition(
 ): WaitCondition {
   const invalid = versionVector.find(({ origin, lastId }) => origin === '' || lastId === 0);
   if (versionVector.length === 0 || invalid !== undefined)
-    throw invalidRequest('delivered.version_vector needs entries, each with an origin and a last_id of at least 1');
+    throw invalidRequest(
+      'delivered.version_vector must have at least one entry, and each entry requires an origin and a last_id of at least 1',
+    );
   const selected = nodes === undefined ? undefined : selectNodes(engine, nodes, random);
   const holdsAt = (index: number): boolean => {
     const node = selected?.[index] ?? index;
@@ -194,7 +200,7 @@ function explainNetwork(served: ServedNetwork): api.ExplainResponse {
   const messages = toMessages(served, missing);
   return {
     converged: ofLiving === 0,
-    description: total === 0 ? 'every node holds every rumor' : formatMissing(messages, total),
+    description: total === 0 ? 'every node has every rumor' : formatMissing(messages, total),
     missing: messages,
     missingCount: BigInt(total),
   };
@@ -203,12 +209,12 @@ function explainNetwork(served: ServedNetwork): api.ExplainResponse {
 function explainRumor(served: ServedNetwork, { origin, id, node: name }: api.RumorAtNode): api.ExplainResponse {
   const { engine, network } = served;
   const node = nodeNumber(engine, name);
-  if (origin === '' || id === 0) throw invalidRequest('rumor needs an origin and an id from 1');
+  if (origin === '' || id === 0) throw invalidRequest('rumor requires an origin and an ID of at least 1');
   if (holds(network, node, origin, id))
-    return { converged: true, description: `${name} holds rumor ${id} of ${origin}`, missing: [], missingCount: 0n };
+    return { converged: true, description: `${name} has rumor ${id} from ${origin}`, missing: [], missingCount: 0n };
   const isHeld = engine.names.some((_, other) => isRunning(engine, other) && holds(network, other, origin, id));
   const lastKnown = lastHeld(engine, origin);
-  const noHolder = `no living node holds rumor ${id} of ${origin}: ${lastKnown === 0 ? 'they hold none' : `they hold up to ${lastKnown}`}`;
+  const noHolder = `no running node has rumor ${id} from ${origin}; ${lastKnown === 0 ? 'no rumors from that origin are known' : `the highest known ID is ${lastKnown}`}`;
   const first = network.recorder.countsArrivals ? id : engine.nextId(node, origin);
   const messages = toMessages(served, [{ node, origin, first, last: id }]);
   return {
@@ -298,9 +304,9 @@ function union(a: readonly string[], b: readonly string[]): readonly string[] {
 }
 
 function formatGroup({ nodes, rumors, reasons }: Group): string {
-  return `${formatNames(nodes)} ${nodes.length === 1 ? 'lacks' : 'lack'} ${formatNames(rumors)}: ${[...reasons.values()].map(formatAlike).join('; ')}`;
+  return `${formatNames(nodes)} ${nodes.length === 1 ? 'is' : 'are'} missing ${formatNames(rumors)}: ${[...reasons.values()].map(formatAlike).join('; ')}`;
 }
 
 function formatAlike(texts: readonly string[]): string {
-  return texts.length <= MAX_ALIKE ? texts.join('; ') : `${texts[0]}, and the same in ${texts.length - 1} more places`;
+  return texts.length <= MAX_ALIKE ? texts.join('; ') : `${texts[0]} (and ${texts.length - 1} similar cases)`;
 }

@@ -81,9 +81,14 @@ export class RunAttachment {
     if (run === this.options.run) return;
     const seconds = Math.max(1, Math.ceil((this.expiresAt - performance.now()) / 1_000));
     const advice = `stop that run, or wait ${seconds} s for its lease to expire (unless the lease is renewed)`;
-    throw nodeError('INVALID_STATE', this.name, `is already attached to a run started by ${this.options.holder}; ${advice}`, {
-      retryAfterSeconds: String(seconds),
-    });
+    throw nodeError(
+      'INVALID_STATE',
+      this.name,
+      `is already attached to a run started by ${this.options.holder}; ${advice}`,
+      {
+        retryAfterSeconds: String(seconds),
+      },
+    );
   }
 
   renew(): void {

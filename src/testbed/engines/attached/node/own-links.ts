@@ -303,7 +303,10 @@ class DatagramReports {
       while (!signal.aborted) {
         const { waiting } = reader;
         if (waiting.length > MOST_WAITING)
-          throw new PeersterError('INVALID_STATE', `the client is reading too slowly: ${waiting.length} datagrams are queued`);
+          throw new PeersterError(
+            'INVALID_STATE',
+            `the client is reading too slowly: ${waiting.length} datagrams are queued`,
+          );
         reader.waiting = [];
         if (waiting.length > 0) yield waiting;
         else await reader.waiter.wait();

@@ -48,10 +48,13 @@ export function findRecipe(tree: SourceTree, purpose: Purpose = {}): Recipe {
     return found.client === undefined && purpose.client === undefined ? withOtherClient(tree, found, purpose) : found;
   }
   if (tree.paths.length === 0) throw new PeersterError('PROGRAM_FAILED', 'the directory contains no files');
-  if (tree.paths.some((path) => path.endsWith('.go'))) throw noRecipe('cannot find a main package that defines -gossipAddr');
+  if (tree.paths.some((path) => path.endsWith('.go')))
+    throw noRecipe('cannot find a main package that defines -gossipAddr');
   const node = tree.paths.find((path) => !isTest(path) && isNode(tree.read(path)));
   throw noRecipe(
-    node === undefined ? 'cannot find a program that defines -gossipAddr' : `cannot determine how to build the node in ${node}`,
+    node === undefined
+      ? 'cannot find a program that defines -gossipAddr'
+      : `cannot determine how to build the node in ${node}`,
   );
 }
 

@@ -135,7 +135,10 @@ function checkOwnPackages({ program, module }: GoProgram, tree: SourceTree, pack
       const found = packages.find((each) => each.path === directory);
       if (found !== undefined) needed.add(found);
       else if (isBuilt(`${directory}/any.go`) && !directory.split('/').some((name) => SKIPPED.has(name)))
-        throw new PeersterError('PROGRAM_FAILED', `package ${path} belongs to the submitted module but is missing from the submission`);
+        throw new PeersterError(
+          'PROGRAM_FAILED',
+          `package ${path} belongs to the submitted module but is missing from the submission`,
+        );
     }
   }
 }

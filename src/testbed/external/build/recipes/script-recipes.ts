@@ -37,8 +37,7 @@ export function findPythonRecipe(tree: SourceTree, purpose: Purpose): Recipe | u
   );
   const node = findScript(scripts, isNode, 'Python file with -gossipAddr');
   if (node === undefined) return undefined;
-  const client =
-    findScript(scripts, isClient, 'Python client file') ?? (usesGossipnode(node.text) ? node : undefined);
+  const client = findScript(scripts, isClient, 'Python client file') ?? (usesGossipnode(node.text) ? node : undefined);
   const directory = projectDirectory(tree, node.path);
   const inside = client !== undefined && isInside(client.path, directory) ? client : undefined;
   const { python, steps, ...packages } = installForPython(
@@ -200,7 +199,9 @@ export function findJavaScriptRecipe(tree: SourceTree): Recipe | undefined {
       describePrograms(language, node, client),
       ...(packages.length === 0
         ? []
-        : [`installed the packages listed in package.json without running their install scripts: ${packages.join(', ')}`]),
+        : [
+            `installed the packages listed in package.json without running their install scripts: ${packages.join(', ')}`,
+          ]),
     ],
     fetch: packages.length === 0 ? [] : [fetchCommand(tree, directory)],
     fetchTrial: ['npm view semver version'],
