@@ -77,7 +77,7 @@ describe('the verbs of a server of networks', () => {
     );
     expect([status, complained]).toEqual([
       0,
-      expect.stringMatching(/^note: this network ends with its server, .* --data DIR\n$/),
+      expect.stringMatching(/^note: this network and its data will be lost when the server stops; .* --data DIR\n$/),
     ]);
   });
 
@@ -126,7 +126,7 @@ describe('the verbs of a server of networks', () => {
     const { status, complained } = await run('network', ...create, './my-strategy.ts');
     expect([status, complained]).toEqual([
       1,
-      expect.stringMatching(/^peerster network: \/.*\/my-strategy\.ts is a strategy of your own: it is code, /),
+      expect.stringMatching(/^peerster network: cannot run custom strategy \/.*\/my-strategy\.ts: the server runs /),
     ]);
   });
 
@@ -155,11 +155,11 @@ describe('the verbs of a server of networks', () => {
     expect(await said('pause', 'n3')).toBe('paused: n3\n');
     await say('hello', 'n1');
     expect(await said('advance', '2s')).toMatch(/^2,\d\d\d ms old\n$/);
-    expect(await said('explain')).toContain('n4 lacks rumor 1 of n1: down until a restart\n');
+    expect(await said('explain')).toContain('n4 is missing rumor 1 from n1: the node is down until it is restarted\n');
     const early = await run('network', 'run-until', 'rumor', 'n1', '1', '--at', 'n3', '--timeout', '1s');
     expect([early.status, early.printed]).toEqual([1, '']);
     expect(early.complained).toMatch(
-      /^peerster network: the condition does not hold within 1s\nn3 lacks .*\nn4 lacks /,
+      /^peerster network: the condition does not hold within 1s\nn3 is missing .*\nn4 is missing /,
     );
     expect(await said('resume', 'n3')).toBe('resumed: n3\n');
     expect(await said('restart', 'n4', '--memory', 'lost')).toBe('restarted, memory lost: n4 (up)\n');
@@ -168,7 +168,7 @@ describe('the verbs of a server of networks', () => {
     expect(unpublished.complained).toBe(
       'peerster network: the condition does not hold within 1s\nno node holds rumor 2 of n1\n',
     );
-    expect(await said('explain', 'n1', '1', 'n4')).toBe('n4 holds rumor 1 of n1\n');
+    expect(await said('explain', 'n1', '1', 'n4')).toBe('n4 has rumor 1 from n1\n');
     expect(await said('report')).toMatch(/\nrumors +1\ndeliveries +3 +lower bound 3\n/);
     expect(JSON.parse(await said('report', '--json'))).toMatchObject({ rumors: 1, deliveries: 3 });
   });
@@ -217,7 +217,7 @@ describe('the verbs of a server of networks', () => {
     expect(complained.trim().split('\n')).toEqual([
       'peerster network: the condition does not hold within 10s',
       expect.stringMatching(
-        /^n.* lack rumor 1 of n1, rumor 1 of n2: nothing gets from n\d+ to n\d+ \(fault split\), and the same in \d+ more places$/,
+        /^n.* are missing rumor 1 from n1, rumor 1 from n2: the link from n\d+ to n\d+ is down \(fault split\) \(and \d+ similar cases\)$/,
       ),
     ]);
   });
@@ -288,17 +288,17 @@ describe('the verbs of a server of networks', () => {
     await said('create', '--topology', 'ring', '--nodes', '3');
     await said('pause', 'n1');
     expect((await say('hello', 'n1')).complained).toBe(
-      'peerster send: n1 is paused; peerster network resume lets it go on\n',
+      'peerster send: n1 is paused; use peerster network resume to resume it\n',
     );
     const { complained } = await run('network', 'get', '--network', 'AddLinks');
-    expect(complained).toBe('peerster network: there is no network "AddLinks"; there are net1\n');
+    expect(complained).toBe('peerster network: unknown network "AddLinks"; available networks: net1\n');
   });
 
   test('what the server refuses is one line that says what to do, and so is that there is none', async () => {
     expect(await run('network', 'get')).toEqual({
       status: 1,
       printed: '',
-      complained: 'peerster network: there is no network yet; peerster network create makes one\n',
+      complained: 'peerster network: no network exists yet; create one with peerster network create\n',
     });
     expect(await run('network', 'list')).toEqual({
       status: 0,

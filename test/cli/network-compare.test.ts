@@ -171,7 +171,7 @@ describe('peerster network run --compare', () => {
     const refused = await run(network, '--strategy', 'examples/strategies/flood.ts?a=1');
     expect([refused.status, refused.io.stderr]).toEqual([
       2,
-      expect.stringContaining('has no parameter "a"; it has: none'),
+      expect.stringContaining('unknown parameter "a"; valid parameters: none'),
     ]);
   });
 

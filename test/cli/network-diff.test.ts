@@ -54,7 +54,7 @@ describe('peerster network diff', () => {
     expect(status).toBe(1);
     // ann publishes after the warm-up of 1 s; bob has the text 20 ms later, and what he sends on to cid is lost.
     expect(out).toMatch(/\nThe same until 1\.040 s\. Then cid differs:\n/);
-    expect(out).toMatch(/\nA {2}1\.040 s {2}cid gets .*origin "ann", id 1, .* from bob\n/);
+    expect(out).toMatch(/\nA {2}1\.040 s {2}cid receives .*origin "ann", id 1, .* from bob\n/);
     expect(out).toContain('bob sent that in both runs: the link to cid made the difference.');
     expect(out).toMatch(/\nWhat followed: [123] of the other 3 nodes differ, .*\n[AB] {2}1\.\d+ s {2}(bob|dan) /);
     const { differences, a, b } = JSON.parse(readFileSync(json, 'utf8')) as Record<

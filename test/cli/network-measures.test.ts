@@ -139,11 +139,11 @@ describe('what a dissemination strategy records', () => {
   test.each([
     [
       "'view size', 3",
-      '"view size" cannot be a column: take up to 32 names of a letter and then letters, digits and _, and none of seed, engine, strategy, time_ms, node',
+      'cannot record metric "view size": at most 32 metrics are allowed, and a name must start with a letter, contain only letters, digits and underscores, and not be one of seed, engine, strategy, time_ms, node',
     ],
-    ["'node', 3", '"node" cannot be a column'],
-    ["'estimate', 0 / 0", 'node.record takes a finite number; estimate is NaN'],
-    ["'estimate'", 'node.record takes a finite number; estimate is undefined'],
+    ["'node', 3", 'cannot record metric "node"'],
+    ["'estimate', 0 / 0", 'node.record: invalid value NaN for metric "estimate": must be a finite number'],
+    ["'estimate'", 'node.record: invalid value undefined for metric "estimate": must be a finite number'],
   ])('is refused with its line where it is node.record(%s)', async (input, message) => {
     write('wrong.ts', `export default (node) => {\n  node.record(${input});\n  return {};\n};\n`);
     const { status, io } = await run('network', 'run', write('wrong.yaml', network('wrong.ts')));

@@ -178,7 +178,7 @@ describe('peerster network run', () => {
     expect(await digests('--invariants')).toEqual(first);
     const { status, io } = await network('run', path, '--digest', '--engine', 'local');
     expect(status).toBe(2);
-    expect(io.stderr).toMatch(/take the engine "emulated" for digests/);
+    expect(io.stderr).toMatch(/digests and invariant checks require virtual time; use the "emulated" engine/);
   });
 
   test('--json has everything, with its provenance', async () => {

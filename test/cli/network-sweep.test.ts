@@ -181,7 +181,7 @@ test('a run and a sweep record the same facts', async () => {
 test.each([
   [['--vary', 'conn=1'], 'there is no parameter "conn"; did you mean coin?'],
   [['--vary', 'coin=0.5,2', '--vary', 'strategy=mongering'], 'coin=2: 2 must be a share, as 0.2 or 20%, from 0 to 1'],
-  [['--vary', 'loss=0,5%', '--vary', 'links.loss=1%'], 'links.loss is varied twice'],
+  [['--vary', 'loss=0,5%', '--vary', 'links.loss=1%'], 'links.loss is specified twice'],
   [['--vary', 'topology=ring,regular:9'], 'with topology=regular:9 has a problem'],
   [['--vary', 'coin=0.3'], 'setting coin applies only to the mongering strategy'],
   [['--vary', 'coin=0,1', '--runs', '5000001'], 'these are 10,000,002 runs'],
@@ -205,7 +205,7 @@ test('a directory of another sweep is refused by name', async () => {
   const other = await sweep(file, '--runs', '1', '--vary', 'loss=0', '--output-dir', results());
   expect([other.status, other.io.stderr]).toEqual([
     2,
-    `peerster network: ${results()} has the runs of another sweep, with another list of varied values: take another directory\n`,
+    `peerster network: ${results()} contains results from a sweep with a different list of parameter values; use another directory\n`,
   ]);
 });
 

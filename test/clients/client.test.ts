@@ -217,7 +217,7 @@ test('a failed test is told what happened at each node, what is missing, and how
 n2 printed last:
   RUMOR origin n1 from n1 ID 1 contents hello
 what is missing:
-  n3 lacks rumor 1 of n1: nothing gets from n2 to n3 (fault linkFailure-1)
+  n3 is missing rumor 1 from n1: the link from n2 to n3 is down (fault linkFailure-1)
 the same network again: engine: NetworkEngine.NETWORK_ENGINE_EMULATED, seed: 7n`);
 });
 

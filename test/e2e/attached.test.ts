@@ -116,7 +116,7 @@ test('a node that hears nothing of its run any more leaves it by itself, and has
     .toBe(1);
   expect(await originsOf()).toEqual([]);
   await expect.poll(originsOf).toEqual([{ origin: 'n1', lastId: 1 }]);
-  await expect(client.updateAttachment({ runId: 'r' })).rejects.toThrow('n1 takes no part in this run any more');
+  await expect(client.updateAttachment({ runId: 'r' })).rejects.toThrow('n1 is no longer attached to this run');
   own.close();
   close();
 });
@@ -174,9 +174,9 @@ test('nodes that cannot be had are named, with what to do', async () => {
   expect((await runLine(2, [n1])).complaints.at(-1)).toMatch(/the list of attached nodes has 1, and not n2/);
 
   expect((await runCommand('send', 'hello', '--address', n2.api)).status).toBe(0);
-  expect(await refusal(n1, n2)).toMatch(/n2 holds 1 message .*start it again, or with -data/);
+  expect(await refusal(n1, n2)).toMatch(/n2 has 1 message .*restart the node to discard them, or start it with -data/);
   const own = connect(n1.api);
   await own.node.shareFile(streamed('notes.txt', Buffer.from('all that I know')));
   own.close();
-  expect(await refusal(n1)).toMatch(/n1 holds 1 file that a run would take from it: .*-data/);
+  expect(await refusal(n1)).toMatch(/n1 has 1 file in memory that attaching would discard; .*-data/);
 });

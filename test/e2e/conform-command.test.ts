@@ -57,7 +57,7 @@ describe('peerster conform', () => {
   test('builds and starts what a directory holds where it is given no command, and leaves the directory as it was', async () => {
     writeFileSync(join(directory, 'Peerster'), `#!/bin/sh\nexec ${NODE} "$@"\n`);
     const { status, lines, complaints } = await runCommand('conform', '--only', 'G2', '--directory', directory);
-    expect(complaints).toEqual([expect.stringContaining('took Peerster as handed in')]);
+    expect(complaints).toEqual([expect.stringContaining('used Peerster as submitted')]);
     expect([status, lines.at(-2)]).toEqual([0, '1 passed, 0 failed, 0 not tested']);
     expect(readdirSync(directory)).toEqual(['Peerster']);
   });
@@ -86,9 +86,9 @@ describe('peerster conform', () => {
       ...node,
     );
     expect(status).toBe(1);
-    expect(complaints).toEqual(['peerster conform: the node has ended: it ended with status 3']);
+    expect(complaints).toEqual(['peerster conform: the node exited: exit status 3']);
     expect(lines.slice(0, 3)).toEqual([
-      'FAILED  the node has ended: it ended with status 3; it wrote last:',
+      'FAILED  the node exited: exit status 3; last output:',
       '  no such interface',
       '  The node ran in a directory with only the files named in its command. Use --directory . to run it in a copy of the current directory.',
     ]);

@@ -55,13 +55,13 @@ test.concurrent.each([
     'are to blame for an answer that cannot be read',
     'lists-null',
     TEXT,
-    [expect.stringContaining('no list of messages: [null]')],
+    [expect.stringContaining('not a list of messages: [null]')],
   ],
   [
     'are to blame for a panic',
     'panics',
     TEXT,
-    [expect.stringMatching('^n1: it has not answered /messaging/broadcast: panic: to be impl')],
+    [expect.stringMatching('^n1: no response to /messaging/broadcast: panic: to be impl')],
   ],
 ])('nodes of the course since 2021 %s', async (_, fault, network, broken) => {
   expect(await play(fault, network)).toEqual(broken);

@@ -113,14 +113,14 @@ describe('a network of external nodes, through NetworkService and NodeService', 
       deliveryCount: 4n,
       residue: 0,
     });
-    expect((await networks.explain({})).description).toBe('every node holds every rumor');
+    expect((await networks.explain({})).description).toBe('every node has every rumor');
 
     const selection = { senders: { names: ['n1'] }, receivers: { names: ['n2', 'n3'] } };
     await networks.addFaults({ faults: [{ id: 'cut', selection, kind: { $case: 'linkFailure', value: {} } }] });
     await networks.crashNodes({ nodes: { names: ['n3'] } });
     await node('n1').sendMessage({ text: 'left' });
     const why = await callRefusal(networks.awaitConverged({ timeout: seconds(1) }));
-    expect(why.message).toMatch(/n2 lacks rumor 2 of n1: nothing gets from n1 to n2 \(fault cut\)/);
+    expect(why.message).toMatch(/n2 is missing rumor 2 from n1: the link from n1 to n2 is down \(fault cut\)/);
     expect((await callRefusal(node('n3').getVersionVector({}))).message).toMatch(/^n3 is down/);
     await networks.healFaults({});
     await networks.restartNodes({ nodes: { names: ['n3'] }, memory: NodeMemory.NODE_MEMORY_LOST });
@@ -226,7 +226,7 @@ describe('a line of three external nodes with routes', () => {
     expect(Buffer.concat(read).equals(content)).toBe(true);
     expect(await callRefusal(node('n1').cancelDownload({ metahash }))).toMatchObject({ reason: 'UNSUPPORTED' });
     expect((await callRefusal(node('n1').addPeer({ address: '127.0.0.1:1' }))).message).toMatch(
-      /AddLinks of the network makes it learn one/,
+      /use AddLinks to link it to another node/,
     );
   });
 });
@@ -240,7 +240,7 @@ describe('external programs that fail', () => {
   test('one that is not there', async () => {
     const node = './Peerster {gossip} {name} {peers}';
     expect(await errorOf({ ...PEERSTER_AS_EXTERNAL, node, directory: directory })).toMatch(
-      /^n0 has ended before it was ready: .*\.\/Peerster ENOENT/,
+      /^n0 exited before it was ready: .*\.\/Peerster ENOENT/,
     );
   });
 
@@ -271,7 +271,7 @@ describe('external programs that fail', () => {
         },
         plan,
       ),
-    ).rejects.toThrow(/^the build of .*: it ended with status 2/);
+    ).rejects.toThrow(/^cannot build .*: exit status 2/);
   });
 
   test('a node begins again on other ports where another program had taken one', async () => {
@@ -286,30 +286,30 @@ describe('external programs that fail', () => {
 
   test('one that ends at once tells its last lines', async () => {
     expect(await errorOf(shellProgram('echo I am $2; echo no thanks >&2; exit 3'))).toMatch(
-      /^n0 has ended before it was ready: it ended with status 3; it wrote last:\n {2}(I am n0\n {2}no thanks|no thanks\n {2}I am n0)$/,
+      /^n0 exited before it was ready: exit status 3; last output:\n {2}(I am n0\n {2}no thanks|no thanks\n {2}I am n0)$/,
     );
   });
 
   test('one that is never ready', async () => {
     const never = shellProgram('echo almost; exec sleep 1000', { limits });
     expect(await errorOf(never)).toMatch(
-      /^n0 is not ready after 3 s: it has not opened \d+; it wrote last:\n {2}almost$/,
+      /^n0 was not ready after 3 s: the process has not opened port \d+; last output:\n {2}almost$/,
     );
     expect(await errorOf({ ...never, readyPattern: 'running' })).toMatch(
-      /^n0 is not ready after 3 s: no line of it fits running/,
+      /^n0 was not ready after 3 s: no output line matches running/,
     );
   });
 
   test('one that prints without end, or takes all memory', requires('linux'), async () => {
     const output = { ...DEFAULT_PROGRAM_LIMITS, output: 100_000 };
     expect(await errorOf(shellProgram('exec yes noise', { limits: output }))).toMatch(
-      /it wrote more than the 100000 bytes that it may.*\n {2}noise/,
+      /exceeded the output limit of 100000 bytes.*\n {2}noise/,
     );
     const memory = { ...DEFAULT_PROGRAM_LIMITS, memory: 150_000_000 };
     const node =
       'node -e "const all = []; setInterval(() => all.push(Buffer.alloc(5e7, 1)), 20)" {gossip} {name} {peers}';
     expect(await errorOf({ ...PEERSTER_AS_EXTERNAL, node, limits: memory })).toMatch(
-      /^n0 .* it took more than the 150000000 bytes of memory/,
+      /^n0 .* exceeded the memory limit of 150000000 bytes/,
     );
   });
 
@@ -328,7 +328,7 @@ describe('external programs that fail', () => {
     });
     expect(result).toMatchObject({
       outcome: 'FAIL',
-      failures: [expect.stringMatching(/^n3 has ended: .*\n {2}panic: index out of range$/s), 'n2 ended too'],
+      failures: [expect.stringMatching(/^n3 exited: .*\n {2}panic: index out of range$/s), 'n2 also exited'],
     });
   });
 
@@ -339,7 +339,7 @@ describe('external programs that fail', () => {
     await networks.createNetwork(networkRequest('line', 2, { engine, program } as never));
     await networks.crashNodes({ nodes: { names: ['n2'] } });
     const reasons = async () => (await networks.getReport({})).result?.reasons;
-    await expect.poll(reasons).toContainEqual(expect.stringMatching(/^n1 has ended: it ended with status 3/));
+    await expect.poll(reasons).toContainEqual(expect.stringMatching(/^n1 exited: exit status 3/));
     expect((await reasons())?.join()).not.toContain('n2');
   });
 
@@ -363,7 +363,7 @@ describe('external programs that fail', () => {
       reasons: [expect.stringContaining('no <way>')],
     });
     expect(readFileSync(out('junit'), 'utf8')).toMatch(
-      /name="programs build and start">\s*<failure message="the build of .*no &lt;way&gt;/s,
+      /name="programs build and start">\s*<failure message="cannot build .*no &lt;way&gt;/s,
     );
     expect(readFileSync(out('html'), 'utf8')).toContain('no &lt;way&gt;');
     for (const ending of ['yaml', 'json', 'junit', 'html']) rmSync(out(ending));
@@ -373,10 +373,10 @@ describe('external programs that fail', () => {
     const client = 'sh -c "echo cannot say $0 >&2; exit 1" {text}';
     const engine_ = await engineStage(open({ ...IDLE, client }), { nodes: 1, topology: 'line' });
     expect((await refusal(engine_.publish(0, 'it'))).message).toMatch(
-      /^the client of n0, sh: it ended with status 1; it wrote last:\n {2}cannot say it$/,
+      /^the client of n0 \(sh\) failed: exit status 1; last output:\n {2}cannot say it$/,
     );
     const mute = await engineStage(open(IDLE), { nodes: 1, topology: 'line' });
-    expect((await refusal(mute.publish(0, 'it'))).message).toMatch(/the program of n0 has no client: add one/);
+    expect((await refusal(mute.publish(0, 'it'))).message).toMatch(/the program of n0 has no client command; add one/);
   });
 
   test('who publishes at a node that crashes meanwhile is told that it has ended', async () => {

@@ -69,7 +69,7 @@ function makeClass(goNode: string): Readonly<Record<string, Expected>> {
     [ZIPPED]: { handIn: withWindowsLines(builtNode(goNode)), total: ALL_POINTS, reason: /^$/ },
     'does-not-build': failing(
       files({ 'main.go': 'package main\n\nfunc main() { return "gossipAddr" }\n' }),
-      /^the build of the submission: \.\/main\.go:3/,
+      /^cannot build the submission: \.\/main\.go:3/,
     ),
     'only-a-report': failing(files({ 'report.txt': 'It worked yesterday.' }), /^no program found, only report\.txt/),
     // It starts, and leaves a process behind then.
@@ -212,20 +212,20 @@ test('a build that speaks of a full disk has failed by itself where the disk has
   const { failure, isGraderFailure } = await gradeProgram({
     build: ['echo "write main.o: no space left on device"; exit 1'],
   });
-  expect([failure, isGraderFailure]).toEqual([expect.stringMatching(/^the build of/), undefined]);
+  expect([failure, isGraderFailure]).toEqual([expect.stringMatching(/^cannot build/), undefined]);
 });
 
 test('a machine that lacks a tool, or what the trial of a recipe needs, says nothing about a submission', async () => {
   const lacking = await gradeProgram({ build: ['gocc -o Peerster .'] });
   expect([lacking.failure, deservesRepetition(lacking)]).toEqual([
-    expect.stringContaining('this machine has no gocc'),
+    expect.stringContaining('gocc is not installed on this machine'),
     true,
   ]);
-  expect((await gradeProgram({ client: 'pythn send.py' })).failure).toContain('this machine has no pythn');
+  expect((await gradeProgram({ client: 'pythn send.py' })).failure).toContain('pythn is not installed on this machine');
   const fetch = ['echo no network; exit 1'];
   const offline = await gradeProgram({ fetch });
   expect([offline.failure, offline.isGraderFailure]).toEqual([
-    expect.stringMatching(/not caused by the submission: the dependencies of .*: no network/),
+    expect.stringMatching(/not caused by the submission: cannot fetch the dependencies of .*: no network/),
     true,
   ]);
   expect(await gradeProgram({ fetch, fetchTrial: ['exit 1'] })).toMatchObject({ isGraderFailure: true });
@@ -243,13 +243,13 @@ test('a build that lacks what was not to be handed in says nothing about a submi
   ]) {
     const { failure, isGraderFailure } = await buildFails(output);
     expect([failure, isGraderFailure]).toEqual([
-      expect.stringMatching(/not caused by the submission: the build finds no portaudio/),
+      expect.stringMatching(/not caused by the submission: the build requires portaudio/),
       true,
     ]);
   }
   const shell = '/bin/sh: 1: portaudio: not found';
   expect((await buildFails(`${shell}\nmake: *** [Makefile:2: all] Error 127`)).failure).toContain(
-    'the build finds no portaudio',
+    'the build requires portaudio',
   );
   expect(
     await buildFails(`${shell}\n./main.go:3:5: undefined: x\nmake: *** [Makefile:2: all] Error 1`),
@@ -286,8 +286,8 @@ test('where nothing shows how a node is built, or nobody knows which one is mean
     'add the commands to a grading file, for example programs: { student: "ann", build: make, node: ./node, client: ./client }';
   const two = files({ 'a.py': 'add("--gossipAddr")', 'b.py': 'add("--gossipAddr")' });
   for (const [handIn, reason] of [
-    [files({ 'src/node.c': source }), 'nothing shows how its node is built, src/node.c'],
-    [two, 'there is more than one Python file with -gossipAddr: a.py, b.py'],
+    [files({ 'src/node.c': source }), 'cannot determine how to build the node in src/node.c'],
+    [two, 'found more than one Python file with -gossipAddr: a.py, b.py'],
   ] as const) {
     const result = await gradeProgram({ node: '' }, undefined, handIn);
     expect([result.failure, result.isGraderFailure, deservesRepetition(result)]).toEqual([
@@ -306,7 +306,7 @@ test("a teacher's own commands find what was installed for a submission, and wha
   const commands = { fetch: ['! command -v python4'], build: ['python4'], node: 'python4 {gossip} {name} {peers}' };
   for (const isSandboxed of isAvailable('sandbox') ? [false, true] : [false]) {
     const { failure } = await gradeProgram({ bin: 'tools', ...commands, isSandboxed }, undefined, handIn);
-    expect(failure).toMatch(/not caused by the submission: it ended with status 1$/); // the worker of these tests
+    expect(failure).toMatch(/not caused by the submission: exit status 1$/); // the worker of these tests
   }
 });
 
@@ -332,7 +332,7 @@ test('packages that only run code could install are asked of the teacher, too', 
   });
   const result = await gradeProgram({ node: '' }, undefined, handIn);
   expect([result.failure, result.isGraderFailure]).toEqual([
-    expect.stringMatching(/^requirements\.txt asks for -e \., /),
+    expect.stringMatching(/^requirements\.txt requires -e \., /),
     true,
   ]);
 });
@@ -364,7 +364,7 @@ test(
       const { failure, steps } = await gradeProgram({ node: './Peerster' }, undefined, handIn);
       expect([failure, steps[0]]).toEqual([
         expect.not.stringContaining('the configured commands'),
-        expect.stringContaining('found a node in Go'),
+        expect.stringContaining('found a Go node'),
       ]);
     }
   },
@@ -382,11 +382,11 @@ test("a teacher's build in a sandbox has the dependencies of a submission", requ
   const build = ['cat app/vendor/modules.txt && make'];
   for (const client of [undefined, './node {text}'])
     expect((await gradeProgram({ build, client, isSandboxed: true }, undefined, handIn)).failure).not.toContain(
-      'the build of',
+      'cannot build',
     );
   // Outside it has a network, and may change what it needs.
   expect((await gradeProgram({ build: ['! test -e app/vendor'] }, undefined, handIn)).failure).not.toContain(
-    'the build of',
+    'cannot build',
   );
 });
 

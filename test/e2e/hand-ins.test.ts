@@ -134,7 +134,7 @@ func init() {
       Peerster: 'notes, and no program',
     });
     const { steps, status } = await run(join(root, 'ann'), TALK);
-    expect(steps).toContain('wrote a go.mod for module github.com/ann/Peerster, which about.go imports');
+    expect(steps).toContain('generated a go.mod file for module github.com/ann/Peerster, which about.go imports');
     expect(status).toBe(0);
   },
 );
@@ -181,7 +181,7 @@ func main() {
       ...beside,
     });
     const { steps, status } = await run(directory, START);
-    expect([steps, status]).toEqual([expect.stringContaining('found a node in Go in gossiper'), 0]);
+    expect([steps, status]).toEqual([expect.stringContaining('found a Go node in gossiper'), 0]);
   },
 );
 
@@ -196,7 +196,7 @@ thoroughly(() => {
       const mark = join(root, 'pip-was-replaced');
       write('bob', { 'pip.py': `open(${JSON.stringify(mark)}, 'w')\n` });
       const { steps, status } = await run(directory, TALK);
-      expect(steps).toContain('installed what requirements.txt lists, as far as there are wheels: gossip-names==1.0');
+      expect(steps).toContain('installed wheels for the packages listed in requirements.txt: gossip-names==1.0');
       expect([status, existsSync(mark)]).toEqual([0, false]);
     },
   );
@@ -229,7 +229,9 @@ writeFileSync('dist/main.mjs', readFileSync('src/main.mts', 'utf8').replace(/: R
       '.npmrc': 'ignore-scripts=false\n',
     });
     const { steps, status } = await run(directory, START);
-    expect(steps).toContain('installed the packages of package.json without their install scripts: compiler');
+    expect(steps).toContain(
+      'installed the packages listed in package.json without running their install scripts: compiler',
+    );
     expect([status, existsSync(mark)]).toEqual([0, false]);
   });
 
@@ -244,7 +246,7 @@ fn main() {
 `;
     const manifest = '[package]\nname = "peerster"\nversion = "0.1.0"\nedition = "2021"\n';
     const { steps, status } = await run(write('dan', { 'Cargo.toml': manifest, 'src/main.rs': source }), START);
-    expect(steps).toContain('found a node in Rust, peerster, and no client');
+    expect(steps).toContain('found a Rust node (peerster), but no client');
     expect(status).toBe(0);
   });
 
@@ -268,7 +270,7 @@ public class Main {
       write('eve', { 'pom.xml': '<project/>', 'src/main/java/org/eve/Main.java': source }),
       START,
     );
-    expect(steps).toContain('compiled its sources with javac');
+    expect(steps).toContain('compiled the sources with javac');
     expect(status).toBe(0);
   });
 
@@ -282,7 +284,7 @@ for (const name of ['-gossipAddr=', '-UIPort=']) {
     const makefile =
       'peerster: node.txt\n\t(echo "#!/usr/bin/env node"; cat node.txt) > peerster\n\tchmod +x peerster\n';
     const { steps, status } = await run(write('fay', { Makefile: makefile, 'node.txt': source }), START);
-    expect(steps).toContain('built peerster with make, as Makefile says');
+    expect(steps).toContain('built peerster with make, using Makefile');
     expect(status).toBe(0);
   });
 });
@@ -311,7 +313,7 @@ test.concurrent('one that nobody understands fails with what to do', async () =>
   expect([status, complaints.join()]).toEqual([
     1,
     expect.stringMatching(
-      /gus: no program with -gossipAddr found; say how it is built and started: --build, --node and --client/,
+      /gus: cannot find a program that defines -gossipAddr; specify the commands with --build, --node and --client/,
     ),
   ]);
 });

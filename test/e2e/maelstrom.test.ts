@@ -52,7 +52,7 @@ describe.concurrent('nodes by Maelstrom’s protocol', requires('python'), () =>
         `${NODE} --once`,
       );
       expect(stdout).toMatch(
-        /BROKEN {2}none lost {2}\([\d.]+ %, \d+ of 30 deliveries missing: message \d+ of n\d never reached n\d/,
+        /BROKEN {2}none lost {2}\([\d.]+ %, \d+ of 30 deliveries missing: message \d+ from n\d never reached n\d/,
       );
       const [, outcome = ''] = /^outcome {2}(FAIL|INVALID), in real time/m.exec(stdout) ?? []; // the latter on a busy machine
       expect(status).toBe(outcome === 'INVALID' ? 3 : 1);
@@ -70,7 +70,7 @@ describe.concurrent('nodes by Maelstrom’s protocol', requires('python'), () =>
       `sh -c 'read line; echo got "$line"; cat'`,
     );
     expect(stderr).toMatch(
-      /n\d has ended before it was ready: it wrote a line that is no JSON.*: +got \{"src":"c1","dest":"n\d"/,
+      /n\d exited before it was ready: the process wrote a line that is not valid JSON.*: +got \{"src":"c1","dest":"n\d"/,
     );
     expect(status).toBe(1);
   });

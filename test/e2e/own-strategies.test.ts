@@ -34,10 +34,7 @@ thoroughly(() =>
     const program = programs.start(['network', 'run', writeNetwork(strategy), '--engine', 'local']);
     expect(await program.exited).toBe(1);
     expect(program.stderr).toMatch(
-      new RegExp(
-        `^peerster: \\S*my-strategy\\.ts:${line}: a call of the strategy does not return: it has taken 3 s$`,
-        'm',
-      ),
+      new RegExp(`^peerster: \\S*my-strategy\\.ts:${line}: a strategy call did not return after 3 s of CPU time$`, 'm'),
     );
   }),
 );

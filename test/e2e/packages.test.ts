@@ -140,7 +140,8 @@ test('the examples of the library, files and a network do what they say, and the
   const { stdout } = await run('node', ['--input-type=module', '--eval', script], { cwd: ROOT });
   const library = /1: bob 1 by way of 127\.0\.0\.1:\d+: hello from bob\npeers of alice: 127\.0\.0\.1:\d+\n/;
   const files = /alice has song\.txt\n(bob has \d+ chunks\n)+song\.txt: 300000 bytes\n/; // a line for each report
-  const network = /n6 lacks rumor 1 of n1: nothing gets from n3 to n4 \(fault linkFailure-1\)\nn6 holds n1 1: hello\n/;
+  const network =
+    /n6 is missing rumor 1 from n1: the link from n3 to n4 is down \(fault linkFailure-1\)\nn6 holds n1 1: hello\n/;
   expect(stdout).toMatch(new RegExp(`^${library.source}${files.source}${network.source}$`));
 });
 
@@ -202,7 +203,7 @@ test.concurrent('scripts in TypeScript are modules that Node.js runs, too', asyn
   const imports = scripts.map(({ name }) => `import('./${name}.mjs')`);
   const argv = ['--input-type=module', '--eval', `await Promise.all([${imports.join()}]);`]; // at once: they mostly wait
   const { stdout } = await run('node', argv, { cwd: outside, timeout: 60_000 });
-  for (const line of ['alice 1 hello', 'bob 1 here I am', 'n20 lacks rumor 1 of n1', 'PASS'])
+  for (const line of ['alice 1 hello', 'bob 1 here I am', 'n20 is missing rumor 1 from n1', 'PASS'])
     expect(stdout).toContain(line);
 });
 
@@ -250,7 +251,7 @@ test.concurrent('tests for Vitest pass; one that fails shows what its nodes and 
   const [said] = failed?.failureMessages ?? [];
   expect(said).toContain('alice printed last:\n  CLIENT MESSAGE hello\n');
   expect(said).toContain('nothing more can be told: ');
-  expect(said).toContain('n3 lacks rumor 1 of n1: nothing gets from n2 to n3 (fault linkFailure-1)');
+  expect(said).toContain('n3 is missing rumor 1 from n1: the link from n2 to n3 is down (fault linkFailure-1)');
 });
 
 /** Runs a program as a test, beside the others. A node ends when nobody has more events for it: its input is empty. */

@@ -45,7 +45,7 @@ describe('a network of processes', () => {
     const late = await engine.add({ name: 'late' });
     const [pid] = descendantsOf(process.pid).filter((each) => !before.has(each));
     process.kill(pid as number, 'SIGSTOP');
-    await expect(engine.link(0, late)).rejects.toThrow('late has not answered within 5 s');
+    await expect(engine.link(0, late)).rejects.toThrow('timed out after 5 s waiting for late to respond');
     await engine.crash(late);
   });
 
@@ -126,7 +126,7 @@ describe('the supervisor of processes', requires('linux'), () => {
     expect(await engine.time.until(() => engine.state(0) === 'down', 10_000)).toBe(true);
     await engine.crash(1);
     expect([engine.failureOf?.(0), engine.failureOf?.(1)]).toEqual([
-      expect.stringMatching(/ has ended: it was ended by SIGKILL/),
+      expect.stringMatching(/ exited: killed by SIGKILL/),
       undefined,
     ]);
   });

@@ -65,17 +65,17 @@ describe('a hostile program in a sandbox', requires('sandbox'), () => {
     run(deed, ['./Peerster', deed, `-home=${home}`, `-port=${(server.address() as { port: number }).port}`]);
 
   test.concurrent.each([
-    ['forks', 'it started more than the 60 processes and threads that it may'],
-    ['takes-memory', `it took more than the ${512 * MIB} bytes of memory that it may`],
-    ['floods', `it wrote more than the ${MIB} bytes that it may`],
-    ['fills-the-disk', `it filled more than the ${100 * MIB} bytes of the disk that it may`],
+    ['forks', 'exceeded the limit of 60 processes and threads'],
+    ['takes-memory', `exceeded the memory limit of ${512 * MIB} bytes`],
+    ['floods', `exceeded the output limit of ${MIB} bytes`],
+    ['fills-the-disk', `exceeded the disk usage limit of ${100 * MIB} bytes`],
   ])('that %s is ended, and the limit is named', async (deed, reason) => {
     expect((await commit(deed)).why).toBe(reason);
   });
 
   test.concurrent.each(['writes-outside', 'reads', 'calls-out', 'kills'])('that %s finds nothing', async (deed) => {
     const { lines, why } = await commit(deed);
-    expect([lines.map(({ text }) => text), why]).toEqual([['found nothing'], 'it ended with status 7']);
+    expect([lines.map(({ text }) => text), why]).toEqual([['found nothing'], 'exit status 7']);
   });
 
   test('that asks who and where it is gets an answer', requires('sandbox', 'ip'), async () => {
@@ -98,7 +98,7 @@ describe('a hostile program in a sandbox', requires('sandbox'), () => {
       await expect.poll(() => (detached = descendantsOf(process.pid).filter(isSleeping)).length).toBe(1);
       node.signal('SIGKILL');
     });
-    expect(why).toBe('it was ended by SIGKILL');
+    expect(why).toBe('killed by SIGKILL');
     await expect.poll(() => running(detached)).toEqual([]);
   });
 
@@ -111,6 +111,6 @@ describe('a hostile program in a sandbox', requires('sandbox'), () => {
         node.signal('SIGTERM');
       },
     );
-    expect([lines.at(-1)?.text, why]).toEqual(['over', 'it ended with status 3']);
+    expect([lines.at(-1)?.text, why]).toEqual(['over', 'exit status 3']);
   });
 });

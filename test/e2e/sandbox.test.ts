@@ -53,9 +53,7 @@ end: 4 s
       expect(await mostProcesses(run)).toBeLessThan(60 + 50);
       expect(await run.exited).toBe(1);
       const [{ result }] = JSON.parse(run.stdout).runs;
-      expect(result.failures[0]).toMatch(
-        /^n1 has ended: it started more than the 60 processes and threads that it may/,
-      );
+      expect(result.failures[0]).toMatch(/^n1 exited: exceeded the limit of 60 processes and threads/);
       expect(result.violations.filter(({ node }: { node: string }) => node !== 'n1')).toEqual([]);
       expect([descendantsOf(process.pid).filter((pid) => !before.includes(pid)), readdirSync(temporary)]).toEqual([
         [],

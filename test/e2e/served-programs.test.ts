@@ -46,7 +46,10 @@ test('nodes of ours may be joined by one from the beginning on, and by none late
   expect((await node('n1').listMessages({})).messages.map(({ text }) => text)).toEqual(['by lines']);
   await networks.createNetwork(networkRequest('line', 2, { name: 'ours' }));
   const late = await callError(networks.addNodes({ network: 'ours', nodes: [joining] }));
-  expect(late).toMatchObject({ reason: 'UNSUPPORTED', message: expect.stringMatching(/create it with one/) });
+  expect(late).toMatchObject({
+    reason: 'UNSUPPORTED',
+    message: expect.stringMatching(/create the network with at least one external program/),
+  });
 });
 
 test('in a sandbox it sees its own directory and no network', requires('sandbox'), async () => {

@@ -110,7 +110,7 @@ describe('programs that answer over stdio', () => {
     )[1] as ScenarioRun;
     expect(result.outcome).toBe('FAIL');
     expect(result.failures[0]).toMatch(
-      /^n\d+ answered the same event otherwise .*\n {2}event {2}\{.*\n {2}first {2}\{.*\n {2}now {4}\{/,
+      /^n\d+ is not deterministic: .*\n {2}event {3}\{.*\n {2}first {3}\{.*\n {2}second {2}\{/,
     );
   });
 
@@ -132,7 +132,7 @@ describe('programs that answer over stdio', () => {
       kind: 'correct',
       from: rumor.to,
       to: rumor.from,
-      text: expect.stringMatching(/^status: n\d 2 is next$/),
+      text: expect.stringMatching(/^status: next ID n\d 2$/),
     });
     const again = parseNetworkFile(formatNetworkFile(smallest.scenario), 'smallest');
     const { runs } = await runAll(again, { engine: 'emulated', seed: 1, runs: 2, sameSeed: true, digest: true });
@@ -172,17 +172,17 @@ describe('programs that answer over stdio', () => {
   test('are not shrunk when they throw dice of their own: the first turn that differs is shown', async () => {
     const scenario = parseNetworkFile(withPrograms(FAIR, `${NODE} --fault own-dice`), 'file');
     await expect(shrinkOnce(scenario)).rejects.toThrow(
-      /^n\d+ answered the same event otherwise .* take all dice from the seed/,
+      /^n\d+ is not deterministic: .* Derive all randomness from the seed/,
     );
   });
 
   test.each([
     [
       'print',
-      /^n1 wrote a line that is no JSON object: .*standard error: a line of a log \(at 1\.100 s, in answer to \{"event":"send",.*"text":"print"/,
+      /^n1 wrote a line that is not a JSON object .*standard error\): a line of a log \(at 1\.100 s, in response to \{"event":"send",.*"text":"print"/,
     ],
-    ['end', /^n1 has ended: it ended with status 3/],
-    ['hang', /^n1 did not end its turn within 1 s: it is to write \{"done":true\}/],
+    ['end', /^n1 exited: exit status 3/],
+    ['hang', /^n1 did not finish its step within 1 s; it must write \{"done":true\}/],
   ])('fail their run when they %s', async (text, reason) => {
     const file = parseNetworkFile(
       withPrograms(
@@ -219,7 +219,7 @@ describe('programs that answer over stdio', () => {
 
   test('that cannot be started are reported with what the system says', async () => {
     await expect(play(withPrograms(FAIR, 'no-such-program'))).rejects.toThrow(
-      /^n1 has ended: .* 127; it wrote last:\n.*no-such-program/s,
+      /^n1 exited: .* 127; last output:\n.*no-such-program/s,
     );
   });
 });
@@ -256,7 +256,7 @@ describe('the complete node', requires('python'), () => {
     );
     expect(result).toMatchObject({ outcome: 'FAIL', remark: 'by a protocol of its own', violations: [] });
     expect(result.reasons).toEqual([
-      'none lost: 91.66 %, 2 of 24 deliveries missing: message 2 of n1 never reached n4; message 2 of n2 never reached n4',
+      'none lost: 91.66 %, 2 of 24 deliveries missing: message 2 from n1 never reached n4; message 2 from n2 never reached n4',
     ]);
     expect(report).toMatchObject({ rumors: 6, maxHops: 2 });
   });

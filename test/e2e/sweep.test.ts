@@ -110,5 +110,5 @@ test('a directory records by which build it was begun, and refuses another one: 
   );
   const { status, complaints } = await programs.runToEnd(...flags);
   expect(status).toBe(2);
-  expect(complaints[0]).toContain('has the runs of another sweep, with another version of Peerster');
+  expect(complaints[0]).toContain('contains results from a sweep with a different Peerster version');
 });

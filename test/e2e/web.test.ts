@@ -85,6 +85,6 @@ describe('docs/api.md', requires('curl'), () => {
       .replace(/^peerster network serve.*$/m, '')
       .replaceAll('http://127.0.0.1:10100', address as string);
     const { stdout, status } = await run(script);
-    expect([status, stdout]).toEqual([0, expect.stringMatching(/lacks? rumor 1 of n1.*"text":"hello"/s)]);
+    expect([status, stdout]).toEqual([0, expect.stringMatching(/missing rumor 1 from n1.*"text":"hello"/s)]);
   });
 });

@@ -119,7 +119,7 @@ export const ENGINES = [
   [
     'text-that-a-program-refuses-is-published',
     'emulated/program-nodes.ts',
-    'if (refusal !== undefined) throw new',
-    'if (refusal === null) throw new',
+    'if (refusal !== undefined)\n      throw new',
+    'if (refusal === null)\n      throw new',
   ],
 ];

@@ -18,7 +18,7 @@ export const UNFIT: MachineReport = {
   cpuStarvation: 0,
   busyProcesses: [],
   drops: { proxy: 0, nodes: {} },
-  overloadReasons: ['it stood still for 900 ms'],
+  overloadReasons: ['the testbed process stalled for 900 ms'],
 };
 
 /** A run of a network without assertions. */

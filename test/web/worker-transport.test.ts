@@ -45,14 +45,14 @@ describe('the API of the emulator behind messages', () => {
       .catch((reason: unknown) => reason);
     expect(error).toBeInstanceOf(ConnectError);
     const { code, rawMessage, details } = error as ConnectError;
-    expect([code, rawMessage]).toEqual([Code.NotFound, 'there is no network yet; CreateNetwork makes one']);
+    expect([code, rawMessage]).toEqual([Code.NotFound, 'no network exists yet; create one with CreateNetwork']);
     expect(details).toMatchObject([{ type: 'google.rpc.ErrorInfo' }]);
     expect(new TextDecoder().decode((details[0] as { readonly value: Uint8Array }).value)).toContain('UNKNOWN_NETWORK');
   });
 
   test('an engine that needs sockets is refused with what to do', async () => {
     await expect(openApi().networks.createNetwork({ ...FOUR_NODES, engine: NetworkEngine.LOCAL })).rejects.toThrow(
-      'the engine "local" needs a server: take "emulated" here, or start peerster network serve',
+      'the "local" engine requires a server; use the "emulated" engine or run "peerster network serve"',
     );
   });
 

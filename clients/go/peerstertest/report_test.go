@@ -49,7 +49,7 @@ func TestAFailingTestTellsTheLastLinesWhatIsMissingAndTheSeed(t *testing.T) {
 		t.Fatal(err)
 	}
 	logged := failed.end()
-	for _, part := range []string{"n1 printed last:\nCLIENT MESSAGE hello\n", "what is missing:\nn3 lacks rumor 1 of n1", "-peerster.seed=7"} {
+	for _, part := range []string{"n1 printed last:\nCLIENT MESSAGE hello\n", "what is missing:\nn3 is missing rumor 1 from n1", "-peerster.seed=7"} {
 		if !strings.Contains(logged, part) {
 			t.Errorf("it does not say %q but\n%s", part, logged)
 		}

@@ -42,7 +42,7 @@ def test_a_failing_test_reports_of_its_network_lines_what_is_missing_and_how_to_
         "*last lines of n2*",
         "RUMOR origin n1 from n1 ID 1 contents hello",
         "*what is missing*",
-        "n3 lacks rumor 1 of n1: nothing gets from n2 to n3 (fault linkFailure-1)",
+        "n3 is missing rumor 1 from n1: the link from n2 to n3 is down (fault linkFailure-1)",
         "pytest '*::test_that_fails' --peerster-engine local --peerster-seed 7",
     ])
     result.stdout.no_fnmatch_line("STATUS from *")  # what nodes print while nothing happens
@@ -56,7 +56,7 @@ def test_a_call_that_fails_is_shown_where_the_test_makes_it(pytester: pytest.Pyt
             peerster_network("line", nodes=2)["n7"].send("hello")
     """)
     result = pytester.runpytest_inprocess()
-    result.stdout.fnmatch_lines(['>*"n7"*', 'E *UNKNOWN_NODE: no node is called "n7"; there are n1, n2', "*.py:2: PeersterError"])
+    result.stdout.fnmatch_lines(['>*"n7"*', 'E *UNKNOWN_NODE: unknown node "n7"; available nodes: n1, n2', "*.py:2: PeersterError"])
     result.stdout.no_fnmatch_line("*errors.py*")
     pytester.runpytest_inprocess("--full-trace").stdout.fnmatch_lines(["*errors.py*"])
 

@@ -254,7 +254,7 @@ function measureDelivered({ to, fraction, within, by }: Deadline, run: RecordedR
   return { passed: deliveredShare >= fraction, measured: `${formatPercent(deliveredShare)}, ${late}` };
 }
 
-/** As `message 7 of n1 never reached n3, n5; message 8 of n1 never reached n3; and 2 more messages`. */
+/** As `message 7 from n1 never reached n3, n5; message 8 from n1 never reached n3; and 2 more messages`. */
 function formatMissing(missing: readonly Pair[], names: readonly string[]): string {
   const rumors = [...new Set(missing.map(({ rumor }) => rumor))];
   const listed = rumors.slice(0, MOST_LISTED).map((rumor) => {

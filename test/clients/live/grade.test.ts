@@ -24,7 +24,7 @@ test.concurrent('what was found wrong, and what nodes do not do for the grader, 
     await network.awaitConverged({ timeout: 1_000 });
     return [];
   });
-  expect([cut.outcome, cut.reasons]).toEqual(['FAIL', [expect.stringContaining('nothing gets from')]]);
+  expect([cut.outcome, cut.reasons]).toEqual(['FAIL', [expect.stringContaining('the link from')]]);
 });
 
 test.concurrent('a mistake of the grader fails nobody', async () => {

@@ -70,7 +70,7 @@ describe('what several attempts say together', () => {
 
 test('a program that failed is not tried again, however busy the machine', async () => {
   const check = { requirements: { F3: 'x' } as Record<Requirement, string>, run: async () => {} };
-  const failed: Attempt = { ...play([], ['F3']), excessiveLag: 900, failures: ['it ended with status 2'] };
+  const failed: Attempt = { ...play([], ['F3']), excessiveLag: 900, failures: ['exit status 2'] };
   const { failures, violations } = await runWithRetries(check, async () => failed, { attempts: 3, toleratesLag: true });
   expect(failures).toEqual(failed.failures);
   expect([...violations.keys()]).toEqual(['F3']);

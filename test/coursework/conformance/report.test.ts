@@ -15,7 +15,7 @@ import type {
 } from '../../../src/coursework/conformance/run-conformance.js';
 import { plainText } from '../../../src/testbed/report/terminal/board.js';
 
-const FAILURE = 'the node has ended: it ended with status 2; it wrote last:\n  panic: no such <map>';
+const FAILURE = 'the node exited: exit status 2; last output:\n  panic: no such <map>';
 const REQUIREMENTS: ConformanceResult['requirements'] = [
   { requirement: 'G4', state: 'passed', description: 'holds back', note: '', evidence: undefined },
   {
@@ -121,14 +121,14 @@ describe('reports of results', () => {
     const failed = { ...RESULT, failures: [FAILURE] };
     expect(nextStep(failed)).toMatch(/^fix the program failure first/);
     expect(conformanceReport(failed, false).map(plainText).slice(0, 3)).toEqual([
-      'FAILED  the node has ended: it ended with status 2; it wrote last:',
+      'FAILED  the node exited: exit status 2; last output:',
       '  panic: no such <map>',
       '',
     ]);
     expect(JSON.parse(conformanceToJson([], failed))).toMatchObject({ failures: [FAILURE] });
     const xml = conformanceToJunit([], failed);
     expect(xml).toContain('tests="5" failures="2"');
-    expect(xml).toContain('<failure message="the node has ended: it ended with status 2; it wrote last:">');
+    expect(xml).toContain('<failure message="the node exited: exit status 2; last output:">');
   });
 
   test('what cannot be seen in a printed line is shown', () => {

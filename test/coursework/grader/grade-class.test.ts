@@ -46,15 +46,15 @@ describe('the points of a network', () => {
     const ended = run({
       result: {
         outcome: 'FAIL',
-        failures: ['n1 has ended: it ended with status 2; it wrote last:\n  panic', 'n2 ended too'],
+        failures: ['n1 exited: exit status 2; last output:\n  panic', 'n2 also exited'],
       },
     });
     const { total, failures } = gradeOf(RING, played(ended));
     expect(total).toBe(6.67);
     expect(failures).toMatchObject([
       {
-        title: 'n1 has ended: it ended with status 2',
-        details: ['in network ring with seed 1', '  panic', 'n2 ended too'],
+        title: 'n1 exited: exit status 2',
+        details: ['in network ring with seed 1', '  panic', 'n2 also exited'],
       },
     ]);
   });
@@ -224,11 +224,11 @@ test('what was not asked for costs nothing, and comes last', () => {
 });
 
 test('a submission that does not build has no points, and its reason', () => {
-  const failure = 'go build -o Peerster .: it ended with status 1; it wrote last:\n  main.go:3: undefined: x';
+  const failure = 'go build -o Peerster .: exit status 1; last output:\n  main.go:3: undefined: x';
   expect(gradeOf(`${RING}conformance: 10`, { failure })).toMatchObject({
     total: 0,
     doubts: [],
-    failures: [{ title: 'go build -o Peerster .: it ended with status 1', details: ['  main.go:3: undefined: x'] }],
+    failures: [{ title: 'go build -o Peerster .: exit status 1', details: ['  main.go:3: undefined: x'] }],
     parts: [{ earned: 0 }, { earned: 0, points: expect.closeTo(10) }],
   });
   expect(gradeOf('profile: 2021', { failure }).failures[0]?.command).toBe(

@@ -40,7 +40,7 @@ const GRADED = gradeClass(GRADING, [
     networks: [{ name: 'ring', runs: [run()] }],
     conformance: conformance({ G5: 'passed', G1: { note: 'no client' } }),
   }),
-  submission('Bob, B.', { failure: 'make: it ended with status 2; it wrote last:\n  no "rule"' }),
+  submission('Bob, B.', { failure: 'make: exit status 2; last output:\n  no "rule"' }),
 ]);
 const gradeOf = (name: string) => GRADED.grades.find(({ result }) => result.submission === name) as Grade;
 
@@ -80,7 +80,7 @@ describe('grades.csv', () => {
         '',
         '60',
       ],
-      ['Bob, B.', '0', '0', '0', '20', 'make: it ended with status 2', '', '60'],
+      ['Bob, B.', '0', '0', '0', '20', 'make: exit status 2', '', '60'],
       ['Carl', '10', '5', '15', '20', 'no client; not tested: G1', '', '60'],
       ['Zoë', '10', '10', '20', '20', '', '', '75'],
     ]);

@@ -42,8 +42,8 @@ test('the rumors are without private messages; keys go to the events of the past
   await page.getByRole('button', { name: 'Live', pressed: true }).waitFor();
 
   await page.getByRole('button', { name: 'Explain missing messages' }).click();
-  const answer = page.getByRole('status').filter({ hasText: /C.* lack.* rumors 1 to 7 of A/ });
-  await expect.poll(() => answer.textContent()).toContain('nothing gets from A to C');
+  const answer = page.getByRole('status').filter({ hasText: /C.* missing.* rumors 1 to 7 from A/ });
+  await expect.poll(() => answer.textContent()).toContain('the link from A to C is down');
 
   await page.getByRole('region', { name: 'Faults' }).getByRole('button', { name: 'Heal' }).click();
   for (let second = 0; second < 3; second++) await page.getByRole('button', { name: '+1 s' }).click();

@@ -76,8 +76,8 @@ test('a failed run has a link that plays it again in the browser, packet for pac
   expect(status).toBe(1);
   const link = /^see why: (file:\S+)$/m.exec(stderr)?.[1];
   await page.goto(link ?? '');
-  await page.getByText(/C lacks rumors 1 to 7 of A/).waitFor();
-  await page.getByText('nothing gets from B to C').waitFor();
+  await page.getByText(/C is missing rumors 1 to 7 from A/).waitFor();
+  await page.getByText('the link from B to C is down').waitFor();
   await page.getByText('Failures: none lost').waitFor();
   await page.getByText('The replay matches the original run').waitFor();
   // It would be played with the settings of the file.

@@ -59,7 +59,7 @@ describe('the assertion that everything is delivered', () => {
   test('names what is missing, and where', () => {
     expect(check({ kind: 'noneLost' })).toMatchObject({
       passed: false,
-      measured: expect.stringContaining('1 of 3 deliveries missing: message 1 of a never reached c'),
+      measured: expect.stringContaining('1 of 3 deliveries missing: message 1 from a never reached c'),
     });
   });
 });
@@ -75,9 +75,13 @@ test('the assertion about the order tells a text that came twice, which no slow 
   expect(check(1, 2, 1, 3)).toMatchObject({
     passed: false,
     isCertain: true,
-    measured: 'b processed message 1 of a twice',
+    measured: 'b processed message 1 from a twice',
   });
-  expect(check(2, 1, 3)).toEqual({ assertion: expect.any(String), passed: false, measured: '3 out of order' });
+  expect(check(2, 1, 3)).toEqual({
+    assertion: expect.any(String),
+    passed: false,
+    measured: '3 delivered out of order',
+  });
 });
 
 describe('what stands between a node and a rumor', () => {

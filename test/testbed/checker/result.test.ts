@@ -65,14 +65,14 @@ test('what somebody from outside complains of counts as a broken assertion does'
   const unfit = resultOf([KEPT], seen([], ['it stood still']), ['n1 lacks a text']);
   expect(unfit).toMatchObject({
     outcome: 'INVALID',
-    reasons: ['n1 lacks a text', 'the machine was not fit: it stood still'],
+    reasons: ['n1 lacks a text', 'the machine was overloaded: it stood still'],
   });
 });
 
 test('a program that ended by itself is a FAIL, named first, whatever the machine did', () => {
-  const result = resultOf([BROKEN], seen([FINDING], ['it stood still']), ['n1 lacks a text'], ['n2 has ended: panic']);
+  const result = resultOf([BROKEN], seen([FINDING], ['it stood still']), ['n1 lacks a text'], ['n2 exited: panic']);
   expect(result.outcome).toBe('FAIL');
-  expect(result.reasons.slice(0, 2)).toEqual(['n2 has ended: panic', 'n1 lacks a text']);
+  expect(result.reasons.slice(0, 2)).toEqual(['n2 exited: panic', 'n1 lacks a text']);
 });
 
 test('datagrams and printed lines are shown in one order of time', () => {

@@ -90,21 +90,24 @@ describe('a node by Maelstrom’s protocol', () => {
 });
 
 test.each([
-  ['hello', 'a line that is no JSON; whatever is no message belongs on standard error'],
-  ['[1]', 'a line that is no JSON object'],
-  ['{"dest":"n2","body":{}}', 'a message without the names "src" and "dest"'],
-  ['{"src":"n1","dest":"n2","body":1}', 'a message whose "body" is no object'],
-  ['{"src":"n1","dest":"n9","body":{}}', 'a message to "n9", and there is no such node'],
-  ['{"src":"n1","dest":"seq-kv","body":{}}', 'a message to "seq-kv", and there is no such node'],
-  ['{"src":"n1","dest":"n3","body":{}}', 'a message to "n3", which is no neighbor of it'],
+  ['hello', 'a line that is not valid JSON; write logs to standard error'],
+  ['[1]', 'a line that is not a JSON object'],
+  ['{"dest":"n2","body":{}}', 'a message without the string fields "src" and "dest"'],
+  ['{"src":"n1","dest":"n2","body":1}', 'a message whose "body" is not an object'],
+  ['{"src":"n1","dest":"n9","body":{}}', 'a message to unknown node "n9"'],
+  ['{"src":"n1","dest":"seq-kv","body":{}}', 'a message to unknown node "seq-kv"'],
+  ['{"src":"n1","dest":"n3","body":{}}', 'a message to "n3", which is not its neighbor'],
   [
     `{"src":"n1","dest":"n2","body":{"long":"${'x'.repeat(65_507)}"}}`,
-    'a message of 65551 bytes to "n2": a datagram takes 65507',
+    'a message of 65551 bytes to "n2", which exceeds the datagram limit of 65507 bytes',
   ],
-  [answer({ type: 'read_ok', in_reply_to: 7 }), 'an answer to no request'],
-  [answer({ type: 'error', in_reply_to: 1, code: 10 }), 'an error in answer to "read"'],
-  [answer({ type: 'ok', in_reply_to: 1 }), 'an answer to "read" that is not of the type "read_ok"'],
-  [answer({ type: 'read_ok', in_reply_to: 1, messages: 'all' }), 'an answer to "read" whose "messages" are no list'],
+  [answer({ type: 'read_ok', in_reply_to: 7 }), 'an unexpected reply'],
+  [answer({ type: 'error', in_reply_to: 1, code: 10 }), 'an error reply to "read"'],
+  [answer({ type: 'ok', in_reply_to: 1 }), 'a reply to "read" whose type is not "read_ok"'],
+  [
+    answer({ type: 'read_ok', in_reply_to: 1, messages: 'all' }),
+    'a "read" reply whose "messages" field is not an array',
+  ],
 ])('a wrong line is explained: %.60s', async (line, explanation) => {
   const { n1 } = await pair();
   void n1.instance.read();
@@ -172,21 +175,23 @@ describe('an answer to read is wrong', () => {
     const { set, numbers } = setOf(['n2', 'a']);
     set.addAnswer(numbers, 0, 10);
     expect(() => set.addAnswer([], 5, 20)).not.toThrow(); // it was asked before
-    expect(() => set.addAnswer([], 20, 30)).toThrow(`an answer to "read" without ${numbers[0]}, which it had before`);
+    expect(() => set.addAnswer([], 20, 30)).toThrow(
+      `a "read" reply that omits message ${numbers[0]}, which it had already returned`,
+    );
   });
 
   test('if it lacks what the node has acknowledged a second ago', () => {
     const { set, numbers } = setOf(['n1', 'a']);
     set.addAcknowledged(numbers[0] as number, 100);
     expect(() => set.addAnswer([], 1_099, 1_100)).not.toThrow();
-    expect(() => set.addAnswer([], 1_100, 1_101)).toThrow('which it has acknowledged');
+    expect(() => set.addAnswer([], 1_100, 1_101)).toThrow('which it had already acknowledged');
   });
 
   test('if it has something twice, or that nobody has broadcast', () => {
     const { set, numbers } = setOf(['n2', 'a']);
     const [number] = numbers as [number];
-    expect(() => set.addAnswer([number, number], 0, 0)).toThrow('that has a message twice');
-    expect(() => set.addAnswer([number + 1], 0, 0)).toThrow(`with ${number + 1}, which nobody has broadcast`);
-    expect(() => set.addAnswer([String(number)], 0, 0)).toThrow(`with "${number}", which nobody has broadcast`);
+    expect(() => set.addAnswer([number, number], 0, 0)).toThrow('that contains a duplicate message');
+    expect(() => set.addAnswer([number + 1], 0, 0)).toThrow(`contains ${number + 1}, which was never broadcast`);
+    expect(() => set.addAnswer([String(number)], 0, 0)).toThrow(`contains "${number}", which was never broadcast`);
   });
 });

@@ -64,5 +64,5 @@ test('names without end are refused', () => {
   const { measures } = begin();
   for (let at = 0; at < 32; at++) measures.record('n1', `x${at}`, 0);
   measures.record('n2', 'x31', 1);
-  expect(() => measures.record('n1', 'x32', 0)).toThrow('"x32" cannot be a column: take up to 32 names');
+  expect(() => measures.record('n1', 'x32', 0)).toThrow('cannot record metric "x32": at most 32 metrics');
 });

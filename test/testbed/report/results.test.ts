@@ -26,8 +26,8 @@ function broken(node: string): Violation {
 
 const result: Result = {
   outcome: 'FAIL',
-  reasons: ['n4 has ended:\n  panic', 'G5: n2 answered nothing', 'G5: n3 answered nothing'],
-  failures: ['n4 has ended:\n  panic'],
+  reasons: ['n4 exited:\n  panic', 'G5: n2 answered nothing', 'G5: n3 answered nothing'],
+  failures: ['n4 exited:\n  panic'],
   violations: [broken('n2'), broken('n3')],
   checkCounts: { G5: 7 },
   machine: undefined,
@@ -51,7 +51,7 @@ test('the table shows of the first node that broke a requirement what it got and
   expect(formatResults(strategy)).toEqual([
     'outcome  FAIL',
     '  requirements kept, by times seen: G5 7',
-    '  n4 has ended:\n      panic',
+    '  n4 exited:\n      panic',
     '  G5  n2 answered nothing (1.500 s, seen 2 times)',
     '      docs/protocol.md G5: a rumor is answered',
     '      1.400 s  n1 -> n2  rumor {}',
@@ -64,7 +64,7 @@ test('the table shows of the first node that broke a requirement what it got and
 test('JUnit XML has a case for programs that run to the end', () => {
   const scenario = { ...EMPTY_SCENARIO, programs: [{ nodes: ['*'], program: PEERSTER_AS_EXTERNAL }] };
   expect(runsToJunit({ ...strategy, scenario })).toMatch(
-    /name="programs run to completion"[^>]*>\s*<failure message="n4 has ended:">n4 has ended:\n {2}panic<\/failure>/,
+    /name="programs run to completion"[^>]*>\s*<failure message="n4 exited:">n4 exited:\n {2}panic<\/failure>/,
   );
   expect(runsToJunit({ ...strategy, runs: [{ ...run, result: { ...result, failures: [] } }] })).not.toContain(
     'to completion',

@@ -78,7 +78,7 @@ timeline:
     let texts = 0;
     const answer = (event: ProgramEvent): ProgramAnswer => {
       if (event.event !== 'send') return { actions: [], lines: [] };
-      if (++texts === 2) throw new PeersterError('PROGRAM_FAILED', 'n1 has ended: killed');
+      if (++texts === 2) throw new PeersterError('PROGRAM_FAILED', 'n1 exited: killed');
       return { actions: [{ kind: 'print', text: `HAVE ${event.text}` }], lines: [] };
     };
     const scenario = read(`
@@ -157,9 +157,9 @@ assert: [noneLost, {delivered: {to: n3, within: 5 s}}, {delivered: {to: n3, by: 
         ({ assertion, passed, measured }) => `${passed ? 'kept' : 'broken'}: ${assertion} (${measured})`,
       ),
     ).toEqual([
-      'broken: none lost (50 %, 3 of 6 deliveries missing: message 1 of n1 never reached n4, n5, n6)',
-      expect.stringMatching(/^kept: delivered to n3 within 5000 ms \(100 %, the last after \d{2,3} ms\)$/),
-      expect.stringMatching(/^kept: delivered to n3 by 4000 ms \(100 %, the last at 1\d{3} ms\)$/),
+      'broken: none lost (50 %, 3 of 6 deliveries missing: message 1 from n1 never reached n4, n5, n6)',
+      expect.stringMatching(/^kept: delivered to n3 within 5000 ms \(100 %, last delivery after \d{2,3} ms\)$/),
+      expect.stringMatching(/^kept: delivered to n3 by 4000 ms \(100 %, last delivery at 1\d{3} ms\)$/),
       'kept: coverage of all at 5000 ms at most 50 % (50 %)',
       'broken: residue at most 10 % (50 %)',
     ]);
@@ -196,7 +196,7 @@ test.each([
   '[[d, e], [a, b], [b, c], [c, a], [a, d]]',
 ])('links among which they would not are refused: %s', async (topology) => {
   expect((await refusal(openNetwork(scenarioOf(topology)))).message).toMatch(
-    /^in simple mode a text would go round these links for ever/,
+    /^in simple mode, messages would multiply and circulate forever/,
   );
   await (await openNetwork(scenarioOf(topology, 'mongering'))).close();
 });

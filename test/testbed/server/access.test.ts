@@ -41,7 +41,7 @@ test('only the scope admin runs code of its own on the machine of a server', asy
   ]) {
     expect(await callError(call('of-a-student'))).toMatchObject({
       message: expect.stringMatching(
-        /^(starting a program|running a dissemination strategy of your own) requires the admin scope, but the caller has the write scope$/,
+        /^(starting a program|running a custom strategy) requires the admin scope, but the caller has the write scope$/,
       ),
       code: Status.PERMISSION_DENIED,
     });
@@ -89,22 +89,22 @@ test.each([
   [
     'an unknown interface',
     lineOf({ ...STDIO_NODE, programInterface: 9 as never }),
-    /interface 9 does not exist; use 1 \(sockets\), 2 \(stdio\)/,
+    /invalid interface 9: must be 1 \(sockets\), 2 \(stdio\)/,
   ],
   [
     'a sandbox for sockets',
     lineOf({ node: './node', directory: '/', sandboxed: true }),
-    /take the interface STDIO, or .* run --sandbox/,
+    /use the STDIO interface, or .* run --sandbox/,
   ],
   [
     'a sandbox without a directory',
     lineOf({ node: 'node -', programInterface: stdio, sandboxed: true }),
-    /name that as "directory"/,
+    /a sandboxed program requires "directory"/,
   ],
   [
     'a sandbox around a shared directory',
     lineOf({ ...STDIO_NODE, sandboxed: true, inPlace: true }),
-    /leave out "in_place"/,
+    /"in_place" cannot be combined with a sandbox/,
   ],
   [
     "Maelstrom's protocol beside the course's",

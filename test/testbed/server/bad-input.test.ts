@@ -24,11 +24,11 @@ test.each<[string, Partial<CreateNetworkRequest>, string]>([
   ],
   ['a thousand processes', networkRequest('ring', 1_000, PROCESSES), 'take at most 100, or the engine emulated'],
   ['more nodes than memory holds', networkRequest('complete', 9_000_000), 'or set NODE_OPTIONS=--max-old-space-size='],
-  ['a seed too large', networkRequest('ring', 5, { seed: 2n ** 60n }), 'it must be at most 9007199254740991'],
+  ['a seed too large', networkRequest('ring', 5, { seed: 2n ** 60n }), 'must be at most 9007199254740991'],
   [
     'an engine that does not exist',
     networkRequest('ring', 5, { engine: NetworkEngine.UNRECOGNIZED }),
-    'engine -1 does not exist; use 1 (emulated)',
+    'invalid engine -1: must be 1 (emulated)',
   ],
   ['an unknown setting', networkRequest('ring', 5, { settings: { antEntropy: 1 } }), 'antiEntropy'],
   ['an impossible setting', networkRequest('ring', 5, { settings: { coin: 2 } }), 'coin'],
@@ -51,7 +51,7 @@ test.each<[string, Partial<CreateNetworkRequest>, string]>([
   [
     'more names than nodes',
     networkRequest('ring', 3, { names: ['a', 'b', 'c', 'd'] }),
-    'names has 4 entries for 3 nodes',
+    'too many names: got 4 for a topology of 3 nodes',
   ],
   ['an impossible loss', networkRequest('ring', 3, { links: { loss: 1.5, delay: undefined } }), '1.5'],
   [
@@ -73,7 +73,7 @@ test.each<[string, Partial<CreateNetworkRequest>, string]>([
 });
 
 test.each<[string, Partial<Fault>, string, string]>([
-  ['no kind', {}, 'INVALID_REQUEST', 'a fault does nothing; give linkFailure, loss, burstLoss, '],
+  ['no kind', {}, 'INVALID_REQUEST', 'fault kind is required; set one of linkFailure, loss, burstLoss, '],
   ['a share above 1', { kind: { $case: 'loss', value: 2 } }, 'INVALID_SETTING', 'it must be a share from 0 to 1'],
   [
     'a negative delay',
@@ -96,7 +96,7 @@ test.each<[string, Partial<Fault>, string, string]>([
     'an empty delay',
     { kind: { $case: 'delay', value: { distribution: undefined } } },
     'INVALID_REQUEST',
-    'give constant, uniform, normal or exponential',
+    'set one of constant, uniform, normal or exponential',
   ],
   [
     'a duration of nothing',
@@ -108,13 +108,13 @@ test.each<[string, Partial<Fault>, string, string]>([
     'a node of nobody',
     lossAt({ senders: { names: ['n7'], all: false, count: 0 } }),
     'UNKNOWN_NODE',
-    'no node is called "n7"; there are n1, ',
+    'unknown node "n7"; available nodes: n1, ',
   ],
   [
     'a range that goes backward',
     lossAt({ senders: { names: ['n3..n1'], all: false, count: 0 } }),
     'INVALID_REQUEST',
-    'write n1..n3',
+    'use n1..n3',
   ],
   [
     'more nodes than there are',
@@ -132,7 +132,7 @@ test.each<[string, Partial<Fault>, string, string]>([
     'one way from anywhere to anywhere',
     lossAt({ oneWay: true }),
     'INVALID_REQUEST',
-    'one_way needs senders, receivers or groups',
+    'one_way requires senders, receivers or groups',
   ],
 ])('AddFaults refuses %s', async (_name, fault, reason, message) => {
   const { networks } = await startTestNetwork('ring', 5);
@@ -170,10 +170,10 @@ test('a timeline that contradicts itself is refused as a whole, by the entry tha
     await callError(networks.runTimeline({ entries: [{ action: { $case: 'settle', value: true } }] })),
   ).toMatchObject({
     reason: 'INVALID_REQUEST',
-    message: expect.stringContaining('only a replay can settle') as string,
+    message: expect.stringContaining('the settle action is allowed only in a replay') as string,
   });
   expect(await callError(networks.runTimeline({ entries: [{ at: toDuration(1) }] }))).toMatchObject({
-    message: expect.stringContaining('give it a command'),
+    message: expect.stringContaining('an action is required'),
   });
   expect((await networks.getNetwork({})).network?.scheduledActionCount).toBe(0);
 });
@@ -181,29 +181,29 @@ test('a timeline that contradicts itself is refused as a whole, by the entry tha
 test('commands on nobody, unknown names and times that cannot be are refused', async () => {
   const { networks } = await startTestNetwork('ring', 5);
   const refused = async (call: Promise<unknown>): Promise<string> => (await callError(call)).message;
-  expect(await refused(networks.crashNodes({}))).toBe('no node is selected; give names, or all');
-  expect(await refused(networks.pauseNodes({ nodes: { names: ['m*'] } }))).toBe('no node fits the pattern "m*"');
+  expect(await refused(networks.crashNodes({}))).toBe('no nodes selected; specify node names or select all nodes');
+  expect(await refused(networks.pauseNodes({ nodes: { names: ['m*'] } }))).toBe('no node matches the pattern "m*"');
   expect(await refused(networks.addLinks({ links: [{ a: 'n1', b: 'n1' }] }))).toBe(
-    'no link leads from n1 to itself; name two nodes',
+    'cannot link n1 to itself; specify two different nodes',
   );
   const own = networks.addNodes({ nodes: [{ name: 'x', neighbors: ['x'] }] });
-  expect(await refused(own)).toBe('no link leads from x to itself; name two nodes');
+  expect(await refused(own)).toBe('cannot link x to itself; specify two different nodes');
   expect(await refused(networks.addNodes({ nodes: [{ name: 'x', neighbors: ['nobody'] }] }))).toContain(
-    'no node is called "nobody"',
+    'unknown node "nobody"',
   );
   expect(await refused(networks.healFaults({ ids: ['f'] }))).toBe(
-    'there is no fault "f"; ListFaults tells which are in force',
+    'unknown fault "f"; use ListFaults to list the active faults',
   );
-  expect(await refused(networks.advance({}))).toContain('duration is missing');
+  expect(await refused(networks.advance({}))).toContain('duration is required');
   expect(await refused(networks.advance({ duration: { seconds: -1n, nanos: 0 } }))).toContain(
     'duration must not be negative',
   );
   expect(await refused(networks.setSpeed({ speed: -1 }))).toContain('speed');
   expect(await refused(networks.runUntil({ condition: { $case: 'delivered', value: {} } }))).toContain(
-    'delivered.version_vector needs entries',
+    'delivered.version_vector must have at least one entry',
   );
   expect(await refused(networks.explain({ rumor: { origin: 'n1', node: 'n2' } }))).toBe(
-    'rumor needs an origin and an id from 1',
+    'rumor requires an origin and an ID of at least 1',
   );
   expect(await refused(networks.listNodes({ pageToken: 'x' }))).toContain('omit it to start from the first page');
   expect((await networks.listNodes({})).nodes).toHaveLength(5);

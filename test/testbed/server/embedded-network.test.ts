@@ -12,7 +12,7 @@ test('a network file keeps its own seed, and a seed of the request outranks it',
 });
 
 test('an engine that needs a server is refused, also where a network file names it', async () => {
-  const message = expect.stringContaining('take "emulated" here, or start peerster network serve');
+  const message = expect.stringContaining('use the "emulated" engine or run "peerster network serve"');
   await expect(openNetwork(file('nodes: 3\ntopology: line\nengine: local\n'))).rejects.toMatchObject({
     reason: 'UNSUPPORTED',
     details: message,

@@ -48,13 +48,15 @@ test('Explain tells what is down, what is lossy, what is on its way and when ant
   const { description, converged, missing } = await networks.explain({});
   expect(converged).toBe(false);
   expect(description).toMatch(
-    /^n2 lacks rumor 1 of n1: 99.9 % of what n1 sends to n2 is lost \(fault bad\); .*; neighbor n1 holds it; one of the two tells what it holds in \d+ ms$/m,
+    /^n2 is missing rumor 1 from n1: 99.9 % of the packets from n1 to n2 are lost \(fault bad\); .*; neighbor n1 has the rumor; the next anti-entropy round is in \d+ ms$/m,
   );
-  expect(description).toMatch(/^n3 lacks rumor 1 of n1: on its way: the nearest node that holds it is 2 hops away$/m);
-  expect(description).toMatch(/^n4 lacks rumor 1 of n1: down until a restart$/m);
+  expect(description).toMatch(
+    /^n3 is missing rumor 1 from n1: the rumor is in flight; the nearest node that has it is 2 hops away$/m,
+  );
+  expect(description).toMatch(/^n4 is missing rumor 1 from n1: the node is down until it is restarted$/m);
   expect(missing[0]?.obstacles.at(-1)?.nextAntiEntropy).toBeDefined();
   const one = await networks.explain({ rumor: { origin: 'n1', id: 1, node: 'n1' } });
-  expect(one).toMatchObject({ converged: true, description: 'n1 holds rumor 1 of n1' });
+  expect(one).toMatchObject({ converged: true, description: 'n1 has rumor 1 from n1' });
   const unknown = await networks.explain({ rumor: { origin: 'n1', id: 4, node: 'n2' } });
-  expect(unknown.description).toBe('no living node holds rumor 4 of n1: they hold up to 1');
+  expect(unknown.description).toBe('no running node has rumor 4 from n1; the highest known ID is 1');
 });

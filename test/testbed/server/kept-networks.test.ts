@@ -262,10 +262,10 @@ test('what only one node can do is refused for all of them', async () => {
   const { node } = await startTestNetwork('ring', 3);
   for (const destination of ['', 'n2'])
     await expect(node('*').sendMessage({ text: 'a', destination })).rejects.toThrow(
-      'SendMessage is for one node: name it in place of *',
+      'SendMessage requires a single node; specify a node name instead of *',
     );
   await expect(read(node('*'), 1, { resumeToken: '12.x.y' })).rejects.toThrow(
-    'resume_token is not a text that the watch of all nodes has returned',
+    'invalid resume_token: must be a token returned by a watch of all nodes',
   );
 });
 
@@ -307,7 +307,7 @@ test('a network with real sockets comes back with its server, as it stood', asyn
   ]);
   expect(network.links.map(({ a, b }) => `${a} ${b}`)).toEqual(['n1 n4', 'n1 new', 'n3 n4']);
   const again = second.networks.addNodes({ network: 'board', nodes: [{ name: 'n2' }] });
-  await expect(again).rejects.toThrow('n2 is or was a node of this network'); // whose texts the others have
+  await expect(again).rejects.toThrow('node name "n2" has already been used in this network'); // whose texts the others have
   await board(second, 'new').sendMessage({ text: 'b' });
   const more = await read(board(second, '*'), 3, { resumeToken: seen.at(-1)?.resumeToken ?? '' });
   expect(deliveries(more)).toEqual(['b at n1', 'b at n4', 'b at new']);
@@ -333,7 +333,7 @@ test('while a network comes back, nothing crosses its cuts, or reaches a node th
   await first.networks.addFaults({ faults: [{ kind: { $case: 'loss', value: 1 }, selection }] });
   await first.node('n1').sendMessage({ text: 'secret', minReplicas: 2 });
   const second = await replace(first, dataDirectory);
-  await expect(second.networks.awaitConverged({ timeout: toDuration(50) })).rejects.toThrow('n3 lacks');
+  await expect(second.networks.awaitConverged({ timeout: toDuration(50) })).rejects.toThrow('n3 is missing');
   await second.node('n1').sendMessage({ text: 'another' });
   await second.node('n2').awaitRumors({ versionVector: [{ origin: 'n1', lastId: 2 }] }); // so they gossip again
   expect((await second.node('n3').listMessages({})).messages).toEqual([]);
@@ -394,7 +394,7 @@ test('a network that is deleted while it is set up leaves nothing, and its name 
       ),
     )
     .toBe(true);
-  expect(await refusal).toContain('the network board was deleted while it was being set up');
+  expect(await refusal).toContain('network "board" was deleted while it was being created');
   expect((await networks.listNetworks({})).networks).toEqual([]);
   await networks.createNetwork(request);
   const [, { network }] = await Promise.all([
@@ -420,7 +420,7 @@ test('a network is opened again by its name, and only as it was made', async () 
   await expect(
     networks.createNetwork({ ...request, seed: 8n, shape: { $case: 'topology', value: { name: 'line', nodes: 4 } } }),
   ).rejects.toThrow(
-    'there is a network "board" that was made with another seed and another topology: leave that out to open it',
+    'network "board" already exists with different values for: seed, topology; omit these options to open it',
   );
   const both = await Promise.all([1, 2, 3].map(() => networks.createNetwork({ ...request, name: 'other' })));
   expect(both.map(({ existed }) => existed).sort((a, b) => Number(a) - Number(b))).toEqual([false, true, true]);
@@ -431,14 +431,14 @@ test('whoever opens a network to find it again learns what of it ends with its s
   const open = async (name: string, facts: object) =>
     (await networks.createNetwork({ name, openExisting: true, ...networkRequest('ring', 4, facts) })).notes;
   expect(await open('emulated', { storage: true })).toEqual([
-    expect.stringContaining('this network ends with its server'),
+    expect.stringContaining('this network and its data will be lost when the server stops'),
   ]);
   expect(await open('forgetful', { ...LOCAL, storage: false })).toEqual([
-    expect.stringContaining('its messages do not'),
+    expect.stringContaining('its messages will be lost'),
   ]);
   expect([await open('kept', LOCAL), await open('short', {})]).toEqual([[], []]);
   const slip = async () => (await networks.createNetwork({ name: 'bord', openExisting: true })).notes;
-  expect([await slip(), await slip()]).toEqual([[expect.stringMatching('there was no network "bord"')], []]);
+  expect([await slip(), await slip()]).toEqual([[expect.stringMatching('network "bord" did not exist')], []]);
 });
 
 test('a network that cannot come back is named, and its directory stays as it is', async () => {
@@ -450,15 +450,15 @@ test('a network that cannot come back is named, and its directory stays as it is
   const advice: string[] = [];
   const { networks } = await startTestServer({ dataDirectory, onAdvice: (line) => advice.push(line) });
   const named = (name: string) =>
-    expect.stringMatching(new RegExp(`the network in .*${name} has not come back: .*network\\.json cannot be read`));
+    expect.stringMatching(new RegExp(`cannot restore the network in .*${name}: cannot read .*network\\.json`));
   expect(advice).toEqual([named('board'), named('net1')]);
   expect((await networks.createNetwork(networkRequest('ring', 3, LOCAL))).network?.name).toBe('net2');
-  await expect(openTestServer({ dataDirectory })).rejects.toThrow('keeps the networks of another running server');
+  await expect(openTestServer({ dataDirectory })).rejects.toThrow('is in use by another server');
   for (const engine of [LOCAL, {}])
     await expect(networks.createNetwork({ name: 'board', ...networkRequest('ring', 3, engine) })).rejects.toThrow(
-      /"board" has not come back: .*network\.json cannot be read.* Its messages are in .*board: start the server again once that is mended\. Or take/,
+      /cannot restore network "board": cannot read .*network\.json.* Its messages are in .*board; fix the problem and restart the server, or choose/,
     );
-  await expect(networks.getNetwork({ network: 'board' })).rejects.toThrow('"board" has not come back');
+  await expect(networks.getNetwork({ network: 'board' })).rejects.toThrow('cannot restore network "board"');
   expect(readFileSync(join(dataDirectory, 'board', 'network.json'), 'utf8')).toBe('{');
 });
 
@@ -469,7 +469,7 @@ test('a change that cannot be written is in force, and is written as soon as tha
   await networks.createNetwork({ name: 'board', ...networkRequest('ring', 3, LOCAL) });
   renameSync(board, `${board} elsewhere`);
   const faults: Fault[] = [Fault.fromPartial({ id: 'lossy', kind: { $case: 'loss', value: 0.25 } })];
-  await expect(networks.addFaults({ faults })).rejects.toThrow('what was changed is in force');
+  await expect(networks.addFaults({ faults })).rejects.toThrow('the change was applied');
   renameSync(`${board} elsewhere`, board);
   await expect.poll(() => readFileSync(join(board, 'network.json'), 'utf8')).toContain('lossy');
 });
@@ -484,7 +484,7 @@ test('directories of others are left alone, and what a killed server has left of
   const { networks } = await startTestServer({ dataDirectory });
   expect(readdirSync(dataDirectory)).toEqual(['.lock', 'thesis']);
   await expect(networks.createNetwork({ name: 'thesis', ...networkRequest('ring', 3, LOCAL) })).rejects.toThrow(
-    'of no network',
+    'does not contain a network',
   );
   expect(readdirSync(join(dataDirectory, 'thesis', 'nodes'))).toEqual(['results']);
 });

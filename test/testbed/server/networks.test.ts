@@ -48,7 +48,7 @@ test('a temporary network is found by its name alone, and ends once nobody calls
   onTestFinished(() => void vi.useRealTimers());
   await networks.createNetwork(networkRequest('ring', 5, { name: 'mine', temporary: true }));
   expect((await networks.listNetworks({})).networks).toEqual([]);
-  expect((await callError(networks.getNetwork({}))).message).toContain('there is no network yet');
+  expect((await callError(networks.getNetwork({}))).message).toContain('no network exists yet');
   await networks.createNetwork(networkRequest('line', 2, { name: 'lab' }));
   expect((await networks.getNetwork({})).network?.name).toBe('lab');
 
@@ -57,7 +57,7 @@ test('a temporary network is found by its name alone, and ends once nobody calls
   vi.advanceTimersByTime(100_000);
   expect((await networks.getNetwork({ network: 'mine' })).nodes).toHaveLength(5);
   vi.advanceTimersByTime(140_000);
-  expect((await callError(networks.getNetwork({ network: 'mine' }))).message).toContain('there is no network "mine"');
+  expect((await callError(networks.getNetwork({ network: 'mine' }))).message).toContain('unknown network "mine"');
   expect((await networks.getNetwork({})).nodes).toHaveLength(2);
 });
 
@@ -108,7 +108,7 @@ test('nodes crash, come back with or without what they held, pause, go on, come 
   });
   expect(await callError(networks.pauseNodes({ nodes: { names: ['n3'] } }))).toMatchObject({
     reason: 'INVALID_STATE',
-    message: 'n3 is down; RestartNodes brings it back',
+    message: 'n3 is down; use RestartNodes to restart it',
   });
   const others = { names: ['n1', 'n5'] };
   for (const method of ['pauseNodes', 'resumeNodes'] as const)
@@ -248,7 +248,8 @@ test('a network file may name files that come along, and no others', async () =>
     nodeCount: 3,
     linkCount: 2n,
   });
-  const advice = 'file:1:11: graphs/edges.txt: send its content in "files", under this name';
+  const advice =
+    'file:1:11: graphs/edges.txt: the request does not include this file; add its content to "files" under the same name';
   for (const files of [{}, { 'edges.txt': edges }])
     expect(await callError(networks.createNetwork({ shape, files }))).toMatchObject({
       reason: 'INVALID_REQUEST',
@@ -256,7 +257,7 @@ test('a network file may name files that come along, and no others', async () =>
     });
   const inherited = { $case: 'networkFile' as const, value: 'topology: { file: constructor }\n' };
   expect(await callError(networks.createNetwork({ shape: inherited }))).toMatchObject({
-    message: expect.stringContaining('send its content'),
+    message: expect.stringContaining('add its content'),
   });
 });
 
@@ -272,7 +273,7 @@ test('while a large network is set up the server answers others, and DeleteNetwo
   const creating = callError(networks.createNetwork(networkRequest('regular:4', MANY, { name: 'large' })));
   expect(await callError(networks.getNetwork({ network: 'large' }))).toMatchObject({
     reason: 'INVALID_STATE',
-    message: 'the network large is being set up: wait for CreateNetwork',
+    message: 'network "large" is still being created; wait for CreateNetwork to finish',
   });
   expect(await callError(networks.createNetwork(networkRequest('ring', 3, { name: 'large' })))).toMatchObject({
     reason: 'NAME_IN_USE',
@@ -282,7 +283,7 @@ test('while a large network is set up the server answers others, and DeleteNetwo
   await networks.deleteNetwork({ network: 'large' });
   expect(await creating).toMatchObject({
     reason: 'CLOSED',
-    message: 'the network large was deleted while it was being set up',
+    message: 'network "large" was deleted while it was being created',
   });
   expect((await networks.listNetworks({})).networks.map(({ name }) => name)).toEqual(['small']);
   await networks.createNetwork(networkRequest('ring', 3, { name: 'large' }));
@@ -353,7 +354,7 @@ test.each([
   expect(await callError(networks.createNetwork(request))).toMatchObject({
     reason: 'UNSUPPORTED',
     message: expect.stringMatching(
-      /my-strategy\.ts is a strategy of your own: .* play it from a network file with peerster network run/,
+      /cannot run custom strategy .*my-strategy\.ts: .* run a network file with "peerster network run"/,
     ),
   });
   expect((await networks.listNetworks({})).networks).toEqual([]);
@@ -374,7 +375,8 @@ test('a strategy comes with the network file, spreads what is sent to a served n
   expect((await node('n4').listMessages({})).messages.map(({ text }) => text)).toEqual(['hi']);
   expect(await callError(networks.createNetwork({ ...request, name: 'second', files: {} }))).toMatchObject({
     reason: 'INVALID_REQUEST',
-    message: 'the strategy ../strategies/flood.ts is missing: send its content in "files", under this name',
+    message:
+      'the request does not include strategy ../strategies/flood.ts; add its content to "files" under the same name',
   });
   const sent = () => readdirSync(directory).filter((name) => name.startsWith('peerster-sent-'));
   expect(sent()).toHaveLength(1);
@@ -395,13 +397,13 @@ test('Explain names what did not come, and not what follows it, where the strate
     await networks.advance({ duration: toDuration(200) });
   }
   expect((await networks.explain({})).description).toBe(
-    'n2 lacks rumor 1 of n1: neighbor n1 holds it, and anti-entropy is off',
+    'n2 is missing rumor 1 from n1: neighbor n1 has the rumor, but anti-entropy is disabled',
   );
   const explain = async (id: number) =>
     (await networks.explain({ rumor: { origin: 'n1', id, node: 'n2' } })).description;
   expect([await explain(2), await explain(3)]).toEqual([
-    'n2 holds rumor 2 of n1',
-    'no living node holds rumor 3 of n1: they hold up to 2',
+    'n2 has rumor 2 from n1',
+    'no running node has rumor 3 from n1; the highest known ID is 2',
   ]);
 });
 

@@ -22,11 +22,11 @@ test('a call that does not say for which node it is, or names nobody, is told wh
   expect(await callError(nodes().getNode({}))).toMatchObject({
     reason: 'INVALID_REQUEST',
     message:
-      'say which node the call is for: add the metadata "peerster-node: NAME" to it; there are alice, bob, n3, n4, n5 and 7 more',
+      'no node specified; add the metadata "peerster-node: NAME" to the call (available nodes: alice, bob, n3, n4, n5 and 7 more)',
   });
   expect(await callError(node('alcie').getNode({}))).toMatchObject({
     reason: 'UNKNOWN_NODE',
-    message: 'no node is called "alcie"; did you mean alice?',
+    message: 'unknown node "alcie"; did you mean "alice"?',
   });
 });
 
@@ -49,7 +49,7 @@ test('a node that is down or paused answers UNAVAILABLE, ends its watches, and s
   expect(await callError(watch.next())).toMatchObject({ reason: 'CLOSED' });
   expect(await callError(node('n1').getNode({}))).toMatchObject({
     reason: 'CLOSED',
-    message: 'n1 is down; RestartNodes brings it back',
+    message: 'n1 is down; use RestartNodes to restart it',
   });
   await networks.restartNodes({ nodes: { names: ['n1'] } });
   const resumed = stepReader(node('n1').watchRumors({ resumeToken }));
@@ -59,7 +59,7 @@ test('a node that is down or paused answers UNAVAILABLE, ends its watches, and s
   await networks.pauseNodes({ nodes: { names: ['n1'] } }); // whoever follows it and loses the connection tries again
   expect(await callError(node('n1').getNode({}))).toMatchObject({
     reason: 'CLOSED',
-    message: 'n1 is paused; ResumeNodes lets it go on',
+    message: 'n1 is paused; use ResumeNodes to resume it',
   });
 });
 

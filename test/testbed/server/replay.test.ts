@@ -265,7 +265,7 @@ test('a replay says what it does not do again', async () => {
   await networks.awaitConverged({});
   await node('n1').addPeer({ address: 'n3' });
   await node('n1').sendMessage({ text: 'psst', destination: 'n2' });
-  expect((await networks.getReplay({})).omitted).toEqual(['addPeer at n1', 'a private message from n1']);
+  expect((await networks.getReplay({})).omitted).toEqual(['a call to addPeer on n1', 'a private message from n1']);
 });
 
 test('a replay says that it leaves out the program of an added node', async () => {

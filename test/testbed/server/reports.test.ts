@@ -106,7 +106,7 @@ test('a rumor that nobody published, and a page that cannot be, are refused', as
   expect(await networks.listRumors({})).toEqual({ rumors: [], nextPageToken: '' });
   expect(await callError(networks.getRumor({ origin: 'n1', id: 1 }))).toMatchObject({
     reason: 'INVALID_REQUEST',
-    message: 'no rumor 1 of "n1" was seen in this network',
+    message: 'rumor 1 from "n1" was not seen in this network',
   });
   const { nextPageToken: ofNodes } = await networks.listNodes({ pageSize: 1 });
   for (const page of [{ pageSize: -1 }, { pageToken: 'x' }, { pageToken: ofNodes }])

@@ -133,16 +133,16 @@ describe("a strategy of the user's own", () => {
     ['async-timer.ts', 'export default (node) => {\n  node.after(10, async () => {});\n  return {};\n};\n'],
   ])('an async function is refused, for nobody would catch what it throws: %s', async (name, text) => {
     const path = write(name, text);
-    await expect(run(path)).rejects.toThrow(/\.ts: a function of the strategy is async; write it without promises/);
+    await expect(run(path)).rejects.toThrow(/\.ts: strategy functions must not be async or return a promise/);
   });
 
   test.each([
     ['syntax.ts', 'export default (parts => {\n  const x = ;\n});\n', /syntax\.ts:2:13: Unexpected ";"/],
-    ['nothing.ts', 'export const strategy = 1;\n', /nothing\.ts has no strategy: write "export default/],
+    ['nothing.ts', 'export const strategy = 1;\n', /nothing\.ts does not export a strategy; add "export default/],
     [
       'order.ts',
       "export const order = 'newest';\nexport default () => ({});\n",
-      /order\.ts: "order" can only be 'any'; without it/,
+      /order\.ts: "order" must be 'any' if it is exported; omit it/,
     ],
     ['thrown.ts', '\nthrow new Error("at once");\n', /thrown\.ts:2: Error: at once/],
     ['imports.ts', 'import "./not-there.js";\n', /imports\.ts:1:8: Could not resolve "\.\/not-there\.js"/],
@@ -199,16 +199,16 @@ test('a module that exports none takes any', () => {
 });
 
 test.each([
-  ['fanout=3', 'my-strategy.ts has no parameter "fanout"; did you mean fanOut?'],
-  ['speed=3', 'my-strategy.ts has no parameter "speed"; it has: fanOut, eager, label'],
-  ['fanOut=many', 'my-strategy.ts: the parameter fanOut is "many"; it must be a number'],
-  ['eager=3', 'my-strategy.ts: the parameter eager is "3"; it must be true or false'],
+  ['fanout=3', 'my-strategy.ts: unknown parameter "fanout"; did you mean "fanOut"?'],
+  ['speed=3', 'my-strategy.ts: unknown parameter "speed"; valid parameters: fanOut, eager, label'],
+  ['fanOut=many', 'my-strategy.ts: invalid value "many" for parameter fanOut: must be a number'],
+  ['eager=3', 'my-strategy.ts: invalid value "3" for parameter eager: must be true or false'],
 ])('%s is refused', (query, message) => {
   expect(() => choose(query)).toThrow(message);
 });
 
 test('what is exported as parameters must be values by names', () => {
   expect(() => choose('', { fanOut: [3] })).toThrow(
-    'my-strategy.ts: "parameters" must be an object of numbers, texts, true and false, as { fanOut: 3 }',
+    'my-strategy.ts: "parameters" must be an object whose values are numbers, strings or booleans, for example { fanOut: 3 }',
   );
 });

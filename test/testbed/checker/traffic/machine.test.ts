@@ -82,16 +82,18 @@ const FIT = {
 
 test('a machine is unfit when it stood still, was slow, was taken away, or lost datagrams', () => {
   expect(unfitReasons(FIT, 1_000)).toEqual([]);
-  expect(unfitReasons({ ...FIT, timerLag: { max: 260 } }, 1_000)).toEqual(['it stood still for 260 ms']);
+  expect(unfitReasons({ ...FIT, timerLag: { max: 260 } }, 1_000)).toEqual(['the testbed process stalled for 260 ms']);
   expect(unfitReasons({ ...FIT, timerLag: { max: 260 } }, 10_000)).toEqual([]);
-  expect(unfitReasons({ ...FIT, slowdown: { p90: 30 } }, 1_000)).toEqual(['work took 30.0 times as long as at best']);
-  expect(unfitReasons({ ...FIT, cpuSteal: 0.2 }, 1_000)).toEqual(['other machines took 20 % of its processors']);
+  expect(unfitReasons({ ...FIT, slowdown: { p90: 30 } }, 1_000)).toEqual([
+    'a CPU benchmark ran 30.0 times slower than its best time',
+  ]);
+  expect(unfitReasons({ ...FIT, cpuSteal: 0.2 }, 1_000)).toEqual(['other virtual machines stole 20 % of the CPU time']);
   expect(unfitReasons({ ...FIT, cpuStarvation: 0.64 }, 1_000)).toEqual([
-    'other programs kept a processor from nodes or clients for 64 % of the time',
+    'other programs starved nodes or clients of CPU for 64 % of the time',
   ]);
   expect(unfitReasons({ ...FIT, drops: { proxy: 2, nodes: { n1: 3 } } }, 1_000)).toEqual([
-    'it lost 2 datagrams before they were carried on',
-    'it lost 3 datagrams for n1, whose buffer was full',
+    'the kernel dropped 2 datagrams before the proxy could forward them',
+    'the kernel dropped 3 datagrams because the receive buffer of n1 was full',
   ]);
 });
 

@@ -201,7 +201,7 @@ test('a node that answers in the place of another ends the wait for the links at
     refresh: async () => void asked++,
   } as unknown as NodeAttachment);
   await between.link(0, 1);
-  await expect(between.awaitNeighbors()).rejects.toThrow('ann reaches eve at bob:1, not bob: correct "gossip"');
+  await expect(between.awaitNeighbors()).rejects.toThrow('ann found eve at bob:1 instead of bob; correct "gossip"');
   expect(asked).toBe(1);
 });
 

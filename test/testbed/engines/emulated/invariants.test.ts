@@ -61,7 +61,7 @@ type Peers = ReturnType<typeof createPeers>;
 test.each<[string, string, (peers: Peers) => void]>([
   [
     'a rumor that comes twice',
-    'at 7 ms bob accepted ann:1 twice',
+    'at 7 ms bob accepted rumor ann:1 twice',
     ({ bob }) => {
       bob.accept('ann', 1, 'one');
       bob.accept('ann', 1, 'one');
@@ -69,23 +69,23 @@ test.each<[string, string, (peers: Peers) => void]>([
   ],
   [
     'a rumor before an earlier one',
-    'bob went past ann:1 without having accepted it',
+    'bob advanced past rumor ann:1 without accepting it',
     ({ bob }) => bob.accept('ann', 2, 'two'),
   ],
   [
     'a vector that goes back',
-    'bob told 1 as next of ann after 2',
+    'bob decreased its next ID for origin ann from 2 to 1',
     ({ bob, check }) => {
       bob.accept('ann', 1, 'one');
       check();
       bob.tell('ann', 1);
     },
   ],
-  ['a vector that claims what was not accepted', 'bob went past ann:1', ({ bob }) => bob.tell('ann', 2)],
-  ['what nobody published', 'which nobody published', ({ bob }) => bob.accept('ann', 1, 'won')],
+  ['a vector that claims what was not accepted', 'bob advanced past rumor ann:1', ({ bob }) => bob.tell('ann', 2)],
+  ['what nobody published', 'which was never published', ({ bob }) => bob.accept('ann', 1, 'won')],
   [
     'a private message that nobody sent',
-    'bob holds "sacred" from ann to bob, which nobody sent',
+    'bob stored the private message "sacred" from ann to bob, which was never sent',
     ({ bob, check }) => {
       bob.keep('ann', 'bob', 'secret');
       check();
@@ -94,7 +94,7 @@ test.each<[string, string, (peers: Peers) => void]>([
   ],
   [
     'a private message at a node that it does not concern',
-    'bob keeps a message from ann to cid',
+    'bob stored a private message from ann to cid',
     ({ bob }) => bob.keep('ann', 'cid', 'psst'),
   ],
 ])('%s is seen', (_what, message, lie) => {
@@ -112,5 +112,5 @@ test('packets with more hops before them than any setting allows are seen', () =
   invariants.allowHops(10);
   const send = (hops: number) => () => invariants.checkPacket(node, privateMessage('ann', 1, 'x', 'cid', hops), 7);
   for (const hops of [0, 9]) expect(send(hops)).not.toThrow();
-  for (const hops of [-1, 10]) expect(send(hops)).toThrow(`bob sent a packet (private) with ${hops} hops left`);
+  for (const hops of [-1, 10]) expect(send(hops)).toThrow(`bob sent a private packet with invalid hop limit ${hops}`);
 });

@@ -74,7 +74,7 @@ describe('a local network', () => {
   });
 
   test('UIPorts beyond the last port are refused', async () => {
-    expect((await refusal(opened({ uiPort: 65_534 }))).message).toMatch(/ports end at 65535/);
+    expect((await refusal(opened({ uiPort: 65_534 }))).message).toMatch(/the highest port is 65535/);
   });
 
   test('a node that is told to shut down by a caller is down, and comes back', async () => {

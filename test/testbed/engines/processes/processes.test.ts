@@ -44,8 +44,11 @@ test('the end of a process is told with the last line that it wrote, however muc
 });
 
 test.each([
-  ['#!/bin/sh\r\nexit 0\r\n', 'the first line of ./start.sh ends as on Windows'],
-  ['#!/usr/bin/no-such-shell\nexit 0\n', './start.sh needs /usr/bin/no-such-shell, which is not on this machine'],
+  ['#!/bin/sh\r\nexit 0\r\n', './start.sh has Windows line endings'],
+  [
+    '#!/usr/bin/no-such-shell\nexit 0\n',
+    './start.sh requires the interpreter /usr/bin/no-such-shell, which is not installed',
+  ],
 ])('a script that is there and cannot be started is no missing file: %j', async (script, why) => {
   write('start.sh', script);
   chmodSync(join(directory, 'start.sh'), 0o755);
@@ -53,14 +56,16 @@ test.each([
     expect((await run('', { argv, directory })).why).toContain(why);
   chmodSync(join(directory, 'start.sh'), 0o644);
   expect((await run('', { argv: ['./start.sh'], directory })).why).toBe(
-    './start.sh may not be executed: chmod +x ./start.sh mends it',
+    './start.sh is not executable; run "chmod +x ./start.sh"',
   );
-  expect((await run('', { argv: [directory] })).why).toBe(`${directory} is a directory: name the program in it`);
+  expect((await run('', { argv: [directory] })).why).toBe(
+    `${directory} is a directory; specify the executable inside it`,
+  );
 });
 
 test('a process that is killed for what it did ends with that reason', async () => {
   const { why } = await run('yes', { limits: { output: 10 } });
-  expect(why).toBe('it wrote more than the 10 bytes that it may');
+  expect(why).toBe('exceeded the output limit of 10 bytes');
 });
 
 test('a process that is killed from outside is told from one that this program kills', async () => {
@@ -149,15 +154,15 @@ const trace = Array.from({ length: 40 }, (_, at) => `frame ${at}`);
 
 test('a crash is shown from its first line on, however long its trace', () => {
   const lines = linesOf('PEERS', 'panic: nil map', ...trace);
-  const { message } = nodeEnded('n1', { why: 'it ended with status 2', lines });
+  const { message } = nodeEnded('n1', { why: 'exit status 2', lines });
   expect(message.split('\n')).toEqual([
-    'n1 has ended: it ended with status 2; it wrote last:',
+    'n1 exited: exit status 2; last output:',
     ...['panic: nil map', ...trace.slice(0, 4), ...trace.slice(-5)].map((text) => `  ${text}`),
   ]);
 });
 
 test('of other ends the last ten lines are shown', () => {
-  const { message } = nodeEnded('n1', { why: 'it ended with status 1', lines: linesOf(...trace) });
+  const { message } = nodeEnded('n1', { why: 'exit status 1', lines: linesOf(...trace) });
   expect(message.split('\n').slice(1)).toEqual(trace.slice(-10).map((text) => `  ${text}`));
 });
 

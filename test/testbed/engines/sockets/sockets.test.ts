@@ -15,8 +15,8 @@ const linksOf = (topology: string, nodes: number) => makeLinks(topology, nodes, 
 
 describe('room for a network on real sockets', () => {
   test.each([
-    ['complete', 300, 'need 90,000 UDP ports, and here are 28,232'],
-    ['ring', 200, 'need 1,000 open sockets in this process, and here are 768'],
+    ['complete', 300, 'require 90,000 UDP ports, but only 28,232 are available'],
+    ['ring', 200, 'require 1,000 open sockets in this process, but only 768 are available'],
   ])('there is none for %s of %i nodes', (topology, nodes, why) => {
     expect(refusalOf(() => checkCapacity(linksOf(topology, nodes), NEEDS, MACHINE)).message).toContain(why);
   });
@@ -27,7 +27,7 @@ describe('room for a network on real sockets', () => {
 
   test('memory counts as well', () => {
     const attempt = () => checkCapacity(linksOf('line', 20), { descriptors: 1, memory: 64 * 2 ** 20 }, MACHINE);
-    expect(refusalOf(attempt).message).toContain('need 1,280 MiB of memory, and here are 1,024');
+    expect(refusalOf(attempt).message).toContain('require 1,280 MiB of memory, but only 1,024 are available');
   });
 
   test('this machine has some of everything', () => {
@@ -47,7 +47,7 @@ describe('room for a network on real sockets', () => {
     const { code, message } = await refusal(LocalNetwork.open(options));
     expect(code).toBe('INVALID_SETTING');
     expect(message).toMatch(
-      /^100,000 nodes and 100,000 links on real sockets need 300,000 UDP ports, and here are [\d,]+: take fewer, or the emulated engine/,
+      /^100,000 nodes and 100,000 links on real sockets require 300,000 UDP ports, but only [\d,]+ are available; use a smaller network or the emulated engine/,
     );
   });
 });

@@ -42,7 +42,7 @@ describe('a hand-in in Go', () => {
     };
     expect(recipeFor(files)).toEqual({
       directory: '',
-      steps: ['found a node in Go in its directory, and its client in client'],
+      steps: ['found a Go node in the top-level directory, and its client in client'],
       files: {},
       fetch: [],
       trial: [String.raw`printf 'module trial\n\ngo 1.21\n' > go.mod && go list -m`],
@@ -74,7 +74,7 @@ describe('a hand-in in Go', () => {
       'peer/peer.go': goFile('peer', ['go.dedis.ch/cs438/transport']),
     };
     expect(() => recipeFor(files)).toThrow(
-      /^the package go\.dedis\.ch\/cs438\/transport, of its own module, was not handed in$/,
+      /^package go\.dedis\.ch\/cs438\/transport belongs to the submitted module but is missing from the submission$/,
     );
     expect(recipeFor({ ...files, 'transport/mod.go': goFile('transport', []) }).fetch).toEqual([]);
     for (const own of [
@@ -116,9 +116,9 @@ describe('a hand-in in Go', () => {
     expect(fetch).toEqual(['go list -mod=mod -deps . ./client > /dev/null && go mod vendor -e']);
     expect(build[0]).toBe('go build -mod=vendor -o Peerster .');
     expect(steps).toEqual([
-      'found a node in Go in its directory, and its client in client',
-      'wrote a go.mod for module github.com/ann/Peerster, which main.go imports',
-      'fetched its dependencies: github.com/gorilla/mux',
+      'found a Go node in the top-level directory, and its client in client',
+      'generated a go.mod file for module github.com/ann/Peerster, which main.go imports',
+      'fetched dependencies: github.com/gorilla/mux',
     ]);
   });
 
@@ -127,7 +127,7 @@ describe('a hand-in in Go', () => {
     expect(files['go.mod']).toBe(
       'module Peerster\n\ngo 1.21\n\nrequire github.com/dedis/protobuf v1.0.11\n\nreplace github.com/dedis/protobuf => go.dedis.ch/protobuf v1.0.11\n',
     );
-    expect(steps).toContain('took go.dedis.ch/protobuf for github.com/dedis/protobuf, its new name');
+    expect(steps).toContain('replaced github.com/dedis/protobuf with its new module path go.dedis.ch/protobuf');
     const own = {
       'go.mod': 'module Peerster\n\ngo 1.21\n',
       'main.go': goFile('main', ['flag', 'github.com/dedis/protobuf'], GO_NODE),
@@ -162,7 +162,7 @@ describe('a hand-in in Go', () => {
       '"github.com/ann/Peerster/gossip"\n\t"github.com/ann/Peerster/gossip"\n\t"github.com/ann/Peerster/wire"',
     );
     expect(files['gossip/gossip.go']).toContain('import w "github.com/ann/Peerster/wire"');
-    expect(steps).toContain('changed imports to github.com/ann/Peerster/… in gossip/gossip.go, main.go');
+    expect(steps).toContain('rewrote imports to github.com/ann/Peerster/… in gossip/gossip.go, main.go');
   });
 
   test('written on macOS may write the names of its directories otherwise', () => {
@@ -241,7 +241,9 @@ describe('a hand-in in Go', () => {
       'main.go': goFile('main', ['flag'], GO_NODE),
       'client/main.go': goFile('main', ['flag'], `${words}\n${client}`),
     });
-    expect(steps).toEqual(expect.arrayContaining(['found a node in Go in its directory, and its client in client']));
+    expect(steps).toEqual(
+      expect.arrayContaining(['found a Go node in the top-level directory, and its client in client']),
+    );
   });
 
   test('may have its client beside the node, or in another language', () => {
@@ -420,10 +422,10 @@ describe('a hand-in in Go', () => {
   test('is refused where nobody can know which node is meant, with the directories', () => {
     const two = { 'hw1/main.go': goFile('main', ['flag'], GO_NODE), 'hw2/main.go': goFile('main', ['flag'], GO_NODE) };
     expect(() => recipeFor(two)).toThrow(
-      /^there is more than one main package with -gossipAddr: hw1, hw2; .*--build, --node/,
+      /^found more than one main package with -gossipAddr: hw1, hw2; .*--build, --node/,
     );
     expect(() => recipeFor(CLIENT)).toThrow(
-      /^no main package with -gossipAddr found; say how it is built and started: --build/,
+      /^cannot find a main package that defines -gossipAddr; specify the commands with --build/,
     );
   });
 });
@@ -487,18 +489,18 @@ describe('a hand-in in Python', () => {
     '-r more.txt',
   ])('is refused a grade, and otherwise left without, where a requirement would run code: %s', (line) => {
     expect(() => recipeFor({ 'main.py': PYTHON_NODE, 'requirements.txt': `six\n${line}\n` })).toThrow(
-      /requirements.txt asks for .*; say how/,
+      /requirements.txt requires .*; specify the commands/,
     );
     const client = {
       'main.go': goFile('main', ['flag'], GO_NODE),
       'say/say.py': PYTHON_CLIENT,
       'say/requirements.txt': `six\n${line}\n`,
     };
-    expect(() => recipeFor(client)).toThrow('say/requirements.txt asks for');
+    expect(() => recipeFor(client)).toThrow('say/requirements.txt requires');
     const { fetch, steps } = recipeFor(client, { mayLackPackages: true });
     expect([fetch.at(-1), steps.at(-1)]).toEqual([
       expect.stringContaining(':all: six 2>'),
-      expect.stringContaining(`asks for ${line}, `),
+      expect.stringContaining(`requires ${line}, `),
     ]);
   });
 
@@ -685,7 +687,7 @@ describe('a hand-in in Java', () => {
   test('takes the libraries that were handed in, and is refused without them', () => {
     const source = NODE.replace(';', ';\nimport com.google.protobuf.Message;');
     const files = { 'org/ann/Main.java': source };
-    expect(() => recipeFor(files)).toThrow(/import com\.google\.protobuf\.Message.* put the jars into lib/);
+    expect(() => recipeFor(files)).toThrow(/import com\.google\.protobuf\.Message.* copy the JAR files to lib/);
     const { node } = recipeFor({ ...files, 'lib/protobuf.jar': '' });
     expect(node).toContain('java -cp .peerster/classes:lib/protobuf.jar org.ann.Main ');
   });
@@ -711,7 +713,7 @@ describe('other hand-ins', () => {
     const options =
       '{"UIPort", 1, 0, 1}, {"gossipAddr", 1, 0, 2}, {"rtimer", 1, 0, 3}}; getopt_long(argc, argv, "", options, 0);';
     const { steps, node } = recipeFor({ Makefile: makefile, 'src/gossiper.c': options });
-    expect(steps).toEqual(['built build/gossiper and build/uiclient with make, as Makefile says']);
+    expect(steps).toEqual(['built build/gossiper and build/uiclient with make, using Makefile']);
     expect(node).toBe(`./build/gossiper ${twoDashes(`${NODE_FLAGS} -rtimer={rtimer}`)}`);
   });
 
@@ -731,12 +733,12 @@ describe('other hand-ins', () => {
   ])('may be built by a %s, wherever that puts them: %j', (script, text, tool) => {
     const source = { 'src/gossiper.c': '"-gossipAddr" "-UIPort"' };
     const { steps, build, node, client } = recipeFor({ [script]: text, ...source });
-    expect(steps).toEqual([`built built/gossiper and built/uiclient with ${tool}, as ${script} says`]);
+    expect(steps).toEqual([`built built/gossiper and built/uiclient with ${tool}, using ${script}`]);
     expect(build[1]).toMatch(new RegExp(`^${tool} .* && mkdir -p built && find `));
     expect([node, client]).toEqual([`./built/gossiper ${NODE_FLAGS}`, `./built/uiclient ${CLIENT_FLAGS}`]);
     const long = 'echo\n'.repeat(20_000) + '\n'.repeat(100_000); // is read at once, too
     expect(() => recipeFor({ [script]: long, ...source })).toThrow(
-      /^nothing shows how its node is built, src\/gossiper\.c;/,
+      /^cannot determine how to build the node in src\/gossiper\.c;/,
     );
   });
 
@@ -755,16 +757,18 @@ describe('other hand-ins', () => {
     const { steps, build, node } = recipeFor({ 'ann/Peerster': '\u007fELF', 'ann/client/client': '#!/bin/sh\n' });
     expect(build).toEqual(["sed -i 's/\\r$//' client/client", 'chmod +x Peerster client/client']);
     expect(node).toBe(`./Peerster ${NODE_FLAGS}`);
-    expect(steps).toEqual(['took Peerster and client/client as handed in: there are no sources of a node']);
+    expect(steps).toEqual([
+      "used Peerster and client/client as submitted, because the node's source code was not found",
+    ]);
     expect(() => recipeFor({ Peerster: '\u00cf\u00fa\u00ed\u00fe' })).toThrow(
-      /^Peerster was built for macOS, and there are no sources of a node$/,
+      /^Peerster was built for macOS, and the node's source code was not found$/,
     );
   });
 
   test('are refused with what to do', () => {
     expect(() => recipeFor({ 'report.pdf': '%PDF' })).toThrow(
-      /^no program with -gossipAddr found; say how it is built and started/,
+      /^cannot find a program that defines -gossipAddr; specify the commands/,
     );
-    expect(() => recipeFor({})).toThrow(/^there is no file$/);
+    expect(() => recipeFor({})).toThrow(/^the directory contains no files$/);
   });
 });

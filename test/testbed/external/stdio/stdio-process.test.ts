@@ -34,7 +34,7 @@ test('empty lines are left out, however many there are', () => {
 });
 
 test('the empty line by which the watchdog ends the wait ends the turn', () => {
-  expect(() => programThatWrites(['', '', ''], 1).answer(EVENT)).toThrow(/did not end its turn within 10 s/);
+  expect(() => programThatWrites(['', '', ''], 1).answer(EVENT)).toThrow(/did not finish its step within 10 s/);
 });
 
 test('an answer that differs from the first run is shown by its first other line, however long the answer is', () => {
@@ -43,7 +43,7 @@ test('an answer that differs from the first run is shown by its first other line
   first.add('n1', EVENT, [same, '{"print":"heads"}', '{"done":true}']);
   const again = new TurnLog(first);
   expect(() => again.add('n1', EVENT, [same, '{"print":"tails"}', '{"done":true}'])).toThrow(
-    /^n1 answered .*\n {2}event {2}\{.*"coin".*\n {2}first {2}\{"print":"heads"\}\n {2}now {4}\{"print":"tails"\}$/,
+    /^n1 is not deterministic: .*\n {2}event {3}\{.*"coin".*\n {2}first {3}\{"print":"heads"\}\n {2}second {2}\{"print":"tails"\}$/,
   );
 });
 
@@ -65,7 +65,7 @@ test('a text that a program refuses is not published', async () => {
     network as never,
     { name: 'n1', record, inferredState } as never,
   );
-  await expect(instance.publish('hello')).rejects.toThrow('n1 refuses the text: I am full');
+  await expect(instance.publish('hello')).rejects.toThrow('n1 rejected the message: I am full');
   expect(published).toEqual([]);
 });
 
@@ -82,13 +82,13 @@ describe('a line of a program', () => {
   });
 
   test.each([
-    ['hello', /is no JSON object: .*standard error/],
-    ['7', /is no JSON object/],
-    ['{"sent":"AQI=","to":"10.0.0.2:5000"}', /is no action that there is: use send, timer/],
-    ['{"send":"AQI="}', /is not complete.*\{"send":"BASE64","to":/],
-    ['{"send":"not base64!","to":"10.0.0.2:5000"}', /write it as \{"send":"BASE64"/],
-    ['{"timer":"coin","after":0.5}', /write it as \{"timer":/],
-    ['{"done":false}', /write it as \{"done":true\}/],
+    ['hello', /is not a JSON object .*standard error/],
+    ['7', /is not a JSON object/],
+    ['{"sent":"AQI=","to":"10.0.0.2:5000"}', /is not a known action \(valid actions: send, timer/],
+    ['{"send":"AQI="}', /has a missing field.*\{"send":"BASE64","to":/],
+    ['{"send":"not base64!","to":"10.0.0.2:5000"}', /expected format: \{"send":"BASE64"/],
+    ['{"timer":"coin","after":0.5}', /expected format: \{"timer":/],
+    ['{"done":false}', /expected format: \{"done":true\}/],
   ])('%s is refused with what to write instead', (line, reason) => {
     expect(() => readAction(line)).toThrow(reason);
   });

@@ -61,6 +61,6 @@ test('a recording has what left and what arrived, with the last address of each 
 
 test('captures that cannot be written are refused in a line', () => {
   expect(() => new TrafficCapture('/dev/null/x', 'two', {} as never)).toThrow(
-    /cannot write captures into \/dev\/null\/x/,
+    /cannot write packet captures to \/dev\/null\/x/,
   );
 });

@@ -64,7 +64,7 @@ timeline:
 assert: [inOrder, {delivered: {within: 2 s}}]`);
     expect(sizeOf(smallest)).toEqual({ nodes: 2, links: 1, steps: 1, messages: 1 });
     expect(smallest.assertions).toMatchObject([{ kind: 'delivered', within: 2_000 }]);
-    expect(formatNetworkFile(smallest)).toMatch(/^ {2}- \{ at: .*, (cut|partition): .* \}$/m);
+    expect(formatNetworkFile(smallest)).toMatch(/^ {2}- \{ at: .*, (linkFailure|partition): .* \}$/m);
   });
 
   test('of a node that never comes back has that crash, and not just a missing link', async () => {
@@ -86,12 +86,12 @@ assert: noneLost`);
   );
 
   test.each([
-    ['assert: { coverage: { at: 4 s, atMost: 5% } }', 'breaks this bound all the more'],
-    ['assert: { residue: { atLeast: 50% } }', 'breaks this bound all the more'],
-    ['assert: { packetsPerDelivery: { atLeast: 1000 } }', 'breaks this bound all the more'],
-    ['timeline: { at: 0, crash: "*" }\nassert: noneLost', 'nothing was published'],
+    ['assert: { coverage: { at: 4 s, atMost: 5% } }', 'would also violate this bound'],
+    ['assert: { residue: { atLeast: 50% } }', 'would also violate this bound'],
+    ['assert: { packetsPerDelivery: { atLeast: 1000 } }', 'would also violate this bound'],
+    ['timeline: { at: 0, crash: "*" }\nassert: noneLost', 'no messages were published'],
   ])('is refused with the reason where it would show nothing: %s', async (text, reason) => {
-    await expect(shrinkAll(`end: 5 s\n${text}`)).rejects.toThrow(new RegExp(`cannot be shrunk: .*${reason}`));
+    await expect(shrinkAll(`end: 5 s\n${text}`)).rejects.toThrow(new RegExp(`cannot shrink ".*": .*${reason}`));
   });
 
   test('of two failures is that of the one that has a smallest case', async () => {
@@ -159,7 +159,7 @@ assert: noneLost`);
 
   test('has the text in answer to which a program ended', async () => {
     const answer = ({ event }: ProgramEvent): ProgramAnswer => {
-      if (event === 'send') throw new PeersterError('PROGRAM_FAILED', 'n1 has ended: killed');
+      if (event === 'send') throw new PeersterError('PROGRAM_FAILED', 'n1 exited: killed');
       return { actions: [], lines: [] };
     };
     const scenario = read(
@@ -247,7 +247,7 @@ timeline:
   - { at: 4 s, remove: n1 }
   - { at: 5 s, heal: wall }
 `);
-    expect(moment).toEqual({ at: 4_000, reason: 'n1 left before it had told anybody' });
+    expect(moment).toEqual({ at: 4_000, reason: 'n1 left before it had sent the message to any peer' });
   });
 
   test('is not the crash of a node that could have come back with its memory, but its return without', async () => {
@@ -258,7 +258,10 @@ timeline:
   - { at: 3 s, crash: n1 }
   - { at: 6 s, restart: n1, memory: lost }
 `);
-    expect(moment).toEqual({ at: 6_000, reason: 'n1 came back without memory before it had told anybody' });
+    expect(moment).toEqual({
+      at: 6_000,
+      reason: 'n1 came back without memory before it had sent the message to any peer',
+    });
   });
 
   test('is found where links come and go afterward, as between nodes that move', async () => {
@@ -280,7 +283,7 @@ timeline: { at: 1 s, partition: [[n1], "*"] }
 `);
     expect(moment?.at).toBeGreaterThan(8_000);
     expect(moment?.at).toBeLessThan(10_000);
-    expect(moment?.reason).toMatch(/s after n1 published a message, before it had told anybody$/);
+    expect(moment?.reason).toMatch(/s after n1 published a message, before it had sent the message to any peer$/);
   });
 
   test('is a message where nothing bad happened', async () => {

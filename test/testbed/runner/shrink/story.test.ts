@@ -46,7 +46,7 @@ end: 1 s
 test('of a program that ends when it starts, the only step is its start, also where it joins late', async () => {
   const answer = (event: ProgramEvent): ProgramAnswer => {
     if (event.event === 'start' && event.name === 'late')
-      throw new PeersterError('PROGRAM_FAILED', 'late has ended: no reason');
+      throw new PeersterError('PROGRAM_FAILED', 'late exited: no reason');
     return { actions: [], lines: [] };
   };
   const scenario = read(`${TWO_PROGRAMS}
@@ -57,8 +57,8 @@ end: 1 s
   expect(story).toMatchObject({
     nodes: ['late'],
     steps: [
-      { text: expect.stringMatching(/^gets \{"event":"start"/) },
-      { text: 'has ended: no reason', kind: 'wrong' },
+      { text: expect.stringMatching(/^receives \{"event":"start"/) },
+      { text: 'exited: no reason', kind: 'wrong' },
     ],
   });
 });
@@ -66,7 +66,7 @@ end: 1 s
 test('of a program that ends, the last step is the event that it did not answer', async () => {
   const answer = ({ event }: ProgramEvent): ProgramAnswer => {
     if (event === 'timer')
-      throw new PeersterError('PROGRAM_FAILED', 'n1 has ended: it ended with status 3; it wrote last:\n  a line');
+      throw new PeersterError('PROGRAM_FAILED', 'n1 exited: exit status 3; last output:\n  a line');
     return { actions: event === 'send' ? [{ kind: 'timer', timer: 'late', after: 500 }] : [], lines: [] };
   };
   const scenario = read(`${TWO_PROGRAMS}
@@ -79,10 +79,10 @@ end: 1 s
     {
       at: 1_600,
       from: 'n1',
-      text: expect.stringMatching(/^gets \{"event":"timer",.*"timer":"late"\}$/),
+      text: expect.stringMatching(/^receives \{"event":"timer",.*"timer":"late"\}$/),
       kind: 'given',
     },
-    { at: 1_600, from: 'n1', text: 'has ended: it ended with status 3', kind: 'wrong' },
+    { at: 1_600, from: 'n1', text: 'exited: exit status 3', kind: 'wrong' },
   ]);
 });
 
@@ -106,7 +106,7 @@ end: 3 s
   expect(stepsOf(story)).toEqual([
     'given n1 : publishes “a”',
     'lost n1 n2: rumor n1 1 “a”',
-    'given n2 n1: status: I hold nothing',
+    'given n2 n1: status: no rumors',
     'wrong n1 : sends no rumor',
     'correct n1 n2: rumor n1 1 “a”',
   ]);
@@ -158,7 +158,7 @@ assert: { conforms: { requirement: G5 } }
     'given n1 : publishes “a”',
     'given n2 n1: rumor n2 1 “b”',
     'wrong n1 : sends no status',
-    'correct n1 n2: status: n1 2, n2 2 is next',
+    'correct n1 n2: status: next ID n1 2, n2 2',
   ]);
 });
 

@@ -79,8 +79,8 @@ test('the column of a setting has its unit', () => {
 test.each([
   ['coin', 'write it as NAME=VALUE'],
   ['coin=', 'write it as NAME=VALUE'],
-  ['coin=0.5,50%', 'coin has the value 50% twice'],
-  ['seed=1,2', 'seed cannot be varied: every run has its own'],
+  ['coin=0.5,50%', 'duplicate value 50% for parameter coin'],
+  ['seed=1,2', 'cannot vary seed: each run has its own seed'],
 ])('%s is refused', (text, message) => expect(() => parseParameter(text)).toThrow(message));
 
 const { path: all } = makeTestDirectory();
@@ -175,16 +175,14 @@ test('two processes that play the same shard lose nothing of one another', () =>
 });
 
 test.each([
-  [{ version: '1.3.0' }, 'another version of Peerster'],
-  [{ seed: 2 }, 'another first seed'],
-  [{ files: [{ path: 'lab.yaml', bytes: 1, sha256: 'cd' }] }, 'another network file'],
-  [{ parameters: [parseParameter('loss=0,6%')] }, 'another list of varied values'],
-  [{ engine: 'local' }, 'another engine'],
+  [{ version: '1.3.0' }, 'a different Peerster version'],
+  [{ seed: 2 }, 'a different first seed'],
+  [{ files: [{ path: 'lab.yaml', bytes: 1, sha256: 'cd' }] }, 'a different network file'],
+  [{ parameters: [parseParameter('loss=0,6%')] }, 'a different list of parameter values'],
+  [{ engine: 'local' }, 'a different engine'],
 ] as const)('the directory of another sweep is refused: %j', (change, difference) => {
   SweepDirectory.begin(path, SWEEP);
-  expect(() => SweepDirectory.begin(path, { ...SWEEP, ...change })).toThrow(
-    `the runs of another sweep, with ${difference}`,
-  );
+  expect(() => SweepDirectory.begin(path, { ...SWEEP, ...change })).toThrow(`results from a sweep with ${difference}`);
 });
 
 test('a directory takes more runs or fewer, and is the same from another place', () => {
@@ -200,17 +198,19 @@ test('shards that do not belong together are refused by name', () => {
   const write = (header: object) =>
     writeFileSync(join(shards, 'shard-2-of-3.jsonl'), `${JSON.stringify({ ...directory.header, ...header })}\n`);
   write({ version: '1.1.0' });
-  expect(() => directory.readRuns()).toThrow(/shard-2-of-3\.jsonl was made by Peerster 1\.1\.0, the others by 1\.2\.3/);
+  expect(() => directory.readRuns()).toThrow(
+    /shard-2-of-3\.jsonl was written by Peerster 1\.1\.0, but the sweep uses version 1\.2\.3/,
+  );
   write({ sweep: 'other' });
-  expect(() => directory.readRuns()).toThrow(/shard-2-of-3\.jsonl is a shard of another sweep/);
+  expect(() => directory.readRuns()).toThrow(/shard-2-of-3\.jsonl is a shard of a different sweep/);
   writeFileSync(join(shards, 'shard-2-of-3.jsonl'), '{"sweep":');
-  expect(() => directory.readRuns()).toThrow(/shard-2-of-3\.jsonl cannot be read .*: remove it/);
+  expect(() => directory.readRuns()).toThrow(/cannot read .*shard-2-of-3\.jsonl: .*; delete the file/);
 });
 
 test('a directory in which nothing can be written is refused, and one that is none', () => {
   writeFileSync(join(path, 'file'), '');
-  expect(() => SweepDirectory.begin(join(path, 'file'), SWEEP)).toThrow(/cannot write into .*file/);
-  expect(() => SweepDirectory.open(path)).toThrow('not the directory of a sweep');
+  expect(() => SweepDirectory.begin(join(path, 'file'), SWEEP)).toThrow(/cannot write to .*file/);
+  expect(() => SweepDirectory.open(path)).toThrow('not a sweep directory');
 });
 
 test('what a killed process was writing is removed, and a shard is never seen half', () => {
