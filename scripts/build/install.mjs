@@ -16,17 +16,17 @@ const root = fileURLToPath(new URL('../..', import.meta.url));
 const directory = join(root, process.argv[3] ?? '');
 const QUIET = ['--no-audit', '--no-fund', '--no-update-notifier', '--loglevel=error'];
 
-const BEGINNING = 'Peerster installs its packages and builds itself: 10 to 30 seconds, this once.';
+const BEGINNING = 'Installing dependencies and building Peerster. This takes 10 to 30 seconds on the first run.';
 /** What a first user reads in the meantime: `make run` shows it a few seconds later. */
 const INTRODUCTION = `
-  What you will see: ten nodes in a ring, each of which knows only its two neighbors.
+  The demo starts ten nodes in a ring. Each node knows only its two neighbors.
 
-     rumor                     n1 n2 n3 n4 n5      A row is a message, a column a node.
-     n2:1 hello, anybody?      ●  ◆  ●  ·  ·       ◆ wrote it, ● has heard it, · has not.
+     rumor                     n1 n2 n3 n4 n5      Rows are messages; columns are nodes.
+     n2:1 hello, anyone?       ●  ◆  ●  ·  ·       ◆ origin  ● delivered  · not yet delivered
 
-  Who hears something new passes it on to a neighbor, drawn at random. Then the ring is
-  cut in two: messages stop at the cut. After it is healed, neighbors compare what they
-  have, and everybody catches up. Nobody is in charge, and nothing is lost.
+  A node that receives a new message forwards it to a random neighbor. The demo then
+  partitions the ring, so messages reach only one half. When the partition heals, neighbors
+  exchange the messages they missed. There is no coordinator, and no message is lost.
 `;
 
 main(process.argv[2]);
@@ -38,8 +38,8 @@ function main(what) {
   }
   const withTools = what === 'dev';
   if (missing(withTools).length === 0) return;
-  if (directory !== root) console.error(`Installing the packages of ${process.argv[3]} …`);
-  else console.error(withTools ? 'Installing the packages and the tools of the tests …' : BEGINNING);
+  if (directory !== root) console.error(`Installing dependencies for ${process.argv[3]} …`);
+  else console.error(withTools ? 'Installing dependencies and test tools …' : BEGINNING);
   if (process.env.PROGRAM_ONLY) console.error(INTRODUCTION);
   const scope = withTools ? '--include=dev' : '--omit=dev';
   installAside(scope);
@@ -47,7 +47,9 @@ function main(what) {
   if (missing(withTools).length > 0) npm(directory, 'install', '--no-save', scope);
   const left = missing(withTools);
   if (left.length === 0) return;
-  console.error(`npm did not install everything (missing: ${left.slice(0, 3).join(', ')}); what it says stands above.`);
+  console.error(
+    `npm failed to install some packages, including ${left.slice(0, 3).join(', ')}. See the npm output above.`,
+  );
   process.exit(1);
 }
 

@@ -20,7 +20,8 @@ export function readIsolated({ env }: Pick<Io, 'env'>): unknown {
 /** Throws UsageError where this system has no sandbox. */
 export function checkSandboxAvailable(): void {
   const missing = whySandboxUnavailable();
-  if (missing !== undefined) throw new UsageError(`${missing}. Without --sandbox the program runs with your rights`);
+  if (missing !== undefined)
+    throw new UsageError(`${missing}. Omit --sandbox to run the program with your own privileges`);
 }
 
 /** Runs the command of this process again where only loopback exists, and ends as it does. `handedOn`: for `readIsolated` there. */

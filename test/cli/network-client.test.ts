@@ -59,7 +59,7 @@ describe('the verbs of a server of networks', () => {
     expect(await said('get', '--network', 'pair', '--nodes')).toMatch(/^NAME +STATE .*\nann +up +1 /);
     await said('delete', 'pair');
     expect(await said('get')).toBe(
-      'net1: emulated, strategy tree, seed 7, 0 ms old\n4 of 4 nodes up, 4 links, 0 commands planned\n',
+      'net1: emulated, strategy tree, seed 7, time 0 ms\n4 of 4 nodes up, 4 links, 0 scheduled actions\n',
     );
   });
 
@@ -113,10 +113,7 @@ describe('the verbs of a server of networks', () => {
     expect(await said('create', file)).toBe('net1: 3 nodes, 2 links, emulated, seed 4\n');
     write('from-edges.yaml', 'topology: { file: none.txt }\n');
     const { status, complained } = await run('network', 'create', file);
-    expect([status, complained]).toEqual([
-      2,
-      expect.stringContaining('from-edges.yaml:1:11: none.txt: there is no such file'),
-    ]);
+    expect([status, complained]).toEqual([2, expect.stringContaining('from-edges.yaml:1:11: none.txt: no such file')]);
   });
 
   test('choose how nodes spread rumors, by any strategy but code of the user', async () => {
@@ -132,7 +129,7 @@ describe('the verbs of a server of networks', () => {
 
   test('put faults in force and heal them', async () => {
     await said('create', '--topology', 'ring', '--nodes', '6');
-    expect(await said('fault', 'loss', '20%', '--id', 'lossy')).toBe('in force: lossy\n');
+    expect(await said('fault', 'loss', '20%', '--id', 'lossy')).toBe('injected: lossy\n');
     await said('fault', 'delay', '20-80ms', '--on', 'n1,n2', '--for', '5s');
     await said('fault', 'linkFailure', '--into', 'n6');
     await said('fault', 'slow', '50ms', '--out-of', 'n5');
@@ -146,7 +143,7 @@ describe('the verbs of a server of networks', () => {
     ]);
     expect(await said('heal', 'lossy')).toBe('healed: lossy\n');
     expect(await said('heal')).toBe('healed: delay-1, linkFailure-1, slow-1, linkFailure-2\n');
-    expect(await said('heal')).toBe('nothing to heal\n');
+    expect(await said('heal')).toBe('no active faults to heal\n');
   });
 
   test('crash, pause and bring back nodes, let time pass, and say why not all is everywhere', async () => {
@@ -154,19 +151,19 @@ describe('the verbs of a server of networks', () => {
     expect(await said('crash', 'n4')).toBe('crashed: n4\n');
     expect(await said('pause', 'n3')).toBe('paused: n3\n');
     await say('hello', 'n1');
-    expect(await said('advance', '2s')).toMatch(/^2,\d\d\d ms old\n$/);
+    expect(await said('advance', '2s')).toMatch(/^network time: 2,\d\d\d ms\n$/);
     expect(await said('explain')).toContain('n4 is missing rumor 1 from n1: the node is down until it is restarted\n');
     const early = await run('network', 'run-until', 'rumor', 'n1', '1', '--at', 'n3', '--timeout', '1s');
     expect([early.status, early.printed]).toEqual([1, '']);
     expect(early.complained).toMatch(
-      /^peerster network: the condition does not hold within 1s\nn3 is missing .*\nn4 is missing /,
+      /^peerster network: timed out after 1s waiting for the condition\nn3 is missing .*\nn4 is missing /,
     );
     expect(await said('resume', 'n3')).toBe('resumed: n3\n');
-    expect(await said('restart', 'n4', '--memory', 'lost')).toBe('restarted, memory lost: n4 (up)\n');
-    expect(await said('run-until', 'converged')).toMatch(/^holds, at [\d,]+ ms of the network.s time\n$/);
+    expect(await said('restart', 'n4', '--memory', 'lost')).toBe('restarted (memory lost): n4 (up)\n');
+    expect(await said('run-until', 'converged')).toMatch(/^condition met at network time [\d,]+ ms\n$/);
     const unpublished = await run('network', 'run-until', 'rumor', 'n1', '2', '--timeout', '1s');
     expect(unpublished.complained).toBe(
-      'peerster network: the condition does not hold within 1s\nno node holds rumor 2 of n1\n',
+      'peerster network: timed out after 1s waiting for the condition\nno node has rumor 2 from n1\n',
     );
     expect(await said('explain', 'n1', '1', 'n4')).toBe('n4 has rumor 1 from n1\n');
     expect(await said('report')).toMatch(/\nrumors +1\ndeliveries +3 +lower bound 3\n/);
@@ -215,7 +212,7 @@ describe('the verbs of a server of networks', () => {
     for (const node of ['n1', 'n2']) await say('hello', node);
     const { complained } = await run('network', 'run-until', 'converged', '--timeout', '10s');
     expect(complained.trim().split('\n')).toEqual([
-      'peerster network: the condition does not hold within 10s',
+      'peerster network: timed out after 10s waiting for the condition',
       expect.stringMatching(
         /^n.* are missing rumor 1 from n1, rumor 1 from n2: the link from n\d+ to n\d+ is down \(fault split\) \(and \d+ similar cases\)$/,
       ),
@@ -229,13 +226,13 @@ describe('the verbs of a server of networks', () => {
     const watching = main(['network', 'watch', '--kind', 'fault'], io);
     await begins;
     expect(io.stderr).toBe(`peerster network watch: watching ${server.address}\n`);
-    const told = called(io, 'out', 'ends');
+    const told = called(io, 'out', 'ended');
     await said('partition', 'n1', '--id', 'c\u0430t'); // with a letter that only looks like an a
     await said('heal', 'c\u0430t');
     await told;
     io.stop.abort();
     expect(await watching).toBe(0);
-    expect(io.stdout).toBe('       0 ms  fault c\\u0430t begins\n       0 ms  fault c\\u0430t ends\n');
+    expect(io.stdout).toBe('       0 ms  fault c\\u0430t started\n       0 ms  fault c\\u0430t ended\n');
   });
 
   test.each<[string, readonly string[], RegExp]>([
@@ -264,18 +261,22 @@ describe('the verbs of a server of networks', () => {
     [
       'two selections',
       ['fault', 'linkFailure', '--on', 'a', '--into', 'b'],
-      /--on, --into and --out-of exclude one another/,
+      /--on, --into and --out-of are mutually exclusive/,
     ],
-    ['a time without a unit', ['advance', '2'], /invalid time value "2": must be a duration with a unit/],
+    ['a time without a unit', ['advance', '2'], /invalid duration value "2": must be a duration with a unit/],
     [
       'a condition that is none',
       ['run-until', 'sunset'],
-      /give a condition: run-until converged, or run-until rumor ORIGIN NUMBER/,
+      /invalid condition: expected "converged" or "rumor ORIGIN ID"/,
     ],
     ['half a rumor', ['explain', 'n1'], /explain alice 1 n7/],
-    ['an event that is none', ['watch', '--kind', 'packt'], /--kind is "packt"; there are packet, accepted/],
-    ['neither file nor topology', ['create'], /give a network file, or --topology and --nodes/],
-    ['a file that is not there', ['create', join(directory, 'none.yaml')], /there is no file .*none\.yaml/],
+    [
+      'an event that is none',
+      ['watch', '--kind', 'packt'],
+      /invalid --kind value "packt": must be one of packet, accepted/,
+    ],
+    ['neither file nor topology', ['create'], /specify either a network file or --topology/],
+    ['a file that is not there', ['create', join(directory, 'none.yaml')], /cannot read .*none\.yaml: no such file/],
     ['a port that there is not', ['serve', '--port', '65536'], /integer between 0 and 65535/],
     ['a word too many', ['serve', 'extra'], /too many arguments/],
     ['an unknown engine', ['create', '--topology', 'ring', '--engine', 'cloud'], /emulated, local, processes/],
@@ -310,7 +311,7 @@ describe('the verbs of a server of networks', () => {
     const { status, complained } = await run('network', 'list');
     expect(status).toBe(1);
     expect(complained).toMatch(
-      /^peerster network: no network is served at .*; start a server with peerster network serve, or say where/,
+      /^peerster network: cannot connect to a network server at .*; start one with "peerster network serve", or specify its address/,
     );
   });
 });

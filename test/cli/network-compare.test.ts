@@ -31,7 +31,7 @@ describe('peerster network run --compare', () => {
   test('shows the strategies side by side and marks the better value', async () => {
     const { status, io } = await run(file('both.yaml', NETWORK), '--compare', 'tree,mongering', '--runs', '2');
     expect([status, io.stderr]).toEqual([0, '']);
-    expect(io.stdout).toMatch(/^both: 16 nodes, regular:4, emulated, 2 runs of each strategy with the same seeds\n/);
+    expect(io.stdout).toMatch(/^both: 16 nodes, regular:4, emulated, 2 runs per strategy with the same seeds\n/);
     expect(io.stdout).toMatch(/^ +tree +mongering +lower bound$/m);
     expect(io.stdout).toMatch(/^rumors per delivery +[\d.]+ \* +[\d.]+ +1$/m);
     expect(io.stdout).toMatch(/^bytes per delivery, with headers +/m);
@@ -48,8 +48,7 @@ describe('peerster network run --compare', () => {
     const instant = file('instant.yaml', 'nodes: 10\ntopology: ring\nworkload: {from: n1, once: 0}\n');
     const { io: both } = await run(instant, '--compare', 'tree,./examples/strategies/flood.ts');
     const { io: single } = await run(instant, '--strategy', 'tree');
-    for (const { stdout } of [both, single])
-      expect(stdout).toMatch(/^all deliveries came in the moment of publication/m);
+    for (const { stdout } of [both, single]) expect(stdout).toMatch(/^all messages were delivered instantly/m);
   });
 
   test('says of which strategy the figures count rumors in any order, also on the page', async () => {
@@ -89,9 +88,9 @@ describe('peerster network run --compare', () => {
     const path = file('late.yaml', NETWORK.replace('[noneLost]', '[{packetsPerDelivery: {atMost: 5}}]'));
     const { status, io } = await run(path, '--compare', 'tree,mongering');
     expect(status).toBe(1);
-    expect(io.stdout).toMatch(/^tree:\nasserted\n {2}kept .*\n(.*\n)*mongering:\nasserted\n {2}BROKEN /m);
+    expect(io.stdout).toMatch(/^tree:\nassertions\n {2}passed .*\n(.*\n)*mongering:\nassertions\n {2}FAILED /m);
     const [, command = ''] =
-      /late by mongering: 1 of 1 assertions broken; the first is broken with: peerster network run (.*)\n/.exec(
+      /late \(mongering\): 1 of 1 assertions failed; to reproduce the first failure, run: peerster network run (.*)\n/.exec(
         io.stderr,
       ) ?? [];
     expect(command).toMatch(/ --strategy mongering$/);
@@ -146,7 +145,10 @@ describe('peerster network run --compare', () => {
       'fanOut=1',
       "setting fanOut applies only to the mongering strategy, but nodes use examples/strategies/flood.ts; .*'examples/strategies/flood.ts\\?fanOut=2'",
     ],
-    ['strategy.parameters.fanOut=1', "parameters follow the path, as './my-strategy.ts\\?fanOut=2'"],
+    [
+      'strategy.parameters.fanOut=1',
+      "append parameters to the module path instead, for example './my-strategy.ts\\?fanOut=2'",
+    ],
   ])('--set %s is refused where --strategy names a strategy of one’s own', async (set, message) => {
     const { status, io } = await run(
       file('set.yaml', NETWORK),
@@ -236,13 +238,13 @@ describe('peerster network run --compare', () => {
   });
 
   test.each([
-    [['--compare', 'tree'], /Name two strategies or more with commas between them, as tree,mongering/],
-    [['--compare', 'tree,'], /Name two strategies or more/],
-    [['--compare', 'tree,tree'], /names a strategy twice/],
+    [['--compare', 'tree'], /must list at least two comma-separated strategies, for example tree,mongering/],
+    [['--compare', 'tree,'], /must list at least two comma-separated strategies/],
+    [['--compare', 'tree,tree'], /lists the same strategy more than once/],
     [['--compare', 'tree,gossip'], /unknown dissemination strategy "gossip"/],
     [['--compare', 'tree,./nowhere.ts'], /nowhere\.ts/],
-    [['--compare', 'tree,simple'], /in simple mode texts have no ids/],
-    [['--compare', 'tree,mongering', '--strategy', 'tree'], /give one of them/],
+    [['--compare', 'tree,simple'], /does not support the simple strategy because its messages have no IDs/],
+    [['--compare', 'tree,mongering', '--strategy', 'tree'], /mutually exclusive/],
     [
       ['--compare', 'tree,mongering', '--node', 'sleep {ui} {gossip} {name} {peers}'],
       /all nodes are external programs/,

@@ -56,7 +56,7 @@ describe('a story in lines', () => {
     expect(lines).toEqual([
       '  0.00 s  -- It begins.',
       '  0.10 s  n1:1 "hi"',
-      '  1.35 s  n1:1 has reached all 4 nodes after 1.25 s',
+      '  1.35 s  n1:1 reached all 4 nodes in 1.25 s',
     ]);
   });
 
@@ -70,7 +70,7 @@ describe('a story in lines', () => {
     });
     expect(lines).toEqual([
       '  0.00 s  n1:1 "hi"',
-      '  0.00 s  n1:1 has reached 2 of 4 nodes: all on its side of the cut',
+      '  0.00 s  n1:1 reached 2 of 4 nodes (every node on its side of the partition)',
     ]);
   });
 });
@@ -145,9 +145,9 @@ test('a network is described in words', () => {
     seed: 5,
   };
   expect(describeNetwork(plain)).toEqual({
-    title: 'Peerster: 10 nodes, ring, links of 100 to 300 ms, seed 5',
-    sentence: '10 real nodes on this machine, linked as a ring',
+    title: 'Peerster: 10 nodes, ring, 100-300 ms delay, seed 5',
+    sentence: '10 real nodes on this machine, connected in a ring topology',
   });
   const lossy = { ...plain, topology: 'regular:4', delay: { min: 0, max: 0 }, loss: 0.2 };
-  expect(describeNetwork(lossy).title).toBe('Peerster: 10 nodes, regular:4, 20 % of datagrams lost, seed 5');
+  expect(describeNetwork(lossy).title).toBe('Peerster: 10 nodes, regular:4, 20 % packet loss, seed 5');
 });

@@ -35,7 +35,7 @@ describe('peerster network diff', () => {
     );
     expect([status, err]).toEqual([0, expect.stringMatching(/^note: .*coin/)]);
     const { io } = await run('network', 'run', path, '--seed', '7', '--digest');
-    expect(io.stdout).toContain(/The same run: 4 nodes, [\d.]+ s, digest (\w{64})\n/.exec(out)?.[1]);
+    expect(io.stdout).toContain(/The runs are identical: 4 nodes, [\d.]+ s, digest (\w{64})\n/.exec(out)?.[1]);
   });
 
   test('prints what docs/comparing-runs.md shows', async () => {
@@ -53,10 +53,10 @@ describe('peerster network diff', () => {
     const { status, out } = await diff(file('whole.yaml'), file('cut.yaml', cut), '--json', json);
     expect(status).toBe(1);
     // ann publishes after the warm-up of 1 s; bob has the text 20 ms later, and what he sends on to cid is lost.
-    expect(out).toMatch(/\nThe same until 1\.040 s\. Then cid differs:\n/);
+    expect(out).toMatch(/\nThe runs diverge at 1\.040 s, on node cid:\n/);
     expect(out).toMatch(/\nA {2}1\.040 s {2}cid receives .*origin "ann", id 1, .* from bob\n/);
-    expect(out).toContain('bob sent that in both runs: the link to cid made the difference.');
-    expect(out).toMatch(/\nWhat followed: [123] of the other 3 nodes differ, .*\n[AB] {2}1\.\d+ s {2}(bob|dan) /);
+    expect(out).toContain('bob sent this datagram in both runs, so the link to cid caused the difference.');
+    expect(out).toMatch(/\nLater differences: [123] of the other 3 nodes diverged, .*\n[AB] {2}1\.\d+ s {2}(bob|dan) /);
     const { differences, a, b } = JSON.parse(readFileSync(json, 'utf8')) as Record<
       'differences' | 'a' | 'b',
       { readonly [key: string]: unknown }
@@ -75,7 +75,7 @@ describe('peerster network diff', () => {
     expect(status).toBe(1);
     const [first, second] = out.split('\n') as [string, string];
     expect([first, second]).toEqual([expect.stringContaining(a), expect.stringContaining(b)]);
-    expect(out).toMatch(/\n(The same until \d+\.\d{3} s\. Then )?\w+ differs( from the beginning on)?:\n/);
+    expect(out).toMatch(/\nThe runs diverge (at \d+\.\d{3} s|from the start), on node \w+:\n/);
   });
 
   test('names the answer that only one run has, not the datagram that both get beside it', async () => {
@@ -93,12 +93,12 @@ export default (node) => {
     expect(/^[AB] {2}\d.*$/m.exec(out)?.[0]).toMatch(
       /^B {2}1\.020 s {2}b sends strategy_message .* content 02 } to a$/,
     );
-    expect(out).not.toContain('made the difference');
+    expect(out).not.toContain('caused the difference');
   });
 
   test('says where two seeds have different links, which no datagram shows', async () => {
     const random = file('random.yaml', 'nodes: 12\ntopology: regular:4\nworkload: { from: n1, once: 0 }\n');
-    const remark = /^The links differ, too: each seed draws/m;
+    const remark = /^The links also differ because a random topology/m;
     expect((await diff(random, '--seed', '1,2')).out).toMatch(remark);
     expect((await diff(random, '--seed', '1', '--set', 'loss=0,50%')).out).not.toMatch(remark);
     expect((await diff(file('fixed.yaml'), '--seed', '1,2')).out).not.toMatch(remark);
@@ -123,14 +123,18 @@ export default (node) => {
   });
 
   test.each([
-    ['one run alone', [], /A and B are the same run: name a second file, or give an option two values, as --seed 1,2/],
-    ['three seeds', ['--seed', '1,2,3'], /two with a comma between them/],
+    [
+      'one run alone',
+      [],
+      /runs A and B have identical inputs; specify a second file, or two values for an option, for example --seed 1,2/,
+    ],
+    ['three seeds', ['--seed', '1,2,3'], /two comma-separated values/],
     [
       'real time',
       ['--seed', '1,2', '--engine', 'local'],
-      /is played in real time .* add --engine emulated, or look at captures/,
+      /the local engine is not deterministic; add --engine emulated, or compare packet captures/,
     ],
-    ['a file that is not there', ['nothing.yaml'], /there is no file nothing\.yaml/],
+    ['a file that is not there', ['nothing.yaml'], /cannot read nothing\.yaml: no such file/],
     ['an unknown setting', ['--seed', '1,2', '--set', 'coyn=1'], /coyn/],
   ])('ends with 2 for %s', async (_, flags, reason) => {
     const { status, out, err } = await diff(file('refused.yaml'), ...flags);

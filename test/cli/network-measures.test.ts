@@ -100,10 +100,10 @@ describe('what a dissemination strategy records', () => {
     const refused = await run('network', 'run', file, '--engine', 'processes', '--custom-metrics', csv);
     expect([refused.status, refused.io.stderr]).toEqual([
       2,
-      expect.stringContaining('for --custom-metrics take emulated or local'),
+      expect.stringContaining('--custom-metrics requires the emulated or local engine'),
     ]);
     const { io } = await run('network', 'run', file, '--strategy', 'tree', '--custom-metrics', csv);
-    expect(io.stderr).toBe('no measures: no dissemination strategy has recorded any (docs/strategies.md)\n');
+    expect(io.stderr).toBe('no custom metrics were recorded by any dissemination strategy (see docs/strategies.md)\n');
   });
 
   test('is there on real sockets, too', async () => {

@@ -53,7 +53,7 @@ async function expectRefusal(network: string, lab: string): Promise<void> {
   const { status, io } = await render('compose', network, '--output-dir', lab);
   expect([status, io.stderr]).toEqual([
     2,
-    expect.stringContaining(`compose.yaml is there already, and is not as it was rendered from ${network}`),
+    expect.stringContaining(`compose.yaml already exists and was modified or not generated from ${network}`),
   ]);
   expect(readFileSync(join(lab, 'compose.yaml'), 'utf8')).toBe(before);
 }
@@ -127,16 +127,16 @@ case $(wc -l < '${lab}/asked') in [1-3]) echo 'connection refused' >&2; exit 1 ;
 });
 
 test.each([
-  [['compose', file, '--tls', 'certificates'], /--tls is for kubernetes/],
+  [['compose', file, '--tls', 'certificates'], /--tls is supported only for kubernetes/],
   [['kubernetes', file, '--tls', 'certificates', '--insecure'], /cannot be used with/],
   [
     ['kubernetes', file, '--port', '30001', '--insecure'],
-    /with --insecure they are called by their names in the cluster/,
+    /with --insecure: clients reach the nodes by their cluster host names/,
   ],
-  [['kubernetes', file, '--port', '30001', '--tls', 'certificates'], /with --tls they are called/],
+  [['kubernetes', file, '--port', '30001', '--tls', 'certificates'], /with --tls: clients reach the nodes/],
   [['kubernetes', file, '--port', '65534'], /only 2 are available starting at 65534; use fewer nodes/],
   [['swarm', file], /must be one of kubernetes, compose, podman/],
-  [['podman', join(directory, 'none.yaml')], /there is no file/],
+  [['podman', join(directory, 'none.yaml')], /no such file/],
 ])('%j is refused', async (argv, message) => {
   const { status, io } = await render(...argv);
   expect([status, io.stdout]).toEqual([2, '']);

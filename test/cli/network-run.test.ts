@@ -22,10 +22,10 @@ describe('peerster network run', () => {
     const path = file('kept.yaml', KEPT);
     const { status, io } = await network('run', path, '--seed', '3');
     expect([status, io.stderr]).toEqual([0, '']);
-    expect(io.stdout).toMatch(/^kept: 8 nodes, ring, emulated, one run\n/);
+    expect(io.stdout).toMatch(/^kept: 8 nodes, ring, emulated, 1 run\n/);
     expect(io.stdout).toMatch(/time to 100 % +[\d,]+ ms +80 ms\n/);
     expect(io.stdout).toMatch(/rumors per delivery +1\.29 +1\n/);
-    expect(io.stdout).toContain('  kept    none lost  (100 %');
+    expect(io.stdout).toContain('  passed  none lost  (100 %');
     expect(io.stdout).toContain(`peerster network run ${path} --seed 3 --runs 1 --engine emulated`);
   });
 
@@ -41,14 +41,14 @@ describe('peerster network run', () => {
     [
       'links without a delay',
       'topology: regular:4',
-      /^all deliveries came in the moment of publication: links take no time/m,
+      /^all messages were delivered instantly because links have no delay/m,
     ],
     [
       'simple mode',
       'topology: ring\nstrategy: simple',
-      /^in simple mode texts have no ids, by which a report follows them/m,
+      /^only datagrams are counted because messages in simple mode have no IDs/m,
     ],
-    ['links that lose everything', 'topology: line\nlinks: {loss: 100%}', /^nothing was delivered$/m],
+    ['links that lose everything', 'topology: line\nlinks: {loss: 100%}', /^no messages were delivered$/m],
   ])('where no curve can be drawn, a line says why: %s', async (name, shape, line) => {
     const path = file('no-curve.yaml', `nodes: 8\n${shape}\nworkload: {from: n1, once: 0}\nend: 2 s\n`);
     expect((await network('run', path)).io.stdout, name).toMatch(line);
@@ -63,7 +63,7 @@ describe('peerster network run', () => {
       ),
     );
     expect(io.stdout).toMatch(/time to 100 % +never/);
-    expect(io.stdout).toMatch(/^not everything arrived, and the file asserts nothing.*\n\noutcome +PASS/m);
+    expect(io.stdout).toMatch(/^some messages were not delivered, but the file has no assertions.*\n\noutcome +PASS/m);
     expect(io.stdout).toMatch(/rumors per delivery +[\d.]+ +1\n/);
   });
 
@@ -94,7 +94,7 @@ describe('peerster network run', () => {
     ['conn=1', 'there is no parameter "conn"; did you mean coin'],
     ['anti-entropy=500', 'did you mean antiEntropy'],
     ['loss=5', 'loss=5: 5 must be a share'],
-    ['loss=0,5%', 'peerster network sweep --vary takes several'],
+    ['loss=0,5%', 'use "peerster network sweep --vary" to try several'],
     ['coin=2', 'coin=2: 2 must be a share, as 0.2 or 20%, from 0 to 1'],
     [
       'coin=0.9',
@@ -116,9 +116,9 @@ describe('peerster network run', () => {
     const path = file('broken.yaml', KEPT.replace('5 s', '70 ms'));
     const { status, io } = await network('run', path, '--runs', '3');
     expect(status).toBe(1);
-    expect(io.stdout).toMatch(/ {2}BROKEN {2}delivered to all within 70 ms {2}\(.*in 3 of 3 runs, first with seed 1\)/);
+    expect(io.stdout).toMatch(/ {2}FAILED {2}delivered to all within 70 ms {2}\(.*in 3 of 3 runs, first with seed 1\)/);
     expect(io.stderr).toContain(
-      `peerster network: broken: 1 of 3 assertions broken; the first is broken with: peerster network run ${path} --seed 1 --engine emulated\n`,
+      `peerster network: broken: 1 of 3 assertions failed; to reproduce the first failure, run: peerster network run ${path} --seed 1 --engine emulated\n`,
     );
   });
 
@@ -130,16 +130,16 @@ describe('peerster network run', () => {
       [
         `${path}:3:9: links has no "dely"; did you mean delay?`,
         `${path}:4:9: 3 must be a duration with a unit (ns, us, ms, s, min, h, d), for example 20 ms or 1.5 s`,
-        `peerster network: ${path} has 2 problems; docs/network-file.md says what can be written`,
+        `peerster network: ${path} has 2 errors; see docs/network-file.md for the file format`,
         '',
       ].join('\n'),
     );
   });
 
   test.each([
-    [['run', join(directory, 'missing.yaml')], /there is no file .*missing\.yaml/],
+    [['run', join(directory, 'missing.yaml')], /cannot read .*missing\.yaml: no such file/],
     [['run', directory], /is a directory/],
-    [['check', join(directory, 'missing.yaml')], /there is no file/],
+    [['check', join(directory, 'missing.yaml')], /no such file/],
     [
       ['run', file('many.yaml', 'nodes: 5000\ntopology: ring\n'), '--engine', 'local'],
       /5000 nodes are too many for the engine local/,
@@ -147,14 +147,14 @@ describe('peerster network run', () => {
     [['run', file('some.yaml', KEPT), '--json', join(directory, 'no/such/directory')], /cannot write/],
     [
       ['run', file('some.yaml', KEPT), '--attach', 'nodes.yaml', '--engine', 'local'],
-      /--engine local starts its own: leave one out/,
+      /--attach cannot be combined with --engine local/,
     ],
     [
       ['run', file('some.yaml', KEPT), '--attach', 'nodes.yaml', '--node', 'Peerster'],
-      /external programs would be started: leave one out/,
+      /cannot be combined with external programs/,
     ],
-    [['up', '--attach', 'nodes.yaml', '--engine', 'local'], /--engine local starts its own: leave one out/],
-    [['up', '--attach', 'nodes.yaml', '--node', 'Peerster'], /external programs would be started: leave one out/],
+    [['up', '--attach', 'nodes.yaml', '--engine', 'local'], /--attach cannot be combined with --engine local/],
+    [['up', '--attach', 'nodes.yaml', '--node', 'Peerster'], /cannot be combined with external programs/],
   ])('%j is used wrongly', async (argv, complaint) => {
     const { status, io } = await network(...argv);
     expect(status).toBe(2);
@@ -250,8 +250,8 @@ describe('peerster network run', () => {
     const outputs = ['--json', json, '--junit', junit, '--html', html, '--pcap', pcap];
     const { status, io } = await network('run', file('real.yaml', real), '--repeat', '2', ...outputs);
     expect([status, io.stderr]).toEqual([0, '']);
-    expect(io.stdout).toMatch(/outcome {2}PASS {2}\(passed 2 of 2; 95 % interval 34\.\d+ % to 100 %\)/);
-    expect(io.stdout).toMatch(/requirements kept, by times seen: .*G2 \d/);
+    expect(io.stdout).toMatch(/outcome {2}PASS {2}\(passed 2 of 2; 95% confidence interval 34\.\d+ % to 100 %\)/);
+    expect(io.stdout).toMatch(/successful checks per requirement: .*G2 \d/);
     const told = JSON.parse(readFileSync(json, 'utf8')) as {
       outcome: string;
       runs: { seed: number; result: { outcome: string } }[];
@@ -269,12 +269,9 @@ describe('peerster network run', () => {
 
   test('the same run again and again is refused where it would be the same', async () => {
     const { status, io } = await network('run', file('again.yaml', KEPT), '--repeat', '3');
-    expect([status, io.stderr]).toEqual([
-      2,
-      expect.stringMatching(/in virtual time the same seed gives the same run: take --runs/),
-    ]);
+    expect([status, io.stderr]).toEqual([2, expect.stringMatching(/emulated runs are deterministic; use --runs/)]);
     const both = await network('run', file('again.yaml', KEPT), '--repeat', '3', '--runs', '2', '--engine', 'local');
-    expect(both.io.stderr).toMatch(/give one of them/);
+    expect(both.io.stderr).toMatch(/mutually exclusive/);
   });
 
   test('in virtual time every datagram is captured, with its time, and the run stays the same', async () => {
@@ -311,7 +308,10 @@ describe('peerster network run', () => {
       ['tree', 'mongering'].flatMap((strategy) => [1, 2].map((seed) => `=== ${strategy}, seed ${seed} ===`)),
     );
     const large = await network('run', file('large.yaml', 'nodes: 1001\ntopology: ring\n'), '--shiviz', log);
-    expect([large.status, large.io.stderr]).toEqual([2, expect.stringMatching(/--shiviz is for at most 1,000 nodes/)]);
+    expect([large.status, large.io.stderr]).toEqual([
+      2,
+      expect.stringMatching(/--shiviz supports at most 1,000 nodes/),
+    ]);
   });
 });
 
@@ -322,9 +322,7 @@ describe('peerster network check', () => {
     file('edges.csv', 'Source,Target,Weight\na,b,1\nc,d,1\nd,e,1\n');
     const { status, io } = await network('check', file('parts.yaml', GRAPH));
     expect(status).toBe(0);
-    expect(io.stdout).toMatch(
-      /: 5 nodes, .*\n {2}3 links, 2 parts without a link between them, the largest of 3 nodes\n$/,
-    );
+    expect(io.stdout).toMatch(/: 5 nodes, .*\n {2}3 links, 2 disconnected components \(the largest has 3 nodes\)\n$/);
     expect(io.stderr).toMatch(/^note: edges\.csv: of links this is not used: Weight; .*\n$/);
   });
 
@@ -349,6 +347,6 @@ describe('peerster network check', () => {
   test('says what a file is, and starts nothing', async () => {
     const { status, io } = await network('check', file('check.yaml', KEPT));
     expect(status).toBe(0);
-    expect(io.stdout).toMatch(/check\.yaml: 8 nodes, emulated; 0 entries in the timeline, 3 assertions\n$/);
+    expect(io.stdout).toMatch(/check\.yaml: 8 nodes, emulated; 0 timeline entries, 3 assertions\n$/);
   });
 });

@@ -21,22 +21,24 @@ describe('peerster network shrink', () => {
   test('is the last line of a failed run, and writes a small file that fails, too', async () => {
     const path = file('fails.yaml', FAILS);
     const failed = await network('run', path, '--seed', '5', '--set', 'antiEntropy=700');
-    const command = /^find the smallest case .*: peerster network (shrink .*)\n$/m.exec(failed.io.stderr)?.[1];
+    const command = /^to find a minimal reproduction, run: peerster network (shrink .*)\n$/m.exec(
+      failed.io.stderr,
+    )?.[1];
     expect(command).toBe(`shrink ${path} --seed 5 --set antiEntropy=700`);
     const to = join(directory, 'small.yaml');
     const { status, io } = await network(...(command as string).split(' '), '--output', to);
     expect([status, io.stderr]).toEqual([0, '']);
-    expect(io.stdout).toMatch(/^now +2 nodes, 1 link, 1 step, 1 message, after \d+ runs$/m);
-    expect(io.stdout).toMatch(/^decided +at [\d.]+ s: /m);
-    expect(readFileSync(to, 'utf8')).toContain(`# Play it: peerster network run ${to}`);
+    expect(io.stdout).toMatch(/^after +2 nodes, 1 link, 1 step, 1 message \(found in \d+ runs\)$/m);
+    expect(io.stdout).toMatch(/^cause +at [\d.]+ s: /m);
+    expect(readFileSync(to, 'utf8')).toContain(`# To reproduce, run: peerster network run ${to}`);
     const again = await network('run', to);
     expect(again.status).toBe(1);
-    const [, assertion, measured] = /BROKEN +(.*?) +(\(.*\))$/m.exec(again.io.stdout) as unknown as [
+    const [, assertion, measured] = /FAILED +(.*?) +(\(.*\))$/m.exec(again.io.stdout) as unknown as [
       string,
       string,
       string,
     ];
-    expect(io.stdout).toMatch(`broken   ${assertion} ${measured}\n`);
+    expect(io.stdout).toMatch(`failure  ${assertion} ${measured}\n`);
   });
 
   test('finds what docs/networks.md shows', async () => {
@@ -44,7 +46,7 @@ describe('peerster network shrink', () => {
       '## The smallest case that fails',
     )[1] as string;
     const [large, small] = [...page.matchAll(/```yaml\n(.*?)```/gs)].map(([, text]) => text as string);
-    const [, command, shown] = /^\$ peerster network (shrink .*?)\n(.*?)^written/ms.exec(page) as unknown as [
+    const [, command, shown] = /^\$ peerster network (shrink .*?)\n(.*?)^output/ms.exec(page) as unknown as [
       string,
       string,
       string,
@@ -71,8 +73,11 @@ assert: {delivered: {within: 1 s}}
       '--diagram',
       join(directory, 'least.svg'),
     );
-    expect([status, io.stdout]).toEqual([0, expect.stringContaining('written  nothing: no smaller network was found')]);
-    expect(io.stderr).toMatch(/least.svg is not written: no wrong answer/);
+    expect([status, io.stdout]).toEqual([
+      0,
+      expect.stringContaining('output   no file written because no smaller network was found'),
+    ]);
+    expect(io.stderr).toMatch(/least.svg was not written because no incorrect response/);
     expect(existsSync('least-minimal.yaml')).toBe(false);
   });
 
@@ -84,9 +89,7 @@ assert: {delivered: {within: 1 s}}
       '-',
     );
     expect([status, io.stdout]).toEqual([1, '']);
-    expect(io.stderr).toMatch(
-      /kept keeps everything with seed 1 in virtual time, so there is nothing to shrink; .* --runs 100\n$/,
-    );
+    expect(io.stderr).toMatch(/nothing to shrink: kept passes with seed 1 on the emulated engine; .* --runs 100\n$/);
   });
 
   test('refuses a file that cannot be written, and the one that is shrunk, before it searches', async () => {
@@ -94,7 +97,10 @@ assert: {delivered: {within: 1 s}}
     const nowhere = await network('shrink', path, '--output', join(directory, 'nowhere', 'small.yaml'));
     expect([nowhere.status, nowhere.io.stderr]).toEqual([2, expect.stringContaining('cannot write')]);
     const itself = await network('shrink', path, '--output', `${directory}/./kept-whole.yaml`);
-    expect([itself.status, itself.io.stderr]).toEqual([2, expect.stringContaining('is the network file itself')]);
+    expect([itself.status, itself.io.stderr]).toEqual([
+      2,
+      expect.stringContaining('refusing to overwrite the input file'),
+    ]);
     expect(readFileSync(path, 'utf8')).toBe(FAILS);
   });
 
@@ -107,6 +113,6 @@ assert: {delivered: {within: 1 s}}
   test('refuses external programs that run in real time', async () => {
     const path = file('programs.yaml', `${FAILS}programs: {node: cat}\n`);
     const { status, io } = await network('shrink', path);
-    expect([status, io.stderr]).toEqual([2, expect.stringContaining('only nodes in virtual time can be shrunk')]);
+    expect([status, io.stderr]).toEqual([2, expect.stringContaining('shrinking requires "interface: stdio"')]);
   });
 });

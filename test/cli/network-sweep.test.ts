@@ -35,7 +35,7 @@ test('a row stands for each run, with the varied values, its outcome and what it
   );
   expect(status).toBe(0);
   expect(io.stdout).toContain(
-    `${results()}/runs.csv: 8 runs, 4 of them FAIL; the first one again: peerster network run ${file} --seed 1 --engine emulated --set loss=100% --set nodes=3\n`,
+    `${results()}/runs.csv: 8 runs, 4 failed; to reproduce the first failure, run: peerster network run ${file} --seed 1 --engine emulated --set loss=100% --set nodes=3\n`,
   );
   expect(io.stdout).toMatch(/time to 100 % +residue +datagrams per delivery/);
   const [head, ...rows] = table();
@@ -93,13 +93,13 @@ test('a run is the same as by peerster network run with the same values', async 
 test('shards bring their runs together, from 0 or from 1, and merge says which are missing', async () => {
   const flags = [file, '--vary', 'loss=0,5%', '--runs', '3', '--output-dir', results()];
   expect((await sweep(...flags, '--shard', '1/3')).io.stdout).toContain(
-    'lab, shard 1 of 3: complete; missing: 4 runs of shards 2, 3 of 3',
+    'lab, shard 1 of 3: complete; missing: 4 runs in shards 2, 3 of 3',
   );
   expect((await sweep(...flags, '--shard', '0/3')).status).toBe(0);
   const incomplete = await sweep('merge', results());
   expect(incomplete.status).toBe(1);
   const [message, command, ...rest] = incomplete.io.stderr.trimEnd().split('\n');
-  expect(message).toBe('peerster network: missing: 2 runs of shard 2 of 3');
+  expect(message).toBe('peerster network: missing: 2 runs in shard 2 of 3');
   expect([command, rest]).toEqual([`peerster network sweep ${flags.join(' ')} --shard 2/3`, []]);
   expect(table()).toHaveLength(5);
   const last = await sweep(...(command as string).split(' ').slice(3));
@@ -112,9 +112,9 @@ test('the same command again plays nothing that is there', async () => {
   const flags = [file, '--runs', '3', '--output-dir', results()];
   await sweep(...flags);
   const before = table();
-  expect((await sweep(...flags)).io.stderr).toBe('lab: 3 runs, 0 of them to be played\n');
+  expect((await sweep(...flags)).io.stderr).toBe('lab: 3 runs, 0 remaining\n');
   expect(table()).toEqual(before);
-  expect((await sweep(...flags, '--runs', '4')).io.stderr).toBe('lab: 4 runs, 1 of them to be played\n');
+  expect((await sweep(...flags, '--runs', '4')).io.stderr).toBe('lab: 4 runs, 1 remaining\n');
   expect(table()).toHaveLength(5);
 });
 
@@ -132,7 +132,7 @@ test('the tables, the last line and merge are about the runs that the last comma
   const complete = (runs: number) => [0, `${results()}/runs.csv: ${runs} runs`];
   expect(await play('--runs', '9', '--shard', '1/3')).toEqual([
     0,
-    'lab, shard 1 of 3: complete; missing: 6 runs of shards 2, 3 of 3',
+    'lab, shard 1 of 3: complete; missing: 6 runs in shards 2, 3 of 3',
   ]);
   expect(await play('--runs', '2')).toEqual(complete(2));
   expect((await sweep('merge', results())).status).toBe(0);
@@ -140,7 +140,7 @@ test('the tables, the last line and merge are about the runs that the last comma
   expect(await play('--runs', '3', '--shard', '2/2')).toEqual(complete(3));
   expect(await play('--runs', '9', '--shard', '1/3')).toEqual([
     0,
-    expect.stringMatching(/complete; missing: \d runs? of shards? /),
+    expect.stringMatching(/complete; missing: \d runs? in shards? /),
   ]);
   for (const other of [
     ['--seed', '2'],
@@ -182,12 +182,12 @@ test.each([
   [['--vary', 'conn=1'], 'there is no parameter "conn"; did you mean coin?'],
   [['--vary', 'coin=0.5,2', '--vary', 'strategy=mongering'], 'coin=2: 2 must be a share, as 0.2 or 20%, from 0 to 1'],
   [['--vary', 'loss=0,5%', '--vary', 'links.loss=1%'], 'links.loss is specified twice'],
-  [['--vary', 'topology=ring,regular:9'], 'with topology=regular:9 has a problem'],
+  [['--vary', 'topology=ring,regular:9'], 'with topology=regular:9 has 1 error'],
   [['--vary', 'coin=0.3'], 'setting coin applies only to the mongering strategy'],
-  [['--vary', 'coin=0,1', '--runs', '5000001'], 'these are 10,000,002 runs'],
-  [['--shard', '4/3'], 'Write it as INDEX/COUNT'],
+  [['--vary', 'coin=0,1', '--runs', '5000001'], 'the sweep has 10,000,002 runs'],
+  [['--shard', '4/3'], 'must be INDEX/COUNT'],
   [['--engine', 'attached'], 'must be one of emulated, local, processes'],
-  [['--engine', 'local', '--jobs', '2'], "take each other's time"],
+  [['--engine', 'local', '--jobs', '2'], 'would compete for CPU time'],
 ])('%j is refused before anything runs', async (flags, message) => {
   const { status, io } = await sweep(file, ...flags, '--output-dir', results());
   expect([status, io.stdout]).toEqual([2, '']);
@@ -197,7 +197,7 @@ test.each([
 test('nodes that run already are left to peerster network run', async () => {
   writeFileSync(file, `${readFileSync(file, 'utf8')}engine: attached\n`);
   const { status, io } = await sweep(file, '--output-dir', results());
-  expect([status, io.stderr]).toEqual([2, expect.stringContaining('a sweep starts its own nodes')]);
+  expect([status, io.stderr]).toEqual([2, expect.stringContaining('sweeps do not support attached nodes')]);
 });
 
 test('a directory of another sweep is refused by name', async () => {
@@ -225,9 +225,9 @@ test('--until has runs enough to decide, and refuses fewer', async () => {
   const few = await sweep(file, '--until', 'ci=5%', '--runs', '31', '--output-dir', results());
   expect([few.status, few.io.stderr]).toEqual([
     2,
-    expect.stringContaining('before 32 runs: let --runs be at least that'),
+    expect.stringContaining('at least 32 runs per combination; increase or omit --runs'),
   ]);
-  expect((await sweep(file, '--until', 'ci=5%', '--output-dir', results())).io.stderr).toContain('at most 1,000 runs');
+  expect((await sweep(file, '--until', 'ci=5%', '--output-dir', results())).io.stderr).toContain('up to 1,000 runs');
   expect(table()).toHaveLength(1 + 32);
 });
 
@@ -255,7 +255,7 @@ test('runs that are there already and are not needed for the precision are left 
   await sweep(file, '--runs', '40', '--output-dir', results());
   expect(table()).toHaveLength(1 + 40);
   expect((await sweep(file, '--runs', '40', '--until', 'ci=5%', '--output-dir', results())).io.stderr).toContain(
-    ' 0 of them to be played',
+    ' 0 remaining',
   );
   expect(table()).toHaveLength(1 + 32);
 });
@@ -276,7 +276,7 @@ test('runs that cannot be played are named with the command that plays one alone
   );
   expect(status).toBe(1);
   expect(io.stderr).toMatch(
-    /: 3 runs could not be played: \S*strategy\.ts:1: Error: no idea; the run alone: peerster network run .*lab\.yaml --seed 1 --engine emulated --set strategy=\.\/strategy\.ts$/m,
+    /: 3 runs could not be executed: \S*strategy\.ts:1: Error: no idea; to reproduce, run: peerster network run .*lab\.yaml --seed 1 --engine emulated --set strategy=\.\/strategy\.ts$/m,
   );
   await sweep('merge', results());
   expect(table()).toHaveLength(1 + 5);

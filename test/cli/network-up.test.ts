@@ -14,13 +14,13 @@ async function peerster(...argv: readonly string[]): Promise<readonly [number, s
 describe('peerster network up', () => {
   test.each([
     [['--nodes', '1'], 'invalid --nodes value "1": must be an integer between 2 and 300'],
-    [['--nodes', '1000000'], 'whole number from 2 to 300.*write "nodes: 1000000" into a network file'],
+    [['--nodes', '1000000'], 'integer between 2 and 300.*set "nodes: 1000000" in a network file'],
     [['--topology', 'rnig'], 'no topology "rnig"; there are: line, ring'],
     [['--topology', 'regular:3', '--nodes', '5'], 'one of the two must be even'],
     [['--delay', 'fast'], 'range in milliseconds, for example 50 or 100-300'],
     [['--delay', '300-100'], 'ascending range'],
     [['--loss', '2'], 'fraction between 0 and 1'],
-    [['--ui-port', '10000', '--engine', 'emulated'], '--ui-port goes with --engine local'],
+    [['--ui-port', '10000', '--engine', 'emulated'], '--ui-port requires --engine local'],
     [['--engine', 'real'], 'emulated, local, processes, attached'],
     [['--ui-port', '70000'], 'integer between 0 and 65535'],
     [['--sead', '1'], 'unknown option'],
@@ -31,7 +31,7 @@ describe('peerster network up', () => {
   });
 
   test.each([
-    [[], 'give a command: peerster network up'],
+    [[], 'missing command; use "peerster network up"'],
     [['down'], "unknown command 'down'"],
   ])('peerster network %j is one line and status 2', async (args, message) => {
     const line = expect.stringMatching(new RegExp(`^peerster network: [^\n]*${message}[^\n]*\n$`));

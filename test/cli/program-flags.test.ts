@@ -94,7 +94,11 @@ describe('the options for external nodes', () => {
   });
 
   test.each<[string, ProgramFlags, RegExp]>([
-    ['one without --node', { client: 'client -msg={text}' }, /^--client goes with --node/],
+    [
+      'one without --node',
+      { client: 'client -msg={text}' },
+      /^--client applies only to external nodes and requires --node/,
+    ],
     [
       'a command that cannot be',
       { node: 'Peerster -name={name}' },
@@ -103,13 +107,13 @@ describe('the options for external nodes', () => {
     [
       'a program that is nowhere',
       { node: NODE },
-      /^there is no file \.\/Peerster: build it, or give the directory that has it with --directory$/,
+      /^file not found: \.\/Peerster; build it first, or specify its directory with --directory$/,
     ],
-    ['a script that is nowhere', { node: 'python3 node.py', interface: 'stdio' }, /^there is no file node\.py: /],
+    ['a script that is nowhere', { node: 'python3 node.py', interface: 'stdio' }, /^file not found: node\.py; /],
     [
       'all that is missing, at once,',
       { node: './Peerster -name={name}', client: './client -dest={dest}', build: 'make' },
-      /node has no .*; client has no \{text\}.*; there is no file \.\/Peerster.*; there is no file \.\/client.*; --build needs --directory/,
+      /node has no .*; client has no \{text\}.*; file not found: \.\/Peerster.*; file not found: \.\/client.*; --build requires --directory/,
     ],
   ])('%s is a wrong use', (_what, flags, complaint) => {
     expect(() => programFromFlags(flags)).toThrow(UsageError);

@@ -69,7 +69,7 @@ test('a program that does not do the same again fails with all runs of its seed,
   const flags = { engine: 'emulated', seed: 7, runs: 2, repeat: 2, sameSeed: true } as const;
   await expect(checkOutcome([strategy], flags, { file: 'lab.yaml', sources: [] }, new FakeIo())).rejects.toMatchObject({
     message: expect.stringMatching(
-      /; the first is broken with: peerster network run lab.yaml --seed 7 --engine emulated --repeat 2$/,
+      /; to reproduce the first failure, run: peerster network run lab.yaml --seed 7 --engine emulated --repeat 2$/,
     ),
     explanation: '',
   });
@@ -85,12 +85,12 @@ test('runs on a machine that was not fit to decide end with the status 3', async
   await expect(
     checkOutcome([invalid], {} as ResolvedRunFlags, { file: 'lab.yaml', sources: [] }, io),
   ).rejects.toMatchObject({ status: 3 });
-  expect(io.stderr).toContain('lab: INVALID: the machine was not fit to decide');
+  expect(io.stderr).toContain('lab: INVALID: the machine was too overloaded for a reliable result');
 });
 
 test('after INVALID a quiet machine helps, and what nodes seem to break can be judged without a network', () => {
-  expect(adviseAfterInvalid({ runs: [runWith()] })).toBe('try again when it is quiet');
+  expect(adviseAfterInvalid({ runs: [runWith()] })).toBe('try again when the machine is idle');
   expect(adviseAfterInvalid({ runs: [runWith('G3', 'G3'), runWith('G14')] })).toBe(
-    'try again when it is quiet, or judge one node alone: peerster conform --only G3,G14 -- COMMAND',
+    'try again when the machine is idle, or test a single node with: peerster conform --only G3,G14 -- COMMAND',
   );
 });

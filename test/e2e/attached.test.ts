@@ -82,8 +82,8 @@ test('a network file is played on nodes that run already, over TLS; afterward ev
     writeList(nodes, { tls: 'certificates' }),
   );
   expect([run.status, run.complaints]).toEqual([0, []]);
-  expect(run.lines[0]).toBe('storm: 4 nodes, ring, attached, one run');
-  expect(run.lines.join('\n')).toMatch(/the clocks of the nodes were compared: times are exact to \d+\.\d ms/);
+  expect(run.lines[0]).toBe('storm: 4 nodes, ring, attached, 1 run');
+  expect(run.lines.join('\n')).toMatch(/after correcting for node clock offsets, times are accurate to \d+\.\d ms/);
   for (const { api } of nodes) await using(connect(api, { tls }), expectUntouched);
 });
 

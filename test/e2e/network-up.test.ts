@@ -27,12 +27,12 @@ describe.concurrent('peerster network up', () => {
     expect([status, complaints]).toEqual([0, []]);
     const text = lines.join('\n');
     const said = text.match(/n\d+:\d+ "/g) ?? [];
-    const everywhere = text.match(/has reached all 10 nodes after/g) ?? [];
+    const everywhere = text.match(/reached all 10 nodes in/g) ?? [];
     expect([said.length, everywhere.length]).toEqual([8, 8]);
     expect(text).toMatch(
-      /linked as a ring.*cut in two: n1 to n5 and n6 to n10.*5 of 10 nodes: all on its side.*healed.*all nodes have all its messages/s,
+      /connected in a ring topology.*partitioned: n1 to n5 and n6 to n10.*5 of 10 nodes \(every node on its side.*healed.*every message reached every node/s,
     );
-    expect(readFileSync(join(directory, 'demo.svg'), 'utf8')).toContain('all nodes have all its messages.');
+    expect(readFileSync(join(directory, 'demo.svg'), 'utf8')).toContain('every message reached every node.');
   });
 
   it('--once ends with 1 and says who lacks what where it does not converge', async () => {
@@ -51,7 +51,7 @@ describe.concurrent('peerster network up', () => {
       1,
       [
         expect.stringMatching(
-          /^peerster network: not everything has spread within 1 s: n1 lacks n\d+:1, .* and \d+ more$/,
+          /^peerster network: timed out after 1 s waiting for messages to reach all nodes: n1 is missing n\d+:1, .* and \d+ more$/,
         ),
       ],
     ]);
@@ -61,7 +61,7 @@ describe.concurrent('peerster network up', () => {
   thoroughly(() =>
     it('goes on while its nodes are crashed and restarted from outside, and ends with 0 once its network is deleted', async () => {
       const run = programs.start(['network', 'up', '--delay', '1-5']);
-      await shows(run, 'linked as a ring');
+      await shows(run, 'connected in a ring topology');
       const [, address = ''] = /http:\/\/(\S+)/.exec(run.stdout) ?? [];
       const control = async (...args: string[]) =>
         expect(await runCommand(...args, '--address', address)).toMatchObject({ status: 0, complaints: [] });
@@ -71,16 +71,16 @@ describe.concurrent('peerster network up', () => {
       await control('network', 'restart', 'n4');
       await control('send', '--node', 'n4', 'n4 is back');
       await shows(run, '"n4 is back"');
-      await shows(run, 'n4:1 has reached all 10 nodes');
+      await shows(run, 'n4:1 reached all 10 nodes');
       await control('network', 'delete', 'net1');
       expect(await run.exited, run.stderr).toBe(0);
-      expect(run.stdout).toMatch(/No node is left.*\n$/);
+      expect(run.stdout).toMatch(/No nodes remain.*\n$/);
     }),
   );
 
   it('goes on when its cut is healed from outside, the commands that it prints reach the nodes, and Ctrl-C ends it with 0', async () => {
     const run = programs.start(['network', 'up', '--delay', '1-5', '--nodes', '4']);
-    await shows(run, 'cut in two');
+    await shows(run, 'The network is partitioned');
     const [, network = ''] = /http:\/\/(\S+)/.exec(run.stdout) ?? [];
     expect(await runCommand('network', 'heal', '--address', network)).toEqual({
       status: 0,
@@ -96,9 +96,9 @@ describe.concurrent('peerster network up', () => {
     await shows(run, '"hello from outside"');
     expect(await run.stop('SIGINT'), run.stderr).toBe(0);
     expect(run.stderr).toBe('');
-    const [, afterward, ...more] = run.stdout.split('The cut is healed.');
+    const [, afterward, ...more] = run.stdout.split('The partition has healed.');
     expect(more).toEqual([]);
-    expect(afterward).toContain('all nodes have all its messages.');
-    expect(afterward).not.toContain('its side of the cut');
+    expect(afterward).toContain('every message reached every node.');
+    expect(afterward).not.toContain('its side of the partition');
   });
 });

@@ -71,7 +71,7 @@ test('Ctrl-C keeps every run that is over, and ends with status 1', async () => 
   ]);
   await expect.poll(() => countSaved(directory, 1), { interval: 5 }).toBeGreaterThan(0);
   expect(await process.stop('SIGINT')).toBe(1);
-  const [, kept] = /stopped after ([\d,]+) runs?, which are kept/.exec(process.stderr) ?? [];
+  const [, kept] = /interrupted after ([\d,]+) runs?; the results are saved/.exec(process.stderr) ?? [];
   expect(countSaved(directory, 1)).toBe(Number(kept?.replace(',', '')));
 });
 

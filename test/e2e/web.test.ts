@@ -44,7 +44,7 @@ test('a GUIPort that is the UIPort has the page, the API as JSON, and gRPC', asy
 test('network serve has its page on the port of its API, and names it', async () => {
   const server = programs.startLocally('network', 'serve', '--port', '0');
   await server.until(({ stdout }) => stdout.includes('grpcurl'));
-  const [, address, url] = /served at (\S+), with a page for browsers: (http:\S+)\.\s/.exec(server.stdout) ?? [];
+  const [, address, url] = /API at (\S+) and the web UI at (http:\S+)\n/.exec(server.stdout) ?? [];
   expect(url).toBe(`http://${address}`);
   expect(await (await call(url as string, 'NetworkService/ListNetworks')).json()).toEqual({});
   const ready = await programs.startLocally('network', 'serve', '--port', '0', '--ready').ready();
@@ -53,7 +53,7 @@ test('network serve has its page on the port of its API, and names it', async ()
 
 test('network up names the page of its network from the beginning, and SIGTERM ends it with 0 in the middle of its demo', async () => {
   const demo = programs.start(['network', 'up', '--plain', '--nodes', '3', '--engine', 'emulated']);
-  await demo.until(({ stdout }) => /in a browser, and break it: http\S+\n/.test(stdout));
+  await demo.until(({ stdout }) => /to watch and inject faults: http\S+\n/.test(stdout));
   const [url] = /http:\S+/.exec(demo.stdout) as RegExpExecArray;
   expect(await (await call(url, 'NetworkService/GetNetwork')).json()).toMatchObject({
     network: { name: 'net1', nodeCount: 3 },

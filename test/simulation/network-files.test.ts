@@ -31,7 +31,7 @@ test.each(sampleOf(FILES, (name) => !LARGE.test(name)))(
     );
     const text = lines.join('\n');
     expect(/^ {2}seed 1 {2}(\w{64})$/m.exec(text)?.[1]).toBe(DIGESTS[file]);
-    expect(text).toContain(/^p(eer-sampling|ush-sum)/.test(file) ? '\nfinal value across nodes ' : 'asserted\n  kept '); // without rumors there is nothing to assert
-    expect(text).not.toContain('BROKEN');
+    expect(text).toContain(/^p(eer-sampling|ush-sum)/.test(file) ? '\nfinal value across nodes ' : 'assertions\n  passed '); // without rumors there is nothing to assert
+    expect(text).not.toContain('FAILED');
   },
 );

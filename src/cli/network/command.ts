@@ -29,9 +29,7 @@ import type { UpFlags } from './up.js';
 
 const networkSubcommands = commanderCommand((io) => {
   const parser = new Parser('peerster network')
-    .description(
-      'Runs networks of nodes on this machine. create and the commands below it control the networks of a running server.',
-    )
+    .description('Runs, tests and controls networks of gossip nodes.')
     .addCommand(upParser(io))
     .addCommand(serveParser(io))
     .addCommand(runParser(io))
@@ -49,7 +47,7 @@ export const networkCommand: Command = Object.assign(
   async (argv: readonly string[], io: Io) => {
     if (argv.length === 0)
       throw new UsageError(
-        'give a command: peerster network up starts a network, peerster network run runs a file, peerster network --help lists all',
+        'missing command; use "peerster network up" to start a network, "peerster network run" to run a network file, or --help to list all commands',
       );
     return networkSubcommands(argv, io);
   },
@@ -70,13 +68,13 @@ Examples:
 
 ${TOPOLOGIES}
 
-Exit status: 0 after the demo (--once, --record) or Ctrl-C; 1 if a message does
-not spread in time or the network cannot start; 2 for bad flags.`;
+Exit status: 0 after the demo (--once, --record) or Ctrl-C; 1 if a message is
+not delivered in time or the network fails to start; 2 for a usage error.`;
 
 function parseNodeCount(text: string): number {
   if (/^\d+$/.test(text) && Number(text) > MOST_REAL_NODES) {
     throw new InvalidArgumentError(
-      `It must be a whole number from 2 to ${MOST_REAL_NODES}: real nodes take sockets. More are emulated: write "nodes: ${text}" into a network file for peerster network run.`,
+      `must be an integer between 2 and ${MOST_REAL_NODES} because each node opens real sockets; to emulate a larger network, set "nodes: ${text}" in a network file and use "peerster network run"`,
     );
   }
   return integerParser(2, MOST_REAL_NODES)(text);
@@ -85,10 +83,11 @@ function parseNodeCount(text: string): number {
 /** `peerster network up`. */
 function upParser(io: Io): Parser {
   return withProgramFlags(new Parser('up'))
-    .summary('start a network, run a demo in it, and keep it up')
+    .summary('start a network, run a demo, and keep the nodes running')
     .description(
-      'Starts nodes on real sockets in this process, each with its own UIPort (--engine: elsewhere), and runs a demo: messages spread, the ' +
-        'network is partitioned, and it heals. Then the nodes stay up until Ctrl-C. The network can be controlled through its port all the time.',
+      'Starts a network and runs a demo in which messages spread, the network is partitioned, and the partition heals. ' +
+        'The nodes then keep running until you press Ctrl-C. By default, they run in this process on real sockets, each with its own UIPort. ' +
+        'You can control the network through its API at any time.',
     )
     .option('--nodes <number>', 'number of nodes', parseNodeCount, 10)
     .addOption(topologyOption('ring'))
@@ -99,19 +98,19 @@ function upParser(io: Io): Parser {
     .addOption(
       new Option(
         '--engine <name>',
-        'what runs the nodes: sockets in this process, processes, virtual time, or nodes that run already (default: local; processes with --node, attached with --attach)',
+        'engine that runs the nodes; defaults to processes with --node, attached with --attach, and local otherwise',
       ).choices(ENGINE_KINDS),
     )
-    .addOption(attachOption(' and are to be the nodes; --nodes says how many of them'))
+    .addOption(attachOption('use the running nodes listed in this file; --nodes sets how many (see docs/attached.md)'))
     .option(
       '--port <port>',
-      'port of the API of networks, see docs/networks.md; 0: any free one',
+      'port for the network API (see docs/networks.md); 0 picks a free port',
       integerParser(0, 65_535),
       0,
     )
     .option(
       '--ui-port <port>',
-      'UIPort of the first node; the others follow; 0: any free ones',
+      'UIPort of the first node; other nodes use consecutive ports; 0 picks free ports',
       integerParser(0, 65_535),
       0,
     )
@@ -121,9 +120,12 @@ function upParser(io: Io): Parser {
       parseTimeLimit,
       30,
     )
-    .option('--once', 'run the demo at full speed in plain lines, then exit')
-    .option('--plain', 'print lines instead of pictures, as without a terminal or with NO_COLOR')
-    .option('--record <file>', 'write the pictures to this file as an animated SVG, then exit')
+    .option('--once', 'run the demo at full speed with plain text output, then exit')
+    .option(
+      '--plain',
+      'print plain text instead of the live display (automatic if NO_COLOR is set or output is not a terminal)',
+    )
+    .option('--record <file>', 'record the demo to this file as an animated SVG, then exit')
     .addHelpText('after', UP_EXAMPLES)
     .action(async (flags: UpFlags) => (await import('./up.js')).runUp(flags, io));
 }
@@ -136,51 +138,54 @@ Examples:
   peerster network run-until converged
   peerster watch --address 10100 --node n7 --from-beginning
 
-How to control networks from a terminal: docs/networks.md.
+See docs/networks.md for how to control networks from the command line.
 
-Exit status: 0 after Ctrl-C; 1 if the port cannot be served; 2 for bad flags.`;
+Exit status: 0 after Ctrl-C; 1 if the port cannot be opened; 2 for a usage error.`;
 
 /** `peerster network serve`. */
 function serveParser(io: Io): Parser {
   return withProgramFlags(new Parser('serve'))
     .summary('serve the API that creates and controls networks')
     .description(
-      'Serves NetworkService, by which any language creates and controls networks in virtual time, on real sockets or as processes, and ' +
-        'the NodeService of every node, all on one port. Ctrl-C ends all networks; with --data those with real sockets come back.',
+      'Serves the NetworkService API and the NodeService API of every node on a single port. Clients in any language can create and control ' +
+        'networks that run in virtual time, on real sockets or as separate processes. Ctrl-C stops all networks. With --data, networks on ' +
+        'real sockets are restored when the server restarts.',
     )
-    .option('--port <port>', 'port to serve on; 0: any free one', integerParser(0, 65_535), 10_100)
-    .option('--host <address>', 'address to serve on', '127.0.0.1')
+    .option('--port <port>', 'port to listen on; 0 picks a free port', integerParser(0, 65_535), 10_100)
+    .option('--host <address>', 'address to listen on', '127.0.0.1')
     .option(
       '--tls <dir>',
-      'encrypt the port, and let in only who has a certificate of this directory; it is made if it is missing (docs/remote.md)',
+      'enable TLS and require a client certificate from this directory (created if missing; see docs/remote.md)',
     )
-    .option('--token-file <file>', 'let in who sends one of the tokens in this file; it is made if it is missing')
+    .option('--token-file <file>', 'accept bearer tokens listed in this file (created if missing)')
     .option(
       '--data <dir>',
-      'keep networks with real sockets there, and bring them back with this server; it is made if it is missing',
+      'persist networks that use real sockets in this directory and restore them on startup (created if missing)',
     )
-    .option(
-      '--insecure',
-      'allow a --host that other machines can reach, although nothing is encrypted: for laboratories',
-    )
+    .option('--insecure', 'allow a non-loopback --host without TLS (for test environments only)')
     .option(
       '--public-url <url...>',
-      'where else browsers find the page, as https://lab.example.org, if a proxy stands in front (docs/remote.md)',
+      'public URL of the web UI behind a reverse proxy, for example https://lab.example.org (see docs/remote.md)',
     )
-    .option('--allow-programs', 'let requests start external programs as nodes: they can run any command')
+    .option(
+      '--allow-programs',
+      'allow clients to start external programs as nodes, which lets them run arbitrary commands',
+    )
     .option(
       '--allow-strategies',
-      'let network files bring dissemination strategies of their own: code that runs with the rights of this server',
-    )
-    .addOption(attachOption('; the networks of requests that name no engine are made of them'))
-    .option(
-      '--metrics <[address:]port>',
-      'serve /metrics for Prometheus, /livez and /readyz over HTTP (docs/monitoring.md); a port alone is open to this machine only, 0 is any free one',
-      parseMetrics,
+      'allow network files to load custom dissemination strategies, which run with the privileges of the server',
     )
     .addOption(
-      new Option('--output <format>', 'what the server writes').choices(['text', 'json', 'none']).default('text'),
+      attachOption(
+        'use the running nodes listed in this file for networks that do not specify an engine (see docs/attached.md)',
+      ),
     )
+    .option(
+      '--metrics <[address:]port>',
+      'serve Prometheus /metrics, /livez and /readyz over HTTP; listens on loopback if no address is given; port 0 picks a free port (see docs/monitoring.md)',
+      parseMetrics,
+    )
+    .addOption(new Option('--output <format>', 'output format').choices(['text', 'json', 'none']).default('text'))
     .option('--ready', 'print one line of JSON once the server is ready')
     .addHelpText('after', SERVE_EXAMPLES)
     .action(async (flags: ServeFlags) => (await import('./serve.js')).serve(flags, io));
@@ -190,7 +195,7 @@ function parseMetrics(text: string): MetricsAddress {
   try {
     return parseMetricsAddress(text, '--metrics');
   } catch (error) {
-    throw new InvalidArgumentError(`${(error as Error).message}.`);
+    throw new InvalidArgumentError((error as Error).message);
   }
 }
 
@@ -203,44 +208,47 @@ Examples:
   peerster network diff net.yaml --node 'python3 node.py' --seed 1,2
   peerster network diff net.yaml --node ./good --node ./mine
 
-Both runs are played in virtual time, side by side. Of each node the datagrams that
-it sends and gets are compared, with their times, and what users do at it.
+Both runs are simulated side by side in virtual time. For each node, the command
+compares the datagrams sent and received, their timing, and user actions.
 
-An external program as a node answers over stdio: docs/stdio-nodes.md. More:
-docs/comparing-runs.md.
+External nodes must use the stdio interface (see docs/stdio-nodes.md). See
+docs/comparing-runs.md for details.
 
-Exit status, as that of diff: 0 the same run, 1 different ones, 2 trouble.`;
+Exit status, as in diff(1): 0 if the runs are identical, 1 if they differ, 2 on error.`;
 
 /** `peerster network diff`. */
 function diffParser(io: Io): Parser {
   return new Parser('diff')
-    .summary('show where two runs begin to differ')
+    .summary('show where two runs diverge')
     .description(
-      'Plays two runs, A and B, and shows where they begin to differ: the first datagram or event that differs, what led to it at that node, and what ' +
-        'followed from it. An option with two values, as 1,2, has the first for A and the second for B.',
+      'Simulates two runs, A and B, and shows where they diverge: the first datagram or event that differs, the events that led up to it ' +
+        'on that node, and the effect on other nodes. If an option has two values, such as 1,2, the first applies to A and the second to B.',
     )
-    .argument('<file>', 'a network file, or - for standard input')
-    .argument('[other]', 'the network file of B (default: the same)')
-    .option('--seed <numbers>', "seed of all random choices, or one for each (default: the file's, or 1)", parseSeeds)
+    .argument('<file>', 'network file, or - for standard input')
+    .argument('[other]', 'network file for run B (default: the same file as run A)')
+    .option('--seed <numbers>', 'random seed, or one seed per run (default: from the network file, or 1)', parseSeeds)
     .option(
       '--strategy <strategies>',
-      "how nodes spread rumors, or a strategy for each (default: the file's)",
+      'dissemination strategy, or one strategy per run (default: from the network file)',
       parsePair,
     )
     .option(
       '--set <name=value>',
-      'changes the file: a setting, what links do, or a key of the file, as loss=5% for both runs or loss=0,5%; may be repeated',
+      'override a setting, link property or network file key, for example loss=5% for both runs or loss=0,5% for one value per run (repeatable)',
       addText,
     )
     .option(
       '--node <command>',
-      'command of an external program that is the nodes of both runs; given twice: of A, then of B',
+      'command that starts an external node; specify twice to use different commands for A and B',
       collect,
     )
-    .option('--directory <dir>', 'directory of that program; likewise', collect)
-    .option('--build <command>', 'shell command that builds it there; likewise', collect)
-    .option('--engine <name>', "what runs the nodes: only emulated has runs that can be compared (default: the file's)")
-    .option('--json <file>', 'write everything as JSON; - for standard output')
+    .option('--directory <dir>', 'directory of the external program; specify twice for A and B', collect)
+    .option('--build <command>', 'shell command that builds the external program; specify twice for A and B', collect)
+    .option(
+      '--engine <name>',
+      'engine that runs the nodes; only emulated runs can be compared (default: from the network file)',
+    )
+    .option('--json <file>', 'write the full comparison to this file as JSON; - for standard output')
     .addHelpText('after', DIFF_EXAMPLES)
     .action(async (file: string, other: string | undefined, flags: DiffFlags) =>
       (await import('./diff.js')).diffFiles(file, other, flags, io),
@@ -258,14 +266,12 @@ function parseSeeds(text: string): BothRuns<number> {
 function parsePair(text: string): BothRuns<string> {
   const [a = '', b = a, ...more] = text.split(',').map((value) => value.trim());
   if (a !== '' && b !== '' && more.length === 0) return [a, b];
-  throw new InvalidArgumentError(
-    'Write one value for both runs, or two with a comma between them: the first for A, the second for B.',
-  );
+  throw new InvalidArgumentError('must be one value for both runs, or two comma-separated values for runs A and B');
 }
 
 function collect(text: string, before: readonly string[] = []): readonly string[] {
   if (before.length < 2) return [...before, text];
-  throw new InvalidArgumentError('There are two runs: give it at most twice.');
+  throw new InvalidArgumentError('this option can be specified at most twice, once per run');
 }
 
 const SHRINK_EXAMPLES = `
@@ -273,38 +279,40 @@ Examples:
   peerster network shrink fire.yaml --seed 7
   peerster network shrink fire.yaml --seed 7 --invariants --timeout 5min --output small.yaml
 
-A run that fails ends with the command that shrinks it. What is left fails in the
-same way: the same assertion or invariant is broken, and a message that is late
-had as much time. Everything else is taken away as long as that holds: nodes,
-links, messages, faults and steps. The seed stays, for another one is another run.
-Ctrl-C ends the search with the smallest network so far.
+When a run fails, "peerster network run" prints the command that shrinks it.
+Shrinking removes nodes, links, messages, faults and steps for as long as the run
+still fails in the same way: the same assertion or invariant is violated, and a late
+message has the same time to arrive. The seed is kept because a different seed
+produces a different run. Press Ctrl-C to stop and keep the smallest network so far.
 
-Exit status: 0 for a new file, or if nothing smaller is found, and none is written
-unless --output names it; 1 if the run does not fail; 2 for an invalid file or bad flags.`;
+If no smaller network is found, a file is written only if --output is set.
+
+Exit status: 0 on success, even if no smaller network is found; 1 if the run does
+not fail; 2 for an invalid file or a usage error.`;
 
 /** `peerster network shrink`. */
 function shrinkParser(io: Io): Parser {
   return withProgramFlags(new Parser('shrink'))
-    .summary('find the smallest network that fails in the same way')
+    .summary('reduce a failing run to a minimal reproduction')
     .description(
-      'Plays a network file with a seed that fails, in virtual time, and writes a new one with the fewest nodes, links, messages and steps that ' +
-        'still break the same assertion, requirement or invariant in the same way. Nodes may be external stdio programs (docs/stdio-nodes.md).',
+      'Simulates a network file with a failing seed and writes a new file with the fewest nodes, links, messages and steps that still ' +
+        'violate the same assertion, requirement or invariant. External stdio nodes are supported (see docs/stdio-nodes.md).',
     )
-    .argument('<file>', 'a network file, or - for standard input')
+    .argument('<file>', 'network file, or - for standard input')
     .option(
       '--seed <number>',
-      "seed of the run that fails (default: the file's, or 1)",
+      'seed of the failing run (default: from the network file, or 1)',
       integerParser(0, Number.MAX_SAFE_INTEGER),
     )
-    .option('--strategy <strategy>', `${STRATEGY_HELP} (default: the file's)`)
+    .option('--strategy <strategy>', `${STRATEGY_HELP} (default: from the network file)`)
     .addOption(CHANGE_OPTION)
     .option('--invariants', 'check invariants after every step of every node')
-    .option('--timeout <duration>', 'how long to search', '1min')
-    .option('--diagram <file>', 'draw the first wrong answer of an external node, and what led to it, as an SVG')
+    .option('--timeout <duration>', 'time limit for the search', '1min')
     .option(
-      '--output <file>',
-      'where to write the new network file; - for standard output (default: NAME-minimal.yaml)',
+      '--diagram <file>',
+      'write an SVG diagram of the events leading up to the first incorrect response from an external node',
     )
+    .option('--output <file>', 'path of the reduced network file; - for standard output (default: NAME-minimal.yaml)')
     .addHelpText('after', SHRINK_EXAMPLES)
     .action(async (file: string, flags: ShrinkFlags) => (await import('./shrink.js')).shrinkFile(file, flags, io));
 }
@@ -315,36 +323,36 @@ Examples:
   peerster network render kubernetes examples/networks/broadcast.yaml --output-dir lab
   peerster network render compose broadcast.yaml --output-dir lab --image example.org/peerster:1.0
 
-With --output-dir, the directory also has the list of nodes for peerster network run
---attach, and the next commands are printed: docs/clusters.md.`;
+With --output-dir, the command also writes a node list for "peerster network run
+--attach" and prints the commands to run next. See docs/clusters.md.`;
 
 /** `peerster network render`. */
 function renderParser(io: Io): Parser {
   return new Parser('render')
-    .summary('write a network file as manifests for Kubernetes, Compose or podman')
+    .summary('generate Kubernetes, Compose or Podman manifests from a network file')
     .description(
-      'Writes the nodes of a network file as manifests. Once they run, peerster network run --attach plays the file on them. Nothing is started here.',
+      'Generates manifests for the nodes in a network file without starting them. After you deploy the nodes, use "peerster network run --attach" to run the file against them.',
     )
-    .addArgument(new Argument('<platform>', 'what runs the nodes').choices(PLATFORMS))
-    .argument('<file>', 'a network file, or - for standard input')
+    .addArgument(new Argument('<platform>', 'target platform').choices(PLATFORMS))
+    .argument('<file>', 'network file, or - for standard input')
     .option(
       '--output-dir <dir>',
-      'write the manifests and the list of nodes into this directory (default: manifests on standard output)',
+      'write the manifests and the node list to this directory (default: print the manifests to standard output)',
     )
     .addOption(CHANGE_OPTION)
-    .option('--image <image>', 'the image of examples/containers/Dockerfile, as the platform finds it', 'peerster')
+    .option('--image <image>', 'name of the container image built from examples/containers/Dockerfile', 'peerster')
     .option(
       '--port <number>',
-      "first of the ports of this machine that lead to the nodes' APIs (default: 20001)",
+      'first local port to forward to the node APIs (default: 20001)',
       integerParser(1, 65_535),
     )
     .addOption(
       new Option(
         '--tls <dir>',
-        'open the APIs to the network of the cluster, for who has a certificate of this directory; it is made if it is missing (kubernetes)',
+        'expose the node APIs inside the cluster and require a client certificate from this directory (created if missing; kubernetes only)',
       ).conflicts('insecure'),
     )
-    .option('--insecure', 'open them to everybody there, without encryption: for laboratories')
+    .option('--insecure', 'expose the node APIs without TLS or authentication (for test environments only)')
     .addHelpText('after', RENDER_EXAMPLES)
     .action(async (platform: Platform, file: string, flags: RenderFlags) =>
       (await import('./render.js')).renderFile(platform, file, flags, io),
@@ -363,52 +371,64 @@ Examples:
       --client ./client/client
   peerster network check fire.yaml
 
-The keys of a network file: docs/network-file.md; JSON schema:
-docs/network.schema.json. External programs as nodes: docs/external-nodes.md.
+See docs/network-file.md for the file format, docs/network.schema.json for its
+JSON schema, and docs/external-nodes.md for running external programs as nodes.
 
-On real sockets the traffic of every node is also checked against the
-requirements of docs/protocol.md: docs/outcomes.md.
+On real sockets, the traffic of every node is also checked against the
+requirements in docs/protocol.md (see docs/outcomes.md).
 
-A failed run ends with a link, which plays it again in a browser and shows what
-is missing and why, and with the command that finds the smallest case.
+When a run fails, the command prints a link that replays it in a browser and shows
+which messages are missing and why. It also prints the command that shrinks the run.
 
-Exit status: 0 for PASS: every run kept all assertions and requirements; 1 for
-FAIL: one was broken, or a run failed; 2 for an invalid file or bad flags; 3 for
-INVALID: one was broken, but the machine was too slow or lost datagrams, so that
-no node is to blame, or nothing shows whether an assertion was kept.`;
+Exit status:
+  0  PASS: all assertions and requirements held in every run
+  1  FAIL: an assertion or requirement was violated, or a run ended with an error
+  2  invalid network file or usage error
+  3  INVALID: a check failed while the machine was overloaded or dropping
+     datagrams, or an assertion could not be evaluated`;
 
 const SANDBOX_OPTION = new Option(
   '--sandbox',
-  'build and run external programs in a sandbox: they see a copy of their directory, loopback, and nothing else (Linux)',
+  'build and run external programs in a sandbox with access only to a copy of their directory and the loopback interface (Linux only)',
 );
 
 /** `peerster network run`. Its work is loaded only when it runs. */
 export function runParser(io: Io): Parser {
-  return withFileFlags(withProgramFlags(new Parser('run').addOption(attachOption('; goes with --engine attached'))))
+  return withFileFlags(
+    withProgramFlags(
+      new Parser('run').addOption(
+        attachOption('use the running nodes listed in this file; implies --engine attached (see docs/attached.md)'),
+      ),
+    ),
+  )
     .summary('run a network file and check its assertions')
     .description(
-      'Runs a network file: a network with its links, workload and timeline, and assertions on the result. A table shows the metrics next to ' +
-        'their theoretical lower bounds. In virtual time the same seed gives the same run.',
+      'Runs the workload and timeline of a network file, checks its assertions, and prints metrics next to their theoretical lower bounds. ' +
+        'Emulated runs are deterministic: the same seed reproduces the same run.',
     )
-    .argument('<file>', 'a network file, or - for standard input')
+    .argument('<file>', 'network file, or - for standard input')
     .addOption(FIRST_SEED_OPTION)
     .option('--runs <number>', 'number of runs', integerParser(1, 100_000), 1)
     .option(
       '--repeat <number>',
-      'number of runs with the same seed; prints the share that passes with its 95 % interval (local, processes)',
+      'repeat the run this many times with the same seed and print the pass rate with its 95% confidence interval (local and processes engines)',
       integerParser(1, 100_000),
     )
-    .option('--strategy <strategy>', `${STRATEGY_HELP} (default: the file's)`)
+    .option('--strategy <strategy>', `${STRATEGY_HELP} (default: from the network file)`)
     .option(
       '--compare <strategies>',
-      'play everything by each of these dissemination strategies with the same seeds, as tree,mongering,./my-strategy.ts, and show them side by side',
+      'run each of these dissemination strategies with the same seeds and compare the results, for example tree,mongering,./my-strategy.ts',
       parseStrategies,
     )
     .addOption(CHANGE_OPTION)
-    .addOption(new Option('--engine <name>', "what runs the nodes (default: the file's)").choices(ENGINE_KINDS))
+    .addOption(
+      new Option('--engine <name>', 'engine that runs the nodes (default: from the network file)').choices(
+        ENGINE_KINDS,
+      ),
+    )
     .addOption(SANDBOX_OPTION)
-    .option('--digest', 'print a SHA-256 over all packets and events of each run (emulated)')
-    .option('--invariants', 'check invariants after every step of every node (emulated)')
+    .option('--digest', 'print a SHA-256 digest of all packets and events in each run (emulated engine only)')
+    .option('--invariants', 'check invariants after every step of every node (emulated engine only)')
     .addHelpText('after', EXAMPLES)
     .action(async (file: string, flags: RunFlags) => (await import('./run/run-file.js')).runFile(file, flags, io));
 }
@@ -421,29 +441,29 @@ function withFileFlags(parser: Parser): Parser {
     .option('--html <file>', 'write the report as an HTML page with charts')
     .option(
       '--deliveries <file>',
-      'write a CSV row for each message at each node that has it at the end, below a line with # and the command',
+      'write a CSV file with one row per message and node that has it at the end of the run; the first line is a comment with the command',
     )
     .option(
       '--custom-metrics <file>',
-      'write what a dissemination strategy of your own records as CSV: a row for each node, at equal steps of time',
+      'write the metrics recorded by a custom strategy as CSV, sampled for each node at regular intervals',
     )
-    .option('--pcap <dir>', 'write captures of all links: the datagrams sent, and those that arrived')
-    .option('--shiviz <file>', 'write a log with vector clocks, which ShiViz draws as a diagram of who caused what');
+    .option('--pcap <dir>', 'write packet captures of the datagrams sent and received on all links')
+    .option('--shiviz <file>', 'write a vector clock log that ShiViz can display as a causality diagram');
 }
 
 /** Which strategies there are is checked when they are loaded. */
 function parseStrategies(text: string): readonly string[] {
   const strategies = text.split(',').map((strategy) => strategy.trim());
   if (strategies.length > 1 && !strategies.includes('')) return strategies;
-  throw new InvalidArgumentError('Name two strategies or more with commas between them, as tree,mongering.');
+  throw new InvalidArgumentError('must list at least two comma-separated strategies, for example tree,mongering');
 }
 
 /** `peerster network check`. Its work is loaded only when it runs. */
 export function checkParser(io: Io): Parser {
   return new Parser('check')
-    .summary('list the mistakes in a network file')
-    .description('Reads a network file and lists every mistake in it with its line. Nothing is started.')
-    .argument('<file>', 'a network file, or - for standard input')
-    .addHelpText('after', '\nExit status: 0 for a valid file, 2 for an invalid one.')
+    .summary('validate a network file')
+    .description('Validates a network file and reports every error with its line number. Does not start any nodes.')
+    .argument('<file>', 'network file, or - for standard input')
+    .addHelpText('after', '\nExit status: 0 if the file is valid, 2 if it is invalid.')
     .action(async (file: string) => (await import('./run/run-file.js')).checkFile(file, io));
 }

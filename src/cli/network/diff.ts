@@ -45,7 +45,9 @@ const DIFFERENT = 1;
 export async function diffFiles(file: string, other: string | undefined, flags: DiffFlags, io: Io): Promise<void> {
   io.keepStatus();
   if (other === undefined && JSON.stringify(runFlagsOf(flags, 0)) === JSON.stringify(runFlagsOf(flags, 1)))
-    throw new UsageError('A and B are the same run: name a second file, or give an option two values, as --seed 1,2');
+    throw new UsageError(
+      'runs A and B have identical inputs; specify a second file, or two values for an option, for example --seed 1,2',
+    );
   const first = await readNetworkText(file, io);
   const second = other === undefined || other === file ? first : await readNetworkText(other, io);
   const runs = await planRuns([first, second], flags, io);
@@ -73,11 +75,12 @@ async function play(runs: BothRuns<AskedRun>, io: Io): Promise<RunsDiff> {
     return await diffRuns(runs, {
       signal,
       onProgress: ({ ms, limit }) => {
-        if (progressLine.isDue()) progressLine.show(`${formatWhole(ms)} of at most ${formatWhole(limit)} ms`);
+        if (progressLine.isDue())
+          progressLine.show(`simulated ${formatWhole(ms)} ms (limit: ${formatWhole(limit)} ms)`);
       },
     });
   } catch (error) {
-    throw new UsageError(signal.aborted ? 'stopped before both runs were over' : (error as Error).message, {
+    throw new UsageError(signal.aborted ? 'interrupted before both runs finished' : (error as Error).message, {
       cause: error,
     });
   } finally {
@@ -121,7 +124,8 @@ function runFlagsOf({ seed, strategy, set, engine, node, directory, build }: Dif
 /** `loss=0` or `loss=5%` of `loss=0,5%`. */
 function chooseValue(text: string, side: Side): string {
   const { name, values } = withUsageErrors(() => parseAssignment(text));
-  if (values.length > 2) throw new UsageError(`--set ${text}: there are two runs, so give one value or two`);
+  if (values.length > 2)
+    throw new UsageError(`invalid --set value "${text}": expected one value for both runs, or one value per run`);
   return formatChange({ name, value: (values[side] ?? values[0]) as string });
 }
 
@@ -144,7 +148,7 @@ async function planRuns(
   const [a, b] = runs.map(({ scenario }) => hasExternalNodes(scenario));
   if (a === b) return runs;
   throw new UsageError(
-    'only one run has external programs, which draw other random numbers than nodes of this program: peerster network shrink shows their first wrong answer',
+    'cannot compare external nodes with built-in nodes because they use different random numbers; use "peerster network shrink" to find the first incorrect response of an external node',
   );
 }
 
@@ -154,8 +158,8 @@ async function planRun(source: NetworkFileText, flags: RunFlags, io: Io): Promis
   const { engine, seed } = resolveFlags(flags, scenario);
   if (engine !== 'emulated')
     throw new UsageError(
-      `${file} is played in real time (engine ${engine}), where no two runs have the same times: add --engine emulated, or look at ` +
-        'captures of both: peerster network run --pcap, peerster decode --pcap',
+      `cannot compare runs of ${file} because the ${engine} engine is not deterministic; add --engine emulated, ` +
+        'or compare packet captures with "peerster network run --pcap" and "peerster decode --pcap"',
     );
   const [{ scenario: played }] = await variantsOf(scenario, flags, source);
   return {
@@ -181,14 +185,14 @@ function formatDiff(asked: BothRuns<AskedRun>, diff: RunsDiff): string {
   const body =
     first === undefined ? formatSame(diff) : [...formatFirst(first, others), ...formatOthers(others, diff.nodes)];
   const remarks = asked[0].seed !== asked[1].seed && !diff.haveSameNeighbors ? OTHER_LINKS : [];
-  const ends = runs[0].digest === runs[1].digest ? '' : `\nIn the end\n${formatEnds(runs)}`;
+  const ends = runs[0].digest === runs[1].digest ? '' : `\nFinal results\n${formatEnds(runs)}`;
   return `${[...heads, '', ...body, ...remarks, ...runs.flatMap(formatViolations)].map(printable).join('\n')}\n${ends}`;
 }
 
 const OTHER_LINKS = [
   '',
-  'The links differ, too: each seed draws those of a random topology anew. For the same network with both seeds, list the links in the file,',
-  'or take a topology that is not random, as ring or grid:5.',
+  'The links also differ because a random topology depends on the seed. To use the same links with both seeds,',
+  'list them in the network file or choose a fixed topology such as ring or grid:5.',
 ];
 
 /** The first time that external nodes broke a requirement, with the datagrams that show it. */
@@ -196,19 +200,24 @@ function formatViolations({ result: { violations } }: ComparedRun, side: number)
   const [first] = violations.toSorted((a, b) => a.at - b.at);
   if (first === undefined) return [];
   const requirements = [...new Set(violations.map(({ requirement }) => requirement))];
-  return ['', `${SIDES[side]} breaks ${requirements.join(', ')}, first:`, ...formatViolation(first, true)];
+  return [
+    '',
+    `Run ${SIDES[side]} violates ${requirements.join(', ')}. First violation:`,
+    ...formatViolation(first, true),
+  ];
 }
 
 /** Two runs in which no node did anything else, at least until one of them was over. */
 function formatSame({ runs: [a, b], nodes }: RunsDiff): string[] {
-  if (a.digest === b.digest) return [`The same run: ${nodes} nodes, ${formatSeconds(a.endedAt)}, digest ${a.digest}`];
+  if (a.digest === b.digest)
+    return [`The runs are identical: ${nodes} nodes, ${formatSeconds(a.endedAt)}, digest ${a.digest}`];
   if (a.endedAt === b.endedAt)
     return [
-      'Every node did the same at the same times. What differs is what nodes announce to one another, or the order of different nodes within a millisecond.',
+      'Every node performed the same actions at the same times. The runs differ only in what nodes announce to each other, or in the order of nodes within a millisecond.',
     ];
   const [shorter, longer] = a.endedAt < b.endedAt ? SIDES : SIDES.toReversed();
   return [
-    `The same until ${formatSeconds(Math.min(a.endedAt, b.endedAt))}, when ${shorter} was over. ${longer} went on.`,
+    `The runs are identical until ${formatSeconds(Math.min(a.endedAt, b.endedAt))}, when run ${shorter} ended and run ${longer} continued.`,
   ];
 }
 
@@ -218,8 +227,8 @@ function formatFirst(difference: NodeDifference, others: readonly NodeDifference
   const sides: readonly Side[] = startOf(1) < startOf(0) ? [1, 0] : [0, 1];
   return [
     before.length === 0 && at === 0
-      ? `${node} differs from the beginning on:`
-      : `The same until ${formatSeconds(at)}. Then ${node} differs:`,
+      ? `The runs diverge from the start, on node ${node}:`
+      : `The runs diverge at ${formatSeconds(at)}, on node ${node}:`,
     ...before.slice(-SHOWN_BEFORE).map((entry) => formatEntry(' ', node, entry)),
     ...sides.flatMap((side) => formatSide(SIDES[side], node, after[side].slice(0, SHOWN_AFTER))),
     ...explainFirst(difference, others),
@@ -228,18 +237,18 @@ function formatFirst(difference: NodeDifference, others: readonly NodeDifference
 
 /** What came to the first node that differs was sent in both runs, if its sender did not differ before. */
 function explainFirst({ node, at, after, isOrder }: NodeDifference, others: readonly NodeDifference[]): string[] {
-  if (isOrder) return ['   Both runs have the same in this ms, in another order.'];
+  if (isOrder) return ['   Both runs have the same events in this millisecond, but in a different order.'];
   const firsts = after.flatMap(([entry]) => (entry?.at === at ? [entry] : []));
   const peers = firsts.flatMap((entry) => (entry.kind === 'got' ? [entry.peer] : []));
   if (peers.length === 0 || peers.length === 2) return [];
   if (firsts.length === 2 || others.some((other) => other.at === at && peers.includes(other.node)))
-    return ['   Which of the differences in this ms came first cannot be said.'];
-  return [`   ${peers[0]} sent that in both runs: the link to ${node} made the difference.`];
+    return ['   Several differences occur in this millisecond, and their order is unknown.'];
+  return [`   ${peers[0]} sent this datagram in both runs, so the link to ${node} caused the difference.`];
 }
 
 function formatSide(side: string, node: string, entries: readonly NodeHistoryEntry[]): string[] {
   return entries.length === 0
-    ? [`${side}  nothing more of ${node}`]
+    ? [`${side}  no further events on ${node}`]
     : entries.map((entry) => formatEntry(side, node, entry));
 }
 
@@ -249,13 +258,13 @@ function formatEntry(side: string, node: string, entry: NodeHistoryEntry): strin
 
 function formatOthers(others: readonly NodeDifference[], nodes: number): string[] {
   const last = others.at(-1);
-  if (last === undefined) return ['', 'No other node did anything else.'];
+  if (last === undefined) return ['', 'No other nodes were affected.'];
   const more = others.length - SHOWN_NODES;
   return [
     '',
-    `What followed: ${others.length} of the other ${nodes - 1} nodes differ, the last one from ${formatSeconds(last.at)} on`,
+    `Later differences: ${others.length} of the other ${nodes - 1} nodes diverged, the last at ${formatSeconds(last.at)}`,
     ...others.slice(0, SHOWN_NODES).flatMap(formatOther),
-    ...(more > 0 ? [`   and ${more} more: --json has them all`] : []),
+    ...(more > 0 ? [`   and ${more} more (use --json for the full list)`] : []),
   ];
 }
 
@@ -281,7 +290,7 @@ function formatEnds(runs: BothRuns<ComparedRun>): string {
     ['', ...SIDES],
     [
       row('outcome', ({ result }) => result.outcome),
-      row('over after', ({ endedAt }) => formatSeconds(endedAt)),
+      row('end time', ({ endedAt }) => formatSeconds(endedAt)),
       ...measures,
     ],
   );

@@ -27,34 +27,32 @@ import { UsageError, withUsageErrors } from '../io.js';
 export const TOPOLOGIES = ['Topologies:', ...describeTopologies().map((line) => `  ${line}`)].join('\n');
 
 export function topologyOption(fallback: string): Option {
-  return new Option('--topology <topology>', 'topology, see below').default(fallback);
+  return new Option('--topology <topology>', 'network topology (see the list below)').default(fallback);
 }
 
 /** `fallback`: the default as the help describes it. */
 export function delayOption(range: string, fallback = range): Option {
   return new Option(
     '--delay <ms>',
-    `delay of each datagram on a link: 50, or ${range} at random (default: ${fallback})`,
+    `link delay in milliseconds, either fixed (50) or a random range (${range}) (default: ${fallback})`,
   ).argParser(parseDelayRange);
 }
 
-export const LOSS_OPTION = new Option('--loss <fraction>', 'share of the datagrams that a link loses: 0.2 or 20%')
+export const LOSS_OPTION = new Option('--loss <fraction>', 'packet loss rate on each link, for example 0.2 or 20%')
   .default(0)
   .argParser(parseFraction);
 
-export const SEED_OPTION = new Option(
-  '--seed <number>',
-  'seed of all random choices (default: a random one)',
-).argParser(integerParser(0, Number.MAX_SAFE_INTEGER));
+export const SEED_OPTION = new Option('--seed <number>', 'random seed (default: chosen at random)').argParser(
+  integerParser(0, Number.MAX_SAFE_INTEGER),
+);
 
 /** For commands that play a network file several times. */
 export const FIRST_SEED_OPTION = new Option(
   '--seed <number>',
-  "seed of all random choices (default: the file's, or 1); each further run takes the next",
+  'random seed of the first run, incremented for each further run (default: from the network file, or 1)',
 ).argParser(integerParser(0, Number.MAX_SAFE_INTEGER));
 
-export const STRATEGY_HELP =
-  'how nodes spread rumors: tree, mongering, simple, or a module with a strategy of your own';
+export const STRATEGY_HELP = 'dissemination strategy: tree, mongering, simple, or the path to a custom strategy module';
 
 /** `more`: what the help adds. */
 export function strategyOption(more = ''): Option {
@@ -69,12 +67,12 @@ function parseStrategy(text: string): string {
 
 export const CHANGE_OPTION = new Option(
   '--set <name=value>',
-  'changes the file: a setting, what links do, or a key of the file, as coin=0.8, loss=5% or topology=ring; may be repeated',
+  'override a setting, link property or network file key, for example coin=0.8, loss=5% or topology=ring (repeatable)',
 ).argParser(addText);
 
-/** `more`: what the list does here. */
-export function attachOption(more: string): Option {
-  return new Option('--attach <file>', `list of nodes that run already, anywhere (docs/attached.md)${more}`);
+/** Returns the --attach option, whose meaning differs between commands. */
+export function attachOption(description: string): Option {
+  return new Option('--attach <file>', description);
 }
 
 /** The options for external nodes. */
@@ -93,23 +91,26 @@ export function withProgramFlags(parser: Parser): Parser {
   return parser
     .option(
       '--node <command>',
-      "command that starts an external node, as './Peerster -UIPort={ui} -gossipAddr={gossip} -name={name} -peers={peers}'; without {…} it gets the course's flags",
+      "command that starts an external node, for example './Peerster -UIPort={ui} -gossipAddr={gossip} -name={name} -peers={peers}'; if the command has no placeholders, the standard course flags are appended",
     )
-    .option('--client <command>', 'command of its client, as ./client/client; likewise')
+    .option(
+      '--client <command>',
+      'command that runs the client of the external node, for example ./client/client; placeholders work as in --node',
+    )
     .option('--build <command>', 'shell command that builds the program, run once before any node starts')
     .option(
       '--directory <dir>',
-      'directory of the program; each node runs in a copy of it. Alone it is enough for what students hand in: docs/external-nodes.md',
+      'directory of the external program, copied for each node; for course submissions, the commands are detected automatically (see docs/external-nodes.md)',
     )
-    .option('--in-place', 'run all nodes in the directory itself, not in copies')
+    .option('--in-place', 'run all nodes in the program directory instead of in separate copies')
     .option(
       '--ready-pattern <pattern>',
-      'regular expression for the line that a ready node prints (default: a node is ready once its ports are open)',
+      'regular expression matching the line that a node prints when it is ready (default: wait until its ports are open)',
     )
     .addOption(
       new Option(
         '--interface <name>',
-        "how external nodes are connected: sockets, stdio (JSON Lines in virtual time), maelstrom, Maelstrom's protocol, or http, the course since 2021 (default: sockets)",
+        'interface of the external nodes; stdio is JSON Lines in virtual time, and http is the EPFL course API since 2021 (default: sockets)',
       ).choices(PROGRAM_INTERFACES),
     );
 }
@@ -136,8 +137,8 @@ function directoryProblems({ node = '', client = '', build, directory }: Program
     [node, client].flatMap((command) => splitShellWords(command).slice(0, 2).filter(isMissing)),
   );
   return [
-    ...missing.map((file) => `there is no file ${file}: build it, or give the directory that has it with --directory`),
-    ...(build === undefined ? [] : ['--build needs --directory, the directory to build in']),
+    ...missing.map((file) => `file not found: ${file}; build it first, or specify its directory with --directory`),
+    ...(build === undefined ? [] : ['--build requires --directory']),
   ];
 }
 
@@ -193,6 +194,6 @@ function refuseStrayFlags({ client, build, inPlace, readyPattern, interface: con
   };
   const [flag] = Object.entries(given).find(([, value]) => value !== undefined) ?? [];
   if (flag !== undefined)
-    throw new UsageError(`${flag} goes with --node, the command that starts external nodes, or with --directory`);
+    throw new UsageError(`${flag} applies only to external nodes and requires --node or --directory`);
   return undefined;
 }

@@ -45,7 +45,7 @@ export async function readChangedScenario(source: NetworkFileText, flags: Scenar
   const choosesStrategy = (flags.strategy ?? flags.compare) !== undefined;
   if (choosesStrategy && changes.some(({ name }) => /^strategy\b/.test(name)))
     throw new UsageError(
-      "--strategy and --compare replace what --set says of it: parameters follow the path, as './my-strategy.ts?fanOut=2'",
+      "--set strategy cannot be combined with --strategy or --compare; append parameters to the module path instead, for example './my-strategy.ts?fanOut=2'",
     );
   const isStrategyReplaced = choosesStrategy || flags.attach !== undefined || formatProgramFlags(flags) !== ''; // beside programs nodes monger
   return applyFlags(await parseScenario(source, changes, io, isStrategyReplaced), flags);
@@ -105,7 +105,7 @@ function reportProblems(
   io.err(`${message}\n`);
   const subject = changes.length === 0 ? file : `${file} with ${changes.map(formatChange).join(', ')}`;
   return new UsageError(
-    `${subject} has ${problems.length === 1 ? 'a problem' : `${problems.length} problems`}; docs/network-file.md says what can be written`,
+    `${subject} has ${problems.length === 1 ? '1 error' : `${problems.length} errors`}; see docs/network-file.md for the file format`,
   );
 }
 
@@ -128,9 +128,9 @@ export async function readNetworkText(file: string, io: Io): Promise<NetworkFile
     return { file, text: decodeText(bytes), sources: [[file, bytes]] };
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
-    if (code === 'ENOENT') throw new UsageError(`there is no file ${file}`);
+    if (code === 'ENOENT') throw new UsageError(`cannot read ${file}: no such file`);
     throw new UsageError(
-      code === 'EISDIR' ? `${file} is a directory; name a file in it` : `cannot read ${labelOf(file)}: ${message}`,
+      code === 'EISDIR' ? `${file} is a directory, not a network file` : `cannot read ${labelOf(file)}: ${message}`,
     );
   }
 }
@@ -140,12 +140,9 @@ function readReferencedFile(directory: string, path: string, sources: ReadFile[]
   try {
     return decodeText(readSource(directory, path, sources));
   } catch (error) {
-    throw new Error(
-      (error as NodeJS.ErrnoException).code === 'ENOENT' ? 'there is no such file' : (error as Error).message,
-      {
-        cause: error,
-      },
-    );
+    throw new Error((error as NodeJS.ErrnoException).code === 'ENOENT' ? 'no such file' : (error as Error).message, {
+      cause: error,
+    });
   }
 }
 
@@ -192,7 +189,9 @@ function parseChange(text: string): FileChange {
   const { name, values } = withUsageErrors(() => parseAssignment(text));
   const [value, ...more] = values as [string, ...string[]];
   if (more.length > 0)
-    throw new UsageError(`--set ${text}: give one value; peerster network sweep --vary takes several`);
+    throw new UsageError(
+      `invalid --set value "${text}": expected a single value; use "peerster network sweep --vary" to try several`,
+    );
   return { name, value };
 }
 
@@ -201,7 +200,9 @@ export function parseChangedSettings(texts: readonly string[]): ChangedValues['s
   const { settings, changes } = parseChangedValues(texts);
   const [other] = changes;
   if (other !== undefined)
-    throw new UsageError(`--set ${formatChange(other)}: ${other.name} is no setting; docs/settings.md has them all`);
+    throw new UsageError(
+      `unknown setting "${other.name}" in --set ${formatChange(other)}; see docs/settings.md for the list of settings`,
+    );
   return settings;
 }
 
@@ -248,7 +249,7 @@ export async function variantsOf(
   }));
   const variants: Variants = [first, ...others];
   if (new Set(variants.map((variant) => variant.scenario.strategy)).size < variants.length)
-    throw new UsageError('--compare names a strategy twice: name each one once');
+    throw new UsageError('--compare lists the same strategy more than once');
   for (const variant of variants) await checkVariant(variant.scenario);
   if (!variants.some((variant) => strategiesOf(variant.scenario).some(isStrategyName)))
     withUsageErrors(() => checkSettingsOfNodes(parseChangedValues(flags.set).settings, relative('.', first.title)));
@@ -266,12 +267,14 @@ function chosenStrategies({ compare, strategy }: StrategyFlags, scenario: Scenar
   const chosen = compare ?? (strategy === undefined ? [] : [strategy]);
   const flag = compare === undefined ? '--strategy' : '--compare';
   if (compare !== undefined && strategy !== undefined)
-    throw new UsageError('--strategy takes one strategy, --compare several: give one of them');
+    throw new UsageError('--strategy and --compare are mutually exclusive');
   if (chosen.length > 0 && !hasOwnNodes(scenario))
-    throw new UsageError(`all nodes are external programs, which spread rumors in their own way: leave out ${flag}`);
+    throw new UsageError(
+      `${flag} cannot be used when all nodes are external programs, because they implement their own dissemination`,
+    );
   if (compare?.includes('simple') === true)
     throw new UsageError(
-      'in simple mode texts have no ids, by which a report follows them: compare tree, mongering and strategies of your own',
+      '--compare does not support the simple strategy because its messages have no IDs to track; use tree, mongering or a custom strategy',
     );
   return chosen;
 }
@@ -348,15 +351,16 @@ export function resolveFlags(flags: RunFlags, scenario: Scenario): ResolvedRunFl
   const sizeError = sizeProblem(engine, scenario.nodes.length);
   if (sizeError !== undefined) throw new UsageError(sizeError);
   if (flags.customMetrics !== undefined && engine !== 'emulated' && engine !== 'local')
-    throw new UsageError(
-      `the engine ${engine} has no measures of dissemination strategies: for --custom-metrics take emulated or local`,
-    );
+    throw new UsageError(`--custom-metrics requires the emulated or local engine, not ${engine}`);
   const resolved = { ...flags, engine, seed };
   if (repeat === undefined) return { ...resolved, sameSeed: false };
-  if (runs > 1) throw new UsageError('--runs takes a seed for each run, --repeat one for all: give one of them');
+  if (runs > 1)
+    throw new UsageError(
+      '--runs and --repeat are mutually exclusive: --runs uses a new seed for each run, and --repeat reuses one seed',
+    );
   if (engine === 'emulated' && scenario.programs.length === 0)
     throw new UsageError(
-      'in virtual time the same seed gives the same run: take --runs, or --engine local or processes',
+      '--repeat has no effect because emulated runs are deterministic; use --runs, or set --engine to local or processes',
     );
   return { ...resolved, runs: repeat, sameSeed: true };
 }
@@ -385,7 +389,7 @@ export function readNodeList(file: string): readonly AttachedNode[] {
   } catch (error) {
     if (error instanceof YamlFileError) throw new UsageError(`${file}: ${error.message}`);
     const { code, message } = error as NodeJS.ErrnoException;
-    throw new UsageError(code === 'ENOENT' ? `there is no file ${file}` : `cannot read ${file}: ${message}`);
+    throw new UsageError(code === 'ENOENT' ? `cannot read ${file}: no such file` : `cannot read ${file}: ${message}`);
   }
 }
 
@@ -396,10 +400,8 @@ export function readAttachedNodes(
 ): readonly AttachedNode[] {
   if (attach === undefined) return [];
   if (engine !== 'attached')
-    throw new UsageError(`--attach names nodes that run already, and --engine ${engine} starts its own: leave one out`);
+    throw new UsageError(`--attach cannot be combined with --engine ${engine}, which starts its own nodes`);
   if (programs.length > 0)
-    throw new UsageError(
-      '--attach names nodes that run already, and external programs would be started: leave one out',
-    );
+    throw new UsageError('--attach uses nodes that are already running and cannot be combined with external programs');
   return readNodeList(attach);
 }

@@ -55,11 +55,11 @@ function checkAccess(platform: Platform, { tls, insecure, port }: RenderFlags): 
   if (platform !== 'kubernetes') {
     if (tls !== undefined)
       throw new UsageError(
-        `--tls is for kubernetes: nodes under ${platform} make their certificates themselves, in a volume`,
+        `--tls is supported only for kubernetes; with ${platform}, nodes generate their own certificates in a volume`,
       );
   } else if (port !== undefined && (tls !== undefined || insecure === true))
     throw new UsageError(
-      `--port is for nodes that only this machine reaches: with ${tls === undefined ? '--insecure' : '--tls'} they are called by their names in the cluster, at port ${NODE_IMAGE.apiPort}`,
+      `--port cannot be combined with ${tls === undefined ? '--insecure' : '--tls'}: clients reach the nodes by their cluster host names on port ${NODE_IMAGE.apiPort}`,
     );
 }
 
@@ -119,13 +119,13 @@ function writeFiles(directory: string, files: Readonly<Record<string, string>>, 
     const other = paths.find(({ path }) => existsSync(path) && !isFrom(source, readFileSync(path, 'utf8')));
     if (other !== undefined)
       throw new UsageError(
-        `${other.path} is there already, and is not as it was rendered from ${labelOf(from.file)}: delete it, or take another directory for --output-dir`,
+        `${other.path} already exists and was modified or not generated from ${labelOf(from.file)}; delete it or choose a different --output-dir`,
       );
     ensureDirectory(directory);
     for (const { path, text } of paths) replaceFile(path, text);
   } catch (error) {
     if (error instanceof UsageError) throw error;
-    throw new Error(`cannot write into ${directory}: ${(error as Error).message}`, { cause: error });
+    throw new Error(`cannot write to ${directory}: ${(error as Error).message}`, { cause: error });
   }
 }
 

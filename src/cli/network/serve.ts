@@ -110,12 +110,16 @@ function formatStart(server: NetworkServer, { ready = false, output, data }: Ser
 }
 
 function formatWelcome({ address, pageUrl, access }: NetworkServer, areKept: boolean): string {
-  const whatEnds = areKept ? 'emulated ones; those on real sockets come back with the server' : 'them all';
+  const stopHint = areKept
+    ? 'Press Ctrl-C to stop. Networks on real sockets are restored on restart; emulated networks are discarded.'
+    : 'Press Ctrl-C to stop the server and all its networks.';
   const kept = areKept ? ' --engine local --storage' : '';
   const program = programName(process.argv[1]);
   const server = `--address ${address}${formatCredentials(access)}`;
   return [
-    `Networks are served at ${address}, with a page for browsers: ${pageUrl}. Ctrl-C ends ${whatEnds}. From another terminal:`,
+    `Serving the network API at ${address} and the web UI at ${pageUrl}`,
+    stopHint,
+    'Try these commands in another terminal:',
     `  ${program} network create ${server} --topology ring --nodes 20${kept}`,
     `  ${program} send ${server} --node n1 "hello"`,
     `  ${program} network run-until converged ${server}`,

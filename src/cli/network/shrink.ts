@@ -36,7 +36,7 @@ export async function shrinkFile(file: string, flags: ShrinkFlags, io: Io): Prom
   if (result === undefined) {
     const command = `peerster network run ${formatShellWord(file)} --runs 100${formatScenarioFlags(flags)}`;
     throw new Error(
-      `${scenario.name} keeps everything with seed ${seed} in virtual time, so there is nothing to shrink; find a seed that fails with: ${command}`,
+      `nothing to shrink: ${scenario.name} passes with seed ${seed} on the emulated engine; to find a failing seed, run: ${command}`,
     );
   }
   const format = (found: Scenario, comments?: readonly string[]): string =>
@@ -53,7 +53,7 @@ async function readScenario(file: string, flags: ShrinkFlags, io: Io): Promise<S
   const scenario = await readChangedScenario(source, flags, io);
   if (scenario.programs.some(({ program }) => program.interface !== 'stdio'))
     throw new UsageError(
-      `${file} has external programs in real time, which do not do the same again: only nodes in virtual time can be shrunk (interface: stdio, docs/stdio-nodes.md)`,
+      `cannot shrink ${file}: its external nodes run in real time and are not deterministic; shrinking requires "interface: stdio" (see docs/stdio-nodes.md)`,
     );
   const [variant] = await variantsOf(scenario, flags, source);
   return { ...variant.scenario, programs: showRecipes(variant.scenario.programs, io) };
@@ -61,7 +61,8 @@ async function readScenario(file: string, flags: ShrinkFlags, io: Io): Promise<S
 
 /** Throws UsageError where there is such a file: it may be somebody's. */
 function freeFile(file: string): string {
-  if (existsSync(file)) throw new UsageError(`${file} is there already: delete it, or name the new file with --output`);
+  if (existsSync(file))
+    throw new UsageError(`${file} already exists; delete it or choose a different path with --output`);
   return file;
 }
 
@@ -70,7 +71,7 @@ function checkTarget(to: string, source: string): void {
   if (to === '-') return;
   const isThere = existsSync(to);
   if (isThere && source !== '-' && realpathSync(to) === realpathSync(source))
-    throw new UsageError(`${to} is the network file itself, which is still needed: name another file with --output`);
+    throw new UsageError(`refusing to overwrite the input file ${to}; choose a different path with --output`);
   try {
     closeSync(openSync(to, 'a'));
     if (!isThere) rmSync(to);
@@ -84,7 +85,7 @@ function write(to: string, text: string, io: Io): void {
   try {
     writeOutput(to, text, io);
   } catch (error) {
-    throw new ExplainedError(`${(error as Error).message}; this is what it would have:`, text);
+    throw new ExplainedError(`${(error as Error).message}; the reduced network file is printed below:`, text);
   }
 }
 
@@ -98,13 +99,13 @@ async function search(
   const onPlayed = ({ best, played }: ShrinkSearch): void => {
     const seconds = Math.round((performance.now() - startedAt) / 1_000);
     if (progressLine.isDue())
-      progressLine.show(`${scenario.name}: ${formatSize(best)} left after ${played} runs, ${seconds} s`);
+      progressLine.show(`${scenario.name}: reduced to ${formatSize(best)} after ${played} runs (${seconds} s)`);
   };
   try {
     return await shrink(scenario, { ...options, signal: io.stopSignal(), onPlayed });
   } catch (error) {
     if (io.stopSignal().aborted)
-      throw new Error(`${scenario.name}: stopped before the search for a smaller case began`, { cause: error });
+      throw new Error(`${scenario.name}: interrupted before shrinking started`, { cause: error });
     throw error;
   } finally {
     progressLine.clear();
@@ -152,11 +153,11 @@ function formatComments(
 ): readonly string[] {
   const { name, seed } = original.scenario;
   return [
-    `The smallest case of ${name} with seed ${seed} that fails in the same way: ${formatSize(smallest.scenario)} of ${formatSize(original.scenario)}.`,
-    `Broken: ${smallest.failure.description}`,
-    ...(moment === undefined ? [] : [`Decided ${formatMoment(moment)}`]),
+    `Minimal reproduction of the failure in ${name} with seed ${seed}: ${formatSize(smallest.scenario)} (originally ${formatSize(original.scenario)}).`,
+    `Failure: ${smallest.failure.description}`,
+    ...(moment === undefined ? [] : [`Failure became inevitable ${formatMoment(moment)}`]),
     ...formatStory(story),
-    ...(file === '-' ? [] : [`Play it: ${playCommand(file, flags)}`]),
+    ...(file === '-' ? [] : [`To reproduce, run: ${playCommand(file, flags)}`]),
   ];
 }
 
@@ -164,15 +165,15 @@ function formatComments(
 function formatResult(result: ShrinkResult, file: string | undefined, flags: ShrinkFlags): string {
   const { original, smallest, played, isDone, moment, story } = result;
   return [
-    `broken   ${smallest.failure.description}`,
-    ...(moment === undefined ? [] : [`decided  ${formatMoment(moment)}`]),
+    `failure  ${smallest.failure.description}`,
+    ...(moment === undefined ? [] : [`cause    ${formatMoment(moment)}`]),
     ...formatStory(story),
     `before   ${formatSize(original.scenario)}`,
-    `now      ${formatSize(smallest.scenario)}, after ${formatCount(played, 'run')}`,
-    ...(isDone ? [] : ['         the search was ended; with more time (--timeout) less may be left']),
+    `after    ${formatSize(smallest.scenario)} (found in ${formatCount(played, 'run')})`,
+    ...(isDone ? [] : ['         the search stopped early; a longer --timeout may find a smaller network']),
     file === undefined
-      ? 'written  nothing: no smaller network was found'
-      : `written  ${file}; play it with: ${playCommand(file, flags)}`,
+      ? 'output   no file written because no smaller network was found'
+      : `output   ${file}; to reproduce, run: ${playCommand(file, flags)}`,
     '',
   ].join('\n');
 }
@@ -184,12 +185,13 @@ function formatStory(story: Story | undefined): readonly string[] {
     const who = to === undefined ? from : `${from} -> ${to} `;
     return `${kind.padEnd(9)}${formatSeconds(at)}  ${who} ${text}`;
   });
-  return [...steps, `demands  ${story.requirement}`].map(printable);
+  return [...steps, `violates ${story.requirement}`].map(printable);
 }
 
 /** Says so where there is no story to draw. */
 function writePicture(file: string, { smallest, story }: ShrinkResult, io: Io): void {
-  if (story === undefined) io.err(`${file} is not written: no wrong answer of an external node was found\n`);
+  if (story === undefined)
+    io.err(`${file} was not written because no incorrect response from an external node was found\n`);
   else writeOutput(file, drawStory(story, smallest.failure.description), io);
 }
 

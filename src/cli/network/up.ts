@@ -79,9 +79,7 @@ async function openDemoNetwork(
 ): Promise<Network> {
   const { engine, loss, uiPort, once, strategy } = flags;
   if (uiPort > 0 && engine !== 'local')
-    throw new UsageError(
-      `--ui-port goes with --engine local; nodes of the engine ${engine} have ports of the system's choice, or none`,
-    );
+    throw new UsageError(`--ui-port requires --engine local; the ${engine} engine does not support choosing UIPorts`);
   const names = Array.from({ length: topology.nodes }, (_, node) => given.attached[node]?.name ?? `n${node + 1}`);
   const pairs = topology.edges.map(([a, b]) => [names[a], names[b]] as [string, string]);
   const nodes = names.map((name) => ({ name }));
@@ -100,7 +98,7 @@ function chooseEngine({ engine, attach }: UpFlags, programs: readonly ProgramAss
   if (programs.length === 0) return engine ?? 'local';
   const own = engineFor(programs);
   if (engine === undefined || engine === own) return own;
-  throw new UsageError(`these external nodes go with --engine ${own}: they cannot be ${engine}`);
+  throw new UsageError(`these external nodes require --engine ${own}, not --engine ${engine}`);
 }
 
 function linkFaults(delay: DelayRange, loss: number): LinkFault[] {
@@ -188,7 +186,7 @@ async function runDemo(options: Omit<Demo, 'connection' | 'display' | 'board' | 
     const areNodesGone = await Promise.race([watched, playing]);
     finished.abort();
     await playing.catch(() => undefined); // what it still writes must not follow the last line
-    if (areNodesGone) display.explain('No node is left: all were removed, or the network was deleted.');
+    if (areNodesGone) display.explain('No nodes remain: they were all removed, or the network was deleted.');
   } catch (error) {
     if (!stop.aborted) throw error;
   } finally {
@@ -212,13 +210,13 @@ function openRecording({ record }: UpFlags): TimedFrame[] | undefined {
 async function playDemo(demo: Demo): Promise<void> {
   const { flags, network, server, display, signal } = demo;
   const endsAfterDemo = flags.once === true || flags.record !== undefined;
-  const pageHint = ` Watch it in a browser, and break it: ${server.pageUrl}`;
+  const pageHint = ` Open the web UI to watch and inject faults: ${server.pageUrl}`;
   if (!endsAfterDemo) display.commands([pageHint]);
   try {
     await playScript(demo);
   } catch (error) {
     if (!(error instanceof NotConvergedError) || endsAfterDemo) throw error;
-    display.explain(`${error.message}. The nodes go on trying.`);
+    display.explain(`${error.message}. The nodes will keep retrying.`);
   }
   if (flags.once) return;
   const program = flags.record === undefined ? programName(process.argv[1]) : 'peerster'; // a recording is for readers elsewhere
@@ -277,13 +275,13 @@ async function playScript(demo: Demo): Promise<void> {
   const { display, pace } = demo;
   const allNodes = demo.board.names.map((_, node) => node);
   display.explain(
-    `${demo.description.sentence}. Each knows only its neighbors. Messages are handed to them from outside.`,
+    `${demo.description.sentence}. Each node knows only its neighbors. A client publishes messages on random nodes.`,
   );
   await pauseToRead(demo);
   await sendMessages(demo, 0, pace.messagesBefore, () => allNodes);
   await waitForDelivery(demo, allNodes, () => true);
   await playPartition(demo);
-  display.explain('The demonstration is over: all nodes have all its messages.');
+  display.explain('Demo complete: every message reached every node.');
 }
 
 async function playPartition(demo: Demo): Promise<void> {
@@ -294,7 +292,7 @@ async function playPartition(demo: Demo): Promise<void> {
   const heal = cut(demo, halves);
   display.cut(sides);
   display.explain(
-    `The network is cut in two: ${formatSides(names, halves)} cannot hear one another. Both sides go on talking.`,
+    `The network is partitioned: ${formatSides(names, halves)} cannot reach each other. Both sides keep publishing messages.`,
   );
   try {
     await pauseToRead(demo);
@@ -322,7 +320,9 @@ function cut(
     stopListening();
     display.cut(undefined);
     if (!signal.aborted)
-      display.explain('The cut is healed. Neighbors compare what they have and hand over what was missed.');
+      display.explain(
+        'The partition has healed. Neighbors compare version vectors and exchange the messages they missed.',
+      );
   });
   return () => {
     if (faults.isInForce(id)) faults.remove(id);
@@ -333,7 +333,7 @@ function cut(
 function formatSides(names: readonly string[], halves: readonly [number[], number[]]): string {
   const [first, second] = halves.map((half) => formatNodeRanges(names, half));
   const listed = `${first} and ${second}`;
-  return listed.length <= 60 ? listed : `sides of ${halves[0].length} and ${halves[1].length} nodes`;
+  return listed.length <= 60 ? listed : `groups of ${halves[0].length} and ${halves[1].length} nodes`;
 }
 
 /** Sends `count` messages from number `first` on, each at a random node of its candidates that is up. */
@@ -375,8 +375,10 @@ async function waitForDelivery(demo: Demo, nodes: readonly number[], of: (row: R
         board.rows.filter((row) => of(row) && row.heldAt[node] === undefined).map((row) => ({ node, row })),
       );
   if (await waitUntil(() => missing().length === 0, demo.flags.timeout * 1_000, demo.signal)) return;
-  const all = missing().map(({ node, row }) => `${board.names[node]} lacks ${row.origin}:${row.id}`);
-  throw new NotConvergedError(`not everything has spread within ${demo.flags.timeout} s: ${formatNames(all)}`);
+  const all = missing().map(({ node, row }) => `${board.names[node]} is missing ${row.origin}:${row.id}`);
+  throw new NotConvergedError(
+    `timed out after ${demo.flags.timeout} s waiting for messages to reach all nodes: ${formatNames(all)}`,
+  );
 }
 
 function pauseToRead(demo: Demo): Promise<void> {
@@ -404,7 +406,7 @@ export function formatNodeRanges(names: readonly string[], nodes: readonly numbe
 
 /** The texts of the demo, short enough for a narrow screen. */
 const DEMO_TEXTS = [
-  'hello, is anybody there?',
+  'hello, anyone there?',
   'I heard it from a friend',
   'tell your neighbors',
   'a rumor needs no leader',
@@ -414,8 +416,8 @@ const DEMO_TEXTS = [
   'word gets around',
   'did you hear that?',
   'keep it moving',
-  'two are enough to start',
-  'what one knows, all know',
+  'it only takes two',
+  'now everyone knows',
 ] as const;
 
 /** Notes on a board who holds which rumor: all nodes are watched through gRPC, as any other program could, until the signal, or until the network is deleted. */
@@ -457,29 +459,24 @@ interface DemoDescription {
 }
 
 const NODE_KINDS: Readonly<Record<EngineKind, string>> = {
-  emulated: 'nodes in virtual time',
+  emulated: 'emulated nodes',
   local: 'real nodes on this machine',
   processes: 'processes on this machine',
-  attached: 'nodes that run already',
+  attached: 'attached nodes',
 };
 
 type DescribedFlags = Required<Pick<UpFlags, 'engine' | 'nodes' | 'topology' | 'delay' | 'loss' | 'seed'>>;
 
 /** Describes a network as text. */
 export function describeDemoNetwork({ engine, nodes, topology, delay, loss, seed }: DescribedFlags): DemoDescription {
-  const links = [...formatDelay(delay), ...(loss === 0 ? [] : [`${formatPercent(loss)} of datagrams lost`])];
+  const links = [...formatDelay(delay), ...(loss === 0 ? [] : [`${formatPercent(loss)} packet loss`])];
   const title = [`Peerster: ${nodes} nodes`, topology, ...links, `seed ${seed}`].join(', ');
-  return { title, sentence: `${nodes} ${NODE_KINDS[engine]}, linked as ${withArticle(topology)}` };
-}
-
-/** `a ring`, but `regular:4` and `complete` as they are. */
-function withArticle(topology: string): string {
-  return /^(line|ring|star|tree|grid)/.test(topology) ? `a ${topology}` : topology;
+  return { title, sentence: `${nodes} ${NODE_KINDS[engine]}, connected in a ${topology} topology` };
 }
 
 function formatDelay({ min, max }: DelayRange): string[] {
   if (max === 0) return [];
-  return [min === max ? `links of ${min} ms` : `links of ${min} to ${max} ms`];
+  return [min === max ? `${min} ms delay` : `${min}-${max} ms delay`];
 }
 
 /** A node and its address. */
@@ -499,7 +496,7 @@ export function formatCommandHints(nodes: readonly ReachableNode[], networkAddre
   const [address, header] =
     first.uiAddress === undefined ? [networkAddress, ` -H 'peerster-node: ${first.name}'`] : [first.uiAddress, ''];
   return [
-    ' The nodes stay up; Ctrl-C ends them. To talk to them from another terminal:',
+    ' The nodes run until you press Ctrl-C. Try these commands in another terminal:',
     ...formatCommand(program, `send --address ${formatAddressFlags(first, networkAddress)} "hello"`),
     ...formatCommand(program, `watch --address ${formatAddressFlags(second, networkAddress)}`),
     `   grpcurl -plaintext${header} -d '{"text":"hello"}' \\`,
@@ -507,7 +504,7 @@ export function formatCommandHints(nodes: readonly ReachableNode[], networkAddre
     `   buf curl --protocol grpc --http2-prior-knowledge \\`,
     `     -d '{"text":"hello"}'${header} \\`,
     `     http://${address}/${method}`,
-    ` The port of the network, for all of them: ${networkAddress} (docs/networks.md)`,
+    ` Network API for all nodes: ${networkAddress} (see docs/networks.md)`,
     ...formatPorts(nodes.flatMap(({ name, uiAddress }) => (uiAddress === undefined ? [] : { name, uiAddress }))),
   ];
 }

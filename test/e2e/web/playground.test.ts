@@ -74,12 +74,12 @@ test('a failed run has a link that plays it again in the browser, packet for pac
     spawnSync(process.execPath, [PROGRAM, 'network', 'run', path, ...flags], { encoding: 'utf8' });
   const { status, stderr } = run('--digest');
   expect(status).toBe(1);
-  const link = /^see why: (file:\S+)$/m.exec(stderr)?.[1];
+  const link = /^replay the failure in a browser: (file:\S+)$/m.exec(stderr)?.[1];
   await page.goto(link ?? '');
   await page.getByText(/C is missing rumors 1 to 7 from A/).waitFor();
   await page.getByText('the link from B to C is down').waitFor();
   await page.getByText('Failures: none lost').waitFor();
   await page.getByText('The replay matches the original run').waitFor();
   // It would be played with the settings of the file.
-  expect(run('--set', 'hopLimit=9').stderr).toMatch(/^(?!.*see why: ).* --set hopLimit=9/s);
+  expect(run('--set', 'hopLimit=9').stderr).toMatch(/^(?!.*replay the failure in a browser: ).* --set hopLimit=9/s);
 });

@@ -179,10 +179,10 @@ describe('picture', () => {
       ' Something happens.',
       '',
       '',
-      ' rumor              n1 n2 n3 n4    reach   to all',
+      ' rumor              n1 n2 n3 n4  reached  latency',
       ' n2:1 a             ●  ◆  ●  ●       4/4   1.24 s',
       ' n4:1 b             ●  ·  ·  ◆       2/4',
-      ' each node has      2  1  1  2',
+      ' rumors per node    2  1  1  2',
     ]);
   });
 
@@ -275,7 +275,7 @@ describe('picture', () => {
     expect(row).toContain('東京:1 你好，世界');
     expect(columnOf(row, '◆')).toBe(columnOf(header, '東京'));
     expect(columnOf(row, '·')).toBe(columnOf(header, '😀'));
-    expect(columnOf(row, '1/3') + '1/3'.length).toBe(columnOf(header, 'reach') + 'reach'.length);
+    expect(columnOf(row, '1/3') + '1/3'.length).toBe(columnOf(header, 'reached') + 'reached'.length);
   });
 
   it('keeps lines with wide characters within the screen', () => {

@@ -65,9 +65,9 @@ export async function callServer(
 function describeFailure(error: CallError, { address }: NetworkClientFlags): string {
   const { code, details, reason, metadata } = error;
   if (isUnanswered(error))
-    return `no network is served at ${address}; start a server with peerster network serve, or say where it is with --address`;
+    return `cannot connect to a network server at ${address}; start one with "peerster network serve", or specify its address with --address`;
   if (code === Status.UNIMPLEMENTED && reason === '')
-    return `there is a node at ${address}, and no server of networks; start one with peerster network serve, or say where it is with --address`;
+    return `${address} is a single node, not a network server; start a server with "peerster network serve", or specify its address with --address`;
   return (metadata['commandLine'] ?? details) || Status[code];
 }
 
@@ -111,11 +111,11 @@ export async function create(
 ): Promise<Answer> {
   const { engine = 'unspecified', topology, nodes, seed, strategy = '' } = flags;
   if ((file === undefined) === (topology === undefined))
-    throw new UsageError('give a network file, or --topology and --nodes');
+    throw new UsageError('specify either a network file or --topology (with optional --nodes)');
   if (file !== undefined && nodes !== undefined)
-    throw new UsageError(`${file} says how many nodes there are; leave out --nodes`);
+    throw new UsageError(`--nodes cannot be combined with a network file; set the number of nodes in ${file}`);
   if (file !== undefined && flags.storage)
-    throw new UsageError(`${file} says whether nodes keep their data ("storage: true"); leave out --storage`);
+    throw new UsageError(`--storage cannot be combined with a network file; set "storage: true" in ${file}`);
   const answer = await networks.createNetwork({
     name: network,
     engine: toEnum(api.NetworkEngine, engine),
@@ -173,7 +173,7 @@ export async function restart(
     memory: toEnum(api.NodeMemory, flags.memory),
   });
   const restarted = nodes.map(({ name, state }) => `${name} (${toWord(api.NodeState, state)})`);
-  return [nodes.map(({ name }) => name), `restarted, memory ${flags.memory}: ${formatNames(restarted, MAX_LISTED)}`];
+  return [nodes.map(({ name }) => name), `restarted (memory ${flags.memory}): ${formatNames(restarted, MAX_LISTED)}`];
 }
 
 const MAX_LISTED = 20;
@@ -181,10 +181,10 @@ const MAX_LISTED = 20;
 /** Lets time pass. */
 export async function advance({ networks, network, io }: Context, [duration = '']: readonly string[]): Promise<Answer> {
   const answer = await networks.advance(
-    { network, duration: toDuration(parseMs(duration, 'the time')) },
+    { network, duration: toDuration(parseMs(duration, 'duration')) },
     { signal: io.stopSignal() },
   );
-  return [api.AdvanceResponse.toJSON(answer), `${formatMs(answer.time)} old`];
+  return [api.AdvanceResponse.toJSON(answer), `network time: ${formatMs(answer.time)}`];
 }
 
 /** Lets time pass until a condition holds. Throws an Error with the reason if it does not within the time. */
@@ -196,14 +196,14 @@ export async function runUntil(
   const limit = toDuration(parseMs(flags.timeout, '--timeout'));
   const answer = await networks.runUntil({ network, condition, timeout: limit }, { signal: io.stopSignal() });
   if (flags.json) io.out(formatJsonLine(api.RunUntilResponse.toJSON(answer)));
-  else if (answer.conditionMet) io.out(`holds, at ${formatMs(answer.time)} of the network's time\n`);
+  else if (answer.conditionMet) io.out(`condition met at network time ${formatMs(answer.time)}\n`);
   if (answer.conditionMet) return;
   const { description, missingCount } = await networks.explain({ network });
   // The rumor of the condition may be one that was never published.
   const isUnpublished = condition.$case === 'delivered' && missingCount === 0n;
   throw new ExplainedError(
-    `the condition does not hold within ${flags.timeout}`,
-    isUnpublished ? `no node holds rumor ${words[2]} of ${words[1]}` : description,
+    `timed out after ${flags.timeout} waiting for the condition`,
+    isUnpublished ? `no node has rumor ${words[2]} from ${words[1]}` : description,
   );
 }
 
@@ -221,7 +221,7 @@ function readCondition([kind, origin, id = '']: readonly string[], at: string | 
   if (kind === 'converged' && origin === undefined) return { $case: 'converged', value: {} };
   if (kind !== 'rumor' || origin === undefined || !/^[1-9]\d{0,9}$/.test(id))
     throw new UsageError(
-      'give a condition: run-until converged, or run-until rumor ORIGIN NUMBER, as run-until rumor alice 1',
+      'invalid condition: expected "converged" or "rumor ORIGIN ID", for example "run-until rumor alice 1"',
     );
   const nodes = at === undefined ? {} : { nodes: named(at.split(',')) };
   return { $case: 'delivered', value: { ...nodes, versionVector: [{ origin, lastId: Number(id) }] } };
@@ -260,7 +260,7 @@ export function partition(
 /** Heals some faults, or all. */
 export async function heal({ networks, network }: Context, words: readonly string[]): Promise<Answer> {
   const { ids } = await networks.healFaults({ network, ids: [...words] });
-  return [ids, ids.length === 0 ? 'nothing to heal' : `healed: ${ids.join(', ')}`];
+  return [ids, ids.length === 0 ? 'no active faults to heal' : `healed: ${ids.join(', ')}`];
 }
 
 async function addFault(
@@ -269,7 +269,7 @@ async function addFault(
 ): Promise<Answer> {
   const duration = lasts === undefined ? undefined : toDuration(parseMs(lasts, '--for'));
   const { ids } = await networks.addFaults({ network, faults: [{ ...fault, id, duration }] });
-  return [ids[0], `in force: ${ids[0]}`];
+  return [ids[0], `injected: ${ids[0]}`];
 }
 
 function readNodes(text: string): api.DeepPartial<api.NodeSelection> {
@@ -279,7 +279,7 @@ function readNodes(text: string): api.DeepPartial<api.NodeSelection> {
 /** One of the flags, or none for all links. `--on` may be what a network file has. Throws UsageError. */
 function readSelection({ on, into, outOf }: FaultFlags): api.DeepPartial<api.LinkSelection> {
   const given = [on, into, outOf].filter((flag) => flag !== undefined);
-  if (given.length > 1) throw new UsageError('--on, --into and --out-of exclude one another; give one of them');
+  if (given.length > 1) throw new UsageError('--on, --into and --out-of are mutually exclusive');
   if (on?.startsWith('{') === true) return toLinkSelectionMessage(fromFile('--on', () => parseSelector(on)));
   if (on !== undefined) return { senders: readNodes(on) };
   if (into !== undefined) return { receivers: readNodes(into), oneWay: true };
@@ -317,7 +317,7 @@ export async function list({ networks, flags, io }: Context): Promise<void> {
 /** `speed`: in times real time; 0 where time stands still between calls. */
 function formatSpeed(speed: number): string {
   if (speed === 0) return '';
-  return speed === 1 ? ', in real time' : `, ${speed} times as fast as real time`;
+  return speed === 1 ? ', running in real time' : `, running at ${speed}x real time`;
 }
 
 /** Prints one network, or its nodes. */
@@ -326,8 +326,8 @@ export async function get({ networks, network, flags, io }: Context<{ readonly n
   const answer = await networks.getNetwork({ network });
   const summary = answer.network as api.Network;
   const lines = [
-    `${summary.name}: ${toWord(api.NetworkEngine, summary.engine)}, strategy ${summary.strategy}, seed ${summary.seed}, ${formatMs(summary.time)} old${formatSpeed(summary.speed)}`,
-    `${formatNumber(summary.upNodeCount)} of ${formatCount(summary.nodeCount, 'node')} up, ${formatCount(Number(summary.linkCount), 'link')}, ${formatCount(summary.scheduledActionCount, 'command')} planned`,
+    `${summary.name}: ${toWord(api.NetworkEngine, summary.engine)}, strategy ${summary.strategy}, seed ${summary.seed}, time ${formatMs(summary.time)}${formatSpeed(summary.speed)}`,
+    `${formatNumber(summary.upNodeCount)} of ${formatCount(summary.nodeCount, 'node')} up, ${formatCount(Number(summary.linkCount), 'link')}, ${formatCount(summary.scheduledActionCount, 'scheduled action')}`,
     ...(summary.failure === '' ? [] : [`failed: ${summary.failure}`]),
     ...answer.faults.map((fault) => `fault ${fault.id}: ${fault.description}`),
   ];
@@ -349,7 +349,7 @@ async function listNodes({ networks, network, flags, io }: Context): Promise<und
     uiAddress || '-',
   ]);
   await printList(
-    ['NAME', 'STATE', 'LINKS', 'GOSSIPS AT', 'UIPORT'],
+    ['NAME', 'STATE', 'LINKS', 'GOSSIP ADDRESS', 'UIPORT'],
     rows,
     'no nodes yet; add some with peerster call AddNodes',
     io,
@@ -360,7 +360,9 @@ async function listNodes({ networks, network, flags, io }: Context): Promise<und
 export async function explain({ networks, network }: Context, words: readonly string[]): Promise<Answer> {
   const [origin = '', id = '', node = ''] = words;
   if (words.length !== 0 && (words.length !== 3 || !/^[1-9]\d{0,9}$/.test(id)))
-    throw new UsageError('give ORIGIN NUMBER NODE, as explain alice 1 n7, or nothing for the whole network');
+    throw new UsageError(
+      'invalid arguments: expected ORIGIN ID NODE (for example "explain alice 1 n7"), or no arguments to explain the whole network',
+    );
   const rumor = words.length === 0 ? undefined : { origin, id: Number(id), node };
   const answer = await networks.explain({ network, rumor });
   return [api.ExplainResponse.toJSON(answer), answer.description];
@@ -383,15 +385,11 @@ function formatReport(networkReport: api.NetworkReport): string {
     ],
     ...networkReport.coverage.map(({ fraction, time }) => [
       `time to ${formatPercent(fraction)}`,
-      time === undefined ? 'not yet' : formatMs(time),
+      time === undefined ? 'not reached' : formatMs(time),
       '',
     ]),
     ['residue', formatPercent(networkReport.residue), ''],
-    [
-      'last delivery hop',
-      formatNumber(networkReport.maxHops),
-      `lower bound ${formatNumber(networkReport.lowerBoundHops)}`,
-    ],
+    ['max hops', formatNumber(networkReport.maxHops), `lower bound ${formatNumber(networkReport.lowerBoundHops)}`],
     ['rumors per delivery', formatDecimal(networkReport.rumorsPerDelivery), 'lower bound 1'],
     ['datagrams per delivery', formatDecimal(networkReport.packetsPerDelivery), ''],
     [
@@ -405,7 +403,7 @@ function formatReport(networkReport: api.NetworkReport): string {
       formatNumber(Number(packetCount)),
       `${formatNumber(Number(totalBytes))} bytes`,
     ]),
-    ['lost', formatNumber(Number(networkReport.lostPacketCount)), ''],
+    ['datagrams lost', formatNumber(Number(networkReport.lostPacketCount)), ''],
   ];
   return formatTable(['', formatMs(networkReport.time), ''], rows);
 }
@@ -444,7 +442,7 @@ export async function watch({ networks, network, flags, io }: Context<WatchFlags
 }
 
 function readKind(name: string): api.NetworkEventKind {
-  if (!KINDS.includes(name)) throw new UsageError(`--kind is "${name}"; there are ${KINDS.join(', ')}`);
+  if (!KINDS.includes(name)) throw new UsageError(`invalid --kind value "${name}": must be one of ${KINDS.join(', ')}`);
   return toEnum(api.NetworkEventKind, name);
 }
 
@@ -458,7 +456,9 @@ function formatText({ event: item }: api.WatchNetworkResponse): string[] {
   if (item?.$case === 'batch')
     return item.value.events.map((event) => `${formatTime(event.time)}  ${formatEvent(event)}\n`);
   if (item?.$case === 'aggregate') return [`${formatTime(item.value.endTime)}  ${formatAggregate(item.value)}\n`];
-  return item?.$case === 'missedEventCount' ? [`${' '.repeat(11)}  ${item.value} events came too fast\n`] : [];
+  return item?.$case === 'missedEventCount'
+    ? [`${' '.repeat(11)}  ${item.value} events were dropped because the client could not keep up\n`]
+    : [];
 }
 
 function formatTime(time: api.NetworkEvent['time']): string {
@@ -473,13 +473,13 @@ function formatEvent({ node: name, payload }: api.NetworkEvent): string {
       return `${node} → ${shownName(receiver)}  ${kind}, ${sizeBytes} bytes, ${lost ? 'lost' : `${Math.round(fromDuration(delay))} ms`}`;
     }
     case 'accepted':
-      return `${node} holds rumor ${payload.value.id} of ${shownName(payload.value.origin)}${payload.value.sender === '' ? '' : `, from ${shownName(payload.value.sender)}`}`;
+      return `${node} accepted rumor ${payload.value.id} from ${shownName(payload.value.origin)}${payload.value.sender === '' ? '' : ` via ${shownName(payload.value.sender)}`}`;
     case 'change':
       return `${node} ${toWord(api.NodeChange, payload.value)}`;
     case 'link':
       return `${node} and ${shownName(payload.value.peer)} ${payload.value.up ? 'linked' : 'unlinked'}`;
     case 'fault':
-      return `fault ${shownName(payload.value.id)} ${payload.value.active ? 'begins' : 'ends'}`;
+      return `fault ${shownName(payload.value.id)} ${payload.value.active ? 'started' : 'ended'}`;
     case 'trace':
     case undefined:
       return node;
@@ -494,5 +494,5 @@ function formatAggregate({
   upNodeCount,
 }: api.NetworkAggregate): string {
   const sent = packets.map(({ kind, packetCount: count }) => `${formatNumber(Number(count))} ${kind}`).join(', ');
-  return `${sent || 'nothing'} sent, ${formatNumber(Number(lostPacketCount))} lost, ${publishedCount} published, ${formatNumber(Number(deliveryCount))} deliveries, ${formatNumber(upNodeCount)} up`;
+  return `${sent || 'nothing'} sent, ${formatNumber(Number(lostPacketCount))} lost, ${publishedCount} published, ${formatNumber(Number(deliveryCount))} deliveries, ${formatCount(upNodeCount, 'node')} up`;
 }

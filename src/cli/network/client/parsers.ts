@@ -17,10 +17,10 @@ interface CommandDefinition {
   readonly loadHandler: () => Promise<Handler<never>>;
 }
 
-const NODES_ARGUMENT = [['<nodes...>', 'names, ranges as n3..n7, or patterns as n*; "*" alone means all']] as const;
+const NODES_ARGUMENT = [['<nodes...>', 'node names, ranges (n3..n7) or patterns (n*); "*" selects all nodes']] as const;
 const FAULT_OPTIONS = [
-  new Option('--id <name>', 'name by which the fault is healed'),
-  new Option('--for <duration>', 'time after which it heals by itself, as 5s'),
+  new Option('--id <name>', 'fault ID, for use with the heal command'),
+  new Option('--for <duration>', 'heal the fault automatically after this duration, for example 5s'),
 ] as const;
 
 const loadCommands = () => import('./commands.js');
@@ -29,21 +29,28 @@ const loadCommands = () => import('./commands.js');
 const COMMANDS: readonly CommandDefinition[] = [
   {
     name: 'create',
-    about: 'create a network, named by --network',
-    args: [['[file]', 'a network file, or - for standard input; or give --topology']],
+    about: 'create a network (use --network to name it)',
+    args: [['[file]', 'network file, or - for standard input; omit when using --topology']],
     options: [
-      new Option('--topology <topology>', 'topology, as ring or regular:4; peerster network up --help lists them'),
+      new Option(
+        '--topology <topology>',
+        'network topology, for example ring or regular:4 (see "peerster network up --help" for the list)',
+      ),
       new Option('--nodes <number>', 'number of nodes (default: 10)').argParser(integerParser(1, 10_000_000)),
-      new Option('--engine <name>', 'what runs the nodes').choices(ENGINE_KINDS),
+      new Option('--engine <name>', 'engine that runs the nodes').choices(ENGINE_KINDS),
       new Option(
         '--storage',
-        'the nodes keep their messages when they restart, and when their server does if it has --data',
+        'persist messages across node restarts, and across server restarts if the server uses --data',
       ),
-      attachOption(', as the server reaches them'),
-      new Option('--seed <number>', "seed of all random choices (default: the file's, or a random one)").argParser(
+      attachOption(
+        'use the running nodes listed in this file; their addresses must be reachable from the server (see docs/attached.md)',
+      ),
+      new Option('--seed <number>', 'random seed (default: from the network file, or chosen at random)').argParser(
         integerParser(0, Number.MAX_SAFE_INTEGER),
       ),
-      strategyOption(', which takes a server with --allow-strategies (default: as the file says, or tree)'),
+      strategyOption(
+        '; custom strategies require a server started with --allow-strategies (default: from the network file, or tree)',
+      ),
     ],
     examples: [
       'create examples/networks/broadcast.yaml --seed 7',
@@ -53,61 +60,63 @@ const COMMANDS: readonly CommandDefinition[] = [
   },
   {
     name: 'list',
-    about: 'list the networks',
+    about: 'list networks',
     examples: ['list', 'list --json | jq -r .name'],
     loadHandler: async () => (await loadCommands()).list,
   },
   {
     name: 'get',
     about: 'describe a network',
-    options: [new Option('--nodes', 'list its nodes instead')],
+    options: [new Option('--nodes', 'list the nodes of the network instead')],
     examples: ['get', 'get --network net2 --nodes'],
     loadHandler: async () => (await loadCommands()).get,
   },
   {
     name: 'delete',
-    about: 'delete a network with all its nodes',
-    args: [['[network]', 'which network, if there are several']],
+    about: 'delete a network and all its nodes',
+    args: [['[network]', 'network to delete; required if the server has more than one']],
     examples: ['delete', 'delete net2'],
     loadHandler: async () => (await loadCommands()).remove,
   },
   {
     name: 'advance',
-    about: 'let time pass',
-    args: [['<duration>', 'with a unit, as 500ms or 2s']],
+    about: 'run a network for a given duration',
+    args: [['<duration>', 'duration with a unit, for example 500ms or 2s']],
     examples: ['advance 2s'],
     loadHandler: async () => (await loadCommands()).advance,
   },
   {
     name: 'run-until',
-    about: 'let time pass until a condition holds',
-    args: [['<condition...>', 'converged: all nodes hold all rumors; or rumor ORIGIN NUMBER: nodes hold this one']],
+    about: 'run a network until a condition is met',
+    args: [
+      ['<condition...>', '"converged" (every node has every rumor) or "rumor ORIGIN ID" (the nodes have that rumor)'],
+    ],
     options: [
       new Option(
         '--timeout <duration>',
-        "limit in the network's time; exit status 1 if the condition does not hold by then",
+        'time limit on the network clock; exit with status 1 if the condition is not met in time',
       ).default('1min'),
-      new Option('--at <nodes>', 'with rumor: which nodes (default: all that are up)'),
+      new Option('--at <nodes>', 'nodes that must have the rumor (default: all running nodes)'),
     ],
     examples: ['run-until converged', 'run-until rumor n1 1 --at n7,n8 --timeout 10s'],
     loadHandler: async () => (await loadCommands()).runUntil,
   },
   {
     name: 'watch',
-    about: 'follow the events at nodes and on links until Ctrl-C',
+    about: 'stream node and link events until interrupted',
     options: [
-      new Option('--node <nodes>', 'only events at these nodes, as n1,n2'),
-      new Option('--kind <kinds>', 'only these kinds: packet, accepted, node, link or fault'),
-      new Option('--from-beginning', 'start with the oldest event that is kept'),
-      new Option('--aggregate <duration>', 'sums over intervals of this length in place of events, as 1s'),
+      new Option('--node <nodes>', 'show only events from these nodes, for example n1,n2'),
+      new Option('--kind <kinds>', 'show only these event kinds: packet, accepted, node, link or fault'),
+      new Option('--from-beginning', 'start from the oldest retained event'),
+      new Option('--aggregate <duration>', 'print totals per interval instead of individual events, for example 1s'),
     ],
     examples: ['watch --kind accepted,fault', 'watch --aggregate 1s'],
     loadHandler: async () => (await loadCommands()).watch,
   },
   {
     name: 'explain',
-    about: 'explain which rumors nodes lack, and why',
-    args: [['[rumor...]', 'ORIGIN NUMBER NODE: why this node lacks this rumor']],
+    about: 'explain which rumors have not been delivered and why',
+    args: [['[rumor...]', 'ORIGIN ID NODE, to explain why one node is missing one rumor']],
     examples: ['explain', 'explain n1 1 n7'],
     loadHandler: async () => (await loadCommands()).explain,
   },
@@ -119,18 +128,21 @@ const COMMANDS: readonly CommandDefinition[] = [
   },
   {
     name: 'fault',
-    about: 'add a fault',
+    about: 'inject a fault, such as packet loss or delay',
     args: [
       ['<fault>', `${FAULT_NAMES.slice(0, -1).join(', ')} or ${FAULT_NAMES.at(-1)}`],
-      ['[value]', 'as in a network file (docs/network-file.md): 20%, 20-80ms, "{ goodToBad: 3%, badToGood: 20% }"'],
+      [
+        '[value]',
+        'fault parameters in network file syntax (see docs/network-file.md), for example 20%, 20-80ms, "{ goodToBad: 3%, badToGood: 20% }"',
+      ],
     ],
     options: [
       new Option(
         '--on <nodes>',
-        'only links of these nodes, as a,b or n*; or other links as in a network file: "{ between: [a, b] }"',
+        'affect only the links of these nodes (a,b or n*), or the links that match a selector such as "{ between: [a, b] }"',
       ),
-      new Option('--into <nodes>', 'only datagrams to these nodes'),
-      new Option('--out-of <nodes>', 'only datagrams from these nodes'),
+      new Option('--into <nodes>', 'affect only datagrams sent to these nodes'),
+      new Option('--out-of <nodes>', 'affect only datagrams sent by these nodes'),
       ...FAULT_OPTIONS,
     ],
     examples: [
@@ -147,23 +159,23 @@ const COMMANDS: readonly CommandDefinition[] = [
     args: [
       [
         '<groups...>',
-        'each as a,b or n1..n5; they are cut off from one another, and a single one from all other nodes',
+        'groups of nodes to isolate from each other, each written as a,b or n1..n5; a single group is isolated from all other nodes',
       ],
     ],
-    options: [new Option('--one-way', 'cut only what earlier groups send to later ones'), ...FAULT_OPTIONS],
+    options: [new Option('--one-way', 'block only traffic from earlier groups to later groups'), ...FAULT_OPTIONS],
     examples: ['partition n1..n5', 'partition n1 n2', 'partition n1,n2 n3,n4 --for 10s'],
     loadHandler: async () => (await loadCommands()).partition,
   },
   {
     name: 'heal',
-    about: 'heal faults',
-    args: [['[ids...]', 'which faults (default: all)']],
+    about: 'remove active faults and partitions',
+    args: [['[ids...]', 'IDs of the faults to heal (default: all)']],
     examples: ['heal', 'heal deaf'],
     loadHandler: async () => (await loadCommands()).heal,
   },
   {
     name: 'crash',
-    about: 'stop nodes without warning',
+    about: 'stop nodes abruptly, simulating a crash',
     args: NODES_ARGUMENT,
     examples: ['crash n3', 'crash n3..n7'],
     loadHandler: async () => (await loadCommands()).nodesHandler('crashNodes', 'crashed'),
@@ -173,7 +185,9 @@ const COMMANDS: readonly CommandDefinition[] = [
     about: 'restart crashed nodes',
     args: NODES_ARGUMENT,
     options: [
-      new Option('--memory <mode>', 'whether the nodes keep what they held').choices(['kept', 'lost']).default('kept'),
+      new Option('--memory <mode>', 'whether the nodes keep or lose their state')
+        .choices(['kept', 'lost'])
+        .default('kept'),
     ],
     examples: ['restart n3 --memory lost'],
     loadHandler: async () => (await loadCommands()).restart,
@@ -202,9 +216,13 @@ export function networkClientParsers(io: Io): Parser[] {
 function toParser({ name, about, args = [], options = [], examples, loadHandler }: CommandDefinition, io: Io): Parser {
   const parser = new Parser(name)
     .summary(about)
-    .description(`On a running server (peerster network serve or up): ${about}.`)
-    .addOption(addressOption('address of the server', 10_100))
-    .addOption(new ConnectionOption('--network <network>', 'which network, if there are several'))
+    .description(
+      `${about.charAt(0).toUpperCase()}${about.slice(1)}. Requires a server started by "peerster network serve" or "peerster network up".`,
+    )
+    .addOption(addressOption('server address', 10_100))
+    .addOption(
+      new ConnectionOption('--network <network>', 'network name; required if the server has more than one network'),
+    )
     .option('--json', 'print the response as JSON')
     .addHelpText('after', `\nExamples:\n${examples.map((example) => `  peerster network ${example}`).join('\n')}`);
   addCredentialOptions(parser);

@@ -123,7 +123,7 @@ function formatRuns(strategy: StrategyRuns, provenance: Provenance): string {
 
 function formatTitle({ scenario: { name, nodes, topology }, engine, runs }: StrategyRuns): string {
   const graph = typeof topology === 'string' ? topology : formatCount(topology.length, 'link');
-  return `${name}: ${formatCount(nodes.length, 'node')}, ${graph}, ${engine}, ${runs.length === 1 ? 'one run' : `${runs.length} runs`}`;
+  return `${name}: ${formatCount(nodes.length, 'node')}, ${graph}, ${engine}, ${runs.length === 1 ? '1 run' : `${runs.length} runs`}`;
 }
 
 function formatMeasures({ runs }: ScenarioRuns): string[] {
@@ -133,19 +133,19 @@ function formatMeasures({ runs }: ScenarioRuns): string[] {
 
 function formatNumbers(strategy: ScenarioRuns): string[] {
   const hasSeveralRuns = strategy.runs.length > 1;
-  const heads = hasSeveralRuns ? ['median', 'mean', '10 %', '90 %', 'lower bound'] : ['', 'lower bound'];
+  const heads = hasSeveralRuns ? ['median', 'mean', 'p10', 'p90', 'lower bound'] : ['', 'lower bound'];
   const lines: readonly [string, SummaryNumber, FormatValue, SummaryNumber | 1 | undefined][] = [
     ['time to 50 %', 'timeTo50', formatMs, undefined],
     ['time to 99 %', 'timeTo99', formatMs, undefined],
     ['time to 100 %', 'timeTo100', formatMs, 'lowerBoundMs'],
     ['mean delay', 'meanDelay', formatMs, undefined],
-    ['last delivery after', 'lastDelivery', formatMs, undefined],
-    ['last delivery hop', 'maxHops', formatDecimal, 'lowerBoundHops'],
+    ['last delivery time', 'lastDelivery', formatMs, undefined],
+    ['max hops', 'maxHops', formatDecimal, 'lowerBoundHops'],
     ['residue', 'residue', formatPercent, undefined],
     ['rumors per delivery', 'rumorsPerDelivery', formatDecimal, 1],
     ['redundancy', 'redundancy', formatDecimal, undefined],
-    ['packets of a node', 'packetsPerNode', formatDecimal, undefined],
-    ['of the busiest', 'maxPacketsPerNode', formatDecimal, undefined],
+    ['packets per node', 'packetsPerNode', formatDecimal, undefined],
+    ['max packets per node', 'maxPacketsPerNode', formatDecimal, undefined],
   ];
   return [
     formatRow('', heads),
@@ -186,7 +186,7 @@ function formatTraffic({ runs }: ScenarioRuns): string[] {
 function formatCoverage({ runs, summary: { curve } }: ScenarioRuns): string {
   return curve.step === 0
     ? explainNoCurve(runs)
-    : `${formatCurve(curve.mean)}  coverage in ${formatMs(curve.step * curve.mean.length)} after publication`;
+    : `${formatCurve(curve.mean)}  coverage over the first ${formatMs(curve.step * curve.mean.length)} after publication`;
 }
 
 /** How exact times are where each node has a clock of its own. */
@@ -194,31 +194,32 @@ function formatClocks({ runs }: ScenarioRuns): string[] {
   const errors = runs.flatMap(({ report }) => report.clockError ?? []);
   return errors.length === 0
     ? []
-    : [`the clocks of the nodes were compared: times are exact to ${Math.max(...errors).toFixed(1)} ms`];
+    : [`after correcting for node clock offsets, times are accurate to ${Math.max(...errors).toFixed(1)} ms`];
 }
 
 /** What stands in the place of a curve of coverage that would have no width. */
 function explainNoCurve(runs: Reports): string {
   if (runs.some(({ report }) => report.deliveries > 0))
-    return 'all deliveries came in the moment of publication: links take no time unless told otherwise, as links: { delay: 20-50 ms }';
+    return 'all messages were delivered instantly because links have no delay by default; to add one, set links: { delay: 20-50 ms }';
   const isSimple = runs.some(({ report }) =>
     report.traffic.some(({ kind, packets }) => kind === 'simple' && packets > 0),
   );
   return isSimple
-    ? 'in simple mode texts have no ids, by which a report follows them: only datagrams are counted'
-    : 'nothing was delivered';
+    ? 'only datagrams are counted because messages in simple mode have no IDs to track'
+    : 'no messages were delivered';
 }
 
 function formatAssertions({ runs }: ScenarioRuns): string[] {
   const broken = brokenAssertions(runs);
   const lines = runs[0].assertionResults.map(({ assertion, measured }) => {
     const failure = broken.find((each) => each.assertion === assertion);
-    if (failure === undefined) return `  kept    ${assertion}  (${measured})`;
+    if (failure === undefined) return `  passed  ${assertion}  (${measured})`;
     const { first, failed } = failure;
-    const where = runs.length > 1 ? `; in ${failed.length} of ${runs.length} runs, first with seed ${first.seed}` : '';
-    return `  BROKEN  ${assertion}  (${first.measured}${where})`;
+    const where =
+      runs.length > 1 ? `; failed in ${failed.length} of ${runs.length} runs, first with seed ${first.seed}` : '';
+    return `  FAILED  ${assertion}  (${first.measured}${where})`;
   });
-  return lines.length === 0 ? adviseToAssert(runs) : ['asserted', ...lines, ''];
+  return lines.length === 0 ? adviseToAssert(runs) : ['assertions', ...lines, ''];
 }
 
 function formatDigests({ runs }: ScenarioRuns): string[] {
@@ -254,16 +255,18 @@ export function formatResults({ runs, passRate }: ScenarioRuns): string[] {
 function adviseToAssert(runs: readonly ScenarioRun[]): string[] {
   const incomplete = runs.filter(({ report }) => report.residue > 0).length;
   if (incomplete === 0) return [];
-  const which =
-    runs.length === 1 ? 'not everything arrived' : `in ${incomplete} of ${runs.length} runs not everything arrived`;
-  return [`${which}, and the file asserts nothing: with "assert: noneLost" that is a FAIL`, ''];
+  const which = runs.length === 1 ? '' : ` in ${incomplete} of ${runs.length} runs`;
+  return [
+    `some messages were not delivered${which}, but the file has no assertions; add "assert: noneLost" to treat this as a failure`,
+    '',
+  ];
 }
 
 /** As `passed 48 of 50, 2 more INVALID; 95 % interval 87 % to 99 %`. */
 function formatRate({ passed, failed, invalid, fraction, low, high }: PassRate): string {
   const more = invalid === 0 ? '' : `, ${invalid} more INVALID`;
   if (fraction === undefined) return `all ${invalid} INVALID`;
-  return `passed ${passed} of ${passed + failed}${more}; 95 % interval ${formatPercent(low)} to ${formatPercent(high)}`;
+  return `passed ${passed} of ${passed + failed}${more}; 95% confidence interval ${formatPercent(low)} to ${formatPercent(high)}`;
 }
 
 function formatChecked(runs: readonly ScenarioRun[]): string[] {
@@ -272,7 +275,7 @@ function formatChecked(runs: readonly ScenarioRun[]): string[] {
     for (const [requirement, times] of Object.entries(result.checkCounts))
       all.set(requirement, (all.get(requirement) ?? 0) + times);
   const counts = [...all].map(([requirement, times]) => `${requirement} ${formatNumber(times)}`);
-  return counts.length === 0 ? [] : [`  requirements kept, by times seen: ${counts.join(', ')}`];
+  return counts.length === 0 ? [] : [`  successful checks per requirement: ${counts.join(', ')}`];
 }
 
 function formatMachine(runs: readonly ScenarioRun[]): string[] {
@@ -286,7 +289,7 @@ function formatMachine(runs: readonly ScenarioRun[]): string[] {
     ({ drops: { proxy, nodes } }) => proxy + Object.values(nodes).reduce((sum, each) => sum + each, 0),
   );
   return [
-    `  machine: longest standstill ${late} ms, work took ${slow} times its shortest time, others kept a processor from nodes for ${starved} of the time, lost ${formatNumber(drops)} datagrams`,
+    `  machine load: longest stall ${late} ms, slowdown ${slow}x, nodes starved of CPU ${starved} of the time, ${formatCount(drops, 'datagram')} dropped`,
   ];
 }
 
@@ -313,7 +316,7 @@ function isFirstOfRequirement({ requirement }: Violation, at: number, all: reado
 /** A broken requirement; with details also what it says, and the last datagrams of the evidence. */
 export function formatViolation(violation: Violation, isDetailed: boolean): string[] {
   const { requirement, statement, node, at, description, count } = violation;
-  const head = `  ${requirement}  ${node} ${description} (${formatSeconds(at)}, seen ${count} times)`;
+  const head = `  ${requirement}  ${node} ${description} (${formatSeconds(at)}, ${formatCount(count, 'occurrence')})`;
   if (!isDetailed) return [head];
   const shown = evidenceItems(violation, MAX_EVIDENCE).map(
     ({ at: when, who, says }) => `      ${formatSeconds(when)}  ${who}  ${says}`,
@@ -330,10 +333,10 @@ function formatComparison(strategies: AllStrategies, provenance: Provenance): st
   const rows = compareStrategies(strategies);
   const heads = ['', ...strategies.map(({ title }) => `${title}  `), 'lower bound'];
   const lines = [
-    `${formatTitle(first)} of each strategy with the same ${first.runs.length === 1 ? 'seed' : 'seeds'}`,
+    `${formatTitle(first)} per strategy with the same ${first.runs.length === 1 ? 'seed' : 'seeds'}`,
     '',
     ...formatColumns([heads, ...rows.map(toCells)]),
-    `${BEST.trim()} the better value${first.runs.length === 1 ? '' : ', by the median of the runs'}`,
+    `${BEST.trim()} best value${first.runs.length === 1 ? '' : ' (median across runs)'}`,
     '',
     ...formatCurves(strategies),
     ...strategies.flatMap(({ title, runs }) => remarksOnOrder(runs).map((remark) => `${title}: ${remark}`)),
@@ -354,7 +357,7 @@ function formatCurves(strategies: readonly StrategyRuns[]): string[] {
   const end = curveEnd(strategies);
   if (end === 0) return [explainNoCurve(strategies.flatMap(({ runs }) => runs))];
   const lines = strategies.map(({ title, runs }) => `${formatCurve(curveOf(runs, end).mean)}  ${title}`);
-  return [...lines, `coverage in ${formatWhole(end)} ms after publication`];
+  return [...lines, `coverage over the first ${formatWhole(end)} ms after publication`];
 }
 
 function formatStrategy(strategy: StrategyRuns): string[] {
@@ -372,8 +375,8 @@ const OPERATIONS_PER_BROADCAST = 2;
 function formatMaelstromNumbers({ runs }: ScenarioRuns): string[] {
   const perBroadcast = meanOf(runs, messagesPerBroadcast);
   return [
-    'as Maelstrom reports',
-    `  msgs-per-op       ${(perBroadcast / OPERATIONS_PER_BROADCAST).toFixed(2)}  (${perBroadcast.toFixed(2)} for each broadcast, and as many reads)`,
+    'Maelstrom metrics',
+    `  msgs-per-op       ${(perBroadcast / OPERATIONS_PER_BROADCAST).toFixed(2)}  (${perBroadcast.toFixed(2)} per broadcast, assuming one read per broadcast)`,
     `  stable-latencies  ${formatLatencies(runs)}`,
     '',
   ];

@@ -73,7 +73,7 @@ export async function runFile(file: string, given: RunFlags, io: Io): Promise<vo
   if (flags.customMetrics !== undefined) {
     writeOutput(flags.customMetrics, measuresCsv(strategies), io);
     if (strategies.every((strategy) => measureTable(strategy.runs).length === 1))
-      io.err('no measures: no dissemination strategy has recorded any (docs/strategies.md)\n');
+      io.err('no custom metrics were recorded by any dissemination strategy (see docs/strategies.md)\n');
   }
   await checkOutcome(strategies, flags, source, io);
 }
@@ -120,7 +120,7 @@ async function playRuns(
   const progressLine = new ProgressLine(io);
   const gathered: ChartData[] = [];
   const samples: StrategyRuns['samples'][number][] = [];
-  const subject = flags.compare === undefined ? scenario.name : `${scenario.name} by ${title}`;
+  const subject = flags.compare === undefined ? scenario.name : `${scenario.name} (${title})`;
   const show = (run: number, formatStep: () => string): void => {
     if (progressLine.isDue()) progressLine.show(`${subject}, run ${run + 1} of ${flags.runs}: ${formatStep()}`);
   };
@@ -130,7 +130,10 @@ async function playRuns(
       observersOf: (number) => trafficFiles.observersOf(title, number),
       signal: io.stopSignal(),
       onSetUpProgress: (run, { made, count }) =>
-        show(run, () => `setting up ${formatWhole(scenario.nodes.length)} nodes, ${formatWhole(count)} ${made} so far`),
+        show(
+          run,
+          () => `setting up ${formatWhole(scenario.nodes.length)} nodes (${formatWhole(count)} ${made} processed)`,
+        ),
       onProgress: (run, progress) => show(run, () => formatProgress(progress)),
       onRunEnd: (network, run) => {
         if (flags.html !== undefined && gathered.length === 0) gathered.push(collectChartData(network));
@@ -142,7 +145,7 @@ async function playRuns(
     return { title, scenario, ...runs, chartData: gathered[0], samples };
   } catch (error) {
     if (io.stopSignal().aborted)
-      throw new Error(`${scenario.name}: stopped before its runs were over`, { cause: error });
+      throw new Error(`${scenario.name}: interrupted before all runs finished`, { cause: error });
     throw error instanceof PeersterError && error.code === 'UNSUPPORTED' ? new UsageError(error.message) : error;
   } finally {
     progressLine.clear();
@@ -150,7 +153,7 @@ async function playRuns(
 }
 
 function formatProgress({ ms, limit, rumors, deliveries }: RunProgress): string {
-  return `${formatWhole(ms)} of at most ${formatWhole(limit)} ms, ${formatWhole(rumors)} rumors, ${formatWhole(deliveries)} deliveries`;
+  return `${formatWhole(ms)} ms elapsed (limit: ${formatWhole(limit)} ms), ${formatWhole(rumors)} rumors, ${formatWhole(deliveries)} deliveries`;
 }
 
 /** The exit status of an INVALID run. */
@@ -164,7 +167,7 @@ export async function checkOutcome(
   io: Io,
 ): Promise<void> {
   const nameOf = ({ title, scenario }: StrategyRuns): string =>
-    flags.compare === undefined ? scenario.name : `${scenario.name} by ${title}`;
+    flags.compare === undefined ? scenario.name : `${scenario.name} (${title})`;
   const failed = strategies.filter(({ passRate }) => outcomeOf(passRate) === 'FAIL');
   const [first] = failed;
   if (first !== undefined) {
@@ -180,8 +183,8 @@ export async function checkOutcome(
   if (invalid === undefined) return;
   const isUnfit = invalid.runs.some(({ result }) => (result.machine?.overloadReasons.length ?? 0) > 0);
   const why = isUnfit
-    ? `the machine was not fit to decide; ${adviseAfterInvalid(invalid)}`
-    : 'what it asserts is not known here';
+    ? `the machine was too overloaded for a reliable result; ${adviseAfterInvalid(invalid)}`
+    : 'the assertions could not be evaluated in this run';
   io.err(`peerster network: ${nameOf(invalid)}: INVALID: ${why}\n`);
   throw new ExitError(INVALID_STATUS);
 }
@@ -192,12 +195,14 @@ async function explainFailure(strategy: StrategyRuns, sources: readonly ReadFile
   const link =
     page === undefined ? undefined : await linkToReplay(page, strategy.scenario, sources, firstFailed(strategy));
   if (link === undefined) return '';
-  return strategy.engine === 'emulated' ? `see why: ${link}` : `see the same network in virtual time: ${link}`;
+  return strategy.engine === 'emulated'
+    ? `replay the failure in a browser: ${link}`
+    : `simulate the same network in a browser: ${link}`;
 }
 
 /** For a program that failed only in a later run: a reusable one is the same process there, and the command for one seed starts another. */
 const IF_IT_PASSES =
-  'if that seed passes alone, the program may still have something from the runs before when it gets "start"';
+  'if this seed passes on its own, the program may not be resetting its state when it receives "start"';
 
 /** The command that finds the smallest case of the first failed run. Empty where it cannot: only virtual time goes the same way again, and it has no sandbox. */
 function adviseToShrink(
@@ -209,7 +214,7 @@ function adviseToShrink(
   const isLater = strategy.runs[0] !== firstFailed(strategy);
   if (flags.sameSeed && isLater) return ''; // a program does not do the same again
   const chosen = compare === undefined ? flags.strategy : strategy.title;
-  const advice = `find the smallest case that fails in the same way: ${formatShrinkCommand(file, firstFailed(strategy).seed, { ...flags, strategy: chosen })}`;
+  const advice = `to find a minimal reproduction, run: ${formatShrinkCommand(file, firstFailed(strategy).seed, { ...flags, strategy: chosen })}`;
   return isLater && strategy.scenario.programs.length > 0 ? `${advice}\n${IF_IT_PASSES}` : advice;
 }
 
@@ -224,28 +229,28 @@ function describeFailure({ scenario, runs }: StrategyRuns): string {
       runs.flatMap(({ result }) => result.violations.map(({ requirement, node }) => `${requirement} by ${node}`)),
     ),
   ];
-  const asserted = failed === 0 ? [] : [`${failed} of ${scenario.assertions.length} assertions broken`];
+  const asserted = failed === 0 ? [] : [`${failed} of ${scenario.assertions.length} assertions failed`];
   const failures = runs.flatMap(({ result }) => result.failures).slice(0, 1);
   return [
     ...failures,
     ...asserted,
-    ...(requirements.length === 0 ? [] : [`requirements broken: ${requirements.slice(0, 5).join(', ')}`]),
+    ...(requirements.length === 0 ? [] : [`requirements violated: ${requirements.slice(0, 5).join(', ')}`]),
   ].join('; ');
 }
 
 function formatReplayCommand(file: string, strategy: StrategyRuns, flags: ResolvedRunFlags): string {
   const { seed } = firstFailed(strategy);
   const alone = flags.compare === undefined ? flags : { ...flags, compare: undefined, strategy: strategy.title };
-  return `the first is broken with: ${formatRunCommand(file, seed, alone)}`;
+  return `to reproduce the first failure, run: ${formatRunCommand(file, seed, alone)}`;
 }
 
 /** What to do about runs that ended with INVALID. What a node seems to break can be judged without a network, on a busy machine, too. */
 export function adviseAfterInvalid({ runs }: Pick<ScenarioRuns, 'runs'>): string {
   const requirements = new Set(runs.flatMap(({ result }) => result.violations.map(({ requirement }) => requirement)));
-  const again = 'try again when it is quiet';
+  const again = 'try again when the machine is idle';
   return requirements.size === 0
     ? again
-    : `${again}, or judge one node alone: peerster conform --only ${[...requirements].join()} -- COMMAND`;
+    : `${again}, or test a single node with: peerster conform --only ${[...requirements].join()} -- COMMAND`;
 }
 
 /** Characters of a link. Browsers take more, but an argument of a command, by which many programs open one, has at most 128 KiB. */
@@ -296,12 +301,14 @@ function withSandbox(scenario: Scenario, { sandbox, directory, node }: RunFlags,
   const built = readIsolated(io) as readonly ProgramAssignment[] | undefined;
   if (built !== undefined) return { ...scenario, programs: built };
   if (scenario.programs.length === 0)
-    throw new UsageError('--sandbox is for external programs: name one with --directory');
+    throw new UsageError('--sandbox applies only to external programs; specify one with --directory');
   if (node !== undefined && directory === undefined)
-    throw new UsageError('--sandbox shows a program only its own directory: name that with --directory');
+    throw new UsageError(
+      '--sandbox requires --directory because a sandboxed program can access only its own directory',
+    );
   if (scenario.programs.some(({ program }) => program.isInPlace))
     throw new UsageError(
-      '--sandbox gives each node a copy of the directory: leave out --in-place, or inPlace in the file',
+      '--sandbox runs each node in a copy of the directory and cannot be combined with --in-place or the inPlace key',
     );
   checkSandboxAvailable();
   return {
@@ -322,7 +329,7 @@ export async function checkFile(file: string, io: Io): Promise<void> {
   const scenario = await parseScenario(await readNetworkText(file, io), [], io);
   const { nodes, engine, timeline, assertions } = scenario;
   io.out(
-    `${labelOf(file)}: ${formatNumber(nodes.length)} nodes, ${engine}; ${formatCount(timeline.length, 'entry', 'entries')} in the timeline, ` +
+    `${labelOf(file)}: ${formatNumber(nodes.length)} nodes, ${engine}; ${formatCount(timeline.length, 'timeline entry', 'timeline entries')}, ` +
       `${formatCount(assertions.length, 'assertion')}\n${describeGraph(scenario)}`,
   );
   for (const note of notesOf(scenario)) io.err(`note: ${note}\n`);
@@ -334,8 +341,8 @@ function describeGraph({ topology, nodes, mobility }: Scenario): string {
   const { components, largestComponent } = findComponents(resolveLinks(topology, nodes, new Random(0)));
   const parts =
     components === 1
-      ? 'one part'
-      : `${components} parts without a link between them, the largest of ${formatNumber(largestComponent)} nodes`;
+      ? '1 connected component'
+      : `${components} disconnected components (the largest has ${formatCount(largestComponent, 'node')})`;
   return `  ${formatCount(topology.length, 'link')}, ${parts}\n`;
 }
 
@@ -377,11 +384,10 @@ async function openTrafficFiles(
 }
 
 async function openClockLog(path: string, nodes: number): Promise<ClockLog> {
-  if (path === '-')
-    throw new UsageError('--shiviz writes a file while the run lasts, not to standard output: name one');
+  if (path === '-') throw new UsageError('--shiviz cannot write to standard output; specify a file path');
   if (nodes > MOST_LOGGED_NODES)
     throw new UsageError(
-      `--shiviz is for at most ${formatNumber(MOST_LOGGED_NODES)} nodes, of which it draws a column each: take fewer, or --pcap`,
+      `--shiviz supports at most ${formatNumber(MOST_LOGGED_NODES)} nodes because ShiViz draws one column per node; use fewer nodes or --pcap`,
     );
   const { ClockLog: Log } = await import('../../../testbed/recording/capture/clock-log.js');
   return withUsageErrors(() => new Log(path));

@@ -8,10 +8,10 @@ import { FIRST_SEED_OPTION } from '../options.js';
 import type { SweepFlags } from './sweep.js';
 
 const EXAMPLES = `
-What can be varied: settings (coin, fanOut, ackTimeout: docs/settings.md), what links
-do (loss, delay, duplication), and keys of the network file (nodes, topology,
-strategy), with dots for what is inside: workload.every. Values are written as in a
-network file; one with a comma in it stands in brackets or quotes.
+You can vary settings (coin, fanOut, ackTimeout; see docs/settings.md), link properties
+(loss, delay, duplication) and network file keys (nodes, topology, strategy). Use dots
+for nested keys, as in workload.every. Values use network file syntax. Enclose a value
+that contains a comma in brackets or quotes.
 
 Examples:
   peerster network sweep bursts.yaml --vary fanOut=1,2,3 --vary loss=0,5% --runs 100
@@ -19,50 +19,47 @@ Examples:
   peerster network sweep bursts.yaml --runs 10000 --output-dir bursts --shard 3/20
   peerster network sweep merge bursts
 
-Shards are for several machines, which share the directory or bring their files together
-in one. They count from 1 or from 0: 0/20 is the same shard as 20/20.
+Use shards to split a sweep across machines. The machines can share the output directory,
+or you can copy their files into one directory afterward. Shards can be numbered from 0
+or from 1: 0/20 is the same shard as 20/20.
 
-The same command again plays only what is missing; with fewer --runs the tables have
-only these, and the others are kept. docs/scale.md has examples for
-Slurm, Kubernetes, GitHub Actions and GNU parallel.
+Rerunning the command executes only the missing runs. If you lower --runs, the extra
+results are kept but omitted from the tables. See docs/scale.md for examples with Slurm,
+Kubernetes, GitHub Actions and GNU parallel.
 
-Exit status: 0 when all runs are played, whatever their outcomes; 1 when it was
-stopped or a run could not be played; 2 for an invalid file, bad flags, or the directory
-of another sweep.`;
+Exit status: 0 if all runs completed, regardless of their outcomes; 1 if the sweep was
+interrupted or a run could not be executed; 2 for an invalid file, a usage error, or an
+output directory that belongs to another sweep.`;
 
 /** `peerster network sweep`. Its work is loaded only when it runs. */
 export function sweepParser(io: Io): Parser {
   return new Parser('sweep')
-    .summary('run a network file with all combinations of varied values')
+    .summary('run a network file for every combination of parameter values')
     .description(
-      'Runs a network file with every combination of the varied values, each with the same seeds, on all processors of this machine, and writes a ' +
-        'table with a row for each run.',
+      'Runs a network file for every combination of parameter values, using the same seeds for each combination and all CPU cores. ' +
+        'Writes a table with one row per run.',
     )
-    .argument('<file>', 'a network file, or - for standard input')
-    .option('--vary <name=values>', 'what is varied, as loss=0,5%; may be repeated', addText)
+    .argument('<file>', 'network file, or - for standard input')
+    .option('--vary <name=values>', 'parameter to vary and its values, for example loss=0,5% (repeatable)', addText)
     .option(
       '--runs <number>',
-      'number of runs of each combination (default: 10; with --until at most 1000)',
+      'number of runs per combination (default: 10, or up to 1000 with --until)',
       integerParser(1, 10_000_000),
     )
     .option(
       '--until <ci=fraction>',
-      'end a combination before that once it is precise: ci=5% is when half the width of the 95 % interval of the median time to all deliveries is at most ' +
-        '5 % of that median',
+      'stop a combination early once its result is precise enough; ci=5% stops when the half-width of the 95% confidence interval ' +
+        'of the median time to full delivery is at most 5% of that median',
       parsePrecision,
     )
     .addOption(FIRST_SEED_OPTION)
     .option('--output-dir <dir>', 'directory for the results', 'sweep')
-    .option('--shard <index/count>', 'play only this shard of the runs, as 3/20', parseShard)
-    .option(
-      '--jobs <number>',
-      'runs that are played at the same time (default: one for each processor)',
-      integerParser(1, 1_000),
-    )
+    .option('--shard <index/count>', 'run only this shard of the sweep, for example 3/20', parseShard)
+    .option('--jobs <number>', 'number of parallel runs (default: one per CPU core)', integerParser(1, 1_000))
     .addOption(
       new Option(
         '--engine <name>',
-        "what runs the nodes (default: the file's); real ones run one network at a time",
+        'engine that runs the nodes; real-time engines run one network at a time (default: from the network file)',
       ).choices(['emulated', 'local', 'processes']),
     )
     .addHelpText('after', EXAMPLES)
@@ -72,12 +69,14 @@ export function sweepParser(io: Io): Parser {
 
 function mergeParser(io: Io): Parser {
   return new Parser('merge')
-    .summary('make one table of all shards')
-    .description('Makes one table of all shards of a sweep, or says which of them are missing and how to play them.')
-    .argument('<dir>', 'the directory of the sweep')
+    .summary('merge the results of all shards')
+    .description(
+      'Merges the results of all shards of a sweep into one table. If shards are missing, prints the commands that run them.',
+    )
+    .argument('<dir>', 'output directory of the sweep')
     .addHelpText(
       'after',
-      '\nExit status: 0 for a complete table, 1 where runs are missing, 2 for shards that do not belong together.',
+      '\nExit status: 0 if the table is complete, 1 if runs are missing, 2 if the shards belong to different sweeps.',
     )
     .action(async (directory: string) => (await import('./sweep.js')).merge(directory, io));
 }
@@ -85,7 +84,8 @@ function mergeParser(io: Io): Parser {
 /** A process that plays runs for `peerster network sweep`. */
 export function sweepWorkerParser(): Parser {
   return new Parser('sweep-worker').action(async () => {
-    if (process.send === undefined) throw new UsageError('a worker is started by peerster network sweep, not by hand');
+    if (process.send === undefined)
+      throw new UsageError('sweep-worker is an internal command; use "peerster network sweep" instead');
     await (await import('../../../testbed/runner/sweep/play-jobs.js')).runSweepWorker();
   });
 }
@@ -93,7 +93,8 @@ export function sweepWorkerParser(): Parser {
 /** Half the width of an interval, as a share of the median. */
 function parsePrecision(text: string): number {
   const share = text.startsWith('ci=') ? parseText(fraction, text.slice(3)) : undefined;
-  if (share === undefined || share === 0) throw new InvalidArgumentError('Write it as ci=5%, with a share above 0.');
+  if (share === undefined || share === 0)
+    throw new InvalidArgumentError('must be ci=FRACTION with a fraction greater than 0, for example ci=5%');
   return share;
 }
 
@@ -101,6 +102,6 @@ function parsePrecision(text: string): number {
 function parseShard(text: string): SweepShard {
   const [, shard, shards] = /^(\d{1,7})\/(\d{1,7})$/.exec(text)?.map(Number) ?? [];
   if (shard === undefined || shards === undefined || shards === 0 || shard > shards)
-    throw new InvalidArgumentError('Write it as INDEX/COUNT, as 3/20. Shards count from 1, or from 0.');
+    throw new InvalidArgumentError('must be INDEX/COUNT, for example 3/20; shards can be numbered from 0 or from 1');
   return { shard: shard === 0 ? shards : shard, shards };
 }

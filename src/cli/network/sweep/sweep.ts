@@ -75,10 +75,8 @@ export async function sweep(file: string, flags: SweepFlags, io: Io): Promise<vo
   const needed = neededRuns(read.sweep, finished).filter((run) => shardOfRun(read.sweep, run, shards) === shard);
   const missing = needed.filter(({ number }) => !finished.has(number));
   const subject = `${read.sweep.title}${shards > 1 ? `, shard ${shard} of ${shards}` : ''}`;
-  const most = read.sweep.until === undefined ? '' : 'at most ';
-  io.err(
-    `${subject}: ${most}${formatCount(needed.length, 'run')}, ${formatNumber(missing.length)} of them to be played\n`,
-  );
+  const most = read.sweep.until === undefined ? '' : 'up to ';
+  io.err(`${subject}: ${most}${formatCount(needed.length, 'run')}, ${formatNumber(missing.length)} remaining\n`);
   if (missing.length > 0) {
     const recorder = withUsageErrors(() => new ShardRecorder(directory.pathOf({ shard, shards }), directory.header));
     await play({ needed, missing, finished }, recorder, read, flags, io);
@@ -124,7 +122,7 @@ async function play(
   }
   if (signal.aborted)
     throw new Error(
-      `stopped after ${formatCount(display.done, 'run')}, which are kept: the same command plays the others`,
+      `interrupted after ${formatCount(display.done, 'run')}; the results are saved, so rerun the same command to resume`,
     );
   throwFirst(errors, read.sweep, flags.outputDir);
 }
@@ -135,8 +133,8 @@ function throwFirst({ first, count }: RunErrors, sweep: SweepProvenance, directo
   const { error, run } = first;
   const command = formatSweepRun(sweep, combinationsOf(sweep.parameters)[run.combination] ?? [], run.seed);
   throw new ExplainedError(
-    `${formatCount(count, 'run')} could not be played: ${error.message}; the run alone: ${command}`,
-    `the tables of the others: peerster network sweep merge ${formatShellWord(directory)}`,
+    `${formatCount(count, 'run')} could not be executed: ${error.message}; to reproduce, run: ${command}`,
+    `to generate tables from the completed runs, run: peerster network sweep merge ${formatShellWord(directory)}`,
   );
 }
 
@@ -236,10 +234,10 @@ function describeMissing({ sweep, shards, path }: SweepDirectory, finished: Fini
     (one, other) => one - other,
   );
   const names =
-    shards === 1 ? '' : ` of shard${incomplete.length === 1 ? '' : 's'} ${incomplete.join(', ')} of ${shards}`;
+    shards === 1 ? '' : ` in shard${incomplete.length === 1 ? '' : 's'} ${incomplete.join(', ')} of ${shards}`;
   const command = `${sweep.command} --output-dir ${formatShellWord(path)}`;
   return {
-    summary: `missing: ${sweep.until === undefined ? '' : 'at most '}${formatCount(missing.length, 'run')}${names}`,
+    summary: `missing: ${sweep.until === undefined ? '' : 'up to '}${formatCount(missing.length, 'run')}${names}`,
     commands: incomplete
       .slice(0, MOST_COMMANDS)
       .map((shard) => (shards === 1 ? command : `${command} --shard ${shard}/${shards}`)),
@@ -265,7 +263,7 @@ async function writeTables(directory: SweepDirectory, finished: FinishedRuns, io
   const played = results.combinations.reduce((sum, { runs }) => sum + runs.length, 0);
   io.out(`${path}: ${formatCount(played, 'run')}${describeFailures(directory, results)}\n`);
   const { sweepPage } = await import('../../../testbed/report/sweep/page.js'); // Loads Observable Plot.
-  io.out(`${directory.write('sweep.html', sweepPage(medians))}: pictures\n`);
+  io.out(`${directory.write('sweep.html', sweepPage(medians))}: charts\n`);
 }
 
 /** How many runs failed, with the command that plays the first one of the table. Empty if none did. */
@@ -275,7 +273,7 @@ function describeFailures({ sweep }: SweepDirectory, { combinations }: SweepResu
   );
   const [first] = failed;
   if (first === undefined) return '';
-  return `, ${formatNumber(failed.length)} of them FAIL; the first one again: ${formatSweepRun(sweep, first.values, first.seed)}`;
+  return `, ${formatNumber(failed.length)} failed; to reproduce the first failure, run: ${formatSweepRun(sweep, first.values, first.seed)}`;
 }
 
 /** The most important measures with short names. medians.csv has all. */
@@ -311,7 +309,7 @@ function formatMedians(sweep: SweepMedians): string {
   return [
     ...formatColumns([heads, ...rows], parameters.length),
     ...more,
-    'Medians, with their 95 % confidence intervals.',
+    'Values are medians with 95% confidence intervals.',
     '',
   ].join('\n');
 }
@@ -374,7 +372,7 @@ async function readScenarios(
     for (const values of combinations) {
       if (progress.isDue())
         progress.show(
-          `${formatNumber(scenarios.length)} of ${formatNumber(combinations.length)} combinations are checked`,
+          `validated ${formatNumber(scenarios.length)} of ${formatNumber(combinations.length)} combinations`,
         );
       const scenario = await parseScenario(source, changesOf(parameters, values), io);
       await checkPlayable(scenario, flags);
@@ -390,9 +388,7 @@ async function readScenarios(
 function chooseRuns({ runs, until }: SweepFlags): number {
   if (until === undefined) return runs ?? DEFAULT_RUNS;
   if (runs !== undefined && runs < LEAST_RUNS)
-    throw new UsageError(
-      `--until ends no combination before ${LEAST_RUNS} runs: let --runs be at least that, or leave it out`,
-    );
+    throw new UsageError(`--until requires at least ${LEAST_RUNS} runs per combination; increase or omit --runs`);
   return runs ?? DEFAULT_RUNS_UNTIL;
 }
 
@@ -402,21 +398,21 @@ function parseParameters(vary: readonly string[] = [], runs: number): readonly S
   const count = countCombinations(parameters) * runs;
   if (count > MOST_RUNS)
     throw new UsageError(
-      `these are ${formatNumber(count)} runs, and a sweep has at most ${formatNumber(MOST_RUNS)}: vary less`,
+      `the sweep has ${formatNumber(count)} runs, which exceeds the limit of ${formatNumber(MOST_RUNS)}; use fewer values or lower --runs`,
     );
   return parameters;
 }
 
 async function checkPlayable(scenario: Scenario, flags: SweepFlags): Promise<void> {
   if (scenario.programs.length > 0)
-    throw new UsageError(
-      'a sweep plays nodes of Peerster only: for external programs take peerster network run --runs',
-    );
+    throw new UsageError('sweeps do not support external programs; use "peerster network run --runs" instead');
   const { engine } = resolveFlags({ ...flags, runs: 1 }, scenario);
   if (engine === 'attached')
-    throw new UsageError('a sweep starts its own nodes: for those that run already take peerster network run --runs');
+    throw new UsageError('sweeps do not support attached nodes; use "peerster network run --runs" instead');
   if (engine !== 'emulated' && (flags.jobs ?? 1) > 1)
-    throw new UsageError(`networks of the engine ${engine} take each other's time: leave out --jobs`);
+    throw new UsageError(
+      `--jobs requires the emulated engine; parallel runs on the ${engine} engine would compete for CPU time`,
+    );
   await checkVariant(scenario);
 }
 

@@ -120,7 +120,7 @@ interface Columns {
   readonly nodes: number;
 }
 
-/** Margins and the columns `reach` and `to all`. */
+/** Margins and the columns `reached` and `latency`. */
 const REST = 20;
 const LEAST_LABEL = 16;
 /** Keeps the marks near their texts on a wide screen. */
@@ -139,7 +139,7 @@ function layOutColumns(names: readonly string[], width: number): Columns {
 
 function namesLine(board: Board, sides: readonly number[] | undefined, columns: Columns): Line {
   const label = span(` ${fit('rumor', columns.label)} `, 'dim');
-  const rest = span(`${'reach'.padStart(8)}${'to all'.padStart(9)}`, 'dim');
+  const rest = span(`${'reached'.padStart(8)}${'latency'.padStart(9)}`, 'dim');
   if (columns.perNode <= 1) return [label, span(fit(`${board.names.length} nodes`, columns.nodes), 'dim'), rest];
   // Names without a gap between them alternate in style.
   const touch = board.names.filter((name) => displayWidth(withoutControls(name)) >= columns.perNode).length > 1;
@@ -166,7 +166,7 @@ function cells(
 
 /** The number of rumors that each node holds. */
 function countsLine(board: Board, sides: readonly number[] | undefined, columns: Columns): Line {
-  const label = span(` ${fit('each node has', columns.label)} `, 'dim');
+  const label = span(` ${fit('rumors per node', columns.label)} `, 'dim');
   const counts = board.names.map((_, node) => board.countOf(node));
   if (columns.perNode > 1)
     return [label, ...counts.flatMap((count, node) => cell(String(count), 'bold', node, sides, columns))];

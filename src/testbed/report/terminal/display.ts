@@ -81,9 +81,9 @@ export function plainDisplay({ names }: Board, clock: () => number, out: (text: 
       if (row.reach === 1) line(`${name} "${row.text}"`);
       const side = sides && names.flatMap((_, other) => (sides?.[other] === sides?.[node] ? [other] : []));
       if (row.fullAt !== undefined)
-        line(`${name} has reached all ${names.length} nodes after ${formatSeconds(row.fullAt - row.firstAt, 2)}`);
+        line(`${name} reached all ${names.length} nodes in ${formatSeconds(row.fullAt - row.firstAt, 2)}`);
       else if (side?.every((each) => row.heldAt[each] !== undefined) === true)
-        line(`${name} has reached ${row.reach} of ${names.length} nodes: all on its side of the cut`);
+        line(`${name} reached ${row.reach} of ${names.length} nodes (every node on its side of the partition)`);
     },
     cut: (changed) => void (sides = changed),
     commands: (lines) => out(`\n${lines.join('\n')}\n`),
