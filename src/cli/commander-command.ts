@@ -57,9 +57,12 @@ function configure(parser: Parser, io: Io): void {
   });
   parser.helpOption('-h, --help', 'show this help').helpCommand(false);
   takeNegativeValues(parser);
-  const namesVariables = parser.options.some((option) => isVariableNamed(option, parser));
+  const namesVariables = (title: string): boolean =>
+    parser.options.some(
+      (option) => (option.helpGroupHeading ?? 'Options:') === title && isVariableNamed(option, parser),
+    );
   const styleTitle = (title: string): string =>
-    title === 'Options:' && namesVariables ? 'Options [and environment variables]:' : title;
+    namesVariables(title) ? title.replace(/:$/, ' [and environment variables]:') : title;
   parser.configureHelp({ styleTitle, optionDescription: (option) => formatOption(option, parser) });
 }
 

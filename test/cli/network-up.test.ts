@@ -57,7 +57,7 @@ describe('peerster network up', () => {
   });
 
   test('help shows what there is, with examples', async () => {
-    expect(await peerster('network', '--help')).toEqual([0, expect.stringMatching(/Commands:\n {2}up/), '']);
+    expect(await peerster('network', '--help')).toEqual([0, expect.stringMatching(/Server commands:\n {2}up/), '']);
     const flags = expect.stringMatching(/--topology.*Examples:.*Topologies:.*regular\[:N\].*Exit status/s);
     expect(await peerster('network', 'up', '--help')).toEqual([0, flags, '']);
   });

@@ -9,12 +9,13 @@ import { networkClientParsers } from './client/parsers.js';
 import type { BothRuns, DiffFlags } from './diff.js';
 import {
   attachOption,
-  CHANGE_OPTION,
+  changeOption,
   delayOption,
-  FIRST_SEED_OPTION,
-  LOSS_OPTION,
-  SEED_OPTION,
+  EXTERNAL_NODE_OPTIONS,
+  firstSeedOption,
+  lossOption,
   STRATEGY_HELP,
+  seedOption,
   strategyOption,
   TOPOLOGIES,
   topologyOption,
@@ -29,9 +30,13 @@ import type { UpFlags } from './up.js';
 
 const networkSubcommands = commanderCommand((io) => {
   const parser = new Parser('peerster network')
-    .description('Runs, tests and controls networks of gossip nodes.')
+    .description(
+      'Runs, tests and controls networks of gossip nodes. The management, inspection and fault injection commands require a server started by "up" or "serve".',
+    )
+    .commandsGroup('Server commands:')
     .addCommand(upParser(io))
     .addCommand(serveParser(io))
+    .commandsGroup('Network file commands:')
     .addCommand(runParser(io))
     .addCommand(checkParser(io))
     .addCommand(diffParser(io))
@@ -82,18 +87,31 @@ function parseNodeCount(text: string): number {
 
 /** `peerster network up`. */
 function upParser(io: Io): Parser {
-  return withProgramFlags(new Parser('up'))
+  const parser = new Parser('up')
     .summary('start a network, run a demo, and keep the nodes running')
     .description(
       'Starts a network and runs a demo in which messages spread, the network is partitioned, and the partition heals. ' +
         'The nodes then keep running until you press Ctrl-C. By default, they run in this process on real sockets, each with its own UIPort. ' +
         'You can control the network through its API at any time.',
     )
+    .option('--once', 'run the demo at full speed with plain text output, then exit')
+    .option(
+      '--plain',
+      'print plain text instead of the live display (automatic if NO_COLOR is set or output is not a terminal)',
+    )
+    .option('--record <file>', 'record the demo to this file as an animated SVG, then exit')
+    .option(
+      '--timeout <seconds>',
+      'time limit for a message to reach all nodes, in seconds or with a unit (2min)',
+      parseTimeLimit,
+      30,
+    )
+    .optionsGroup('Network options:')
     .option('--nodes <number>', 'number of nodes', parseNodeCount, 10)
     .addOption(topologyOption('ring'))
     .addOption(delayOption('100-300', '100-300; 0 with --once'))
-    .addOption(LOSS_OPTION)
-    .addOption(SEED_OPTION)
+    .addOption(lossOption())
+    .addOption(seedOption())
     .addOption(strategyOption().default('mongering'))
     .addOption(
       new Option(
@@ -102,6 +120,7 @@ function upParser(io: Io): Parser {
       ).choices(ENGINE_KINDS),
     )
     .addOption(attachOption('use the running nodes listed in this file; --nodes sets how many (see docs/attached.md)'))
+    .optionsGroup('Port options:')
     .option(
       '--port <port>',
       'port for the network API (see docs/networks.md); 0 picks a free port',
@@ -113,19 +132,8 @@ function upParser(io: Io): Parser {
       'UIPort of the first node; other nodes use consecutive ports; 0 picks free ports',
       integerParser(0, 65_535),
       0,
-    )
-    .option(
-      '--timeout <seconds>',
-      'time limit for a message to reach all nodes, in seconds or with a unit (2min)',
-      parseTimeLimit,
-      30,
-    )
-    .option('--once', 'run the demo at full speed with plain text output, then exit')
-    .option(
-      '--plain',
-      'print plain text instead of the live display (automatic if NO_COLOR is set or output is not a terminal)',
-    )
-    .option('--record <file>', 'record the demo to this file as an animated SVG, then exit')
+    );
+  return withProgramFlags(parser)
     .addHelpText('after', UP_EXAMPLES)
     .action(async (flags: UpFlags) => (await import('./up.js')).runUp(flags, io));
 }
@@ -144,7 +152,7 @@ Exit status: 0 after Ctrl-C; 1 if the port cannot be opened; 2 for a usage error
 
 /** `peerster network serve`. */
 function serveParser(io: Io): Parser {
-  return withProgramFlags(new Parser('serve'))
+  const parser = new Parser('serve')
     .summary('serve the API that creates and controls networks')
     .description(
       'Serves the NetworkService API and the NodeService API of every node on a single port. Clients in any language can create and control ' +
@@ -154,19 +162,25 @@ function serveParser(io: Io): Parser {
     .option('--port <port>', 'port to listen on; 0 picks a free port', integerParser(0, 65_535), 10_100)
     .option('--host <address>', 'address to listen on', '127.0.0.1')
     .option(
-      '--tls <dir>',
-      'enable TLS and require a client certificate from this directory (created if missing; see docs/remote.md)',
+      '--public-url <url...>',
+      'public URL of the web UI behind a reverse proxy, for example https://lab.example.org (see docs/remote.md)',
     )
-    .option('--token-file <file>', 'accept bearer tokens listed in this file (created if missing)')
     .option(
       '--data <dir>',
       'persist networks that use real sockets in this directory and restore them on startup (created if missing)',
     )
-    .option('--insecure', 'allow a non-loopback --host without TLS (for test environments only)')
-    .option(
-      '--public-url <url...>',
-      'public URL of the web UI behind a reverse proxy, for example https://lab.example.org (see docs/remote.md)',
+    .addOption(
+      attachOption(
+        'use the running nodes listed in this file for networks that do not specify an engine (see docs/attached.md)',
+      ),
     )
+    .optionsGroup('Security options:')
+    .option(
+      '--tls <dir>',
+      'enable TLS and require a client certificate from this directory (created if missing; see docs/remote.md)',
+    )
+    .option('--token-file <file>', 'accept bearer tokens listed in this file (created if missing)')
+    .option('--insecure', 'allow a non-loopback --host without TLS (for test environments only)')
     .option(
       '--allow-programs',
       'allow clients to start external programs as nodes, which lets them run arbitrary commands',
@@ -175,18 +189,15 @@ function serveParser(io: Io): Parser {
       '--allow-strategies',
       'allow network files to load custom dissemination strategies, which run with the privileges of the server',
     )
-    .addOption(
-      attachOption(
-        'use the running nodes listed in this file for networks that do not specify an engine (see docs/attached.md)',
-      ),
-    )
+    .optionsGroup('Monitoring options:')
     .option(
       '--metrics <[address:]port>',
       'serve Prometheus /metrics, /livez and /readyz over HTTP; listens on loopback if no address is given; port 0 picks a free port (see docs/monitoring.md)',
       parseMetrics,
     )
     .addOption(new Option('--output <format>', 'output format').choices(['text', 'json', 'none']).default('text'))
-    .option('--ready', 'print one line of JSON once the server is ready')
+    .option('--ready', 'print one line of JSON once the server is ready');
+  return withProgramFlags(parser)
     .addHelpText('after', SERVE_EXAMPLES)
     .action(async (flags: ServeFlags) => (await import('./serve.js')).serve(flags, io));
 }
@@ -292,7 +303,7 @@ not fail; 2 for an invalid file or a usage error.`;
 
 /** `peerster network shrink`. */
 function shrinkParser(io: Io): Parser {
-  return withProgramFlags(new Parser('shrink'))
+  const parser = new Parser('shrink')
     .summary('reduce a failing run to a minimal reproduction')
     .description(
       'Simulates a network file with a failing seed and writes a new file with the fewest nodes, links, messages and steps that still ' +
@@ -305,14 +316,16 @@ function shrinkParser(io: Io): Parser {
       integerParser(0, Number.MAX_SAFE_INTEGER),
     )
     .option('--strategy <strategy>', `${STRATEGY_HELP} (default: from the network file)`)
-    .addOption(CHANGE_OPTION)
+    .addOption(changeOption())
     .option('--invariants', 'check invariants after every step of every node')
     .option('--timeout <duration>', 'time limit for the search', '1min')
+    .optionsGroup('Output options:')
+    .option('--output <file>', 'path of the reduced network file; - for standard output (default: NAME-minimal.yaml)')
     .option(
       '--diagram <file>',
       'write an SVG diagram of the events leading up to the first incorrect response from an external node',
-    )
-    .option('--output <file>', 'path of the reduced network file; - for standard output (default: NAME-minimal.yaml)')
+    );
+  return withProgramFlags(parser)
     .addHelpText('after', SHRINK_EXAMPLES)
     .action(async (file: string, flags: ShrinkFlags) => (await import('./shrink.js')).shrinkFile(file, flags, io));
 }
@@ -339,7 +352,7 @@ function renderParser(io: Io): Parser {
       '--output-dir <dir>',
       'write the manifests and the node list to this directory (default: print the manifests to standard output)',
     )
-    .addOption(CHANGE_OPTION)
+    .addOption(changeOption())
     .option('--image <image>', 'name of the container image built from examples/containers/Dockerfile', 'peerster')
     .option(
       '--port <number>',
@@ -387,55 +400,40 @@ Exit status:
   3  INVALID: a check failed while the machine was overloaded or dropping
      datagrams, or an assertion could not be evaluated`;
 
-const SANDBOX_OPTION = new Option(
-  '--sandbox',
-  'build and run external programs in a sandbox with access only to a copy of their directory and the loopback interface (Linux only)',
-);
-
 /** `peerster network run`. Its work is loaded only when it runs. */
 export function runParser(io: Io): Parser {
-  return withFileFlags(
-    withProgramFlags(
-      new Parser('run').addOption(
-        attachOption('use the running nodes listed in this file; implies --engine attached (see docs/attached.md)'),
-      ),
-    ),
-  )
+  const parser = new Parser('run')
     .summary('run a network file and check its assertions')
     .description(
       'Runs the workload and timeline of a network file, checks its assertions, and prints metrics next to their theoretical lower bounds. ' +
         'Emulated runs are deterministic: the same seed reproduces the same run.',
     )
     .argument('<file>', 'network file, or - for standard input')
-    .addOption(FIRST_SEED_OPTION)
+    .addOption(firstSeedOption())
     .option('--runs <number>', 'number of runs', integerParser(1, 100_000), 1)
     .option(
       '--repeat <number>',
       'repeat the run this many times with the same seed and print the pass rate with its 95% confidence interval (local and processes engines)',
       integerParser(1, 100_000),
     )
+    .option('--invariants', 'check invariants after every step of every node (emulated engine only)')
+    .optionsGroup('Network options:')
     .option('--strategy <strategy>', `${STRATEGY_HELP} (default: from the network file)`)
     .option(
       '--compare <strategies>',
       'run each of these dissemination strategies with the same seeds and compare the results, for example tree,mongering,./my-strategy.ts',
       parseStrategies,
     )
-    .addOption(CHANGE_OPTION)
+    .addOption(changeOption())
     .addOption(
       new Option('--engine <name>', 'engine that runs the nodes (default: from the network file)').choices(
         ENGINE_KINDS,
       ),
     )
-    .addOption(SANDBOX_OPTION)
-    .option('--digest', 'print a SHA-256 digest of all packets and events in each run (emulated engine only)')
-    .option('--invariants', 'check invariants after every step of every node (emulated engine only)')
-    .addHelpText('after', EXAMPLES)
-    .action(async (file: string, flags: RunFlags) => (await import('./run/run-file.js')).runFile(file, flags, io));
-}
-
-/** Adds the options for what is written into files. */
-function withFileFlags(parser: Parser): Parser {
-  return parser
+    .addOption(
+      attachOption('use the running nodes listed in this file; implies --engine attached (see docs/attached.md)'),
+    )
+    .optionsGroup('Output options:')
     .option('--json <file>', 'write the reports as JSON; - for standard output')
     .option('--junit <file>', 'write the results as JUnit XML')
     .option('--html <file>', 'write the report as an HTML page with charts')
@@ -448,7 +446,17 @@ function withFileFlags(parser: Parser): Parser {
       'write the metrics recorded by a custom strategy as CSV, sampled for each node at regular intervals',
     )
     .option('--pcap <dir>', 'write packet captures of the datagrams sent and received on all links')
-    .option('--shiviz <file>', 'write a vector clock log that ShiViz can display as a causality diagram');
+    .option('--shiviz <file>', 'write a vector clock log that ShiViz can display as a causality diagram')
+    .option('--digest', 'print a SHA-256 digest of all packets and events in each run (emulated engine only)');
+  return withProgramFlags(parser)
+    .addOption(
+      new Option(
+        '--sandbox',
+        'build and run external programs in a sandbox with access only to a copy of their directory and the loopback interface (Linux only)',
+      ).helpGroup(EXTERNAL_NODE_OPTIONS),
+    )
+    .addHelpText('after', EXAMPLES)
+    .action(async (file: string, flags: RunFlags) => (await import('./run/run-file.js')).runFile(file, flags, io));
 }
 
 /** Which strategies there are is checked when they are loaded. */

@@ -23,6 +23,12 @@ import { addText, integerParser, parseDelayRange, parseFraction } from '../comma
 import { isPath, withAbsoluteFiles } from '../external-programs.js';
 import { UsageError, withUsageErrors } from '../io.js';
 
+/** Help heading of the options that belong to no specific group. `--help` is listed under the last heading that a command sets. */
+export const GENERAL_OPTIONS = 'Options:';
+
+/** Help heading of the options that configure external nodes. */
+export const EXTERNAL_NODE_OPTIONS = 'External node options:';
+
 /** The list of topologies for the help. */
 export const TOPOLOGIES = ['Topologies:', ...describeTopologies().map((line) => `  ${line}`)].join('\n');
 
@@ -38,19 +44,25 @@ export function delayOption(range: string, fallback = range): Option {
   ).argParser(parseDelayRange);
 }
 
-export const LOSS_OPTION = new Option('--loss <fraction>', 'packet loss rate on each link, for example 0.2 or 20%')
-  .default(0)
-  .argParser(parseFraction);
+export function lossOption(): Option {
+  return new Option('--loss <fraction>', 'packet loss rate on each link, for example 0.2 or 20%')
+    .default(0)
+    .argParser(parseFraction);
+}
 
-export const SEED_OPTION = new Option('--seed <number>', 'random seed (default: chosen at random)').argParser(
-  integerParser(0, Number.MAX_SAFE_INTEGER),
-);
+export function seedOption(): Option {
+  return new Option('--seed <number>', 'random seed (default: chosen at random)').argParser(
+    integerParser(0, Number.MAX_SAFE_INTEGER),
+  );
+}
 
 /** For commands that play a network file several times. */
-export const FIRST_SEED_OPTION = new Option(
-  '--seed <number>',
-  'random seed of the first run, incremented for each further run (default: from the network file, or 1)',
-).argParser(integerParser(0, Number.MAX_SAFE_INTEGER));
+export function firstSeedOption(): Option {
+  return new Option(
+    '--seed <number>',
+    'random seed of the first run, incremented for each further run (default: from the network file, or 1)',
+  ).argParser(integerParser(0, Number.MAX_SAFE_INTEGER));
+}
 
 export const STRATEGY_HELP = 'dissemination strategy: tree, mongering, simple, or the path to a custom strategy module';
 
@@ -65,10 +77,12 @@ function parseStrategy(text: string): string {
   return isStrategyName(strategy) ? strategy : mapStrategyPath(strategy, resolve);
 }
 
-export const CHANGE_OPTION = new Option(
-  '--set <name=value>',
-  'override a setting, link property or network file key, for example coin=0.8, loss=5% or topology=ring (repeatable)',
-).argParser(addText);
+export function changeOption(): Option {
+  return new Option(
+    '--set <name=value>',
+    'override a setting, link property or network file key, for example coin=0.8, loss=5% or topology=ring (repeatable)',
+  ).argParser(addText);
+}
 
 /** Returns the --attach option, whose meaning differs between commands. */
 export function attachOption(description: string): Option {
@@ -86,9 +100,10 @@ export interface ProgramFlags {
   readonly interface?: ProgramInterface | undefined;
 }
 
-/** Adds these options to a command that starts networks. */
+/** Adds the options for external nodes to a command, under their own heading in the help. */
 export function withProgramFlags(parser: Parser): Parser {
   return parser
+    .optionsGroup(EXTERNAL_NODE_OPTIONS)
     .option(
       '--node <command>',
       "command that starts an external node, for example './Peerster -UIPort={ui} -gossipAddr={gossip} -name={name} -peers={peers}'; if the command has no placeholders, the standard course flags are appended",
@@ -112,7 +127,8 @@ export function withProgramFlags(parser: Parser): Parser {
         '--interface <name>',
         'interface of the external nodes; stdio is JSON Lines in virtual time, and http is the EPFL course API since 2021 (default: sockets)',
       ).choices(PROGRAM_INTERFACES),
-    );
+    )
+    .optionsGroup(GENERAL_OPTIONS);
 }
 
 /** The external program of the flags; undefined where they name none. Throws UsageError, which names all that is missing. */

@@ -3,12 +3,14 @@ import { FAULT_NAMES } from '../../../testbed/scenario/faults/fault.js';
 import { ENGINE_KINDS } from '../../../testbed/scenario/scenario-node.js';
 import { addCredentialOptions, addressOption, ConnectionOption, integerParser } from '../../commander-command.js';
 import type { Io } from '../../io.js';
-import { attachOption, strategyOption } from '../options.js';
+import { attachOption, GENERAL_OPTIONS, strategyOption } from '../options.js';
 import type { Handler, NetworkClientFlags } from './commands.js';
 
 /** A command for a served network. Its handler is loaded only when it runs. */
 interface CommandDefinition {
   readonly name: string;
+  /** Heading under which `peerster network --help` lists the command. */
+  readonly group: string;
   readonly about: string;
   /** Arguments in the syntax of commander, each with its description. */
   readonly args?: readonly (readonly [form: string, about: string])[];
@@ -16,6 +18,10 @@ interface CommandDefinition {
   readonly examples: readonly string[];
   readonly loadHandler: () => Promise<Handler<never>>;
 }
+
+const MANAGEMENT = 'Management commands:';
+const INSPECTION = 'Inspection commands:';
+const FAULT_INJECTION = 'Fault injection commands:';
 
 const NODES_ARGUMENT = [['<nodes...>', 'node names, ranges (n3..n7) or patterns (n*); "*" selects all nodes']] as const;
 const FAULT_OPTIONS = [
@@ -29,6 +35,7 @@ const loadCommands = () => import('./commands.js');
 const COMMANDS: readonly CommandDefinition[] = [
   {
     name: 'create',
+    group: MANAGEMENT,
     about: 'create a network (use --network to name it)',
     args: [['[file]', 'network file, or - for standard input; omit when using --topology']],
     options: [
@@ -60,12 +67,14 @@ const COMMANDS: readonly CommandDefinition[] = [
   },
   {
     name: 'list',
+    group: MANAGEMENT,
     about: 'list networks',
     examples: ['list', 'list --json | jq -r .name'],
     loadHandler: async () => (await loadCommands()).list,
   },
   {
     name: 'get',
+    group: MANAGEMENT,
     about: 'describe a network',
     options: [new Option('--nodes', 'list the nodes of the network instead')],
     examples: ['get', 'get --network net2 --nodes'],
@@ -73,6 +82,7 @@ const COMMANDS: readonly CommandDefinition[] = [
   },
   {
     name: 'delete',
+    group: MANAGEMENT,
     about: 'delete a network and all its nodes',
     args: [['[network]', 'network to delete; required if the server has more than one']],
     examples: ['delete', 'delete net2'],
@@ -80,6 +90,7 @@ const COMMANDS: readonly CommandDefinition[] = [
   },
   {
     name: 'advance',
+    group: MANAGEMENT,
     about: 'run a network for a given duration',
     args: [['<duration>', 'duration with a unit, for example 500ms or 2s']],
     examples: ['advance 2s'],
@@ -87,6 +98,7 @@ const COMMANDS: readonly CommandDefinition[] = [
   },
   {
     name: 'run-until',
+    group: MANAGEMENT,
     about: 'run a network until a condition is met',
     args: [
       ['<condition...>', '"converged" (every node has every rumor) or "rumor ORIGIN ID" (the nodes have that rumor)'],
@@ -103,6 +115,7 @@ const COMMANDS: readonly CommandDefinition[] = [
   },
   {
     name: 'watch',
+    group: INSPECTION,
     about: 'stream node and link events until interrupted',
     options: [
       new Option('--node <nodes>', 'show only events from these nodes, for example n1,n2'),
@@ -115,6 +128,7 @@ const COMMANDS: readonly CommandDefinition[] = [
   },
   {
     name: 'explain',
+    group: INSPECTION,
     about: 'explain which rumors have not been delivered and why',
     args: [['[rumor...]', 'ORIGIN ID NODE, to explain why one node is missing one rumor']],
     examples: ['explain', 'explain n1 1 n7'],
@@ -122,12 +136,14 @@ const COMMANDS: readonly CommandDefinition[] = [
   },
   {
     name: 'report',
+    group: INSPECTION,
     about: "show a network's metrics next to their theoretical lower bounds",
     examples: ['report', 'report --json > report.json'],
     loadHandler: async () => (await loadCommands()).report,
   },
   {
     name: 'fault',
+    group: FAULT_INJECTION,
     about: 'inject a fault, such as packet loss or delay',
     args: [
       ['<fault>', `${FAULT_NAMES.slice(0, -1).join(', ')} or ${FAULT_NAMES.at(-1)}`],
@@ -155,6 +171,7 @@ const COMMANDS: readonly CommandDefinition[] = [
   },
   {
     name: 'partition',
+    group: FAULT_INJECTION,
     about: 'partition a network into groups of nodes',
     args: [
       [
@@ -168,6 +185,7 @@ const COMMANDS: readonly CommandDefinition[] = [
   },
   {
     name: 'heal',
+    group: FAULT_INJECTION,
     about: 'remove active faults and partitions',
     args: [['[ids...]', 'IDs of the faults to heal (default: all)']],
     examples: ['heal', 'heal deaf'],
@@ -175,6 +193,7 @@ const COMMANDS: readonly CommandDefinition[] = [
   },
   {
     name: 'crash',
+    group: FAULT_INJECTION,
     about: 'stop nodes abruptly, simulating a crash',
     args: NODES_ARGUMENT,
     examples: ['crash n3', 'crash n3..n7'],
@@ -182,6 +201,7 @@ const COMMANDS: readonly CommandDefinition[] = [
   },
   {
     name: 'restart',
+    group: FAULT_INJECTION,
     about: 'restart crashed nodes',
     args: NODES_ARGUMENT,
     options: [
@@ -194,6 +214,7 @@ const COMMANDS: readonly CommandDefinition[] = [
   },
   {
     name: 'pause',
+    group: FAULT_INJECTION,
     about: 'pause nodes until they are resumed',
     args: NODES_ARGUMENT,
     examples: ['pause n3'],
@@ -201,6 +222,7 @@ const COMMANDS: readonly CommandDefinition[] = [
   },
   {
     name: 'resume',
+    group: FAULT_INJECTION,
     about: 'resume paused nodes',
     args: NODES_ARGUMENT,
     examples: ['resume n3'],
@@ -213,21 +235,27 @@ export function networkClientParsers(io: Io): Parser[] {
   return COMMANDS.map((command) => toParser(command, io));
 }
 
-function toParser({ name, about, args = [], options = [], examples, loadHandler }: CommandDefinition, io: Io): Parser {
+function toParser(
+  { name, group, about, args = [], options = [], examples, loadHandler }: CommandDefinition,
+  io: Io,
+): Parser {
   const parser = new Parser(name)
+    .helpGroup(group)
     .summary(about)
     .description(
       `${about.charAt(0).toUpperCase()}${about.slice(1)}. Requires a server started by "peerster network serve" or "peerster network up".`,
     )
+    .addHelpText('after', `\nExamples:\n${examples.map((example) => `  peerster network ${example}`).join('\n')}`);
+  for (const [form, description] of args) parser.argument(form, description);
+  for (const option of options) parser.addOption(option);
+  parser
+    .option('--json', 'print the response as JSON')
+    .optionsGroup('Connection options:')
     .addOption(addressOption('server address', 10_100))
     .addOption(
       new ConnectionOption('--network <network>', 'network name; required if the server has more than one network'),
-    )
-    .option('--json', 'print the response as JSON')
-    .addHelpText('after', `\nExamples:\n${examples.map((example) => `  peerster network ${example}`).join('\n')}`);
-  addCredentialOptions(parser);
-  for (const [form, description] of args) parser.argument(form, description);
-  for (const option of options) parser.addOption(option);
+    );
+  addCredentialOptions(parser).optionsGroup(GENERAL_OPTIONS);
   return parser.action(async (...given: unknown[]) => {
     const { callServer } = await loadCommands();
     const typed = given.slice(0, args.length).flat() as (string | undefined)[];

@@ -4,7 +4,7 @@ import { parseText } from '../../../testbed/scenario/yaml/shape/scalars.js';
 import { fraction } from '../../../testbed/scenario/yaml/shape/units.js';
 import { addText, integerParser } from '../../commander-command.js';
 import { type Io, UsageError } from '../../io.js';
-import { FIRST_SEED_OPTION } from '../options.js';
+import { firstSeedOption } from '../options.js';
 import type { SweepFlags } from './sweep.js';
 
 const EXAMPLES = `
@@ -52,7 +52,7 @@ export function sweepParser(io: Io): Parser {
         'of the median time to full delivery is at most 5% of that median',
       parsePrecision,
     )
-    .addOption(FIRST_SEED_OPTION)
+    .addOption(firstSeedOption())
     .option('--output-dir <dir>', 'directory for the results', 'sweep')
     .option('--shard <index/count>', 'run only this shard of the sweep, for example 3/20', parseShard)
     .option('--jobs <number>', 'number of parallel runs (default: one per CPU core)', integerParser(1, 1_000))
