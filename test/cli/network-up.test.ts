@@ -53,7 +53,11 @@ describe('peerster network up', () => {
 
   test('a file that cannot be written is reported before the demo, not after it', async () => {
     const line = "peerster network: ENOENT: no such file or directory, open '/nowhere/demo.svg'\n";
-    expect(await peerster('network', 'up', '--record', '/nowhere/demo.svg')).toEqual([1, '', line]);
+    expect(await peerster('network', 'up', '--port', '0', '--ui-port', '0', '--record', '/nowhere/demo.svg')).toEqual([
+      1,
+      '',
+      line,
+    ]);
   });
 
   test('help shows what there is, with examples', async () => {

@@ -11,6 +11,9 @@ const { path: directory } = makeTestDirectory();
 const programs = new TestProcesses();
 afterAll(() => programs.killAll());
 
+/** Keeps the network off the default ports, which parallel tests and the developer's own nodes may be using. */
+const FREE_PORTS = ['--port', '0', '--ui-port', '0'];
+
 const shows = (run: TestProcess, text: string) => run.until(({ stdout }) => stdout.includes(text));
 
 describe.concurrent('peerster network up', () => {
@@ -18,6 +21,7 @@ describe.concurrent('peerster network up', () => {
     const { status, lines, complaints } = await runCommand(
       'network',
       'up',
+      ...FREE_PORTS,
       '--once',
       '--seed',
       '3',
@@ -39,6 +43,7 @@ describe.concurrent('peerster network up', () => {
     const { status, complaints } = await runCommand(
       'network',
       'up',
+      ...FREE_PORTS,
       '--once',
       '--engine',
       'emulated',
@@ -60,7 +65,7 @@ describe.concurrent('peerster network up', () => {
   // The commands themselves: test/cli/network-client.test.ts.
   thoroughly(() =>
     it('goes on while its nodes are crashed and restarted from outside, and ends with 0 once its network is deleted', async () => {
-      const run = programs.start(['network', 'up', '--delay', '1-5']);
+      const run = programs.start(['network', 'up', ...FREE_PORTS, '--delay', '1-5']);
       await shows(run, 'connected in a ring topology');
       const [, address = ''] = /http:\/\/(\S+)/.exec(run.stdout) ?? [];
       const control = async (...args: string[]) =>
@@ -79,7 +84,7 @@ describe.concurrent('peerster network up', () => {
   );
 
   it('goes on when its cut is healed from outside, the commands that it prints reach the nodes, and Ctrl-C ends it with 0', async () => {
-    const run = programs.start(['network', 'up', '--delay', '1-5', '--nodes', '4']);
+    const run = programs.start(['network', 'up', ...FREE_PORTS, '--delay', '1-5', '--nodes', '4']);
     await shows(run, 'The network is partitioned');
     const [, network = ''] = /http:\/\/(\S+)/.exec(run.stdout) ?? [];
     expect(await runCommand('network', 'heal', '--address', network)).toEqual({

@@ -52,7 +52,7 @@ test('network serve has its page on the port of its API, and names it', async ()
 });
 
 test('network up names the page of its network from the beginning, and SIGTERM ends it with 0 in the middle of its demo', async () => {
-  const demo = programs.start(['network', 'up', '--plain', '--nodes', '3', '--engine', 'emulated']);
+  const demo = programs.start(['network', 'up', '--port', '0', '--plain', '--nodes', '3', '--engine', 'emulated']);
   await demo.until(({ stdout }) => /to watch and inject faults: http\S+\n/.test(stdout));
   const [url] = /http:\S+/.exec(demo.stdout) as RegExpExecArray;
   expect(await (await call(url, 'NetworkService/GetNetwork')).json()).toMatchObject({

@@ -10,6 +10,7 @@ import type { BothRuns, DiffFlags } from './diff.js';
 import {
   attachOption,
   changeOption,
+  DEFAULT_PORTS,
   delayOption,
   EXTERNAL_NODE_OPTIONS,
   firstSeedOption,
@@ -67,7 +68,7 @@ Examples:
   peerster network up
   peerster network up --once
   peerster network up --nodes 20 --topology regular:4 --delay 20-50 --loss 0.1
-  peerster network up --nodes 5 --topology line --ui-port 10000 --plain
+  peerster network up --nodes 5 --topology line --ui-port 12000 --plain
   peerster network up --engine emulated --nodes 50 --topology regular:4
   peerster network up --record demo.svg
 
@@ -92,7 +93,7 @@ function upParser(io: Io): Parser {
     .description(
       'Starts a network and runs a demo in which messages spread, the network is partitioned, and the partition heals. ' +
         'The nodes then keep running until you press Ctrl-C. By default, they run in this process on real sockets, each with its own UIPort. ' +
-        'You can control the network through its API at any time.',
+        'You can control the network through its API at any time (see docs/networks.md).',
     )
     .option('--once', 'run the demo at full speed with plain text output, then exit')
     .option(
@@ -123,15 +124,13 @@ function upParser(io: Io): Parser {
     .optionsGroup('Port options:')
     .option(
       '--port <port>',
-      'port for the network API (see docs/networks.md); 0 picks a free port',
+      `port for the network API and the web UI; 0 picks a free port (default: ${DEFAULT_PORTS.apiPort}, or a free port if it is in use)`,
       integerParser(0, 65_535),
-      0,
     )
     .option(
       '--ui-port <port>',
-      'UIPort of the first node; other nodes use consecutive ports; 0 picks free ports',
+      `UIPort of the first node, with consecutive ports for the other nodes; 0 picks free ports; local engine only (default: ${DEFAULT_PORTS.uiPort}, or free ports if any is in use)`,
       integerParser(0, 65_535),
-      0,
     );
   return withProgramFlags(parser)
     .addHelpText('after', UP_EXAMPLES)
@@ -159,7 +158,7 @@ function serveParser(io: Io): Parser {
         'networks that run in virtual time, on real sockets or as separate processes. Ctrl-C stops all networks. With --data, networks on ' +
         'real sockets are restored when the server restarts.',
     )
-    .option('--port <port>', 'port to listen on; 0 picks a free port', integerParser(0, 65_535), 10_100)
+    .option('--port <port>', 'port to listen on; 0 picks a free port', integerParser(0, 65_535), DEFAULT_PORTS.apiPort)
     .option('--host <address>', 'address to listen on', '127.0.0.1')
     .option(
       '--public-url <url...>',

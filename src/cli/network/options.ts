@@ -29,6 +29,9 @@ export const GENERAL_OPTIONS = 'Options:';
 /** Help heading of the options that configure external nodes. */
 export const EXTERNAL_NODE_OPTIONS = 'External node options:';
 
+/** Ports at which the client commands look for a node and for a network server if --address is not set. */
+export const DEFAULT_PORTS = { uiPort: 10_000, apiPort: 10_100 };
+
 /** The list of topologies for the help. */
 export const TOPOLOGIES = ['Topologies:', ...describeTopologies().map((line) => `  ${line}`)].join('\n');
 

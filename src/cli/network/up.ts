@@ -35,8 +35,9 @@ import { showRecipes } from '../external-programs.js';
 import { allowsColor, type Io, UsageError, withUsageErrors } from '../io.js';
 import { programName } from '../output/format-values.js';
 import { findPage } from '../page-file.js';
-import { type ProgramFlags, programChoicesFromFlags } from './options.js';
+import { DEFAULT_PORTS, type ProgramFlags, programChoicesFromFlags } from './options.js';
 import { readAttachedNodes } from './read-network-file.js';
+import { chooseApiPort, chooseFirstUiPort, type PortChoice } from './up-ports.js';
 
 const DEFAULT_DELAY = { min: 100, max: 300 };
 const NO_DELAY = { min: 0, max: 0 };
@@ -45,7 +46,7 @@ const NO_DELAY = { min: 0, max: 0 };
 const SPEED = { watched: 1, once: 20 };
 
 /** Starts and serves a network, runs the demo in it, and keeps it up until Ctrl-C unless the flags end it after the demo. */
-export async function runUp(given: UpFlags, io: Io): Promise<void> {
+export async function runUp(given: UpFlags, io: Io, preferredPorts = DEFAULT_PORTS): Promise<void> {
   const programs = showRecipes(programChoicesFromFlags(given), io);
   const attached = readAttachedNodes(given, programs);
   const flags = { ...given, engine: chooseEngine(given, programs) };
@@ -54,25 +55,53 @@ export async function runUp(given: UpFlags, io: Io): Promise<void> {
   const delayRange = flags.delay ?? (flags.once ? NO_DELAY : DEFAULT_DELAY);
   const topology = withUsageErrors(() => makeTopology(flags.topology, flags.nodes, random.fork('topology')));
   io.stopSignal(); // from now on whoever stops it leaves nothing behind
-  const network = await openDemoNetwork(flags, delayRange, topology, { seed, programs, attached });
+  const ui = await chooseUiPort(flags, topology.nodes, preferredPorts);
+  const network = await openDemoNetwork({ ...flags, uiPort: ui.port }, delayRange, topology, {
+    seed,
+    programs,
+    attached,
+  });
   const description = describeDemoNetwork({ ...flags, delay: delayRange, seed });
   let server: NetworkServer | undefined;
   try {
+    const api: PortChoice =
+      flags.port === undefined ? await chooseApiPort(preferredPorts.apiPort) : { port: flags.port };
+    const notes = [ui, api].flatMap(({ note }) => (note === undefined ? [] : [`note: ${note}`]));
+    for (const note of notes) io.err(`${note}\n`);
     server = await serveNetworks({
       host: '127.0.0.1',
-      port: flags.port,
+      port: api.port,
       insecure: false,
       network: ['net1', network],
       page: findPage(),
     });
-    await runDemo({ flags, io, network, server, sides: bisect(topology), random: random.fork('story'), description });
+    await runDemo({
+      flags,
+      io,
+      network,
+      server,
+      sides: bisect(topology),
+      random: random.fork('story'),
+      description,
+      notes,
+    });
   } finally {
     await (server ?? network).close();
   }
 }
 
+/** Returns the value of --ui-port if it is set. Only the local engine can assign UIPorts. */
+async function chooseUiPort(
+  { uiPort, port, engine }: ResolvedUpFlags,
+  nodeCount: number,
+  preferred: typeof DEFAULT_PORTS,
+): Promise<PortChoice> {
+  if (uiPort !== undefined || engine !== 'local') return { port: uiPort ?? 0 };
+  return chooseFirstUiPort(preferred.uiPort, nodeCount, port ?? preferred.apiPort);
+}
+
 async function openDemoNetwork(
-  flags: ResolvedUpFlags,
+  flags: ResolvedUpFlags & { readonly uiPort: number },
   delay: DelayRange,
   topology: Topology,
   given: Pick<Scenario, 'seed' | 'programs' | 'attached'>,
@@ -121,9 +150,10 @@ export interface UpFlags extends ProgramFlags {
   readonly seed?: number;
   /** The name of a strategy, or the absolute path of a user's module. */
   readonly strategy: string;
-  /** Where the network is served; 0: any free port. */
-  readonly port: number;
-  readonly uiPort: number;
+  /** Port of the network API, or 0 for a free port. If unset, the default port is preferred. */
+  readonly port?: number;
+  /** UIPort of the first node, or 0 for free ports. If unset, the default ports are preferred. */
+  readonly uiPort?: number;
   /** Seconds. */
   readonly timeout: number;
   readonly once?: boolean;
@@ -144,6 +174,8 @@ interface Demo {
   readonly sides: readonly number[];
   readonly random: Random;
   readonly description: DemoDescription;
+  /** Notes about default ports that were unavailable. They have already been written to standard error. */
+  readonly notes: readonly string[];
   /** Messages are handed to the nodes from outside. */
   readonly connection: ServerConnection;
   readonly display: Display;
@@ -211,7 +243,9 @@ async function playDemo(demo: Demo): Promise<void> {
   const { flags, network, server, display, signal } = demo;
   const endsAfterDemo = flags.once === true || flags.record !== undefined;
   const pageHint = ` Open the web UI to watch and inject faults: ${server.pageUrl}`;
-  if (!endsAfterDemo) display.commands([pageHint]);
+  // The live display covers standard error, so it repeats the notes.
+  const notes = isLive(flags, demo.io) ? demo.notes.map((note) => ` ${note}`) : [];
+  if (!endsAfterDemo) display.commands([pageHint, ...notes]);
   try {
     await playScript(demo);
   } catch (error) {
@@ -226,6 +260,11 @@ async function playDemo(demo: Demo): Promise<void> {
   if (!endsAfterDemo) await whenAborted(signal);
 }
 
+/** Reports whether the demo is drawn on the terminal instead of printed as lines. */
+function isLive({ record, once, plain }: UpFlags, io: Io): boolean {
+  return record === undefined && !once && !plain && process.stdout.isTTY && allowsColor(io) && io.env.TERM !== 'dumb';
+}
+
 /** A live display on a terminal, else lines of text. With a recording both: pictures in the recording, lines on standard output. */
 function openDisplay(
   { flags, io, description: { title } }: Pick<Demo, 'flags' | 'io' | 'description'>,
@@ -233,17 +272,7 @@ function openDisplay(
   clock: () => number,
   frames: TimedFrame[] | undefined,
 ): Display {
-  const terminal = process.stdout;
-  if (
-    frames === undefined &&
-    !flags.once &&
-    !flags.plain &&
-    terminal.isTTY &&
-    allowsColor(io) &&
-    io.env.TERM !== 'dumb'
-  ) {
-    return liveDisplay(board, clock, terminalScreen(terminal), title);
-  }
+  if (isLive(flags, io)) return liveDisplay(board, clock, terminalScreen(process.stdout), title);
   io.out(`${title}\n`);
   const plain = plainDisplay(board, clock, (text) => io.out(text));
   return frames === undefined

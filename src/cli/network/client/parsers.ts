@@ -3,7 +3,7 @@ import { FAULT_NAMES } from '../../../testbed/scenario/faults/fault.js';
 import { ENGINE_KINDS } from '../../../testbed/scenario/scenario-node.js';
 import { addCredentialOptions, addressOption, ConnectionOption, integerParser } from '../../commander-command.js';
 import type { Io } from '../../io.js';
-import { attachOption, GENERAL_OPTIONS, strategyOption } from '../options.js';
+import { attachOption, DEFAULT_PORTS, GENERAL_OPTIONS, strategyOption } from '../options.js';
 import type { Handler, NetworkClientFlags } from './commands.js';
 
 /** A command for a served network. Its handler is loaded only when it runs. */
@@ -251,7 +251,7 @@ function toParser(
   parser
     .option('--json', 'print the response as JSON')
     .optionsGroup('Connection options:')
-    .addOption(addressOption('server address', 10_100))
+    .addOption(addressOption('server address', DEFAULT_PORTS.apiPort))
     .addOption(
       new ConnectionOption('--network <network>', 'network name; required if the server has more than one network'),
     );
