@@ -228,8 +228,7 @@ export function parseTimeLimit(text: string): number {
 /** ms of a duration with its unit, as 500ms or 2s. Throws UsageError. */
 export function parseMs(text: string, label: string): number {
   const ms = parseText(duration, text);
-  if (ms === undefined)
-    throw new UsageError(`invalid ${label.replace(/^the /, '')} value "${text}": must be ${duration.title}`);
+  if (ms === undefined) throw new UsageError(`invalid ${label} value "${text}": must be ${duration.title}`);
   return ms;
 }
 

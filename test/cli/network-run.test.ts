@@ -23,7 +23,7 @@ describe('peerster network run', () => {
     const { status, io } = await network('run', path, '--seed', '3');
     expect([status, io.stderr]).toEqual([0, '']);
     expect(io.stdout).toMatch(/^kept: 8 nodes, ring, emulated, 1 run\n/);
-    expect(io.stdout).toMatch(/time to 100 % +[\d,]+ ms +80 ms\n/);
+    expect(io.stdout).toMatch(/time to 100% +[\d,]+ ms +80 ms\n/);
     expect(io.stdout).toMatch(/rumors per delivery +1\.29 +1\n/);
     expect(io.stdout).toContain('  passed  none lost  (100 %');
     expect(io.stdout).toContain(`peerster network run ${path} --seed 3 --runs 1 --engine emulated`);
@@ -34,7 +34,7 @@ describe('peerster network run', () => {
     const path = file('near.yaml', `nodes: 4\ntopology: line\n${links}\nworkload: {from: n1, once: 0, size: 19}\n`);
     expect((await network('run', path, '--json', '-')).io.stdout).toMatch(/"completion": ?0\.33,/);
     const { io } = await network('run', path);
-    expect(io.stdout).toMatch(/time to 100 % +0\.33 ms +0\.3 ms\n/);
+    expect(io.stdout).toMatch(/time to 100% +0\.33 ms +0\.3 ms\n/);
   });
 
   test.each([
@@ -62,7 +62,7 @@ describe('peerster network run', () => {
         'nodes: 8\ntopology: ring\nworkload: { from: n1, once: 0 }\nlinks: { loss: 70% }\nsettings: { antiEntropy: 0 }\n',
       ),
     );
-    expect(io.stdout).toMatch(/time to 100 % +never/);
+    expect(io.stdout).toMatch(/time to 100% +never/);
     expect(io.stdout).toMatch(/^some messages were not delivered, but the file has no assertions.*\n\noutcome +PASS/m);
     expect(io.stdout).toMatch(/rumors per delivery +[\d.]+ +1\n/);
   });

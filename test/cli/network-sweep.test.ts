@@ -37,7 +37,7 @@ test('a row stands for each run, with the varied values, its outcome and what it
   expect(io.stdout).toContain(
     `${results()}/runs.csv: 8 runs, 4 failed; to reproduce the first failure, run: peerster network run ${file} --seed 1 --engine emulated --set loss=100% --set nodes=3\n`,
   );
-  expect(io.stdout).toMatch(/time to 100 % +residue +datagrams per delivery/);
+  expect(io.stdout).toMatch(/time to 100% +residue +packets per delivery/);
   const [head, ...rows] = table();
   expect(head).toBe(
     'loss,nodes,seed,outcome,failures,time_to_50_ms,time_to_95_ms,time_to_100_ms,mean_delay_ms,last_delivery_ms,residue,rumors_per_delivery,packets_per_delivery,bytes_with_headers_per_delivery,strategy_packets_per_delivery,strategy_bytes_with_headers_per_delivery,max_packets_per_node',
@@ -212,7 +212,7 @@ test('a directory of another sweep is refused by name', async () => {
 test('medians with their intervals are shown, and written beside the runs with pictures of them', async () => {
   const { io } = await sweep(file, '--vary', 'delay=20 ms,40 ms', '--runs', '6', '--output-dir', results());
   expect(io.stdout.split('\n').slice(0, 3)).toEqual([
-    'delay   runs   time to 100 %   datagrams per delivery',
+    'delay   runs   time to 100%   packets per delivery',
     expect.stringMatching(/^20 ms +6 +40 ms \(40\) /),
     expect.stringMatching(/^40 ms +6 +80 ms \(80\) /),
   ]);

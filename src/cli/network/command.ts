@@ -103,7 +103,7 @@ function upParser(io: Io): Parser {
     .option('--record <file>', 'record the demo to this file as an animated SVG, then exit')
     .option(
       '--timeout <seconds>',
-      'time limit for a message to reach all nodes, in seconds or with a unit (2min)',
+      'time limit for a message to reach all nodes, in seconds or with a unit such as 2min',
       parseTimeLimit,
       30,
     )
@@ -425,9 +425,7 @@ export function runParser(io: Io): Parser {
     )
     .addOption(changeOption())
     .addOption(
-      new Option('--engine <name>', 'engine that runs the nodes (default: from the network file)').choices(
-        ENGINE_KINDS,
-      ),
+      new Option('--engine <name>', 'engine that runs the nodes; overrides the network file').choices(ENGINE_KINDS),
     )
     .addOption(
       attachOption('use the running nodes listed in this file; implies --engine attached (see docs/attached.md)'),

@@ -276,9 +276,9 @@ function formatOther({ node, at, after }: NodeDifference): string[] {
 const MEASURES: readonly (readonly [string, SummaryNumber, string])[] = [
   ['rumors', 'rumors', ''],
   ['deliveries', 'deliveries', ''],
-  ['time to 50 %', 'timeTo50', ' ms'],
-  ['time to 100 %', 'timeTo100', ' ms'],
-  ['datagrams per delivery', 'packetsPerDelivery', ''],
+  ['time to 50%', 'timeTo50', ' ms'],
+  ['time to 100%', 'timeTo100', ' ms'],
+  ['packets per delivery', 'packetsPerDelivery', ''],
 ];
 
 function formatEnds(runs: BothRuns<ComparedRun>): string {

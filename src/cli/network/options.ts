@@ -36,14 +36,14 @@ export const DEFAULT_PORTS = { uiPort: 10_000, apiPort: 10_100 };
 export const TOPOLOGIES = ['Topologies:', ...describeTopologies().map((line) => `  ${line}`)].join('\n');
 
 export function topologyOption(fallback: string): Option {
-  return new Option('--topology <topology>', 'network topology (see the list below)').default(fallback);
+  return new Option('--topology <topology>', 'network topology, from the list below').default(fallback);
 }
 
 /** `fallback`: the default as the help describes it. */
 export function delayOption(range: string, fallback = range): Option {
   return new Option(
     '--delay <ms>',
-    `link delay in milliseconds, either fixed (50) or a random range (${range}) (default: ${fallback})`,
+    `link delay in milliseconds, either fixed or a random range, for example 50 or ${range} (default: ${fallback})`,
   ).argParser(parseDelayRange);
 }
 
@@ -128,7 +128,7 @@ export function withProgramFlags(parser: Parser): Parser {
     .addOption(
       new Option(
         '--interface <name>',
-        'interface of the external nodes; stdio is JSON Lines in virtual time, and http is the EPFL course API since 2021 (default: sockets)',
+        'interface of the external nodes, sockets by default; stdio is JSON Lines in virtual time, and http is the EPFL course API since 2021',
       ).choices(PROGRAM_INTERFACES),
     )
     .optionsGroup(GENERAL_OPTIONS);

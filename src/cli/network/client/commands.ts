@@ -391,7 +391,7 @@ function formatReport(networkReport: api.NetworkReport): string {
     ['residue', formatPercent(networkReport.residue), ''],
     ['max hops', formatNumber(networkReport.maxHops), `lower bound ${formatNumber(networkReport.lowerBoundHops)}`],
     ['rumors per delivery', formatDecimal(networkReport.rumorsPerDelivery), 'lower bound 1'],
-    ['datagrams per delivery', formatDecimal(networkReport.packetsPerDelivery), ''],
+    ['packets per delivery', formatDecimal(networkReport.packetsPerDelivery), ''],
     [
       'bytes per delivery',
       formatDecimal(networkReport.bytesPerDelivery),
@@ -403,7 +403,7 @@ function formatReport(networkReport: api.NetworkReport): string {
       formatNumber(Number(packetCount)),
       `${formatNumber(Number(totalBytes))} bytes`,
     ]),
-    ['datagrams lost', formatNumber(Number(networkReport.lostPacketCount)), ''],
+    ['packets lost', formatNumber(Number(networkReport.lostPacketCount)), ''],
   ];
   return formatTable(['', formatMs(networkReport.time), ''], rows);
 }

@@ -135,9 +135,9 @@ function formatNumbers(strategy: ScenarioRuns): string[] {
   const hasSeveralRuns = strategy.runs.length > 1;
   const heads = hasSeveralRuns ? ['median', 'mean', 'p10', 'p90', 'lower bound'] : ['', 'lower bound'];
   const lines: readonly [string, SummaryNumber, FormatValue, SummaryNumber | 1 | undefined][] = [
-    ['time to 50 %', 'timeTo50', formatMs, undefined],
-    ['time to 99 %', 'timeTo99', formatMs, undefined],
-    ['time to 100 %', 'timeTo100', formatMs, 'lowerBoundMs'],
+    ['time to 50%', 'timeTo50', formatMs, undefined],
+    ['time to 99%', 'timeTo99', formatMs, undefined],
+    ['time to 100%', 'timeTo100', formatMs, 'lowerBoundMs'],
     ['mean delay', 'meanDelay', formatMs, undefined],
     ['last delivery time', 'lastDelivery', formatMs, undefined],
     ['max hops', 'maxHops', formatDecimal, 'lowerBoundHops'],
@@ -180,7 +180,7 @@ function formatTraffic({ runs }: ScenarioRuns): string[] {
     const cells = [each.packets, each.bytes, each.bytesWithHeaders].map((value) => value.toFixed(2));
     return formatRow(each.kind, cells);
   });
-  return [formatRow(isDelivered ? 'per delivery' : 'sent', ['datagrams', 'bytes', 'with headers']), ...rows];
+  return [formatRow(isDelivered ? 'per delivery' : 'sent', ['packets', 'bytes', 'with headers']), ...rows];
 }
 
 function formatCoverage({ runs, summary: { curve } }: ScenarioRuns): string {

@@ -59,7 +59,7 @@ export function sweepParser(io: Io): Parser {
     .addOption(
       new Option(
         '--engine <name>',
-        'engine that runs the nodes; real-time engines run one network at a time (default: from the network file)',
+        'engine that runs the nodes; overrides the network file; real-time engines run one network at a time',
       ).choices(['emulated', 'local', 'processes']),
     )
     .addHelpText('after', EXAMPLES)

@@ -279,9 +279,9 @@ function describeFailures({ sweep }: SweepDirectory, { combinations }: SweepResu
 /** The most important measures with short names. medians.csv has all. */
 const SHOWN: Readonly<Record<string, string>> = {
   pass_rate: 'passed',
-  time_to_100_ms: 'time to 100 %',
+  time_to_100_ms: 'time to 100%',
   residue: 'residue',
-  packets_per_delivery: 'datagrams per delivery',
+  packets_per_delivery: 'packets per delivery',
 };
 const MOST_ROWS = 40;
 
