@@ -1,9 +1,9 @@
-# Grades the first homework of a course: gossip and anti-entropy, and no files or search yet.
+# Grading file for the first homework of a course. It covers gossip and anti-entropy, but not file sharing or search.
 name: Homework 1, gossip
 profile: 2018
 
 networks:
-  - file: networks/grade.yaml # ten nodes, links that lose a fifth, a partition that heals
+  - file: networks/grade.yaml # ten nodes, 20% packet loss, and a partition that heals
     points: 30
     runs: 2
   - name: crash
@@ -18,15 +18,15 @@ networks:
         - { at: 4 s, restart: n3, memory: lost }
       assert: [inOrder, noneLost]
 
-# Shared evenly by all requirements of these chapters of docs/guide that have no points below.
+# These points are divided evenly among the requirements in the listed chapters of docs/guide, except those listed below.
 conformance: { points: 40, only: [datagrams, rumors, status, coin, anti-entropy] }
 
-# Points of their own, wherever it shows that they are broken.
+# Points for individual requirements. A violation in any test forfeits the points.
 requirements:
-  G5: 10 # answers every rumor with a Status
-  O8: 0 # the form of the line PEERS: not graded
+  G5: 10 # acknowledges every rumor with a Status
+  O8: 0 # the format of the PEERS line is not graded
 
-# What three or more fail with in the same words: a fault of this machine, which costs nobody points.
+# If three or more submissions fail with the same message, assume a problem with the grading machine and deduct no points.
 penalizeSharedFailures: false
 
 rounding: 1

@@ -1,6 +1,6 @@
-# A broadcast: each message reaches all nodes, though every node knows only its neighbors.
+# Broadcast: every message reaches every node, although each node knows only its neighbors.
 name: broadcast
-description: Thirty messages from random nodes with four neighbors each. How soon do all nodes hold them, and at what cost?
+description: Random nodes publish 30 messages in a network with four neighbors per node. Measures delivery latency and packet cost.
 
 nodes: 30
 topology: regular:4
@@ -8,7 +8,7 @@ strategy: mongering # each node sends a message to one random neighbor at a time
 links: { delay: 20-40 ms }
 
 workload:
-  every: 100 ms # one message, from a new random node each time
+  every: 100 ms # one message per interval, each from a random node
   messages: 30
   size: 20-60
 

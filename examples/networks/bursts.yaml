@@ -1,6 +1,6 @@
-# Lossy links: losses come in bursts, as on radio. Anti-entropy finds what mongering has lost.
+# Burst loss, as on radio links. Anti-entropy recovers the rumors that mongering fails to deliver.
 name: bursts
-description: Links that are good for a while, then lose four datagrams of five. A tenth is lost in all, and no message is.
+description: Links alternate between no loss and 80% loss. About 10% of all packets are dropped, but every message is delivered.
 
 nodes: 25
 topology: torus:5

@@ -1,6 +1,6 @@
-# Cars that pass one another: the network is never connected, and a warning still reaches all cars, carried by those that meet.
+# Passing cars: the network is never fully connected, but a warning still reaches every car because cars relay it when they meet.
 name: cars
-description: Cars that drive east are too far apart to hear one another. Those that come toward them carry the warning back.
+description: Eastbound cars are too far apart to reach each other. Oncoming cars carry the warning to the cars behind.
 
 nodes: [east1, east2, east3, east4, west1, west2, west3]
 links: { delay: 20-30 ms }
@@ -11,7 +11,7 @@ mobility:
   until: 14 s
   step: 100 ms
   move:
-    # 40 m/s, 400 m apart on the same lane; the lanes are 10 m apart.
+    # Eastbound cars drive at 40 m/s and westbound cars at 100 m/s. Cars in a lane are 400 m apart, and the lanes are 10 m apart.
     paths:
       - { node: east1, waypoints: [[0, 1200, 0], [14 s, 1760, 0]] }
       - { node: east2, waypoints: [[0, 800, 0], [14 s, 1360, 0]] }
@@ -30,5 +30,5 @@ end: 14 s
 assert:
   - inOrder
   - coverage: { to: east4, at: 5 s, atMost: 0% } # no other car has passed yet
-  - delivered: { to: "east*", by: 13 s } # in the end all of them have it
+  - delivered: { to: "east*", by: 13 s } # every eastbound car eventually receives the warning
   - delivered: { to: "west*", by: 13 s }

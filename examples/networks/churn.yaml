@@ -1,6 +1,6 @@
-# Churn: nodes crash, restart and have lost their memory. Messages survive in the others.
+# Churn: nodes crash and restart without their state. Messages survive on the other nodes.
 name: churn
-description: Now and then a node crashes and comes back empty. It is brought up to date by its neighbors.
+description: Random nodes crash and restart with empty state, then catch up from their neighbors.
 
 nodes: 30
 topology: regular:4

@@ -1,6 +1,6 @@
-# A dissemination strategy of one's own: docs/strategies.md.
+# Example of a custom dissemination strategy. See docs/strategies.md.
 name: counter
-description: Mongering with feedback and a counter. Demers et al. have a residue of 3.7 % and 3.3 rumors per node (table 1, k = 2).
+description: Rumor mongering with feedback and a counter. Demers et al. report a residue of 3.7% and 3.3 transmissions per node (table 1, k = 2).
 
 nodes: 1000
 topology: complete
@@ -16,4 +16,4 @@ workload:
 
 end: 60 s
 assert:
-  - residue: { atLeast: 1%, atMost: 8% } # 3.7 % on average; this is one run
+  - residue: { atLeast: 1%, atMost: 8% } # the mean is 3.7%; the bounds allow for variation between runs

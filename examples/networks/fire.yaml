@@ -1,6 +1,6 @@
-# Sensors that detect a fire: a grid in a wood. They report until the fire destroys them, and the ranger at the edge must be warned.
+# Fire detection: a grid of sensors in a forest. Sensors report until the fire destroys them, and the warnings must reach the ranger at the edge.
 name: fire
-description: Six by six sensors on lossy radio. The fire takes four of them, one after another, while all around it report.
+description: A 6 x 6 sensor grid with lossy radio links. The fire destroys four sensors in turn while the surrounding sensors report smoke.
 
 nodes: { count: 36, prefix: s }
 topology: grid:6
@@ -8,7 +8,7 @@ links: { delay: 20-40 ms, loss: 10% }
 settings: { antiEntropy: 500 ms }
 
 workload:
-  # s15, s16, s21 and s22 stand in the middle; they feel it first.
+  # s15, s16, s21 and s22 are in the center and detect the fire first.
   - { from: [s15, s16, s21, s22], every: 500 ms, messages: 2, text: "hot ({n})" }
   - { from: [s8, s11, s26, s29], start: 1 s, every: 500 ms, messages: 4, text: "smoke ({n})" }
 
@@ -21,6 +21,6 @@ timeline:
 timeout: 30 s
 assert:
   - inOrder
-  - noneLost # also of the destroyed sensors
-  - delivered: { to: s1, within: 4 s } # the ranger's
+  - noneLost # includes messages from the destroyed sensors
+  - delivered: { to: s1, within: 4 s } # s1 is at the ranger station
   - delivered: { fraction: 99%, within: 4 s }

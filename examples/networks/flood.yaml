@@ -1,6 +1,6 @@
-# A dissemination strategy in place of mongering: docs/strategies.md.
+# Example of a custom dissemination strategy. See docs/strategies.md.
 name: flood
-description: Four lines that send each new rumor to every neighbor, once.
+description: A minimal flooding strategy that sends each new rumor to every neighbor once.
 
 nodes: 20
 topology: regular:4

@@ -1,6 +1,6 @@
-# The test of a course: ten nodes, links that lose a fifth of the datagrams, and a partition that heals.
+# A grading scenario for a course: ten nodes, 20% packet loss, and a partition that heals.
 name: grade
-description: Does every message arrive at every node, in order, though links lose 20 % and the network is partitioned for a while?
+description: Checks that every message reaches every node in order, despite 20% packet loss and a temporary partition.
 engine: processes
 profile: 2018
 

@@ -1,9 +1,9 @@
-# A dissemination strategy of one's own: docs/strategies.md.
+# Example of a custom dissemination strategy. See docs/strategies.md.
 name: hyparview
-description: When half of the nodes have crashed, the others find new neighbors in their passive views. Leitão et al. 2007 show that then texts still reach all of them.
+description: After half of the nodes crash, the survivors find new neighbors in their passive views. Leitão et al. (2007) show that messages still reach all surviving nodes.
 
 nodes: 1000
-topology: star # n1 is the one by which all others join
+topology: star # all other nodes join through n1
 strategy:
   module: ../strategies/hyparview.ts
   parameters: { joining: 10000 }

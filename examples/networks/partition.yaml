@@ -1,6 +1,6 @@
-# Partition and heal: both sides continue without one another, and merge again.
+# Partition and heal: both sides keep running independently, then merge.
 name: partition
-description: For five seconds two halves are cut off from one another. Both continue to publish. Then the partition heals.
+description: The network is split in half for five seconds. Both halves keep publishing, and then the partition heals.
 
 nodes: 24
 topology: small-world:4
@@ -20,6 +20,6 @@ timeline:
 timeout: 30 s
 assert:
   - inOrder
-  - coverage: { at: 5 s, atMost: 70% } # only one side holds each message, except the first two
+  - coverage: { at: 5 s, atMost: 70% } # all but the first two messages reach only one side
   - noneLost
   - converged: { by: 12 s }

@@ -1,6 +1,6 @@
-# A dissemination strategy of one's own: docs/strategies.md.
+# Example of a custom dissemination strategy. See docs/strategies.md.
 name: peer sampling
-description: Each node is in about as many views as a view has entries, 30. Jelasity et al. 2007 show that by swapping these in-degrees differ less than in a random graph.
+description: Each node appears in about 30 views, which equals the view size. Jelasity et al. (2007) show that swapping keeps in-degrees more uniform than in a random graph.
 
 nodes: 1000
 topology: regular:4

@@ -1,6 +1,6 @@
-# A dissemination strategy of one's own: docs/strategies.md.
+# Example of a custom dissemination strategy. See docs/strategies.md.
 name: plumtree
-description: A tree that forms by itself. After the first texts hardly any comes twice, and losses mend the tree.
+description: A self-organizing broadcast tree. After the first few messages, duplicates are rare, and the tree repairs itself after packet loss.
 
 nodes: 100
 topology: regular:5

@@ -1,6 +1,6 @@
-# A dissemination strategy of one's own: docs/strategies.md.
+# Example of a custom dissemination strategy. See docs/strategies.md.
 name: pull
-description: Pull with feedback and a counter. Demers et al. have a residue of 3.1 % and 2.7 rumors per node (table 3, k = 1).
+description: Pull gossip with feedback and a counter. Demers et al. report a residue of 3.1% and 2.7 transmissions per node (table 3, k = 1).
 
 nodes: 1000
 topology: complete
@@ -16,4 +16,4 @@ workload:
 
 end: 40 s
 assert:
-  - residue: { atLeast: 0.5%, atMost: 9% } # 3.1 % on average; this is one run
+  - residue: { atLeast: 0.5%, atMost: 9% } # the mean is 3.1%; the bounds allow for variation between runs

@@ -1,6 +1,6 @@
-# A dissemination strategy of one's own: docs/strategies.md.
+# Example of a custom dissemination strategy. See docs/strategies.md.
 name: push-pull
-description: In each round every node calls a random one. Karp et al. 2000 need log3 n + O(ln ln n) rounds, here about 9.
+description: In each round, every node contacts a random node. Karp et al. (2000) show that this takes log3 n + O(ln ln n) rounds, or about 9 for this network.
 
 nodes: 1000
 topology: complete

@@ -1,6 +1,6 @@
-# A dissemination strategy of one's own: docs/strategies.md.
+# Example of a custom dissemination strategy. See docs/strategies.md.
 name: push-sum
-description: The numbers 1 to 100 have the mean 50.5, which every node learns. By Kempe et al. 2003 the variance of the estimates halves in each round.
+description: Every node estimates the mean of the numbers 1 to 100, which is 50.5. Kempe et al. (2003) show that the variance of the estimates halves in each round.
 
 nodes: 100
 topology: complete

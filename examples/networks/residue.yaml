@@ -1,6 +1,6 @@
-# Mongering alone: a rumor stops spreading before all nodes hold it. The share that lacks it was published in 1987.
+# Rumor mongering without anti-entropy: a rumor dies out before it reaches every node. Demers et al. (1987) measured the fraction of nodes that miss it.
 name: residue
-description: A complete graph, a coin with probability 1/2, no anti-entropy, no loss. Demers et al. have 20 % (table 2, k = 2).
+description: A complete graph with a fair coin, no anti-entropy and no packet loss. Demers et al. report a residue of 20% (table 2, k = 2).
 
 nodes: 1000
 topology: complete
@@ -15,4 +15,4 @@ workload:
 end: 20 s
 assert:
   - inOrder
-  - residue: { atLeast: 14%, atMost: 27% } # 0.204 on average; this is one run
+  - residue: { atLeast: 14%, atMost: 27% } # the mean is 20.4%; the bounds allow for variation between runs
