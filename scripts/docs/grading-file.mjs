@@ -12,7 +12,7 @@ export function gradingSchema() {
   const { grading } = createRequire(import.meta.url)(outfile);
   return formatSchema(
     grading.schema,
-    'A grading file of peerster',
-    'peerster grade takes it; docs/grading-file.md explains it.',
+    'Peerster grading file',
+    'Configuration for `peerster grade`. See docs/grading-file.md.',
   );
 }

@@ -5,7 +5,7 @@ import { load } from './load.mjs';
 /** [from, to, label], [from, to, label, 'lost'], or [at, note]. */
 const PICTURES = {
   datagrams: {
-    about: 'A message reaches everybody because each node sends it on to all its peers',
+    about: 'A message reaches every node because each node forwards it to all of its peers',
     nodes: ['Ann', 'Bob', 'Cat', 'Dan'],
     steps: [
       ['Ann', 'Bob', 'simple “hello”'],
@@ -14,63 +14,64 @@ const PICTURES = {
     ],
   },
   rumors: {
-    about: 'A rumor goes to one peer, which acknowledges it and sends it on to one other',
+    about: 'A rumor is sent to one peer, which acknowledges it and forwards it to another peer',
     nodes: ['Ann', 'Bob', 'Cat'],
     steps: [
       ['Ann', 'Bob', 'rumor Ann 1 “hello”'],
-      ['Bob', 'Ann', 'status: Ann 2 is next'],
+      ['Bob', 'Ann', 'status: next is Ann 2'],
       ['Bob', 'Cat', 'rumor Ann 1 “hello”'],
-      ['Cat', 'Bob', 'status: Ann 2 is next'],
+      ['Cat', 'Bob', 'status: next is Ann 2'],
     ],
   },
   status: {
-    about: 'Cat lacks two rumors and gets them, one for each Status',
+    about: 'Cat is missing two rumors and receives one in response to each Status',
     nodes: ['Bob', 'Cat'],
     steps: [
-      ['Cat', 'Bob', 'status: Ann 2 is next'],
+      ['Cat', 'Bob', 'status: next is Ann 2'],
       ['Bob', 'Cat', 'rumor Ann 2'],
-      ['Cat', 'Bob', 'status: Ann 3 is next'],
+      ['Cat', 'Bob', 'status: next is Ann 3'],
       ['Bob', 'Cat', 'rumor Ann 3'],
-      ['Cat', 'Bob', 'status: Ann 4 is next'],
+      ['Cat', 'Bob', 'status: next is Ann 4'],
       ['Bob', 'in sync'],
     ],
   },
   coin: {
-    about: 'Ann flips a coin after each acknowledgment: heads, the rumor goes to another peer; tails, she stops',
+    about:
+      'Ann flips a coin after each acknowledgment: on heads she sends the rumor to another peer, and on tails she stops',
     nodes: ['Bob', 'Ann', 'Cat'],
     steps: [
       ['Ann', 'Bob', 'rumor Ann 1'],
       ['Bob', 'Ann', 'status'],
-      ['Ann', 'heads: once more'],
+      ['Ann', 'heads: continue'],
       ['Ann', 'Cat', 'rumor Ann 1'],
       ['Cat', 'Ann', 'status'],
-      ['Ann', 'tails: enough'],
+      ['Ann', 'tails: stop'],
     ],
   },
   'anti-entropy': {
-    about: 'A rumor is lost, and is found when Bob next compares with Ann',
+    about: 'A rumor is lost, then recovered when Bob sends his next Status to Ann',
     nodes: ['Ann', 'Bob'],
     steps: [
       ['Ann', 'Bob', 'rumor Ann 1', 'lost'],
-      ['Bob', 'a second is over'],
-      ['Bob', 'Ann', 'status: I hold nothing'],
+      ['Bob', '1 s timer fires'],
+      ['Bob', 'Ann', 'status: no rumors yet'],
       ['Ann', 'Bob', 'rumor Ann 1'],
-      ['Bob', 'Ann', 'status: Ann 2 is next'],
+      ['Bob', 'Ann', 'status: next is Ann 2'],
     ],
   },
   routing: {
-    about: 'A rumor of Cat shows Ann the way by which a private message reaches Cat',
+    about: 'Ann learns a route from a rumor that Cat published, then uses the route to send Cat a private message',
     nodes: ['Ann', 'Bob', 'Cat'],
     steps: [
       ['Cat', 'Bob', 'rumor Cat 1'],
       ['Bob', 'Ann', 'rumor Cat 1'],
-      ['Ann', 'to Cat: by Bob'],
-      ['Ann', 'Bob', 'private for Cat, 9 hops'],
-      ['Bob', 'Cat', 'private for Cat, 8 hops'],
+      ['Ann', 'route to Cat: via Bob'],
+      ['Ann', 'Bob', 'private to Cat, hop limit 9'],
+      ['Bob', 'Cat', 'private to Cat, hop limit 8'],
     ],
   },
   files: {
-    about: 'Ann asks for the metafile, and then for each chunk by its hash',
+    about: 'Ann requests the metafile, then requests each chunk by its hash',
     nodes: ['Ann', 'Bob'],
     steps: [
       ['Ann', 'Bob', 'request: metahash'],
@@ -78,14 +79,14 @@ const PICTURES = {
       ['Ann', 'Bob', 'request: hash of chunk 1'],
       ['Bob', 'Ann', 'reply: 8,192 bytes'],
       ['Ann', 'Bob', 'request: hash of chunk 2'],
-      ['Bob', 'Ann', 'reply: the last bytes'],
+      ['Bob', 'Ann', 'reply: remaining bytes'],
     ],
   },
   search: {
-    about: 'Ann searches with a budget of 4; the nodes split it, and Dan answers',
+    about: 'Ann searches with a budget of 4; the nodes split the budget, and Dan replies',
     nodes: ['Cat', 'Ann', 'Bob', 'Dan'],
     steps: [
-      ['Ann', 'budget 4: 3 to share'],
+      ['Ann', 'budget 4: forward 3'],
       ['Ann', 'Bob', 'search “list”, 2'],
       ['Ann', 'Cat', 'search “list”, 1'],
       ['Bob', 'Dan', 'search “list”, 1'],

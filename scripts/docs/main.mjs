@@ -41,8 +41,8 @@ for (const [file, make] of Object.entries(REFERENCES)) {
   if (!process.argv.includes('--check')) writeFileSync(file, text);
 }
 if (process.argv.includes('--check') && stale.length > 0) {
-  console.error(`${stale.join(', ')}: not what the sources say; run make docs, and commit.`);
+  console.error(`generated files are out of date: ${stale.join(', ')}; run "make docs" and commit the result`);
   process.exit(1);
 }
 if (!process.argv.includes('--check'))
-  console.log(stale.length > 0 ? `written: ${stale.join(', ')}` : 'nothing to write');
+  console.log(stale.length > 0 ? `updated ${stale.join(', ')}` : 'generated files are up to date');
