@@ -97,7 +97,7 @@ test.each([
   ],
   [
     ['network', 'check', '-'],
-    'cannot read standard input: this is no text in UTF-8: save it as UTF-8, and unpack it first if it is compressed',
+    'cannot read standard input: the file is not valid UTF-8 text; decompress it if necessary and save it as UTF-8',
   ],
 ])('%j is told what it cannot take', async (argv, complaint) => {
   const { status, complained } = await run(argv, Buffer.of(0x61, 0xff));

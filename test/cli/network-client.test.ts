@@ -135,11 +135,11 @@ describe('the verbs of a server of networks', () => {
     await said('fault', 'slow', '50ms', '--out-of', 'n5');
     await said('partition', 'n1..n3');
     expect((await said('get')).split('\n').slice(2, -1)).toEqual([
-      'fault lossy: loss of 20% on all links',
-      'fault delay-1: delay of 20-80 ms at n1, n2',
-      'fault linkFailure-1: cut into n6',
-      'fault slow-1: slowness of 50 ms out of n5',
-      'fault linkFailure-2: cut between n1, n2, n3 and all others',
+      'fault lossy: 20% packet loss on all links',
+      'fault delay-1: delay of 20-80 ms to or from n1, n2',
+      'fault linkFailure-1: link failure into n6',
+      'fault slow-1: slowdown of 50 ms out of n5',
+      'fault linkFailure-2: link failure between n1, n2, n3 and all other nodes',
     ]);
     expect(await said('heal', 'lossy')).toBe('healed: lossy\n');
     expect(await said('heal')).toBe('healed: delay-1, linkFailure-1, slow-1, linkFailure-2\n');
@@ -236,27 +236,31 @@ describe('the verbs of a server of networks', () => {
   });
 
   test.each<[string, readonly string[], RegExp]>([
-    ['a fault that does not exist', ['fault', 'lss', '5%'], /a fault has no "lss"; did you mean loss\?/],
-    ['a share above 1', ['fault', 'loss', '1.5'], /loss: 1\.5 must be a share, as 0\.2 or 20%/],
+    ['a fault that does not exist', ['fault', 'lss', '5%'], /unknown key "lss" in a fault; did you mean "loss"\?/],
+    [
+      'a share above 1',
+      ['fault', 'loss', '1.5'],
+      /loss: invalid value 1\.5: must be a fraction between 0 and 1, for example 0\.2 or 20%/,
+    ],
     [
       'a delay that goes backward',
       ['fault', 'delay', '80-20'],
-      /delay: "80-20" must be a duration or an ascending range with a unit/,
+      /delay: invalid value "80-20": must be a duration or an ascending range with a unit/,
     ],
     [
       'a negative share',
       ['fault', 'loss', '-5%', '--id', 'x'],
-      /loss: "-5%" must be a share, as 0\.2 or 20%, from 0 to 1/,
+      /loss: invalid value "-5%": must be a fraction between 0 and 1, for example 0\.2 or 20%/,
     ],
     [
       'more packets than a message can say',
       ['fault', 'slow', '{ packetsPerSecond: 5000000000 }'],
-      /slow: 5000000000 must be a whole number from 0 to 1000000000/,
+      /slow: invalid value 5000000000: must be an integer between 0 and 1000000000/,
     ],
     [
       'a delay that no message can say',
       ['fault', 'delay', `${'9'.repeat(30)} h`],
-      /delay: "9+ h" must be a number of ms from 0/,
+      /delay: invalid value "9+ h": must be a number of ms between 0/,
     ],
     [
       'two selections',

@@ -25,7 +25,7 @@ describe('peerster network run', () => {
     expect(io.stdout).toMatch(/^kept: 8 nodes, ring, emulated, 1 run\n/);
     expect(io.stdout).toMatch(/time to 100% +[\d,]+ ms +80 ms\n/);
     expect(io.stdout).toMatch(/rumors per delivery +1\.29 +1\n/);
-    expect(io.stdout).toContain('  passed  none lost  (100 %');
+    expect(io.stdout).toContain('  passed  no messages lost  (100 %');
     expect(io.stdout).toContain(`peerster network run ${path} --seed 3 --runs 1 --engine emulated`);
   });
 
@@ -90,17 +90,17 @@ describe('peerster network run', () => {
   });
 
   test.each([
-    ['viewSize=2', 'one of your own strategy is strategy.parameters.viewSize'],
-    ['conn=1', 'there is no parameter "conn"; did you mean coin'],
-    ['anti-entropy=500', 'did you mean antiEntropy'],
-    ['loss=5', 'loss=5: 5 must be a share'],
+    ['viewSize=2', 'for a custom strategy parameter, use strategy.parameters.viewSize'],
+    ['conn=1', 'unknown parameter "conn"; did you mean "coin"'],
+    ['anti-entropy=500', 'did you mean "antiEntropy"'],
+    ['loss=5', 'loss=5: invalid value 5: must be a fraction'],
     ['loss=0,5%', 'use "peerster network sweep --vary" to try several'],
-    ['coin=2', 'coin=2: 2 must be a share, as 0.2 or 20%, from 0 to 1'],
+    ['coin=2', 'coin=2: invalid value 2: must be a fraction between 0 and 1, for example 0.2 or 20%'],
     [
       'coin=0.9',
       'setting coin applies only to the mongering strategy, but nodes use tree by default; add strategy: mongering',
     ],
-    ['antiEntropy=often', 'antiEntropy=often: "often" must be a number of ms or a duration'],
+    ['antiEntropy=often', 'antiEntropy=often: invalid value "often": must be a duration between'],
   ])('--set %s ends with 2 before anything runs', async (setting, message) => {
     const { status, io } = await network('run', file('kept.yaml', KEPT), '--set', setting);
     expect([status, io.stdout]).toEqual([2, '']);
@@ -109,7 +109,7 @@ describe('peerster network run', () => {
 
   test('every --set that is wrong is told at once', async () => {
     const { io } = await network('run', file('kept.yaml', KEPT), '--set', 'delay=2 h', '--set', 'bandwidth=0');
-    expect(io.stderr).toMatch(/delay=2 h: "2 h" must be .*; bandwidth=0: 0 must be /);
+    expect(io.stderr).toMatch(/delay=2 h: invalid value "2 h": must be .*; bandwidth=0: invalid value 0: must be /);
   });
 
   test('ends with 1 when something was broken, and says how to have the broken run again', async () => {
@@ -128,8 +128,8 @@ describe('peerster network run', () => {
     expect([status, io.stdout]).toEqual([2, '']);
     expect(io.stderr).toBe(
       [
-        `${path}:3:9: links has no "dely"; did you mean delay?`,
-        `${path}:4:9: 3 must be a duration with a unit (ns, us, ms, s, min, h, d), for example 20 ms or 1.5 s`,
+        `${path}:3:9: unknown key "dely" in a "links" entry; did you mean "delay"?`,
+        `${path}:4:9: invalid value 3: must be a duration with a unit (ns, us, ms, s, min, h, d), for example 20 ms or 1.5 s`,
         `peerster network: ${path} has 2 errors; see docs/network-file.md for the file format`,
         '',
       ].join('\n'),
@@ -142,7 +142,7 @@ describe('peerster network run', () => {
     [['check', join(directory, 'missing.yaml')], /no such file/],
     [
       ['run', file('many.yaml', 'nodes: 5000\ntopology: ring\n'), '--engine', 'local'],
-      /5000 nodes are too many for the engine local/,
+      /too many nodes \(5000\) for the local engine/,
     ],
     [['run', file('some.yaml', KEPT), '--json', join(directory, 'no/such/directory')], /cannot write/],
     [
@@ -261,7 +261,7 @@ describe('peerster network run', () => {
       '1 PASS',
       '1 PASS',
     ]);
-    expect(readFileSync(junit, 'utf8')).toMatch(/name="G2: a vector names only what is held/);
+    expect(readFileSync(junit, 'utf8')).toMatch(/name="G2: a version vector covers only stored rumors/);
     expect(readFileSync(html, 'utf8')).toContain('<h2>Machine</h2>');
     const { status: read, io: decoded } = await run('decode', '--pcap', join(pcap, 'real-1-run2.sent.pcap'));
     expect([read, decoded.stdout.includes('rumor')]).toEqual([0, true]);
@@ -323,7 +323,7 @@ describe('peerster network check', () => {
     const { status, io } = await network('check', file('parts.yaml', GRAPH));
     expect(status).toBe(0);
     expect(io.stdout).toMatch(/: 5 nodes, .*\n {2}3 links, 2 disconnected components \(the largest has 3 nodes\)\n$/);
-    expect(io.stderr).toMatch(/^note: edges\.csv: of links this is not used: Weight; .*\n$/);
+    expect(io.stderr).toMatch(/^note: edges\.csv: ignored link attributes: Weight; .*\n$/);
   });
 
   test.each([
@@ -340,7 +340,7 @@ describe('peerster network check', () => {
     const { status, io } = await network('check', file('packed.yaml', Buffer.from([0x1f, 0x8b, 8, 0])));
     expect([status, io.stderr]).toEqual([
       2,
-      expect.stringMatching(/packed\.yaml: this is no text in UTF-8: save it as UTF-8/),
+      expect.stringMatching(/packed\.yaml: the file is not valid UTF-8 text; .*save it as UTF-8/),
     ]);
   });
 

@@ -44,7 +44,12 @@ test('a row stands for each run, with the varied values, its outcome and what it
   );
   expect(rows.map((row) => row.split(',').slice(0, 5).join())).toEqual([
     ...['0,3,1,PASS,', '0,3,2,PASS,', '0,4,1,PASS,', '0,4,2,PASS,'],
-    ...['1,3,1,FAIL,none lost', '1,3,2,FAIL,none lost', '1,4,1,FAIL,none lost', '1,4,2,FAIL,none lost'],
+    ...[
+      '1,3,1,FAIL,no messages lost',
+      '1,3,2,FAIL,no messages lost',
+      '1,4,1,FAIL,no messages lost',
+      '1,4,2,FAIL,no messages lost',
+    ],
   ]);
   expect(rows[0]).toContain(',20,20,20,20,20,');
   expect(rows[4]).toContain(',inf,inf,inf,inf,inf,');
@@ -179,8 +184,11 @@ test('a run and a sweep record the same facts', async () => {
 });
 
 test.each([
-  [['--vary', 'conn=1'], 'there is no parameter "conn"; did you mean coin?'],
-  [['--vary', 'coin=0.5,2', '--vary', 'strategy=mongering'], 'coin=2: 2 must be a share, as 0.2 or 20%, from 0 to 1'],
+  [['--vary', 'conn=1'], 'unknown parameter "conn"; did you mean "coin"?'],
+  [
+    ['--vary', 'coin=0.5,2', '--vary', 'strategy=mongering'],
+    'coin=2: invalid value 2: must be a fraction between 0 and 1, for example 0.2 or 20%',
+  ],
   [['--vary', 'loss=0,5%', '--vary', 'links.loss=1%'], 'links.loss is specified twice'],
   [['--vary', 'topology=ring,regular:9'], 'with topology=regular:9 has 1 error'],
   [['--vary', 'coin=0.3'], 'setting coin applies only to the mongering strategy'],

@@ -16,7 +16,7 @@ describe('peerster network up', () => {
     [['--nodes', '1'], 'invalid --nodes value "1": must be an integer between 2 and 300'],
     [['--nodes', '1000000'], 'integer between 2 and 300.*set "nodes: 1000000" in a network file'],
     [['--topology', 'rnig'], 'no topology "rnig"; there are: line, ring'],
-    [['--topology', 'regular:3', '--nodes', '5'], 'one of the two must be even'],
+    [['--topology', 'regular:3', '--nodes', '5'], 'the node count or the degree must be even'],
     [['--delay', 'fast'], 'range in milliseconds, for example 50 or 100-300'],
     [['--delay', '300-100'], 'ascending range'],
     [['--loss', '2'], 'fraction between 0 and 1'],

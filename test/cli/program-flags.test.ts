@@ -102,7 +102,7 @@ describe('the options for external nodes', () => {
     [
       'a command that cannot be',
       { node: 'Peerster -name={name}' },
-      /^node has no \{gossip\}, \{peers\}: .* -gossipAddr=\{gossip\} -peers=\{peers\}$/,
+      /^the node command must contain \{gossip\}, \{peers\}; .* -gossipAddr=\{gossip\} -peers=\{peers\}$/,
     ],
     [
       'a program that is nowhere',
@@ -113,7 +113,7 @@ describe('the options for external nodes', () => {
     [
       'all that is missing, at once,',
       { node: './Peerster -name={name}', client: './client -dest={dest}', build: 'make' },
-      /node has no .*; client has no \{text\}.*; file not found: \.\/Peerster.*; file not found: \.\/client.*; --build requires --directory/,
+      /the node command must contain .*; the client command must contain \{text\}.*; file not found: \.\/Peerster.*; file not found: \.\/client.*; --build requires --directory/,
     ],
   ])('%s is a wrong use', (_what, flags, complaint) => {
     expect(() => programFromFlags(flags)).toThrow(UsageError);
@@ -174,10 +174,10 @@ describe('peerster conform', () => {
       ['--interface', 'maelstrom', '--', './Peerster'],
       'peerster network run FILE --node COMMAND --interface maelstrom',
     ],
-    [['--', './Peerster', '-name={nane}'], 'a command line has no hole {nane}; did you mean {name}?'],
+    [['--', './Peerster', '-name={nane}'], 'unknown placeholder {nane} in command; did you mean {name}?'],
     [['--only', 'Y', '--', './Peerster'], 'unknown requirement'],
     [['--only', 'G99', '--', './Peerster'], 'unknown requirement "G99"'],
-    [['--client', "'", '--', './Peerster'], 'a quote has no end'],
+    [['--client', "'", '--', './Peerster'], 'unterminated quote'],
     [['--directory', 'no/such', '--', './Peerster'], 'invalid --directory value "no/such": no such directory'],
     [['--jobs', '0', '--', './Peerster'], 'between 1 and 64'],
   ])('used wrongly, %j, it says in one line what is wrong', async (argv, complaint) => {

@@ -171,7 +171,9 @@ test('nodes that cannot be had are named, with what to do', async () => {
   expect(await refusal(n1, { ...n2, gossip: n3.gossip }, { ...n3, gossip: n2.gossip })).toMatch(
     /reaches (n3 at .*, not n2|n2 at .*, not n3): correct "gossip"/, // of whichever neighbor hears first
   );
-  expect((await runLine(2, [n1])).complaints.at(-1)).toMatch(/the list of attached nodes has 1, and not n2/);
+  expect((await runLine(2, [n1])).complaints.at(-1)).toMatch(
+    /the list of attached nodes \(1 in total\) does not include n2/,
+  );
 
   expect((await runCommand('send', 'hello', '--address', n2.api)).status).toBe(0);
   expect(await refusal(n1, n2)).toMatch(/n2 has 1 message .*restart the node to discard them, or start it with -data/);

@@ -49,8 +49,13 @@ const TEXT = 'nodes: 2\ntopology: line\nworkload: { once: 0, from: n1 }\ntimeout
 test.concurrent.each([
   ['bring every text everywhere once, over links that lose a fifth', '', GOSSIP, []],
   ['bring files though an answer is lost', '', `${FILES}timeout: 60 s`, []],
-  ['break the order if they process a rumor twice', 'counts-twice', GOSSIP, ['in order and once per origin']],
-  ['lack a file if they answer a repeated request only once', 'answers-once', `${FILES}timeout: 20 s`, ['none lost']],
+  ['break the order if they process a rumor twice', 'counts-twice', GOSSIP, ['delivered in order without duplicates']],
+  [
+    'lack a file if they answer a repeated request only once',
+    'answers-once',
+    `${FILES}timeout: 20 s`,
+    ['no messages lost'],
+  ],
   [
     'are to blame for an answer that cannot be read',
     'lists-null',
@@ -68,5 +73,5 @@ test.concurrent.each([
 });
 
 test('they do not stand beside nodes of this program, which they would not understand', async () => {
-  await expect(play('alone', GOSSIP, 'n1')).rejects.toThrow('understand only one another');
+  await expect(play('alone', GOSSIP, 'n1')).rejects.toThrow('cannot mix protocols in one network');
 });

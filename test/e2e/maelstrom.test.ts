@@ -32,8 +32,8 @@ describe.concurrent('nodes by Maelstrom’s protocol', requires('python'), () =>
       'retries',
       `${NETWORK}programs: { interface: maelstrom, node: ${NODE} }\ntimeout: 60 s\n`,
     );
-    expect(stdout).toContain('passed  none lost');
-    expect(stdout).toContain("outcome  PASS, in real time, by Maelstrom's protocol\n");
+    expect(stdout).toContain('passed  no messages lost');
+    expect(stdout).toContain('outcome  PASS, in real time using the Maelstrom protocol\n');
     expect(stdout).toMatch(
       / {2}msgs-per-op {7}\d+\.\d\d .*\n {2}stable-latencies {2}0: [\d,]+ ms, 0.5: [\d,]+ ms, .*, 1: [\d,]+ ms\n/,
     );
@@ -52,7 +52,7 @@ describe.concurrent('nodes by Maelstrom’s protocol', requires('python'), () =>
         `${NODE} --once`,
       );
       expect(stdout).toMatch(
-        /FAILED {2}none lost {2}\([\d.]+ %, \d+ of 30 deliveries missing: message \d+ from n\d never reached n\d/,
+        /FAILED {2}no messages lost {2}\([\d.]+ %, \d+ of 30 deliveries missing: message \d+ from n\d never reached n\d/,
       );
       const [, outcome = ''] = /^outcome {2}(FAIL|INVALID), in real time/m.exec(stdout) ?? []; // the latter on a busy machine
       expect(status).toBe(outcome === 'INVALID' ? 3 : 1);

@@ -156,7 +156,7 @@ describe('programs that answer over stdio', () => {
     );
     const { story, moment } = (await shrinkOnce(scenario)) as ShrinkResult;
     expect(story).toBeUndefined();
-    expect(moment?.reason).toContain('the cut began');
+    expect(moment?.reason).toContain('link failure started');
   });
 
   test('are not compared with a node that spreads rumors when they are in simple mode', async () => {
@@ -254,9 +254,9 @@ describe('the complete node', requires('python'), () => {
     const { result, report } = await playOnce(
       withPrograms(network, nodeOf('any-protocol.md'), ", deliveryPattern: '^HAVE (.*)'"),
     );
-    expect(result).toMatchObject({ outcome: 'FAIL', remark: 'by a protocol of its own', violations: [] });
+    expect(result).toMatchObject({ outcome: 'FAIL', remark: 'using a custom protocol', violations: [] });
     expect(result.reasons).toEqual([
-      'none lost: 91.66 %, 2 of 24 deliveries missing: message 2 from n1 never reached n4; message 2 from n2 never reached n4',
+      'no messages lost: 91.66 %, 2 of 24 deliveries missing: message 2 from n1 never reached n4; message 2 from n2 never reached n4',
     ]);
     expect(report).toMatchObject({ rumors: 6, maxHops: 2 });
   });
@@ -269,6 +269,6 @@ describe('the complete node', requires('python'), () => {
       'file',
     );
     const { story, moment } = (await shrinkOnce(scenario)) as ShrinkResult;
-    expect([story, moment?.reason]).toEqual([undefined, expect.stringContaining('the cut began')]);
+    expect([story, moment?.reason]).toEqual([undefined, expect.stringContaining('link failure started')]);
   });
 });

@@ -30,15 +30,19 @@ function define<const F extends KindFields>(
 function bounded<const U extends 'share' | 'amount'>(unit: U, name: string, about: string) {
   return define({
     fields: {
-      atLeast: { unit, about: 'no less than this', isOptional: true },
-      atMost: { unit, about: 'no more than this', isOptional: true },
+      atLeast: { unit, about: 'Minimum allowed value, inclusive.', isOptional: true },
+      atMost: { unit, about: 'Maximum allowed value, inclusive.', isOptional: true },
     },
     about,
     inWords: (bounds) => `${name} ${boundsInWords(bounds, unit === 'share' ? formatPercent : String)}`,
   });
 }
 
-const TO = { unit: 'nodes', about: 'which of the nodes that live at the end', default: ['*'] } as const;
+const TO = {
+  unit: 'nodes',
+  about: 'Nodes to check. Nodes that are not running at the end of the run are ignored.',
+  default: ['*'],
+} as const;
 export const EVERYTHING: Deadline = { to: ['*'], fraction: 1 };
 
 /** Every kind, by its name in files. */
@@ -46,11 +50,15 @@ export const ASSERTION_KINDS = {
   delivered: define({
     fields: {
       to: TO,
-      fraction: { unit: 'share', about: 'of all pairs of a rumor and a node', default: 1 },
-      within: { unit: 'duration', about: 'so long after its publication', isOptional: true },
-      by: { unit: 'time', about: 'at this time', isOptional: true },
+      fraction: { unit: 'share', about: 'Minimum fraction of (rumor, node) pairs that must be delivered.', default: 1 },
+      within: {
+        unit: 'duration',
+        about: 'Maximum delay between the publication of a rumor and its delivery.',
+        isOptional: true,
+      },
+      by: { unit: 'time', about: 'Time by which the rumors must be delivered.', isOptional: true },
     },
-    about: 'rumors reach these nodes',
+    about: 'Asserts that rumors are delivered to the given nodes.',
     mayStandAlone: true,
     deadline: (value) => value,
     inWords: ({ to, fraction, within, by }) => {
@@ -64,51 +72,81 @@ export const ASSERTION_KINDS = {
   coverage: define({
     fields: {
       to: TO,
-      at: { unit: 'time', about: 'at this time, of the rumors published by then' },
-      atLeast: { unit: 'share', about: 'the share that must be there', isOptional: true },
-      atMost: { unit: 'share', about: 'the share beyond which it is broken: what a cut keeps away', isOptional: true },
+      at: { unit: 'time', about: 'Time at which coverage is measured. Only rumors published by then are counted.' },
+      atLeast: {
+        unit: 'share',
+        about: 'Minimum fraction of (rumor, node) pairs that must be delivered.',
+        isOptional: true,
+      },
+      atMost: {
+        unit: 'share',
+        about:
+          'Maximum fraction of (rumor, node) pairs that may be delivered. Use this to check that a partition blocks rumors.',
+        isOptional: true,
+      },
     },
-    about: 'how far rumors are at a time',
+    about: 'Asserts bounds on the fraction of (rumor, node) pairs that are delivered at a given time.',
     deadline: ({ to, at }) => ({ to, fraction: 1, by: at }),
     inWords: ({ to, at, ...bounds }) =>
       `coverage of ${nodesInWords(to)} at ${formatMs(at)} ${boundsInWords(bounds, formatPercent)}`,
   }),
   converged: define({
-    fields: { by: { unit: 'time', about: 'at this time every living node holds everything published' } },
-    about: 'every living node holds everything',
+    fields: { by: { unit: 'time', about: 'Time by which every running node must have every published rumor.' } },
+    about: 'Asserts that every running node has every rumor by a given time.',
     deadline: ({ by }) => ({ ...EVERYTHING, by }),
     inWords: ({ by }) => `converged by ${formatMs(by)}`,
   }),
   inOrder: define({
     fields: {},
-    about: 'every node accepts the texts of an origin in the order of their ids, each once and none left out',
-    inWords: () => 'in order and once per origin',
+    about: 'Asserts that every node delivers the messages of each origin in ID order, without duplicates or gaps.',
+    inWords: () => 'delivered in order without duplicates',
   }),
   noneLost: define({
     fields: {},
-    about: 'at the end no living node lacks a rumor',
+    about: 'Asserts that no running node is missing a rumor at the end of the run.',
     deadline: () => EVERYTHING,
-    inWords: () => 'none lost',
+    inWords: () => 'no messages lost',
   }),
   conforms: define({
-    fields: { requirement: { unit: 'name', about: 'one of docs/protocol.md that traffic shows, as G5' } },
+    fields: {
+      requirement: {
+        unit: 'name',
+        about: 'ID of a requirement in docs/protocol.md that can be checked from traffic, for example G5.',
+      },
+    },
     about:
-      'external nodes keep a requirement each time; without this they break most of them only by doing so again and again',
-    inWords: ({ requirement }) => `every node keeps ${requirement}`,
+      'Asserts that external nodes never violate the given requirement. Without this assertion, most requirements fail only after repeated violations.',
+    inWords: ({ requirement }) => `every node conforms to ${requirement}`,
   }),
   residue: define({
-    ...bounded('share', 'residue', 'the share of pairs of a rumor and a living node that is missing at the end'),
+    ...bounded(
+      'share',
+      'residue',
+      'Asserts bounds on the fraction of (rumor, running node) pairs that are undelivered at the end of the run.',
+    ),
     deadline: () => EVERYTHING,
   }),
-  packetsPerDelivery: bounded('amount', 'packets per delivery', 'datagrams of all kinds over the deliveries'),
-  bytesPerDelivery: bounded('amount', 'bytes per delivery', 'their bytes without headers'),
+  packetsPerDelivery: bounded(
+    'amount',
+    'packets per delivery',
+    'Asserts bounds on the number of packets of all kinds, divided by the number of deliveries.',
+  ),
+  bytesPerDelivery: bounded(
+    'amount',
+    'bytes per delivery',
+    'Asserts bounds on the number of bytes sent, excluding headers, divided by the number of deliveries.',
+  ),
   redundancy: bounded(
     'amount',
     'redundant payloads per delivery',
-    'arrived datagrams with rumors that brought nothing new, over the deliveries',
+    'Asserts bounds on the number of received packets that carried only duplicate rumors, divided by the number of deliveries.',
   ),
-  maxHops: bounded('amount', 'last delivery hop', 'links that the longest way of a rumor has'),
-  packetsLost: bounded('amount', 'lost datagrams', 'datagrams that links lost'),
+  maxHops: bounded(
+    'amount',
+    'maximum hop count',
+    'Asserts bounds on the number of hops in the longest path that any rumor traveled.',
+  ),
+  packetsLost: bounded('amount', 'packets lost', 'Asserts bounds on the number of packets that links dropped.'),
 } as const;
 
 type Definitions = typeof ASSERTION_KINDS;
@@ -165,7 +203,7 @@ function nodesInWords(to: NodePatterns): string {
 
 function boundsInWords({ atLeast, atMost }: Bounds, format: (value: number) => string): string {
   if (atLeast === undefined) return `at most ${format(atMost as number)}`;
-  return atMost === undefined ? `at least ${format(atLeast)}` : `from ${format(atLeast)} to ${format(atMost)}`;
+  return atMost === undefined ? `at least ${format(atLeast)}` : `between ${format(atLeast)} and ${format(atMost)}`;
 }
 
 export function formatMs(value: number): string {

@@ -13,7 +13,7 @@ export function decodeText(bytes: Uint8Array): string {
     return new TextDecoder(encoding, { fatal: true }).decode(bytes);
   } catch {
     throw invalidRequest(
-      `this is no text in ${encoding.toUpperCase()}: save it as UTF-8, and unpack it first if it is compressed`,
+      `the file is not valid ${encoding.toUpperCase()} text; decompress it if necessary and save it as UTF-8`,
     );
   }
 }

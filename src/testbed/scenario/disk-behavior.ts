@@ -1,18 +1,22 @@
 import { defaultsOf, type KindFields, type KindValues } from './kinds.js';
 
 export const DISK_FIELDS = {
-  syncLatency: { unit: 'durations', about: 'how long a sync takes', default: { min: 1, max: 1 } },
+  syncLatency: { unit: 'durations', about: 'Time that a disk sync takes.', default: { min: 1, max: 1 } },
   powerLoss: {
     unit: 'share',
-    about: 'the probability that a crash is one of the machine, which loses what was not synced, or a part of it',
+    about: 'Probability that a crash is a power failure, which loses some or all unsynced data.',
     default: 0,
   },
-  bitFlips: { unit: 'share', about: 'that such a crash flips a bit of what was written last', default: 0 },
-  syncErrors: { unit: 'share', about: 'that a sync fails, and the node stops', default: 0 },
+  bitFlips: {
+    unit: 'share',
+    about: 'Probability that a power failure flips a bit in the most recently written data.',
+    default: 0,
+  },
+  syncErrors: { unit: 'share', about: 'Probability that a sync fails, which stops the node.', default: 0 },
   capacity: {
     unit: 'size',
     about:
-      'until a disk is full, and the node publishes nothing; after 10 s, or a restart, there is as much room again',
+      'Disk capacity. A node with a full disk cannot publish. The same amount of space becomes available again after 10 s or a restart. Default: unlimited.',
     default: Number.POSITIVE_INFINITY,
   },
 } as const satisfies KindFields;

@@ -19,7 +19,7 @@ const GRAPHS: readonly Form[] = [
   [/^\s*LEDA\.GRAPH/, 'LEDA', 'nx.read_leda("FILE")'],
   [/^>>graph6<</, 'graph6', 'nx.read_graph6("FILE")'],
   [/^>>sparse6<</, 'sparse6', 'nx.read_sparse6("FILE")'],
-  [/^(?:#.*\n)*\S+ \d+\r?\n\S+ \{/, 'a multiline adjacency list', 'nx.read_multiline_adjlist("FILE")'],
+  [/^(?:#.*\n)*\S+ \d+\r?\n\S+ \{/, 'multiline adjacency list', 'nx.read_multiline_adjlist("FILE")'],
   [/^\s*nodedef\s*>/i, 'GDF'],
   [/^\s*dl\s+n\s*=/i, 'DL'],
 ];
@@ -42,14 +42,14 @@ function refusedGraph(name: string, python?: string): PeersterError {
   const modules = ['networkx as nx', ...['pandas', 'scipy.io'].filter((module) => python?.includes(`${module}.`))];
   return refused(
     name,
-    'save the graph as GraphML, as GML or as an edge list',
+    'convert the graph to GraphML, GML or an edge list',
     python && `import ${modules.join(', ')}; nx.write_graphml(nx.Graph(${python}), "graph.graphml")`,
   );
 }
 
 function refused(name: string, advice: string, python?: string): PeersterError {
   return invalidRequest(
-    `this is ${name}, which is not read; ${advice}${python === undefined ? '' : `, as by Python: ${python}`}`,
+    `unsupported file format: ${name}; ${advice}${python === undefined ? '' : `, for example with this Python code: ${python}`}`,
   );
 }
 
@@ -59,7 +59,10 @@ export function checkLinkRows(text: string, rows: readonly TextRow[], addNote: A
   if (first === undefined) return;
   const sign = /->|[:>/=~]/.exec(first.text)?.[0];
   if (sign !== undefined && rows.every((row) => row.fields.length === 1 && row.text.includes(sign)))
-    throw lineError(first.line, `"${first.text}" is one word: write a blank or a comma in place of "${sign}"`);
+    throw lineError(
+      first.line,
+      `cannot split "${first.text}" into node names; replace "${sign}" with a space or a comma`,
+    );
   checkBrackets(rows);
   const names = new Set(rows.flatMap(({ fields }) => fields.slice(0, 2)));
   const isList = (name: string): boolean => /,\S/.test(name) && name.split(',').some((part) => names.has(part));
@@ -67,7 +70,7 @@ export function checkLinkRows(text: string, rows: readonly TextRow[], addNote: A
   if (list !== undefined)
     throw lineError(
       list.line,
-      `"${list.text}" has several names in one column: write a line for each link, as in: n1 n2`,
+      `"${list.text}" has several names in one column; write one link per line, for example "n1 n2"`,
     );
   checkColons(rows);
   if (others.some(({ text }) => text.startsWith('- ')) && /:(?:\s|$)/.test(text)) throw refusedGraph('YAML');
@@ -84,7 +87,7 @@ export function checkBrackets(rows: readonly TextRow[]): void {
   if (open !== undefined)
     throw lineError(
       open.line,
-      `"${open.text}": a bracket is not closed; in GraphML names may have commas and blanks in them`,
+      `unclosed bracket in "${open.text}"; use GraphML if node names contain commas or spaces`,
     );
 }
 
@@ -98,7 +101,7 @@ function checkColons(rows: readonly TextRow[]): void {
   if (row !== undefined)
     throw lineError(
       row.line,
-      `"${row.text}": if neighbors follow the colon, write a blank behind it in each line; else call the columns source and target in a first line`,
+      `ambiguous colon in "${row.text}"; for an adjacency list, add a space after the colon on every line; for an edge list, add a header line with the columns "source" and "target"`,
     );
 }
 
@@ -114,17 +117,17 @@ function checkMatrix(first: TextRow, others: readonly TextRow[]): void {
   if (!hasNames && !lines.every((cells, at) => Number(cells[at]) === 0 && cells.every(isNumber))) return;
   const separator = JSON.stringify(first.separator === ' ' ? '\\s+' : first.separator);
   const table = `pandas.read_csv("FILE", sep=${separator}, ${hasNames ? 'index_col=0).fillna(0).rename(str)' : 'header=None)'}`;
-  throw refusedGraph('an adjacency matrix', `nx.from_pandas_adjacency(${table})`);
+  throw refusedGraph('adjacency matrix', `nx.from_pandas_adjacency(${table})`);
 }
 
 /** Throws INVALID_REQUEST for nodes that meet at times: these are neither links that stay nor positions. */
 function checkContacts(rows: readonly TextRow[]): void {
   if (rows.some(({ fields }) => fields[1] === 'CONN' && fields.length === 5))
-    throw refused('a list of contacts of ONE', 'write them into the timeline', ONE_CONTACTS);
+    throw refused('ONE simulator contact trace', 'convert the contacts to timeline entries', ONE_CONTACTS);
   if (haveTimes(rows))
     throw refused(
-      'a list of contacts, each with its time',
-      'to link all who ever meet, take it as a graph, with a first line that names its columns, as "time source target"; if its last column is a weight, "source target weight"',
+      'timestamped contact list',
+      'to link every pair of nodes that ever meet, add the header line "time source target" and load the file as a graph; if the last column is a weight, use the header "source target weight"',
     );
 }
 
@@ -161,9 +164,10 @@ function checkLgl(text: string, rows: readonly TextRow[], addNote: AddNote): voi
     fields.length === 1 || (fields.length === 2 && separator === ' ' && isNumber(fields[1]));
   if (rows.length < 2 || !/^\s*#[ \t]+\S+[ \t]*[\r\n]/.test(text) || !rows.every(isNeighbor)) return;
   if (!rows.some(({ fields }) => fields.length === 2 && isNumber(fields[0])))
-    throw refusedGraph('LGL (if its lines with # are comments, leave them out)', LGL);
+    throw refusedGraph('LGL (if the lines that start with # are comments, remove them)', LGL);
   const areLinks = !/^\s*#\s+\d+\s/.test(text) && rows.every(({ fields }) => /^\d+ \d+$/.test(fields.join(' ')));
-  if (!areLinks) addNote('lines as "# 1" are read as comments; if this is LGL, save the graph as an edge list');
+  if (!areLinks)
+    addNote('lines such as "# 1" are treated as comments; if the file is in LGL format, convert it to an edge list');
 }
 
 /** Whether each neighbor of a node has this node among its own, too: so it is in full lists of neighbors, and hardly ever in lists of links. */
@@ -197,16 +201,16 @@ function checkCounts(first: TextRow, others: readonly TextRow[], addNote: AddNot
   if (links > nodes)
     throw lineError(
       first.line,
-      `"${first.text}" are the numbers of nodes and links: leave this line out; if it is a link, move it down`,
+      `"${first.text}" looks like a node count and a link count; remove the line, or move it further down if it is a link`,
     );
-  addNote(`its first line, "${first.text}", is read as a link; if it has the numbers of nodes and links, leave it out`);
+  addNote(`the first line, "${first.text}", is treated as a link; remove it if it contains the node and link counts`);
 }
 
 const TRACES: readonly Form[] = [
-  [/^\s*\$(?:node_|ns_|god_)/m, 'a movement of ns-2'],
+  [/^\s*\$(?:node_|ns_|god_)/m, 'ns-2 movement trace'],
   [
     /<fcd-export\b/,
-    "SUMO's floating car data",
+    'SUMO floating car data',
     'import xml.etree.ElementTree as E; print("time_s node x y"); [print(t.get("time"), v.get("id"), v.get("x"), v.get("y")) for t in E.parse("FILE").iter("timestep") for v in t]',
   ],
   [/^\s*</, 'XML'],
@@ -222,7 +226,7 @@ const ONE_CONTACTS =
 /** Throws INVALID_REQUEST for a text that is no trace that is read here. `header`: the first line of one. */
 export function checkTraceForm(text: string, rows: readonly TextRow[], header: string): void {
   const refuse = (name: string, python?: string): never => {
-    throw refused(name, `write lines as "${header}"`, python?.includes(header) ? python : undefined);
+    throw refused(name, `convert the file to the columns "${header}"`, python?.includes(header) ? python : undefined);
   };
   const head = text.slice(0, HEAD_LENGTH);
   const [, name, python] = TRACES.find(([begin]) => begin.test(head)) ?? [];
@@ -231,6 +235,6 @@ export function checkTraceForm(text: string, rows: readonly TextRow[], header: s
   if (first?.fields.length !== 4) checkContacts(rows); // four are a position
   if (first === undefined || !first.fields.every(isNumber)) return;
   if (first.fields.length === 6 && second?.fields.length === 4)
-    throw refused('a movement of ONE', `write "${header}" in place of its first line`);
+    throw refused('ONE simulator movement trace', `replace the first line with "${header}"`);
   if (rows.every(({ fields }) => fields.length % 3 === 0 && Number(fields[0]) === 0)) refuse('BonnMotion', BONNMOTION);
 }

@@ -105,6 +105,6 @@ export function rangeProblem(
   const isWhole = unit === 'bytes' || unit === 'packets';
   if (value >= least && value <= most && (!isWhole || Number.isInteger(value))) return undefined;
   return unit === 'share'
-    ? 'a share from 0 to 1'
-    : `a${isWhole ? ' whole' : ''} number of ${unit} from ${least} to ${most}`;
+    ? 'a fraction between 0 and 1'
+    : `a${isWhole ? ' whole' : ''} number of ${unit} between ${least} and ${most}`;
 }

@@ -27,7 +27,7 @@ function split(patterns: NodePatterns): Split {
   if (known !== undefined) return known;
   const globs = patterns.filter(isGlob);
   if (globs.length > MOST_GLOBS)
-    throw invalidRequest(`${globs.length} patterns for nodes are too many: name the nodes, or take * for all`);
+    throw invalidRequest(`too many node patterns (${globs.length}); list the nodes by name, or use "*" for all nodes`);
   const made = { names: new Set(patterns), globs };
   splits.set(patterns, made);
   return made;
@@ -89,7 +89,7 @@ export function drawShares(
     const share = names.includes(pattern) ? undefined : shareOf(pattern);
     if (share === undefined) return [pattern];
     const free = names.filter((name) => !taken.has(name));
-    if (free.length === 0) throw invalidRequest(`no node is left of which ${pattern} could be drawn`);
+    if (free.length === 0) throw invalidRequest(`cannot select ${pattern} of the nodes: no eligible nodes remain`);
     const drawn = drawSome(free, Math.max(1, Math.round(share * names.length)), random);
     for (const name of drawn) taken.add(name);
     return drawn;

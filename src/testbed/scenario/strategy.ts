@@ -63,8 +63,8 @@ export function checkSettingsOfNodes(changes: Partial<Settings>, strategy: strin
   const { path } = parseStrategyReference(strategy);
   const [idle] = findIdleSettings(changes, [path]);
   if (idle === undefined) return;
-  const advice = `is strategy.parameters.${idle.name}, and after --strategy it follows the path: '${path}?${idle.name}=2'`;
-  throw invalidSetting(`${describeIdleSetting(idle)}; a parameter of that strategy ${advice}`);
+  const advice = `set strategy.parameters.${idle.name} or pass --strategy '${path}?${idle.name}=2'`;
+  throw invalidSetting(`${describeIdleSetting(idle)}; if you meant a parameter of the custom strategy, ${advice}`);
 }
 
 /** The notes on a file, and those that depend on the dissemination strategies, which options may have chosen since it was read. Of several scenarios, each note once. */
@@ -99,9 +99,9 @@ function noteEarlyEnd(scenario: Scenario): string[] {
   if (end.kind !== 'converged' || isStrategyName(strategyOf(scenario))) return [];
   const isIdle = workload.length + timeline.length + churn.length === 0 && mobility === undefined;
   const cause = isIdle
-    ? 'nothing is published, so a run ends with its warm-up'
-    : 'a run ends as soon as all nodes have all texts, and with it what the strategy sends and records';
-  return [`${cause}; for a run of a fixed length, add a line as end: 10 s`];
+    ? 'no messages are published, so the run ends right after the warm-up'
+    : 'the run ends as soon as every node has every message, even if the strategy is still sending packets or recording metrics';
+  return [`${cause}; to run for a fixed time, set "end" (for example, end: 10 s)`];
 }
 
 function ownSettings(parts: readonly StrategyHolder[]): Partial<Settings>[] {

@@ -68,7 +68,8 @@ function splitFields(line: number, text: string, separator: string): string[] {
   const fields: string[] = [];
   for (pattern.lastIndex = 0; pattern.lastIndex < closed.length; ) {
     const match = pattern.exec(closed);
-    if (match === null) throw lineError(line, `"${text}": a quote is not closed, or a field goes on behind it`);
+    if (match === null)
+      throw lineError(line, `cannot parse "${text}": unterminated quote, or extra text after a closing quote`);
     fields.push((match[2]?.replaceAll('""', '"') ?? match[3] ?? '').trim());
   }
   return fields;
@@ -90,7 +91,7 @@ export function parseNumberField(row: TextRow, field: number, name: string): num
   const text = row.fields[field] ?? '';
   const value = Number(text);
   if (text === '' || !Number.isFinite(value))
-    throw lineError(row.line, `"${row.text}": ${name} is "${text}"; it must be a number`);
+    throw lineError(row.line, `invalid ${name} value "${text}" in "${row.text}": must be a number`);
   return value;
 }
 

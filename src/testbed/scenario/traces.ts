@@ -37,7 +37,7 @@ function parseTraceRows(
   const [head, unitOfHead] = wordsOf(first?.fields[0] ?? '').split(' ');
   const hasHeader = first !== undefined && (head === 'time' || head === 'timestamp');
   const unit = hasHeader ? unitOfHead : undefined;
-  const advice = `begin with the line "${['time_s', ...columns].join(' ')}" if they are seconds`;
+  const advice = `if the times are in seconds, add the header line "${['time_s', ...columns].join(' ')}"`;
   if (hasHeader) checkHeader(first, unit, columns);
   const timed = (hasHeader ? rows.slice(1) : rows).map((row) => ({ ...row, at: readTime(row, unit, advice) }));
   const [earliest] = timed;
@@ -47,9 +47,9 @@ function parseTraceRows(
     earliest.at >= LEAST_WALL_TIME / 100 &&
     earliest.at < LEAST_WALL_TIME
   )
-    throw lineError(earliest.line, `the time ${earliest.at} seems to be in seconds since 1970; ${advice}`);
+    throw lineError(earliest.line, `time ${earliest.at} looks like a Unix timestamp in seconds; ${advice}`);
   if (timed.length > 0 && !DURATION_UNITS.factors.has(unit ?? ''))
-    addNote(`its times, ${timed[0]?.at} to ${timed.at(-1)?.at}, are taken for ms; ${advice}`);
+    addNote(`times (${timed[0]?.at} to ${timed.at(-1)?.at}) are interpreted as milliseconds; ${advice}`);
   return sinceStart(timed, addNote, clock);
 }
 
@@ -63,28 +63,31 @@ function sinceStart(rows: TraceRow[], addNote: AddNote, clock: WallClock): Trace
   if (at < start)
     throw lineError(
       earliest.line,
-      `"${earliest.text}" is ${start - at} ms before another trace of this file begins, from which all count: name this one before it`,
+      `"${earliest.text}" is ${start - at} ms earlier than the start of the first trace, which defines time 0; list this trace first`,
     );
-  addNote(`its times are wall-clock times: they count from ${start} ms, where the first trace begins`);
+  addNote(`times are Unix timestamps and are measured from the start of the first trace (${start} ms)`);
   return rows.map((row) => ({ ...row, at: row.at - start }));
 }
 
 function checkHeader(header: TextRow, unit: string | undefined, columns: readonly string[]): void {
   if (unit !== undefined && !DURATION_UNITS.factors.has(unit))
-    throw lineError(header.line, `"${header.text}": "${unit}" is no unit of time; there are ${DURATION_UNITS.names}`);
+    throw lineError(
+      header.line,
+      `unknown time unit "${unit}" in header "${header.text}"; valid units: ${DURATION_UNITS.names}`,
+    );
   if (header.fields.slice(1).map(wordsOf).join() !== columns.join())
     throw lineError(
       header.line,
-      `"${header.text}": the columns must be ${['time', ...columns].join(', ')}, in this order`,
+      `invalid header "${header.text}": the columns must be ${['time', ...columns].join(', ')}, in that order`,
     );
 }
 
 function readTime(row: TextRow, unit: string | undefined, advice: string): number {
-  const time = parseNumberField(row, 0, 'the time');
+  const time = parseNumberField(row, 0, 'time');
   const msPerUnit = DURATION_UNITS.factors.get(unit ?? '');
   const ms = msPerUnit === undefined || msPerUnit === 1 ? time : Math.round(time * msPerUnit);
   if (!Number.isSafeInteger(ms) || ms < 0)
-    throw lineError(row.line, `the time is ${time}; it must be whole ms from 0; ${advice}`);
+    throw lineError(row.line, `invalid time ${time}: must be a non-negative whole number of milliseconds; ${advice}`);
   return ms;
 }
 
@@ -98,7 +101,11 @@ export function parseChurnTrace(text: string, addNote?: AddNote, clock?: WallClo
   const entries: TimelineEntry[] = [];
   let previous = 0;
   for (const row of parseTraceRows(text, ['node', 'state'], addNote, clock)) {
-    if (row.at < previous) throw lineError(row.line, `${row.at} ms comes after ${previous} ms; sort the lines by time`);
+    if (row.at < previous)
+      throw lineError(
+        row.line,
+        `time ${row.at} ms is earlier than the previous time, ${previous} ms; sort the lines by time`,
+      );
     previous = row.at;
     entries.push(...toEntries(row, states));
   }
@@ -109,11 +116,13 @@ function toEntries(row: TraceRow, states: Map<string, TextRow>): TimelineEntry[]
   const { at } = row;
   const [, name = '', state] = row.fields;
   if (row.fields.length !== 3 || name === '' || (state !== 'up' && state !== 'down')) {
-    throw lineError(row.line, `"${row.text}": write time, node and up or down, as in: 1000 n1 down`);
+    throw lineError(
+      row.line,
+      `cannot parse "${row.text}": expected a time, a node and "up" or "down", for example "1000 n1 down"`,
+    );
   }
   const last = states.get(name);
-  if (last?.fields[2] === state)
-    throw lineError(row.line, `${name} is ${state} since line ${last.line}; it cannot go ${state} again`);
+  if (last?.fields[2] === state) throw lineError(row.line, `${name} is already ${state} (see line ${last.line})`);
   states.set(name, row);
   const nodes = [name];
   const crash = (ms: number): TimelineEntry => ({ at: ms, action: { do: 'crash', nodes } });
@@ -128,12 +137,18 @@ export function parsePositionTrace(text: string, addNote?: AddNote, clock?: Wall
   for (const row of parseTraceRows(text, ['node', 'x', 'y'], addNote, clock)) {
     const [, node = ''] = row.fields;
     if (row.fields.length !== 4 || node === '')
-      throw lineError(row.line, `"${row.text}": write time, node, x and y, as in: 1000 n1 20 5`);
+      throw lineError(
+        row.line,
+        `cannot parse "${row.text}": expected a time, a node, x and y, for example "1000 n1 20 5"`,
+      );
     const waypoint = { at: row.at, x: parseNumberField(row, 2, 'x'), y: parseNumberField(row, 3, 'y') };
     const waypoints = paths.get(node) ?? [];
     const last = waypoints.at(-1)?.at ?? -1;
     if (waypoint.at <= last)
-      throw lineError(row.line, `${node} is at ${waypoint.at} ms after ${last} ms; sort its lines by time`);
+      throw lineError(
+        row.line,
+        `${node} has a position at ${waypoint.at} ms after a position at ${last} ms; sort the lines of each node by time`,
+      );
     paths.set(node, waypoints);
     waypoints.push(waypoint);
   }

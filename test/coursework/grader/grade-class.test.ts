@@ -19,7 +19,7 @@ function gradeOf(text: string, result: Partial<SubmissionResult>): Grade {
 }
 
 const played = (...runs: readonly NetworkRun[]) => ({ networks: [{ name: 'ring', runs }] });
-const LOST = [assertion('in order', true), assertion('none lost', false)];
+const LOST = [assertion('in order', true), assertion('no messages lost', false)];
 
 describe('the points of a network', () => {
   test('are all there for runs that keep everything', () => {
@@ -31,9 +31,9 @@ describe('the points of a network', () => {
     const { total, failures } = gradeOf(RING, played(run(), lost));
     expect(total).toBe(5 + 5 * 0.8);
     expect(failures).toMatchObject([
-      { title: 'network ring: assertion "none lost" failed with seed 2: 1 of 2 never', cost: 1 },
+      { title: 'network ring: assertion "no messages lost" failed with seed 2: 1 of 2 never', cost: 1 },
     ]);
-    const mixed = { ...lost, assertionResults: [assertion('in order', false), assertion('none lost', false)] };
+    const mixed = { ...lost, assertionResults: [assertion('in order', false), assertion('no messages lost', false)] };
     expect(gradeOf(RING, played(run(), mixed)).total).toBe(5 + 5 * 0.5 * 0.8);
   });
 
@@ -84,7 +84,7 @@ describe('the points of a network', () => {
     expect(gradeOf(RING, alone)).toMatchObject({ total: 10, failures: [], doubts });
     expect(deservesRepetition(submission('ann', alone))).toBe(false);
     const lost = run({
-      assertionResults: [unknown, assertion('none lost', false)],
+      assertionResults: [unknown, assertion('no messages lost', false)],
       deliveredFraction: 0.8,
       result: { outcome: 'FAIL' },
     });

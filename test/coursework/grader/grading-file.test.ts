@@ -63,12 +63,12 @@ describe('a grading file', () => {
     [
       'a key that is not there',
       `${GRADED}maxPoint: 5`,
-      [`2: a grading file has no "maxPoint"; did you mean maxPoints?`],
+      [`2: unknown key "maxPoint" in a grading file; did you mean "maxPoints"?`],
     ],
     [
       'a requirement that does not exist',
       `${GRADED}requirements: { G55: 3 }`,
-      [expect.stringContaining('2: a map of requirements to points has no "G55"; there are: W')],
+      [expect.stringContaining('2: unknown key "G55" in a map of requirements to points; valid keys: W')],
     ],
     [
       'a network without assertions',
@@ -139,7 +139,7 @@ describe('a grading file', () => {
   test('reports the problems of its network files by their own lines', () => {
     const text = 'networks:\n  - { file: a.yaml, points: 1 }\n  - { file: b.yaml, points: 1 }';
     expect(problemsOf(text, { 'a.yaml': 'nodes: 2\ntopolgy: ring\n' })).toEqual([
-      '2: a.yaml:2:1: a network has no "topolgy"; did you mean topology?',
+      '2: a.yaml:2:1: unknown key "topolgy" in a network definition; did you mean "topology"?',
       '3: b.yaml: there is no such file',
     ]);
   });

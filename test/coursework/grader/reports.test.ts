@@ -22,7 +22,7 @@ const GRADING = grading(
   `name: Homework <1>\nnetworks: { name: ring, points: 10, ${NETWORK} }\nconformance: { points: 10, only: [G5, G1] }\n`,
 );
 const lost = run({
-  assertionResults: [assertion('in order', true), assertion('none lost', false)],
+  assertionResults: [assertion('in order', true), assertion('no messages lost', false)],
   deliveredFraction: 0.5,
   deliveries: 1,
 });

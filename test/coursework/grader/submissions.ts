@@ -38,7 +38,7 @@ export function run(
   return {
     seed: 1,
     seconds: 10,
-    assertionResults: [assertion('in order', true), assertion('none lost', true)],
+    assertionResults: [assertion('in order', true), assertion('no messages lost', true)],
     deliveredFraction: 1,
     deliveries: 1,
     ...rest,

@@ -78,7 +78,7 @@ test('a network comes from a graph or from a file, whose mistakes lead to their 
 
   pages.expected.push(/status of 400/);
   await createFromFile(page, server.url, `${RING}lnks: 3\n`);
-  await page.getByRole('alert').getByText('a network has no "lnks"').waitFor();
+  await page.getByRole('alert').getByText('unknown key "lnks" in a network definition').waitFor();
   await page.getByRole('button', { name: 'Line 4, column 1' }).click();
   await page.keyboard.type('# l');
   await page.getByRole('button', { name: 'Create' }).click();

@@ -78,7 +78,7 @@ test('a failed run has a link that plays it again in the browser, packet for pac
   await page.goto(link ?? '');
   await page.getByText(/C is missing rumors 1 to 7 from A/).waitFor();
   await page.getByText('the link from B to C is down').waitFor();
-  await page.getByText('Failures: none lost').waitFor();
+  await page.getByText('Failures: no messages lost').waitFor();
   await page.getByText('The replay matches the original run').waitFor();
   // It would be played with the settings of the file.
   expect(run('--set', 'hopLimit=9').stderr).toMatch(/^(?!.*replay the failure in a browser: ).* --set hopLimit=9/s);

@@ -153,9 +153,9 @@ describe('every platform', () => {
       const slow = 'slow: { packetsPerSecond: 5 }, on: { of: n1 }';
       for (const line of [`links: { ${slow} }`, `timeline: { at: 1 s, ${slow} }`])
         expect(() => render(`nodes: 4\ntopology: ring\n${line}\n`), line).toThrow(
-          /^attached nodes cannot play a slow node/,
+          /^attached nodes do not support "slow" faults/,
         );
-      expect(() => render('nodes: 1001\ntopology: ring\n')).toThrow(/too many for the engine attached/);
+      expect(() => render('nodes: 1001\ntopology: ring\n')).toThrow(/too many nodes \(1001\) for the attached engine/);
     },
   );
 });

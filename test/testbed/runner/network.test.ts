@@ -55,10 +55,10 @@ timeline:
   - {at: 3 s, add: {name: late, neighbors: [n1]}}
   - {at: 4 s, heal: wall}`);
     expect(report.actions.map(({ at, description }) => `${at}: ${description}`)).toEqual([
-      '1000: the cut began (wall)',
+      '1000: link failure started (wall)',
       '1500: n1 published "nobody over there hears this"',
       '2000: n5 crashed',
-      '3000: n5 came back without memory',
+      '3000: n5 restarted with memory lost',
       '3000: late joined',
       '4000: wall ended',
     ]);
@@ -157,7 +157,7 @@ assert: [noneLost, {delivered: {to: n3, within: 5 s}}, {delivered: {to: n3, by: 
         ({ assertion, passed, measured }) => `${passed ? 'kept' : 'broken'}: ${assertion} (${measured})`,
       ),
     ).toEqual([
-      'broken: none lost (50 %, 3 of 6 deliveries missing: message 1 from n1 never reached n4, n5, n6)',
+      'broken: no messages lost (50 %, 3 of 6 deliveries missing: message 1 from n1 never reached n4, n5, n6)',
       expect.stringMatching(/^kept: delivered to n3 within 5000 ms \(100 %, last delivery after \d{2,3} ms\)$/),
       expect.stringMatching(/^kept: delivered to n3 by 4000 ms \(100 %, last delivery at 1\d{3} ms\)$/),
       'kept: coverage of all at 5000 ms at most 50 % (50 %)',

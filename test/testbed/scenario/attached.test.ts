@@ -12,9 +12,9 @@ const problemOf = (scenario: Partial<Scenario>) => () =>
 test('nodes that no list has are named before a run, also those that join later', () => {
   expect(problemOf({})).not.toThrow();
   expect(problemOf({ attached: [] })).toThrow('--attach FILE');
-  expect(problemOf({ nodes: [...nodes, { name: 'n3' }] })).toThrow('and not n3');
+  expect(problemOf({ nodes: [...nodes, { name: 'n3' }] })).toThrow('does not include n3');
   expect(problemOf({ timeline: [{ at: 0, action: { do: 'add', name: 'late', neighbors: ['n1'] } }] })).toThrow(
-    'and not late',
+    'does not include late',
   );
 });
 
@@ -23,7 +23,7 @@ test('a fault that no node can play on its own links is refused before a run', (
     on: { links: 'all' },
     fault: { kind: 'slow', delay: 1, packetsPerSecond: 5, queuePackets: 1 },
   } as const;
-  expect(problemOf({ links: [slow] })).toThrow('so many packets per second');
+  expect(problemOf({ links: [slow] })).toThrow('"slow" faults with packetsPerSecond');
   expect(problemOf({ timeline: [{ at: 0, action: { do: 'fault', fault: { id: 'tired', ...slow } } }] })).toThrow(
     '(tired)',
   );
@@ -76,8 +76,11 @@ test('all mistakes of a list are told with their lines', () => {
 nodes:
   - { name: n1, api: "10.0.0.1", gossip: "n1:5000" }
   - { name: n2, gossip: "n1:5000", ui: 3 }`;
-  expect(() => parseNodeList(list)).toThrow(/:3:.*"10.0.0.1" must be an address(.|\n)*:4:.*api/);
+  expect(() => parseNodeList(list)).toThrow(
+    /:3:.*invalid value "10.0.0.1": must be a host:port address(.|\n)*:4:.*api/,
+  );
   const twice = 'nodes: [{ name: n1, api: "a:1", gossip: "b:1" }, { name: n1, api: "a:1", gossip: "b:1" }]';
-  for (const text of ['', '[]', 'n1']) expect(() => parseNodeList(text), text).toThrow(/:1:.*a list of nodes is a map/);
+  for (const text of ['', '[]', 'n1'])
+    expect(() => parseNodeList(text), text).toThrow(/:1:.*a node list must be a YAML map/);
   expect(() => parseNodeList(twice)).toThrow(/name is n1, as of a node before(.|\n)*api is a:1(.|\n)*gossip is b:1/);
 });

@@ -79,12 +79,12 @@ test.each([
   [
     'another engine than that of its interface',
     lineOf(STDIO_NODE, { engine: processes }),
-    /take the engine emulated, not processes/,
+    /use the emulated engine instead of processes/,
   ],
   [
     'sockets in virtual time',
     lineOf({ node: './node', directory: '/' }, { engine: emulated }),
-    /take the engine processes, not emulated/,
+    /use the processes engine instead of emulated/,
   ],
   [
     'an unknown interface',
@@ -112,7 +112,7 @@ test.each([
       engine: processes,
       nodes: [NewNode.fromPartial({ name: 'n2', program: { node: 'cat', programInterface: maelstrom } })],
     }),
-    /let all nodes have the interface maelstrom/,
+    /cannot mix protocols in one network/,
   ],
 ])('refused with what to do: %s', async (_, request, reason) => {
   const { networks } = await startTestServer({ programs: { allowsPrograms: true } });

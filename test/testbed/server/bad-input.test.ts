@@ -14,15 +14,23 @@ const LOCAL = { engine: NetworkEngine.NETWORK_ENGINE_LOCAL };
 const PROCESSES = { engine: NetworkEngine.NETWORK_ENGINE_PROCESSES };
 
 test.each<[string, Partial<CreateNetworkRequest>, string]>([
-  ['a topology that does not exist', networkRequest('rnig', 5), 'there is no topology "rnig"; there are: line, ring, '],
-  ['an impossible topology', networkRequest('regular:3', 5), 'one of the two must be even'],
-  ['a ring of two', networkRequest('ring', 2), 'a ring needs at least 3 nodes, not 2'],
+  [
+    'a topology that does not exist',
+    networkRequest('rnig', 5),
+    'unknown topology "rnig"; valid topologies: line, ring, ',
+  ],
+  ['an impossible topology', networkRequest('regular:3', 5), 'the node count or the degree must be even'],
+  ['a ring of two', networkRequest('ring', 2), 'the ring topology requires at least 3 nodes, got 2'],
   [
     'a million nodes on real sockets',
     networkRequest('regular:8', 1_000_000, LOCAL),
-    'take at most 300, or the engine emulated',
+    'use at most 300, or switch to the emulated engine',
   ],
-  ['a thousand processes', networkRequest('ring', 1_000, PROCESSES), 'take at most 100, or the engine emulated'],
+  [
+    'a thousand processes',
+    networkRequest('ring', 1_000, PROCESSES),
+    'use at most 100, or switch to the emulated engine',
+  ],
   ['more nodes than memory holds', networkRequest('complete', 9_000_000), 'or set NODE_OPTIONS=--max-old-space-size='],
   ['a seed too large', networkRequest('ring', 5, { seed: 2n ** 60n }), 'must be at most 9007199254740991'],
   [
@@ -60,7 +68,7 @@ test.each<[string, Partial<CreateNetworkRequest>, string]>([
       shape: { $case: 'networkFile', value: 'nodes: 2\ntopology: line\n' },
       attached: [{ name: 'n1', apiAddress: 'n1:1', gossipAddress: 'n1:2', tls: '', tokenFile: '' }],
     },
-    'the list of attached nodes has 1, and not n2',
+    'the list of attached nodes (1 in total) does not include n2',
   ],
   ['a link from a node to itself', { shape: { $case: 'edges', value: { links: [{ a: 'x', b: 'x' }] } } }, 'x'],
 ])('CreateNetwork refuses %s with what to do instead, and leaves nothing behind', async (_name, request, message) => {
@@ -74,7 +82,7 @@ test.each<[string, Partial<CreateNetworkRequest>, string]>([
 
 test.each<[string, Partial<Fault>, string, string]>([
   ['no kind', {}, 'INVALID_REQUEST', 'fault kind is required; set one of linkFailure, loss, burstLoss, '],
-  ['a share above 1', { kind: { $case: 'loss', value: 2 } }, 'INVALID_SETTING', 'it must be a share from 0 to 1'],
+  ['a share above 1', { kind: { $case: 'loss', value: 2 } }, 'INVALID_SETTING', 'must be a fraction between 0 and 1'],
   [
     'a negative delay',
     { kind: { $case: 'delay', value: { distribution: { $case: 'constant', value: { seconds: -1n, nanos: 0 } } } } },
@@ -90,7 +98,7 @@ test.each<[string, Partial<Fault>, string, string]>([
       },
     },
     'INVALID_REQUEST',
-    'write the shorter first',
+    'the minimum must come first',
   ],
   [
     'an empty delay',
@@ -102,7 +110,7 @@ test.each<[string, Partial<Fault>, string, string]>([
     'a duration of nothing',
     { kind: { $case: 'loss', value: 1 }, duration: toDuration(0) },
     'INVALID_REQUEST',
-    'leave it out for one that lasts',
+    'omit the duration to keep the fault active',
   ],
   [
     'a node of nobody',
@@ -126,7 +134,7 @@ test.each<[string, Partial<Fault>, string, string]>([
     'a partition of one group',
     lossAt({ groups: [{ names: ['n1'], all: false, count: 0 }] }),
     'INVALID_REQUEST',
-    'it needs at least two',
+    'requires at least two groups',
   ],
   [
     'one way from anywhere to anywhere',
@@ -149,7 +157,8 @@ test('a timeline that contradicts itself is refused as a whole, by the entry tha
   const restart = { at: toDuration(500), action: { $case: 'restart' as const, value: { nodes: { names: ['n1'] } } } };
   expect(await callError(networks.runTimeline({ entries: [crash, restart] }))).toMatchObject({
     reason: 'INVALID_REQUEST',
-    message: 'entry 2 of the timeline, at 500 ms: restart n1: it is up from the beginning; crash it first',
+    message:
+      'timeline entry 2 (at 500 ms): cannot restart n1: its state is "up" (since the start); only a crashed node can be restarted',
     metadata: { entryIndex: '1' },
   });
   const add = (node: object) =>

@@ -84,7 +84,7 @@ test('a network file plays while time passes', async () => {
   await networks.advance({ duration: toDuration(200) });
   expect((await node('n2').listMessages({})).messages).toMatchObject([{ text: 'planned' }]);
   const bad = { shape: { $case: 'networkFile' as const, value: 'nodes: 5\ntopology: rnig\n' } };
-  expect((await callError(networks.createNetwork(bad))).message).toMatch(/^file:\d+:\d+: there is no topology "rnig"/);
+  expect((await callError(networks.createNetwork(bad))).message).toMatch(/^file:\d+:\d+: unknown topology "rnig"/);
 });
 
 test('nodes and links of a large network come in pages', async () => {

@@ -45,6 +45,6 @@ export function assignmentProblems(
   check: () => unknown,
 ): ScenarioProblem[] {
   const isMeant = nodes.some(({ name }) => isNamed(assignment.nodes, name));
-  const unknown = { where: assignment, message: `no node is called ${assignment.nodes.join(', ')}` };
+  const unknown = { where: assignment, message: `no node matches ${assignment.nodes.join(', ')}` };
   return [...problemOf(assignment, check), ...(isMeant ? [] : [unknown])];
 }

@@ -71,12 +71,16 @@ function* tryResolveLinks(
     return {
       problem: {
         where: scenario,
-        message: 'there are no nodes: say nodes, as 20 or [ann, bob], or topology: { file: graph.txt }',
+        message:
+          'the network has no nodes; set "nodes" (for example, 20 or [ann, bob]) or load a graph with topology: { file: graph.txt }',
       },
     };
   if (isUnlinked(scenario))
     return {
-      problem: { where: scenario, message: 'nobody is linked with anybody: say topology, as ring, or mobility' },
+      problem: {
+        where: scenario,
+        message: 'the network has no links; set "topology" (for example, ring) or "mobility"',
+      },
     };
   if (scenario.nodes.length > MOST_CHECKED_NODES) return {};
   const { topology, nodes, seed } = scenario;
@@ -109,8 +113,9 @@ const MOST_NODES: Readonly<Record<EngineKind, number>> = {
 export function sizeProblem(engine: EngineKind, nodes: number): string | undefined {
   const most = MOST_NODES[engine];
   if (nodes <= most) return undefined;
-  const instead = engine === 'emulated' ? `take at most ${most}` : `take at most ${most}, or the engine emulated`;
-  return `${nodes} nodes are too many for the engine ${engine}: ${instead}`;
+  const instead =
+    engine === 'emulated' ? `the maximum is ${most}` : `use at most ${most}, or switch to the emulated engine`;
+  return `too many nodes (${nodes}) for the ${engine} engine; ${instead}`;
 }
 
 /** Comparisons of a node with what selects nodes: about a second. */
@@ -128,7 +133,7 @@ function effortProblem({
   const selections =
     overrides.length + programs.length + links.length + workload.length + assertions.length + churn.length ** 2;
   if (selections * nodes.length <= MOST_COMPARISONS) return undefined;
-  return `${selections} settings, links, workloads and the like are too many for ${nodes.length} nodes: put those that are alike into one`;
+  return `too many overrides, links, workloads and other entries (${selections}) for ${nodes.length} nodes; merge similar entries`;
 }
 
 /** Problems of the links: invalid faults, and selections of unknown nodes. */
@@ -150,7 +155,7 @@ function* nodeProblems(scenario: Scenario): Generator<ScenarioProblem> {
   for (const node of nodes) {
     yield* problemOf(node, () => checkNameInNetwork(node.name));
     if (seen.has(node.name))
-      yield { where: nodes, message: `two nodes are called "${node.name}": give each its own name` };
+      yield { where: nodes, message: `duplicate node name "${node.name}"; names must be unique` };
     seen.add(node.name);
   }
   yield* problemOf(scenario.settings, () => settings(scenario.settings));
@@ -170,7 +175,7 @@ function* timelineProblems(scenario: Scenario, links: Links | undefined): Genera
     if (entry.at > end)
       yield {
         where: entry,
-        message: `at ${entry.at} ms the run is over, for it ends at ${end} ms: do it earlier, or end later`,
+        message: `timeline entry at ${entry.at} ms is after the end of the run (${end} ms); move the entry earlier or extend the run`,
       };
   yield* contradictions(scenario, links);
 }
@@ -217,7 +222,10 @@ function* assertionProblems(scenario: Scenario): Generator<ScenarioProblem> {
     scenario.workload.length === 0 &&
     !scenario.timeline.some(({ action }) => action.do === 'publish');
   if (isNothingPublished && scenario.assertions.some(({ kind }) => kind !== 'conforms'))
-    yield { where: scenario, message: 'nothing is ever published: add a workload, or leave assert out' };
+    yield {
+      where: scenario,
+      message: 'the scenario has assertions but publishes no messages; add a workload or remove "assert"',
+    };
   for (const where of scenario.assertions)
     for (const message of problemsOfAssertion(where, names, requirements, latestEnd(scenario)))
       yield { where, message };
@@ -239,18 +247,18 @@ function* problemsOfAssertion(
 ): Generator<string> {
   if (assertion.kind === 'conforms' && !requirements.includes(assertion.requirement))
     yield requirements.length === 0
-      ? 'only nodes that speak the protocol of Peerster have requirements: leave out "conforms"'
-      : `traffic shows no requirement "${assertion.requirement}": name one of ${requirements.join(', ')}`;
+      ? 'the "conforms" assertion requires nodes that use the Peerster protocol; remove the assertion'
+      : `requirement "${assertion.requirement}" cannot be checked from traffic; use one of ${requirements.join(', ')}`;
   const unknown = 'to' in assertion ? unmatchedPatterns(assertion.to, names) : [];
-  if (unknown.length > 0) yield `no node is called ${unknown.join(', ')}: name those that it is about`;
+  if (unknown.length > 0) yield `invalid "to" value: no node matches ${unknown.join(', ')}`;
   for (const [, time] of timesOfAssertion(assertion))
     if (time > end)
-      yield `at ${time} ms the run is over, for it ends at ${end} ms: ask for an earlier time, or end later`;
+      yield `assertion time ${time} ms is after the end of the run (${end} ms); use an earlier time or extend the run`;
   if (!isBounded(assertion)) return;
   const { atLeast, atMost } = assertion;
-  if (atLeast === undefined && atMost === undefined) yield 'it has no bound: say atLeast or atMost';
+  if (atLeast === undefined && atMost === undefined) yield 'this assertion requires "atLeast" or "atMost"';
   else if (atLeast !== undefined && atMost !== undefined && atLeast > atMost)
-    yield `it is to be at least ${atLeast} and at most ${atMost}: nothing is both`;
+    yield `atLeast (${atLeast}) must not be greater than atMost (${atMost})`;
 }
 
 /** Problems of the workload: unknown senders, invalid texts, impossible times, and no end. */
@@ -263,15 +271,16 @@ function* problemsOfWorkload(workload: Workload, scenario: Scenario): Generator<
   const { from, start, end, messages, process, size, text } = workload;
   const names = scenario.nodes.map(({ name }) => name);
   const unknown = from === 'any' ? [] : unmatchedPatterns(from, names);
-  if (unknown.length > 0) yield `no node is called ${unknown.join(', ')}: name one that sends`;
-  if (process.every === 0) yield 'nothing can be sent every 0 ms: say how long is between';
-  if (end !== undefined && end < start) yield `it is to end at ${end} ms, before it starts at ${start} ms`;
-  if (start > latestEnd(scenario)) yield `it starts at ${start} ms, when the run is over: start earlier, or end later`;
+  if (unknown.length > 0) yield `invalid "from" value: no node matches ${unknown.join(', ')}`;
+  if (process.every === 0) yield 'the interval between messages must be greater than 0 ms';
+  if (end !== undefined && end < start) yield `the workload ends at ${end} ms, before it starts at ${start} ms`;
+  if (start > latestEnd(scenario))
+    yield `the workload starts at ${start} ms, after the end of the run; start it earlier or extend the run`;
   if (end === undefined && messages === undefined && scenario.end.kind === 'converged')
-    yield 'it never ends: say messages or until, or end of the run';
-  if (size !== undefined && text !== undefined) yield 'it has a size and a text: leave one of the two out';
+    yield 'the workload never ends; set "messages" or "until" on the workload, or set the top-level "end" key';
+  if (size !== undefined && text !== undefined) yield '"size" and "text" are mutually exclusive';
   if (size !== undefined && size.max > LIMITS.messageBytes)
-    yield `${size.max} bytes are too many for a text: ${LIMITS.messageBytes} are the most`;
+    yield `message size of ${size.max} bytes exceeds the limit of ${LIMITS.messageBytes} bytes`;
   const error = text === undefined ? undefined : errorOf(() => checkText(text));
   if (error !== undefined) yield error.message;
 }
@@ -288,7 +297,7 @@ function* churnProblems({ churn: churns, nodes }: Scenario): Incremental<Scenari
     if (other !== undefined)
       problems.push({
         where: churn,
-        message: 'some of these nodes come and go by another churn already: give each node one',
+        message: 'some of these nodes are already selected by another churn entry; a node can belong to only one entry',
       });
   }
   return problems;
@@ -298,7 +307,7 @@ function* mobilityProblems({ mobility, nodes, topology }: Scenario): Incremental
   if (mobility === undefined) return [];
   if (typeof topology === 'string') {
     const message =
-      'moving nodes are linked by their range: leave the topology out, or name links of nodes that do not move';
+      '"mobility" cannot be combined with a generated topology; remove "topology", or list only the links of stationary nodes';
     return [{ where: mobility, message }];
   }
   const names = nodes.map(({ name }) => name);
@@ -313,9 +322,17 @@ function* conflictProblems(scenario: Scenario): Generator<ScenarioProblem> {
   );
   for (const where of scenario.timeline) {
     if (stateChanges(where.action).some((name) => isNamed(churned, name)))
-      yield { where, message: 'this node comes and goes by churn: leave it out of one of the two' };
+      yield {
+        where,
+        message:
+          'this timeline entry refers to a node that is subject to churn; remove the node from the entry or from "churn"',
+      };
     else if (linkChanges(where.action).some((name) => isNamed(moving, name)))
-      yield { where, message: 'this node is linked by its movement: leave it out of one of the two' };
+      yield {
+        where,
+        message:
+          'this timeline entry changes the links of a moving node; remove the node from the entry or from "mobility"',
+      };
   }
 }
 
@@ -339,7 +356,10 @@ function* programProblems(scenario: Scenario): Generator<ScenarioProblem> {
   for (const choice of programs) yield* assignmentProblems(choice, nodes, () => checkProgram(choice.program));
   yield* programs.flatMap((choice) => problemOf(choice, () => checkEngine(choice.program, engine))).slice(0, 1);
   if (strategy !== undefined && !isOfCourse(strategy) && !hasOwnNodes(scenario))
-    yield { where: first, message: 'no node is ours, so nobody spreads by this strategy: leave out "strategy"' };
+    yield {
+      where: first,
+      message: '"strategy" has no effect because every node runs an external program; remove the key',
+    };
   yield* problemOf(first, () => checkProtocols(scenario));
 }
 
@@ -369,7 +389,7 @@ function* notePartsWithoutEffect(scenario: Scenario, links: Links | undefined, a
   ];
   for (const [at, fault] of faults.entries()) {
     if (!isOnSomeLink(fault, scenario, links))
-      addNote(`the ${describeFault(fault.fault)} has no effect, for no link leads ${describeLinks(fault.on)}`);
+      addNote(`the ${describeFault(fault.fault)} has no effect because there are no links ${describeLinks(fault.on)}`);
     yield { made: 'commands', count: at + 1 };
   }
 }
@@ -383,14 +403,14 @@ function* lateMovement({ mobility }: Scenario): Generator<string> {
     waypoints.map(({ at }, index) => ({ at, since: waypoints[index - 1]?.at ?? at })),
   );
   const lines = places.map(({ at, since }) => ({ at: since >= until ? at : Math.min(at, until) }));
-  yield* lateLines('places of moving nodes', lines, until, 'movement ends');
+  yield* lateLines('waypoints', lines, until, 'movement');
 }
 
 function* lateChurn(scenario: Scenario): Generator<string> {
   for (const churn of scenario.churn) {
     if (churn.kind !== 'trace') continue;
     const end = Math.min(churn.until, latestEnd(scenario)) - churn.from;
-    yield* lateLines('commands of a trace of churn', churn.entries, end, 'it ends');
+    yield* lateLines('churn trace events', churn.entries, end, 'churn');
   }
 }
 
@@ -402,7 +422,7 @@ function* lateLines(
 ): Generator<string> {
   const late = all.filter(({ at }) => at > end);
   if (late.length > 0)
-    yield `${late.length} of ${all.length} ${what} have no effect: ${ending} at ${end} ms, and the first of them is at ${late[0]?.at} ms`;
+    yield `${late.length} of ${all.length} ${what} have no effect because ${ending} ends at ${end} ms; the first of them is at ${late[0]?.at} ms`;
 }
 
 function changesLinks({ mobility, churn, timeline }: Scenario): boolean {
@@ -434,15 +454,18 @@ function isOnSomeLink({ on }: LinkFault, { nodes }: Scenario, links: Links): boo
 export function checkAttached({ attached, nodes, timeline, links, programs }: Scenario): void {
   if (attached.length === 0)
     throw invalidSetting(
-      'the engine "attached" needs a list of nodes: give it by --attach FILE, or make the file that "attach" names in the network file',
+      'the attached engine requires a node list; pass --attach FILE, or create the file that the "attach" key refers to',
     );
   if (programs.length > 0)
-    throw new PeersterError('UNSUPPORTED', 'attached nodes run Peerster already: leave out the external programs');
+    throw new PeersterError(
+      'UNSUPPORTED',
+      'attached nodes cannot run external programs; remove the programs or use another engine',
+    );
   const listed = new Set(attached.map(({ name }) => name));
   const missing = [...nodes, ...addedNodes({ timeline })].map(({ name }) => name).filter((name) => !listed.has(name));
   if (missing.length > 0)
     throw invalidSetting(
-      `the list of attached nodes has ${listed.size}, and not ${formatNames(missing)}: start them and add them, or take fewer nodes`,
+      `the list of attached nodes (${listed.size} in total) does not include ${formatNames(missing)}; start the missing nodes and add them to the list, or use fewer nodes`,
     );
   for (const fault of links) checkAttachedFault(fault);
   for (const { action } of timeline) if (action.do === 'fault') checkAttachedFault(action.fault);

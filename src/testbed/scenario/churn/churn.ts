@@ -8,39 +8,47 @@ import type { Incremental } from '../topology/incremental.js';
 
 /** What all processes of churn have, but for `memory` where no node comes back. */
 export const CHURN_FIELDS = {
-  from: { unit: 'time', about: 'when it begins', default: 0 },
-  until: { unit: 'time', about: 'when it ends: who is down comes back then' },
-  nodes: { unit: 'nodes', about: 'among whom', default: ['*'] },
-  memory: { unit: 'memory', about: 'what a node still holds that comes back', default: 'kept' },
+  from: { unit: 'time', about: 'Time at which churn starts.', default: 0 },
+  until: { unit: 'time', about: 'Time at which churn ends. Nodes that are still down restart at this time.' },
+  nodes: {
+    unit: 'nodes',
+    about: 'Nodes that are subject to churn. For `joins`, the nodes that new nodes can link to.',
+    default: ['*'],
+  },
+  memory: {
+    unit: 'memory',
+    about: 'Whether a node keeps or loses its in-memory state when it restarts.',
+    default: 'kept',
+  },
 } as const satisfies KindFields;
 
-const EVERY = { unit: 'duration', about: 'so long apart on average: a Poisson process' } as const;
+const EVERY = { unit: 'duration', about: 'Mean interval between events, which follow a Poisson process.' } as const;
 
 /** Every kind but traces, by its name in files. */
 export const CHURN_KINDS = {
   sessions: {
-    about: 'each node for itself is up and down',
+    about: 'Each node independently alternates between running and being down.',
     fields: {
-      uptime: { unit: 'length', about: 'how long a node is up' },
-      downtime: { unit: 'length', about: 'how long it is down' },
+      uptime: { unit: 'length', about: 'Time that a node runs before it crashes.' },
+      downtime: { unit: 'length', about: 'Time that a node stays down before it restarts.' },
     },
   },
   crashes: {
-    about: 'now and then one of those that are up goes down',
-    fields: { every: EVERY, downtime: { unit: 'length', about: 'how long a node is down' } },
+    about: 'A randomly chosen running node crashes at random intervals.',
+    fields: { every: EVERY, downtime: { unit: 'length', about: 'Time that a node stays down before it restarts.' } },
   },
   joins: {
-    about: 'new nodes join and leave',
+    about: 'New nodes join the network and later leave it.',
     fields: {
       every: EVERY,
-      uptime: { unit: 'length', about: 'after which it leaves for good' },
+      uptime: { unit: 'length', about: 'Time that a new node runs before it leaves permanently.' },
       links: {
         unit: 'count',
-        about: 'to random ones of the nodes, and of those that joined before',
+        about: 'Number of neighbors of each new node, chosen at random from `nodes` and the nodes that joined earlier.',
         default: 2,
         least: 1,
       },
-      prefix: { unit: 'text', about: 'of the names', default: 'guest' },
+      prefix: { unit: 'text', about: 'Name prefix for new nodes.', default: 'guest' },
     },
   },
 } as const satisfies Readonly<Record<string, Pick<KindDefinition, 'about' | 'fields'>>>;
@@ -69,16 +77,16 @@ export function drawGap(mean: number, random: Random): number {
 
 /** Throws INVALID_SETTING. */
 function checkDurations(name: string, durations: DurationDistribution): void {
-  if (durations.distribution === 'constant') return checkPositive(`length of ${name}`, durations.ms, 'ms');
-  if (durations.distribution === 'exponential') return checkPositive(`mean of ${name}`, durations.mean, 'ms');
-  checkPositive(`minimum of ${name}`, durations.min, 'ms');
-  checkPositive(`shape of ${name}`, durations.shape, '');
+  if (durations.distribution === 'constant') return checkPositive(name, durations.ms, 'ms');
+  if (durations.distribution === 'exponential') return checkPositive(`mean ${name}`, durations.mean, 'ms');
+  checkPositive(`minimum ${name}`, durations.min, 'ms');
+  checkPositive(`${name} shape`, durations.shape, '');
 }
 
 /** Throws INVALID_SETTING. */
 function checkPositive(name: string, value: number, unit: string): void {
   if (Number.isFinite(value) && value > 0) return;
-  throw invalidSetting(`the ${name} is ${value}${unit === '' ? '' : ` ${unit}`}; it must be above 0`);
+  throw invalidSetting(`invalid ${name} ${value}${unit === '' ? '' : ` ${unit}`}: must be greater than 0`);
 }
 
 function sampleDuration(durations: DurationDistribution, random: Random): number {
@@ -104,14 +112,14 @@ const ENTRIES_PER_STEP = 16;
 export function* planChurn(churn: Churn, names: readonly string[], random: Random): Incremental<TimelineEntry[]> {
   check(churn);
   const [unknown] = churn.kind === 'trace' ? unmatchedPatterns(churn.nodes, names) : [];
-  if (unknown !== undefined) throw invalidRequest(`the trace names "${unknown}", which no node is called`);
+  if (unknown !== undefined) throw invalidRequest(`the churn trace refers to unknown node "${unknown}"`);
   const nodes = names.filter((name) => isNamed(churn.nodes, name));
   if (nodes.length === 0)
-    throw invalidRequest(`churn among nobody: no node is called like ${churn.nodes.join(', ') || 'an empty list'}`);
+    throw invalidRequest(`churn selects no nodes: no node matches ${churn.nodes.join(', ') || 'an empty list'}`);
   const entries: TimelineEntry[] = [];
   for (const entry of entriesOf(churn, nodes, random)) {
     if (entries.push(entry) > MOST_ENTRIES)
-      throw invalidRequest(`churn with more than ${MOST_ENTRIES} commands; make it rarer or shorter`);
+      throw invalidRequest(`churn generates more than ${MOST_ENTRIES} events; reduce its rate or duration`);
     if (entries.length % ENTRIES_PER_STEP === 0) yield { made: 'commands', count: entries.length };
   }
   return entries;
@@ -154,11 +162,13 @@ function* planTrace({ from, until, entries, memory }: ChurnOf<'trace'>): Iterabl
 /** Beyond what each field is checked for where it is read. */
 function check(churn: Churn): void {
   if (churn.until <= churn.from)
-    throw invalidRequest(`churn until ${churn.until} ms; it must be a whole number above ${churn.from}`);
+    throw invalidRequest(
+      `churn must end after it starts, but "until" is ${churn.until} ms and "from" is ${churn.from} ms`,
+    );
   if (churn.kind === 'trace') return;
-  if (churn.kind !== 'sessions') checkPositive('gap between events of churn', churn.every, 'ms');
-  if (churn.kind !== 'crashes') checkDurations('the uptime', churn.uptime);
-  if (churn.kind !== 'joins') checkDurations('the downtime', churn.downtime);
+  if (churn.kind !== 'sessions') checkPositive('churn interval', churn.every, 'ms');
+  if (churn.kind !== 'crashes') checkDurations('uptime', churn.uptime);
+  if (churn.kind !== 'joins') checkDurations('downtime', churn.downtime);
 }
 
 /** Draws for a node that is up, after which all nodes are looked at. */

@@ -12,7 +12,7 @@ export function findBroadcastNumbers(message: Uint8Array): readonly number[] {
 
 /** The broadcast workload of Maelstrom. Its nodes have no times of their own, and no requirements but its assertions. */
 export const MAELSTROM: Course = {
-  remark: "in real time, by Maelstrom's protocol",
+  remark: 'in real time using the Maelstrom protocol',
   isOurs: false,
   isOrdered: false,
   datagrams: {

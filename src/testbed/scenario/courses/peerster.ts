@@ -123,7 +123,7 @@ export const COURSE_2019: Course = {
 /** A protocol that nobody else knows: its nodes print what they hold, and any datagram may bring a text. */
 export const OWN_PROTOCOL: Course = {
   ...COURSE_2018,
-  remark: 'by a protocol of its own',
+  remark: 'using a custom protocol',
   isOurs: false,
   isOrdered: false,
   datagrams: { kindOf: () => 'datagram', rumorsIn: () => 1, readdress: (bytes) => bytes, greeting: new Uint8Array() },

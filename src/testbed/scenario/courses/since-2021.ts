@@ -7,7 +7,7 @@ import type { Course } from './course.js';
  * so that nothing needs to be inferred. docs/course-since-2021.md has what its nodes do.
  */
 export const COURSE_SINCE_2021 = {
-  remark: 'by the protocol of the course since 2021',
+  remark: 'using the 2021 course protocol',
   isOurs: false,
   isOrdered: true,
   datagrams: {

@@ -79,10 +79,13 @@ export class ActiveFaults {
   add(linkFault: LinkFault, isBase = false): string {
     const { fault } = linkFault;
     if (linkFault.id !== undefined && this.isInForce(linkFault.id))
-      throw new PeersterError('NAME_IN_USE', `a fault "${linkFault.id}" is in force; heal it first or take another id`);
+      throw new PeersterError(
+        'NAME_IN_USE',
+        `fault "${linkFault.id}" is already active; heal it first or use a different ID`,
+      );
     if ((this.faults.length + 1) * this.names.length > MOST_MARKS)
       throw invalidRequest(
-        `${this.faults.length + 1} faults are too many for ${this.names.length} nodes; heal some, or put several links into one`,
+        `too many faults (${this.faults.length + 1}) for ${this.names.length} nodes; heal some faults, or select several links in one fault`,
       );
     const sequence = linkFault.sequence ?? givenName(linkFault) ?? this.freeSequence(linkFault);
     const on = drawLinks(linkFault.on, this.names, this.random.fork(`nodes of ${sequence}`));
@@ -116,7 +119,7 @@ export class ActiveFaults {
   /** Throws UNKNOWN_FAULT. */
   checkInForce(id: string): void {
     if (!this.isInForce(id))
-      throw new PeersterError('UNKNOWN_FAULT', `no fault is called "${id}"; ${this.describeActive()}`);
+      throw new PeersterError('UNKNOWN_FAULT', `unknown fault "${id}"; ${this.describeActive()}`);
   }
 
   isInForce(id: string): boolean {
@@ -246,7 +249,7 @@ export class ActiveFaults {
 
   private describeActive(): string {
     const ids = this.list().map(({ id }) => id);
-    return ids.length === 0 ? 'none is in force' : `in force: ${ids.join(', ')}`;
+    return ids.length === 0 ? 'no faults are active' : `active faults: ${ids.join(', ')}`;
   }
 }
 

@@ -77,20 +77,26 @@ function withDistributions<const D extends Distributions>(
 }
 
 const DELAYS = {
-  constant: { about: 'the same for all, as 20 ms', fields: { ms: { unit: 'ms', about: 'of each datagram' } } },
+  constant: {
+    about: 'Fixed delay, for example 20 ms.',
+    fields: { ms: { unit: 'ms', about: 'Delay of every packet.' } },
+  },
   uniform: {
-    about: 'anything between two bounds, as 20-50 ms',
-    fields: { min: { unit: 'ms', about: 'the shortest' }, max: { unit: 'ms', about: 'the longest' } },
+    about: 'Uniformly distributed delay, for example 20-50 ms.',
+    fields: { min: { unit: 'ms', about: 'Minimum delay.' }, max: { unit: 'ms', about: 'Maximum delay.' } },
   },
   normal: {
-    about: 'normally distributed, never less than 0, as { mean: 50 ms, jitter: 9 ms }',
-    fields: { mean: { unit: 'ms', about: 'on average' }, jitter: { unit: 'ms', about: 'the standard deviation' } },
+    about: 'Normally distributed delay, clamped at 0, for example { mean: 50 ms, jitter: 9 ms }.',
+    fields: {
+      mean: { unit: 'ms', about: 'Mean delay.' },
+      jitter: { unit: 'ms', about: 'Standard deviation of the delay.' },
+    },
   },
   exponential: {
-    about: 'exponentially distributed beyond a least delay, as { min: 20 ms, scale: 10 ms }',
+    about: 'Minimum delay plus an exponentially distributed delay, for example { min: 20 ms, scale: 10 ms }.',
     fields: {
-      min: { unit: 'ms', about: 'what every datagram takes' },
-      scale: { unit: 'ms', about: 'on top of it, on average' },
+      min: { unit: 'ms', about: 'Minimum delay of every packet.' },
+      scale: { unit: 'ms', about: 'Mean of the delay that is added to the minimum.' },
     },
   },
 } as const satisfies Distributions;
@@ -105,34 +111,40 @@ type DelayDistribution = Distributed<typeof DELAYS>;
 export const FAULT_KINDS = {
   linkFailure: withNumbers({
     fields: {},
-    about: 'nothing gets through: across groups, a partition',
+    about: 'Drops all packets. A link failure across groups of nodes is a partition.',
     effect: () => ({ rule: () => DROP }),
-    inWords: () => 'cut',
+    inWords: () => 'link failure',
     lossShare: () => 1,
   }),
   loss: withNumbers({
-    fields: { probability: { unit: 'share', about: 'of each datagram' } },
-    about: 'each datagram is lost with this probability',
+    fields: { probability: { unit: 'share', about: 'Probability that a packet is dropped.' } },
+    about: 'Drops each packet independently with the given probability.',
     effect: ({ probability }, random) => ({ rule: loss(probability, random) }),
-    inWords: ({ probability }) => `loss of ${writeShare(probability)}`,
+    inWords: ({ probability }) => `${writeShare(probability)} packet loss`,
     lossShare: ({ probability }) => probability,
     simpler: () => ['linkFailure'],
   }),
   burstLoss: withNumbers({
     fields: {
-      goodToBad: { unit: 'share', about: 'the probability that a good link turns bad with a datagram' },
-      badToGood: { unit: 'share', about: 'that a bad one turns good' },
-      lossWhenGood: { unit: 'share', about: 'the loss of a good link', default: 0 },
-      lossWhenBad: { unit: 'share', about: 'of a bad one', default: 1 },
+      goodToBad: {
+        unit: 'share',
+        about: 'Per-packet probability that a link changes from the good state to the bad state.',
+      },
+      badToGood: {
+        unit: 'share',
+        about: 'Per-packet probability that a link changes from the bad state to the good state.',
+      },
+      lossWhenGood: { unit: 'share', about: 'Probability of packet loss in the good state.', default: 0 },
+      lossWhenBad: { unit: 'share', about: 'Probability of packet loss in the bad state.', default: 1 },
     },
     about:
-      'loss in bursts (Gilbert 1960, Elliott 1963): each direction of a link is good or bad, and changes with its datagrams',
+      'Drops packets in bursts (Gilbert-Elliott model). Each direction of a link is in a good or a bad state, and the state can change with every packet.',
     effect: ({ goodToBad, badToGood, lossWhenGood, lossWhenBad }, random) => {
       const isBad = badLinks(goodToBad, badToGood, random.fork('changes'));
       const losses = random.fork('losses');
       return { rule: (from, to) => (losses.chance(isBad(from, to) ? lossWhenBad : lossWhenGood) ? DROP : PASS) };
     },
-    inWords: () => 'loss in bursts',
+    inWords: () => 'burst loss',
     lossShare: ({ goodToBad, badToGood, lossWhenGood, lossWhenBad }) => {
       const bad = shareOfBad(goodToBad, badToGood);
       return bad * lossWhenBad + (1 - bad) * lossWhenGood;
@@ -141,16 +153,20 @@ export const FAULT_KINDS = {
   }),
   slow: withNumbers({
     fields: {
-      delay: { unit: 'ms', about: 'more on each way in and out', default: 0 },
-      packetsPerSecond: { unit: 'packets', about: 'that a node handles of those it receives; 0 for all', default: 0 },
+      delay: { unit: 'ms', about: 'Delay added to every packet that the node sends or receives.', default: 0 },
+      packetsPerSecond: {
+        unit: 'packets',
+        about: 'Maximum number of incoming packets that the node processes per second, or 0 for no limit.',
+        default: 0,
+      },
       queuePackets: {
         unit: 'packets',
-        about: 'that may wait for that; beyond it the newest is lost',
+        about: 'Maximum number of packets waiting to be processed. New packets are dropped while the queue is full.',
         default: 1_000,
         least: 1,
       },
     },
-    about: 'slow nodes: what is selected are the links of nodes',
+    about: 'Slows down the nodes that `on` selects.',
     effect: ({ delay, packetsPerSecond, queuePackets }, _random, { isSender, isReceiver }) => {
       const added = (from: number, to: number): number =>
         (isSender(from) ? delay : PASS) + (isReceiver(to) ? delay : PASS);
@@ -161,28 +177,37 @@ export const FAULT_KINDS = {
       };
     },
     inWords: ({ delay, packetsPerSecond }) =>
-      `slowness${delay === 0 ? '' : ` of ${writeDuration(delay)}`}${packetsPerSecond === 0 ? '' : `, ${packetsPerSecond} packets per second`}`,
+      `slowdown${delay === 0 ? '' : ` of ${writeDuration(delay)}`}${packetsPerSecond === 0 ? '' : ` (${packetsPerSecond} packets per second)`}`,
     problem: ({ packetsPerSecond }, on) => {
       if (on.links === 'all') return undefined;
       if (on.groups.length > 1)
-        return `a slow node is selected by the links of nodes ("of") or "all", not by "${on.links}"`;
+        return `a "slow" fault applies to nodes and does not support the "${on.links}" selector; use "of" or "all"`;
       if (on.links !== 'outOf' || packetsPerSecond === 0) return undefined;
-      return 'a slow node handles what it receives: take "into" or "of" with packets per second';
+      return 'packetsPerSecond limits incoming packets and requires the "into" or "of" selector';
     },
   }),
   bandwidth: withNumbers({
     fields: {
-      bytesPerSecond: { unit: 'bytes', about: 'of each direction of a link, with the headers of IP and UDP', least: 1 },
-      queueBytes: { unit: 'bytes', about: 'that may wait; beyond it the newest is lost', default: 65_536, least: 1 },
+      bytesPerSecond: {
+        unit: 'bytes',
+        about: 'Bandwidth of each direction of a link, in bytes per second, including IP and UDP headers.',
+        least: 1,
+      },
+      queueBytes: {
+        unit: 'bytes',
+        about: 'Queue size, in bytes. New packets are dropped while the queue is full.',
+        default: 65_536,
+        least: 1,
+      },
     },
-    about: 'what a link carries',
+    about: 'Limits the bandwidth of links.',
     isHarmless: true,
     effect: ({ bytesPerSecond, queueBytes }) => ({ rule: bandwidth(bytesPerSecond, queueBytes) }),
-    inWords: ({ bytesPerSecond }) => `limit of ${bytesPerSecond} bytes per second`,
+    inWords: ({ bytesPerSecond }) => `bandwidth limit of ${bytesPerSecond} bytes per second`,
   }),
   delay: withDistributions(DELAYS, {
     about:
-      'how long a datagram is on its way: in whole ms, and to the µs where one of its numbers is no whole ms; what is not constant reorders',
+      'Delays packets. Delays are rounded to milliseconds, or to microseconds if any parameter has a fractional millisecond. Variable delays can reorder packets.',
     isHarmless: true,
     effect: (delay, random) => ({ rule: delayRule(delay, random) }),
     inWords: (delay) => `delay of ${delayInWords(delay)}`,
@@ -192,25 +217,25 @@ export const FAULT_KINDS = {
         : [10, minimumOf(delay)].map((ms) => ({ distribution: 'constant', ms }) as const),
     problem: (delay) =>
       delay.distribution === 'uniform' && delay.min > delay.max
-        ? `a delay of ${delay.min} to ${delay.max} ms: write the shorter first, ${delay.max}-${delay.min} ms`
+        ? `invalid delay range ${delay.min}-${delay.max} ms: the minimum must come first (${delay.max}-${delay.min} ms)`
         : undefined,
   }),
   duplication: withNumbers({
-    fields: { probability: { unit: 'share', about: 'of each datagram' } },
-    about: 'one more copy arrives',
+    fields: { probability: { unit: 'share', about: 'Probability that a packet is duplicated.' } },
+    about: 'Delivers an extra copy of a packet with the given probability.',
     effect: ({ probability }, random) => ({ copies: duplication(probability, random) }),
-    inWords: ({ probability }) => `duplication of ${writeShare(probability)}`,
+    inWords: ({ probability }) => `${writeShare(probability)} packet duplication`,
     simpler: certain,
   }),
   corruption: withNumbers({
-    fields: { probability: { unit: 'share', about: 'of each datagram' } },
-    about: 'one bit, anywhere in the datagram, arrives flipped',
+    fields: { probability: { unit: 'share', about: 'Probability that a packet is corrupted.' } },
+    about: 'Flips one random bit in a packet with the given probability.',
     effect: ({ probability }, random) => {
       const bits = random.fork('bits');
       const flip: ByteChange = (bytes) => withFlippedBit(bytes, bits);
       return { changeOf: () => (random.chance(probability) ? flip : undefined) };
     },
-    inWords: ({ probability }) => `corruption of ${writeShare(probability)}`,
+    inWords: ({ probability }) => `${writeShare(probability)} packet corruption`,
     lossShare: ({ probability }) => probability,
     simpler: certain,
   }),
@@ -244,7 +269,9 @@ export function fieldsOf(fault: Fault): FaultFields {
 
 /** Why a fault cannot last so many ms; undefined where it can. */
 export function durationProblem(ms: number): string | undefined {
-  return ms > 0 ? undefined : 'the duration of a fault is 0; leave it out for one that lasts until it is healed';
+  return ms > 0
+    ? undefined
+    : 'fault duration must be greater than 0; omit the duration to keep the fault active until it is healed';
 }
 
 /** Throws INVALID_SETTING for a number out of its bounds, INVALID_REQUEST for numbers or links that do not go together. */
@@ -252,7 +279,7 @@ export function checkFault({ on, fault }: LinkFault): void {
   for (const [name, field] of Object.entries(fieldsOf(fault))) {
     const value = (fault as unknown as Numbers<FaultFields>)[name] as number;
     const range = rangeProblem(field, value);
-    if (range !== undefined) throw invalidSetting(`${fault.kind}: ${name} is ${value}; it must be ${range}`);
+    if (range !== undefined) throw invalidSetting(`invalid ${fault.kind} ${name} value ${value}: must be ${range}`);
   }
   const problem = definitionOf(fault).problem?.(fault, on);
   if (problem !== undefined) throw invalidRequest(problem);
@@ -263,7 +290,7 @@ export function checkAttachedFault({ id, fault }: LinkFault): void {
   if (fault.kind !== 'slow' || fault.packetsPerSecond === 0) return;
   throw new PeersterError(
     'UNSUPPORTED',
-    `attached nodes cannot play a slow node that handles so many packets per second${id === undefined ? '' : ` (${id})`}: give it a delay or a bandwidth, or take another engine`,
+    `attached nodes do not support "slow" faults with packetsPerSecond${id === undefined ? '' : ` (${id})`}; use a delay or a bandwidth limit, or switch to another engine`,
   );
 }
 
@@ -381,8 +408,8 @@ function delayInWords(delay: DelayDistribution): string {
   if (delay.distribution === 'constant') return timeInWords(delay.ms);
   if (delay.distribution === 'uniform') return writeDurationRange(delay) || '0 ms';
   if (delay.distribution === 'normal')
-    return `${timeInWords(delay.mean)} on average, deviation ${timeInWords(delay.jitter)}`;
-  return `${timeInWords(delay.min)} and ${timeInWords(delay.scale)} more on average`;
+    return `${timeInWords(delay.mean)} on average (standard deviation ${timeInWords(delay.jitter)})`;
+  return `${timeInWords(delay.min)} plus an average of ${timeInWords(delay.scale)}`;
 }
 
 /** With its unit also for 0, which needs none in a file. */

@@ -31,49 +31,49 @@ export const LINK_SELECTIONS = {
   of: {
     groups: 1,
     isOneWay: false,
-    about: 'that lead to or from one of these nodes',
+    about: 'Links to or from any of these nodes.',
     selects: (from, to) => (from | to) > 0,
-    inWords: ([nodes]) => `at ${nodes}`,
+    inWords: ([nodes]) => `to or from ${nodes}`,
   },
   into: {
     groups: 1,
     isOneWay: true,
-    about: 'that lead to one of these nodes',
+    about: 'Links to any of these nodes.',
     selects: (_from, to) => to > 0,
     inWords: ([nodes]) => `into ${nodes}`,
   },
   outOf: {
     groups: 1,
     isOneWay: true,
-    about: 'that lead from one of these nodes',
+    about: 'Links from any of these nodes.',
     selects: (from) => from > 0,
     inWords: ([nodes]) => `out of ${nodes}`,
   },
   between: {
     groups: 2,
     isOneWay: false,
-    about: 'from nodes of the first to nodes of the second, and back',
+    about: 'Links between the two groups of nodes, in both directions.',
     selects: (from, to) => leads(from, to) || leads(to, from),
     inWords: ([first, second]) => `between ${first} and ${second}`,
   },
   oneWay: {
     groups: 2,
     isOneWay: true,
-    about: 'from nodes of the first to nodes of the second',
+    about: 'Links from the first group of nodes to the second group.',
     selects: leads,
     inWords: ([first, second]) => `from ${first} to ${second}`,
   },
   across: {
     isOneWay: false,
-    about: 'from one of these groups to another; "*" last is everyone else',
+    about: 'Links between different groups. Use "*" as the last group to select all remaining nodes.',
     selects: (from, to) => from > 0 && to > 0 && from !== to,
     inWords: (groups) => `between ${groups.join(' and ')}`,
   },
   oneWayAcross: {
     isOneWay: true,
-    about: 'from an earlier of these groups to a later one',
+    about: 'Links from each group to the groups that follow it in the list.',
     selects: (from, to) => from > 0 && from < to,
-    inWords: (groups) => `between ${groups.join(' and ')}, toward later ones`,
+    inWords: (groups) => `from ${groups.join(' to ')} (one-way)`,
   },
 } as const satisfies Readonly<Record<string, SelectionDefinition>>;
 
@@ -94,7 +94,7 @@ export function selectionDefinition({ links }: SelectedLinks): SelectionDefiniti
 export function describeLinks(selector: LinkSelector): string {
   if (selector.links === 'all') return 'on all links';
   const definition = selectionDefinition(selector);
-  const all = definition.groups === undefined ? 'all others' : 'all nodes';
+  const all = definition.groups === undefined ? 'all other nodes' : 'all nodes';
   return definition.inWords(selector.groups.map((nodes) => (nodes.includes('*') ? all : formatNames(nodes, 3))));
 }
 
@@ -163,32 +163,33 @@ export function checkSelector(selector: LinkSelector, names: readonly string[]):
   if (count === undefined) checkGroups(groups);
   const [name, ...others] = new Set(groups.flat());
   if (count === 2 && name !== undefined && others.length === 0 && !isGlob(name))
-    throw invalidRequest(`no link leads from ${name} to itself; name two nodes`);
+    throw invalidRequest(`cannot select a link from ${name} to itself; specify two different nodes`);
 }
 
 function checkPatterns(patterns: NodePatterns, names: readonly string[]): void {
-  if (patterns.length === 0) throw invalidRequest('a list of nodes is empty; name nodes, or take * for all');
+  if (patterns.length === 0)
+    throw invalidRequest('the node list is empty; specify at least one node, or "*" for all nodes');
   const [unmatched] = unmatchedPatterns(patterns, names);
   if (unmatched === undefined) return;
   if (!isGlob(unmatched))
     throw new PeersterError(
       'UNKNOWN_NODE',
-      `no node is called "${unmatched}"; there are ${formatNames(names, MOST_NAMES_SHOWN) || 'none yet'}`,
+      `unknown node "${unmatched}"; available nodes: ${formatNames(names, MOST_NAMES_SHOWN) || 'none'}`,
     );
   throw invalidRequest(
-    `no node is called like "${unmatched}"; there are ${formatNames(names, MOST_NAMES_SHOWN) || 'none yet'}. Add the fault once one has joined`,
+    `no node matches "${unmatched}" (available nodes: ${formatNames(names, MOST_NAMES_SHOWN) || 'none'}); add the fault after a matching node has joined`,
   );
 }
 
 function checkGroups(groups: readonly NodePatterns[]): void {
   if (groups.length < 2)
     throw invalidRequest(
-      `a partition has ${groups.length} group; it needs at least two, and "*" as the last is everyone else`,
+      `a partition requires at least two groups, got ${groups.length}; use "*" as the last group to select all remaining nodes`,
     );
   const seen = new Set<string>();
   for (const pattern of groups.flat()) {
     if (seen.has(pattern))
-      throw invalidRequest(`"${pattern}" is in a partition twice; a node can be in one group only`);
+      throw invalidRequest(`"${pattern}" appears twice in the partition; a node can belong to only one group`);
     seen.add(pattern);
   }
 }

@@ -42,7 +42,9 @@ function* planPaths(
       paths.push(path);
       waypoints += path.waypoints.length;
       if (waypoints > MOST_WAYPOINTS)
-        throw invalidRequest(`nodes go to more than ${MOST_WAYPOINTS} places; make them slower, or the time shorter`);
+        throw invalidRequest(
+          `mobility generates more than ${MOST_WAYPOINTS} waypoints; reduce the speed or the duration`,
+        );
       yield { made: 'commands', count: 0 };
     }
   }
@@ -65,7 +67,9 @@ function* planLinks(
     if (at === 0) links = contacts.map((pair) => namesOf(pair, paths));
     else for (const entry of linkChanges(previous, contacts, paths, at)) entries.push(entry);
     if (entries.length > MOST_ENTRIES)
-      throw invalidRequest(`more than ${MOST_ENTRIES} links come and go; take a longer step, or a shorter time`);
+      throw invalidRequest(
+        `mobility generates more than ${MOST_ENTRIES} link changes; increase "step" or reduce the duration`,
+      );
     yield { made: 'commands', count: entries.length };
   }
   return { links, entries };
@@ -100,7 +104,7 @@ function* pathsOf(movement: Movement, names: readonly string[], until: number, r
   if (movement.kind === 'scripted') return yield* movement.paths;
   const movers = names.filter((name) => isNamed(movement.nodes, name));
   if (movers.length === 0)
-    throw invalidRequest(`nobody moves: no node is called like ${movement.nodes.join(', ') || 'an empty list'}`);
+    throw invalidRequest(`mobility selects no nodes: no node matches ${movement.nodes.join(', ') || 'an empty list'}`);
   for (const node of movers) yield planRandomWaypoint(movement, node, until, random.fork(node));
 }
 
@@ -116,7 +120,7 @@ function planRandomWaypoint(movement: RandomWaypoint, node: string, until: numbe
   while (here.at < until) {
     if (waypoints.length > MOST_PLACES_OF_A_NODE)
       throw invalidRequest(
-        `${node} goes to more than ${MOST_PLACES_OF_A_NODE} places; make it slower, or the time shorter`,
+        `the path of ${node} has more than ${MOST_PLACES_OF_A_NODE} waypoints; reduce the speed or the duration`,
       );
     if (pause > 0) waypoints.push((here = { ...here, at: here.at + pause }));
     const there = place(0);
@@ -186,32 +190,33 @@ const MOST_POSITIONS = 100_000_000;
 
 /** Beyond what each field is checked for where it is read. Throws INVALID_SETTING. */
 function checkSteps({ range, step }: Mobility): void {
-  if (range <= 0) throw invalidSetting(`the range is ${range}; it must be above 0`);
-  if (step < 1) throw invalidSetting(`the step is ${step} ms; it must be a whole number from 1`);
+  if (range <= 0) throw invalidSetting(`invalid mobility range ${range}: must be greater than 0`);
+  if (step < 1) throw invalidSetting(`invalid mobility step ${step} ms: must be at least 1 ms`);
 }
 
 /** Throws INVALID_REQUEST, UNKNOWN_NODE. */
 function checkPaths({ step, until }: Mobility, paths: readonly MovementPath[], names: readonly string[]): void {
   if (paths.length * (until / step) > MOST_POSITIONS)
-    throw invalidRequest(`${paths.length} nodes in steps of ${step} ms are too much; take a longer step`);
+    throw invalidRequest(
+      `too many positions to compute for ${paths.length} nodes in steps of ${step} ms; increase "step"`,
+    );
   const known = new Set(names);
   const moving = new Set<string>();
   for (const { node, waypoints } of paths) {
-    if (!known.has(node))
-      throw new PeersterError('UNKNOWN_NODE', `a path is that of "${node}", which no node is called`);
-    if (moving.has(node)) throw invalidRequest(`${node} has two paths; leave one out`);
+    if (!known.has(node)) throw new PeersterError('UNKNOWN_NODE', `a mobility path refers to unknown node "${node}"`);
+    if (moving.has(node)) throw invalidRequest(`${node} has more than one path; keep only one`);
     moving.add(node);
     checkWaypoints(node, waypoints);
   }
 }
 
 function checkWaypoints(node: string, waypoints: readonly Waypoint[]): void {
-  if (waypoints.length === 0) throw invalidRequest(`the path of ${node} is empty; give it a waypoint`);
+  if (waypoints.length === 0) throw invalidRequest(`the path of ${node} is empty; add at least one waypoint`);
   let previous = -1;
   for (const { at } of waypoints) {
     if (at <= previous)
       throw invalidRequest(
-        `${node} has a waypoint at ${at} ms after one at ${previous} ms; sort them by time, each later than the last`,
+        `${node} has a waypoint at ${at} ms after a waypoint at ${previous} ms; waypoint times must be strictly increasing`,
       );
     previous = at;
   }
@@ -233,11 +238,11 @@ export interface MovementPath {
 
 /** From 0,0 to width,height each node chooses a place, goes there at a speed that it chooses, waits, and chooses again. */
 export const RANDOM_WAYPOINT = {
-  nodes: { unit: 'nodes', about: 'who wanders', default: ['*'] },
-  width: { unit: 'amount', about: 'of the area' },
-  height: { unit: 'amount', about: 'of the area' },
-  speed: { unit: 'speeds', about: 'in lengths per second' },
-  pause: { unit: 'duration', about: 'at each place', default: 0 },
+  nodes: { unit: 'nodes', about: 'Nodes that move.', default: ['*'] },
+  width: { unit: 'amount', about: 'Width of the area.' },
+  height: { unit: 'amount', about: 'Height of the area.' },
+  speed: { unit: 'speeds', about: 'Speed or range of speeds, in distance units per second.' },
+  pause: { unit: 'duration', about: 'Time that a node waits at each waypoint.', default: 0 },
 } as const satisfies KindFields;
 
 export type RandomWaypoint = { readonly kind: 'randomWaypoint' } & KindValues<typeof RANDOM_WAYPOINT>;
@@ -245,9 +250,9 @@ export type RandomWaypoint = { readonly kind: 'randomWaypoint' } & KindValues<ty
 export type Movement = { readonly kind: 'scripted'; readonly paths: readonly MovementPath[] } | RandomWaypoint;
 
 export const MOBILITY_FIELDS = {
-  range: { unit: 'amount', about: 'so far apart two nodes are linked' },
-  step: { unit: 'duration', about: 'between the times at which links come and go', default: 100 },
-  until: { unit: 'time', about: 'when movement ends' },
+  range: { unit: 'amount', about: 'Radio range. Two nodes are linked while they are at most this far apart.' },
+  step: { unit: 'duration', about: 'Interval at which links are recomputed from node positions.', default: 100 },
+  until: { unit: 'time', about: 'Time at which movement ends.' },
 } as const satisfies KindFields;
 
 /** Nodes that are linked while they are no farther apart than the range of their radio. Nodes without a movement are left alone. */

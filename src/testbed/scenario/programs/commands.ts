@@ -23,7 +23,7 @@ export function splitShellWords(text: string): readonly string[] {
       word = undefined;
     }
   }
-  if (at < text.length) throw invalidSetting(`a quote has no end: ${text.slice(at)}`);
+  if (at < text.length) throw invalidSetting(`unterminated quote: ${text.slice(at)}`);
   return word === undefined ? words : [...words, word];
 }
 
@@ -61,7 +61,7 @@ export class CommandTemplate {
   /** `text`: words as in a shell, or the words themselves. `placeholders`: those that it may have. Throws INVALID_SETTING. */
   static parse(text: string | readonly string[], placeholders: readonly string[]): CommandTemplate {
     const words = typeof text === 'string' ? splitShellWords(text) : text;
-    if (words.length === 0) throw invalidSetting('a command line has at least the name of a program');
+    if (words.length === 0) throw invalidSetting('the command must not be empty');
     for (const word of words)
       for (const [, placeholder] of word.matchAll(PLACEHOLDER)) checkPlaceholder(placeholder as string, placeholders);
     return new CommandTemplate(words);
@@ -108,8 +108,10 @@ function checkPlaceholder(placeholder: string, placeholders: readonly string[]):
   if (placeholders.includes(placeholder)) return;
   const near = suggestSpelling(placeholder, placeholders);
   const hint =
-    near === undefined ? `there are ${placeholders.map((each) => `{${each}}`).join(', ')}` : `did you mean {${near}}?`;
-  throw invalidSetting(`a command line has no hole {${placeholder}}; ${hint}`);
+    near === undefined
+      ? `valid placeholders: ${placeholders.map((each) => `{${each}}`).join(', ')}`
+      : `did you mean {${near}}?`;
+  throw invalidSetting(`unknown placeholder {${placeholder}} in command; ${hint}`);
 }
 
 /** What a node is started with. Times in ms. */
@@ -127,26 +129,26 @@ interface NodeFacts {
 
 /** The placeholders of the command that starts a node, and what replaces them. */
 export const NODE_PLACEHOLDERS = {
-  ui: 'the port for its client',
-  gossip: 'ip:port on which it gossips',
-  name: 'its name',
-  peers: 'ip:port of each neighbor, with commas; nothing where it has none',
-  rtimer: 'whole seconds between route rumors; 0: none',
-  antientropy: 'whole seconds between Statuses; 0: none',
-  simple: 'the word -simple; nothing unless it is in simple mode',
-  seed: 'a number for its dice',
+  ui: 'Port on which the node listens for its client.',
+  gossip: 'Gossip address of the node, as ip:port.',
+  name: 'Name of the node.',
+  peers: 'Comma-separated ip:port addresses of the neighbors. Omitted if the node has no neighbors.',
+  rtimer: 'Interval between route rumors, in whole seconds, or 0 to disable them.',
+  antientropy: 'Anti-entropy interval, in whole seconds, or 0 to disable anti-entropy.',
+  simple: 'The -simple flag. Omitted unless the node runs in simple mode.',
+  seed: 'Seed for the random number generator of the node.',
 } as const;
 
 /** Those of the command that calls its client. Only what a call is about is filled. */
 export const CLIENT_PLACEHOLDERS = {
-  ui: 'the port of the node',
-  name: 'the name of the node',
-  text: 'the text of a message',
-  dest: 'the node that a private message is for, or that has a file',
-  file: 'the name of a file',
-  request: 'the metahash of a file to download',
-  keywords: 'the keywords of a search, with commas',
-  budget: 'the budget of a search',
+  ui: 'Port on which the node listens for its client.',
+  name: 'Name of the node.',
+  text: 'Text of the message.',
+  dest: 'Destination of a private message, or the node to download a file from.',
+  file: 'Name of the file.',
+  request: 'Metahash of the file to download.',
+  keywords: 'Comma-separated search keywords.',
+  budget: 'Search budget.',
 } as const;
 
 export type ClientPlaceholder = keyof typeof CLIENT_PLACEHOLDERS;
@@ -180,7 +182,7 @@ export function parseNodeCommand(text: string, form: ProgramForm = COURSE_2018.p
   if (missing.length === 0) return template;
   const names = missing.map((placeholder) => `{${placeholder}}`).join(', ');
   const flags = missing.map((placeholder) => form.nodeFlags[placeholder]).join(' ');
-  throw invalidSetting(`node has no ${names}: say where ${missing.length === 1 ? 'it goes' : 'they go'}, as ${flags}`);
+  throw invalidSetting(`the node command must contain ${names}; for example, add ${flags}`);
 }
 
 /** The flag by which a program that also runs on sockets knows that it is to answer events over stdio. */
@@ -201,7 +203,7 @@ export function parseStdioCommand(text: string): readonly string[] {
 export function parseClientCommand(text: string): CommandTemplate {
   const template = named('client', () => parseClientWords(text));
   if (template.has('text')) return template;
-  throw invalidSetting('client has no {text}: say where a message goes, as -msg={text}');
+  throw invalidSetting('the client command must contain {text}; for example, add -msg={text}');
 }
 
 function named<T>(name: string, parse: () => T): T {

@@ -7,19 +7,23 @@ import { defaultsOf, type KindFields, type KindValues } from '../kinds.js';
 import { isNamed, type NodePatterns } from '../node-patterns.js';
 
 export const LIMIT_FIELDS = {
-  build: { unit: 'duration', about: 'for each build command', default: 120_000 },
-  start: { unit: 'duration', about: 'until a node is ready', default: 15_000 },
-  client: { unit: 'duration', about: 'for each call of the client', default: 10_000 },
-  memory: { unit: 'size', about: 'of a node and all that it has started', default: 2 ** 30 },
-  output: { unit: 'size', about: 'that a node may print in its life', default: 256 * 2 ** 20 },
+  build: { unit: 'duration', about: 'Timeout for each build command.', default: 120_000 },
+  start: { unit: 'duration', about: 'Time allowed for a node to become ready.', default: 15_000 },
+  client: { unit: 'duration', about: 'Timeout for each client invocation.', default: 10_000 },
+  memory: { unit: 'size', about: 'Maximum memory use of a node, including its child processes.', default: 2 ** 30 },
+  output: {
+    unit: 'size',
+    about: 'Maximum amount of output that a node can print during its lifetime.',
+    default: 256 * 2 ** 20,
+  },
   openFiles: {
     unit: 'count',
-    about: 'files and sockets that a node may have open; as many as the system allows unless told otherwise',
+    about: 'Maximum number of open files and sockets per node. Default: the system limit.',
     isOptional: true,
     least: 8,
   },
-  processes: { unit: 'count', about: 'processes and threads that a node may have', default: 128, least: 8 },
-  disk: { unit: 'size', about: 'that the directory of a node, or of a build, may take on the disk', default: 2 ** 30 },
+  processes: { unit: 'count', about: 'Maximum number of processes and threads per node.', default: 128, least: 8 },
+  disk: { unit: 'size', about: 'Maximum disk usage of a node directory or build directory.', default: 2 ** 30 },
 } as const satisfies KindFields;
 
 /** What one external node may use. */
@@ -107,7 +111,7 @@ export function courseOf({ interface: connection, deliveryPattern }: ExternalPro
 
 /** Why a node has no requirements that could be checked. */
 export const OTHER_COURSE =
-  'this is a node of the course since 2021, and peerster conform knows those of 2018 and 2019';
+  'this node uses the 2021 course protocol, but peerster conform supports only the 2018 and 2019 protocols';
 
 /** The course of a network with these programs: all of its nodes speak the same protocol. */
 export function courseOfAll([first]: readonly ProgramAssignment[] = []): Course {

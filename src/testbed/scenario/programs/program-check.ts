@@ -16,13 +16,13 @@ import {
 const RELATIVE = /^\.{0,2}[^/\s]*\//;
 
 const NO_COMMAND =
-  'say which command starts a node: node; or only the directory, if its files say how it is built and started';
+  'set "node" to the command that starts a node, or set only "directory" to detect the build and start commands automatically';
 
 const MESSAGES_ONLY =
-  "a node by Maelstrom's protocol is driven by messages: say node, the command that starts it, and neither client, readyPattern nor deliveryPattern";
+  'Maelstrom nodes require the "node" command and do not support "client", "readyPattern" or "deliveryPattern"';
 
 const HTTP_ONLY =
-  'a node of the course since 2021 is controlled over HTTP: say how it starts, node, and neither client nor deliveryPattern';
+  'nodes that use the 2021 course protocol are controlled over HTTP; they require the "node" command and do not support "client" or "deliveryPattern"';
 
 const PARSE_NODE: Readonly<Record<ProgramInterface, (text: string) => unknown>> = {
   sockets: parseNodeCommand,
@@ -63,14 +63,12 @@ function checkDirectory({ node, client = '', build, directory }: ExternalProgram
   const relative = [node, client].find((command) => RELATIVE.test(command) && !command.startsWith('/'));
   if (build.length === 0 && relative === undefined) return;
   const reason =
-    relative === undefined
-      ? 'something is to be built'
-      : `"${relative.split(/\s/, 1)[0]}" is looked for in the directory of the program`;
-  refuse(`${reason}, so name the directory of the program with the key "directory"`);
+    relative === undefined ? 'the program has build commands' : `"${relative.split(/\s/, 1)[0]}" is a relative path`;
+  refuse(`${reason}, so "directory" must be set to the directory that contains the program`);
 }
 
 export const ONE_PROTOCOL =
-  "nodes by Maelstrom's protocol, of the course since 2021, or by a protocol of their own, understand only one another: let all nodes have the interface maelstrom, or all programs say holds";
+  'cannot mix protocols in one network; if any node uses the Maelstrom protocol, the 2021 course protocol or a custom protocol, all nodes must use the same "interface", and either all or none must set "deliveryPattern"';
 
 /** Throws INVALID_SETTING for the own program of one node that does not understand the others of its network, whose programs are given. */
 export function checkCompany(program: ExternalProgram, programs: readonly ProgramAssignment[]): void {
@@ -81,17 +79,14 @@ export function checkCompany(program: ExternalProgram, programs: readonly Progra
 export function checkEngine({ interface: connection }: ExternalProgram, engine: string): void {
   const right = ENGINE_FOR[connection];
   if (engine === right) return;
-  const reason =
-    connection === 'stdio'
-      ? 'programs that answer over stdio run in virtual time'
-      : 'external programs run as processes';
-  throw new PeersterError('UNSUPPORTED', `${reason}: take the engine ${right}, not ${engine}`);
+  const reason = connection === 'stdio' ? 'stdio nodes run in virtual time' : 'external programs run as processes';
+  throw new PeersterError('UNSUPPORTED', `${reason}; use the ${right} engine instead of ${engine}`);
 }
 
 function checkPattern(key: string, source: string): void {
   try {
     RegExp(source);
   } catch (error) {
-    throw invalidSetting(`${key} is no regular expression: ${(error as Error).message}`);
+    throw invalidSetting(`${key} is not a valid regular expression: ${(error as Error).message}`);
   }
 }

@@ -70,10 +70,10 @@ function stepsInOrder(entries: readonly TimelineEntry[]): readonly Step[] {
 
 function stepsOf({ at, action }: TimelineEntry, place: number): Step[] {
   const step = { at, action, place };
-  withLocation(step, () => checkTime(at, 'the time'));
+  withLocation(step, () => checkTime(at, 'time'));
   if (action.do !== 'fault' || action.duration === undefined) return [step];
   const { duration } = action;
-  withLocation(step, () => checkTime(duration, 'the duration'));
+  withLocation(step, () => checkTime(duration, 'duration'));
   return [step, { at: at + duration, action: { do: 'heal', ids: [] }, place, ends: place }];
 }
 
@@ -178,7 +178,7 @@ class DryRun {
 
 function checkTime(ms: number, name: string): void {
   if (Number.isSafeInteger(ms) && ms >= 0) return;
-  throw invalidRequest(`${name} is ${ms} ms; it must be a whole number from 0`);
+  throw invalidRequest(`invalid ${name} ${ms} ms: must be a non-negative integer`);
 }
 
 /** Adds to an error where it comes from. */
@@ -187,7 +187,7 @@ function withLocation<T>({ at, place }: Step, run: () => T): T {
     return run();
   } catch (error) {
     if (!(error instanceof PeersterError)) throw error;
-    throw new PeersterError('INVALID_REQUEST', `entry ${place + 1} of the timeline, at ${at} ms: ${error.message}`, {
+    throw new PeersterError('INVALID_REQUEST', `timeline entry ${place + 1} (at ${at} ms): ${error.message}`, {
       entryIndex: String(place),
       description: error.message,
     });
@@ -196,12 +196,12 @@ function withLocation<T>({ at, place }: Step, run: () => T): T {
 
 /** The state transition of each command. */
 const TRANSITIONS = {
-  crash: { from: ['up', 'paused'], to: 'down', instead: 'crash it while it is up' },
-  restart: { from: ['down'], to: 'up', instead: 'crash it first' },
-  pause: { from: ['up'], to: 'paused', instead: 'pause it while it is up' },
-  resume: { from: ['paused'], to: 'up', instead: 'pause it first' },
-  remove: { from: ['up', 'paused', 'down'], to: 'removed', instead: 'remove it once' },
-  send: { from: ['up'], to: 'up', instead: 'send while it is up' },
+  crash: { from: ['up', 'paused'], to: 'down', instead: 'only a running or paused node can crash' },
+  restart: { from: ['down'], to: 'up', instead: 'only a crashed node can be restarted' },
+  pause: { from: ['up'], to: 'paused', instead: 'only a running node can be paused' },
+  resume: { from: ['paused'], to: 'up', instead: 'only a paused node can be resumed' },
+  remove: { from: ['up', 'paused', 'down'], to: 'removed', instead: 'a node can be removed only once' },
+  send: { from: ['up'], to: 'up', instead: 'only a running node can publish' },
 } as const satisfies Record<string, { from: readonly NodeState[]; to: NodeState; instead: string }>;
 
 type NodeCommand = keyof typeof TRANSITIONS;
@@ -220,7 +220,8 @@ class NodeStates {
   constructor(private readonly initial: InitialState) {}
 
   add(name: string, now: number): void {
-    if (this.find(name) !== undefined) throw invalidRequest(`there is or was a node "${name}"; take another name`);
+    if (this.find(name) !== undefined)
+      throw invalidRequest(`node name "${name}" has already been used; choose a different name`);
     this.added.push(name);
     this.changes.set(name, { state: 'up', since: now });
   }
@@ -229,8 +230,10 @@ class NodeStates {
     const { from, to, instead } = TRANSITIONS[command];
     const { state, since } = this.get(name);
     if (!(from as readonly NodeState[]).includes(state)) {
-      const when = since >= 0 ? `since ${since} ms` : now === 0 ? 'already' : 'from the beginning';
-      throw invalidRequest(`${command} ${name}: it is ${state} ${when}; ${instead}`);
+      const when = since >= 0 ? ` (since ${since} ms)` : now === 0 ? '' : ' (since the start)';
+      throw invalidRequest(
+        `cannot ${command === 'send' ? 'publish from' : command} ${name}: its state is "${state}"${when}; ${instead}`,
+      );
     }
     if (to !== state) this.changes.set(name, { state: to, since: now });
   }
@@ -239,12 +242,15 @@ class NodeStates {
   checkPresent(name: string): void {
     const { state, since } = this.get(name);
     if (state === 'removed')
-      throw invalidRequest(`${name} is gone${since < 0 ? '' : ` since ${since} ms`}; name one that is there`);
+      throw invalidRequest(
+        `node "${name}" was removed${since < 0 ? '' : ` at ${since} ms`}; specify a node that is still in the network`,
+      );
   }
 
   /** The names that the patterns stand for: a share is one of the nodes to which the command can be done now. */
   resolve(nodes: NodePatterns, command: NodeCommand, now: number): string[] {
-    if (nodes.length === 0) throw invalidRequest('no node is named; name nodes, or take * for all');
+    if (nodes.length === 0)
+      throw invalidRequest('the node list is empty; specify at least one node, or "*" for all nodes');
     const states: readonly NodeState[] = TRANSITIONS[command].from;
     const able = hasShares([nodes]) ? this.present().filter((name) => states.includes(this.get(name).state)) : [];
     const [drawn = []] = drawShares([nodes], able, this.initial.random.fork(`${command} at ${now}`));
@@ -260,7 +266,7 @@ class NodeStates {
     if (this.find(pattern) !== undefined) return [pattern];
     if (!isGlob(pattern)) throw unknownNode(pattern);
     const found = this.present().filter((name) => matchesGlob(pattern, name));
-    if (found.length === 0) throw invalidRequest(`no node is called like "${pattern}" by then`);
+    if (found.length === 0) throw invalidRequest(`no node matches "${pattern}" at this point in the timeline`);
     return found;
   }
 
@@ -280,9 +286,9 @@ class NodeStates {
 
 function unknownNode(name: string): PeersterError {
   const advice = /^0?\.\d+$|%$/.test(name)
-    ? 'a share of the nodes is written as 30%, and is 100% at most'
-    : 'add it before';
-  return invalidRequest(`no node is called "${name}" by then; ${advice}`);
+    ? 'to select a fraction of the nodes, use a percentage up to 100%, for example 30%'
+    : 'add the node first';
+  return invalidRequest(`node "${name}" does not exist at this point in the timeline; ${advice}`);
 }
 
 /** The links of a network, as a timeline changes them. Throws INVALID_REQUEST for what contradicts it. */
@@ -292,13 +298,13 @@ class LinkStates {
   constructor(private readonly areLinkedInitially: (a: string, b: string) => boolean) {}
 
   link(a: string, b: string): void {
-    if (a === b) throw invalidRequest(`link ${a} with itself: name two nodes`);
-    if (this.areLinked(a, b)) throw invalidRequest(`link ${a} and ${b}: they are linked already; unlink them before`);
+    if (a === b) throw invalidRequest(`cannot link ${a} to itself; specify two different nodes`);
+    if (this.areLinked(a, b)) throw invalidRequest(`cannot link ${a} and ${b}: they are already linked`);
     this.changes.set(pairKey(a, b), true);
   }
 
   unlink(a: string, b: string): void {
-    if (!this.areLinked(a, b)) throw invalidRequest(`unlink ${a} and ${b}: they are not linked; link them before`);
+    if (!this.areLinked(a, b)) throw invalidRequest(`cannot unlink ${a} and ${b}: they are not linked`);
     this.changes.set(pairKey(a, b), false);
   }
 

@@ -34,38 +34,53 @@ function ofLink(about: string, did: string) {
 /** Every kind, by its name in files. */
 export const ACTION_KINDS = {
   heal: define({
-    fields: { ids: { unit: 'ids', about: 'which faults', default: [] } },
-    about: 'ends these faults; all of them unless told otherwise',
+    fields: { ids: { unit: 'ids', about: 'IDs of the faults to heal.', default: [] } },
+    about: 'Heals the faults with the given IDs. Default: all faults.',
     mayStandAlone: true,
     inWords: ({ ids }) => (ids.length === 0 ? 'all faults were healed' : `${formatNames(ids)} ended`),
   }),
-  crash: ofNodes('nodes that stop at once', 'crashed'),
+  crash: ofNodes('Crashes the given nodes.', 'crashed'),
   restart: define({
     fields: {
-      nodes: { unit: 'nodes', about: 'which nodes' },
-      memory: { unit: 'memory', about: 'with restart: what a node still holds', default: 'kept' },
+      nodes: { unit: 'nodes', about: 'Nodes to restart.' },
+      memory: {
+        unit: 'memory',
+        about: 'Whether a restarted node keeps or loses its in-memory state. Applies only to `restart`.',
+        default: 'kept',
+      },
     },
-    about: 'crashed nodes that come back',
-    inWords: ({ nodes, memory }) => `${formatNames(nodes)} came back${memory === 'lost' ? ' without memory' : ''}`,
+    about: 'Restarts crashed nodes.',
+    inWords: ({ nodes, memory }) => `${formatNames(nodes)} restarted${memory === 'lost' ? ' with memory lost' : ''}`,
   }),
-  pause: ofNodes('nodes that do nothing until they are resumed', 'stopped for a while'),
-  resume: ofNodes('paused nodes that go on', 'went on'),
+  pause: ofNodes('Pauses the given nodes until they are resumed.', 'paused'),
+  resume: ofNodes('Resumes paused nodes.', 'resumed'),
   add: define({
     fields: {
-      name: { unit: 'name', about: 'that no node has or had' },
-      neighbors: { unit: 'nodes', about: 'whom it is linked with', default: [] },
-      settings: { unit: 'settings', about: 'over those of the network', isOptional: true },
-      strategy: { unit: 'strategy', about: 'how it spreads rumors, if not as the network', isOptional: true },
+      name: { unit: 'name', about: 'Name of the new node. The name must not have been used before.' },
+      neighbors: { unit: 'nodes', about: 'Nodes to link the new node to.', default: [] },
+      settings: {
+        unit: 'settings',
+        about: 'Settings that override the network-wide settings for the new node.',
+        isOptional: true,
+      },
+      strategy: {
+        unit: 'strategy',
+        about: 'Dissemination strategy of the new node. Default: the network-wide strategy.',
+        isOptional: true,
+      },
     },
-    about: 'a node that joins',
+    about: 'Adds a node to the network.',
     inWords: ({ name }) => `${name} joined`,
   }),
-  remove: ofNodes('nodes that leave for good', 'left'),
-  link: ofLink('two nodes that become neighbors', 'became neighbors'),
-  unlink: ofLink('two neighbors that lose one another', 'lost their link'),
+  remove: ofNodes('Removes the given nodes permanently.', 'left'),
+  link: ofLink('Adds a link between two nodes.', 'became neighbors'),
+  unlink: ofLink('Removes the link between two nodes.', 'were unlinked'),
   publish: define({
-    fields: { from: { unit: 'name', about: 'which node says it' }, text: { unit: 'text', about: 'what it says' } },
-    about: 'a message, besides the workload',
+    fields: {
+      from: { unit: 'name', about: 'Node that publishes the message.' },
+      text: { unit: 'text', about: 'Text of the message.' },
+    },
+    about: 'Publishes one message in addition to the workload.',
     inWords: ({ from, text }) => `${from} published "${text}"`,
   }),
 } as const;
@@ -86,7 +101,7 @@ export interface TimelineEntry {
 
 /** What has happened, as a clause: `n3 crashed`. */
 export function describeAction(action: TimelineAction): string {
-  if (action.do === 'fault') return `the ${describeFault(action.fault.fault)} began`;
+  if (action.do === 'fault') return `${describeFault(action.fault.fault)} started`;
   const definition: KindDefinition = ACTION_KINDS[action.do];
   return definition.inWords(action);
 }

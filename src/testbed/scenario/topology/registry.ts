@@ -46,11 +46,11 @@ const fraction = (about: string, value: number): TopologyParameter => ({
 
 /** Every topology by its name. */
 export const GENERATORS: Readonly<Record<string, TopologyGenerator>> = {
-  line: define({ about: 'each node linked with the next', minNodes: 1, parameters: NONE, generate: line }),
-  ring: define({ about: 'a line with its ends linked', minNodes: 3, parameters: NONE, generate: ring }),
-  star: define({ about: 'the first node linked with all others', minNodes: 1, parameters: NONE, generate: star }),
+  line: define({ about: 'each node is linked to the next', minNodes: 1, parameters: NONE, generate: line }),
+  ring: define({ about: 'a line whose ends are linked', minNodes: 3, parameters: NONE, generate: ring }),
+  star: define({ about: 'the first node is linked to all other nodes', minNodes: 1, parameters: NONE, generate: star }),
   complete: define({
-    about: 'every node linked with every other',
+    about: 'every node is linked to every other node',
     minNodes: 1,
     parameters: NONE,
     generate: (nodes) => new CompleteGraph(nodes),
@@ -65,62 +65,60 @@ export const GENERATORS: Readonly<Record<string, TopologyGenerator>> = {
     }),
   }),
   grid: define({
-    about: 'rows of nodes, linked right and down',
+    about: 'a two-dimensional grid, filled row by row',
     minNodes: 1,
     parameters: { width: parameter('nodes per row', (nodes) => Math.ceil(Math.sqrt(nodes))) },
     generate: (nodes, { width }) => grid(nodes, width),
   }),
   regular: define({
-    about: 'a connected random graph with equally many links at every node',
+    about: 'a connected random graph in which all nodes have the same degree',
     minNodes: 3,
     parameters: { links: parameter('links per node', () => 4) },
     problem: (nodes, { links }) => regularProblem(nodes, links),
     generate: (nodes, { links }, random) => regular(nodes, links, random),
   }),
   torus: define({
-    about: 'a grid whose edges meet',
+    about: 'a grid that wraps around at the edges',
     minNodes: 1,
     parameters: { width: parameter('nodes per row', nearestDivisor) },
     problem: (nodes, { width }) =>
-      nodes % width === 0
-        ? undefined
-        : `${nodes} nodes do not fill rows of ${width}; take a width that divides ${nodes}`,
+      nodes % width === 0 ? undefined : `invalid torus width ${width}: must be a divisor of the node count (${nodes})`,
     generate: (nodes, { width }) => torus(nodes, width),
   }),
   erdos: define({
-    about: 'links between random pairs (Erdős and Rényi)',
+    about: 'an Erdős-Rényi random graph',
     minNodes: 2,
     parameters: {
-      links: parameter('links per node on average', (nodes) => Math.min(nodes - 1, 2 * (32 - Math.clz32(nodes)))),
-      p: fraction('in place of links, the probability of each', 0),
+      links: parameter('average links per node', (nodes) => Math.min(nodes - 1, 2 * (32 - Math.clz32(nodes)))),
+      p: fraction('link probability (alternative to links)', 0),
     },
     problem: (nodes, { links }, given) => (given.has('p') ? probabilityProblem(given) : degreeProblem(nodes, links)),
     generate: (nodes, { links, p }, random) => (p > 0 ? gnp(nodes, p, random) : erdosRenyi(nodes, links, random)),
   }),
   'small-world': define({
-    about: 'a ring of near neighbors with some links led elsewhere (Watts and Strogatz)',
+    about: 'a Watts-Strogatz small-world graph',
     minNodes: 4,
     parameters: {
-      links: parameter('links per node, even', (nodes) => (nodes > 8 ? 4 : 2)),
-      rewired: fraction('the share that is led elsewhere', 0.1),
+      links: parameter('links per node (even)', (nodes) => (nodes > 8 ? 4 : 2)),
+      rewired: fraction('rewiring probability', 0.1),
     },
     problem: (nodes, { links }) => smallWorldProblem(nodes, links),
     generate: (nodes, { links, rewired }, random) => wattsStrogatz(nodes, links, rewired, random),
   }),
   preferential: define({
-    about: 'new nodes prefer those with many links (Barabási and Albert)',
+    about: 'a Barabási-Albert preferential attachment graph',
     minNodes: 2,
-    parameters: { links: parameter('links of each new node', (nodes) => Math.min(nodes - 1, 4)) },
+    parameters: { links: parameter('links per new node', (nodes) => Math.min(nodes - 1, 4)) },
     problem: (nodes, { links }) => degreeProblem(nodes, links),
     generate: (nodes, { links }, random) => barabasiAlbert(nodes, links, random),
   }),
   clusters: define({
-    about: 'random graphs, each linked with the next by a few bridges, the last with the first',
+    about: 'random clusters connected in a ring by bridge links',
     minNodes: 2,
     parameters: {
-      count: parameter('clusters', (nodes) => Math.max(2, Math.floor(Math.sqrt(nodes) / 2))),
+      count: parameter('number of clusters', (nodes) => Math.max(2, Math.floor(Math.sqrt(nodes) / 2))),
       bridges: parameter('links from each cluster to the next', () => 1),
-      links: parameter('links per node within, at the most', () => 4),
+      links: parameter('maximum links per node within a cluster', () => 4),
     },
     problem: (nodes, { count, bridges, links }) => clustersProblem(nodes, count, bridges, links),
     generate: (nodes, { count, bridges, links }, random) => clusters(nodes, { count, bridges, links }, random),
@@ -128,34 +126,37 @@ export const GENERATORS: Readonly<Record<string, TopologyGenerator>> = {
 };
 
 function regularProblem(nodes: number, degree: number): string | undefined {
-  if (degree < 2) return `regular:${degree} is not connected; take at least regular:2`;
-  if (degree >= nodes) return `${nodes} nodes cannot have ${degree} links each; take at most regular:${nodes - 1}`;
-  if ((nodes * degree) % 2 !== 0) return `${nodes} nodes with ${degree} links each: one of the two must be even`;
+  if (degree < 2) return `regular:${degree} is not a connected graph; use regular:2 or higher`;
+  if (degree >= nodes) return `${nodes} nodes cannot have ${degree} links each; the maximum is regular:${nodes - 1}`;
+  if ((nodes * degree) % 2 !== 0)
+    return `${nodes} nodes cannot have ${degree} links each; the node count or the degree must be even`;
   return undefined;
 }
 
 function degreeProblem(nodes: number, links: number): string | undefined {
-  return links < nodes ? undefined : `${nodes} nodes cannot have ${links} links each; take at most ${nodes - 1}`;
+  return links < nodes ? undefined : `${nodes} nodes cannot have ${links} links each; the maximum is ${nodes - 1}`;
 }
 
 function probabilityProblem(given: ReadonlyMap<string, number>): string | undefined {
-  if (given.has('links')) return 'erdos takes links or p, not both';
-  return given.get('p') === 0 ? 'erdos:p=0 has no links; take a greater p' : undefined;
+  if (given.has('links')) return 'the erdos parameters "links" and "p" are mutually exclusive';
+  return given.get('p') === 0 ? 'erdos:p=0 produces no links; p must be greater than 0' : undefined;
 }
 
 function smallWorldProblem(nodes: number, degree: number): string | undefined {
-  if (degree % 2 !== 0) return `small-world:${degree}: links per node must be even, half of them to each side`;
-  return degree < nodes - 1 ? undefined : `${nodes} nodes leave no choice with ${degree} links each; take fewer`;
+  if (degree % 2 !== 0) return `invalid topology "small-world:${degree}": the number of links per node must be even`;
+  return degree < nodes - 1
+    ? undefined
+    : `${nodes} nodes with ${degree} links each leave no room for rewiring; use fewer links`;
 }
 
 function clustersProblem(nodes: number, count: number, bridges: number, links: number): string | undefined {
   const least = Math.floor(nodes / count);
-  if (count < 2) return 'clusters:1 is one graph; take at least 2 clusters, or regular';
+  if (count < 2) return 'the clusters topology requires at least 2 clusters; use "regular" for a single cluster';
   if (least < 2)
-    return `${nodes} nodes in ${count} clusters: each needs two nodes; take at most ${Math.floor(nodes / 2)} clusters`;
-  if (links % 2 !== 0) return `clusters with links=${links}: it must be even, so that clusters of any size have it`;
+    return `cannot split ${nodes} nodes into ${count} clusters of at least two nodes each; use at most ${Math.floor(nodes / 2)} clusters`;
+  if (links % 2 !== 0) return `invalid clusters parameter links=${links}: must be even`;
   const most = least * least;
-  return bridges <= most ? undefined : `clusters of ${least} nodes have room for ${most} bridges, not ${bridges}`;
+  return bridges <= most ? undefined : `clusters of ${least} nodes can have at most ${most} bridges, got ${bridges}`;
 }
 
 /** The width of the torus that is closest to a square. */
@@ -201,7 +202,7 @@ function sizeProblem(
   const perNode = p === 0 ? links : p < 1 ? p * nodes : 0; // with all links the graph is complete, which takes no room
   const total = Math.round((nodes * perNode) / 2 + count * bridges);
   if (total <= MOST_LINKS) return undefined;
-  return `that would be ${total.toLocaleString('en-GB')} links; ${MOST_LINKS.toLocaleString('en-GB')} are the most: take fewer, or complete`;
+  return `the topology would have ${total.toLocaleString('en-GB')} links, which exceeds the limit of ${MOST_LINKS.toLocaleString('en-GB')}; use fewer links or the "complete" topology`;
 }
 
 /** One line per topology and per further parameter, for help. */
@@ -245,12 +246,12 @@ function* generate(notation: string, nodes: number, random: Random): Incremental
   if (generator === undefined) {
     const known = Object.keys(GENERATORS).join(', ');
     throw invalidSetting(
-      `there is no topology "${name}"; there are: ${known}; and in a network file { file: graph.txt }`,
+      `unknown topology "${name}"; valid topologies: ${known}, or { file: graph.txt } in a network file`,
     );
   }
   if (!Number.isSafeInteger(nodes) || nodes < generator.minNodes) {
     throw invalidSetting(
-      `a ${name} needs at least ${generator.minNodes} ${generator.minNodes === 1 ? 'node' : 'nodes'}, not ${nodes}`,
+      `the ${name} topology requires at least ${generator.minNodes} ${generator.minNodes === 1 ? 'node' : 'nodes'}, got ${nodes}`,
     );
   }
   const chosen = given === undefined ? new Map<string, number>() : readParameters(notation, generator, given);
@@ -263,7 +264,7 @@ function* generate(notation: string, nodes: number, random: Random): Incremental
   const result = generator.generate(nodes, values, random);
   const made = 'next' in result ? yield* result : result;
   if (made === undefined)
-    throw invalidSetting(`no connected ${notation} of ${nodes} nodes was found; take more links per node`);
+    throw invalidSetting(`cannot generate a connected ${notation} graph with ${nodes} nodes; use more links per node`);
   return made;
 }
 
@@ -271,14 +272,17 @@ function* generate(notation: string, nodes: number, random: Random): Incremental
 function readParameters(notation: string, { parameters }: TopologyGenerator, text: string): Map<string, number> {
   const names = Object.keys(parameters);
   const name = notation.slice(0, notation.indexOf(':'));
-  if (names.length === 0) throw invalidSetting(`a ${name} takes no number: write "${name}", not "${notation}"`);
+  if (names.length === 0)
+    throw invalidSetting(`the ${name} topology has no parameters; use "${name}" instead of "${notation}"`);
   const values = new Map<string, number>();
   for (const part of text.split(',')) {
     const [, key = names[0] as string, value = ''] = /^(?:([^=]*)=)?(.*)$/s.exec(part) ?? [];
     const parameter = Object.hasOwn(parameters, key) ? parameters[key] : undefined;
     if (parameter === undefined)
-      throw invalidSetting(`"${notation}": a ${name} has no "${key}"; it has ${names.join(', ')}`);
-    if (values.has(key)) throw invalidSetting(`"${notation}" gives ${key} twice; give it once`);
+      throw invalidSetting(
+        `unknown parameter "${key}" in topology "${notation}"; valid parameters: ${names.join(', ')}`,
+      );
+    if (values.has(key)) throw invalidSetting(`duplicate parameter "${key}" in topology "${notation}"`);
     values.set(key, readValue(notation, parameter, value));
   }
   return values;
@@ -288,8 +292,8 @@ function readValue(notation: string, { about, isFraction }: TopologyParameter, t
   const value = Number(text);
   if (isFraction) {
     if (/^[\d.]+$/.test(text) && value >= 0 && value <= 1) return value;
-    throw invalidSetting(`"${notation}": ${about} must be a fraction from 0 to 1`);
+    throw invalidSetting(`invalid topology "${notation}": ${about} must be between 0 and 1`);
   }
   if (/^\d+$/.test(text) && Number.isSafeInteger(value) && value >= 1) return value;
-  throw invalidSetting(`"${notation}": ${about} must be a whole number from 1`);
+  throw invalidSetting(`invalid topology "${notation}": ${about} must be a positive integer`);
 }

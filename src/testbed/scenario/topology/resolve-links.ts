@@ -33,8 +33,8 @@ function edgesOf(links: readonly (readonly [string, string])[], nodes: readonly 
   const seen = new Set<string>();
   return links.map(([a, b]) => {
     const [one, other] = edge(numberOf(a, numbers), numberOf(b, numbers));
-    if (one === other) throw invalidRequest(`a link of ${a} with itself: name two nodes`);
-    if (seen.has(`${one} ${other}`)) throw invalidRequest(`${a} and ${b} are linked twice: say it once`);
+    if (one === other) throw invalidRequest(`cannot link ${a} to itself; specify two different nodes`);
+    if (seen.has(`${one} ${other}`)) throw invalidRequest(`duplicate link between ${a} and ${b}`);
     seen.add(`${one} ${other}`);
     return [one, other];
   });
@@ -45,6 +45,8 @@ function numberOf(name: string, numbers: ReadonlyMap<string, number>): number {
   if (node !== undefined) return node;
   const near = suggestSpelling(name, [...numbers.keys()].slice(0, 1_000));
   const advice =
-    near === undefined ? 'name it in "nodes"; a graph from a file needs no "nodes"' : `did you mean ${near}?`;
-  throw new PeersterError('UNKNOWN_NODE', `no node is called "${name}"; ${advice}`);
+    near === undefined
+      ? 'add it to "nodes", or omit "nodes" if the graph is loaded from a file'
+      : `did you mean "${near}"?`;
+  throw new PeersterError('UNKNOWN_NODE', `unknown node "${name}"; ${advice}`);
 }

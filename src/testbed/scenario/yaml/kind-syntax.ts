@@ -24,20 +24,21 @@ const MOST_COUNTED = 1_000_000;
 
 /** A length by its distribution. */
 const drawn = variant(
-  'a length',
+  'a duration distribution',
   {},
   {
-    exponential: { shape: duration, about: 'exponentially distributed, with this mean' },
+    exponential: { shape: duration, about: 'Exponential distribution with the given mean.' },
     pareto: {
       shape: record('a Pareto distribution', {
-        min: { shape: duration, about: 'the shortest', required: true },
+        min: { shape: duration, about: 'Minimum duration.', required: true },
         shape: {
           shape: number(0, ANY),
-          about: 'the larger, the rarer are long ones; its mean is finite above 1',
+          about:
+            'Shape parameter. Larger values make long durations rarer. The mean is finite if the shape is greater than 1.',
           required: true,
         },
       }),
-      about: 'few that last very long',
+      about: 'Pareto distribution, in which a few durations are very long.',
     },
   },
 );
@@ -51,7 +52,7 @@ const length: Shape<DurationDistribution> = shortOr(
 );
 
 const speeds = numberRange(
-  'a speed in lengths per second or a range of them, as 10 or 5-15',
+  'a speed or a range of speeds in distance units per second, for example 10 or 5-15',
   { type: 'number', exclusiveMinimum: 0 },
   String.raw`\d+(\.\d+)?`,
   (value) => Number.isFinite(value) && value > 0,
@@ -80,7 +81,7 @@ const UNITS: { readonly [U in keyof UnitValues]: Syntax<UnitValues[U]> } = {
   name: { shape: nodeName },
   ends: { shape: pairOfNames },
   ids: {
-    shape: transform(listOf(text, 'ids of faults, or all'), (ids) => (ids.includes('all') ? [] : ids)),
+    shape: transform(listOf(text, 'a list of fault IDs, or "all"'), (ids) => (ids.includes('all') ? [] : ids)),
     write: (ids) => (ids.length === 0 ? 'all' : writeList(ids)),
   },
   memory: { shape: choice('kept', 'lost') },
@@ -100,7 +101,7 @@ export function fieldShape<U extends keyof UnitValues>({
 }
 
 export function mustBe(written: string, range: string | undefined): string | undefined {
-  return range && `${written} must be ${range}`;
+  return range && `invalid value ${written}: must be ${range}`;
 }
 
 /** A single field has no name. The first of several may stand for all where the others have defaults. */
@@ -109,7 +110,7 @@ export function kindShape(title: string, fields: KindFields): Shape<object> {
   if (first === undefined) return transform(literal('all'), () => ({}));
   const alone = transform(fieldShape(first[1]), (value) => ({ ...defaultsOf(fields), [first[0]]: value }));
   if (others.length === 0) return alone;
-  const all = fieldsShape(title, fields);
+  const all = fieldsShape(`the "${title}" map`, fields);
   return others.every(([, field]) => field.default !== undefined) ? shortOr(alone, all) : all;
 }
 
@@ -133,8 +134,7 @@ function toFileField(field: KindField): Field<unknown> {
   const written = value === '*' ? 'all' : value;
   return {
     shape: fieldShape(field),
-    about:
-      typeof written === 'string' || typeof written === 'number' ? `${about}; ${written} unless told otherwise` : about,
+    about: typeof written === 'string' || typeof written === 'number' ? `${about} Default: ${written}.` : about,
     required: usual === undefined && !isOptional,
   };
 }

@@ -31,7 +31,10 @@ export function* readNetwork(
   isStrategyReplaced = false,
 ): Incremental<Scenario | undefined> {
   if (!isMap(contents)) {
-    context.addProblemAt(0, 'a network file is a map with nodes and topology at least; see docs/network-file.md');
+    context.addProblemAt(
+      0,
+      'a network file must be a YAML map with at least "nodes" and "topology"; see docs/network-file.md',
+    );
     return undefined;
   }
   const scenario = network.read(contents, context);

@@ -37,14 +37,15 @@ export function* readYamlFile<T>(
   read: ReadContents<T>,
 ): Incremental<{ readonly value: T; readonly notes: readonly string[] }> {
   try {
-    if (text.length > MOST_CHARACTERS) throw lineError(1, `the file has more than ${MOST_CHARACTERS} characters`);
+    if (text.length > MOST_CHARACTERS)
+      throw lineError(1, `the file exceeds the limit of ${MOST_CHARACTERS} characters`);
     const lines = new LineCounter();
     const document = yield* parseYaml(text, lines);
     const context = new ParseContext(text, document, lines, load);
     for (const { pos, code, message } of document.errors)
       context.addProblemAt(
         pos[0],
-        message.replaceAll('\n', ' ') + (code === 'BAD_ALIAS' ? '; a pattern of names needs quotes' : ''),
+        message.replaceAll('\n', ' ') + (code === 'BAD_ALIAS' ? '; if this is a node pattern, put it in quotes' : ''),
       );
     const value = document.errors.length === 0 ? yield* read(document.contents, context) : undefined;
     if (value === undefined || context.problems.length > 0)
@@ -72,7 +73,7 @@ export function readAlone<T>(
 
 /** The `load` of a text that names no other files. */
 export function refuseIncludes(): never {
-  throw new Error('no other file can be read here');
+  throw new Error('references to other files are not allowed here');
 }
 
 function sortByPosition(problems: readonly FileProblem[]): readonly FileProblem[] {
@@ -99,17 +100,17 @@ function* parseYaml(text: string, lines: LineCounter): Incremental<Document.Pars
   for (const lexeme of new Lexer().lex(text)) {
     tokens.push(...parser.next(lexeme));
     if (parser.stack.length > MOST_LEVELS)
-      throw lineError(lineNow(), `more than ${MOST_LEVELS} lists and maps are inside one another`);
+      throw lineError(lineNow(), `lists and maps are nested more than ${MOST_LEVELS} levels deep`);
     if (++count > MOST_TOKENS)
       throw lineError(
         lineNow(),
-        'there is too much in this file: say how many nodes there are, and take the graph from a file',
+        'the file is too large; use a node count instead of a list of names, and load the topology from a graph file',
       );
     if (count % TOKENS_PER_STEP === 0) yield { made: 'characters', count: parser.offset };
   }
   tokens.push(...parser.end());
   const [document, second] = new Composer({ uniqueKeys: false }).compose(tokens, true, text.length);
   if (second !== undefined)
-    throw lineError(lines.linePos(second.range[0]).line, 'a second document begins here; keep one');
+    throw lineError(lines.linePos(second.range[0]).line, 'the file must contain only one YAML document');
   return document as Document.Parsed;
 }

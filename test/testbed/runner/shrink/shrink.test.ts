@@ -260,7 +260,7 @@ timeline:
 `);
     expect(moment).toEqual({
       at: 6_000,
-      reason: 'n1 came back without memory before it had sent the message to any peer',
+      reason: 'n1 restarted with memory lost before it had sent the message to any peer',
     });
   });
 

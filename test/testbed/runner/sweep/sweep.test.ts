@@ -77,8 +77,8 @@ test('the column of a setting has its unit', () => {
 });
 
 test.each([
-  ['coin', 'write it as NAME=VALUE'],
-  ['coin=', 'write it as NAME=VALUE'],
+  ['coin', 'must be NAME=VALUE'],
+  ['coin=', 'must be NAME=VALUE'],
   ['coin=0.5,50%', 'duplicate value 50% for parameter coin'],
   ['seed=1,2', 'cannot vary seed: each run has its own seed'],
 ])('%s is refused', (text, message) => expect(() => parseParameter(text)).toThrow(message));
@@ -118,7 +118,7 @@ function finishedRun(number: number): SweepRun {
   return {
     seed: 1 + Math.floor(number / 4),
     outcome: number % 5 === 0 ? 'FAIL' : 'PASS',
-    failures: number % 5 === 0 ? ['none lost, ever'] : [],
+    failures: number % 5 === 0 ? ['no messages lost, ever'] : [],
     metrics: measures,
   };
 }
@@ -156,7 +156,7 @@ test('the table has a column for each parameter and inf for what was never reach
   record(directory, 1, 1, [0, 1, 4]);
   const [head, first, second, third] = runsCsv(resultsOf(SWEEP, directory.readRuns())).split('\n');
   expect(head).toMatch(/^loss,topology,seed,outcome,failures,time_to_50_ms,/);
-  expect(first).toBe('0,ring,1,FAIL,"none lost, ever",inf,inf,inf,inf,inf,0,1,2,3,1,2,4');
+  expect(first).toBe('0,ring,1,FAIL,"no messages lost, ever",inf,inf,inf,inf,inf,0,1,2,3,1,2,4');
   expect(second).toMatch(/^0,ring,2,PASS,,1\.33/);
   expect(third).toMatch(/^0,regular:4,1,PASS,,0\.33/);
 });

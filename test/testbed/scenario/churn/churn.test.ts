@@ -144,24 +144,21 @@ describe('churn by a process', () => {
   });
 
   it.each<[Partial<Churn>, RegExp]>([
-    [{ until: 0 }, /churn until 0 ms; it must be a whole number above 0/],
-    [{ nodes: ['x*'] }, /no node is called like x\*/],
+    [{ until: 0 }, /churn must end after it starts, but "until" is 0 ms and "from" is 0 ms/],
+    [{ nodes: ['x*'] }, /no node matches x\*/],
     [{ nodes: [] }, /an empty list/],
-    [{ uptime: exponential(0) }, /the mean of the uptime is 0 ms; it must be above 0/],
-    [
-      { downtime: { distribution: 'pareto', min: 5, shape: -1 } },
-      /the shape of the downtime is -1; it must be above 0/,
-    ],
+    [{ uptime: exponential(0) }, /invalid mean uptime 0 ms: must be greater than 0/],
+    [{ downtime: { distribution: 'pareto', min: 5, shape: -1 } }, /invalid downtime shape -1: must be greater than 0/],
     [
       { uptime: { distribution: 'constant', ms: 1 }, downtime: { distribution: 'constant', ms: 1 } },
-      /more than 1000000 commands; make it rarer or shorter/,
+      /more than 1000000 events; reduce its rate or duration/,
     ],
   ])('%j is refused with what to do instead', (change, message) => {
     expect(() => make({ ...SESSIONS, ...change } as Churn)).toThrow(message);
   });
 
   it('of joins without a gap is refused', () => {
-    expect(() => make({ ...JOINS, every: 0 })).toThrow('the gap between events of churn is 0 ms; it must be above 0');
+    expect(() => make({ ...JOINS, every: 0 })).toThrow('invalid churn interval 0 ms: must be greater than 0');
   });
 });
 
@@ -193,12 +190,14 @@ describe('churn by a trace', () => {
     expect(read('time [ms];node;state\n5;n1;down')).toEqual({ times: [5], notes: [] });
     expect(read('60 n1 down\n3600 n1 up')).toEqual({
       times: [60, 3_600],
-      notes: ['its times, 60 to 3600, are taken for ms; begin with the line "time_s node state" if they are seconds'],
+      notes: [
+        'times (60 to 3600) are interpreted as milliseconds; if the times are in seconds, add the header line "time_s node state"',
+      ],
     });
   });
 
   it('of somebody unknown is refused', () => {
-    expect(() => make({ ...trace('1 x down'), nodes: ['x'] })).toThrow('the trace names "x", which no node is called');
+    expect(() => make({ ...trace('1 x down'), nodes: ['x'] })).toThrow('the churn trace refers to unknown node "x"');
   });
 
   it('crashes and restarts nodes; whose first line is up was down before', () => {
@@ -212,21 +211,24 @@ describe('churn by a trace', () => {
   });
 
   it.each([
-    ['5 n1 down\n4 n2 down', 'line 2: 4 ms comes after 5 ms; sort the lines by time'],
-    ['5 n1 down\n6 n1 down', 'line 2: n1 is down since line 1; it cannot go down again'],
-    ['5 n1 left', 'line 1: "5 n1 left": write time, node and up or down'],
-    ['soon n1 down', 'line 1: "soon n1 down": the time is "soon"; it must be a number'],
+    ['5 n1 down\n4 n2 down', 'line 2: time 4 ms is earlier than the previous time, 5 ms; sort the lines by time'],
+    ['5 n1 down\n6 n1 down', 'line 2: n1 is already down (see line 1)'],
+    ['5 n1 left', 'line 1: cannot parse "5 n1 left": expected a time, a node and "up" or "down"'],
+    ['soon n1 down', 'line 1: invalid time value "soon" in "soon n1 down": must be a number'],
     [
       '1.5 n1 down',
-      'line 1: the time is 1.5; it must be whole ms from 0; begin with the line "time_s node state" if they are seconds',
+      'line 1: invalid time 1.5: must be a non-negative whole number of milliseconds; if the times are in seconds, add the header line "time_s node state"',
     ],
     [
       'time_weeks node state\n1 n1 down',
-      'line 1: "time_weeks node state": "weeks" is no unit of time; there are ns, us, ms, s, min, h, d',
+      'line 1: unknown time unit "weeks" in header "time_weeks node state"; valid units: ns, us, ms, s, min, h, d',
     ],
-    ['20 1 2\n40 2 3', 'this is a list of contacts, each with its time'],
-    ['0 5 5 9 8 8\n0 7 7', /^this is BonnMotion, which is not read; write lines as "time_s node state"$/],
-    ['time state node\n1 n1 down', 'the columns must be time, node, state, in this order'],
+    ['20 1 2\n40 2 3', 'unsupported file format: timestamped contact list'],
+    [
+      '0 5 5 9 8 8\n0 7 7',
+      /^unsupported file format: BonnMotion; convert the file to the columns "time_s node state"$/,
+    ],
+    ['time state node\n1 n1 down', 'the columns must be time, node, state, in that order'],
   ])('%j is refused with its line', (text, message) => {
     expect(() => parseChurnTrace(text)).toThrow(message);
   });

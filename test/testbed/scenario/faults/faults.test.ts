@@ -67,12 +67,12 @@ describe('a selection of links', () => {
   });
 
   it.each<[LinkSelector, string]>([
-    [{ links: 'of', groups: [['x']] }, 'no node is called "x"; there are a1, a2, b1, b2, c'],
-    [{ links: 'of', groups: [[]] }, 'a list of nodes is empty; name nodes'],
-    [{ links: 'of', groups: [['x*']] }, 'no node is called like "x*"'],
-    [{ links: 'between', groups: [['c'], ['c']] }, 'no link leads from c to itself'],
-    [{ links: 'across', groups: [['a1']] }, 'a partition has 1 group; it needs at least two'],
-    [{ links: 'across', groups: [['a1', 'c'], ['c']] }, '"c" is in a partition twice'],
+    [{ links: 'of', groups: [['x']] }, 'unknown node "x"; available nodes: a1, a2, b1, b2, c'],
+    [{ links: 'of', groups: [[]] }, 'the node list is empty; specify at least one node'],
+    [{ links: 'of', groups: [['x*']] }, 'no node matches "x*"'],
+    [{ links: 'between', groups: [['c'], ['c']] }, 'cannot select a link from c to itself'],
+    [{ links: 'across', groups: [['a1']] }, 'a partition requires at least two groups, got 1'],
+    [{ links: 'across', groups: [['a1', 'c'], ['c']] }, '"c" appears twice in the partition'],
   ])('%j is refused with what to do instead', (on, message) => {
     expect(() => faults().add({ on, fault: CUT })).toThrow(message);
   });
@@ -177,21 +177,21 @@ describe('the faults of a network', () => {
   });
 
   it.each<[LinkFault, string]>([
-    [everywhere({ kind: 'loss', probability: 1.2 }), 'loss: probability is 1.2; it must be a share from 0 to 1'],
-    [everywhere(delayed(-1)), 'delay: ms is -1; it must be a number of ms from 0'],
-    [everywhere({ kind: 'delay', distribution: 'uniform', min: 30, max: 20 }), 'write the shorter first'],
-    [everywhere({ kind: 'corruption', probability: -1 }), 'corruption: probability is -1'],
+    [
+      everywhere({ kind: 'loss', probability: 1.2 }),
+      'invalid loss probability value 1.2: must be a fraction between 0 and 1',
+    ],
+    [everywhere(delayed(-1)), 'invalid delay ms value -1: must be a number of ms between 0'],
+    [everywhere({ kind: 'delay', distribution: 'uniform', min: 30, max: 20 }), 'the minimum must come first'],
+    [everywhere({ kind: 'corruption', probability: -1 }), 'invalid corruption probability value -1'],
     [
       everywhere({ kind: 'bandwidth', bytesPerSecond: 0, queueBytes: 1 }),
-      'bandwidth: bytesPerSecond is 0; it must be a whole number of bytes from 1',
+      'invalid bandwidth bytesPerSecond value 0: must be a whole number of bytes between 1',
     ],
-    [everywhere({ kind: 'bandwidth', bytesPerSecond: 1, queueBytes: -1 }), 'bandwidth: queueBytes is -1'],
-    [
-      { on: { links: 'across', groups: [['c'], ['*']] }, fault: slow(1) },
-      'a slow node is selected by the links of nodes',
-    ],
-    [{ on: { links: 'outOf', groups: [['c']] }, fault: slow(1, 10) }, 'take "into" or "of"'],
-    [{ id: 'loss-1', ...everywhere(LOSS) }, 'a fault "loss-1" is in force; heal it first'],
+    [everywhere({ kind: 'bandwidth', bytesPerSecond: 1, queueBytes: -1 }), 'invalid bandwidth queueBytes value -1'],
+    [{ on: { links: 'across', groups: [['c'], ['*']] }, fault: slow(1) }, 'a "slow" fault applies to nodes'],
+    [{ on: { links: 'outOf', groups: [['c']] }, fault: slow(1, 10) }, 'requires the "into" or "of" selector'],
+    [{ id: 'loss-1', ...everywhere(LOSS) }, 'fault "loss-1" is already active; heal it first'],
   ])('%j is refused with what to do instead, and nothing has changed', (spec, message) => {
     const live = faults(everywhere(LOSS));
     expect(() => live.add(spec)).toThrow(message);
@@ -200,7 +200,7 @@ describe('the faults of a network', () => {
   });
 
   it('a heal of what never was names those in force', () => {
-    expect(() => faults(everywhere(LOSS)).remove('x')).toThrow('no fault is called "x"; in force: loss-1');
-    expect(() => faults().remove('x')).toThrow('none is in force');
+    expect(() => faults(everywhere(LOSS)).remove('x')).toThrow('unknown fault "x"; active faults: loss-1');
+    expect(() => faults().remove('x')).toThrow('no faults are active');
   });
 });

@@ -120,21 +120,24 @@ describe('moving nodes', () => {
   });
 
   it.each<[Partial<Mobility>, RegExp]>([
-    [{ range: 0 }, /the range is 0; it must be above 0/],
-    [{ step: 0 }, /the step is 0 ms; it must be a whole number from 1/],
-    [{ step: 1, until: 1e7 }, /take a longer step/],
-    [{ movements: [{ ...WANDER, nodes: ['x'] }] }, /nobody moves: no node is called like x/],
-    [{ movements: [WANDER, WANDER] }, /n1 has two paths; leave one out/],
-    [{ movements: [scripted('0 x 1 1')] }, /a path is that of "x", which no node is called/],
+    [{ range: 0 }, /invalid mobility range 0: must be greater than 0/],
+    [{ step: 0 }, /invalid mobility step 0 ms: must be at least 1 ms/],
+    [{ step: 1, until: 1e7 }, /increase "step"/],
+    [{ movements: [{ ...WANDER, nodes: ['x'] }] }, /mobility selects no nodes: no node matches x/],
+    [{ movements: [WANDER, WANDER] }, /n1 has more than one path; keep only one/],
+    [{ movements: [scripted('0 x 1 1')] }, /a mobility path refers to unknown node "x"/],
     [{ movements: [{ kind: 'scripted', paths: [{ node: 'n1', waypoints: [] }] }] }, /the path of n1 is empty/],
   ])('%j is refused with what to do instead', (spec, message) => {
     expect(() => move(spec)).toThrow(message);
   });
 
   it.each([
-    ['0 n1 1', 'line 1: "0 n1 1": write time, node, x and y'],
-    ['0 n1 1 far', 'line 1: "0 n1 1 far": y is "far"; it must be a number'],
-    ['# head\n5 n1 1 1\n5 n1 2 2', 'line 3: n1 is at 5 ms after 5 ms; sort its lines by time'],
+    ['0 n1 1', 'line 1: cannot parse "0 n1 1": expected a time, a node, x and y'],
+    ['0 n1 1 far', 'line 1: invalid y value "far" in "0 n1 1 far": must be a number'],
+    [
+      '# head\n5 n1 1 1\n5 n1 2 2',
+      'line 3: n1 has a position at 5 ms after a position at 5 ms; sort the lines of each node by time',
+    ],
   ])('a trace of positions with %j is refused with its line', (text, message) => {
     expect(() => parsePositionTrace(text)).toThrow(message);
   });

@@ -34,13 +34,15 @@ describe('a command line with placeholders', () => {
 
   test('refuses a placeholder that has no value, and says which one was meant', () => {
     expect(() => CommandTemplate.parse('a {nane}', HOLES)).toThrow(
-      'a command line has no hole {nane}; did you mean {name}?',
+      'unknown placeholder {nane} in command; did you mean {name}?',
     );
-    expect(() => CommandTemplate.parse('a {zzzzzzz}', HOLES)).toThrow('there are {ui}, {name}, {peers}, {text}');
+    expect(() => CommandTemplate.parse('a {zzzzzzz}', HOLES)).toThrow(
+      'valid placeholders: {ui}, {name}, {peers}, {text}',
+    );
   });
 
   test('has at least one word', () => {
-    expect(() => CommandTemplate.parse('  ', HOLES)).toThrow('at least the name of a program');
+    expect(() => CommandTemplate.parse('  ', HOLES)).toThrow('the command must not be empty');
   });
 
   test('tells its placeholders and takes more words', () => {
@@ -63,7 +65,7 @@ describe('words', () => {
   });
 
   test.each([`a 'b`, 'a "b', 'a\\'])('%j ends in the middle', (text) => {
-    expect(() => splitShellWords(text)).toThrow('a quote has no end');
+    expect(() => splitShellWords(text)).toThrow('unterminated quote');
   });
 });
 
@@ -96,16 +98,24 @@ describe('an external program', () => {
     [
       'no hole for its name',
       { node: 'Peerster -gossipAddr={gossip} -peers={peers}' },
-      /node has no \{name\}: say where it goes/,
+      /the node command must contain \{name\}; for example, add/,
     ],
     ['a hole that there is not', { node: `Peerster ${NODE} -port={ui_port}` }, /node: .*\{ui_port\}/],
-    ['a client that takes no text', { client: 'client -dest={dest}' }, /client has no \{text\}/],
+    ['a client that takes no text', { client: 'client -dest={dest}' }, /the client command must contain \{text\}/],
     ['a client with a hole of the node', { client: 'client -msg={text} -rtimer={rtimer}' }, /client: .*\{rtimer\}/],
-    ['a quote without end', { node: `Peerster ${NODE} "` }, /node: a quote has no end/],
-    ['a pattern that is none', { readyPattern: '(' }, /readyPattern is no regular expression/],
-    ['a path from nowhere', { node: `./Peerster ${NODE}` }, /"\.\/Peerster" .* name the directory of the program with the key "directory"/],
+    ['a quote without end', { node: `Peerster ${NODE} "` }, /node: unterminated quote/],
+    ['a pattern that is none', { readyPattern: '(' }, /readyPattern is not a valid regular expression/],
+    [
+      'a path from nowhere',
+      { node: `./Peerster ${NODE}` },
+      /"\.\/Peerster" .* "directory" must be set to the directory that contains the program/,
+    ],
     ['a client from nowhere', { client: 'client/client -msg={text}' }, /"client\/client" .* directory/],
-    ['something to build nowhere', { build: ['go build'] }, /something is to be built, so name the directory/],
+    [
+      'something to build nowhere',
+      { build: ['go build'] },
+      /the program has build commands, so "directory" must be set/,
+    ],
   ])('cannot have %s', (_what, changes, complaint) => {
     expect(complaintAbout(changes)).toMatch(complaint);
   });

@@ -14,7 +14,9 @@ describe('an edge list', () => {
       names: ['Lausanne', 'Geneva', 'Nyon', 'Bern'],
       links: ['Lausanne-Geneva', 'Geneva-Nyon'],
       notes: [
-        expect.stringMatching(/^only the two names in each line are read; begin with a line as source,target,delay_ms/),
+        expect.stringMatching(
+          /^only the first two columns are used; add a header line such as "source,target,delay_ms/,
+        ),
       ],
     });
   });
@@ -56,13 +58,13 @@ describe('an edge list', () => {
         { ends: ['b', 'c'], delay: 0.4 },
       ],
       notes: [
-        'links have the delay of "delay_ms", in ms',
-        'links have the bandwidth of "Bandwidth (Mbps)", in mbps; it is missing for 1 of 2',
-        expect.stringMatching(/^of links this is not used: km; /),
+        'link delay is read from "delay_ms", in ms',
+        'link bandwidth is read from "Bandwidth (Mbps)", in mbps; the value is missing for 1 of 2 links',
+        expect.stringMatching(/^ignored link attributes: km; /),
       ],
     });
     expect(read('from,to,delay_ms,\na,b,,7').notes.join()).toMatch(
-      /delay_ms; no value is a number.*a column without a name; only/,
+      /delay_ms; none of the values is a number.*\(unnamed column\); only/,
     );
     expect(read('source target latency_s\na b 1.5\nb a 2').described).toEqual([{ ends: ['a', 'b'], delay: 1_500 }]);
     expect(read('source,target,bandwidth\na,b,10 Gbps').described).toEqual([
@@ -93,33 +95,36 @@ describe('an edge list', () => {
   });
 
   it.each([
-    ['a b c d\nb c\nd e\nf', ['a-b', 'a-c', 'a-d', 'b-c', 'd-e'], /^each line is read as a node and its neighbors$/],
-    ['1 2 3\n2 3\n4', ['1-2', '1-3', '2-3'], /^each line is read as a node/],
-    ['a;b;c\nb;c', ['a-b', 'a-c', 'b-c'], /^each line is read as a node/],
-    ['a: b, c\nb: c\nc:', ['a-b', 'a-c', 'b-c'], /^each line is read as a node/],
-    ["a: [b, 'c'] # two\n'b': {\"c\"}\nc: []", ['a-b', 'a-c', 'b-c'], /^each line is read as a node/],
-    ['a: "New York", b # the first\nb: c', ['a-New York', 'a-b', 'b-c'], /^each line is read as a node/],
+    [
+      'a b c d\nb c\nd e\nf',
+      ['a-b', 'a-c', 'a-d', 'b-c', 'd-e'],
+      /^the file is treated as an adjacency list, with one node and its neighbors on each line$/,
+    ],
+    ['1 2 3\n2 3\n4', ['1-2', '1-3', '2-3'], /^the file is treated as an adjacency list/],
+    ['a;b;c\nb;c', ['a-b', 'a-c', 'b-c'], /^the file is treated as an adjacency list/],
+    ['a: b, c\nb: c\nc:', ['a-b', 'a-c', 'b-c'], /^the file is treated as an adjacency list/],
+    ["a: [b, 'c'] # two\n'b': {\"c\"}\nc: []", ['a-b', 'a-c', 'b-c'], /^the file is treated as an adjacency list/],
+    ['a: "New York", b # the first\nb: c', ['a-New York', 'a-b', 'b-c'], /^the file is treated as an adjacency list/],
     [
       'ann bob eve\nbob ann cid\ncid bob eve\neve cid ann',
       ['ann-bob', 'ann-eve', 'bob-cid', 'cid-eve'],
-      /^each line is read as a node/,
+      /^the file is treated as an adjacency list/,
     ],
-    ['1 2 4\n2 1 3\n3 2 4\n4 3 1', ['1-2', '1-4', '2-3', '3-4'], /^each line is read as a node/],
-    ['1 2 3\n2\n3', ['1-2', '1-3'], /^each line is read as a node/],
-    ['00:00:01 s 1\n00:00:02 s 1', ['00:00:01-s', '00:00:02-s'], /^only the two names/],
-    ['a b 5\nc\nb c 7', ['a-b', 'b-c'], /^only the two names/],
-    ['1 2 0.5\n2 3', ['1-2', '2-3'], /^only the two names/],
-    ['1 2 10\n2 3 20\n4', ['1-2', '2-3'], /^only the two names/],
-    ['ann bob friend\nbob eve', ['ann-bob', 'bob-eve'], /^only the two names/],
-    ['4 3 1\n1 2 1\n2 3 1\n3 1 1\n4 1 1', ['4-3', '1-2', '2-3', '3-1', '4-1'], /^only the two names/],
-    ['4 3\n3 2\n2 1\n1 4', ['4-3', '3-2', '2-1', '1-4'], /^its first line, "4 3", is read as a link/],
+    ['1 2 4\n2 1 3\n3 2 4\n4 3 1', ['1-2', '1-4', '2-3', '3-4'], /^the file is treated as an adjacency list/],
+    ['1 2 3\n2\n3', ['1-2', '1-3'], /^the file is treated as an adjacency list/],
+    ['00:00:01 s 1\n00:00:02 s 1', ['00:00:01-s', '00:00:02-s'], /^only the first two columns/],
+    ['a b 5\nc\nb c 7', ['a-b', 'b-c'], /^only the first two columns/],
+    ['1 2 0.5\n2 3', ['1-2', '2-3'], /^only the first two columns/],
+    ['1 2 10\n2 3 20\n4', ['1-2', '2-3'], /^only the first two columns/],
+    ['ann bob friend\nbob eve', ['ann-bob', 'bob-eve'], /^only the first two columns/],
+    ['4 3 1\n1 2 1\n2 3 1\n3 1 1\n4 1 1', ['4-3', '1-2', '2-3', '3-1', '4-1'], /^only the first two columns/],
+    ['4 3\n3 2\n2 1\n1 4', ['4-3', '3-2', '2-1', '1-4'], /^the first line, "4 3", is treated as a link/],
   ])('may be an adjacency list, but weights are no neighbors: %j', (text, links, note) => {
     expect(read(text)).toMatchObject({ links, notes: [expect.stringMatching(note)] });
   });
 
   it('tells which comments may be links', () => {
-    const note =
-      'left out as comments: 2 lines (the first is line 3); a name that begins with # or % must be in quotes';
+    const note = 'skipped 2 lines (starting at line 3) as comments; quote names that start with # or %';
     expect(read('source,target\na,b\n#linux,a\n# the south, old\n#linux,b')).toMatchObject({
       links: ['a-b'],
       notes: [note],
@@ -128,11 +133,11 @@ describe('an edge list', () => {
   });
 
   it.each([
-    ['Quelle;Ziel\na;b\nb;c', ['Quelle-Ziel', 'a-b', 'b-c'], 'its first line, "Quelle;Ziel", is read as a link'],
+    ['Quelle;Ziel\na;b\nb;c', ['Quelle-Ziel', 'a-b', 'b-c'], 'the first line, "Quelle;Ziel", is treated as a link'],
     [
       'person1,person2\nann,bob',
       ['person1-person2', 'ann-bob'],
-      'its first line, "person1,person2", is read as a link',
+      'the first line, "person1,person2", is treated as a link',
     ],
     ['n1 n2\nn3 n4\nn4 n5', ['n1-n2', 'n3-n4', 'n4-n5'], undefined],
     ['10.0.0.1,10.0.0.2\n10.0.0.3,10.0.0.4', ['10.0.0.1-10.0.0.2', '10.0.0.3-10.0.0.4'], undefined],
@@ -144,8 +149,8 @@ describe('an edge list', () => {
   });
 
   it.each([
-    ['# 1\n2 3\n# 2\n3 4', [expect.stringContaining('if this is LGL')]],
-    ['# a\n2 0.5\n# b\n3 1', [expect.stringContaining('if this is LGL')]],
+    ['# 1\n2 3\n# 2\n3 4', [expect.stringContaining('if the file is in LGL format')]],
+    ['# a\n2 0.5\n# b\n3 1', [expect.stringContaining('if the file is in LGL format')]],
     ['# north\n1 2\n# south\n2 4', []],
     ['# links\na,1\nb,1', []],
   ])('reads links under comments that are not surely LGL: %j', (text, notes) => {
@@ -153,77 +158,78 @@ describe('an edge list', () => {
   });
 
   it('tells which loops it leaves out, and links that contradict one another', () => {
-    expect(read('a b\na a\nb b').notes).toEqual([
-      'left out: 2 lines (the first is line 2) that link a node with itself',
-    ]);
+    expect(read('a b\na a\nb b').notes).toEqual(['skipped self-loops on 2 lines (starting at line 2)']);
     expect(read('source,target,delay\na,b,5\nb,a,7').notes).toContain(
-      'left out: 1 line (the first is line 3) with another delay or bandwidth than an earlier line has for the link',
+      'skipped 1 line (starting at line 3) with a delay or bandwidth that conflicts with an earlier definition of the same link',
     );
   });
 
   it.each([
-    ['a b\n, c', 'line 2: ", c" lacks a name; write two'],
-    ['a,', 'line 1: "a," lacks a name'],
-    ['# nothing', 'there is no node in this graph'],
-    ['a "b', 'line 1: "a "b": a quote is not closed'],
+    ['a b\n, c', 'line 2: missing node name in ", c"; a link requires two names'],
+    ['a,', 'line 1: missing node name in "a,"'],
+    ['# nothing', 'the graph must contain at least one node'],
+    ['a "b', 'line 1: cannot parse "a "b": unterminated quote'],
     [
       'city1,city2,km\nBern,Basel,95',
-      'line 1: "city1,city2,km" looks like names of columns: call those of the two ends source and target',
+      'line 1: "city1,city2,km" looks like a header; name the endpoint columns "source" and "target"',
     ],
-    ['a b c\nNew York, Bern', 'line 2: "New York, Bern": its names are not separated as in line 1'],
-    ['a,b\nb c', 'line 2: "b c": its names are not separated as in line 1'],
-    ['source,target,delay\na,b,soon', 'line 2: the delay of a link is "soon"; it must be a number from 0'],
+    ['a b c\nNew York, Bern', 'line 2: "New York, Bern" uses a different separator than line 1'],
+    ['a,b\nb c', 'line 2: "b c" uses a different separator than line 1'],
+    ['source,target,delay\na,b,soon', 'line 2: invalid link delay "soon": must be a non-negative number'],
     [
       'source,target,delay\na,b,1,5',
-      'line 2: "a,b,1,5" has more values than the first line has names; a decimal comma must be a point',
+      'line 2: "a,b,1,5" has more columns than the header; name every column, and use a decimal point',
     ],
-    ['"from" "to"\n"1" "a" "b"\n"2" "b" "c"', 'and each column needs a name'],
-    ['source;target;delay\na;b;20,5', 'the delay of a link is "20,5"; it must be a number from 0, as 1.5'],
+    ['"from" "to"\n"1" "a" "b"\n"2" "b" "c"', 'name every column'],
+    [
+      'source;target;delay\na;b;20,5',
+      'invalid link delay "20,5": must be a non-negative number with an optional unit, for example 1.5',
+    ],
     [
       'source;target;speed\na;b;1 Mbps\nb;c;1,5 Mbps',
-      'line 3: the speed of a link is "1,5 Mbps"; it must be a number with its unit',
+      'line 3: invalid link speed "1,5 Mbps": must be a number with a unit',
     ],
     ['node;neighbors\na;b,c\nb;c,d', 'line 2: "a;b,c" has several names in one column'],
     ['a pp b\nb pp c', 'line 1: "a pp b" has more than two names'],
-    ['20 1 2\n20 2 3\n40 1 2', 'this is a list of contacts, each with its time'],
-    ['100 CONN 1 2 up\n200 CONN 1 2 down', 'this is a list of contacts of ONE'],
-    ['source,target,delay\na,b,-3', 'line 2: the delay of a link is "-3"'],
-    ['graph G {\n a -- b;\n}', 'this is DOT, which is not read; save the graph as GraphML, as GML or as an edge list'],
-    ['{"nodes": []}', 'this is JSON'],
-    ['*Vertices 2\n1 "a"\n2 "b"', 'this is Pajek'],
-    ['*Vertices 3\n*Edgeslist\n1 2 3', /this is Pajek.* edge list$/],
-    ['# hub\na\nb', 'this is LGL'],
-    ['# a\nb 0.5\nc 2', 'this is LGL'],
-    ['% a comment\n*Vertices 2\n*Edges\n1 2', 'this is Pajek'],
-    ['%%MatrixMarket matrix coordinate\n2 2 1\n1 2', 'this is Matrix Market'],
-    ['c a road\np edge 3 2\ne 1 2\ne 2 3', 'this is DIMACS'],
+    ['20 1 2\n20 2 3\n40 1 2', 'unsupported file format: timestamped contact list'],
+    ['100 CONN 1 2 up\n200 CONN 1 2 down', 'unsupported file format: ONE simulator contact trace'],
+    ['source,target,delay\na,b,-3', 'line 2: invalid link delay "-3"'],
+    ['graph G {\n a -- b;\n}', 'unsupported file format: DOT; convert the graph to GraphML, GML or an edge list'],
+    ['{"nodes": []}', 'unsupported file format: JSON'],
+    ['*Vertices 2\n1 "a"\n2 "b"', 'unsupported file format: Pajek'],
+    ['*Vertices 3\n*Edgeslist\n1 2 3', /unsupported file format: Pajek.* edge list$/],
+    ['# hub\na\nb', 'unsupported file format: LGL'],
+    ['# a\nb 0.5\nc 2', 'unsupported file format: LGL'],
+    ['% a comment\n*Vertices 2\n*Edges\n1 2', 'unsupported file format: Pajek'],
+    ['%%MatrixMarket matrix coordinate\n2 2 1\n1 2', 'unsupported file format: Matrix Market'],
+    ['c a road\np edge 3 2\ne 1 2\ne 2 3', 'unsupported file format: DIMACS'],
     [
       '<?xml version="1.0"?>\n<gexf version="1.2"/>',
       'nx.write_graphml(nx.Graph(nx.to_dict_of_lists(nx.read_gexf("FILE", relabel=True))), "graph.graphml")',
     ],
-    ['LEDA.GRAPH\nstring', 'this is LEDA'],
-    ['>>graph6<<D?{', 'this is graph6'],
-    ['a 2\nb {}\nc {}\nb 0\nc 0', 'this is a multiline adjacency list'],
-    ['nodedef>name VARCHAR\na\nedgedef>node1 VARCHAR\na,b', 'this is GDF'],
-    ['1 January\n2 February\n#\n1 2 next', 'this is TGF'],
-    ['4 3\n2 3 4\n1\n1\n1', 'this is METIS'],
-    ['3 2 1\n2 7\n1 7 3 9\n2 9', 'this is METIS'],
-    ['4 4\n2 4\n1 3\n2 4\n1 3', 'this is METIS'],
-    ['0 1 1\n1 0 1\n1 1 0', 'this is an adjacency matrix'],
+    ['LEDA.GRAPH\nstring', 'unsupported file format: LEDA'],
+    ['>>graph6<<D?{', 'unsupported file format: graph6'],
+    ['a 2\nb {}\nc {}\nb 0\nc 0', 'unsupported file format: multiline adjacency list'],
+    ['nodedef>name VARCHAR\na\nedgedef>node1 VARCHAR\na,b', 'unsupported file format: GDF'],
+    ['1 January\n2 February\n#\n1 2 next', 'unsupported file format: TGF'],
+    ['4 3\n2 3 4\n1\n1\n1', 'unsupported file format: METIS'],
+    ['3 2 1\n2 7\n1 7 3 9\n2 9', 'unsupported file format: METIS'],
+    ['4 4\n2 4\n1 3\n2 4\n1 3', 'unsupported file format: METIS'],
+    ['0 1 1\n1 0 1\n1 1 0', 'unsupported file format: adjacency matrix'],
     ['name;a;b\na;1;2\nb;2;1', 'pandas.read_csv("FILE", sep=";", index_col=0)'],
-    ['\ta\tb\na\t0\t1\nb\t1\t0', 'this is an adjacency matrix'],
-    [',a,b\na,,1\nb,1,', 'this is an adjacency matrix'],
-    ['3 4\n1 2\n2 3\n3 1\n1 2', 'line 1: "3 4" are the numbers of nodes and links: leave this line out'],
+    ['\ta\tb\na\t0\t1\nb\t1\t0', 'unsupported file format: adjacency matrix'],
+    [',a,b\na,,1\nb,1,', 'unsupported file format: adjacency matrix'],
+    ['3 4\n1 2\n2 3\n3 1\n1 2', 'line 1: "3 4" looks like a node count and a link count; remove the line'],
     [
       'hub a b c\na b',
-      'line 1: "hub a b c" has more than two names: if these are neighbors, begin each line as "NODE: "',
+      'line 1: "hub a b c" has more than two names; for an adjacency list, start each line with "NODE: "',
     ],
-    ['a:b,c\nb:c', 'line 2: "b:c": if neighbors follow the colon, write a blank behind it'],
-    ['\na: []\nb:\n  - a', 'this is YAML, which is not read'],
-    ['a: {b: 5}\nb: {c: 7}', 'line 1: "a: {b: 5}": a bracket is not closed'],
-    ['a: [b, c\nb: [c]', 'line 1: "a: [b, c": a bracket is not closed'],
-    ['a->b\nb->c', 'line 1: "a->b" is one word: write a blank or a comma in place of "->"'],
-    ['(0, 1) (0, 2) {}', 'line 1: "(0, 1) (0, 2) {}": a bracket is not closed'],
+    ['a:b,c\nb:c', 'line 2: ambiguous colon in "b:c"; for an adjacency list, add a space after the colon'],
+    ['\na: []\nb:\n  - a', 'unsupported file format: YAML; convert'],
+    ['a: {b: 5}\nb: {c: 7}', 'line 1: unclosed bracket in "a: {b: 5}"'],
+    ['a: [b, c\nb: [c]', 'line 1: unclosed bracket in "a: [b, c"'],
+    ['a->b\nb->c', 'line 1: cannot split "a->b" into node names; replace "->" with a space or a comma'],
+    ['(0, 1) (0, 2) {}', 'line 1: unclosed bracket in "(0, 1) (0, 2) {}"'],
   ])('%j is refused, with its line where there is one', (text, message) => {
     expect(() => read(text)).toThrow(message);
   });
@@ -247,7 +253,7 @@ describe('a GraphML document', () => {
     const graph = { names: ['a&b', 'c', 'd'], links: ['a&b-c'] };
     expect(read(text)).toMatchObject(graph);
     for (const directed of [text, 'graph [ directed 1 node [ id 1 ] ]'])
-      expect(read(directed).notes).toContain('the graph is directed, but links count in both directions');
+      expect(read(directed).notes).toContain('the graph is directed, but all links are treated as bidirectional');
     expect(read(text.replace(' xmlns="http://graphml.graphdrawing.org/xmlns"', ''))).toMatchObject(graph);
   });
 
@@ -267,34 +273,37 @@ describe('a GraphML document', () => {
         { ends: ['Bern (1)', 'Bern (2)'], delay: 9 },
       ],
       notes: [
-        'of nodes this is not used: Latitude',
-        'links have the bandwidth of "LinkSpeedRaw", in bits per second; it is missing for 1 of 2',
-        'links have the delay of "delay", in ms',
-        'nodes are called by their labels: 0 is Geneva',
+        'ignored node attributes: Latitude',
+        'link bandwidth is read from "LinkSpeedRaw", in bits per second; the value is missing for 1 of 2 links',
+        'link delay is read from "delay", in ms',
+        'nodes are named after their labels; for example, node 0 is named Geneva',
       ],
     });
   });
 
   it.each([
-    ['<a>', /^line 1: the document is a <a>; it must be a <graphml>$/],
-    ['<a b', /^line 1: this is no XML: /],
-    [graphml('<graph>', '<node id="a">', '</graph>'), /^line 5: this is no XML: /],
-    [graphml(), /there is no <graph>/],
-    [graphml('<graph/>'), /there is no node in this graph/],
-    [graphml('<graph>', '<node/>', '</graph>'), /^line 4: a <node> lacks its id$/],
-    [graphml('<graph>', '<node id="a"/>', '<node id="a"/>', '</graph>'), /^line 5: there are two nodes "a"/],
+    ['<a>', /^line 1: the root element must be <graphml>, not <a>$/],
+    ['<a b', /^line 1: invalid XML: /],
+    [graphml('<graph>', '<node id="a">', '</graph>'), /^line 5: invalid XML: /],
+    [graphml(), /the document has no <graph>/],
+    [graphml('<graph/>'), /the graph must contain at least one node/],
+    [graphml('<graph>', '<node/>', '</graph>'), /^line 4: <node> is missing the "id" attribute$/],
+    [graphml('<graph>', '<node id="a"/>', '<node id="a"/>', '</graph>'), /^line 5: duplicate node ID "a"/],
     [
       graphml('<graph>', '<node id="a"/>', '<edge source="a" target="b"/>', '</graph>'),
-      /^line 5: an edge names "b", which is no node/,
+      /^line 5: an edge refers to unknown node "b"/,
     ],
-    [graphml('<graph>', '<node id="a"/>', '<edge source="a"/>', '</graph>'), /^line 5: a <edge> lacks its target/],
-    [graphml('<graph>', '<node id="a"><graph/></node>', '</graph>'), /^line 4: there is a second graph/],
+    [
+      graphml('<graph>', '<node id="a"/>', '<edge source="a"/>', '</graph>'),
+      /^line 5: <edge> is missing the "target" attribute/,
+    ],
+    [graphml('<graph>', '<node id="a"><graph/></node>', '</graph>'), /^line 4: the file must contain only one graph/],
     [
       graphml('<graph>', '<hyperedge/>', '</graph>'),
-      /^line 4: a hyperedge links more than two nodes; write an edge for each pair/,
+      /^line 4: hyperedges are not supported; use one edge for each pair of nodes/,
     ],
-    [graphml('<graph><node id="&x;"/></graph>'), /^line 3: this is no XML: undefined entity/],
-    [graphml('<graph>', '<a>'.repeat(30_000)), /^line 4: more than 100 elements are inside one another/],
+    [graphml('<graph><node id="&x;"/></graph>'), /^line 3: invalid XML: undefined entity/],
+    [graphml('<graph>', '<a>'.repeat(30_000)), /^line 4: elements are nested more than 100 levels deep/],
   ])('%.80j is refused with its line', (text, message) => {
     expect(() => read(text)).toThrow(message);
   });
@@ -335,12 +344,12 @@ graph [
   });
 
   it.each([
-    ['graph [\nnode [ label "a" ] ]', 'line 2: a list "node" lacks its id'],
-    ['graph [\nnode [ id 1 ]\nedge [ source 1 target 2 ] ]', 'line 3: an edge names "2", which is no node'],
-    ['graph [\nnode [ id 1 ]', 'line 2: a list "graph" is not closed'],
-    ['graph [ ]\n]', 'line 2: a ] closes nothing'],
-    ['graph [ node [ id 1\nlabel "x ] ]', 'line 2: a quote is not closed'],
-    ['graph [ ]\ngraph [ ]', 'line 2: there is a second graph'],
+    ['graph [\nnode [ label "a" ] ]', 'line 2: the "node" list is missing the "id" key'],
+    ['graph [\nnode [ id 1 ]\nedge [ source 1 target 2 ] ]', 'line 3: an edge refers to unknown node "2"'],
+    ['graph [\nnode [ id 1 ]', 'line 2: the "graph" list is missing its closing "]"'],
+    ['graph [ ]\n]', 'line 2: unexpected "]"'],
+    ['graph [ node [ id 1\nlabel "x ] ]', 'line 2: unterminated quote'],
+    ['graph [ ]\ngraph [ ]', 'line 2: the file must contain only one graph'],
   ])('%j is refused with its line', (text, message) => {
     expect(() => read(text)).toThrow(message);
   });
@@ -355,6 +364,6 @@ it('takes defaults of many keys for many edges as one note, not as a value for e
     names: ['a', 'b'],
     links: ['a-b'],
     described: [],
-    notes: [expect.stringMatching(/^of links this is not used: k0, k1, /)],
+    notes: [expect.stringMatching(/^ignored link attributes: k0, k1, /)],
   });
 });

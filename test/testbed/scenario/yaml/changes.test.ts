@@ -89,17 +89,17 @@ describe('a changed network file', () => {
   });
 
   test.each([
-    [['coin', '2'], '7:8: 2 must be a share, as 0.2 or 20%, from 0 to 1'],
-    [['delay', '20'], '7:9: 20 must be a duration'],
-    [['workload.mesages', '3'], '7:20: .*did you mean messages'],
-    [['nodes.first', '3'], '7:15: there is no "first" here'],
+    [['coin', '2'], '7:8: invalid value 2: must be a fraction between 0 and 1, for example 0.2 or 20%'],
+    [['delay', '20'], '7:9: invalid value 20: must be a duration'],
+    [['workload.mesages', '3'], '7:20: .*did you mean "messages"'],
+    [['nodes.first', '3'], '7:15: cannot set "first"'],
   ] as const)('names %j on a line of its own after the file', (change, message) => {
     expect(() => read(FILE, change)).toThrow(new RegExp(`lab.yaml:${message}`));
   });
 
   test('asks which one is meant where links say it twice', () => {
     const text = 'nodes: 4\ntopology: ring\nlinks: [{ loss: 1%, on: n1 }, { loss: 2%, on: n2 }]';
-    expect(() => read(text, ['loss', '5%'])).toThrow('as links.0.loss or links.1.loss');
+    expect(() => read(text, ['loss', '5%'])).toThrow('specify links.0.loss or links.1.loss');
     expect(read(text, ['links.1.loss', '5%']).links.map(({ fault }) => fault)).toMatchObject([
       { probability: 0.01 },
       { probability: 0.05 },
@@ -119,9 +119,9 @@ describe('a list of values', () => {
 });
 
 test.each([
-  ['fanout', 'did you mean fanOut'],
-  ['los', 'did you mean loss'],
-  ['topologie', 'did you mean topology'],
+  ['fanout', 'did you mean "fanOut"'],
+  ['los', 'did you mean "loss"'],
+  ['topologie', 'did you mean "topology"'],
   ['weather', 'docs/settings.md'],
 ])('an unknown name is refused with the nearest one: %s', (name, advice) => {
   expect(() => findPath(name)).toThrow(advice);

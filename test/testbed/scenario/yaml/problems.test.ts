@@ -6,7 +6,9 @@ import { linesOf, problemsOf, read, SMALL } from './files.js';
 
 describe('what is wrong with how a network file is written', () => {
   test('an unknown key is told with its line and what was probably meant', () => {
-    expect(problemsOf('nodes: 3\ntopolgy: ring')).toEqual(['2: a network has no "topolgy"; did you mean topology?']);
+    expect(problemsOf('nodes: 3\ntopolgy: ring')).toEqual([
+      '2: unknown key "topolgy" in a network definition; did you mean "topology"?',
+    ]);
   });
 
   test('all problems of a file are told at once, each with its line', () => {
@@ -40,11 +42,11 @@ timeline:
   - { at: 1 s, slow: { packetsPerSecond: 5000000000 } }
 `;
     expect(problemsOf(text)).toEqual([
-      '2: "2 h" must be a number of ms from 0 to 3600000',
-      '4: 2000000000000 must be a whole number of bytes from 1 to 1000000000000',
-      '4: 0 must be a positive size in bytes or with a unit (B, kB, MB, GB, TB, KiB, MiB, GiB, TiB), for example 65536, 1 MB or 1.5 GiB',
-      '5: "1-2 h" must be a number of ms from 0 to 3600000',
-      '7: 5000000000 must be a whole number from 0 to 1000000000',
+      '2: invalid value "2 h": must be a number of ms between 0 and 3600000',
+      '4: invalid value 2000000000000: must be a whole number of bytes between 1 and 1000000000000',
+      '4: invalid value 0: must be a positive size in bytes or with a unit (B, kB, MB, GB, TB, KiB, MiB, GiB, TiB), for example 65536, 1 MB or 1.5 GiB',
+      '5: invalid value "1-2 h": must be a number of ms between 0 and 3600000',
+      '7: invalid value 5000000000: must be an integer between 0 and 1000000000',
     ]);
   });
 
@@ -52,43 +54,63 @@ timeline:
     [
       'a duration without a unit',
       `${SMALL}warmUp: 500`,
-      '6: 500 must be a duration with a unit (ns, us, ms, s, min, h, d), for example 20 ms or 1.5 s',
+      '6: invalid value 500: must be a duration with a unit (ns, us, ms, s, min, h, d), for example 20 ms or 1.5 s',
     ],
-    ['a negative delay', `${SMALL}links: {delay: -5 ms}`, /"-5 ms" must be a duration or an ascending range/],
-    ['a range the wrong way round', `${SMALL}links: {delay: 50-20 ms}`, /"50-20 ms" must be .* an ascending range/],
+    [
+      'a negative delay',
+      `${SMALL}links: {delay: -5 ms}`,
+      /invalid value "-5 ms": must be a duration or an ascending range/,
+    ],
+    [
+      'a range the wrong way round',
+      `${SMALL}links: {delay: 50-20 ms}`,
+      /invalid value "50-20 ms": must be .* an ascending range/,
+    ],
     [
       'a fault that lasts no time',
       `${SMALL}timeline: [{at: 0, linkFailure: , for: 0}]`,
-      '6: the duration of a fault is 0; leave it out for one that lasts until it is healed',
+      '6: fault duration must be greater than 0; omit the duration to keep the fault active until it is healed',
     ],
-    ['a setting out of bounds', `${SMALL}settings: {coin: 2}`, '6: 2 must be a share, as 0.2 or 20%, from 0 to 1'],
-    ['a number that is none', `${SMALL}settings: {coin: .nan}`, '6: .nan must be a share, as 0.2 or 20%, from 0 to 1'],
-    ['no value', `${SMALL}settings:`, /"settings" has no value: it must be the settings/],
+    [
+      'a setting out of bounds',
+      `${SMALL}settings: {coin: 2}`,
+      '6: invalid value 2: must be a fraction between 0 and 1, for example 0.2 or 20%',
+    ],
+    [
+      'a number that is none',
+      `${SMALL}settings: {coin: .nan}`,
+      '6: invalid value .nan: must be a fraction between 0 and 1, for example 0.2 or 20%',
+    ],
+    ['no value', `${SMALL}settings:`, /missing value for "settings": must be a settings map/],
     [
       'two kinds in one entry',
       `${SMALL}timeline: [{at: 0, crash: ann, pause: bob}]`,
-      /has "crash" already: write "pause" as an entry of its own/,
+      /cannot have both "crash" and "pause"; move "pause" to a separate entry/,
     ],
     [
-      'a key that does not go with the kind',
+      'a key that cannot be used with the kind',
       `${SMALL}timeline: [{at: 0, crash: ann, memory: lost}]`,
-      /"memory" does not go with "crash"/,
+      /"memory" cannot be used with "crash"/,
     ],
-    ['an entry without a time', `${SMALL}timeline: [crash: ann]`, /an entry of the timeline needs "at"/],
+    ['an entry without a time', `${SMALL}timeline: [crash: ann]`, /a timeline entry requires "at"/],
     [
       'an entry without anything to do',
       `${SMALL}timeline: [{at: 0}]`,
-      /an entry of the timeline needs one of linkFailure, /,
+      /a timeline entry requires one of these keys: linkFailure, /,
     ],
-    ['an assertion that needs a number', `${SMALL}assert: [converged]`, /"converged" has no value/],
-    ['an engine that is none', `${SMALL}engine: emulatd`, '6: "emulatd": did you mean emulated?'],
+    ['an assertion that needs a number', `${SMALL}assert: [converged]`, /missing value for "converged"/],
+    ['an engine that is none', `${SMALL}engine: emulatd`, '6: invalid value "emulatd"; did you mean "emulated"?'],
     [
       'text where a map should be',
       'just words',
-      '1: a network file is a map with nodes and topology at least; see docs/network-file.md',
+      '1: a network file must be a YAML map with at least "nodes" and "topology"; see docs/network-file.md',
     ],
-    ['nothing at all', '', '1: a network file is a map with nodes and topology at least; see docs/network-file.md'],
-    ['a key twice', 'nodes: 3\nnodes: 4\ntopology: ring', '2: this key is there already: write it once'],
+    [
+      'nothing at all',
+      '',
+      '1: a network file must be a YAML map with at least "nodes" and "topology"; see docs/network-file.md',
+    ],
+    ['a key twice', 'nodes: 3\nnodes: 4\ntopology: ring', '2: duplicate key "nodes"'],
     ['broken YAML', 'nodes: [3\ntopology: ring', /^\d+: /],
   ])('%s', (_what, text, problem) => {
     expect(problemsOf(text)[0]).toMatch(problem);
@@ -97,27 +119,27 @@ timeline:
 
 describe('what cannot be', () => {
   test.each([
-    ['no topology', 'nodes: 3', '1: nobody is linked with anybody: say topology, as ring, or mobility'],
+    ['no topology', 'nodes: 3', '1: the network has no links; set "topology" (for example, ring) or "mobility"'],
     [
       'no nodes',
       'topology: as.csv',
-      '1: there are no nodes: say nodes, as 20 or [ann, bob], or topology: { file: graph.txt }',
+      '1: the network has no nodes; set "nodes" (for example, 20 or [ann, bob]) or load a graph with topology: { file: graph.txt }',
     ],
     [
       'an impossible topology',
       'nodes: 5\ntopology: regular:3',
-      '1: 5 nodes with 3 links each: one of the two must be even',
+      '1: 5 nodes cannot have 3 links each; the node count or the degree must be even',
     ],
-    ['a topology that is none', 'nodes: 5\ntopology: rng', /there is no topology "rng".*file: graph.txt/],
+    ['a topology that is none', 'nodes: 5\ntopology: rng', /unknown topology "rng".*file: graph.txt/],
     [
       'a link of nobody',
       'nodes: [ann, bob]\ntopology: [[ann, bob], [bbob, ann]]',
-      '2: no node is called "bbob"; did you mean bob?',
+      '2: unknown node "bbob"; did you mean "bob"?',
     ],
     [
       'two nodes of one name',
       'nodes: [ann, ann]\ntopology: line',
-      '1: two nodes are called "ann": give each its own name',
+      '1: duplicate node name "ann"; names must be unique',
     ],
     [
       'signatures without rumors',
@@ -127,86 +149,90 @@ describe('what cannot be', () => {
     [
       'an unknown node in a fault',
       `${SMALL}timeline:\n  - {at: 1 s, loss: 10%, on: bop}`,
-      '7: no node is called "bop"; there are ann, bob, eve',
+      '7: unknown node "bop"; available nodes: ann, bob, eve',
     ],
     [
       'an unknown sender',
       'nodes: 3\ntopology: ring\nworkload:\n  - {from: n9, once: 0}',
-      '4: no node is called n9: name one that sends',
+      '4: invalid "from" value: no node matches n9',
     ],
-    ['a bare pattern for all', 'nodes: 2\ntopology: line\nworkload:\n  once: 0\n  from: *', /^5: .*needs quotes$/],
+    ['a bare pattern for all', 'nodes: 2\ntopology: line\nworkload:\n  once: 0\n  from: *', /^5: .*put it in quotes$/],
     [
       'an alias without an anchor',
       'nodes: [ann, bob]\ntopology: [[*nobody, bob]]',
-      /^2: .nobody is an alias, .*needs quotes$/,
+      /^2: alias .nobody has no matching anchor; .*put it in quotes$/,
     ],
-    ['an unknown node in an assertion', `${SMALL}assert:\n  - delivered: {to: nobody}`, /7: no node is called nobody/],
+    [
+      'an unknown node in an assertion',
+      `${SMALL}assert:\n  - delivered: {to: nobody}`,
+      /7: invalid "to" value: no node matches nobody/,
+    ],
     [
       'a crash of what is down',
       `${SMALL}timeline:\n  - {at: 1 s, crash: ann}\n  - {at: 2 s, crash: ann}`,
-      /^8: crash ann: it is down since 1000 ms/,
+      /^8: cannot crash ann: its state is "down" \(since 1000 ms\)/,
     ],
     [
       'an entry after the end',
       `${SMALL}end: 5 s\ntimeline:\n  - {at: 6 s, crash: ann}`,
-      /^8: at 6000 ms the run is over/,
+      /^8: timeline entry at 6000 ms is after the end of the run/,
     ],
     [
       'a workload without an end',
       'nodes: 3\ntopology: ring\nworkload: {every: 1 s}',
-      '3: it never ends: say messages or until, or end of the run',
+      '3: the workload never ends; set "messages" or "until" on the workload, or set the top-level "end" key',
     ],
     [
       'a text that fits no message',
       'nodes: 3\ntopology: ring\nworkload: {once: 0, size: 9000}',
-      /9000 bytes are too many for a text/,
+      /9000 bytes exceeds the limit/,
     ],
     [
       'an assertion of nothing',
       'nodes: 3\ntopology: ring\nassert: [inOrder]',
-      '1: nothing is ever published: add a workload, or leave assert out',
+      '1: the scenario has assertions but publishes no messages; add a workload or remove "assert"',
     ],
-    ['an assertion without its bounds', `${SMALL}assert: [{packetsLost: {}}]`, /it has no bound/],
+    ['an assertion without its bounds', `${SMALL}assert: [{packetsLost: {}}]`, /requires "atLeast" or "atMost"/],
     [
       'a requirement that is none',
       `${SMALL}assert: [{conforms: {requirement: G55}}]`,
-      /traffic shows no requirement "G55": name one of W2, /,
+      /requirement "G55" cannot be checked from traffic; use one of W2, /,
     ],
     [
       'a requirement of nodes by another protocol',
       `${SMALL}programs: {node: cat, interface: stdio, deliveryPattern: x}\nassert: [{conforms: {requirement: G5}}]`,
-      /only nodes that speak the protocol of Peerster have requirements/,
+      /"conforms" assertion requires nodes that use the Peerster protocol/,
     ],
     [
       'bounds that contradict one another',
       `${SMALL}assert: [{residue: {atLeast: 0.5, atMost: 0.1}}]`,
-      /nothing is both/,
+      /atLeast .* must not be greater than atMost/,
     ],
     [
       'churn of a node that the timeline crashes too',
       `${SMALL}timeline: [{at: 1 s, crash: ann}]\nchurn: {sessions: {uptime: 5 s, downtime: 1 s}, until: 9 s}`,
-      '6: this node comes and goes by churn: leave it out of one of the two',
+      '6: this timeline entry refers to a node that is subject to churn; remove the node from the entry or from "churn"',
     ],
     [
       'churn that ends before it begins',
       `${SMALL}churn: {crashes: {every: 1 s, downtime: 1 s}, from: 5 s, until: 2 s}`,
-      /^6: churn until 2000 ms/,
+      /^6: churn must end after it starts, but "until" is 2000 ms/,
     ],
     [
       'movement of nobody',
       'nodes: 3\nmobility: {range: 5, until: 1 s, move: {paths: {node: n7, waypoints: [[0, 1, 1]]}}}',
-      /^2: a path is that of "n7"/,
+      /^2: a mobility path refers to unknown node "n7"/,
     ],
     [
       'a topology of nodes that move',
       `${SMALL}mobility: {range: 5, until: 1 s, move: {paths: {node: ann, waypoints: [[0, 1, 1]]}}}`,
-      /^6: moving nodes/,
+      /^6: "mobility" cannot be combined/,
     ],
     ['a graph that is not there', 'topology: {file: none.graphml}', /^1: none\.graphml: /],
     [
       'more nodes than this machine has sockets for',
       'engine: local\nnodes: 301\ntopology: ring',
-      '2: 301 nodes are too many for the engine local: take at most 300, or the engine emulated',
+      '2: too many nodes (301) for the local engine; use at most 300, or switch to the emulated engine',
     ],
   ])('%s is refused', (_what, text, problem) => {
     const problems = problemsOf(text);
@@ -259,32 +285,28 @@ describe('what comes in', () => {
   });
 
   test.each([
-    ['lists in lists', `nodes: ${'['.repeat(50_000)}`, '1: more than 64 lists and maps are inside one another'],
+    ['lists in lists', `nodes: ${'['.repeat(50_000)}`, '1: lists and maps are nested more than 64 levels deep'],
     [
       'lists in lists without brackets',
       `nodes:\n  ${'- '.repeat(50_000)}`,
-      '2: more than 64 lists and maps are inside one another',
+      '2: lists and maps are nested more than 64 levels deep',
     ],
-    [
-      'more names than anybody writes',
-      ringOf(150_000),
-      /^1: there is too much in this file: say how many nodes there are/,
-    ],
-    ['aliases of aliases', billionNames(), /^1: aliases repeat too much of this file/],
+    ['more names than anybody writes', ringOf(150_000), /^1: the file is too large; use a node count/],
+    ['aliases of aliases', billionNames(), /^1: aliases expand to too many values/],
     [
       'more patterns than names',
       `nodes: 5\ntopology: ring\nworkload: {once: 0, from: [${'"n*", '.repeat(500)}]}`,
-      /500 patterns for nodes are too many/,
+      /too many node patterns \(500\)/,
     ],
     [
       'settings of everybody for everybody',
       `nodes: 300000\ntopology: ring\noverrides:\n${'  - {nodes: n1, strategy: simple}\n'.repeat(100)}`,
-      /^1: 100 settings, .* are too many for 300000 nodes/,
+      /^1: too many overrides, .* \(100\) for 300000 nodes/,
     ],
     [
       'movement without end',
       'nodes: 2\nmobility: {range: 1, until: 1000 h, step: 1 h, move: {randomWaypoint: {width: 1, height: 1, speed: 1000000}}}',
-      /^2: n1 goes to more than 1000000 places/,
+      /^2: the path of n1 has more than 1000000 waypoints/,
     ],
   ])('%s: refused', (_what, text, problem) => {
     expect(problemsOf(text)[0]).toMatch(problem);

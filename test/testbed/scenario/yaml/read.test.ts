@@ -38,14 +38,14 @@ assert: {coverage: {at: 1 s, atLeast: 1, to: [007]}}`);
     expect(new Set(written.map((links) => JSON.stringify(links))).size).toBe(1);
     expect(read(`${SMALL}links: {delay: 20\u201350 ms}`).links).toEqual(read(`${SMALL}links: {delay: 20-50 ms}`).links);
     expect(problemsOf('nodes: [\u201cann\u201d, bob]\ntopology: line')).toEqual([
-      '1: "\u201cann\u201d" has quotes of another kind around it: write "ann"',
+      '1: "\u201cann\u201d" is enclosed in typographic quotes; use straight quotes: "ann"',
     ]);
   });
 
   test('what has no effect is named', () => {
     const notes = (text: string) => read(`${SMALL}${text}`).notes;
     expect(notes('links: {loss: 20%, on: {between: [ann, eve]}}')).toEqual([
-      expect.stringMatching(/has no effect, for no link leads between ann and eve$/),
+      expect.stringMatching(/has no effect because there are no links between ann and eve$/),
     ]);
     expect(notes('links: {loss: 20%, on: {between: [ann, bob]}}')).toEqual([]);
     const own =
@@ -55,7 +55,7 @@ assert: {coverage: {at: 1 s, atLeast: 1, to: [007]}}`);
     ]);
     const idle = (end: string) => notesOf(read(`nodes: 2\ntopology: line\nstrategy: ./my-strategy.ts\n${end}`));
     expect(idle('workload: { once: 0 }')).toEqual([
-      expect.stringContaining('and with it what the strategy sends and records'),
+      expect.stringContaining('even if the strategy is still sending packets or recording metrics'),
     ]);
     expect([idle(''), idle('end: 10 s')]).toEqual([[expect.stringContaining('a run ends with its warm-up')], []]);
     const files: Record<string, string> = {
@@ -64,9 +64,9 @@ assert: {coverage: {at: 1 s, atLeast: 1, to: [007]}}`);
     };
     const text = `nodes: [a, b]\nworkload: {once: 0}\nmobility: {range: 9, until: 60 s, move: {positions: places.txt}}\nchurn: {trace: churn.txt, until: 60 s}`;
     expect(parseNetworkFile(text, 'net.yaml', (path) => files[path] as string).notes).toEqual([
-      'places.txt: its times are wall-clock times: they count from 1700000000000 ms, where the first trace begins',
-      '1 of 4 places of moving nodes have no effect: movement ends at 60000 ms, and the first of them is at 120000 ms',
-      '1 of 2 commands of a trace of churn have no effect: it ends at 60000 ms, and the first of them is at 70000 ms',
+      'places.txt: times are Unix timestamps and are measured from the start of the first trace (1700000000000 ms)',
+      '1 of 4 places of moving nodes have no effect because movement ends ends at 60000 ms; the first of them is at 120000 ms',
+      '1 of 2 churn trace events have no effect because it ends ends at 60000 ms; the first of them is at 70000 ms',
     ]);
   });
 
@@ -81,7 +81,7 @@ assert: {coverage: {at: 1 s, atLeast: 1, to: [007]}}`);
     };
     expect(read(1_700_000_300)).toMatchObject([{ entries: [{ at: 300_000 }] }]);
     expect(() => read(1_699_999_999)).toThrow(
-      'line 2: "1699999999 b down" is 1000 ms before another trace of this file begins',
+      'line 2: "1699999999 b down" is 1000 ms earlier than the start of the first trace',
     );
   });
 
@@ -376,10 +376,19 @@ test('a dissemination strategy is a name or a module, which may have parameters'
 });
 
 test.each([
-  ['{ parameters: { fanOut: 3 } }', /^6: a strategy with parameters needs "module"/],
-  ['{ module: mongering, parameters: { fanOut: 3 } }', /^6: mongering has no parameters, but settings/],
-  ['{ module: ./my-strategy.ts, parameters: 3 }', /^6: 3 must be parameters by their names, as \{ fanOut: 3 \}/],
-  ['{ module: ./my-strategy.ts, parameters: { fanOut: [1, 2] } }', /^6: this must be a number, a text, true or false/],
+  ['{ parameters: { fanOut: 3 } }', /^6: a strategy with parameters requires "module"/],
+  [
+    '{ module: mongering, parameters: { fanOut: 3 } }',
+    /^6: the built-in mongering strategy has no parameters; use "settings"/,
+  ],
+  [
+    '{ module: ./my-strategy.ts, parameters: 3 }',
+    /^6: invalid value 3: must be a map of parameters, for example \{ fanOut: 3 \}/,
+  ],
+  [
+    '{ module: ./my-strategy.ts, parameters: { fanOut: [1, 2] } }',
+    /^6: invalid value: must be a number, string or boolean/,
+  ],
 ])('%s is refused', (text, problem) => {
   const problems = problemsOf(`${SMALL}strategy: ${text}\n`);
   expect(problems).toHaveLength(1);
@@ -441,29 +450,29 @@ describe('external programs in a network file', () => {
     [
       'a program without a command',
       'programs: {client: "c -msg={text}"}',
-      /^3: say which command starts a node: node; or only the directory/,
+      /^3: set "node" to the command that starts a node, or set only "directory"/,
     ],
     [
       'one with a hole that there is not',
       `programs:\n  - ${NODE}\n  - ${NODE.replace('{name}', '{nam}')}`,
       /^5: node: .*did you mean \{name\}\?/,
     ],
-    ['one for nobody', `programs:\n  nodes: n9\n  ${NODE}`, '4: no node is called n9'],
+    ['one for nobody', `programs:\n  nodes: n9\n  ${NODE}`, '4: no node matches n9'],
     [
       'programs in virtual time',
       `engine: emulated\nprograms:\n  ${NODE}`,
-      /^5: external programs run as processes: take the engine processes/,
+      /^5: external programs run as processes; use the processes engine/,
     ],
-    ['a limit without a unit', `programs:\n  ${NODE}\n  limits: {start: 5}`, /^5: 5 must be a duration/],
+    ['a limit without a unit', `programs:\n  ${NODE}\n  limits: {start: 5}`, /^5: invalid value 5: must be a duration/],
     [
       'a limit that is no number of bytes',
       `programs:\n  ${NODE}\n  limits: {memory: 5 Mb}`,
-      /^5: "5 Mb" must be a positive size/,
+      /^5: invalid value "5 Mb": must be a positive size/,
     ],
     [
       'a strategy that nobody takes',
       `strategy: ./flood.ts\nprograms:\n  ${NODE}`,
-      /^5: no node is ours, so nobody spreads by this strategy/,
+      /^5: "strategy" has no effect because every node runs an external program/,
     ],
   ])('%s is told with its line', (_what, more, problem) => {
     const problems = problemsOf(`${GRAPH}${more}\n`);

@@ -119,7 +119,7 @@ describe('the JSON schema of network files', () => {
     `${SMALL}assert: [inOder]`,
     `${SMALL}engine: cloud`,
   ])('says of how it is written what the reader says: %s', (text) => {
-    const isWell = problemsOf(text).every((problem) => /is up from the beginning|is over/.test(problem));
+    const isWell = problemsOf(text).every((problem) => /since the start|after the end of the run/.test(problem));
     expect(accepts(parse(text))).toBe(isWell);
   });
 });

@@ -42,11 +42,11 @@ function parseEdgeList(text: string, addNote: AddNote = () => {}): NamedGraph {
   if (neighbors !== undefined) return readAdjacencyList(neighbors, addNote);
   if (header === undefined && rows.some(({ fields }) => fields.length > 2))
     addNote(
-      'only the two names in each line are read; begin with a line as source,target,delay_ms to say what else there is, or each line as "NODE: " if all are neighbors',
+      'only the first two columns are used; add a header line such as "source,target,delay_ms" to name the other columns, or start each line with "NODE: " if they list neighbors',
     );
   if (header === undefined && beginsAlone(rows))
     addNote(
-      `its first line, "${rows[0]?.text}", is read as a link; if it names the columns, call the two ends source and target`,
+      `the first line, "${rows[0]?.text}", is treated as a link; if it is a header, name the endpoint columns "source" and "target"`,
     );
   const links = header === undefined ? rows : rows.slice(1);
   const longer =
@@ -54,7 +54,7 @@ function parseEdgeList(text: string, addNote: AddNote = () => {}): NamedGraph {
   if (longer !== undefined)
     throw lineError(
       longer.line,
-      `"${longer.text}" has more values than the first line has names; a decimal comma must be a point, as in 1.5, and each column needs a name`,
+      `"${longer.text}" has more columns than the header; name every column, and use a decimal point (1.5) instead of a decimal comma`,
     );
   const builder = new GraphBuilder();
   for (const row of links) addRow(builder, row, header ?? UNNAMED_COLUMNS);
@@ -65,8 +65,7 @@ function parseEdgeList(text: string, addNote: AddNote = () => {}): NamedGraph {
 function noteComments(text: string, { line: first, separator, fields }: TextRow, addNote: AddNote): void {
   const isLike = (line: string): boolean => /^[#%][^\s#%]/.test(line) && line.split(separator).length === fields.length;
   const lines = text.split(/\r\n|[\r\n]/).flatMap((line, at) => (at >= first && isLike(line.trim()) ? [at + 1] : []));
-  if (lines.length > 0)
-    addNote(`left out as comments: ${countLines(lines)}; a name that begins with # or % must be in quotes`);
+  if (lines.length > 0) addNote(`skipped ${countLines(lines)} as comments; quote names that start with # or %`);
 }
 
 /** A node and a list of names, as YAML and Python write them: `a: [b, c]`, `'a': {'b', 'c'}`. No map, as `{b: 5}`, and nothing that begins a comment. */
@@ -125,13 +124,13 @@ function neighborsIn(rows: readonly TextRow[]): readonly TextRow[] | undefined {
   if (unclear === undefined) return undefined;
   throw lineError(
     unclear.line,
-    `"${unclear.text}" has more than two names: if these are neighbors, begin each line as "NODE: "; else name the columns in a first line, as source,target,delay_ms`,
+    `"${unclear.text}" has more than two names; for an adjacency list, start each line with "NODE: "; otherwise, add a header line such as "source,target,delay_ms"`,
   );
 }
 
 function readAdjacencyList(rows: readonly TextRow[], addNote: AddNote): NamedGraph {
   checkBrackets(rows.filter(({ text }) => !/: +"/.test(text)));
-  addNote('each line is read as a node and its neighbors');
+  addNote('the file is treated as an adjacency list, with one node and its neighbors on each line');
   const builder = new GraphBuilder();
   for (const { line, fields } of rows) {
     const [node = '', ...neighbors] = fields;
@@ -143,7 +142,8 @@ function readAdjacencyList(rows: readonly TextRow[], addNote: AddNote): NamedGra
 
 function addRow(builder: GraphBuilder, { line, text, fields }: TextRow, { ends, attributes }: Columns): void {
   const [a = '', b] = ends.map((column) => fields[column]);
-  if (a === '' || b === '') throw lineError(line, `"${text}" lacks a name; write two, as in: n1 n2`);
+  if (a === '' || b === '')
+    throw lineError(line, `missing node name in "${text}"; a link requires two names, for example "n1 n2"`);
   builder.add(a);
   if (b === undefined) return;
   builder.add(b);
@@ -170,7 +170,7 @@ function readHeader([first, ...others]: readonly TextRow[]): Columns | undefined
   if (others.length === 0 || !first.fields.some(isHeading)) return undefined;
   throw lineError(
     first.line,
-    `"${first.text}" looks like names of columns: call those of the two ends source and target; if it is a link, move it down`,
+    `"${first.text}" looks like a header; name the endpoint columns "source" and "target", or move the line further down if it is a link`,
   );
 }
 
@@ -191,7 +191,7 @@ function checkSeparator({ line, text, separator, fields }: TextRow, leader: Text
   if (separator === ' ' ? fields.length < 2 : !fields.some((field) => field.includes(' '))) return;
   throw lineError(
     line,
-    `"${text}": its names are not separated as in line ${leader.line}; use tabs, commas or blanks throughout`,
+    `"${text}" uses a different separator than line ${leader.line}; use tabs, commas or spaces consistently`,
   );
 }
 
@@ -209,7 +209,7 @@ function parseGml(text: string, addNote: AddNote = () => {}): NamedGraph {
   let line = 1;
   for (TOKEN.lastIndex = 0; TOKEN.lastIndex < text.length; ) {
     const match = TOKEN.exec(text);
-    if (match === null) throw lineError(line, 'a quote is not closed');
+    if (match === null) throw lineError(line, 'unterminated quote');
     const [token, quoted] = match;
     if (quoted !== undefined || !/^[\s#]/.test(token)) reader.read(token, quoted, line);
     line += token.match(/\r\n|[\r\n]/g)?.length ?? 0;
@@ -244,13 +244,13 @@ class GmlReader {
   }
 
   graph(line: number, addNote: AddNote): NamedGraph {
-    if (this.open.length > 0) throw lineError(line, `a list "${this.open.at(-1)}" is not closed; add a ]`);
+    if (this.open.length > 0) throw lineError(line, `the "${this.open.at(-1)}" list is missing its closing "]"`);
     return runToCompletion(this.builder.build(addNote));
   }
 
   private begin(list: string, line: number): void {
     if (list === 'graph' && ++this.graphs > 1)
-      throw lineError(line, 'there is a second graph; keep one, without others inside');
+      throw lineError(line, 'the file must contain only one graph, without nested graphs');
     this.open.push(list);
     if (this.open.length === 2 && this.open[0] === 'graph') this.item = { line, attributes: new Map() };
   }
@@ -258,13 +258,13 @@ class GmlReader {
   private close(line: number): void {
     const list = this.open.pop();
     if (list === undefined || this.key !== undefined)
-      throw lineError(line, 'a ] closes nothing, or stands in place of a value');
+      throw lineError(line, 'unexpected "]": no list is open, or a value is missing');
     if (this.open.length !== 1 || this.item === undefined) return;
     const { attributes, line: from } = this.item;
     this.item = undefined;
     const take = (name: string): string => {
       const value = attributes.get(name);
-      if (value === undefined) throw lineError(from, `a list "${list}" lacks its ${name}`);
+      if (value === undefined) throw lineError(from, `the "${list}" list is missing the "${name}" key`);
       attributes.delete(name);
       return value;
     };

@@ -5,8 +5,8 @@ import { describesLink, GraphBuilder, LABELS, type NamedGraph } from './named-gr
 
 /** What GraphML has and a network of nodes has not. */
 const UNSUPPORTED_ELEMENTS: Readonly<Record<string, string>> = {
-  hyperedge: 'a hyperedge links more than two nodes; write an edge for each pair',
-  port: 'a node of a network has no ports; link the nodes themselves',
+  hyperedge: 'hyperedges are not supported; use one edge for each pair of nodes',
+  port: 'GraphML ports are not supported; link the nodes directly',
 };
 
 /** Elements inside one another. Drawing programs have about ten; the time for each grows with their number. */
@@ -27,7 +27,7 @@ export function* parseGraphmlIncrementally(text: string, addNote: AddNote = () =
   const reader = new GraphmlReader();
   const parser = new SaxesParser({ xmlns: true, position: false });
   parser.on('error', (error) => {
-    throw lineError(parser.line, `this is no XML: ${error.message.replace(/\.$/, '')}`);
+    throw lineError(parser.line, `invalid XML: ${error.message.replace(/\.$/, '')}`);
   });
   parser.on('opentag', (tag) => reader.open(tag, parser.line));
   parser.on('text', (content) => reader.addText(content));
@@ -72,13 +72,12 @@ class GraphmlReader {
 
   open(tag: SaxesTagNS, line: number): void {
     if (this.levels === 0 && tag.local !== 'graphml')
-      throw lineError(line, `the document is a <${tag.name}>; it must be a <graphml>`);
-    if (++this.levels > MOST_LEVELS)
-      throw lineError(line, `more than ${MOST_LEVELS} elements are inside one another; GraphML needs fewer`);
+      throw lineError(line, `the root element must be <graphml>, not <${tag.name}>`);
+    if (++this.levels > MOST_LEVELS) throw lineError(line, `elements are nested more than ${MOST_LEVELS} levels deep`);
     const reason = UNSUPPORTED_ELEMENTS[tag.local];
     if (reason !== undefined) throw lineError(line, reason);
     if (tag.local === 'graph' && ++this.graphs > 1)
-      throw lineError(line, 'there is a second graph; keep one, without others inside');
+      throw lineError(line, 'the file must contain only one graph, without nested graphs');
     this.builder.isDirected ||=
       tag.attributes['edgedefault']?.value === 'directed' || tag.attributes['directed']?.value === 'true';
     if (tag.local === 'key') this.declareKey(tag, line);
@@ -103,7 +102,7 @@ class GraphmlReader {
   }
 
   graph(line: number, addNote: AddNote): Incremental<NamedGraph> {
-    if (this.graphs === 0) throw lineError(line, 'there is no <graph> in this document');
+    if (this.graphs === 0) throw lineError(line, 'the document has no <graph> element');
     return this.builder.build(addNote);
   }
 
@@ -155,6 +154,6 @@ function isRead(element: 'node' | 'edge', attribute: string): boolean {
 
 function attribute(tag: SaxesTagNS, name: string, line: number): string {
   const value = tag.attributes[name]?.value ?? '';
-  if (value === '') throw lineError(line, `a <${tag.name}> lacks its ${name}`);
+  if (value === '') throw lineError(line, `<${tag.name}> is missing the "${name}" attribute`);
   return value;
 }

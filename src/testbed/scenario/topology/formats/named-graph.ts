@@ -59,7 +59,7 @@ export class GraphBuilder {
 
   /** Throws INVALID_REQUEST for a node that was declared before. */
   declare(id: string, line: number, attributes: Attributes): void {
-    if (this.labels.has(id)) throw lineError(line, `there are two nodes "${id}"; give each an id of its own`);
+    if (this.labels.has(id)) throw lineError(line, `duplicate node ID "${id}"; IDs must be unique`);
     const name = LABELS.find((each) => attributes.get(each)) ?? '';
     const label = attributes.get(name) ?? '';
     this.labels.set(id, label !== '' && errorOf(() => checkName(label)) === undefined ? label : '');
@@ -73,7 +73,7 @@ export class GraphBuilder {
   /** Throws INVALID_REQUEST for a graph without nodes, with the line for links of unknown nodes and attributes that cannot be. */
   *build(addNote: AddNote): Incremental<NamedGraph> {
     const read = yield* this.readLinks(addNote);
-    if (this.labels.size === 0) throw invalidRequest('there is no node in this graph; name at least one');
+    if (this.labels.size === 0) throw invalidRequest('the graph must contain at least one node');
     const names = nameNodes(this.labels, addNote);
     const links = read.map((link): DescribedLink => {
       const [a, b] = link.ends;
@@ -96,7 +96,7 @@ export class GraphBuilder {
       if (count % LINKS_PER_STEP === 0) yield { made: 'links', count };
       const unknown = ends.find((end) => !labels.has(end));
       if (unknown !== undefined)
-        throw lineError(line, `an edge names "${unknown}", which is no node; add it to the nodes`);
+        throw lineError(line, `an edge refers to unknown node "${unknown}"; add it to the nodes of the graph`);
       const [a, b] = ends.toSorted();
       if (a === b) {
         loops.push(line);
@@ -107,12 +107,12 @@ export class GraphBuilder {
       if (known === undefined) links.set(`${a}\n${b}`, link);
       else if (known.delay !== link.delay || known.bytesPerSecond !== link.bytesPerSecond) contradictions.push(line);
     }
-    if (this.isDirected) addNote('the graph is directed, but links count in both directions');
-    if (unused.node.size > 0) addNote(`of nodes this is not used: ${[...unused.node].join(', ')}`);
-    if (loops.length > 0) addNote(`left out: ${countLines(loops)} that link a node with itself`);
+    if (this.isDirected) addNote('the graph is directed, but all links are treated as bidirectional');
+    if (unused.node.size > 0) addNote(`ignored node attributes: ${[...unused.node].join(', ')}`);
+    if (loops.length > 0) addNote(`skipped self-loops on ${countLines(loops)}`);
     if (contradictions.length > 0)
       addNote(
-        `left out: ${countLines(contradictions)} with another delay or bandwidth than an earlier line has for the link`,
+        `skipped ${countLines(contradictions)} with a delay or bandwidth that conflicts with an earlier definition of the same link`,
       );
     const read = [...links.values()];
     properties.report(read, addNote);
@@ -121,7 +121,7 @@ export class GraphBuilder {
 }
 
 export function countLines(lines: readonly number[]): string {
-  return `${lines.length} ${lines.length === 1 ? 'line' : 'lines'} (the first is line ${lines[0]})`;
+  return `${lines.length} ${lines.length === 1 ? 'line' : 'lines'} (starting at line ${lines[0]})`;
 }
 
 /** The name of each id: its label, with the id behind it where others have the same; the id where it has none, or where labels are other nodes' ids. */
@@ -133,10 +133,11 @@ function nameNodes(labels: ReadonlyMap<string, string>, addNote: AddNote): Reado
   );
   const example = named.find(([id, name]) => id !== name);
   if (example !== undefined && new Set(named.map(([, name]) => name)).size === labels.size) {
-    addNote(`nodes are called by their labels: ${example[0]} is ${example[1]}`);
+    addNote(`nodes are named after their labels; for example, node ${example[0]} is named ${example[1]}`);
     return new Map(named);
   }
-  if (example !== undefined) addNote('nodes are called by their ids, for some labels are ids of other nodes');
+  if (example !== undefined)
+    addNote('nodes are named after their IDs because some labels match the IDs of other nodes');
   return new Map([...labels.keys()].map((id) => [id, id]));
 }
 
@@ -207,7 +208,7 @@ class LinkAttributes {
       if (meaning !== undefined && value === undefined && text !== '' && !this.unclear.has(name))
         this.unclear.set(
           name,
-          lineError(line, `the ${name} of a link is "${text}"; it must be a number with its unit, as 1.5 Mbps`),
+          lineError(line, `invalid link ${name} "${text}": must be a number with a unit, for example 1.5 Mbps`),
         );
       if (value === undefined || property === undefined || (this.used.get(property) ?? name) !== name)
         this.unused.add(name);
@@ -226,31 +227,29 @@ class LinkAttributes {
       const error = this.unclear.get(name);
       if (error !== undefined) throw error;
       const lacking = links.filter((link) => link[property] === undefined).length;
-      const exception = lacking === 0 ? '' : `; it is missing for ${lacking} of ${links.length}`;
+      const exception = lacking === 0 ? '' : `; the value is missing for ${lacking} of ${links.length} links`;
       addNote(
-        `links have the ${this.meaningOf(name)?.quantity.title} of "${name}", ${this.describeUnit(name)}${exception}`,
+        `link ${this.meaningOf(name)?.quantity.title} is read from "${name}", ${this.describeUnit(name)}${exception}`,
       );
     }
     const unused = [...this.unused].filter((name) => !used.includes(name));
     for (const why of new Set(unused.map((name) => this.whyUnused(name)))) {
-      const names = unused
-        .filter((name) => this.whyUnused(name) === why)
-        .map((name) => name || 'a column without a name');
-      addNote(`of links this is not used: ${names.join(', ')}; ${why}`);
+      const names = unused.filter((name) => this.whyUnused(name) === why).map((name) => name || '(unnamed column)');
+      addNote(`ignored link attributes: ${names.join(', ')}; ${why}`);
     }
   }
 
   private whyUnused(name: string): string {
     const quantity = this.meaningOf(name)?.quantity;
-    if (quantity === undefined) return 'only names as delay_ms and bandwidth_mbps have a meaning here';
+    if (quantity === undefined) return 'only names such as delay_ms and bandwidth_mbps are recognized';
     return this.used.has(quantity.property)
-      ? `the ${quantity.title} is taken from another name`
-      : 'no value is a number with a unit';
+      ? `the ${quantity.title} is read from another attribute`
+      : 'none of the values is a number with a unit';
   }
 
   private describeUnit(name: string): string {
     const unit = this.meaningOf(name)?.unit;
-    return unit === '' ? 'with the units of its values' : `in ${unit === 'raw' ? 'bits per second' : unit}`;
+    return unit === '' ? 'using the unit given in each value' : `in ${unit === 'raw' ? 'bits per second' : unit}`;
   }
 
   private meaningOf(name: string): Meaning | undefined {
@@ -295,6 +294,6 @@ function readQuantity(name: string, text: string, { quantity, unit }: Meaning, l
   if (unit === '') return undefined;
   throw lineError(
     line,
-    `the ${name} of a link is "${text}"; it must be a number from 0, as 1.5, with a unit or without`,
+    `invalid link ${name} "${text}": must be a non-negative number with an optional unit, for example 1.5`,
   );
 }

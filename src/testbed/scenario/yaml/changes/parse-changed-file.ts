@@ -52,10 +52,7 @@ function setOfLinks(contents: YAMLMap, path: readonly string[], value: Node, con
   const [entry] = having;
   if (having.length > 1) {
     const places = entries.flatMap((each, at) => (having.includes(each) ? [`links.${at}.${path.join('.')}`] : []));
-    context.addProblem(
-      value,
-      `links say ${path[0]} more than once: name the one that is meant, as ${places.join(' or ')}`,
-    );
+    context.addProblem(value, `"${path[0]}" appears in more than one entry of "links"; specify ${places.join(' or ')}`);
   } else if (entry !== undefined) setAt(entry, path, value, context);
   else {
     const list = placed(new YAMLSeq<Node>(), value);
@@ -69,7 +66,7 @@ function setOfLinks(contents: YAMLMap, path: readonly string[], value: Node, con
 function setAt(parent: Node, [key, ...rest]: readonly string[], value: Node, context: ParseContext): void {
   if (key === undefined) return;
   if (!isMap(parent) && !(isSeq(parent) && isIndex(key) && Number(key) < parent.items.length)) {
-    context.addProblem(value, `there is no "${key}" here to be changed: the file says something else than a map`);
+    context.addProblem(value, `cannot set "${key}": the parent value in the file is not a map`);
     return;
   }
   if (rest.length > 0) {
@@ -135,7 +132,8 @@ export function formatChange({ name, value }: FileChange): string {
 /** The name and the values of `loss=0,5%`. Throws INVALID_REQUEST for an unknown name, and for values that cannot be read. */
 export function parseAssignment(text: string): { readonly name: string; readonly values: readonly string[] } {
   const [, name, list] = /^([\w.-]+)=(.*\S.*)$/s.exec(text) ?? [];
-  if (name === undefined || list === undefined) throw invalidRequest(`"${text}": write it as NAME=VALUE, as loss=5%`);
+  if (name === undefined || list === undefined)
+    throw invalidRequest(`invalid assignment "${text}": must be NAME=VALUE, for example loss=5%`);
   findPath(name);
   return { name, values: parseValues(list).map((value) => value.text) };
 }
@@ -151,9 +149,9 @@ export function findPath(name: string): readonly string[] {
   const near = suggestSpelling(first, [...SETTING_NAMES, ...FAULT_NAMES, ...KEYS]);
   const advice =
     near === undefined
-      ? `take a setting (docs/settings.md), what links do, or a key of a network file (docs/network-file.md); one of your own strategy is strategy.parameters.${first}`
-      : `did you mean ${near}?`;
-  throw invalidRequest(`there is no parameter "${first}"; ${advice}`);
+      ? `use a setting (see docs/settings.md), a link fault or a network file key (see docs/network-file.md); for a custom strategy parameter, use strategy.parameters.${first}`
+      : `did you mean "${near}"?`;
+  throw invalidRequest(`unknown parameter "${first}"; ${advice}`);
 }
 
 /** A value in a list, as the document has it and as it is written. */
@@ -171,12 +169,14 @@ export function parseValues(text: string, start = 1): readonly WrittenValue[] {
   const [error] = document.errors;
   const problem = error?.message.split('\n')[0];
   if (problem !== undefined || !isSeq(document.contents) || /[\r\n]/.test(text))
-    throw invalidRequest(`"${text}" is no list of values: ${problem ?? 'write it on one line'}; quotes help`);
+    throw invalidRequest(
+      `invalid list of values "${text}": ${problem ?? 'must be on one line'}; try quoting the values`,
+    );
   const values = (document.contents.items as Node[]).map((node) => {
     const [from, to] = node.range as [number, number, number];
     return { node, text: text.slice(from - start, to - start) };
   });
   if (values.length === 0 || values.some(({ node }) => isScalar(node) && node.value === null))
-    throw invalidRequest(`"${text}": a value is missing`);
+    throw invalidRequest(`missing value in "${text}"`);
   return values;
 }

@@ -18,30 +18,33 @@ const MOST_CHARACTERS = 200;
 const NAME_SCHEMA = { type: ['string', 'number', 'boolean'], minLength: 1, maxLength: MOST_CHARACTERS };
 
 /** Of one node; a number is a name as well. */
-export const nodeName: Shape<string> = nameShape('the name of a node');
+export const nodeName: Shape<string> = nameShape('a node name');
 
-const pattern: Shape<string> = nameShape('the name of a node or a pattern, as n3 or n*');
+const pattern: Shape<string> = nameShape('a node name or pattern, for example n3 or n*');
 
 /** Quotes of a word processor quote nothing in a file: they would be part of the name. */
 function nameShape(title: string): Shape<string> {
   return checked(scalar(title, NAME_SCHEMA, parseName, writtenText), (name, written) =>
     /^[\u2018-\u201f\xab\xbb].*[\u2018-\u201f\xab\xbb]$/.test(name)
-      ? `${written} has quotes of another kind around it: write "${name.slice(1, -1)}"`
+      ? `${written} is enclosed in typographic quotes; use straight quotes: "${name.slice(1, -1)}"`
       : undefined,
   );
 }
 
-export const nodeNames: Shape<readonly string[]> = listOf(pattern, 'names of nodes or patterns, as n3, n* or [n1, n2]');
+export const nodeNames: Shape<readonly string[]> = listOf(
+  pattern,
+  'one or more node names or patterns, for example n3, n* or [n1, n2]',
+);
 
 /** Several lists of nodes, as [n1, [n2, n3], "*"]. */
 export const nodeGroups: Shape<readonly NodePatterns[]> = listOf(
   nodeNames,
-  'a list of groups, each names or patterns, as [[n1, n2], "*"]',
+  'a list of node groups, for example [[n1, n2], "*"]',
 );
 
 /** Exactly two lists of nodes. */
 export const twoNodeGroups = tuple<[NodePatterns, NodePatterns]>(
-  'two groups of nodes, as [n1, n*] or [[n1, n2], [n3, n4]]',
+  'two groups of nodes, for example [n1, n*] or [[n1, n2], [n3, n4]]',
   nodeNames,
   nodeNames,
 );
@@ -51,17 +54,17 @@ function parseName(value: unknown): string | undefined {
 }
 
 /** Two nodes, as [ann, bob]. */
-export const pairOfNames = tuple<[string, string]>('two names, as [ann, bob]', nodeName, nodeName);
+export const pairOfNames = tuple<[string, string]>('two node names, for example [ann, bob]', nodeName, nodeName);
 
 /** Of nodes, over the defaults: every setting by its name. */
 export const nodeSettings: Shape<Partial<Settings>> = record(
-  'the settings',
+  'a settings map',
   Object.fromEntries(SETTING_NAMES.map((name) => [name, fieldOf(name)])),
 ) as Shape<Partial<Settings>>;
 
 function fieldOf(name: SettingName): Field<number> {
   const { unit, description, default: value, strategy }: SettingDefinition = SETTING_DEFINITIONS[name];
-  const more = strategy === undefined ? '' : ` Applies only with strategy: ${strategy}.`;
+  const more = strategy === undefined ? '' : ` Applies only to the ${strategy} strategy.`;
   return { shape: settingValue(name), about: `${description} Unit: ${unit}. Default: ${value}.${more}` };
 }
 
@@ -69,7 +72,7 @@ const PROFILE_NAMES = Object.keys(YEARS) as `${CourseYear}`[];
 
 /** A year of the course: a number in YAML. */
 export const profile = scalar(
-  `a year of the course: ${PROFILE_NAMES.join(' or ')}`,
+  `a course year (${PROFILE_NAMES.join(' or ')})`,
   { enum: PROFILE_NAMES.map(Number) },
   (value) => PROFILE_NAMES.find((name) => name === String(value)),
 ) satisfies { parse(value: unknown): `${CourseYear}` | undefined };

@@ -29,7 +29,7 @@ import { strategy } from './strategy.js';
 import { assertions, churn, links, mobility, timeline } from './timeline.js';
 
 const address: Shape<string> = scalar(
-  'an address, as 10.0.0.5:5000 or n1.example.org:5000',
+  'a host:port address, for example 10.0.0.5:5000 or n1.example.org:5000',
   { type: 'string', pattern: ':[0-9]+$' },
   (value) => (typeof value === 'string' && /^\S+:\d{1,5}$/.test(value) ? value : undefined),
 );
@@ -37,30 +37,36 @@ const address: Shape<string> = scalar(
 const credentials = {
   tls: {
     shape: text,
-    about: 'the directory with ca.pem, client.pem and client-key.pem, from this file, where the API speaks TLS',
+    about:
+      'Directory that contains ca.pem, client.pem and client-key.pem, relative to this file. Required if the API uses TLS.',
   },
-  tokenFile: { shape: text, about: 'the file with a token for the API, from this file' },
+  tokenFile: { shape: text, about: 'File that contains a bearer token for the API, relative to this file.' },
 } as const;
 
-const attachedNode = record('where a node is', {
-  name: { shape: nodeName, about: 'the name with which it was started', required: true },
-  api: { shape: address, about: 'where this machine reaches its API (UIPort)', required: true },
-  gossip: { shape: address, about: 'where the other nodes reach it', required: true },
+const attachedNode = record('an attached node', {
+  name: { shape: nodeName, about: 'Name that the node was started with.', required: true },
+  api: {
+    shape: address,
+    about: 'Address at which this machine can reach the API (UIPort) of the node.',
+    required: true,
+  },
+  gossip: { shape: address, about: 'Address at which the other nodes can reach the node.', required: true },
   ...credentials,
 });
 
-const nodeList = record('a list of nodes', {
+const nodeList = record('a node list', {
   ...credentials,
-  nodes: { shape: listOf(attachedNode), about: 'each with its name and its addresses', required: true },
+  nodes: { shape: listOf(attachedNode), about: 'Names and addresses of the attached nodes.', required: true },
 });
 
 /** The nodes of a list, with credentials of their own or those of the list; their paths are as written. Throws YamlFileError. */
 export function parseNodeList(content: string): readonly AttachedNode[] {
-  return readAlone(content, 'the list of nodes', readList);
+  return readAlone(content, 'node list', readList);
 }
 
 function readList(contents: Node, context: ParseContext): readonly AttachedNode[] | undefined {
-  if (!isMap(contents)) context.addProblemAt(0, 'a list of nodes is a map with nodes; see docs/attached.md');
+  if (!isMap(contents))
+    context.addProblemAt(0, 'a node list must be a YAML map with a "nodes" key; see docs/attached.md');
   const list = isMap(contents) ? nodeList.read(contents, context) : undefined;
   if (list === undefined) return undefined;
   const nodes = list.nodes.map((node) => ({
@@ -76,14 +82,14 @@ function checkDistinct(nodes: readonly AttachedNode[], key: 'name' | 'api' | 'go
   const seen = new Set<string>();
   for (const node of nodes) {
     if (seen.has(node[key]))
-      context.addProblemOf(node, `${key} is ${node[key]}, as of a node before: each has its own`);
+      context.addProblemOf(node, `duplicate ${key} value "${node[key]}"; each node must have a different value`);
     seen.add(node[key]);
   }
 }
 
 /** The nodes of a file that a network file names; none while it is not there, because a file is rendered before its nodes run. Their credentials are paths from the network file then. */
 const attachedNodes: Shape<readonly AttachedNode[]> = {
-  title: 'the path of a list of nodes from this file',
+  title: 'the path to a node list, relative to this file',
   schema: text.schema,
   read(node, context) {
     const path = text.read(node, context);
@@ -97,16 +103,16 @@ const attachedNodes: Shape<readonly AttachedNode[]> = {
 
 const MOST_NODES = 1_000_000;
 
-const counted = record('the nodes', {
-  count: { shape: integer(1, MOST_NODES), about: 'how many', required: true },
-  prefix: { shape: text, about: 'of their names: n gives n1, n2, …; n unless told otherwise' },
+const counted = record('a node set', {
+  count: { shape: integer(1, MOST_NODES), about: 'Number of nodes.', required: true },
+  prefix: { shape: text, about: 'Prefix of the node names. For example, n produces n1, n2, and so on. Default: n.' },
 });
 const count = integer(1, MOST_NODES);
 const names = listOf(nodeName);
 
 /** How many, or their names. */
 const nodes: Shape<readonly ScenarioNode[]> = {
-  title: 'how many nodes, as 20; or their names, as [ann, bob]; or count and prefix',
+  title: 'a node count (for example, 20), a list of names (for example, [ann, bob]) or { count, prefix }',
   schema: { anyOf: [count.schema, { type: 'array', items: nodeName.schema, minItems: 1 }, counted.schema] },
   read(node, context) {
     const scenarioNodes = isSeq(node) ? names.read(node, context)?.map((name) => ({ name })) : readMany(node, context);
@@ -120,7 +126,7 @@ function readMany(node: Node, context: ParseContext): readonly ScenarioNode[] | 
     return read === undefined ? undefined : numberedNodes(read.count, read.prefix ?? 'n');
   }
   if (!isScalar(node) || typeof node.value !== 'number')
-    return context.addProblem(node, `the nodes must be ${nodes.title}`);
+    return context.addProblem(node, `"nodes" must be ${nodes.title}`);
   const many = count.read(node, context);
   return many === undefined ? undefined : numberedNodes(many, 'n');
 }
@@ -130,15 +136,15 @@ function numberedNodes(many: number, prefix: string): readonly ScenarioNode[] {
 }
 
 const override = record('an override', {
-  nodes: { shape: nodeNames, about: 'which nodes', required: true },
-  settings: { shape: nodeSettings, about: 'over those of the network' },
-  strategy: { shape: strategy, about: 'how they spread rumors, if not as the network' },
+  nodes: { shape: nodeNames, about: 'Nodes that the override applies to.', required: true },
+  settings: { shape: nodeSettings, about: 'Settings that override the network-wide settings for these nodes.' },
+  strategy: { shape: strategy, about: 'Dissemination strategy of these nodes. Default: the network-wide strategy.' },
 });
 
 /** Settings of some nodes. */
 const overrides: Shape<readonly NodeOverride[]> = listOf(
   transform(override, ({ nodes, settings = {}, strategy }): NodeOverride => ({ nodes, settings, strategy })),
-  'settings of some nodes',
+  'a list of per-node overrides',
 );
 
 /** A graph, and its nodes where it brings them along. */
@@ -150,26 +156,31 @@ interface TopologyPart {
 
 /** A link with properties of its own, as files of graphs have them. */
 const describedLink = record('a link', {
-  link: { shape: pairOfNames, about: 'its two ends', required: true },
-  delay: { shape: fieldShape({ unit: 'ms' }), about: 'that every datagram takes' },
-  bytesPerSecond: { shape: fieldShape({ unit: 'bytes', least: 1 }), about: 'of each direction' },
+  link: { shape: pairOfNames, about: 'Names of the two nodes that the link connects.', required: true },
+  delay: { shape: fieldShape({ unit: 'ms' }), about: 'Delay of every packet on the link.' },
+  bytesPerSecond: {
+    shape: fieldShape({ unit: 'bytes', least: 1 }),
+    about: 'Bandwidth of each direction of the link, in bytes per second.',
+  },
 });
 const edge: Shape<DescribedLink> = shortOr(
   transform(pairOfNames, (ends): DescribedLink => ({ ends })),
   transform(describedLink, ({ link: ends, ...properties }) => ({ ends, ...properties }) as DescribedLink),
 );
-const edges = listOf(edge, 'links, as [[ann, bob], [bob, eve]]');
-const topologyFile = record('a graph from a file', {
+const edges = listOf(edge, 'a list of links, for example [[ann, bob], [bob, eve]]');
+const topologyFile = record('a graph file reference', {
   file: {
     shape: text,
-    about: 'GraphML, GML, or links or neighbors as text or CSV; its path from this file',
+    about:
+      'Path to a graph file, relative to this file. Supported formats are GraphML, GML, and edge or adjacency lists as text or CSV.',
     required: true,
   },
 });
 
 /** A graph by its name, link by link, or from a file. */
 const topology: Shape<TopologyPart> = {
-  title: 'a topology by its name, as ring or regular:4; links, as [[ann, bob], [bob, eve]]; or file: graph.graphml',
+  title:
+    'a topology name (for example, ring or regular:4), a list of links (for example, [[ann, bob], [bob, eve]]) or { file: graph.graphml }',
   schema: { anyOf: [{ type: 'string' }, { type: 'array', items: edge.schema }, topologyFile.schema] },
   read(node, context) {
     if (isMap(node)) return readFile(node, context);
@@ -196,44 +207,47 @@ function readFile(node: Node, context: ParseContext): TopologyPart | undefined {
 const MOST_MESSAGES = 1_000_000;
 
 const burst = record('a burst', {
-  messages: { shape: integer(1, MOST_MESSAGES), about: 'how many at once', required: true },
-  every: { shape: duration, about: 'from one burst to the next', required: true },
+  messages: { shape: integer(1, MOST_MESSAGES), about: 'Number of messages in each burst.', required: true },
+  every: { shape: duration, about: 'Interval between bursts.', required: true },
 });
 
 const COMMON = {
   from: {
     shape: nodeNames,
-    about: 'who sends: each of these nodes at this rate. Without it one that lives is drawn for each message.',
+    about: 'Nodes that publish, each at the given rate. Default: a random running node for each message.',
   },
-  start: { shape: duration, about: 'when it begins; 0 unless told otherwise' },
-  until: { shape: duration, about: 'after which nobody sends any more' },
+  start: { shape: duration, about: 'Time at which the workload starts. Default: 0.' },
+  until: { shape: duration, about: 'Time after which no more messages are published.' },
   messages: {
     shape: integer(1, MOST_MESSAGES),
-    about: 'how many each sender sends; all together where they are drawn',
+    about: 'Number of messages per sender, or the total number if `from` is not set.',
   },
-  size: { shape: byteRange, about: 'bytes of a text, as 40 or 20-100; 32 unless told otherwise' },
-  text: { shape: text, about: 'the text instead; {n} in it is the number of the message' },
+  size: {
+    shape: byteRange,
+    about: 'Message size in bytes, or a range of sizes, for example 40 or 20-100. Default: 32.',
+  },
+  text: {
+    shape: text,
+    about: 'Message text to use instead of generated text. {n} is replaced with the message number.',
+  },
   files: {
     shape: bool,
     about:
-      'each text is the content of a file that its sender shares, and a node holds it once it has downloaded it; for nodes of the course since 2021',
+      'If true, the sender shares each message as a file, and the message counts as delivered when a node has downloaded the file. Requires nodes that use the 2021 course protocol.',
   },
 } as const;
 
 const entry = variant('a workload', COMMON, {
-  once: { shape: duration, about: 'one message of each sender, at this time', alone: 0 },
-  every: { shape: duration, about: 'a constant rate: one message of each sender every so long' },
-  poisson: { shape: duration, about: 'a Poisson process: so long apart on average, independent of one another' },
-  burst: { shape: burst, about: 'several at once, again and again' },
+  once: { shape: duration, about: 'Publishes one message per sender at the given time.', alone: 0 },
+  every: { shape: duration, about: 'Publishes one message per sender at the given fixed interval.' },
+  poisson: { shape: duration, about: 'Publishes messages as a Poisson process with the given mean interval.' },
+  burst: { shape: burst, about: 'Publishes bursts of messages at a fixed interval.' },
 });
 
 type ParsedWorkload = NonNullable<ReturnType<typeof entry.read>>;
 
 /** The messages that nodes publish. */
-const workload: Shape<readonly Workload[]> = listOf(
-  transform(entry, toWorkload),
-  'workloads: who sends what, and how often',
-);
+const workload: Shape<readonly Workload[]> = listOf(transform(entry, toWorkload), 'one or more workloads');
 
 function toWorkload(parsed: ParsedWorkload): Workload {
   const { from = 'any' as const, start = 0, until: end, messages, size, text, files } = parsed.common;
@@ -248,38 +262,49 @@ function toArrivalProcess(parsed: Exclude<ParsedWorkload, { kind: 'once' }>): Ar
 }
 
 const program = record('a program', {
-  nodes: { shape: nodeNames, about: 'which nodes; all unless told otherwise' },
+  nodes: { shape: nodeNames, about: 'Nodes that run the program. Default: all.' },
   interface: {
     shape: choice(...PROGRAM_INTERFACES),
     about:
-      "how its nodes are connected: sockets; stdio, JSON Lines in virtual time (docs/stdio-nodes.md); maelstrom, Maelstrom's protocol (docs/maelstrom.md); or http, as in the course since 2021 (docs/course-since-2021.md); sockets unless told otherwise",
+      'Interface between the nodes and the testbed: `sockets` (UDP), `stdio` (JSON Lines in virtual time; see docs/stdio-nodes.md), `maelstrom` (see docs/maelstrom.md) or `http` (the 2021 course protocol; see docs/course-since-2021.md). Default: sockets.',
   },
-  directory: { shape: text, about: 'the directory with the program, from this file; each node runs in a copy of it' },
-  inPlace: { shape: bool, about: 'all of it happens in the directory itself, without copies' },
+  directory: {
+    shape: text,
+    about:
+      'Directory that contains the program, relative to this file. Each node runs in its own copy of the directory.',
+  },
+  inPlace: {
+    shape: bool,
+    about: 'If true, the program is built and run in the directory itself instead of in copies.',
+  },
   build: {
-    shape: listOf(text, 'a command for the shell, or several'),
-    about: 'what is done once, before the first node',
+    shape: listOf(text, 'one or more shell commands'),
+    about: 'Shell commands that run once, before the first node starts.',
   },
   node: {
     shape: text,
     about:
-      "the command that starts a node, with {gossip}, {name} and {peers} in it, or without any {…} for the course's flags; without it, and without build, all three are found by the files of the directory",
+      'Command that starts a node, with the placeholders {gossip}, {name} and {peers}. If the command has no placeholders, the standard course flags are appended. If both `node` and `build` are omitted, the build, node and client commands are detected from the files in `directory`.',
   },
-  client: { shape: text, about: 'the command that tells a node something, with {text} in it' },
+  client: { shape: text, about: 'Client command that sends a request to a node, with the placeholder {text}.' },
   readyPattern: {
     shape: text,
-    about: 'a regular expression for the line by which a node is ready; without it, once its ports are open',
+    about:
+      'Regular expression for the output line that indicates that a node is ready. By default, a node is ready when its ports are open.',
   },
   deliveryPattern: {
     shape: text,
     about:
-      'for nodes by a protocol of their own (docs/any-protocol.md): a regular expression for the line by which a node says that it has a message; its first group, or all that fits, is the text',
+      'Regular expression for the output line that a node prints when it delivers a message, for nodes that use a custom protocol (see docs/any-protocol.md). The message text is the first capture group, or the whole match if there is no group.',
   },
-  limits: { shape: fieldsShape('the limits of a program', LIMIT_FIELDS), about: 'what a node may use' },
+  limits: { shape: fieldsShape('a map of resource limits', LIMIT_FIELDS), about: 'Resource limits for each node.' },
 });
 
 /** Which nodes run external programs. The directory is as written. */
-const programs: Shape<readonly ProgramAssignment[]> = listOf(transform(program, toAssignment), 'external programs');
+const programs: Shape<readonly ProgramAssignment[]> = listOf(
+  transform(program, toAssignment),
+  'one or more external programs',
+);
 
 function toAssignment(parsed: NonNullable<ReturnType<typeof program.read>>): ProgramAssignment {
   const {
@@ -312,64 +337,83 @@ function toAssignment(parsed: NonNullable<ReturnType<typeof program.read>>): Pro
 /** The disks on which nodes have their logs; undefined: none. */
 const storage: Shape<DiskBehavior | undefined> = shortOr(
   transform(bool, (hasDisks) => (hasDisks ? RELIABLE_DISK : undefined)),
-  fieldsShape('disks', DISK_FIELDS),
+  fieldsShape('a storage configuration', DISK_FIELDS),
 );
 
 /** The longest that a run waits for what may never come. */
 const DEFAULT_LIMIT = 60_000;
 
-const fields = record('a network', {
-  name: { shape: text, about: 'what it is called; its file unless told otherwise' },
-  description: { shape: text, about: 'for whom reads the file' },
+const fields = record('a network definition', {
+  name: { shape: text, about: 'Name of the network. Default: the file name.' },
+  description: { shape: text, about: 'Free-form description for readers of the file.' },
   engine: {
     shape: choice(...ENGINE_KINDS),
     about:
-      'where the nodes live; emulated unless told otherwise, processes where there are programs with sockets, attached where attach names them',
+      'Engine that runs the nodes. Default: attached if `attach` is set, processes if there are external programs other than stdio nodes, and emulated otherwise.',
   },
   attach: {
     shape: attachedNodes,
-    about: 'a list of nodes that run already (docs/attached.md); its path from this file',
+    about: 'Path to a list of nodes that are already running, relative to this file. See docs/attached.md.',
   },
   seed: {
     shape: integer(0, Number.MAX_SAFE_INTEGER),
-    about: 'of everything left to chance, unless --seed says another; without either 1, and on a server a random one',
+    about:
+      'Seed for all random choices. The --seed flag overrides this value. Default: 1, or a random seed on a server.',
   },
-  nodes: { shape: nodes, about: 'how many nodes, or their names; those of the graph where it comes from a file' },
-  topology: { shape: topology, about: 'who is linked with whom; nobody at first where nodes move' },
-  settings: { shape: nodeSettings, about: 'of all nodes, over the defaults of docs/settings.md' },
+  nodes: {
+    shape: nodes,
+    about:
+      'Number of nodes, or a list of node names. If the topology is loaded from a file, the default is the nodes of that graph.',
+  },
+  topology: { shape: topology, about: 'Graph that connects the nodes. Optional if `mobility` is set.' },
+  settings: { shape: nodeSettings, about: 'Settings for all nodes. See docs/settings.md for the defaults.' },
   profile: {
     shape: profile,
     about:
-      'a year of the course, for its timeouts: 2018 (acknowledgment and anti-entropy 1 s), 2019 (10 s each) or 2021 (3 s and 1 s), and its mongering; settings and strategy win over it',
+      'Course year whose defaults to use. A profile selects the mongering strategy and sets the acknowledgment timeout and anti-entropy interval: 2018 (1 s each), 2019 (10 s each) or 2021 (3 s and 1 s). `settings` and `strategy` override the profile.',
   },
-  overrides: { shape: overrides, about: 'settings of some nodes, over those of all; later entries win' },
+  overrides: {
+    shape: overrides,
+    about: 'Settings for specific nodes, which override the network-wide settings. Later entries take precedence.',
+  },
   programs: {
     shape: programs,
-    about: 'external programs as nodes: the commands that build, start and control them; see docs/external-nodes.md',
+    about:
+      'External programs to run as nodes, with the commands that build, start and control them. See docs/external-nodes.md.',
   },
   strategy: {
     shape: strategy,
     about:
-      'how nodes spread rumors (docs/strategies.md): tree, mongering, simple, or a module with a strategy of your own, as ./my-strategy.ts or { strategy: ./my-strategy.ts, parameters: { fanOut: 3 } }; tree unless told otherwise, mongering where there are programs',
+      'Dissemination strategy: tree, mongering, simple, or a custom strategy module, for example ./my-strategy.ts or { module: ./my-strategy.ts, parameters: { fanOut: 3 } }. See docs/strategies.md. Default: tree, or mongering if there are external programs.',
   },
-  links: { shape: links, about: 'what links do from the beginning on' },
+  links: { shape: links, about: 'Link faults, such as delay and packet loss, that are active from the start.' },
   warmUp: {
     shape: duration,
-    about: 'that passes before all times of this file, and of which no report tells; 1 s unless told otherwise',
+    about:
+      'Duration of the warm-up period. All times in this file are measured from the end of the warm-up, and reports exclude it. Default: 1 s.',
   },
-  workload: { shape: workload, about: 'who sends what, and how often' },
-  timeline: { shape: timeline, about: 'faults and commands' },
-  churn: { shape: churn, about: 'nodes that come and go by chance' },
-  mobility: { shape: mobility, about: 'nodes that move, and are linked while they are within range' },
+  workload: { shape: workload, about: 'Messages that the nodes publish, and their rate.' },
+  timeline: { shape: timeline, about: 'Faults and actions that are scheduled at specific times.' },
+  churn: { shape: churn, about: 'Random crashes, restarts, joins and departures of nodes.' },
+  mobility: {
+    shape: mobility,
+    about: 'Node movement. Moving nodes are linked while they are within range of each other.',
+  },
   storage: {
     shape: storage,
     about:
-      'whether each node has its log on a disk, so that one that restarts with memory lost goes on with it; a map says how the disks of emulated nodes fail',
+      'If true, each node stores its log on a disk and recovers the log after a restart with `memory: lost`. Use a map to configure disk faults for emulated nodes.',
   },
-  pcap: { shape: text, about: 'a directory, from this file, for captures of every link; --pcap says another' },
-  end: { shape: duration, about: 'when the run is over; once everything has spread unless told otherwise' },
-  timeout: { shape: duration, about: 'when it is over at the latest, without end; 1 min unless told otherwise' },
-  assert: { shape: assertions, about: 'what every run is to keep' },
+  pcap: {
+    shape: text,
+    about: 'Directory for packet captures of every link, relative to this file. The --pcap flag overrides this value.',
+  },
+  end: {
+    shape: duration,
+    about: 'Time at which the run ends. By default, the run ends when the network has converged.',
+  },
+  timeout: { shape: duration, about: 'Maximum duration of the run if `end` is not set. Default: 1 min.' },
+  assert: { shape: assertions, about: 'Assertions that must hold in every run.' },
 });
 
 /** A whole network file. A dissemination strategy is as written; the name may be empty. */

@@ -4,12 +4,12 @@ import type { StrategyParameters } from '../../../../core/dissemination/strategy
 import { errorOf } from '../../checks/problem.js';
 import { formatStrategyReference, parseStrategyReference } from '../../strategy-reference.js';
 import { checked, keyOf, record, shortOr, transform } from '../shape/compounds.js';
-import { formatNode, scalar, text } from '../shape/scalars.js';
+import { invalidValueMessage, scalar, text } from '../shape/scalars.js';
 import type { Shape } from '../shape/shape.js';
 
 /** The name of a strategy, or the path of a module as it is written. */
 const strategyName: Shape<string> = {
-  title: 'tree, mongering, simple, or the path of a strategy of your own',
+  title: 'tree, mongering, simple, or the path to a custom strategy',
   schema: text.schema,
   read(node, context) {
     const name = text.read(node, context);
@@ -18,22 +18,22 @@ const strategyName: Shape<string> = {
   },
 };
 
-const parameter = scalar('a number, a text, true or false', { type: ['number', 'string', 'boolean'] }, (value) =>
+const parameter = scalar('a number, string or boolean', { type: ['number', 'string', 'boolean'] }, (value) =>
   typeof value === 'number' || typeof value === 'string' || typeof value === 'boolean' ? value : undefined,
 );
 
 /** Values by names that only the strategy knows. */
 const parameters: Shape<StrategyParameters> = {
-  title: 'parameters by their names, as { fanOut: 3 }',
+  title: 'a map of parameters, for example { fanOut: 3 }',
   schema: { type: 'object', additionalProperties: parameter.schema },
   read(node, context) {
-    if (!isMap(node)) return context.addProblem(node, `${formatNode(node)} must be ${this.title}`);
+    if (!isMap(node)) return context.addProblem(node, invalidValueMessage(node, this.title));
     const values: Record<string, string | number | boolean> = {};
     for (const pair of node.items as Pair<Node, Node | null>[]) {
       const written = context.resolve(pair.value);
       const value =
         written === undefined
-          ? context.addProblem(pair, `"${keyOf(pair)}" has no value`)
+          ? context.addProblem(pair, `missing value for "${keyOf(pair)}"`)
           : parameter.read(written, context);
       if (value === undefined) return undefined;
       values[keyOf(pair)] = value;
@@ -43,13 +43,16 @@ const parameters: Shape<StrategyParameters> = {
 };
 
 const strategyWithParameters = record('a strategy with parameters', {
-  module: { shape: strategyName, about: 'the module, as ./my-strategy.ts', required: true },
-  parameters: { shape: parameters, about: 'what the strategy finds in `node.parameters`, as { fanOut: 3 }' },
+  module: { shape: strategyName, about: 'Path to the strategy module, for example ./my-strategy.ts.', required: true },
+  parameters: {
+    shape: parameters,
+    about: 'Values that the strategy reads from `node.parameters`, for example { fanOut: 3 }.',
+  },
 });
 
 const ownStrategy = checked(strategyWithParameters, ({ module, parameters: chosen }) =>
   isStrategyName(module) && chosen !== undefined
-    ? `${module} has no parameters, but settings: docs/settings.md`
+    ? `the built-in ${module} strategy has no parameters; use "settings" instead (see docs/settings.md)`
     : undefined,
 );
 

@@ -51,7 +51,7 @@ export function parseFault(kind: string, value = ''): Fault {
 
 /** A selection of links as it stands in a file. Throws YamlFileError. */
 export function parseSelector(text: string): LinkSelector {
-  return readAlone(text, 'selection', (node, context) => linkSelector.read(node, context));
+  return readAlone(text, 'link selector', (node, context) => linkSelector.read(node, context));
 }
 
 function faultKind(kind: string, { about, fields, distributions = {} }: FaultDefinition): VariantKind<Fault> {
@@ -73,7 +73,7 @@ function distributionShape(title: string, distributions: NonNullable<FaultDefini
       checked(linkTimeRange, ({ max }, written) => mustBe(written, rangeProblem({ unit: 'ms' }, max))),
       ({ min, max }) => (min === max ? { distribution: 'constant', ms: min } : { distribution: 'uniform', min, max }),
     ),
-    transform(variant(title, {}, kinds), ({ kind, value }) => ({
+    transform(variant(`a ${title} distribution`, {}, kinds), ({ kind, value }) => ({
       distribution: kind,
       ...value,
     })),
@@ -84,7 +84,7 @@ function distributionShape(title: string, distributions: NonNullable<FaultDefini
 const GROUPS = { 1: transform(nodeNames, (nodes) => [nodes]), 2: twoNodeGroups, many: nodeGroups } as const;
 
 const selectorKinds = variant(
-  'a selection of links',
+  'a link selector',
   {},
   variantKinds<SelectionKind, SelectionDefinition, readonly NodePatterns[]>(
     LINK_SELECTIONS,
@@ -106,18 +106,21 @@ const linkSelector: Shape<LinkSelector> = shortOr(
 );
 
 const FAULT_FIELDS = {
-  on: { shape: linkSelector, about: 'which links; all unless told otherwise' },
-  id: { shape: text, about: 'a name under which it is healed' },
+  on: { shape: linkSelector, about: 'Links that the fault applies to. Default: all.' },
+  id: { shape: text, about: 'ID of the fault, for use with `heal`.' },
 } as const satisfies Record<string, Field<unknown>>;
 
-const linkSettings = record('links', {
+const linkSettings = record('a "links" entry', {
   ...Object.fromEntries(Object.entries(FAULT_SHAPES).map(([name, { shape, about }]) => [name, { shape, about }])),
   ...FAULT_FIELDS,
 } as Readonly<Record<keyof typeof FAULT_SHAPES, Field<Fault>>> & typeof FAULT_FIELDS);
 
 /** How links are from the beginning on: what they do, all at once or by selections. */
 export const links: Shape<readonly LinkFault[]> = transform(
-  listOf(transform(linkSettings, toLinkFaults), 'how links are: delay, loss, …'),
+  listOf(
+    transform(linkSettings, toLinkFaults),
+    'one or more sets of link faults, for example { delay: 20 ms, loss: 1% }',
+  ),
   (lists) => lists.flat(),
 );
 
@@ -178,20 +181,26 @@ const { memory } = ACTION_KINDS.restart.fields;
 
 /** A kind is read as an action, as a fault, or as the links that it cuts. */
 const entryShape = variant(
-  'an entry of the timeline',
+  'a timeline entry',
   {
-    at: { shape: duration, about: 'when, since the end of the warm-up', required: true },
+    at: { shape: duration, about: 'Time of the action, measured from the end of the warm-up.', required: true },
     for: {
       shape: checked(duration, durationProblem),
-      about: 'how long the fault lasts; until it is healed unless told otherwise',
+      about: 'Duration of the fault. By default, the fault is active until it is healed.',
     },
-    memory: { shape: fieldShape(memory), about: `${memory.about}; ${memory.default} unless told otherwise` },
+    memory: { shape: fieldShape(memory), about: `${memory.about} Default: ${memory.default}.` },
     ...FAULT_FIELDS,
   },
   {
     ...FAULT_SHAPES,
-    partition: cutBetween('across', 'nothing gets from one of these groups to another; "*" last is everyone else'),
-    oneWayPartition: cutBetween('oneWayAcross', 'nothing gets from an earlier of these groups to a later one'),
+    partition: cutBetween(
+      'across',
+      'Drops all packets between the given groups. Use "*" as the last group to select all remaining nodes.',
+    ),
+    oneWayPartition: cutBetween(
+      'oneWayAcross',
+      'Drops all packets from each group to the groups that follow it in the list.',
+    ),
     ...variantKinds<keyof typeof ACTION_KINDS, KindDefinition, TimelineAction>(ACTION_KINDS, actionKind),
   },
 );
@@ -222,7 +231,7 @@ function ownFields(fields: KindFields): KindFields {
 /** Faults and commands, each at its time. */
 export const timeline: Shape<readonly TimelineEntry[]> = listOf(
   transform(entryShape, (one): TimelineEntry => ({ at: one.common.at, action: toAction(one) })),
-  'a timeline of faults and commands',
+  'a list of timeline entries',
 );
 
 function toAction({ value, common }: NonNullable<ReturnType<typeof entryShape.read>>): TimelineAction {
@@ -262,13 +271,13 @@ const assertionShape = variant(
 
 export const assertions: Shape<readonly Assertion[]> = listOf(
   transform(assertionShape, ({ value }) => ({ ...value })),
-  'assertions: what every run is to keep',
+  'one or more assertions',
 );
 
 /** A map of its fields; `true` where it has none. */
 function assertionKind(kind: string, { about, fields, mayStandAlone = false }: KindDefinition): VariantKind<Assertion> {
   const isPlain = Object.keys(fields).length === 0;
-  const shape: Shape<unknown> = isPlain ? literal(true) : fieldsShape(kind, fields);
+  const shape: Shape<unknown> = isPlain ? literal(true) : fieldsShape(`the "${kind}" map`, fields);
   const toAssertion = (value: object): Assertion => ({ kind, ...value }) as Assertion;
   return {
     about,
@@ -285,24 +294,36 @@ export function writeAssertion(assertion: Assertion): unknown {
 
 const RESTARTING = ['from', 'nodes', 'memory'];
 
-const entry = variant('churn', fileFields(CHURN_FIELDS), {
-  sessions: { ...CHURN_KINDS.sessions, shape: fieldsShape('sessions', CHURN_KINDS.sessions.fields), with: RESTARTING },
-  crashes: { ...CHURN_KINDS.crashes, shape: fieldsShape('crashes', CHURN_KINDS.crashes.fields), with: RESTARTING },
-  joins: { ...CHURN_KINDS.joins, shape: fieldsShape('joins', CHURN_KINDS.joins.fields), with: ['from', 'nodes'] },
+const entry = variant('a churn entry', fileFields(CHURN_FIELDS), {
+  sessions: {
+    ...CHURN_KINDS.sessions,
+    shape: fieldsShape('the "sessions" map', CHURN_KINDS.sessions.fields),
+    with: RESTARTING,
+  },
+  crashes: {
+    ...CHURN_KINDS.crashes,
+    shape: fieldsShape('the "crashes" map', CHURN_KINDS.crashes.fields),
+    with: RESTARTING,
+  },
+  joins: {
+    ...CHURN_KINDS.joins,
+    shape: fieldsShape('the "joins" map', CHURN_KINDS.joins.fields),
+    with: ['from', 'nodes'],
+  },
   trace: {
-    shape: transform(fileOf('a trace', parseChurnTrace), (entries) => {
+    shape: transform(fileOf('a churn trace', parseChurnTrace), (entries) => {
       const names = entries.flatMap(({ action }) => ('nodes' in action ? action.nodes : []));
       return { entries, nodes: [...new Set(names)] };
     }),
     about:
-      'a file with lines of time, node and up or down, as 1000 n1 down; in ms, unless it begins with time_s node state',
+      'Path to a trace file in which each line has a time, a node and "up" or "down", for example "1000 n1 down". Times are in milliseconds unless a header line such as "time_s node state" sets the unit.',
     with: ['from', 'memory'],
   },
 });
 
 export const churn: Shape<readonly Churn[]> = listOf(
   transform(entry, ({ kind, value, common }) => ({ ...defaultsOf(CHURN_FIELDS), ...common, kind, ...value }) as Churn),
-  'churn: nodes that come and go',
+  'one or more churn entries',
 );
 
 /** A process of churn. One from a trace has no place in a file of its own: its commands belong into the timeline. */
@@ -315,37 +336,46 @@ const coordinate = scalar('a number', { type: 'number' }, (value) =>
 );
 
 const waypoint = transform(
-  tuple<[number, number, number]>('a time and a place, as [5 s, 100, 20]', duration, coordinate, coordinate),
+  tuple<[number, number, number]>(
+    'a time and a position, for example [5 s, 100, 20]',
+    duration,
+    coordinate,
+    coordinate,
+  ),
   ([at, x, y]): Waypoint => ({ at, x, y }),
 );
 
 const path = record('a path', {
-  node: { shape: nodeName, about: 'who goes it', required: true },
-  waypoints: { shape: listOf(waypoint), about: 'when it is where; between them it goes straight on', required: true },
+  node: { shape: nodeName, about: 'Node that follows the path.', required: true },
+  waypoints: {
+    shape: listOf(waypoint),
+    about: 'Waypoints, each written as [time, x, y]. The node moves in a straight line between waypoints.',
+    required: true,
+  },
 });
 
 const movement = variant(
   'a movement',
   {},
   {
-    paths: { shape: listOf(path), about: 'each node goes its own way' },
+    paths: { shape: listOf(path), about: 'Moves each node along an explicit path.' },
     positions: {
-      shape: fileOf('a trace of positions', parsePositionTrace),
+      shape: fileOf('a position trace', parsePositionTrace),
       about:
-        'the same from a file with lines of time, node, x and y, with blanks or commas between, as 1000 car1 20 5; in ms, unless it begins with time_s node x y',
+        'Path to a trace file in which each line has a time, a node, x and y, separated by spaces or commas, for example "1000 car1 20 5". Times are in milliseconds unless a header line such as "time_s node x y" sets the unit.',
     },
     randomWaypoint: {
-      shape: fieldsShape('a random waypoint movement', RANDOM_WAYPOINT),
-      about: 'each node chooses a place, goes there, waits, and chooses again',
+      shape: fieldsShape('a random waypoint model', RANDOM_WAYPOINT),
+      about: 'Random waypoint model: each node repeatedly picks a random destination, moves there and pauses.',
     },
   },
 );
 
 /** Nodes that move, and the range in which they hear one another. */
 export const mobility: Shape<Mobility> = transform(
-  record('mobility', {
+  record('a mobility configuration', {
     ...fileFields(MOBILITY_FIELDS),
-    move: { shape: listOf(movement), about: 'who moves, and how', required: true },
+    move: { shape: listOf(movement), about: 'Movements of the nodes.', required: true },
   }),
   ({ move, ...given }) => ({ ...defaultsOf(MOBILITY_FIELDS), ...given, movements: move.map(toMovement) }) as Mobility,
 );

@@ -1,6 +1,6 @@
 import { isMap, isScalar, isSeq, type Node, type Pair, type YAMLMap, type YAMLSeq } from 'yaml';
 import { suggestSpelling } from '../../../../core/protocol/spelling.js';
-import { abbreviate, formatNode, writtenText } from './scalars.js';
+import { abbreviate, formatNode, invalidValueMessage, writtenText } from './scalars.js';
 import type { JsonSchema, ParseContext, Shape } from './shape.js';
 
 /** One key of a map. */
@@ -32,7 +32,7 @@ export function record<const F extends Fields>(title: string, fields: F): Shape<
     schema: { type: 'object', properties, additionalProperties: false, ...(required.length > 0 && { required }) },
     read(node, context) {
       if (!isMap(node))
-        return context.addProblem(node, `${formatNode(node)} must be ${title}, with ${names.join(', ')}`);
+        return context.addProblem(node, invalidValueMessage(node, `${title} with the keys ${names.join(', ')}`));
       return readFields(node, fields, names, title, context) as FieldValues<F> | undefined;
     },
   };
@@ -50,18 +50,19 @@ function readFields(
   const present = new Set<string>();
   for (const pair of map.items as Pair<Node, Node | null>[]) {
     const name = keyOf(pair);
-    if (present.has(name)) context.addProblem(pair, 'this key is there already: write it once');
+    if (present.has(name)) context.addProblem(pair, `duplicate key "${abbreviate(name)}"`);
     present.add(name);
     const field = Object.hasOwn(fields, name) ? fields[name] : undefined;
     const value = context.resolve(pair.value);
     if (field === undefined) context.addProblem(pair, unknownKeyMessage(name, names, title));
     else if (value !== undefined && !isNull(value)) values[name] = field.shape.read(value, context);
     else
-      values[name] = field.alone ?? context.addProblem(pair, `"${name}" has no value: it must be ${field.shape.title}`);
+      values[name] =
+        field.alone ?? context.addProblem(pair, `missing value for "${name}": must be ${field.shape.title}`);
   }
   for (const name of names)
     if (fields[name]?.required && !present.has(name))
-      context.addProblem(map, `${title} needs "${name}": ${fields[name]?.shape.title}`);
+      context.addProblem(map, `${title} requires "${name}", which must be ${fields[name]?.shape.title}`);
   return context.problems.length > before ? undefined : context.withSource(values, map);
 }
 
@@ -75,7 +76,7 @@ function isNull(node: Node): boolean {
 
 export function unknownKeyMessage(name: string, names: readonly string[], title: string): string {
   const near = suggestSpelling(name, names);
-  return `${title} has no "${abbreviate(name)}"; ${near === undefined ? `there are: ${names.join(', ')}` : `did you mean ${near}?`}`;
+  return `unknown key "${abbreviate(name)}" in ${title}; ${near === undefined ? `valid keys: ${names.join(', ')}` : `did you mean "${near}"?`}`;
 }
 
 function fieldSchema({ shape: { schema }, about, alone }: Field<unknown>): JsonSchema {
@@ -83,7 +84,7 @@ function fieldSchema({ shape: { schema }, about, alone }: Field<unknown>): JsonS
 }
 
 /** A list of these; one alone may stand without its dash. */
-export function listOf<T>(item: Shape<T>, title = `a list, each ${item.title}`): Shape<readonly T[]> {
+export function listOf<T>(item: Shape<T>, title = `a list in which each item is ${item.title}`): Shape<readonly T[]> {
   return {
     title,
     schema: { anyOf: [{ type: 'array', items: item.schema }, item.schema] },
@@ -115,7 +116,8 @@ export function tuple<const T extends readonly unknown[]>(
     title,
     schema: { type: 'array', ...each, minItems: items.length, maxItems: items.length },
     read(node, context) {
-      if (!isSeq(node) || node.items.length !== items.length) return context.addProblem(node, `this must be ${title}`);
+      if (!isSeq(node) || node.items.length !== items.length)
+        return context.addProblem(node, `invalid value: must be ${title}`);
       const values = itemsOf(node, context).map((each, at) => (items[at] as Shape<unknown>).read(each, context));
       return values.includes(undefined) ? undefined : (values as unknown as T);
     },

@@ -22,7 +22,7 @@ export function scalar<T>(
     parse,
     read(node: Node, context: ParseContext): T | undefined {
       const value = isScalar(node) ? parse(valueOf(node)) : undefined;
-      return value === undefined ? context.addProblem(node, `${formatNode(node)} must be ${title}`) : value;
+      return value === undefined ? context.addProblem(node, invalidValueMessage(node, title)) : value;
     },
   };
 }
@@ -60,11 +60,17 @@ export function writtenText({ value, source }: Scalar): unknown {
 
 /** A node of the document as an error message shows it. */
 export function formatNode(node: Node): string {
-  if (!isScalar(node)) return 'this';
+  if (!isScalar(node)) return 'this value';
   const { value } = node;
-  if (value === null) return 'nothing';
+  if (value === null) return 'an empty value';
   if (typeof value !== 'string') return String(writtenText(node));
   return `"${shownText(abbreviate(value))}"`;
+}
+
+/** Returns the error message for a node that is not what `expected` describes. Only scalar values are quoted. */
+export function invalidValueMessage(node: Node, expected: string): string {
+  const value = isScalar(node) && node.value !== null ? ` ${formatNode(node)}` : '';
+  return `invalid value${value}: must be ${expected}`;
 }
 
 export function abbreviate(text: string): string {
@@ -72,7 +78,7 @@ export function abbreviate(text: string): string {
 }
 
 export const text: Shape<string> = scalar(
-  'text',
+  'a string',
   { type: ['string', 'number'] },
   (value) => (typeof value === 'string' ? value : undefined),
   (node) => (typeof node.value === 'boolean' ? node.value : writtenText(node)), // `pcap: false` is no directory
@@ -81,7 +87,7 @@ export const text: Shape<string> = scalar(
 /** The path of another file, read as what `parse` makes of its text. `title` names the file. */
 export function fileOf<T>(title: string, parse: (text: string, addNote: AddNote, clock: WallClock) => T): Shape<T> {
   return {
-    title: `the path of ${title} from this file`,
+    title: `the path to ${title}, relative to this file`,
     schema: text.schema,
     read(node, context) {
       const path = text.read(node, context);
@@ -92,18 +98,21 @@ export function fileOf<T>(title: string, parse: (text: string, addNote: AddNote,
 
 /** Exactly this value. */
 export function literal<const T extends string | boolean>(value: T): Shape<T> {
-  return scalar(`${value}, or left out`, { const: value }, (given) => (given === value ? value : undefined));
+  return scalar(`${value} or omitted`, { const: value }, (given) => (given === value ? value : undefined));
 }
 
 export function integer(min: number, max: number): Shape<number> {
-  const title = `a whole number from ${min} to ${max}`;
+  const title = `an integer between ${min} and ${max}`;
   return scalar(title, { type: 'integer', minimum: min, maximum: max }, (value) =>
     Number.isSafeInteger(value) && (value as number) >= min && (value as number) <= max ? (value as number) : undefined,
   );
 }
 
 export function number(min: number, max: number): ScalarShape<number> {
-  const title = max === Number.POSITIVE_INFINITY ? `a number from ${min} on` : `a number from ${min} to ${max}`;
+  const title =
+    max === Number.POSITIVE_INFINITY
+      ? `a number greater than or equal to ${min}`
+      : `a number between ${min} and ${max}`;
   const schema =
     max === Number.POSITIVE_INFINITY
       ? { type: 'number', minimum: min }
@@ -121,7 +130,7 @@ export function choice<const T extends string>(...values: readonly T[]): Shape<T
     read(node, context) {
       const near = isScalar(node) && typeof node.value === 'string' ? suggestSpelling(node.value, values) : undefined;
       if (near !== undefined && isScalar(node) && node.value !== near)
-        return context.addProblem(node, `${formatNode(node)}: did you mean ${near}?`);
+        return context.addProblem(node, `invalid value ${formatNode(node)}; did you mean "${near}"?`);
       return shape.read(node, context);
     },
   };

@@ -8,11 +8,11 @@ import { bytes, duration, fraction } from './units.js';
 export function settingValue(name: SettingName): ScalarShape<number> {
   const { unit, min, max }: SettingDefinition = SETTING_DEFINITIONS[name];
   if (unit === 'ms')
-    return numberOr(duration, min, max, `a number of ms or a duration as 1.5 s, from ${min} to ${max} ms`);
+    return numberOr(duration, min, max, `a duration between ${min} and ${max} ms, for example 1500 or 1.5 s`);
   if (unit === 'bytes')
-    return numberOr(bytes, min, max, `a size from ${min} to ${max} bytes, for example 1400 or 8 KiB`);
+    return numberOr(bytes, min, max, `a size between ${min} and ${max} bytes, for example 1400 or 8 KiB`);
   if (unit === 'probability' || unit === 'fraction')
-    return numberOr(fraction, min, max, `a share, as 0.2 or 20%, from ${min} to ${max}`);
+    return numberOr(fraction, min, max, `a fraction between ${min} and ${max}, for example 0.2 or 20%`);
   return number(min, max);
 }
 
@@ -29,6 +29,6 @@ function numberOr(withUnit: ScalarShape<number>, min: number, max: number, title
 export function parseSetting(name: SettingName, text: string): number {
   const shape = settingValue(name);
   const value = parseText(shape, text);
-  if (value === undefined) throw invalidSetting(`${name}=${text}: ${text} must be ${shape.title}`);
+  if (value === undefined) throw invalidSetting(`invalid ${name} value "${text}": must be ${shape.title}`);
   return value;
 }

@@ -88,7 +88,7 @@ export class ParseContext {
    * map: throws INVALID_REQUEST for too many.
    */
   resolve(node: Node | null | undefined): Node | undefined {
-    if (++this.values > MOST_VALUES) throw invalidRequest('aliases repeat too much of this file: write fewer of them');
+    if (++this.values > MOST_VALUES) throw invalidRequest('aliases expand to too many values; use fewer aliases');
     if (!isAlias(node)) return node ?? undefined;
     this.targets ??= targetsOf(this.document);
     return this.targets.get(node) ?? node;
@@ -112,7 +112,7 @@ export class ParseContext {
   addProblem(where: Node | Pair, message: string): undefined {
     const node = isNode(where) ? where : (where.key as Node);
     const cause = isAlias(node)
-      ? `*${node.source} is an alias, and no anchor stands before it; a pattern of names needs quotes`
+      ? `alias *${node.source} has no matching anchor; if this is a node pattern, put it in quotes`
       : message;
     this.addProblemAt(node.range?.[0] ?? 0, cause);
   }

@@ -53,7 +53,7 @@ export function wholeMs(exact: number): number {
 
 /** 0 to 1. */
 export const fraction: ScalarShape<number> = quantity(
-  'a share, as 0.2 or 20%, from 0 to 1',
+  'a fraction between 0 and 1, for example 0.2 or 20%',
   {
     anyOf: [
       { type: 'number', minimum: 0, maximum: 1 },

@@ -1,6 +1,6 @@
 import { isMap, isScalar, type Node, type Pair, YAMLMap } from 'yaml';
 import { type Field, type FieldValues, keyOf, record, unknownKeyMessage } from './compounds.js';
-import { formatNode } from './scalars.js';
+import { invalidValueMessage } from './scalars.js';
 import type { JsonSchema, ParseContext, Shape } from './shape.js';
 
 type Fields = Readonly<Record<string, Field<unknown>>>;
@@ -66,7 +66,7 @@ class VariantShape implements Shape<object> {
     if (!isMap(node))
       return context.addProblem(
         node,
-        `${formatNode(node)} must be ${this.title}, with one of ${Object.keys(this.kinds).join(', ')}`,
+        invalidValueMessage(node, `${this.title} with one of these keys: ${Object.keys(this.kinds).join(', ')}`),
       );
     const before = context.problems.length;
     const chosen = this.choose(node, context);
@@ -105,14 +105,17 @@ class VariantShape implements Shape<object> {
     if (first === undefined)
       return unknownPairs.length > 0
         ? undefined
-        : context.addProblem(map, `${this.title} needs one of ${names.join(', ')}`);
+        : context.addProblem(map, `${this.title} requires one of these keys: ${names.join(', ')}`);
     const name = keyOf(first);
     for (const pair of more)
-      context.addProblem(pair, `${this.title} has "${name}" already: write "${keyOf(pair)}" as an entry of its own`);
+      context.addProblem(
+        pair,
+        `${this.title} cannot have both "${name}" and "${keyOf(pair)}"; move "${keyOf(pair)}" to a separate entry`,
+      );
     for (const key of pairs.filter(
       (each) => this.goesWith(keyOf(each), undefined) && !this.goesWith(keyOf(each), name),
     ))
-      context.addProblem(key, `"${keyOf(key)}" does not go with "${name}": leave it out`);
+      context.addProblem(key, `"${keyOf(key)}" cannot be used with "${name}"`);
     return first;
   }
 
@@ -122,7 +125,7 @@ class VariantShape implements Shape<object> {
     if (kind === undefined)
       return context.addProblem(node, unknownKeyMessage(name, Object.keys(this.kinds), this.title));
     if (kind.alone === undefined)
-      return context.addProblem(node, `"${name}" has no value: it must be ${kind.shape.title}`);
+      return context.addProblem(node, `missing value for "${name}": must be ${kind.shape.title}`);
     return context.withSource({ kind: name, value: kind.alone, common: {} }, node);
   }
 }
