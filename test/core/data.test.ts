@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { describe, expect, it, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { LinkedMap } from '../../src/core/collections.js';
 import { VectorSums } from '../../src/core/dissemination/anti-entropy.js';
 import { checkName } from '../../src/core/protocol/node-name.js';
@@ -247,11 +247,11 @@ describe('fingerprints of a vector', () => {
 });
 
 describe('the name of a node', () => {
-  it.each(['A', 'node-1', 'Zoë', '名前', 'two words', 'a,b', 'n'.repeat(255)])('may be %j', (name) => {
+  test.each(['A', 'node-1', 'Zoë', '名前', 'two words', 'a,b', 'n'.repeat(255)])('may be %j', (name) => {
     expect(checkName(name)).toBe(name);
   });
 
-  it.each([
+  test.each([
     ['', 'empty'],
     [' A', 'whitespace'],
     ['A ', 'whitespace'],
@@ -270,6 +270,6 @@ describe('the name of a node', () => {
   });
 });
 
-it('says what to write to a program without types that gives none', () => {
+test('says what to write to a program without types that gives none', () => {
   expect(() => checkName(undefined as unknown as string)).toThrow("a node name is required, for example name: 'alice'");
 });

@@ -1,6 +1,6 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { formatCommandHints } from '../../src/cli/network/up.js';
 import { escapeMarkup } from '../../src/testbed/report/format.js';
 import { ROOT } from '../architecture/sources.js';
@@ -39,7 +39,7 @@ function anchorsOf(page: string): readonly string[] {
 describe.each(PAGES)('%s', (path) => {
   const page = read(path);
 
-  it('links to what is there', () => {
+  test('links to what is there', () => {
     const targets = [...page.matchAll(/\]\(([^)\s]+)\)/g)]
       .map(([, target]) => target as string)
       .filter((target) => !/^https?:/.test(target));
@@ -52,7 +52,7 @@ describe.each(PAGES)('%s', (path) => {
     expect(missing).toEqual([]);
   });
 
-  it('mentions only repository paths that exist', () => {
+  test('mentions only repository paths that exist', () => {
     const paths = [...page.matchAll(/`((?:src|test|core|docs|scripts|bench|studies)\/[\w./-]+)`/g)].map(
       ([, mentioned = '']) => mentioned,
     );
@@ -61,14 +61,14 @@ describe.each(PAGES)('%s', (path) => {
     expect(paths.filter((mentioned) => !exists(mentioned))).toEqual([]);
   });
 
-  it('names targets of the Makefile that there are', () => {
+  test('names targets of the Makefile that there are', () => {
     const targets = [...read('Makefile').matchAll(/^([a-z-]+):/gm)].map(([, target]) => target as string);
     const named = [...page.matchAll(/`make ([a-z-]+)/g)].map(([, target]) => target as string);
     expect(named.filter((target) => !targets.includes(target))).toEqual([]);
   });
 });
 
-it('CONTRIBUTING.md documents every public Make target', () => {
+test('CONTRIBUTING.md documents every public Make target', () => {
   const listed = read('CONTRIBUTING.md');
   const targets = [...read('Makefile').matchAll(/^([a-z-]+):.*## /gm)].map(([, target]) => target as string);
   expect(targets.filter((target) => !listed.includes(`\`make ${target}\``))).toEqual([]);
@@ -77,11 +77,11 @@ it('CONTRIBUTING.md documents every public Make target', () => {
 describe('pictures', () => {
   const PICTURES = readdirSync(join(ROOT, 'docs/media')).filter((name) => name.endsWith('.svg'));
 
-  it.each(PICTURES)('%s has its colors in itself: many programs know no CSS variables', (name) => {
+  test.each(PICTURES)('%s has its colors in itself: many programs know no CSS variables', (name) => {
     expect(read(`docs/media/${name}`)).not.toContain('var(');
   });
 
-  it('the recording of make run shows the commands that it prints today', () => {
+  test('the recording of make run shows the commands that it prints today', () => {
     const address = '127.0.0.1:10000';
     const recorded = read('docs/media/run.svg').replaceAll(/\d+/g, '0');
     const hints = formatCommandHints([{ name: 'n1', uiAddress: address }], address, 'peerster').filter(

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { DROP_REASONS } from '../../src/core/protocol/events.js';
 import { LIMITS } from '../../src/core/protocol/limits.js';
 import { DEFAULT_SETTINGS } from '../../src/core/protocol/settings.js';
@@ -12,7 +12,7 @@ const requirements = [...text.matchAll(/^- \*\*([A-Z])(\d+)\.\*\*/gm)].map(
 const headings = [...text.matchAll(/^## ([A-Z])\. (.*)$/gm)];
 
 describe('docs/protocol.md', () => {
-  it('numbers the requirements of each section from 1 without a gap', () => {
+  test('numbers the requirements of each section from 1 without a gap', () => {
     const counts = new Map<string, number>();
     for (const requirement of requirements) {
       const section = requirement.charAt(0);
@@ -22,14 +22,14 @@ describe('docs/protocol.md', () => {
     expect([...counts.keys()]).toEqual(headings.map(([, letter]) => letter));
   });
 
-  it('cites only requirements and sections that there are', () => {
+  test('cites only requirements and sections that there are', () => {
     const cited = [...text.matchAll(/\b([A-Z]\d+)\b(?!\.\*\*)/g)].map(([, requirement]) => requirement as string);
     expect(cited.filter((requirement) => !requirements.includes(requirement))).toEqual([]);
     const links = [...text.matchAll(/\]\(#([^)]+)\)/g)].map(([, anchor]) => anchor as string);
     expect(links.toSorted()).toEqual(headings.map(([, letter, title]) => anchorOf(`${letter} ${title}`)).toSorted());
   });
 
-  it('is cited in the sources by requirements and sections that there are', () => {
+  test('is cited in the sources by requirements and sections that there are', () => {
     const lines = sourcesIn('src').flatMap(({ text: source }) => source.match(/^.*docs\/protocol\.md.*$/gm) ?? []);
     const cited = lines.flatMap((line) => line.match(/\b[A-Z]\d*\b|§\d*/g) ?? []);
     expect(cited).toContain('I5');
@@ -37,17 +37,17 @@ describe('docs/protocol.md', () => {
     expect(cited.filter((name) => !existing.has(name))).toEqual([]);
   });
 
-  it('is right that generated code can write zeros: every scalar of the packets is optional (W18)', () => {
+  test('is right that generated code can write zeros: every scalar of the packets is optional (W18)', () => {
     const packets = readFileSync(new URL('../../proto/peerster/v1/gossip.proto', import.meta.url), 'utf8');
     expect(packets.match(/^ {2}(?:string|bytes|bool|u?int(?:32|64)) .*$/gm)).toBeNull();
   });
 
-  it('lists every reason why a datagram is dropped', () => {
+  test('lists every reason why a datagram is dropped', () => {
     const listed = [...text.matchAll(/^- \*\*E\d+\.\*\* `([a-z-]+)`/gm)].map(([, reason]) => reason as string);
     expect(listed.toSorted()).toEqual([...DROP_REASONS].toSorted());
   });
 
-  it('states the bounds of the core', () => {
+  test('states the bounds of the core', () => {
     for (const name of [
       'datagramBytes',
       'nameBytes',
@@ -64,7 +64,7 @@ describe('docs/protocol.md', () => {
     expect(LIMITS.maxRumorId).toBe(2 ** 32 - 2);
   });
 
-  it('states the defaults of the settings', () => {
+  test('states the defaults of the settings', () => {
     const is = DEFAULT_SETTINGS;
     const big = (value: number) => value.toLocaleString('en-US');
     const stated: readonly (readonly [string, string])[] = [

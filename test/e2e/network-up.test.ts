@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, describe, expect, it } from 'vitest';
+import { afterAll, describe, expect, test } from 'vitest';
 import '../cli/loaded-commands.js';
 import { runCommand } from '../support/run-command.js';
 import { makeTestDirectory } from '../support/test-directory.js';
@@ -17,7 +17,7 @@ const FREE_PORTS = ['--port', '0', '--ui-port', '0'];
 const shows = (run: TestProcess, text: string) => run.until(({ stdout }) => stdout.includes(text));
 
 describe.concurrent('peerster network up', () => {
-  it('--once prints the whole demo in lines and ends with 0; --record writes its pictures', async () => {
+  test('--once prints the whole demo in lines and ends with 0; --record writes its pictures', async () => {
     const { status, lines, complaints } = await runCommand(
       'network',
       'up',
@@ -39,7 +39,7 @@ describe.concurrent('peerster network up', () => {
     expect(readFileSync(join(directory, 'demo.svg'), 'utf8')).toContain('every message reached every node.');
   });
 
-  it('--once ends with 1 and says who lacks what where it does not converge', async () => {
+  test('--once ends with 1 and says who lacks what where it does not converge', async () => {
     const { status, complaints } = await runCommand(
       'network',
       'up',
@@ -64,7 +64,7 @@ describe.concurrent('peerster network up', () => {
 
   // The commands themselves: test/cli/network-client.test.ts.
   thoroughly(() =>
-    it('goes on while its nodes are crashed and restarted from outside, and ends with 0 once its network is deleted', async () => {
+    test('goes on while its nodes are crashed and restarted from outside, and ends with 0 once its network is deleted', async () => {
       const run = programs.start(['network', 'up', ...FREE_PORTS, '--delay', '1-5']);
       await shows(run, 'connected in a ring topology');
       const [, address = ''] = /http:\/\/(\S+)/.exec(run.stdout) ?? [];
@@ -83,7 +83,7 @@ describe.concurrent('peerster network up', () => {
     }),
   );
 
-  it('goes on when its cut is healed from outside, the commands that it prints reach the nodes, and Ctrl-C ends it with 0', async () => {
+  test('goes on when its cut is healed from outside, the commands that it prints reach the nodes, and Ctrl-C ends it with 0', async () => {
     const run = programs.start(['network', 'up', ...FREE_PORTS, '--delay', '1-5', '--nodes', '4']);
     await shows(run, 'The network is partitioned');
     const [, network = ''] = /http:\/\/(\S+)/.exec(run.stdout) ?? [];

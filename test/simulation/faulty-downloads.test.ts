@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import type { Download } from '../../src/core/files/download.js';
 import { Random } from '../../src/core/protocol/random.js';
 import { settings } from '../../src/core/protocol/settings.js';
@@ -112,7 +112,7 @@ function faultOf({ at, file: { name, bytes }, download }: Begun, simulator: Simu
 }
 
 describe('downloads in a network that fails and heals', () => {
-  it('end, each with every byte or with a reason', () => {
+  test('end, each with every byte or with a reason', () => {
     const ends = { running: 0, assembling: 0, done: 0, failed: 0 };
     for (const seed of seeds(3)) {
       const run = new Run(seed);

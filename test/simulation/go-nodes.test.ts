@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { rumor } from '../../src/core/protocol/packet.js';
 import { GoNode } from '../support/go-node.js';
 import { MemoryNetwork, type MemoryNode } from '../support/memory-network.js';
@@ -14,7 +14,7 @@ const preloadedRumors = Array.from({ length: ORIGINS }, (_, index) =>
 );
 
 describe('as many origins as a Go node can tell of', () => {
-  it('go from a course node to a node of ours, and then there is quiet', () => {
+  test('go from a course node to a node of ours, and then there is quiet', () => {
     const network = new MemoryNetwork(1);
     const ours = network.spawn({ name: 'ours', index: 0, peers: [1], settings: { extensions: 1 } });
     const go = new GoNode(network, { name: 'go', index: 1, peers: [] });
@@ -29,7 +29,7 @@ describe('as many origins as a Go node can tell of', () => {
     expect(go.texts).toContain('and back');
   });
 
-  it.each(EXTENSIONS)(
+  test.each(EXTENSIONS)(
     'go from a node of ours (extensions $extensions) to a course node, and then there is quiet',
     ({ extensions }) => {
       const network = new MemoryNetwork(1);
@@ -56,7 +56,7 @@ function expectQuiet(network: MemoryNetwork, ours: MemoryNode, go: GoNode): void
 }
 
 describe.each(EXTENSIONS)('a burst of five thousand (extensions $extensions)', ({ extensions }) => {
-  it('is lost nowhere with a course node between, and takes few datagrams', () => {
+  test('is lost nowhere with a course node between, and takes few datagrams', () => {
     const network = new MemoryNetwork(1);
     const size = 6;
     const peersOf = (index: number) => [(index + 1) % size, (index + size - 1) % size];

@@ -1,4 +1,4 @@
-import { beforeAll, describe, expect, it } from 'vitest';
+import { beforeAll, describe, expect, test } from 'vitest';
 import { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strategies.js';
 import { HEADER_BYTES } from '../../src/core/protocol/limits.js';
 import { rumor } from '../../src/core/protocol/packet.js';
@@ -58,14 +58,14 @@ describe.each(STRATEGIES)('four nodes that know five thousand origins and spread
     return bytesOut(nodes) - before;
   }
 
-  it('send at most 150 bytes a second each while nobody publishes, headers included', () => {
+  test('send at most 150 bytes a second each while nobody publishes, headers included', () => {
     expect(nodes.map(({ node }) => node.log.end)).toEqual(nodes.map(() => ORIGINS));
     const rate = bytesWithin(30_000) / 30 / NODES;
     expect(rate).toBeLessThanOrEqual(150);
     expect(rate).toBeGreaterThan(0);
   });
 
-  it('are in sync again soon after a partition in which two thousand origins went on', () => {
+  test('are in sync again soon after a partition in which two thousand origins went on', () => {
     const heal = network.rules.add(cut(new Set([0, 1]), new Set([2, 3])));
     give(network, nodes[0] as MemoryNode, 2, 0, 1_000);
     give(network, nodes[2] as MemoryNode, 2, 2_500, 3_500);

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strategies.js';
 import { Random } from '../../src/core/protocol/random.js';
 import { cut } from '../support/cut.js';
@@ -100,7 +100,7 @@ function byOrigin(texts: readonly string[]): readonly string[][] {
 describe.each(sampleOf(MIXTURES, ({ length }) => length > 2).map((kinds) => ({ kinds })))(
   'ten nodes, $kinds',
   ({ kinds }) => {
-    it('hold everything once and in order after loss, duplication, reordering and a cut', () => {
+    test('hold everything once and in order after loss, duplication, reordering and a cut', () => {
       for (const seed of seeds(1)) {
         const { members, whole } = play(seed, kinds);
         expect(whole, replay(seed)).toBe(true);

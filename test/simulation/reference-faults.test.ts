@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { status, want } from '../../src/core/protocol/packet.js';
 import { encode } from '../../src/wire/codec.js';
 import { GoNode } from '../support/go-node.js';
@@ -20,7 +20,7 @@ const WIRES = [
 
 /** What kills or lames networks of the reference node, reproduced there (docs/protocol.md, B); each is a promise here. */
 describe.each(WIRES)('on $wire, what the reference node gets wrong', ({ extensions }) => {
-  it('route rumors do not storm: three nodes that send one a second send few datagrams, for ever', () => {
+  test('route rumors do not storm: three nodes that send one a second send few datagrams, for ever', () => {
     const network = new MemoryNetwork(1);
     const nodes = ring(network, 3, { extensions, routeRumorInterval: 1_000 });
     network.run(10_000);
@@ -28,7 +28,7 @@ describe.each(WIRES)('on $wire, what the reference node gets wrong', ({ extensio
     expect(rate(network, nodes, 60)).toBeLessThan(60);
   });
 
-  it('route rumors of a reference neighbor, which never use up their id, do not storm either', () => {
+  test('route rumors of a reference neighbor, which never use up their id, do not storm either', () => {
     const network = new MemoryNetwork(1);
     const reference = new GoNode(network, { name: 'ref', index: 2, peers: [0, 1], reference: true, routeEvery: 1_000 });
     const nodes = [0, 1].map((index) =>
@@ -46,7 +46,7 @@ describe.each(WIRES)('on $wire, what the reference node gets wrong', ({ extensio
     for (const { node } of nodes) expect(node.routes.nextHop('ref')).toBe(reference.address);
   });
 
-  it('two nodes with equally long but different vectors do not exchange Statuses for ever', () => {
+  test('two nodes with equally long but different vectors do not exchange Statuses for ever', () => {
     const network = new MemoryNetwork(1);
     const node = network.spawn({ name: 'n0', index: 0, settings: { extensions, antiEntropy: 0 } });
     const other = network.peer(1);

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { MemoryNetwork, type MemoryNode } from '../support/memory-network.js';
 import { datagramsOut, ring } from '../support/ring.js';
 import { replay, seeds } from '../support/seeds.js';
@@ -6,7 +6,7 @@ import { replay, seeds } from '../support/seeds.js';
 const SIZE = 5;
 
 describe('two nodes of one name', () => {
-  it('are told of it, lose no more than the texts that collide, and repeat nothing for ever', () => {
+  test('are told of it, lose no more than the texts that collide, and repeat nothing for ever', () => {
     for (const seed of seeds(3)) {
       const network = new MemoryNetwork(seed);
       const nodes = ring(network, SIZE);

@@ -1,5 +1,5 @@
 import * as fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { toHex } from '../../src/core/hashing/hash.js';
 import { type Dialect, type Packet, searchReply, searchResult, simple } from '../../src/core/protocol/packet.js';
 import { GossipPacket } from '../../src/gen/peerster/v1/gossip.js';
@@ -22,15 +22,15 @@ function always(check: (packet: Packet | Bundle, form: Dialect) => void): void {
 }
 
 describe('every packet', () => {
-  it('is read back as it was written', () => {
+  test('is read back as it was written', () => {
     always((packet, form) => expect(decode(encode(packet, form), form)).toEqual(packet));
   });
 
-  it('takes as many bytes as encodedSize says', () => {
+  test('takes as many bytes as encodedSize says', () => {
     always((packet, form) => expect(encodedSize(packet)).toBe(encode(packet, form).length));
   });
 
-  it('is written byte for byte as the generated code writes it', () => {
+  test('is written byte for byte as the generated code writes it', () => {
     always((packet, form) => {
       // The Go codec writes an empty packed list, the generated code does not.
       fc.pre(
@@ -42,11 +42,11 @@ describe('every packet', () => {
     });
   });
 
-  it('has its fields in ascending order: Go nodes read forwards only, and drop one that comes late', () => {
+  test('has its fields in ascending order: Go nodes read forwards only, and drop one that comes late', () => {
     always((packet, form) => expectAscending(explain(encode(packet, form), form).fields));
   });
 
-  it('keeps its bytes when others are encoded after it', () => {
+  test('keeps its bytes when others are encoded after it', () => {
     const seen: { readonly bytes: Uint8Array; readonly hex: string }[] = [];
     always((packet, form) => {
       const bytes = encode(packet, form);
@@ -63,14 +63,14 @@ function expectAscending(fields: readonly ExplainedField[]): void {
 }
 
 describe('a chunk map without chunks', () => {
-  it('is written all the same, as the Go codec does', () => {
+  test('is written all the same, as the Go codec does', () => {
     const reply = searchReply('', '', 0, [searchResult('f', new Uint8Array(0), [], 1)]);
     expect(toHex(encode(reply, 'course'))).toContain('1a002001');
   });
 });
 
 describe('a text that is no well-formed Unicode', () => {
-  it.each(['\ud800', 'a\udc00b', '\ud83d\ud83d\ude00', `${'x'.repeat(40)}\ud800`, `\ud800${'é'.repeat(20_000)}`])(
+  test.each(['\ud800', 'a\udc00b', '\ud83d\ud83d\ude00', `${'x'.repeat(40)}\ud800`, `\ud800${'é'.repeat(20_000)}`])(
     '%j is written as U+FFFD in the size that was promised',
     (text) => {
       const packet = { kind: 'rumor', origin: 'A', id: 1, text, raw: undefined } as const;
@@ -82,7 +82,7 @@ describe('a text that is no well-formed Unicode', () => {
 });
 
 describe('a packet that has grown beyond a datagram since it came', () => {
-  it.each([
+  test.each([
     ['with three bytes for each that was no UTF-8', simple('A', '', '\ufffd'.repeat(65_490)), 196_483],
     [
       'with the fields that its search results lacked',
@@ -100,11 +100,11 @@ const packets = encodeVectors.filter((vector) => Object.keys(vector.value).lengt
 const notPackets = encodeVectors.filter((vector) => Object.keys(vector.value).length !== 1);
 
 describe('vectors of the Go codec', () => {
-  it('are all there', () => {
+  test('are all there', () => {
     expect([packets.length, notPackets.length, decodeVectors.length]).toEqual([20, 2, 7]);
   });
 
-  it.each(packets)('$name is read as what was written, and written byte for byte', (vector) => {
+  test.each(packets)('$name is read as what was written, and written byte for byte', (vector) => {
     const packet = decode(fromHex(vector.hex), dialectOf(vector));
     if (typeof packet === 'string') throw new Error(packet);
     expect(goValueOf(packet, dialectOf(vector))).toEqual(vector.value);
@@ -112,11 +112,11 @@ describe('vectors of the Go codec', () => {
     expect(encodedSize(packet)).toBe(vector.hex.length / 2);
   });
 
-  it.each(notPackets)('$name holds zero or two messages and is dropped', (vector) => {
+  test.each(notPackets)('$name holds zero or two messages and is dropped', (vector) => {
     expect(decode(fromHex(vector.hex), dialectOf(vector))).toBe('bad-message-count');
   });
 
-  it.each(decodeVectors.filter((vector) => vector.go_codec.error === ''))(
+  test.each(decodeVectors.filter((vector) => vector.go_codec.error === ''))(
     '$name is read as the Go codec reads it',
     (vector) => {
       const packet = decode(fromHex(vector.hex), dialectOf(vector));
@@ -125,7 +125,7 @@ describe('vectors of the Go codec', () => {
     },
   );
 
-  it.each(decodeVectors.filter((vector) => vector.go_codec.error !== ''))(
+  test.each(decodeVectors.filter((vector) => vector.go_codec.error !== ''))(
     '$name is an error to the Go codec and dropped',
     (vector) => {
       expect(decode(fromHex(vector.hex), dialectOf(vector))).toBe('malformed');
@@ -134,7 +134,7 @@ describe('vectors of the Go codec', () => {
 });
 
 describe('vectors of the extensions', () => {
-  it.each(extensionVectors)('$name is read as what it is, and written byte for byte', ({ hex, value }) => {
+  test.each(extensionVectors)('$name is read as what it is, and written byte for byte', ({ hex, value }) => {
     const packet = decode(fromHex(hex), 'course');
     if (typeof packet === 'string') throw new Error(packet);
     expect(generatedOf(packet, 'course')).toEqual(GossipPacket.fromJSON(value));

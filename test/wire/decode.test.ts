@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { toHex } from '../../src/core/hashing/hash.js';
 import { LIMITS } from '../../src/core/protocol/limits.js';
 import { ALL_ORIGINS, LISTED_ORIGINS, rumor, status, want } from '../../src/core/protocol/packet.js';
@@ -11,43 +11,44 @@ const read = (hex: string) => decode(fromHex(hex.replaceAll(' ', '')), 'course')
 const hello = rumor('A', 1, 'Hello');
 
 describe('a datagram', () => {
-  it('that is empty holds no message', () => expect(read('')).toBe('bad-message-count'));
-  it('with two different messages is dropped', () =>
+  test('that is empty holds no message', () => expect(read('')).toBe('bad-message-count'));
+  test('with two different messages is dropped', () =>
     expect(read('12080a014110011a0178 1a00')).toBe('bad-message-count'));
-  it('with the same message twice is dropped', () => expect(read('1a00 1a00')).toBe('bad-message-count'));
-  it('with a message and a bundle is dropped', () => expect(read('1a00 820100')).toBe('bad-message-count'));
-  it('of another year of the course is of an unknown kind', () => {
+  test('with the same message twice is dropped', () => expect(read('1a00 1a00')).toBe('bad-message-count'));
+  test('with a message and a bundle is dropped', () => expect(read('1a00 820100')).toBe('bad-message-count'));
+  test('of another year of the course is of an unknown kind', () => {
     expect(read('4a00')).toBe('unknown-kind');
     expect(read('5200')).toBe('unknown-kind');
   });
-  it('with nothing but unknown fields of any wire type is of an unknown kind', () => {
+  test('with nothing but unknown fields of any wire type is of an unknown kind', () => {
     expect(read('5801')).toBe('unknown-kind');
     expect(read('5d01020304')).toBe('unknown-kind');
     expect(read('590102030405060708')).toBe('unknown-kind');
     expect(read('5a0178')).toBe('unknown-kind');
     expect(read('8080800100')).toBe('unknown-kind');
   });
-  it('is read to its end and no further', () => {
+  test('is read to its end and no further', () => {
     const inside = new Uint8Array([0xff, ...fromHex('120c0a014110011a0548656c6c6f'), 0x1a, 0x00]);
     expect(decode(inside.subarray(1, 15), 'course')).toEqual(hello);
   });
-  it('larger than UDP can carry is refused', () => {
+  test('larger than UDP can carry is refused', () => {
     expect(decode(new Uint8Array(LIMITS.datagramBytes + 1), 'course')).toBe('oversize');
     expect(decode(new Uint8Array(LIMITS.datagramBytes), 'course')).toBe('malformed');
   });
-  it('with a damaged second message is malformed before it is two', () => expect(read('1a00 1a05')).toBe('malformed'));
+  test('with a damaged second message is malformed before it is two', () =>
+    expect(read('1a00 1a05')).toBe('malformed'));
 });
 
 describe('unknown fields', () => {
-  it('beside a message are skipped, before and after it', () => {
+  test('beside a message are skipped, before and after it', () => {
     expect(read('7a0178 120c0a014110011a0548656c6c6f')).toEqual(hello);
     expect(read('120c0a014110011a0548656c6c6f 5801')).toEqual(hello);
   });
-  it('inside a message are skipped', () => {
+  test('inside a message are skipped', () => {
     expect(read(field('1a', '0a050a01411002 5801 7a0178'))).toEqual(status([want('A', 2)]));
     expect(read(field('1a', field('0a', '5d00000000 0a0141 1002 5801')))).toEqual(status([want('A', 2)]));
   });
-  it('numbered like a known one plus 32 are unknown', () => {
+  test('numbered like a known one plus 32 are unknown', () => {
     expect(read('1a03 8a0200')).toEqual(status([]));
     expect(read('8a0200')).toBe('unknown-kind');
     expect(read('8a0200 1a00')).toEqual(status([]));
@@ -55,18 +56,18 @@ describe('unknown fields', () => {
 });
 
 describe('fields in another order', () => {
-  it('are read all the same', () => {
+  test('are read all the same', () => {
     expect(read(field('12', '1a0548656c6c6f 1001 0a0141'))).toMatchObject({ origin: 'A', id: 1, text: 'Hello' });
     expect(read(field('1a', '120141', field('0a', '1002 0a03414243')))).toEqual(
       status([want('ABC', 2)], ALL_ORIGINS, 0, 'A'),
     );
   });
-  it('and repeated count as last written', () =>
+  test('and repeated count as last written', () =>
     expect(read(field('12', '0a0141 1001 1002'))).toMatchObject({ id: 2 }));
 });
 
 describe('malformed is', () => {
-  it.each([
+  test.each([
     ['a tag without a value', '0a'],
     ['field 0', '0200'],
     ['a group', '5b5c'],
@@ -94,13 +95,13 @@ describe('malformed is', () => {
 });
 
 describe('numbers', () => {
-  it('go up to 2^32 - 1 for an id', () => expect(read('1206 10ffffffff0f')).toMatchObject({ id: 2 ** 32 - 1 }));
-  it('go up to 2^53 - 1 for a budget', () => {
+  test('go up to 2^32 - 1 for an id', () => expect(read('1206 10ffffffff0f')).toMatchObject({ id: 2 ** 32 - 1 }));
+  test('go up to 2^53 - 1 for a budget', () => {
     expect(read('3a09 10ffffffffffffff0f')).toMatchObject({ budget: Number.MAX_SAFE_INTEGER });
     expect(read('3a09 108080808080808010')).toBe('malformed');
   });
-  it('may be longer than they need be', () => expect(read('1203 108100')).toMatchObject({ id: 1 }));
-  it('of 64 bits are skipped where they are unknown', () =>
+  test('may be longer than they need be', () => expect(read('1203 108100')).toMatchObject({ id: 1 }));
+  test('of 64 bits are skipped where they are unknown', () =>
     expect(read('58ffffffffffffffffff01')).toBe('unknown-kind'));
 });
 
@@ -111,30 +112,31 @@ describe('a chunk map', () => {
       ? packet.results.map((result) => result.chunkMap)
       : packet;
   };
-  it('is read packed, in one piece or several', () => {
+  test('is read packed, in one piece or several', () => {
     expect(maps('1a03010203')).toEqual([[1, 2, 3]]);
     expect(maps('1a020102 1a020304')).toEqual([[1, 2, 3, 4]]);
   });
-  it('is read unpacked, and both mixed', () => {
+  test('is read unpacked, and both mixed', () => {
     expect(maps('1801 1802 1803')).toEqual([[1, 2, 3]]);
     expect(maps('1801 1a020203')).toEqual([[1, 2, 3]]);
   });
-  it('is malformed where a number runs over its piece', () => expect(maps('1a0180 01')).toBe('malformed'));
+  test('is malformed where a number runs over its piece', () => expect(maps('1a0180 01')).toBe('malformed'));
 });
 
 describe('a Status', () => {
-  it('tells absent from empty in field 2', () => {
+  test('tells absent from empty in field 2', () => {
     expect(read('1a00')).toEqual(status([]));
     expect(read('1a021200')).toEqual(status([], ALL_ORIGINS, 0, ''));
   });
-  it('carries capabilities, a range or a list in the extension fields', () => {
+  test('carries capabilities, a range or a list in the extension fields', () => {
     expect(read('1a03 800101')).toEqual(status([], ALL_ORIGINS, 1));
     expect(read(field('1a', '8a0106 0a0141 120142'))).toEqual(status([], { kind: 'range', after: 'A', upTo: 'B' }));
     expect(read(field('1a', '8a0103 0a0141'))).toEqual(status([], { kind: 'range', after: 'A', upTo: undefined }));
     expect(read('1a03 900101')).toEqual(status([], LISTED_ORIGINS));
     expect(read('1a03 900100')).toEqual(status([]));
   });
-  it('with a range and a list at once is dropped', () => expect(read(field('1a', '8a0100 900101'))).toBe('bad-status'));
+  test('with a range and a list at once is dropped', () =>
+    expect(read(field('1a', '8a0100 900101'))).toBe('bad-status'));
 });
 
 describe('a rumor', () => {
@@ -145,12 +147,12 @@ describe('a rumor', () => {
     return toHex(encode(packet, 'course'));
   };
 
-  it('as we write it ourselves keeps no bytes', () => {
+  test('as we write it ourselves keeps no bytes', () => {
     expect(read('120c0a014110011a0548656c6c6f')).toEqual(hello);
     expect(read(field('12', '0a0141 1001 1a03efbfbd'))).toEqual(rumor('A', 1, '\ufffd'));
   });
 
-  it.each([
+  test.each([
     ['fields in another order', '120c10010a01411a0548656c6c6f'],
     ['an unknown field', '120e0a014110011a0548656c6c6f2001'],
     ['an unknown field first', '120e20010a014110011a0548656c6c6f'],
@@ -168,12 +170,12 @@ describe('a rumor', () => {
     expect(rewritten(hex)).toBe(hex);
   });
 
-  it('is read lossily where it is not UTF-8, and keeps a byte order mark', () => {
+  test('is read lossily where it is not UTF-8, and keeps a byte order mark', () => {
     expect(read('12080a014110011a01ff')).toMatchObject({ text: '\ufffd' });
     expect(read('120b0a014110011a04efbbbf41')).toEqual(rumor('A', 1, '\ufeffA'));
   });
 
-  it('keeps its bytes inside a bundle too, and its neighbors keep none', () => {
+  test('keeps its bytes inside a bundle too, and its neighbors keep none', () => {
     const other = field('0a', '1001 0a0141 1a03486579');
     const own = field('0a', '0a0142 1001 1a0158');
     const hex = field('8201', other, own);
@@ -183,7 +185,7 @@ describe('a rumor', () => {
 });
 
 describe('what was read', () => {
-  it.each([
+  test.each([
     '120e0a014110011a0548656c6c6f2001',
     '2a2a0a0142120141180a2220000102030405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f',
   ])('shares no memory with the datagram: %s', (hex) => {
@@ -194,7 +196,7 @@ describe('what was read', () => {
     expect(packet).toEqual(before);
   });
 
-  it('is a part of the datagram where it is a block of a file, and nothing else of it is', () => {
+  test('is a part of the datagram where it is a block of a file, and nothing else of it is', () => {
     const bytes = Buffer.from(
       '32300a0142120141180a2220000102030405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f2a04deadbeef',
       'hex',
@@ -219,7 +221,7 @@ const cachedPacket = fc.oneof(
 );
 
 describe('what is remembered of datagrams', () => {
-  it('says what reading them says, also where some of their bytes are flipped', () => {
+  test('says what reading them says, also where some of their bytes are flipped', () => {
     const readings = new DecodeCache();
     fc.assert(
       fc.property(cachedPacket, fc.array(fc.tuple(fc.nat(100), fc.nat(255)), { maxLength: 3 }), (written, flips) => {
@@ -231,7 +233,7 @@ describe('what is remembered of datagrams', () => {
     );
   });
 
-  it('tells datagrams apart that differ in one byte, wherever that is', () => {
+  test('tells datagrams apart that differ in one byte, wherever that is', () => {
     const readings = new DecodeCache();
     for (let at = 0; at < 100; at++) {
       const sent = rumor('A', 1, `${'x'.repeat(at)}y${'x'.repeat(99 - at)}`);
@@ -239,7 +241,7 @@ describe('what is remembered of datagrams', () => {
     }
   });
 
-  it('has one object for a rumor that comes again', () => {
+  test('has one object for a rumor that comes again', () => {
     const readings = new DecodeCache();
     const read = () => readings.read(encode(rumor('A', 1, 'a text that many nodes keep'), 'course'), 'course');
     expect(read()).toBe(read());

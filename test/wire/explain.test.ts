@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { toHex } from '../../src/core/hashing/hash.js';
 import { privateMessage, rumor, searchRequest, status } from '../../src/core/protocol/packet.js';
 import { Random } from '../../src/core/protocol/random.js';
@@ -16,7 +16,7 @@ const lines = (hex: string) => formatExplanation(explain(fromHex(hex), 'course')
 const verdict = (hex: string) => lines(hex).at(-1);
 
 describe('an explanation', () => {
-  it('shows every field with its offset, number, name, wire type and value', () => {
+  test('shows every field with its offset, number, name, wire type and value', () => {
     expect(lines('12070a014110011a00')).toEqual([
       '9 bytes',
       '     0  2 rumor                    bytes   RumorMessage',
@@ -28,7 +28,7 @@ describe('an explanation', () => {
     ]);
   });
 
-  it('has the same as data', () => {
+  test('has the same as data', () => {
     const name = {
       offset: 2,
       bytes: 3,
@@ -59,7 +59,7 @@ describe('an explanation', () => {
     });
   });
 
-  it('shows what is skipped, and what is an extension', () => {
+  test('shows what is skipped, and what is an extension', () => {
     const shown = lines(field('1a', '5801 5d01020304 800101 900101')).join('\n');
     expect(shown).toMatch(/11 unknown +varint +1 \(skipped\)/);
     expect(shown).toMatch(/11 unknown +fixed32 +01020304 \(skipped\)/);
@@ -67,7 +67,7 @@ describe('an explanation', () => {
     expect(shown).toMatch(/18 listed +varint +1 \(extension\)/);
   });
 
-  it('shows lists of numbers, bytes, large numbers and texts that are not UTF-8', () => {
+  test('shows lists of numbers, bytes, large numbers and texts that are not UTF-8', () => {
     const shown = lines(field('42', field('22', '0a01ff 1202beef 1a020102 1803'))).join('\n');
     expect(shown).toContain('"\ufffd" (not UTF-8)');
     expect(shown).toContain('beef');
@@ -76,7 +76,7 @@ describe('an explanation', () => {
     expect(lines('58ffffffffffffffffff01').join('\n')).toContain('18446744073709551615 (skipped)');
   });
 
-  it('names the fields of a private message in the form that it is read in', () => {
+  test('names the fields of a private message in the form that it is read in', () => {
     const bytes = encode(privateMessage('A', 0, 'hi', 'B', 9), 'reference');
     expect(formatExplanation(explain(bytes, 'reference')).join('\n')).toMatch(/3 destination +bytes +"B"/);
     expect(formatExplanation(explain(bytes, 'course')).join('\n')).toMatch(/3 text +bytes +"B"/);
@@ -85,7 +85,7 @@ describe('an explanation', () => {
 
 describe('the dialect', () => {
   const dialect = (hex: string) => lines(hex).at(-2);
-  it('is told by field 2 of a Status, even when empty', () => {
+  test('is told by field 2 of a Status, even when empty', () => {
     expect(dialect('1a021200')).toBe('dialect: reference (the Status has field 2)');
     expect(dialect('1a00')).toBe('dialect: course (the Status has no field 2)');
     expect(dialect('1a03800101')).toBe('dialect: course, with extensions (capabilities 1)');
@@ -93,7 +93,7 @@ describe('the dialect', () => {
 });
 
 describe('a datagram that is dropped', () => {
-  it.each([
+  test.each([
     ['', 'dropped: bad-message-count: the packet is empty'],
     ['1a001a00', 'dropped: bad-message-count: the packet contains 2 messages (status, status), expected exactly one'],
     ['5801', 'dropped: unknown-kind: the packet contains only unknown fields: 11'],
@@ -110,7 +110,7 @@ describe('a datagram that is dropped', () => {
     ['12021001', 'dropped: bad-name: a name must be 1 to 255 bytes long'],
   ])('%s says why', (hex, line) => expect(verdict(hex)).toBe(line));
 
-  it('for its size is not read at all', () => {
+  test('for its size is not read at all', () => {
     expect(explain(new Uint8Array(65_508), 'course')).toMatchObject({
       fields: [],
       disposition: { reason: 'oversize' },
@@ -119,7 +119,7 @@ describe('a datagram that is dropped', () => {
 });
 
 describe('what a node does with it', () => {
-  it('is that of a node', () => {
+  test('is that of a node', () => {
     for (const packet of [
       rumor('A', 0, 'x'),
       rumor('', 1, 'x'),
@@ -135,7 +135,7 @@ describe('what a node does with it', () => {
     }
   });
 
-  it('has a place for everything malformed, and none for what the codec reads', () => {
+  test('has a place for everything malformed, and none for what the codec reads', () => {
     const random = new Random(7);
     const contradictions: string[] = [];
     for (let i = 0; i < 5_000; i++) {
@@ -150,7 +150,7 @@ describe('what a node does with it', () => {
 });
 
 describe('the table of fields', () => {
-  it('is that of gossip.proto', () => {
+  test('is that of gossip.proto', () => {
     const proto = readFileSync(new URL('../../proto/peerster/v1/gossip.proto', import.meta.url), 'utf8');
     const messages = [...proto.matchAll(/^message (\w+) \{\n(.*?)^\}/gms)].map(([, name, body]) => [
       name,

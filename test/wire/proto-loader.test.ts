@@ -3,7 +3,7 @@
 import { join } from 'node:path';
 import { loadSync, type MessageTypeDefinition } from '@grpc/proto-loader';
 import * as fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { type Dialect, type Packet } from '../../src/core/protocol/packet.js';
 import { type Bundle, decode, encode } from '../../src/wire/codec.js';
 import { ROOT } from '../architecture/sources.js';
@@ -48,16 +48,16 @@ function checkRandomPackets(check: (packet: Packet | Bundle, form: Dialect) => v
 }
 
 describe('the UDP codec and @grpc/proto-loader', () => {
-  it('proto-loader decodes every field that the codec encodes', () => {
+  test('proto-loader decodes every field that the codec encodes', () => {
     checkRandomPackets(expectLoaderToDecode);
   });
 
-  it('the codec decodes every field that proto-loader encodes', () => {
+  test('the codec decodes every field that proto-loader encodes', () => {
     checkRandomPackets(expectCodecToDecode);
   });
 
   // The random packets contain no signatures and no address validation fields.
-  it.each(extensionVectors)('both decode the extension vector $name', (vector) => {
+  test.each(extensionVectors)('both decode the extension vector $name', (vector) => {
     const packet = decode(fromHex(vector.hex), 'course');
     if (typeof packet === 'string') throw new Error(`the codec dropped the vector: ${packet}`);
     expectLoaderToDecode(packet, 'course');

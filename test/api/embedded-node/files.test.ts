@@ -1,6 +1,6 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import type { DownloadProgress, FileSummary, Node, NodeOptions } from '../../../src/index.js';
 import { seededBytes } from '../../support/bytes.js';
 import { directoryForEachTest } from '../../support/test-directory.js';
@@ -36,7 +36,7 @@ async function followed(
 }
 
 describe('the files of a node in the library', () => {
-  it('are shared, listed, downloaded with their progress, and read', async () => {
+  test('are shared, listed, downloaded with their progress, and read', async () => {
     const [a, b] = await pair();
     const bytes = seededBytes(100 * 8_192 + 1);
     mkdirSync(join(directory, 'shared'));
@@ -65,7 +65,7 @@ describe('the files of a node in the library', () => {
     expect(Buffer.compare(Buffer.concat(pieces), bytes)).toBe(0);
   });
 
-  it('are found by a search, and got from whoever has them', async () => {
+  test('are found by a search, and got from whoever has them', async () => {
     const [a, b] = await pair();
     await a.files.shareBytes('a film', seededBytes(5));
     for await (const { metahash, node } of b.search(['film'], { budget: 4 })) {
@@ -79,7 +79,7 @@ describe('the files of a node in the library', () => {
     expect(readFileSync(join(directory, 'B', 'copy'))).toHaveLength(5);
   });
 
-  it('go on being downloaded when nobody follows, until they are canceled, and tell why they are not there', async () => {
+  test('go on being downloaded when nobody follows, until they are canceled, and tell why they are not there', async () => {
     const [a, b] = await pair({ uploadRate: 10 });
     const { metahash } = await a.files.shareBytes('film', seededBytes(200 * 8_192));
     const caller = new AbortController();
@@ -94,7 +94,7 @@ describe('the files of a node in the library', () => {
     expect(() => b.files.read(metahash)).toThrow(expect.objectContaining({ code: 'INVALID_STATE' }));
   });
 
-  it('are kept from one run to the next in a data directory', async () => {
+  test('are kept from one run to the next in a data directory', async () => {
     const data = join(directory, 'data');
     const [a] = await pair();
     const { metahash } = await a.files.shareBytes('film', seededBytes(40 * 8_192));
@@ -111,7 +111,7 @@ describe('the files of a node in the library', () => {
     });
   });
 
-  it('are given to others by the next run with the same data directory, before anybody asks it for its files', async () => {
+  test('are given to others by the next run with the same data directory, before anybody asks it for its files', async () => {
     const directories = { data: join(directory, 'data') };
     const first = await start('A', { directories });
     const { metahash } = await first.files.shareBytes('film', seededBytes(40 * 8_192));
@@ -125,7 +125,7 @@ describe('the files of a node in the library', () => {
     });
   });
 
-  it('are found by a path in another spelling of the same letters, where just one has them; the exact one wins', async () => {
+  test('are found by a path in another spelling of the same letters, where just one has them; the exact one wins', async () => {
     const node = await start('A');
     mkdirSync(join(directory, 'shared', 'e\u0301te\u0301'), { recursive: true });
     writeFileSync(join(directory, 'shared', 'e\u0301te\u0301', 'Rene\u0301'), 'NFD');
@@ -134,7 +134,7 @@ describe('the files of a node in the library', () => {
     expect(await node.files.share('e\u0301te\u0301/Ren\u00e9')).toMatchObject({ size: 4 });
   });
 
-  it('refuse what cannot be', async () => {
+  test('refuse what cannot be', async () => {
     const node = await start('A');
     await expect(node.files.share('nothing')).rejects.toMatchObject({ code: 'UNKNOWN_FILE' });
     await expect(node.files.shareBytes('empty', new Uint8Array(0))).rejects.toMatchObject({ code: 'INVALID_FILE' });

@@ -1,7 +1,7 @@
 // @module-tag real-time
 import { createSocket } from 'node:dgram';
 import { getEventListeners } from 'node:events';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import type { StrategyFactory } from '../../../src/core/dissemination/strategy.js';
 import { searchReply, searchResult } from '../../../src/core/protocol/packet.js';
 import { Node } from '../../../src/index.js';
@@ -10,7 +10,7 @@ import { refusal } from '../../support/refusal.js';
 import { startNode } from './test-nodes.js';
 
 describe('the library', () => {
-  it('opens a node with nothing but a name', async () => {
+  test('opens a node with nothing but a name', async () => {
     const node = await startNode('A');
     expect(node.name).toBe('A');
     expect(node.gossipAddress).toMatch(/^127\.0\.0\.1:[1-9]\d*$/);
@@ -18,7 +18,7 @@ describe('the library', () => {
     expect(node.peers).toEqual([]);
   });
 
-  it('spreads by trees unless told otherwise, and refuses a setting that would do nothing then', async () => {
+  test('spreads by trees unless told otherwise, and refuses a setting that would do nothing then', async () => {
     const a = await startNode('A');
     const b = await startNode('B', { peers: [a.gossipAddress] });
     let coins = 0;
@@ -36,7 +36,7 @@ describe('the library', () => {
     await startNode('D', { settings: { coin: 0.3 }, strategy: 'mongering' });
   });
 
-  it('refuses a strategy that does not exist, and the path of one', async () => {
+  test('refuses a strategy that does not exist, and the path of one', async () => {
     const refused = (strategy: string) => refusal(Node.open({ name: 'A', strategy: strategy as 'tree' }));
     expect((await refused('treee')).message).toBe('unknown dissemination strategy "treee"; did you mean "tree"?');
     expect((await refused('./my-strategy.ts')).message).toMatch(
@@ -44,7 +44,7 @@ describe('the library', () => {
     );
   });
 
-  it.each([
+  test.each([
     [() => undefined, 'strategy: the strategy must be an object such as { onRumor(rumor, from) { … } }, got undefined'],
     [
       async () => Promise.resolve({}),
@@ -56,7 +56,7 @@ describe('the library', () => {
     expect(await refusal(Node.open({ name: 'A', strategy }))).toMatchObject({ code: 'INVALID_REQUEST', message });
   });
 
-  it('sends, lists and tells what it holds', async () => {
+  test('sends, lists and tells what it holds', async () => {
     const node = await startNode('A');
     expect(await node.send('one')).toMatchObject({
       origin: 'A',
@@ -73,7 +73,7 @@ describe('the library', () => {
     expect([...node.versionVector()]).toEqual([['A', 2]]);
   });
 
-  it('hands texts between nodes, and waits for them without a sleep', async () => {
+  test('hands texts between nodes, and waits for them without a sleep', async () => {
     const a = await startNode('A');
     const b = await startNode('B', { peers: [a.gossipAddress] });
     await b.send('hello');
@@ -83,7 +83,7 @@ describe('the library', () => {
     expect(a.peers).toEqual([{ address: b.gossipAddress, configured: false, lastHeard: expect.any(Date) as Date }]);
   });
 
-  it('sends to one node, and knows the way to it', async () => {
+  test('sends to one node, and knows the way to it', async () => {
     const a = await startNode('A');
     const b = await startNode('B', { peers: [a.gossipAddress] });
     await expect(a.send('too early', { to: 'B' })).rejects.toMatchObject({ code: 'NO_ROUTE' });
@@ -100,7 +100,7 @@ describe('the library', () => {
     });
   });
 
-  it('searches, tells what is found, and ends when it is over', async () => {
+  test('searches, tells what is found, and ends when it is over', async () => {
     const node = await startNode('A', { settings: { searchTimeout: 50 } });
     const search = node.search(['f'], { budget: 3 });
     const first = search.next();
@@ -115,7 +115,7 @@ describe('the library', () => {
     stranger.close();
   });
 
-  it('ends a search that is given up, and refuses one for nothing', async () => {
+  test('ends a search that is given up, and refuses one for nothing', async () => {
     const node = await startNode('A');
     const ends: string[] = [];
     node.onEvent(['search-ended'], (event) => ends.push(event.kind === 'search-ended' ? event.reason : ''));
@@ -127,7 +127,7 @@ describe('the library', () => {
     await expect(node.search(['']).next()).rejects.toMatchObject({ code: 'INVALID_REQUEST' });
   });
 
-  it('spreads by the strategy that it is given', async () => {
+  test('spreads by the strategy that it is given', async () => {
     const toAll: StrategyFactory = (node) => ({
       onRumor: (rumor) => void Array.from(node.peers, (peer) => node.send(rumor, peer)),
     });
@@ -139,7 +139,7 @@ describe('the library', () => {
     expect(others.map((node) => node.messages()[0]?.receivedFrom)).toEqual(Array(3).fill(author.gossipAddress));
   });
 
-  it('stops waiting when its caller does, and when the node closes', async () => {
+  test('stops waiting when its caller does, and when the node closes', async () => {
     const node = await startNode('A');
     const caller = new AbortController();
     const given = node.awaitRumors({ B: 1 }, { signal: caller.signal });
@@ -150,7 +150,7 @@ describe('the library', () => {
     expect((await refusal(kept)).code).toBe('CLOSED');
   });
 
-  it('watches from now on: neither what was before nor anything twice', async () => {
+  test('watches from now on: neither what was before nor anything twice', async () => {
     const node = await startNode('A');
     await node.send('before');
     const watch = node.watch();
@@ -160,7 +160,7 @@ describe('the library', () => {
     expect(seen).toEqual(['one', 'two', 'three']);
   });
 
-  it('watches from a number without loss, while more comes', async () => {
+  test('watches from a number without loss, while more comes', async () => {
     const node = await startNode('A');
     for (let id = 1; id <= 50; id++) await node.send(`${id}`);
     const seen: number[] = [];
@@ -172,7 +172,7 @@ describe('the library', () => {
     expect(seen).toEqual(Array.from({ length: 61 }, (_, index) => index + 10));
   });
 
-  it('ends its watches when it closes, after what it had', async () => {
+  test('ends its watches when it closes, after what it had', async () => {
     const node = await startNode('A');
     await node.send('one');
     const watch = node.watch({ from: 'beginning' });
@@ -182,7 +182,7 @@ describe('the library', () => {
     expect(await next).toEqual({ done: true, value: undefined });
   });
 
-  it('ends a watch when its signal says so', async () => {
+  test('ends a watch when its signal says so', async () => {
     const node = await startNode('A');
     const caller = new AbortController();
     const next = node.watch({ signal: caller.signal }).next();
@@ -190,7 +190,7 @@ describe('the library', () => {
     expect((await next).done).toBe(true);
   });
 
-  it('leaves nothing hanging on a signal that outlives many watches', async () => {
+  test('leaves nothing hanging on a signal that outlives many watches', async () => {
     const node = await startNode('A');
     await node.send('one');
     const { signal } = new AbortController();
@@ -199,7 +199,7 @@ describe('the library', () => {
     expect(getEventListeners(signal, 'abort')).toEqual([]);
   });
 
-  it('adds and removes peers by address', async () => {
+  test('adds and removes peers by address', async () => {
     const node = await startNode('A');
     await node.addPeer('127.0.0.1:9');
     await node.addPeer(node.gossipAddress);
@@ -209,7 +209,7 @@ describe('the library', () => {
     expect((await refusal(node.addPeer('nowhere'))).code).toBe('INVALID_ADDRESS');
   });
 
-  it('tells events and the printed lines to whoever listens', async () => {
+  test('tells events and the printed lines to whoever listens', async () => {
     const node = await startNode('A');
     const kinds: string[] = [];
     const lines: string[] = [];
@@ -221,7 +221,7 @@ describe('the library', () => {
     expect(lines).toEqual(['CLIENT MESSAGE hello\nPEERS\n']);
   });
 
-  it('refuses a UIPort that others could reach unless told that this is meant, and leaves nothing open', async () => {
+  test('refuses a UIPort that others could reach unless told that this is meant, and leaves nothing open', async () => {
     const probe = await startNode('probe');
     const { gossipAddress } = probe;
     await probe.close();
@@ -235,7 +235,7 @@ describe('the library', () => {
     ]);
   });
 
-  it('refuses what a text cannot be, and everything once it is closed', async () => {
+  test('refuses what a text cannot be, and everything once it is closed', async () => {
     const node = await startNode('A');
     for (const text of ['', 'half a character: \ud83d'])
       expect((await refusal(node.send(text))).code).toBe('INVALID_TEXT');

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { readHashBlock } from '../../../src/core/files/blocks.js';
 import { HashTree, Indexer } from '../../../src/core/files/hash-tree.js';
 import { toHex } from '../../../src/core/hashing/hash.js';
@@ -33,7 +33,7 @@ function indexed(size: number, byteAt: (at: number) => number): { metahash: stri
 }
 
 describe('what names a file', () => {
-  it.each([1, CHUNK - 1, CHUNK, CHUNK + 1, 65_536, 2 * MiB])(
+  test.each([1, CHUNK - 1, CHUNK, CHUNK + 1, 65_536, 2 * MiB])(
     'of %i bytes is the hash of its chunk hashes, as in the course',
     (size) => {
       const bytes = seededBytes(size);
@@ -41,20 +41,20 @@ describe('what names a file', () => {
     },
   );
 
-  it.each(VECTORS)('above 2 MiB is a tree block: $about', ({ size, metahash, block }) => {
+  test.each(VECTORS)('above 2 MiB is a tree block: $about', ({ size, metahash, block }) => {
     const { metahash: made, blocks } = indexed(size, (at) => at % 251);
     expect(made).toBe(metahash);
     expect(toHex(blocks.get(metahash) as Uint8Array)).toBe(block);
   });
 
-  it('above 2 MiB can be taken for a metafile by nobody: its length is no multiple of 32', () => {
+  test('above 2 MiB can be taken for a metafile by nobody: its length is no multiple of 32', () => {
     for (const size of [2 * MiB + 1, 3 * MiB]) {
       const { metahash, blocks } = indexed(size, (at) => at & 0xff);
       expect((blocks.get(metahash) as Uint8Array).length % 32).toBe(16);
     }
   });
 
-  it('of 1 GiB is a tree of two levels, read block by block', () => {
+  test('of 1 GiB is a tree of two levels, read block by block', () => {
     const blocks = new Map<string, Uint8Array>();
     let count = 0;
     const counting = (): Uint8Array => {
@@ -85,7 +85,7 @@ describe('what names a file', () => {
     expect([...blocks.values()].every(({ length }) => length <= CHUNK)).toBe(true);
   });
 
-  it('is not another block in the place of one of the tree', () => {
+  test('is not another block in the place of one of the tree', () => {
     const { metahash, blocks } = indexed(5 * MiB, (at) => at & 0xff);
     const root = blocks.get(metahash) as Uint8Array;
     expect(readHashBlock(root, { level: 1, size: 5 * MiB })).toMatchObject({ level: 1, count: 3 });
@@ -105,15 +105,15 @@ const answer = (results: readonly SearchResult[], trees?: readonly SearchResult[
   searchReply('Ann', 'Bob', 9, results, trees);
 
 describe('a file above 2 MiB', () => {
-  it('is told to a neighbor that knows what it is', () => {
+  test('is told to a neighbor that knows what it is', () => {
     expect(passedOn(answer([small], [large]), 1)).toEqual([searchReply('Ann', 'Bob', 8, [small], [large])]);
   });
 
-  it('is not told to one that does not: only the other files are', () => {
+  test('is not told to one that does not: only the other files are', () => {
     expect(passedOn(answer([small], [large]), 0)).toEqual([searchReply('Ann', 'Bob', 8, [small])]);
   });
 
-  it('is not told by an empty answer either, while one that came empty goes on as it is', () => {
+  test('is not told by an empty answer either, while one that came empty goes on as it is', () => {
     expect(passedOn(answer([], [large]), 0)).toEqual([]);
     expect(passedOn(answer([]), 0)).toEqual([searchReply('Ann', 'Bob', 8, [])]);
   });

@@ -1,4 +1,4 @@
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { fromHex } from '../../../src/core/hashing/hash.js';
 import { PeersterError } from '../../../src/core/protocol/errors.js';
 import { type DataBlock, type DataRequest, dataReply } from '../../../src/core/protocol/packet.js';
@@ -19,7 +19,7 @@ function begun(bytes: Uint8Array, from: readonly string[] = ['Bob'], harness = n
 }
 
 describe('a download', () => {
-  it.each([1, CHUNK - 1, CHUNK, CHUNK + 1, 2 * CHUNK, 2 * MiB, 2 * MiB + 1])(
+  test.each([1, CHUNK - 1, CHUNK, CHUNK + 1, 2 * CHUNK, 2 * MiB, 2 * MiB + 1])(
     'of %i bytes brings every byte',
     (size) => {
       const { harness, bob, download } = begun(seededBytes(size));
@@ -29,13 +29,13 @@ describe('a download', () => {
     },
   );
 
-  it('brings every byte of a file whose chunks are all the same', () => {
+  test('brings every byte of a file whose chunks are all the same', () => {
     const { harness, bob, download } = begun(new Uint8Array(300 * CHUNK));
     transferAll(harness, bob);
     expect([download.state, harness.disk.results.get('copy')?.length]).toEqual(['done', 300 * CHUNK]);
   });
 
-  it('asks for its metafile first, then for sixteen chunks at once', () => {
+  test('asks for its metafile first, then for sixteen chunks at once', () => {
     const { harness, bob, metahash } = begun(seededBytes(100 * CHUNK));
     const [first, ...others] = harness.takeRequests();
     expect([first?.destination, first?.hopLimit, others]).toEqual(['Bob', 10, []]);
@@ -44,7 +44,7 @@ describe('a download', () => {
     expect(harness.takeRequests()).toHaveLength(17); // what came made the window one wider
   });
 
-  it('asks together for what it may ask for at a time, in requests that fit every link', () => {
+  test('asks together for what it may ask for at a time, in requests that fit every link', () => {
     const { harness, bob, metahash } = begun(
       seededBytes(300 * CHUNK),
       ['Bob'],
@@ -56,7 +56,7 @@ describe('a download', () => {
     expect(harness.files.find(metahash)?.isComplete).toBe(true);
   });
 
-  it('takes every block of an answer with several, and reads no more than seven', () => {
+  test('takes every block of an answer with several, and reads no more than seven', () => {
     const { harness, bob, metahash, download } = begun(seededBytes(12 * CHUNK));
     harness.replyFrom(bob, bytesOfHash(metahash));
     const [first, ...more] = Array.from({ length: 9 }, (_, at) => {
@@ -67,7 +67,7 @@ describe('a download', () => {
     expect(download.file?.chunkMap).toEqual([1, 2, 3, 4, 5, 6, 7]);
   });
 
-  it('allows seven blocks in an answer after 64 without a loss, and one again from a loss on', () => {
+  test('allows seven blocks in an answer after 64 without a loss, and one again from a loss on', () => {
     const { harness, bob } = begun(seededBytes(400 * CHUNK));
     const waiting: DataRequest[] = [];
     const allowed = (answers: number): number => {
@@ -83,7 +83,7 @@ describe('a download', () => {
     expect([allowed(50), allowed(60), allowed(80)]).toEqual([1, 1, 7]);
   });
 
-  it('takes a long silence for one loss: seven blocks share an answer again soon after it', () => {
+  test('takes a long silence for one loss: seven blocks share an answer again soon after it', () => {
     const { harness, bob } = begun(seededBytes(400 * CHUNK));
     const allowed = (answers: number): number => {
       let last = 0;
@@ -101,7 +101,7 @@ describe('a download', () => {
     expect(allowed(200)).toBe(7);
   });
 
-  it('takes a reply only if its hash is the one asked for', () => {
+  test('takes a reply only if its hash is the one asked for', () => {
     const { harness, metahash, download } = begun(seededBytes(1));
     harness.takeRequests();
     expect(harness.reply(bytesOfHash(metahash), seededBytes(32))).toBe('bad-data');
@@ -109,14 +109,14 @@ describe('a download', () => {
     expect([harness.disk.lengthOf(metahash), download.chunkCount]).toEqual([-1, undefined]);
   });
 
-  it('takes no block that is larger than a chunk', () => {
+  test('takes no block that is larger than a chunk', () => {
     const harness = new FilesHarness();
     const large = nativeSha256(seededBytes(CHUNK + 32));
     harness.files.download(Buffer.from(large).toString('hex'), 'copy', ['Bob']);
     expect(harness.reply(large, seededBytes(CHUNK + 32))).toBe('bad-data');
   });
 
-  it('changes nothing by a last reply that comes twice', () => {
+  test('changes nothing by a last reply that comes twice', () => {
     const { harness, bob, download } = begun(seededBytes(2 * CHUNK));
     transferAll(harness, bob);
     expect(harness.takeEvents('reconstructed')).toHaveLength(1);
@@ -125,7 +125,7 @@ describe('a download', () => {
     expect([download.state, harness.takeEvents('reconstructed')]).toEqual(['done', []]);
   });
 
-  it.each([
+  test.each([
     ['an empty metafile', new Uint8Array(0), 'the metafile is empty'],
     ['a metafile that is not made of hashes', seededBytes(33), 'invalid metafile size of 33 bytes'],
     ['a tree that claims more than a file may have', tree(1, 2 ** 40), 'size 1099511627776 bytes'],
@@ -140,7 +140,7 @@ describe('a download', () => {
     expect(download.error?.message).toContain(why);
   });
 
-  it('asks again ever later, tells of it once, and gives up after a minute without anything new', () => {
+  test('asks again ever later, tells of it once, and gives up after a minute without anything new', () => {
     const { harness, download } = begun(seededBytes(1));
     const asked: number[] = [];
     for (; download.state === 'running' && harness.now < 100_000; harness.wait(10))
@@ -157,7 +157,7 @@ describe('a download', () => {
     ]);
   });
 
-  it('goes on for as long as something comes, however slowly', () => {
+  test('goes on for as long as something comes, however slowly', () => {
     const { harness, bob, download } = begun(seededBytes(3 * CHUNK));
     const isTaken = ({ hashValue }: DataRequest): boolean => harness.replyFrom(bob, hashValue) === undefined;
     for (let answers = 0; answers < 4; answers++) {
@@ -167,7 +167,7 @@ describe('a download', () => {
     expect(download.state).toBe('done');
   });
 
-  it('that cannot be written has failed with the reason, and leaves no half file', () => {
+  test('that cannot be written has failed with the reason, and leaves no half file', () => {
     const { harness, bob, download } = begun(seededBytes(2 * CHUNK));
     const abandon = vi.spyOn(harness.disk, 'abandon');
     vi.spyOn(harness.disk, 'assemble').mockReturnValue();
@@ -178,7 +178,7 @@ describe('a download', () => {
     expect(abandon).toHaveBeenCalledWith(download.order.id);
   });
 
-  it('tries a missing route again until it gives up, and searches for it', () => {
+  test('tries a missing route again until it gives up, and searches for it', () => {
     const harness = new FilesHarness();
     harness.unreachable.add('Bob');
     const { bob, download } = begun(seededBytes(1), ['Bob'], harness);
@@ -191,7 +191,7 @@ describe('a download', () => {
     expect(download.state).toBe('done');
   });
 
-  it('turns to another source where one is silent, and asks the silent one for nothing more', () => {
+  test('turns to another source where one is silent, and asks the silent one for nothing more', () => {
     const { harness, bob, download } = begun(seededBytes(200 * CHUNK), ['Nobody', 'Bob']);
     let inVain = 0;
     const waiting: Uint8Array[] = [];
@@ -206,7 +206,7 @@ describe('a download', () => {
     expect(inVain).toBeLessThan(40);
   });
 
-  it('asks a source for several blocks together, once a quarter of the window is free', () => {
+  test('asks a source for several blocks together, once a quarter of the window is free', () => {
     const { harness, bob, metahash } = begun(seededBytes(40 * CHUNK));
     const answer = (hashValue: Uint8Array): number => {
       harness.replyFrom(bob, hashValue);
@@ -220,7 +220,7 @@ describe('a download', () => {
     expect(hashes.map(answer)).toEqual([0, 0, 6, 0, 0, 6, 0, 0, 0, 8, 0, 0]); // each answer makes the window one wider
   });
 
-  it('asks each node only for chunks that a search found there', () => {
+  test('asks each node only for chunks that a search found there', () => {
     const harness = new FilesHarness();
     harness.holders = [
       { node: 'Odd', chunks: [1, 3] },
@@ -239,7 +239,7 @@ describe('a download', () => {
     expect(of('Odd')).toEqual([1, 3]);
   });
 
-  it('goes on from the chunks that an earlier one has got', () => {
+  test('goes on from the chunks that an earlier one has got', () => {
     const { harness, bob, metahash, download } = begun(seededBytes(40 * CHUNK));
     const asked = [...harness.takeRequests()];
     for (let answers = 0; answers < 20; answers++) {
@@ -259,7 +259,7 @@ describe('a download', () => {
     expect(again.state).toBe('done');
   });
 
-  it('of a name that leads elsewhere is saved under its base name; names that are none are refused', () => {
+  test('of a name that leads elsewhere is saved under its base name; names that are none are refused', () => {
     const harness = new FilesHarness();
     expect(harness.files.download('ab'.repeat(32), '../../etc/passwd', ['Bob']).order.name).toBe('passwd');
     expect(harness.files.download('cd'.repeat(32), String.raw`..\..\boot.ini`, ['Bob']).order.name).toBe('boot.ini');
@@ -269,7 +269,7 @@ describe('a download', () => {
       });
   });
 
-  it('needs a hash of 64 hex digits and somebody to ask', () => {
+  test('needs a hash of 64 hex digits and somebody to ask', () => {
     const harness = new FilesHarness();
     for (const hash of ['', 'xyz', 'zz'.repeat(32), `${'ab'.repeat(32)}00`])
       expect(refusalOf(() => harness.files.download(hash, 'copy', ['Bob']))).toMatchObject({ code: 'INVALID_REQUEST' });

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { fromHex } from '../../../src/core/hashing/hash.js';
 import { Capability, type DataBlock, dataReply, dataRequest, rumor } from '../../../src/core/protocol/packet.js';
 import { nativeSha256, seededBytes } from '../../support/bytes.js';
@@ -9,7 +9,7 @@ const CHUNK = 8_192;
 const [ann, bob] = [peer(1), peer(2)];
 
 describe('a node that is asked for blocks', () => {
-  it('lives on without any files, answers nothing and counts the request', () => {
+  test('lives on without any files, answers nothing and counts the request', () => {
     const harness = new NodeHarness({ peers: [ann, bob] }).receive(bob, rumor('Bob', 1, 'hello')).skip();
     harness.receive(bob, dataRequest('Bob', 'Me', 5, nativeSha256(seededBytes(1))));
     harness.receive(bob, dataReply('Bob', 'Me', 5, nativeSha256(seededBytes(1)), seededBytes(1)));
@@ -17,7 +17,7 @@ describe('a node that is asked for blocks', () => {
     expect(harness.takeSent()).toEqual([]);
   });
 
-  it('does not pass on what has no hops left, and takes one off of the rest', () => {
+  test('does not pass on what has no hops left, and takes one off of the rest', () => {
     const harness = new NodeHarness({ peers: [ann, bob] }).receive(bob, rumor('Bob', 1, 'hello')).skip();
     for (const hops of [0, 1]) {
       harness.receive(ann, dataRequest('Ann', 'Bob', hops, nativeSha256(seededBytes(1))));
@@ -30,7 +30,7 @@ describe('a node that is asked for blocks', () => {
     ]);
   });
 
-  it('answers with the block, whole, and with ten hops', () => {
+  test('answers with the block, whole, and with ten hops', () => {
     const harness = new FilesHarness();
     const metahash = fromHex(harness.share('film', seededBytes(CHUNK + 1))) as Uint8Array;
     const last = seededBytes(CHUNK + 1).subarray(CHUNK);
@@ -40,7 +40,7 @@ describe('a node that is asked for blocks', () => {
     expect(chunk).toEqual(dataReply('Me', 'Bob', 10, nativeSha256(last), last));
   });
 
-  it('says nothing to a request for what it does not have, or for what is no hash', () => {
+  test('says nothing to a request for what it does not have, or for what is no hash', () => {
     const harness = new FilesHarness();
     harness.share('film', seededBytes(1));
     expect(harness.request(nativeSha256(seededBytes(5)))).toBe('not-found');
@@ -48,7 +48,7 @@ describe('a node that is asked for blocks', () => {
     expect(harness.takeReplies()).toEqual([]);
   });
 
-  it('answers block by block a request for several, up to 32, but for those that it does not have', () => {
+  test('answers block by block a request for several, up to 32, but for those that it does not have', () => {
     const harness = new FilesHarness();
     harness.share('film', seededBytes(40 * CHUNK));
     const hashes = Array.from({ length: 40 }, (_, at) =>
@@ -63,7 +63,7 @@ describe('a node that is asked for blocks', () => {
     expect(harness.takeReplies()).toHaveLength(32);
   });
 
-  it('answers with as many blocks in one datagram as the request allows, up to seven', () => {
+  test('answers with as many blocks in one datagram as the request allows, up to seven', () => {
     const harness = new FilesHarness();
     harness.share('film', seededBytes(20 * CHUNK));
     const hashes = Array.from({ length: 20 }, (_, at) =>
@@ -82,7 +82,7 @@ describe('a node that is asked for blocks', () => {
     expect(sizes(0)).toHaveLength(20);
   });
 
-  it('passes on an answer with several blocks as it is where the next node reads it, and block by block where it does not', () => {
+  test('passes on an answer with several blocks as it is where the next node reads it, and block by block where it does not', () => {
     const [first, ...more] = [1, 2, 3].map((byte) => ({
       hashValue: nativeSha256(seededBytes(byte)),
       data: seededBytes(byte),
@@ -96,14 +96,14 @@ describe('a node that is asked for blocks', () => {
     );
   });
 
-  it('passes on a request for several blocks as it is where the next node reads it, and block by block where it does not', () => {
+  test('passes on a request for several blocks as it is where the next node reads it, and block by block where it does not', () => {
     const hashes = [1, 2, 3].map((byte) => new Uint8Array(32).fill(byte)) as [Uint8Array, Uint8Array, Uint8Array];
     const packet = dataRequest('Ann', 'Bob', 5, hashes[0], hashes.slice(1));
     expect(passedOn(packet, Capability.bundles)).toEqual([dataRequest('Ann', 'Bob', 4, hashes[0], hashes.slice(1))]);
     expect(passedOn(packet, 0)).toEqual(hashes.map((hash) => dataRequest('Ann', 'Bob', 4, hash)));
   });
 
-  it('gives a neighbor so many blocks a second and no more', () => {
+  test('gives a neighbor so many blocks a second and no more', () => {
     const harness = new FilesHarness({ uploadRate: 100 });
     harness.share('film', seededBytes(1));
     const answered = (tries: number) =>
@@ -116,7 +116,7 @@ describe('a node that is asked for blocks', () => {
     expect(answered(50)).toHaveLength(5);
   });
 
-  it('gives on what it has got of an unfinished download, and tells which chunks those are', () => {
+  test('gives on what it has got of an unfinished download, and tells which chunks those are', () => {
     const [sharer, harness, third] = [new FilesHarness(), new FilesHarness(), new FilesHarness()];
     const metahash = sharer.share('film', seededBytes(4 * CHUNK));
     harness.files.download(metahash, 'copy', ['Bob']);
@@ -132,7 +132,7 @@ describe('a node that is asked for blocks', () => {
     expect(third.files.find(metahash)?.chunkMap).toEqual([2]);
   });
 
-  it('tells of a file above 2 MiB by its parts', () => {
+  test('tells of a file above 2 MiB by its parts', () => {
     const harness = new FilesHarness();
     const metahash = harness.share('film', seededBytes(5 * 1_048_576));
     expect(harness.files.find(metahash)).toMatchObject({ isTree: true, chunkMap: [1, 2, 3], fullMapLength: 3 });

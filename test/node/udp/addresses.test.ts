@@ -1,6 +1,6 @@
 import { networkInterfaces } from 'node:os';
 import { assert, integer, ipV4, ipV6, oneof, property, string } from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { formatAddress } from '../../../src/core/protocol/address.js';
 import type { PeersterError } from '../../../src/core/protocol/errors.js';
 import { canonicalHost, parseAddress, parsePeerList } from '../../../src/node/udp/addresses/address.js';
@@ -9,7 +9,7 @@ import { OwnAddresses, routableHost } from '../../../src/node/udp/addresses/host
 import { refusalOf } from '../../support/refusal.js';
 
 describe('an address', () => {
-  it.each([
+  test.each([
     ['127.0.0.1:5000', '127.0.0.1', 5000, 4],
     ['[::1]:5000', '::1', 5000, 6],
     ['[0:0::0:01]:65535', '::1', 65_535, 6],
@@ -22,7 +22,7 @@ describe('an address', () => {
     expect(parseAddress(text, 'peer')).toEqual({ host, port, family });
   });
 
-  it.each([
+  test.each([
     ['', 'must not be empty'],
     ['5000', 'missing host; use 127.0.0.1:5000'],
     ['127.0.0.1', 'missing port; use 127.0.0.1:5000'],
@@ -56,12 +56,12 @@ describe('an address', () => {
     expect(message).not.toMatch(/\p{Cc}/u);
   });
 
-  it('may have port 0 and every interface where it is bound to', () => {
+  test('may have port 0 and every interface where it is bound to', () => {
     expect(parseAddress('0.0.0.0:0', 'bind')).toEqual({ host: '0.0.0.0', port: 0, family: 4 });
     expect(parseAddress('[::]:0', 'bind')).toEqual({ host: '::', port: 0, family: 6 });
   });
 
-  it('is the same after formatting and parsing', () => {
+  test('is the same after formatting and parsing', () => {
     assert(
       property(oneof(ipV4(), ipV6()), integer({ min: 0, max: 65_535 }), (host, port) => {
         const once = parseAddress(formatAddress({ host, port }), 'bind');
@@ -70,7 +70,7 @@ describe('an address', () => {
     );
   });
 
-  it('in any text is read or refused as INVALID_ADDRESS, nothing else', () => {
+  test('in any text is read or refused as INVALID_ADDRESS, nothing else', () => {
     const outcome = (text: string): string => {
       try {
         return typeof parseAddress(text, 'peer').port;
@@ -83,14 +83,14 @@ describe('an address', () => {
 });
 
 describe('a list of peers', () => {
-  it('is split at commas, and empty items are ignored', () => {
+  test('is split at commas, and empty items are ignored', () => {
     expect(parsePeerList('127.0.0.1:1, [::1]:2,,').map(formatAddress)).toEqual(['127.0.0.1:1', '[::1]:2']);
     expect(parsePeerList('')).toEqual([]);
   });
 });
 
 describe('the canonical form of a host', () => {
-  it.each([
+  test.each([
     ['::ffff:10.0.0.1', '10.0.0.1'],
     ['::ffff:a00:1', '10.0.0.1'],
     ['0:0:0:0:0:0:0:1', '::1'],
@@ -112,7 +112,7 @@ function flood(book: AddressBook, count: number): void {
 }
 
 describe('the address book', () => {
-  it('gives one object per address', () => {
+  test('gives one object per address', () => {
     const book = bookOf(4);
     const peer = book.intern('127.0.0.1', 5001);
     expect(book.intern(['127', '0', '0', '1'].join('.'), 5001)).toBe(peer);
@@ -120,12 +120,12 @@ describe('the address book', () => {
     expect(book.intern('127.0.0.2', 5001)).not.toBe(peer);
   });
 
-  it('takes every spelling of an IPv6 address for the same', () => {
+  test('takes every spelling of an IPv6 address for the same', () => {
     const book = bookOf(6);
     expect(book.intern('0:0:0:0:0:0:0:1', 5001)).toBe(book.intern('::1', 5001));
   });
 
-  it('takes an IPv4 address mapped into IPv6 for the IPv4 address, and sends to it as the socket needs', () => {
+  test('takes an IPv4 address mapped into IPv6 for the IPv4 address, and sends to it as the socket needs', () => {
     const book = bookOf(6);
     const peer = book.intern('::ffff:127.0.0.1', 5001);
     expect(book.intern('127.0.0.1', 5001)).toBe(peer);
@@ -134,18 +134,18 @@ describe('the address book', () => {
     expect(bookOf(4).intern('127.0.0.1', 5001).target).toBe('127.0.0.1');
   });
 
-  it('knows the node itself', () => {
+  test('knows the node itself', () => {
     expect(bookOf(4).intern('127.0.0.1', 5000).isSelf).toBe(true);
     expect(bookOf(4).intern('127.0.0.1', 5001).isSelf).toBe(false);
   });
 
-  it('stays bounded under invented source addresses', () => {
+  test('stays bounded under invented source addresses', () => {
     const book = bookOf(4);
     flood(book, 100_000);
     expect(book.size).toBeLessThanOrEqual(2 * 4_096);
   });
 
-  it('keeps the peers that are held what they are under invented source addresses', () => {
+  test('keeps the peers that are held what they are under invented source addresses', () => {
     const held: UdpPeer[] = [];
     const book = bookOf(4, held);
     const peer = book.intern('127.0.0.1', 5001);
@@ -154,7 +154,7 @@ describe('the address book', () => {
     expect(book.intern('127.0.0.1', 5001)).toBe(peer);
   });
 
-  it('keeps a peer that goes on being heard between new ones', () => {
+  test('keeps a peer that goes on being heard between new ones', () => {
     const book = bookOf(4);
     const peer = book.intern('127.0.0.1', 5001);
     const others: UdpPeer[] = [];
@@ -169,7 +169,7 @@ describe('the address book', () => {
 const at = (text: string) => parseAddress(text, 'bind');
 
 describe('the own addresses of a node', () => {
-  it('bound to one address are that one and the advertised one', () => {
+  test('bound to one address are that one and the advertised one', () => {
     const own = new OwnAddresses(at('127.0.0.1:5000'), at('203.0.113.9:6000'));
     expect(own.has('127.0.0.1', 5000)).toBe(true);
     expect(own.has('203.0.113.9', 6000)).toBe(true);
@@ -178,7 +178,7 @@ describe('the own addresses of a node', () => {
     expect(own.has('127.0.0.2', 5000)).toBe(false);
   });
 
-  it('bound to every interface are those of all interfaces with its port', () => {
+  test('bound to every interface are those of all interfaces with its port', () => {
     const own = new OwnAddresses(at('0.0.0.0:5000'), at('203.0.113.9:5000'));
     const local = Object.values(networkInterfaces()).flatMap((list) =>
       (list ?? []).filter((entry) => entry.family === 'IPv4'),
@@ -189,7 +189,7 @@ describe('the own addresses of a node', () => {
     expect(own.has('198.51.100.1', 5000)).toBe(false);
   });
 
-  it('have one that others can use', () => {
+  test('have one that others can use', () => {
     const all = Object.values(networkInterfaces()).flatMap((list) => (list ?? []).map((entry) => entry.address));
     expect(all).toContain(routableHost(4));
   });

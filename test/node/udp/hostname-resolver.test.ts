@@ -1,5 +1,5 @@
 // @module-tag real-time
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { PeersterError } from '../../../src/core/protocol/errors.js';
 import { parseAddress } from '../../../src/node/udp/addresses/address.js';
 import { UdpPeer } from '../../../src/node/udp/addresses/address-book.js';
@@ -41,7 +41,7 @@ describe('a peer given by host name', () => {
     vi.useRealTimers();
   });
 
-  it('that could not be resolved is tried until it can be', async () => {
+  test('that could not be resolved is tried until it can be', async () => {
     answer = undefined;
     names.add(NAME, undefined);
     await vi.advanceTimersByTimeAsync(LONG);
@@ -52,7 +52,7 @@ describe('a peer given by host name', () => {
     expect(moved.mock.calls).toEqual([[undefined, HERE]]);
   });
 
-  it.each(['never', 'once'])(
+  test.each(['never', 'once'])(
     'that was heard %s is resolved again while it is silent, and replaced when it has moved',
     async (heard) => {
       heardAt = heard === 'once' ? performance.now() : undefined;
@@ -67,7 +67,7 @@ describe('a peer given by host name', () => {
     },
   );
 
-  it('is left alone while it is heard', async () => {
+  test('is left alone while it is heard', async () => {
     answer = THERE;
     names.add(NAME, HERE);
     heardAt = performance.now() + LONG;
@@ -75,7 +75,7 @@ describe('a peer given by host name', () => {
     expect(asked).toBe(0);
   });
 
-  it('is resolved again when it cannot be sent to, though it was just heard', async () => {
+  test('is resolved again when it cannot be sent to, though it was just heard', async () => {
     answer = THERE;
     names.add(NAME, HERE);
     heardAt = performance.now() + LONG;
@@ -84,7 +84,7 @@ describe('a peer given by host name', () => {
     expect(moved.mock.calls).toEqual([[HERE, THERE]]);
   });
 
-  it('keeps its address while its name cannot be resolved', async () => {
+  test('keeps its address while its name cannot be resolved', async () => {
     answer = undefined;
     names.add(NAME, HERE);
     await vi.advanceTimersByTimeAsync(LONG);
@@ -92,7 +92,7 @@ describe('a peer given by host name', () => {
     expect([...names.peers()]).toEqual([HERE]);
   });
 
-  it('is forgotten once it is no configured peer any more', async () => {
+  test('is forgotten once it is no configured peer any more', async () => {
     answer = THERE;
     names.add(NAME, HERE);
     heardAt = 'gone';

@@ -1,6 +1,6 @@
 // @module-tag real-time
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { afterEach, beforeEach, describe, expect, it, onTestFinished, test, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { EmbeddedNode } from '../../../src/api/embedded-node.js';
 import { SystemClock } from '../../../src/node/udp/system-clock.js';
 import { FlushScheduler } from '../../../src/node/udp/udp-node.js';
@@ -19,7 +19,7 @@ describe('the turns of a node', () => {
     vi.useRealTimers();
   });
 
-  it('flush once however often it was asked for', async () => {
+  test('flush once however often it was asked for', async () => {
     for (let i = 0; i < 10; i++) turns.requestFlush();
     expect(flush).not.toHaveBeenCalled();
     await nextTurn();
@@ -29,7 +29,7 @@ describe('the turns of a node', () => {
     expect(flush).toHaveBeenCalledTimes(2);
   });
 
-  it('do not flush after they were stopped', async () => {
+  test('do not flush after they were stopped', async () => {
     turns.requestFlush();
     turns.stop();
     turns.requestFlush();
@@ -40,7 +40,7 @@ describe('the turns of a node', () => {
   describe('with a clock of their own', () => {
     beforeEach(() => void vi.useFakeTimers());
 
-    it('wake at the deadline and flush', () => {
+    test('wake at the deadline and flush', () => {
       turns.wakeAt(performance.now() + 50);
       vi.advanceTimersByTime(49);
       expect(wake).not.toHaveBeenCalled();
@@ -49,7 +49,7 @@ describe('the turns of a node', () => {
       expect(flush).toHaveBeenCalledTimes(1);
     });
 
-    it('wake only after what has arrived by then was read', () => {
+    test('wake only after what has arrived by then was read', () => {
       const order: string[] = [];
       wake.mockImplementation(() => void order.push('woken'));
       turns.wakeAt(performance.now() + 50);
@@ -58,7 +58,7 @@ describe('the turns of a node', () => {
       expect(order).toEqual(['a datagram', 'woken']);
     });
 
-    it('wake earlier when told so, and keep an earlier timer when told a later deadline', () => {
+    test('wake earlier when told so, and keep an earlier timer when told a later deadline', () => {
       turns.wakeAt(performance.now() + 50);
       turns.wakeAt(performance.now() + 10);
       turns.wakeAt(performance.now() + 100);
@@ -67,18 +67,18 @@ describe('the turns of a node', () => {
       expect(wake).toHaveBeenCalledTimes(1);
     });
 
-    it('wait for nothing when there is no deadline', () => {
+    test('wait for nothing when there is no deadline', () => {
       turns.wakeAt(Number.POSITIVE_INFINITY);
       expect(vi.getTimerCount()).toBe(0);
     });
 
-    it('wake at once for a deadline that has passed', () => {
+    test('wake at once for a deadline that has passed', () => {
       turns.wakeAt(performance.now() - 1_000);
       vi.advanceTimersByTime(2);
       expect(wake).toHaveBeenCalledTimes(1);
     });
 
-    it('survive a deadline further away than one timer reaches', () => {
+    test('survive a deadline further away than one timer reaches', () => {
       turns.wakeAt(performance.now() + 2 ** 40);
       vi.advanceTimersByTime(1_000);
       expect(wake).not.toHaveBeenCalled();

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import type { StrategyFactory } from '../../../src/core/dissemination/strategy.js';
 import type { NodeEvent } from '../../../src/core/protocol/events.js';
 import { ALL_ORIGINS, Capability, rumor, status } from '../../../src/core/protocol/packet.js';
@@ -28,7 +28,7 @@ const peersOf = (node: UdpNode): string[] =>
   node.query((core) => core.listPeers().map(({ peer }) => `${peer.host}:${peer.port}`));
 
 describe('a node on UDP', () => {
-  it.each(['[::1]:0', '[::]:0'])('gossips over IPv6 at %s', async (gossipAddress) => {
+  test.each(['[::1]:0', '[::]:0'])('gossips over IPv6 at %s', async (gossipAddress) => {
     const a = await startUdpNode('A', { gossipAddress, advertise: '[::1]:0' });
     const b = await startUdpNode('B', { gossipAddress, advertise: '[::1]:0', peers: [a.info.gossipAddress] });
     await publish(b, 'hello');
@@ -36,7 +36,7 @@ describe('a node on UDP', () => {
     expect(textsOf(a)).toEqual(['hello']);
   });
 
-  it('on all IPv6 interfaces gossips with IPv4 peers and writes their addresses as IPv4', async () => {
+  test('on all IPv6 interfaces gossips with IPv4 peers and writes their addresses as IPv4', async () => {
     const a = await startUdpNode('A');
     const b = await startUdpNode('B', { gossipAddress: '[::]:0', peers: [a.info.gossipAddress] });
     await publish(a, 'hello');
@@ -44,7 +44,7 @@ describe('a node on UDP', () => {
     expect(peersOf(b)).toEqual([a.info.gossipAddress]);
   });
 
-  it('reaches those of which its dissemination strategy was told, and no name of which others would have it ask', async () => {
+  test('reaches those of which its dissemination strategy was told, and no name of which others would have it ask', async () => {
     const met = new Map<string, string[]>();
     const strategy: StrategyFactory = (node) => {
       node.every(20, () => {
@@ -79,7 +79,7 @@ describe('a node on UDP', () => {
     await expect.poll(() => all.map(({ name }) => [name, met.get(name)])).toEqual(others);
   });
 
-  it('resolves the host names of its peers', async () => {
+  test('resolves the host names of its peers', async () => {
     const a = await startUdpNode('A');
     const port = a.info.gossipAddress.split(':')[1];
     const b = await startUdpNode('B', { peers: [`localhost:${port}`] });
@@ -87,7 +87,7 @@ describe('a node on UDP', () => {
     expect(await b.resolve(`localhost:${port}`)).toBe(await b.resolve(a.info.gossipAddress));
   });
 
-  it('leaves its peers to each start, also those that were given by host name', async () => {
+  test('leaves its peers to each start, also those that were given by host name', async () => {
     const data = newDirectory();
     const first = await startUdpNode('A', { directories: { data }, peers: ['localhost:9'] });
     expect(peersOf(first)).toEqual(['127.0.0.1:9']);
@@ -96,13 +96,13 @@ describe('a node on UDP', () => {
     expect(peersOf(second)).toEqual([]);
   });
 
-  it('counts as saved only what is synced, unless told otherwise', async () => {
+  test('counts as saved only what is synced, unless told otherwise', async () => {
     const data = newDirectory();
     const node = await startUdpNode('A', { directories: { data } });
     expect(node.storage?.sync).toBe('always');
   });
 
-  it('starts without a peer whose name cannot be resolved, and says so', async () => {
+  test('starts without a peer whose name cannot be resolved, and says so', async () => {
     const told: string[] = [];
     const node = await startUdpNode('A', {
       peers: ['no-such-host.invalid:5000', '127.0.0.1:9'],
@@ -112,7 +112,7 @@ describe('a node on UDP', () => {
     expect(told.join()).toContain('no-such-host.invalid');
   });
 
-  it('takes no address of its own for a peer', async () => {
+  test('takes no address of its own for a peer', async () => {
     const probe = await startUdpNode('probe');
     const address = probe.info.gossipAddress;
     probe.close();
@@ -125,14 +125,14 @@ describe('a node on UDP', () => {
     expect(node.command((core) => core.listPeers())).toEqual([]);
   });
 
-  it('advertises another address when told to', async () => {
+  test('advertises another address when told to', async () => {
     const node = await startUdpNode('A', { gossipAddress: '0.0.0.0:0', advertise: '203.0.113.9:7000' });
     expect(node.info.gossipAddress).toBe('203.0.113.9:7000');
     const other = await startUdpNode('B', { gossipAddress: '0.0.0.0:0', advertise: '203.0.113.9:0' });
     expect(other.info.gossipAddress).toMatch(/^203\.0\.113\.9:[1-9]\d*$/);
   });
 
-  it('counts datagrams that are no packets, and goes on', async () => {
+  test('counts datagrams that are no packets, and goes on', async () => {
     const node = await startUdpNode('A');
     const dropped = new Promise<NodeEvent>((resolve) => node.onEvent(new Set(['dropped']), resolve));
     const socket = createSocket('udp4');
@@ -142,7 +142,7 @@ describe('a node on UDP', () => {
     socket.close();
   });
 
-  it('tells its listeners once a turn, and only of changes', async () => {
+  test('tells its listeners once a turn, and only of changes', async () => {
     const node = await startUdpNode('A');
     let calls = 0;
     const told = new Promise<void>((resolve) =>
@@ -158,7 +158,7 @@ describe('a node on UDP', () => {
     expect(calls).toBe(before);
   });
 
-  it('refuses what cannot be, each with its code', async () => {
+  test('refuses what cannot be, each with its code', async () => {
     expect((await refusal(startUdpNode(''))).code).toBe('INVALID_NAME');
     expect((await refusal(startUdpNode('A', { gossipAddress: '5000' }))).code).toBe('INVALID_ADDRESS');
     expect((await refusal(startUdpNode('A', { peers: ['127.0.0.1:0'] }))).code).toBe('INVALID_ADDRESS');
@@ -169,7 +169,7 @@ describe('a node on UDP', () => {
     expect((await refusal(startUdpNode('A', { settings: { coin: 2 } }))).code).toBe('INVALID_SETTING');
   });
 
-  it('leaves no socket open and no directory locked when it cannot start', async () => {
+  test('leaves no socket open and no directory locked when it cannot start', async () => {
     const probe = await startUdpNode('probe');
     const { gossipAddress } = probe.info;
     probe.close();
@@ -179,7 +179,7 @@ describe('a node on UDP', () => {
     expect(node.info.gossipAddress).toBe(gossipAddress);
   });
 
-  it('sends what it has just accepted before it closes', async () => {
+  test('sends what it has just accepted before it closes', async () => {
     const a = await startUdpNode('A');
     const b = await startUdpNode('B', { settings: { idRecoveryTimeout: 0 }, peers: [a.info.gossipAddress] });
     b.command((core) => core.publish('my last word'));
@@ -188,7 +188,7 @@ describe('a node on UDP', () => {
     expect(textsOf(a)).toEqual(['my last word']);
   });
 
-  it('closes at once: its port is free, commands are refused, waiting ends', async () => {
+  test('closes at once: its port is free, commands are refused, waiting ends', async () => {
     const node = await startUdpNode('A', { settings: { idRecoveryTimeout: 60_000 }, peers: ['127.0.0.1:9'] });
     const waiting = refusal(node.ready(new AbortController().signal));
     const aborted = once(node.closing, 'abort');
@@ -200,7 +200,7 @@ describe('a node on UDP', () => {
     await startUdpNode('B', { gossipAddress: node.info.gossipAddress });
   });
 
-  it('lets go of a caller that no longer waits for it to settle', async () => {
+  test('lets go of a caller that no longer waits for it to settle', async () => {
     const node = await startUdpNode('A', { settings: { idRecoveryTimeout: 60_000 }, peers: ['127.0.0.1:9'] });
     const caller = new AbortController();
     const waiting = node.ready(caller.signal);
@@ -221,7 +221,7 @@ const SIZE = 3_000_000;
 const nextId = (node: UdpNode, origin: string): number => node.query((core) => core.nextId(origin));
 
 describe('a node that stands still', () => {
-  it('refuses commands, and hears what came meanwhile once it goes on', async () => {
+  test('refuses commands, and hears what came meanwhile once it goes on', async () => {
     let deliver: OnDatagram = () => {};
     const ann = await startUdpNode('ann', {
       wrapSocket: () => ({ send: () => {}, receive: (onDatagram) => (deliver = onDatagram) }),
@@ -234,7 +234,7 @@ describe('a node that stands still', () => {
     expect(textsOf(ann)).toEqual(['hello']);
   });
 
-  it('goes on after a crash at another address with all that it held', async () => {
+  test('goes on after a crash at another address with all that it held', async () => {
     const ann = await startUdpNode('ann');
     ann.command((core) => core.publish('before'));
     const before = ann.info.gossipAddress;
@@ -246,7 +246,7 @@ describe('a node that stands still', () => {
     await expect.poll(() => nextId(bob, 'ann')).toBe(2);
   });
 
-  it('gets the answers of its disk when it goes on', async () => {
+  test('gets the answers of its disk when it goes on', async () => {
     const directory = newDirectory();
     const directories = { shared: directory, downloads: directory };
     const settings = { routeRumorInterval: 60_000, idRecoveryTimeout: 20 };
@@ -265,7 +265,7 @@ describe('a node that stands still', () => {
   });
 });
 
-it('a backlog holds as many bytes as a buffer would, in their order', () => {
+test('a backlog holds as many bytes as a buffer would, in their order', () => {
   const backlog = new Backlog(250 + 3 * 512);
   for (const port of [1, 2, 3]) backlog.put({ bytes: new Uint8Array(100), host: 'h', port });
   backlog.put({ bytes: new Uint8Array(50), host: 'h', port: 4 });
@@ -279,7 +279,7 @@ async function* pieces(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
   for (let at = 0; at < bytes.length; at += 65_536) yield bytes.subarray(at, at + 65_536);
 }
 
-it('a stranger’s datagram of five bytes draws one, at once, and none for as long as a hundred periods of anti-entropy', async () => {
+test('a stranger’s datagram of five bytes draws one, at once, and none for as long as a hundred periods of anti-entropy', async () => {
   const node = await startUdpNode('target', { settings: { antiEntropy: 10, ackTimeout: 50 } });
   for (let at = 0; at < 250; at++) node.command((core) => core.publish('x'.repeat(1_000)));
   const socket = createSocket('udp4');

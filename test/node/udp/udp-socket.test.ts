@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, onTestFinished, test } from 'vitest';
 import { parseAddress } from '../../../src/node/udp/addresses/address.js';
 import { UdpPeer } from '../../../src/node/udp/addresses/address-book.js';
 import { parseSnmp, parseSnmp6, receiveBufferErrorCount, UdpSocket } from '../../../src/node/udp/udp-socket.js';
@@ -15,7 +15,7 @@ const peerOf = (socket: UdpSocket): UdpPeer =>
   new UdpPeer(socket.address.host, socket.address.port, socket.address.host, false);
 
 describe('the UDP socket', () => {
-  it.each(['127.0.0.1:0', '[::1]:0'])(
+  test.each(['127.0.0.1:0', '[::1]:0'])(
     'at %s reports the real port and delivers what is sent to it',
     async (address) => {
       const [from, to] = [socketAt(address), socketAt(address)];
@@ -27,7 +27,7 @@ describe('the UDP socket', () => {
     },
   );
 
-  it('sends at once: bytes changed after send arrive as they were', async () => {
+  test('sends at once: bytes changed after send arrive as they were', async () => {
     const [from, to] = [socketAt('127.0.0.1:0'), socketAt('127.0.0.1:0')];
     const arrived = new Promise<Uint8Array>((resolve) => to.receive(resolve));
     const bytes = new Uint8Array([1]);
@@ -36,7 +36,7 @@ describe('the UDP socket', () => {
     expect((await arrived)[0]).toBe(1);
   });
 
-  it('refuses a port in use in one clear line', () => {
+  test('refuses a port in use in one clear line', () => {
     const { address } = socketAt('127.0.0.1:0');
     const error = refusalOf(() => socketAt(`127.0.0.1:${address.port}`));
     expect(error.code).toBe('INVALID_ADDRESS');
@@ -44,13 +44,13 @@ describe('the UDP socket', () => {
     expect(error.message).toBe(`cannot listen on 127.0.0.1:${address.port}: the port is in use by another program`);
   });
 
-  it('refuses an address that is not of this machine', () => {
+  test('refuses an address that is not of this machine', () => {
     const error = refusalOf(() => socketAt('192.0.2.77:0'));
     expect(error.metadata['system']).toBe('EADDRNOTAVAIL');
     expect(error.message).toContain('the address is not assigned to this machine');
   });
 
-  it('counts and tells what it cannot send, and says for whom', async () => {
+  test('counts and tells what it cannot send, and says for whom', async () => {
     let told: (message: string) => void = () => {};
     const message = new Promise<string>((resolve) => (told = resolve));
     const socket = socketAt('127.0.0.1:0', (text) => told(text));
@@ -62,7 +62,7 @@ describe('the UDP socket', () => {
     expect(failed).toEqual([`127.0.0.1:${socket.address.port}`]);
   });
 
-  it('says which address to take where only its own machine reaches it', async () => {
+  test('says which address to take where only its own machine reaches it', async () => {
     let told: (message: string) => void = () => {};
     const message = new Promise<string>((resolve) => (told = resolve));
     const socket = socketAt('127.0.0.1:0', (text) => told(text));
@@ -72,13 +72,13 @@ describe('the UDP socket', () => {
     );
   });
 
-  it('drops and counts instead of queueing without end', async () => {
+  test('drops and counts instead of queueing without end', async () => {
     const socket = socketAt('127.0.0.1:0');
     for (let i = 0; i < 20_000; i++) socket.send(new Uint8Array(1), peerOf(socket));
     expect(socket.sendErrorCount).toBe(20_000 - 16_384);
   });
 
-  it('can be closed twice and sends nothing afterward', async () => {
+  test('can be closed twice and sends nothing afterward', async () => {
     const socket = socketAt('127.0.0.1:0');
     socket.close();
     socket.close();
@@ -88,20 +88,20 @@ describe('the UDP socket', () => {
 });
 
 describe('datagrams lost in receive buffers', () => {
-  it('are read from the column that the kernel names', () => {
+  test('are read from the column that the kernel names', () => {
     const text =
       'Ip: Forwarding RcvbufErrors\nIp: 1 99\nUdp: InDatagrams NoPorts RcvbufErrors SndbufErrors\nUdp: 10 2 37 4\nUdpLite: RcvbufErrors\nUdpLite: 5\n';
     expect(parseSnmp(text)).toBe(37);
     expect(parseSnmp6('Udp6InErrors   \t1\nUdp6RcvbufErrors                \t12\n')).toBe(12);
   });
 
-  it('are none where the kernel does not name them', () => {
+  test('are none where the kernel does not name them', () => {
     expect(parseSnmp('Udp: InDatagrams\nUdp: 10\n')).toBe(0);
     expect(parseSnmp('')).toBe(0);
     expect(parseSnmp6('')).toBe(0);
   });
 
-  it('are told where there is /proc/net/snmp, and only there', () => {
+  test('are told where there is /proc/net/snmp, and only there', () => {
     expect(receiveBufferErrorCount() !== undefined).toBe(existsSync('/proc/net/snmp'));
   });
 });

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import {
   ALL_ORIGINS,
   Capability,
@@ -21,7 +21,7 @@ const TOP = 2 ** 32 - 1;
 describe.each(CHOSEN_WIRES)(
   'honest nodes on the $wire wire deliver everything although somebody',
   ({ extensions, capabilities }) => {
-    it('says rumors with ids near 2³², of names known, unknown and the own', () => {
+    test('says rumors with ids near 2³², of names known, unknown and the own', () => {
       const scenario = new AttackScenario({ extensions });
       scenario.run(1_000);
       scenario.runWhile(100, 5_000, (time) => {
@@ -33,7 +33,7 @@ describe.each(CHOSEN_WIRES)(
       for (const { node } of scenario.nodes) expect(node.nextId('nobody')).toBe(1);
     });
 
-    it.each<{ what: string; scope: Scope }>([
+    test.each<{ what: string; scope: Scope }>([
       { what: 'whole', scope: ALL_ORIGINS },
       { what: 'a difference', scope: LISTED_ORIGINS },
       { what: 'a part', scope: { kind: 'range', after: 'a', upTo: 'z' } },
@@ -51,7 +51,7 @@ describe.each(CHOSEN_WIRES)(
       scenario.expectAllDelivered();
     });
 
-    it('claims twenty thousand names in Statuses, and sends none of them', () => {
+    test('claims twenty thousand names in Statuses, and sends none of them', () => {
       const scenario = new AttackScenario({ extensions });
       scenario.runWhile(20, 1_000, (time) => {
         const claims = Array.from({ length: 1_000 }, (_, index) => want(`claimed ${time * 1_000 + index}`, 2 + index));
@@ -62,7 +62,7 @@ describe.each(CHOSEN_WIRES)(
       for (const { node } of scenario.nodes) expect(node.vector()).toHaveLength(6);
     });
 
-    it('speaks in their own name, ahead of them: they go on above, and say nothing twice', () => {
+    test('speaks in their own name, ahead of them: they go on above, and say nothing twice', () => {
       const scenario = new AttackScenario({ extensions });
       scenario.run(1_000);
       for (const node of scenario.nodes) {
@@ -74,7 +74,7 @@ describe.each(CHOSEN_WIRES)(
       scenario.expectAllDelivered();
     });
 
-    it('bears strange names and texts as large as a datagram: they are carried or dropped, and bounded', () => {
+    test('bears strange names and texts as large as a datagram: they are carried or dropped, and bounded', () => {
       const scenario = new AttackScenario({ extensions });
       const long = 'x'.repeat(60_000);
       const names = [

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { toHex } from '../../../src/core/hashing/hash.js';
 import type { Peer } from '../../../src/core/protocol/context.js';
 import { type Packet, privateMessage } from '../../../src/core/protocol/packet.js';
@@ -104,7 +104,7 @@ interface State {
 }
 
 describe(`${COUNT.toLocaleString('en')} datagrams that nobody should send`, () => {
-  it('change nothing when they are noise', () => {
+  test('change nothing when they are noise', () => {
     const random = new Random(SEED);
     const target = new Target();
     for (let i = 0; i < COUNT; i++) target.show(Uint8Array.from({ length: random.below(80) }, () => random.below(256)));
@@ -112,7 +112,7 @@ describe(`${COUNT.toLocaleString('en')} datagrams that nobody should send`, () =
     expect(target.ownTexts).toEqual(['one', 'two', 'three']);
   });
 
-  it('change what a valid packet of their kind may change, and nothing else, when they are packets with faults', () => {
+  test('change what a valid packet of their kind may change, and nothing else, when they are packets with faults', () => {
     const random = new Random(SEED).fork('mutations');
     const target = new Target();
     // The vectors have a private message too, but for somebody else.

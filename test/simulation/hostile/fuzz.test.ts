@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { expect, test } from 'vitest';
 import { fromHex } from '../../../src/core/hashing/hash.js';
 import { HEADER_BYTES } from '../../../src/core/protocol/limits.js';
 import type { MemoryNode } from '../../support/memory-network.js';
@@ -9,7 +9,7 @@ import { answerChallenge, PACKET_KINDS, PacketFuzzer, STRANGER_KINDS } from './p
 /** Each sends about one datagram, so that none pays for what another draws; but for the insiders, which show that they are at their addresses. */
 const [SENDERS, INSIDERS, DATAGRAMS] = [600, 4, 1_200];
 
-it.each(seeds(1))(
+test.each(seeds(1))(
   'valid and nearly valid packets of every kind change no honest text, and draw little from strangers (seed %d)',
   (seed) => {
     const scenario = new AttackScenario({ seed, size: 3, signatures: 1 });

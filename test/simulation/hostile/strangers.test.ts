@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { CHUNK_BYTES } from '../../../src/core/files/blocks.js';
 import { fromHex } from '../../../src/core/hashing/hash.js';
 import {
@@ -154,7 +154,7 @@ class Target {
 }
 
 describe('an address that never answers draws three times its bytes at most, and hardly any datagrams to others, by', () => {
-  it.each(ATTACKS)('$what', (attack) => {
+  test.each(ATTACKS)('$what', (attack) => {
     const target = new Target();
     const toOthers = target.suffer(attack);
     const blocks = attack.asksForBlock ? DATAGRAMS * (CHUNK_BYTES + 100) : 0;
@@ -176,7 +176,7 @@ describe('a Go node that joins by a node that does not know it has everything', 
     return network.now - start;
   }
 
-  it.each([
+  test.each([
     { length: 10, roundTrips: 1 },
     { length: 100, roundTrips: 2 },
     { length: 1_000, roundTrips: 5 },

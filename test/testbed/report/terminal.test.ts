@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import stringWidth from 'string-width';
-import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import {
   Board,
   type BoardCaptions,
@@ -44,7 +44,7 @@ const trimmed = (frame: Frame) => frame.map((line) => plainText(line).trimEnd())
 const withoutEmptyEnd = (lines: readonly string[]) => lines.slice(0, lines.findLastIndex((line) => line !== '') + 1);
 
 describe('terminal', () => {
-  it('repainting only what differs shows the same as painting everything', () => {
+  test('repainting only what differs shows the same as painting everything', () => {
     fc.assert(
       fc.property(frames, (film) => {
         const terminal = new Emulator();
@@ -58,12 +58,12 @@ describe('terminal', () => {
     );
   });
 
-  it('a picture that has not changed costs not a byte', () => {
+  test('a picture that has not changed costs not a byte', () => {
     expect(repaint([plain('a'), plain('b')], [plain('a'), plain('b')])).toBe('');
     expect(repaint([plain('a'), plain('b')], [plain('a'), plain('c')])).toBe('\u001b[2;1Hc\u001b[K');
   });
 
-  it('a screen takes the terminal over, gives it back, and leaves the last picture', () => {
+  test('a screen takes the terminal over, gives it back, and leaves the last picture', () => {
     const written: string[] = [];
     const screen = terminalScreen({ columns: 80, rows: 24, write: (text) => written.push(text) });
     screen.show([plain('first')], 0);
@@ -73,7 +73,7 @@ describe('terminal', () => {
     expect(written.at(-1)).toBe(`${LEAVE}last\n`);
   });
 
-  it('after a change of size everything is painted again', () => {
+  test('after a change of size everything is painted again', () => {
     const written: string[] = [];
     const terminal = { columns: 80, rows: 24, write: (text: string) => written.push(text) };
     const screen = terminalScreen(terminal);
@@ -84,7 +84,7 @@ describe('terminal', () => {
   });
 });
 
-it('a live display paints ten times a second until it is closed, and then gives the screen back', () => {
+test('a live display paints ten times a second until it is closed, and then gives the screen back', () => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
   const painted: string[] = [];
@@ -97,7 +97,7 @@ it('a live display paints ten times a second until it is closed, and then gives 
 });
 
 describe('recording', () => {
-  it('the pieces that are there at a time make up the picture of that time', () => {
+  test('the pieces that are there at a time make up the picture of that time', () => {
     fc.assert(
       fc.property(frames, (film) => {
         const found = timedTexts(
@@ -117,12 +117,12 @@ describe('recording', () => {
     );
   });
 
-  it('what stays is there once, however long the film', () => {
+  test('what stays is there once, however long the film', () => {
     const film = Array.from({ length: 50 }, (_, at) => ({ at, frame: [plain('stays')] }));
     expect(timedTexts(film, 60)).toEqual([{ row: 0, column: 0, text: 'stays', style: 'plain', from: 0, until: 60 }]);
   });
 
-  it('the film is one SVG whose last picture needs no animation', () => {
+  test('the film is one SVG whose last picture needs no animation', () => {
     const shots = [
       { at: 0, frame: [plain('<first> & "quoted"')] },
       { at: 1_000, frame: [plain('last')] },
@@ -151,7 +151,7 @@ const styleAt = (frame: Frame, row: number, mark: string) =>
   frame[row]?.find(({ text }) => text.startsWith(mark))?.style;
 
 describe('board', () => {
-  it('a node that is seen to hold the same rumor again changes nothing', () => {
+  test('a node that is seen to hold the same rumor again changes nothing', () => {
     const board = new Board(names(2));
     board.note(0, rumor('n1', 1), 1);
     expect(board.note(0, rumor('n1', 1), 2)).toBeUndefined();
@@ -160,7 +160,7 @@ describe('board', () => {
 });
 
 describe('picture', () => {
-  it('shows who has what, how far each rumor has got and how long that took', () => {
+  test('shows who has what, how far each rumor has got and how long that took', () => {
     const board = new Board(names(4));
     for (const [node, at] of [
       [1, 0],
@@ -186,7 +186,7 @@ describe('picture', () => {
     ]);
   });
 
-  it('a cut stands between the nodes that it parts, in every row', () => {
+  test('a cut stands between the nodes that it parts, in every row', () => {
     const board = new Board(names(4));
     board.note(0, rumor('n1', 1), 0);
     const frame = lines(drawBoard(board, { ...SCENE, sides: [0, 0, 1, 1] }, 10, SIZE));
@@ -195,14 +195,14 @@ describe('picture', () => {
     expect(frame[6]).toContain('1  0 ┃0  0');
   });
 
-  it('keeps the marks near their texts on a wide screen', () => {
+  test('keeps the marks near their texts on a wide screen', () => {
     const columnOf = (columns: number) =>
       (lines(drawBoard(new Board(names(4)), SCENE, 0, { columns, rows: 24 }))[4] ?? '').indexOf('n1');
     expect(columnOf(120)).toBeGreaterThan(columnOf(60));
     expect(columnOf(200)).toBe(columnOf(120));
   });
 
-  it('names that touch look different in turn', () => {
+  test('names that touch look different in turn', () => {
     const line = drawBoard(new Board(names(12)), SCENE, 0, SIZE)[4] ?? [];
     const styleOf = (name: string) => line.find(({ text }) => text === name)?.style;
     expect(plainText(line)).toContain('n10n11n12');
@@ -211,7 +211,7 @@ describe('picture', () => {
     expect(apart.find(({ text }) => text === 'n10')?.style).toBe('bold');
   });
 
-  it('what has just come is bright, and is not for long', () => {
+  test('what has just come is bright, and is not for long', () => {
     const board = new Board(names(2));
     board.note(0, rumor('n1', 1), 0);
     board.note(1, rumor('n1', 1), 1_000);
@@ -219,7 +219,7 @@ describe('picture', () => {
     expect(styleAt(drawBoard(board, SCENE, 5_000, SIZE), 5, '●')).toBe('held');
   });
 
-  it('where there are more rumors than rows the newest are shown', () => {
+  test('where there are more rumors than rows the newest are shown', () => {
     const board = new Board(names(3));
     for (let id = 1; id <= 40; id++) board.note(0, rumor('n1', id), id);
     const frame = lines(drawBoard(board, { ...SCENE, footer: ['the end'] }, 50, { columns: 80, rows: 12 }));
@@ -233,7 +233,7 @@ describe('picture', () => {
     expect(frame.at(-1)).toBe('the end');
   });
 
-  it.each([2, 10, 13, 60, 300])('fits any screen with %i nodes, each character one column', (nodes) => {
+  test.each([2, 10, 13, 60, 300])('fits any screen with %i nodes, each character one column', (nodes) => {
     const board = new Board(names(nodes));
     for (let node = 0; node < nodes; node += 2) board.note(node, rumor('n1', 1, 'x'.repeat(500)), node);
     for (const [columns, rows] of [
@@ -252,7 +252,7 @@ describe('picture', () => {
     }
   });
 
-  it('with too many nodes for columns a bar shows how far each rumor has got', () => {
+  test('with too many nodes for columns a bar shows how far each rumor has got', () => {
     const board = new Board(names(100));
     for (let node = 0; node < 50; node++) board.note(node, rumor('n1', 1), 0);
     const frame = lines(drawBoard(board, SCENE, 10, SIZE));
@@ -260,14 +260,14 @@ describe('picture', () => {
     expect(frame[6]).toContain('0 to 1 rumors');
   });
 
-  it('a text from the network cannot move the cursor or break the table', () => {
+  test('a text from the network cannot move the cursor or break the table', () => {
     const board = new Board(names(2));
     board.note(0, rumor('n\u001b[2J', 1, 'a\nb\tc\u0007d\u202e\u200be漢\u0301😀'), 0);
     const row = lines(drawBoard(board, SCENE, 10, SIZE))[5] ?? '';
     expect(row).toContain('n·[2J:1 a·b·c·d··e漢\u0301😀');
   });
 
-  it('aligns the marks under CJK and emoji node names', () => {
+  test('aligns the marks under CJK and emoji node names', () => {
     const board = new Board(['東京', '😀', 'bob']);
     board.note(0, rumor('東京', 1, '你好，世界'), 0);
     const [header = '', row = ''] = lines(drawBoard(board, SCENE, 10, SIZE)).slice(4);
@@ -278,7 +278,7 @@ describe('picture', () => {
     expect(columnOf(row, '1/3') + '1/3'.length).toBe(columnOf(header, 'reached') + 'reached'.length);
   });
 
-  it('keeps lines with wide characters within the screen', () => {
+  test('keeps lines with wide characters within the screen', () => {
     const board = new Board(['東京', '大阪']);
     board.note(0, rumor('東京', 1, '😀'.repeat(50)), 0);
     const captions = { ...SCENE, title: '網'.repeat(50), footer: ['語'.repeat(50)] };
@@ -289,11 +289,11 @@ describe('picture', () => {
 });
 
 describe('text in columns', () => {
-  it('is filled up or ends with an ellipsis', () => {
+  test('is filled up or ends with an ellipsis', () => {
     expect([fit('abc', 5), fit('abcdef', 5), fit('abc', 3), fit('abc', 0)]).toEqual(['abc  ', 'abcd…', 'abc', '']);
   });
 
-  it('counts CJK characters and emoji as two columns and never splits them', () => {
+  test('counts CJK characters and emoji as two columns and never splits them', () => {
     expect([fit('東京', 5), fit('東京都', 5), fit('東京都', 4), fit('👩‍🔬👩‍🔬👩‍🔬', 5), fit('e\u0301', 2)]).toEqual([
       '東京 ',
       '東京…',
@@ -304,7 +304,7 @@ describe('text in columns', () => {
     expect(wrap('東京 大阪 京都', 9)).toEqual(['東京 大阪', '京都']);
   });
 
-  it('is wrapped between words', () => {
+  test('is wrapped between words', () => {
     expect(wrap('one two three four', 9)).toEqual(['one two', 'three', 'four']);
   });
 });

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { Random } from '../../../src/core/protocol/random.js';
 import { mean } from '../../../src/testbed/recording/statistics.js';
 import { ActiveFaults } from '../../../src/testbed/scenario/faults/active-faults.js';
@@ -17,7 +17,7 @@ const ruleOf = (fault: Fault, random: Random): LinkRule =>
   definitionOf(fault).effect(fault, random, { isSender: () => true, isReceiver: () => true }).rule as LinkRule;
 const sample = (rule: LinkRule, count: number) => Array.from({ length: count }, () => rule(0, 1, 100, 0));
 
-it('each directed pair of nodes keeps numbers of its own, however many pairs come', () => {
+test('each directed pair of nodes keeps numbers of its own, however many pairs come', () => {
   const table = new PairTable(2);
   const pairs = Array.from({ length: 10_000 }, (_, at) => [(at % 100) * 1_024, Math.floor(at / 100) * 1_024] as const);
   for (const round of ['new', 'known'])
@@ -29,12 +29,12 @@ it('each directed pair of nodes keeps numbers of its own, however many pairs com
 });
 
 describe('link rules', () => {
-  it('loss of 0 drops nothing and of 1 everything', () => {
+  test('loss of 0 drops nothing and of 1 everything', () => {
     expect(new Set(sample(loss(0, new Random(SEED)), 1_000))).toEqual(new Set([PASS]));
     expect(new Set(sample(loss(1, new Random(SEED)), 1_000))).toEqual(new Set([DROP]));
   });
 
-  it('a range of delays is drawn from evenly, both ends included', () => {
+  test('a range of delays is drawn from evenly, both ends included', () => {
     const delays = sample(
       ruleOf({ kind: 'delay', distribution: 'uniform', min: 100, max: 109 }, new Random(SEED)),
       100_000,
@@ -46,7 +46,7 @@ describe('link rules', () => {
     expect(Math.max(...delays)).toBe(109);
   });
 
-  it('a link with a delay and a bandwidth of its own has them in both directions, also as faults', () => {
+  test('a link with a delay and a bandwidth of its own has them in both directions, also as faults', () => {
     const link = { ends: ['a', 'b'], delay: 20, bytesPerSecond: 10_000 } as const;
     const own = new DescribedLinks([link], ['a', 'b', 'c'], new ActiveFaults(new Random(1), ['a', 'b', 'c']));
     const faults = new ActiveFaults(new Random(1), ['a', 'b', 'c'], faultsOfLink(link));
@@ -66,7 +66,7 @@ const deviation = (numbers: readonly number[]) => {
 };
 
 describe('delays that are not uniform', () => {
-  it('the tables hold the quantiles of their distributions', () => {
+  test('the tables hold the quantiles of their distributions', () => {
     for (const part of [0, 1, 1_000, 2_047, 4_000, 4_095]) {
       expect(Math.abs((EXPONENTIAL[part] as number) + 1_000 * Math.log(1 - (part + 0.5) / 4_096))).toBeLessThanOrEqual(
         0.5001,
@@ -85,7 +85,7 @@ describe('delays that are not uniform', () => {
     }
   });
 
-  it('normal delays have the mean and deviation asked for, and are whole and never negative', () => {
+  test('normal delays have the mean and deviation asked for, and are whole and never negative', () => {
     const delays = sample(
       ruleOf({ kind: 'delay', distribution: 'normal', mean: 80, jitter: 15 }, new Random(3)),
       100_000,
@@ -100,7 +100,7 @@ describe('delays that are not uniform', () => {
     ).toBe(true);
   });
 
-  it('exponential delays have their least and their mean', () => {
+  test('exponential delays have their least and their mean', () => {
     const delays = sample(
       ruleOf({ kind: 'delay', distribution: 'exponential', min: 20, scale: 50 }, new Random(4)),
       100_000,
@@ -111,14 +111,14 @@ describe('delays that are not uniform', () => {
   });
 });
 
-it('logarithm and exponential function are those of the machine, to twelve digits', () => {
+test('logarithm and exponential function are those of the machine, to twelve digits', () => {
   for (const x of [1e-12, 1e-6, 0.001, 0.1, 0.3, 0.5, 0.75, 0.99, 1]) expect(ln(x)).toBeCloseTo(Math.log(x), 12);
   for (const x of [-20, -3, -0.5, 0, 0.2, 1, 5, 30]) expect(exp(x) / Math.exp(x)).toBeCloseTo(1, 12);
 });
 
 describe('the mixer of random numbers', () => {
   // Of the file kat_vectors of Random123, the authors' own implementation: counter, key, second word.
-  it.each([
+  test.each([
     [0x0000_0000, 0x0000_0000, 0x0000_0000, 0x0000_0000, 0x8bd5_0731],
     [0xffff_ffff, 0xffff_ffff, 0xffff_ffff, 0xffff_ffff, 0x2d17_272c],
     [0x243f_6a88, 0x85a3_08d3, 0x1319_8a2e, 0x0370_7344, 0xf27d_669e],
@@ -172,14 +172,14 @@ describe('the random numbers of datagrams', () => {
     return Math.abs(sum - (count - 1)) / Math.sqrt(2 * (count - 1));
   }
 
-  it('are uniform', () => {
+  test('are uniform', () => {
     const highBits = all.map((each) => Math.floor(each * 1_024));
     const lowBits = all.map((each) => Math.floor(each * 2 ** 32) & 1_023);
     expect(unevenness(highBits, 1_024)).toBeLessThan(4.5);
     expect(unevenness(lowBits, 1_024)).toBeLessThan(4.5);
   });
 
-  it.each<[string, number[][], number[][]]>([
+  test.each<[string, number[][], number[][]]>([
     ['the next datagram on the same link', first.map((link) => link.slice(0, -1)), first.map((link) => link.slice(1))],
     ['the same datagram on the next link', first.slice(0, -1), first.slice(1)],
     ['the same datagram of the next sender', first.slice(0, -NODES), first.slice(NODES)],
@@ -191,14 +191,14 @@ describe('the random numbers of datagrams', () => {
     expect(unevenness(cells, 1_024)).toBeLessThan(4.5);
   });
 
-  it('do not make the share of losses on links more alike or more different than chance does', () => {
+  test('do not make the share of losses on links more alike or more different than chance does', () => {
     const lost = first.map((link) => link.filter((each) => each < 0.2).length);
     const variance = lost.reduce((sum, each) => sum + (each - 0.2 * DATAGRAMS) ** 2, 0) / lost.length;
     const relative = variance / (DATAGRAMS * 0.2 * 0.8);
     expect(Math.abs(relative - 1)).toBeLessThan(4.5 * Math.sqrt(2 / lost.length));
   });
 
-  it('are others for each copy, and for the way back', () => {
+  test('are others for each copy, and for the way back', () => {
     const datagram = new CurrentDatagram();
     for (const name of ['a', 'b']) datagram.addNode(name);
     const random = new LinkRandom(new Random(1), datagram);

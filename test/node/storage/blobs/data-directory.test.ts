@@ -10,7 +10,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
-import { beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, test } from 'vitest';
 import { toHex } from '../../../../src/core/hashing/hash.js';
 import { BlockStore } from '../../../../src/node/storage/blobs/block-store.js';
 import { sha256 } from '../../../../src/node/storage/blobs/sha256.js';
@@ -63,7 +63,7 @@ async function held(store: BlockStore, what: ReturnType<typeof blocks>): Promise
 }
 
 describe('a data directory', () => {
-  it('gives a later store every block of those before it, whatever was under way when they were closed', async () => {
+  test('gives a later store every block of those before it, whatever was under way when they were closed', async () => {
     const [one, two] = [blocks(200), blocks(70, 200)];
     for (const part of [one, two]) {
       const store = await open();
@@ -76,7 +76,7 @@ describe('a data directory', () => {
     expect(readdirSync(directory).sort()).toEqual(['chunks', 'chunks.index']);
   });
 
-  it('keeps what came a moment before its node was killed', async () => {
+  test('keeps what came a moment before its node was killed', async () => {
     const what = blocks(10);
     const store = await open();
     await fill(store, what);
@@ -89,7 +89,7 @@ describe('a data directory', () => {
     await store.close();
   });
 
-  it('leaves out what is not what was noted of it: changed, cut off, or noted and never written', async () => {
+  test('leaves out what is not what was noted of it: changed, cut off, or noted and never written', async () => {
     const what = blocks(100);
     const store = await open();
     await fill(store, what);
@@ -106,7 +106,7 @@ describe('a data directory', () => {
     await next.close();
   });
 
-  it('is of one node at a time, and free as soon as that one has closed it', async () => {
+  test('is of one node at a time, and free as soon as that one has closed it', async () => {
     const store = await open();
     await fill(store, blocks(70));
     expect(await refusal(open().then(() => undefined))).toMatchObject({
@@ -117,20 +117,20 @@ describe('a data directory', () => {
     await (await open()).close();
   });
 
-  it('cannot be where a file is', async () => {
+  test('cannot be where a file is', async () => {
     writeFileSync(directory, 'a file');
     expect(await refusal(open().then(() => undefined))).toMatchObject({ code: 'DISK_FAILED' });
   });
 });
 
-it('a directory is made with those around it, and may be there already', () => {
+test('a directory is made with those around it, and may be there already', () => {
   const path = join(root, 'a/b/c');
   ensureDirectory(path, 0o700);
   ensureDirectory(path);
   expect([path, join(root, 'a')].map((each) => statSync(each).mode & 0o777)).toEqual([0o700, 0o700]);
 });
 
-it('a link to a directory is one, and a link to nothing or a file is none', () => {
+test('a link to a directory is one, and a link to nothing or a file is none', () => {
   symlinkSync(root, join(root, 'link'));
   ensureDirectory(join(root, 'link/in-link'));
   expect(existsSync(join(root, 'in-link'))).toBe(true);
@@ -145,7 +145,7 @@ it('a link to a directory is one, and a link to nothing or a file is none', () =
     expect(() => ensureDirectory(join(root, path)), path).toThrow(code);
 });
 
-it('where the system lets nobody make a directory, its error is thrown', requires('linux'), () => {
+test('where the system lets nobody make a directory, its error is thrown', requires('linux'), () => {
   for (const path of ['/proc/grades', '/proc/grades/of/2026'])
     expect(() => ensureDirectory(path)).toThrow(/ENOENT.*'\/proc\/grades'/);
 });

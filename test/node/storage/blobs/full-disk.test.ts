@@ -1,6 +1,6 @@
 import { cpSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterEach, expect, it } from 'vitest';
+import { afterEach, expect, test } from 'vitest';
 import { PeersterError } from '../../../../src/core/protocol/errors.js';
 import { BlockStore } from '../../../../src/node/storage/blobs/block-store.js';
 import { indexBytes, readStoredFile } from '../../../../src/node/storage/blobs/stored-file.js';
@@ -72,13 +72,13 @@ async function fillAt(fullAt: number): Promise<boolean> {
   return wasFull;
 }
 
-it('a data directory loses nothing that was accepted, whichever write finds the disk full, and takes more once there is room', async () => {
+test('a data directory loses nothing that was accepted, whichever write finds the disk full, and takes more once there is room', async () => {
   let fullAt = 1;
   while (await fillAt(fullAt)) fullAt++;
   expect(fullAt).toBeGreaterThan(8);
 });
 
-it('what a node could not write before it ended does no harm to what later ones store', async () => {
+test('what a node could not write before it ended does no harm to what later ones store', async () => {
   for (let fullAt = 1; fullAt <= 4; fullAt++) {
     const directory = join(root, String(fullAt));
     const first = new BlockStore(IGNORED, await openDataDirectory(directory));
@@ -93,7 +93,7 @@ it('what a node could not write before it ended does no harm to what later ones 
   }
 });
 
-it('a nameless store refuses what its full disk cannot take, instead of waiting for ever, and takes it later', async () => {
+test('a nameless store refuses what its full disk cannot take, instead of waiting for ever, and takes it later', async () => {
   const store = new BlockStore(IGNORED, openTemporaryVolume());
   disk = new FillingDisk(1);
   const large = seededBytes(1_000 * 8_192);

@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { chmodSync, openSync, readdirSync, readFileSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest';
 import { type FilePart, HashTree } from '../../../../src/core/files/hash-tree.js';
 import { fromHex, toHex } from '../../../../src/core/hashing/hash.js';
 import { Random } from '../../../../src/core/protocol/random.js';
@@ -58,7 +58,7 @@ async function saveFile(metahash: string, name: string, into: string): Promise<n
 }
 
 describe('the store of blocks', () => {
-  it('gives back every block, in any order, whether it is still in memory or not', async () => {
+  test('gives back every block, in any order, whether it is still in memory or not', async () => {
     const bytes = seededBytes(12 * MiB);
     const hashes: string[] = [];
     for (let at = 0; at < bytes.length; at += CHUNK) {
@@ -79,7 +79,7 @@ describe('the store of blocks', () => {
     expect(store.lengthOf('ab'.repeat(32))).toBe(-1);
   });
 
-  it('holds a few pieces of 512 KiB in memory, wherever in a large file is read', async () => {
+  test('holds a few pieces of 512 KiB in memory, wherever in a large file is read', async () => {
     const alloc = vi.spyOn(Buffer, 'alloc');
     const hashes = await keepBlocks();
     for (let block = 0; block < hashes.length; block += 150)
@@ -89,7 +89,7 @@ describe('the store of blocks', () => {
     expect(pieces).toBeLessThanOrEqual(20);
   });
 
-  it('answers those who read while it closes, and reads nothing afterward: its file may be that of another node then', async () => {
+  test('answers those who read while it closes, and reads nothing afterward: its file may be that of another node then', async () => {
     const closing = new BlockStore(OWNER, openTemporaryVolume());
     const [first = ''] = await keepBlocks(closing);
     const waiting = read(first, closing);
@@ -101,7 +101,7 @@ describe('the store of blocks', () => {
     });
   });
 
-  it('lets an error of its node end the process, and not the upload that waits for room', async () => {
+  test('lets an error of its node end the process, and not the upload that waits for room', async () => {
     const others = process.listeners('uncaughtException');
     process.removeAllListeners('uncaughtException');
     onTestFinished(() => others.forEach((listener) => process.on('uncaughtException', listener)));
@@ -116,7 +116,7 @@ describe('the store of blocks', () => {
     await faulty.close();
   });
 
-  it('closes a file after the sync that follows its last write', async () => {
+  test('closes a file after the sync that follows its last write', async () => {
     const file = new OpenFile(openSync(join(directory, 'file'), 'w'));
     const done: string[] = [];
     const synced = file.write(Buffer.alloc(MiB), 0).then(() => file.sync().then(() => done.push('synced')));
@@ -124,7 +124,7 @@ describe('the store of blocks', () => {
     expect(done).toEqual(['synced', 'closed']);
   });
 
-  it('has no name that others could see', async () => {
+  test('has no name that others could see', async () => {
     const before = readdirSync(tmpdir());
     const another = new BlockStore(OWNER, openTemporaryVolume());
     expect(
@@ -161,7 +161,7 @@ describe('a file that is shared', () => {
     return file;
   };
 
-  it('is saved again as it was, though it is gone by then', async () => {
+  test('is saved again as it was, though it is gone by then', async () => {
     const bytes = seededBytes(3 * MiB + 5);
     const { metahash, size, chunkCount } = await indexFile(store, put(bytes), 'film');
     rmSync(join(directory, 'film'));
@@ -171,7 +171,7 @@ describe('a file that is shared', () => {
     expect(readdirSync(directory)).toEqual(['got']);
   });
 
-  it('is saved as it was where its chunks are strewn in the store, or are the same', async () => {
+  test('is saved as it was where its chunks are strewn in the store, or are the same', async () => {
     const bytes = seededBytes(5 * MiB + 5);
     bytes.fill(7, MiB, 2 * MiB);
     const chunks: Uint8Array[] = [];
@@ -188,7 +188,7 @@ describe('a file that is shared', () => {
     expect(Buffer.compare(readFileSync(join(directory, 'got', 'copy')), bytes)).toBe(0);
   });
 
-  it('replaces a result of the same name at once', async () => {
+  test('replaces a result of the same name at once', async () => {
     const { metahash } = await indexFile(store, put(seededBytes(5)), 'film');
     await saveFile(metahash, 'copy', join(directory, 'got'));
     const first = statSync(join(directory, 'got', 'copy')).ino;
@@ -196,7 +196,7 @@ describe('a file that is shared', () => {
     expect(statSync(join(directory, 'got', 'copy')).ino).not.toBe(first);
   });
 
-  it('is refused where it changes while it is read', async () => {
+  test('is refused where it changes while it is read', async () => {
     const file = put(seededBytes(3 * MiB));
     const room = store.waitForRoom.bind(store);
     store.waitForRoom = () => {
@@ -209,7 +209,7 @@ describe('a file that is shared', () => {
     });
   });
 
-  it('is refused where it cannot be read, with what to do or why', async () => {
+  test('is refused where it cannot be read, with what to do or why', async () => {
     expect(await refusal(indexFile(store, put(new Uint8Array(0)), 'film'))).toMatchObject({
       code: 'INVALID_FILE',
       message: 'cannot share film: the file is empty',
@@ -225,7 +225,7 @@ describe('a file that is shared', () => {
     expect(await refusal(indexFile(store, join(directory, long), long))).toMatchObject({ code: 'UNREADABLE_FILE' });
   });
 
-  it('is refused where the system does not allow to read it', async () => {
+  test('is refused where the system does not allow to read it', async () => {
     const file = put(seededBytes(5));
     chmodSync(file, 0);
     const asked = asNobody(() => refusal(indexFile(store, file, 'film')));
@@ -235,7 +235,7 @@ describe('a file that is shared', () => {
     });
   });
 
-  it('is nowhere to be seen before it is whole, and leaves nothing behind where it is given up', async () => {
+  test('is nowhere to be seen before it is whole, and leaves nothing behind where it is given up', async () => {
     const { metahash } = await indexFile(store, put(seededBytes(5)), 'film');
     const outline = new HashTree(fromHex(metahash) as Uint8Array);
     outline.addBlock((await read(metahash)) as Uint8Array);
@@ -249,7 +249,7 @@ describe('a file that is shared', () => {
     expect(readdirSync(join(directory, 'got'))).toEqual([]);
   });
 
-  it('takes away, when it is saved, what nodes have left that were killed', async () => {
+  test('takes away, when it is saved, what nodes have left that were killed', async () => {
     const { metahash } = await indexFile(store, put(seededBytes(5)), 'film');
     const { pid } = spawnSync(process.execPath, ['-e', '']); // it has ended
     const own = basename(makePartialPath(directory));
@@ -267,7 +267,7 @@ describe('a file that is shared', () => {
     expect(readdirSync(directory).sort()).toEqual([elsewhere, own, '.peerster-mine', 'film', 'got'].sort());
   });
 
-  it('is not saved where the directory cannot be, and leaves nothing behind', async () => {
+  test('is not saved where the directory cannot be, and leaves nothing behind', async () => {
     const { metahash } = await indexFile(store, put(seededBytes(5)), 'film');
     writeFileSync(join(directory, 'got'), 'a file');
     expect(await refusal(saveFile(metahash, 'copy', join(directory, 'got')).then(() => undefined))).toMatchObject({

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { Random } from '../../../../src/core/protocol/random.js';
 import { mean } from '../../../../src/testbed/recording/statistics.js';
 import { type Churn, drawDuration, drawGap, planChurn } from '../../../../src/testbed/scenario/churn/churn.js';
@@ -65,7 +65,7 @@ describe('lengths', () => {
   const shareAbove = (numbers: readonly number[], least: number) =>
     numbers.filter((each) => each > least).length / numbers.length;
 
-  it('are those of their distributions', () => {
+  test('are those of their distributions', () => {
     expect(new Set(drawn({ distribution: 'constant', ms: 70 }))).toEqual(new Set([70]));
     const sessions = drawn(exponential(10_000));
     expect(Math.abs(mean(sessions) / 10_000 - 1)).toBeLessThan(0.02);
@@ -76,7 +76,7 @@ describe('lengths', () => {
       expect(Math.abs(shareAbove(heavy, 1_000 * times) - times ** -1.5)).toBeLessThan(0.005);
   });
 
-  it('between events of a Poisson process make their number vary as much as its mean', () => {
+  test('between events of a Poisson process make their number vary as much as its mean', () => {
     const numbers = Array.from({ length: 2_000 }, () => {
       let events = -1;
       for (let time = 0; time < 1_000; events++) time += drawGap(50, random);
@@ -89,7 +89,7 @@ describe('lengths', () => {
 });
 
 describe('churn by a process', () => {
-  it.each([SESSIONS, CRASHES, JOINS])(
+  test.each([SESSIONS, CRASHES, JOINS])(
     'of $kind is the same from the same seed, another from another, and contradicts nothing',
     (spec) => {
       expect(make(spec)).toEqual(make(spec));
@@ -99,29 +99,29 @@ describe('churn by a process', () => {
     },
   );
 
-  it('of sessions keeps nodes down for the share that sessions and absences make, and has all back at the end', () => {
+  test('of sessions keeps nodes down for the share that sessions and absences make, and has all back at the end', () => {
     const entries = make(SESSIONS);
     expect(Math.abs(shareDown(entries) - 0.25)).toBeLessThan(0.03);
     expect(count(entries, 'crash')).toBe(count(entries, 'restart'));
   });
 
-  it.each([SESSIONS, CRASHES])('of $kind has nobody down after its end', (spec) => {
+  test.each([SESSIONS, CRASHES])('of $kind has nobody down after its end', (spec) => {
     const entries = make({ ...spec, downtime: exponential(HOUR) });
     expect(Math.max(...entries.map(({ at }) => at))).toBe(HOUR);
   });
 
-  it('of sessions has dice for each node: another node does not change them', () => {
+  test('of sessions has dice for each node: another node does not change them', () => {
     const of = (nodes: string[]) =>
       make({ ...SESSIONS, nodes }).filter(({ action }) => 'nodes' in action && action.nodes[0] === 'n3');
     expect(of(['n3'])).toEqual(of(['*']));
   });
 
-  it('of crashes has as many as its gap says', () => {
+  test('of crashes has as many as its gap says', () => {
     // 719.8 on average, deviation 26.8.
     expect(Math.abs(count(make(CRASHES), 'crash') - 719.8)).toBeLessThan(4 * 26.8);
   });
 
-  it('of crashes waits where nobody is up', () => {
+  test('of crashes waits where nobody is up', () => {
     const entries = make({
       ...CRASHES,
       nodes: ['n1'],
@@ -133,7 +133,7 @@ describe('churn by a process', () => {
     expect(count(entries, 'crash')).toBeGreaterThan(190);
   });
 
-  it('of joins links everybody who comes with others who are there', () => {
+  test('of joins links everybody who comes with others who are there', () => {
     const adds = make(JOINS).flatMap(({ action }) => (action.do === 'add' ? [action] : []));
     expect(adds.slice(0, 2).map(({ name, neighbors }) => [name, neighbors.toSorted()])).toEqual([
       ['guest1', ['n1', 'n2']],
@@ -143,7 +143,7 @@ describe('churn by a process', () => {
     expect(adds.some(({ neighbors }) => neighbors.some((name) => name.startsWith('guest')))).toBe(true);
   });
 
-  it.each<[Partial<Churn>, RegExp]>([
+  test.each<[Partial<Churn>, RegExp]>([
     [{ until: 0 }, /churn must end after it starts, but "until" is 0 ms and "from" is 0 ms/],
     [{ nodes: ['x*'] }, /no node matches x\*/],
     [{ nodes: [] }, /an empty list/],
@@ -157,7 +157,7 @@ describe('churn by a process', () => {
     expect(() => make({ ...SESSIONS, ...change } as Churn)).toThrow(message);
   });
 
-  it('of joins without a gap is refused', () => {
+  test('of joins without a gap is refused', () => {
     expect(() => make({ ...JOINS, every: 0 })).toThrow('invalid churn interval 0 ms: must be greater than 0');
   });
 });
@@ -172,7 +172,7 @@ describe('churn by a trace', () => {
     memory: 'lost',
   });
 
-  it('counts from its beginning, ends at its end, and has all back then', () => {
+  test('counts from its beginning, ends at its end, and has all back then', () => {
     expect(make(trace('100 n1 down\n300 n1 up\n400 n2 down\n1500 n1 down'))).toEqual([
       { at: 1_100, action: { do: 'crash', nodes: ['n1'] } },
       { at: 1_300, action: { do: 'restart', nodes: ['n1'], memory: 'lost' } },
@@ -181,7 +181,7 @@ describe('churn by a trace', () => {
     ]);
   });
 
-  it('is in the unit that its first line says, and in ms with a note where it says none', () => {
+  test('is in the unit that its first line says, and in ms with a note where it says none', () => {
     const read = (text: string) => {
       const notes: string[] = [];
       return { times: parseChurnTrace(text, (note) => notes.push(note)).map(({ at }) => at), notes };
@@ -196,11 +196,11 @@ describe('churn by a trace', () => {
     });
   });
 
-  it('of somebody unknown is refused', () => {
+  test('of somebody unknown is refused', () => {
     expect(() => make({ ...trace('1 x down'), nodes: ['x'] })).toThrow('the churn trace refers to unknown node "x"');
   });
 
-  it('crashes and restarts nodes; whose first line is up was down before', () => {
+  test('crashes and restarts nodes; whose first line is up was down before', () => {
     const entries = parseChurnTrace('# a trace\n100,n1,down\n200 n2 up\n200,n1,up\n');
     expect(planned(entries)).toEqual([
       { at: 0, action: { do: 'crash', nodes: ['n2'] } },
@@ -210,7 +210,7 @@ describe('churn by a trace', () => {
     ]);
   });
 
-  it.each([
+  test.each([
     ['5 n1 down\n4 n2 down', 'line 2: time 4 ms is earlier than the previous time, 5 ms; sort the lines by time'],
     ['5 n1 down\n6 n1 down', 'line 2: n1 is already down (see line 1)'],
     ['5 n1 left', 'line 1: cannot parse "5 n1 left": expected a time, a node and "up" or "down"'],

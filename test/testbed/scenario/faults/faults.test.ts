@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { Random } from '../../../../src/core/protocol/random.js';
 import { ActiveFaults } from '../../../../src/testbed/scenario/faults/active-faults.js';
 import type { Fault, LinkFault } from '../../../../src/testbed/scenario/faults/fault.js';
@@ -33,7 +33,7 @@ function cutBy(on: LinkSelector): string[] {
 }
 
 describe('a selection of links', () => {
-  it.each<[string, LinkSelector, string]>([
+  test.each<[string, LinkSelector, string]>([
     ['to and from a node', { links: 'of', groups: [['c']] }, 'a1>c a2>c b1>c b2>c c>a1 c>a2 c>b1 c>b2'],
     ['to nodes like a pattern', { links: 'into', groups: [['a*']] }, 'a1>a2 a2>a1 b1>a1 b1>a2 b2>a1 b2>a2 c>a1 c>a2'],
     ['from a node', { links: 'outOf', groups: [['c']] }, 'c>a1 c>a2 c>b1 c>b2'],
@@ -54,7 +54,7 @@ describe('a selection of links', () => {
     expect(cutBy(on).join(' ')).toBe(links);
   });
 
-  it('by a pattern concerns nodes that join later, by a name it does not', () => {
+  test('by a pattern concerns nodes that join later, by a name it does not', () => {
     const live = faults();
     live.add({ on: { links: 'of', groups: [['b*']] }, fault: CUT });
     for (let more = 0; more < 100; more++) live.addNode(`b${more + 3}`);
@@ -66,7 +66,7 @@ describe('a selection of links', () => {
     ]);
   });
 
-  it.each<[LinkSelector, string]>([
+  test.each<[LinkSelector, string]>([
     [{ links: 'of', groups: [['x']] }, 'unknown node "x"; available nodes: a1, a2, b1, b2, c'],
     [{ links: 'of', groups: [[]] }, 'the node list is empty; specify at least one node'],
     [{ links: 'of', groups: [['x*']] }, 'no node matches "x*"'],
@@ -79,7 +79,7 @@ describe('a selection of links', () => {
 });
 
 describe('the faults of a network', () => {
-  it('add up, and are healed one by one or all but the base', () => {
+  test('add up, and are healed one by one or all but the base', () => {
     const live = faults(everywhere(delayed(10)));
     const first = live.add(everywhere(delayed(5)));
     const cut = live.add({ id: 'storm', on: { links: 'of', groups: [['c']] }, fault: CUT });
@@ -96,7 +96,7 @@ describe('the faults of a network', () => {
     expect(live.transitTime(0, 1, 1, 0)).toBe(10);
   });
 
-  it('do not depend on which was added first', () => {
+  test('do not depend on which was added first', () => {
     const specs: LinkFault[] = [
       { id: 'delay', ...everywhere({ kind: 'delay', distribution: 'uniform', min: 1, max: 100 }) },
       { id: 'loss', ...everywhere(LOSS) },
@@ -106,7 +106,7 @@ describe('the faults of a network', () => {
     expect(run(faults(...specs))).toEqual(run(faults(...specs.toReversed())));
   });
 
-  it('throw anew when an id is used again', () => {
+  test('throw anew when an id is used again', () => {
     const live = faults();
     const losses = () => {
       live.add({ id: 'again', ...everywhere({ kind: 'loss', probability: 0.5 }) });
@@ -117,7 +117,7 @@ describe('the faults of a network', () => {
     expect(losses()).not.toEqual(losses());
   });
 
-  it('count bursts and queues for each direction of each link', () => {
+  test('count bursts and queues for each direction of each link', () => {
     const live = faults(everywhere({ kind: 'bandwidth', bytesPerSecond: 1_000, queueBytes: 10_000 }));
     expect([
       live.transitTime(0, 1, FILLED, 0),
@@ -127,18 +127,18 @@ describe('the faults of a network', () => {
     ]).toEqual([100, 200, 100, 100]);
   });
 
-  it('put two limits of bandwidth behind one another, so that the narrow one alone makes a queue', () => {
+  test('put two limits of bandwidth behind one another, so that the narrow one alone makes a queue', () => {
     const live = faults(everywhere({ kind: 'bandwidth', bytesPerSecond: 1_000, queueBytes: 10_000 }));
     live.add(everywhere({ kind: 'bandwidth', bytesPerSecond: 10_000, queueBytes: 10_000 }));
     expect([1, 2, 3].map(() => live.transitTime(0, 1, FILLED, 0))).toEqual([110, 210, 310]);
   });
 
-  it('carry a datagram that is larger than the queue where nothing waits', () => {
+  test('carry a datagram that is larger than the queue where nothing waits', () => {
     const live = faults(everywhere({ kind: 'bandwidth', bytesPerSecond: 1_000, queueBytes: 50 }));
     expect([0, 0, 100].map((at) => live.transitTime(0, 1, FILLED, at))).toEqual([100, DROP, 100]);
   });
 
-  it('slow down what a node receives and sends, or one of the two', () => {
+  test('slow down what a node receives and sends, or one of the two', () => {
     const at = (links: 'of' | 'into' | 'outOf') => {
       const live = faults();
       live.add({ on: { links, groups: [['a*']] }, fault: slow(7) });
@@ -156,7 +156,7 @@ describe('the faults of a network', () => {
     ]);
   });
 
-  it('let a slow node handle so many datagrams a second, whoever sends them, and lose what finds no room', () => {
+  test('let a slow node handle so many datagrams a second, whoever sends them, and lose what finds no room', () => {
     const live = faults();
     live.add({
       on: { links: 'into', groups: [['c']] },
@@ -166,7 +166,7 @@ describe('the faults of a network', () => {
     expect(live.transitTime(0, 4, 1, 150)).toBe(250);
   });
 
-  it('corrupt a copy by one bit and leave the datagram alone', () => {
+  test('corrupt a copy by one bit and leave the datagram alone', () => {
     const live = faults(everywhere({ kind: 'corruption', probability: 1 }));
     const bytes = Buffer.alloc(50); // as sockets and programs give them
     const corrupt = live.changeOf(0, 1) as ByteChange;
@@ -176,7 +176,7 @@ describe('the faults of a network', () => {
     expect(corrupt(new Uint8Array(0))).toHaveLength(0);
   });
 
-  it.each<[LinkFault, string]>([
+  test.each<[LinkFault, string]>([
     [
       everywhere({ kind: 'loss', probability: 1.2 }),
       'invalid loss probability value 1.2: must be a fraction between 0 and 1',
@@ -199,7 +199,7 @@ describe('the faults of a network', () => {
     expect(live.add(everywhere(slow(1)))).toBe('slow-1');
   });
 
-  it('a heal of what never was names those in force', () => {
+  test('a heal of what never was names those in force', () => {
     expect(() => faults(everywhere(LOSS)).remove('x')).toThrow('unknown fault "x"; active faults: loss-1');
     expect(() => faults().remove('x')).toThrow('no faults are active');
   });

@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { Random } from '../../../../src/core/protocol/random.js';
 import { ActiveFaults } from '../../../../src/testbed/scenario/faults/active-faults.js';
 import { type Fault, type LinkFault, lossShareOf } from '../../../../src/testbed/scenario/faults/fault.js';
@@ -35,11 +35,11 @@ const shareLost = (fault: Fault, seed: number) => {
 };
 
 describe('faults are what they say, over 100,000 datagrams', () => {
-  it.each([0.05, 0.5])('packet loss of %d, within 0.5 points', (probability) => {
+  test.each([0.05, 0.5])('packet loss of %d, within 0.5 points', (probability) => {
     expect(Math.abs(shareLost({ kind: 'loss', probability }, 1) - probability)).toBeLessThan(0.005);
   });
 
-  it('packet loss in bursts, within 0.5 points of what its states say, and bursts as long as they say', () => {
+  test('packet loss in bursts, within 0.5 points of what its states say, and bursts as long as they say', () => {
     for (const seed of [1, 2, 3])
       expect(Math.abs(shareLost(BURSTS, seed) - lossShareOf(BURSTS)), `seed ${seed}`).toBeLessThan(0.005);
     const live = withFault({ ...BURSTS, lossWhenGood: 0, lossWhenBad: 1 }, 1);
@@ -48,7 +48,7 @@ describe('faults are what they say, over 100,000 datagrams', () => {
     expect(Math.abs(((share(lost) * PACKETS) / bursts) * BURSTS.badToGood - 1)).toBeLessThan(0.05);
   });
 
-  it('duplication and corruption, within 0.5 points', () => {
+  test('duplication and corruption, within 0.5 points', () => {
     const copying = withFault({ kind: 'duplication', probability: 0.1 }, 1);
     const corrupting = withFault({ kind: 'corruption', probability: 0.1 }, 1);
     expect(Math.abs(share(each((from, to, at) => copying.extraCopies(from, to, at) === 1)) - 0.1)).toBeLessThan(0.005);
@@ -57,20 +57,20 @@ describe('faults are what they say, over 100,000 datagrams', () => {
     ).toBeLessThan(0.005);
   });
 
-  it('bandwidth: a backlog leaves at exactly the rate, each datagram as its last byte does', () => {
+  test('bandwidth: a backlog leaves at exactly the rate, each datagram as its last byte does', () => {
     const live = withFault({ kind: 'bandwidth', bytesPerSecond: 7_777, queueBytes: 1e9 }, 1);
     const arrivals = Array.from({ length: PACKETS }, (_, at) => at + live.transitTime(0, 1, FILLED, at));
     expect(arrivals).toEqual(arrivals.map((_, at) => expect.closeTo(((at + 1) * 100_000) / 7_777, 2)));
   });
 
-  it('bandwidth: twice as much as fits loses half, and what arrives waited no longer than its queue is long', () => {
+  test('bandwidth: twice as much as fits loses half, and what arrives waited no longer than its queue is long', () => {
     const live = withFault({ kind: 'bandwidth', bytesPerSecond: 10_000, queueBytes: 5_000 }, 1);
     const delays = Array.from({ length: PACKETS }, (_, at) => live.transitTime(0, 1, FILLED, 5 * at));
     expect(share(delays.map((ms) => ms === DROP))).toBeCloseTo(0.5, 3);
     expect(Math.max(...delays.filter((ms) => ms !== DROP))).toBe(500);
   });
 
-  it('bandwidth: below the limit nothing waits', () => {
+  test('bandwidth: below the limit nothing waits', () => {
     const live = withFault({ kind: 'bandwidth', bytesPerSecond: 20_000, queueBytes: 200 }, 1);
     expect(new Set(Array.from({ length: PACKETS }, (_, at) => live.transitTime(0, 1, FILLED, 5 * at)))).toEqual(
       new Set([5]),
@@ -137,7 +137,7 @@ function play(
 const open = (names: readonly string[], faults: readonly LinkFault[]) => new ActiveFaults(new Random(7), names, faults);
 
 describe('what happens to a datagram', () => {
-  it('stays the same when a fault on other links is taken away or added, wherever it stood in the list', () => {
+  test('stays the same when a fault on other links is taken away or added, wherever it stood in the list', () => {
     fc.assert(
       fc.property(fc.array(linkFault, { maxLength: 4 }), fault, fc.nat(4), datagrams, (faults, other, place, sent) => {
         const more = faults.toSpliced(place, 0, { on: { links: 'of', groups: [['e']] }, fault: other });
@@ -149,7 +149,7 @@ describe('what happens to a datagram', () => {
     );
   });
 
-  it('stays the same when another node is missing, the numbers of the others being lower then', () => {
+  test('stays the same when another node is missing, the numbers of the others being lower then', () => {
     fc.assert(
       fc.property(fc.array(linkFault, { maxLength: 4 }), datagrams, (faults, all) => {
         const faultsOfOthers = faults.map((each): LinkFault => ({ ...each, on: { links: 'all' } }));
@@ -164,7 +164,7 @@ describe('what happens to a datagram', () => {
     );
   });
 
-  it('does not depend on the faults that come before it on the same link: only what they add is missing', () => {
+  test('does not depend on the faults that come before it on the same link: only what they add is missing', () => {
     const delay: LinkFault = {
       on: { links: 'all' },
       fault: { kind: 'delay', distribution: 'uniform', min: 0, max: 1_000 },
@@ -188,7 +188,7 @@ describe('what happens to a datagram', () => {
     );
   });
 
-  it('is another thing for two equal faults, and the same again for a fault that is given the sequence of an earlier one', () => {
+  test('is another thing for two equal faults, and the same again for a fault that is given the sequence of an earlier one', () => {
     const loss: LinkFault = { on: { links: 'all' }, fault: { kind: 'loss', probability: 0.5 } };
     const lossesOf = (fault: LinkFault, ...others: LinkFault[]) => {
       const live = open(NAMES, [fault, ...others]);

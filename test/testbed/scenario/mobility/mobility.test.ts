@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { Random } from '../../../../src/core/protocol/random.js';
 import {
   type Mobility,
@@ -42,7 +42,7 @@ function inRange(paths: readonly MovementPath[], at: number, range: number): str
 }
 
 describe('moving nodes', () => {
-  it('two cars that pass one another are linked exactly while they are in range', () => {
+  test('two cars that pass one another are linked exactly while they are in range', () => {
     // At 20 m/s each they come closer by 40 m/s: within 100 m from 10 s to 15 s.
     const cars = scripted('0,n1,0,0\n25000,n1,500,0\n0,n2,500,0\n25000,n2,0,0');
     const { links, entries } = move({ movements: [cars] });
@@ -53,7 +53,7 @@ describe('moving nodes', () => {
     ]);
   });
 
-  it('whoever has one place stays there, and links of the beginning are there from the beginning', () => {
+  test('whoever has one place stays there, and links of the beginning are there from the beginning', () => {
     const { links, entries } = move({
       movements: [scripted('5000,n1,0,0\n0,n2,50,0\n1000,n2,60,80\n2000,n2,61,80')],
       step: 1_000,
@@ -62,7 +62,7 @@ describe('moving nodes', () => {
     expect(entries).toEqual([{ at: 2_000, action: { do: 'unlink', ends: ['n1', 'n2'] } }]);
   });
 
-  it('links that are given stay, beside those that movement makes', () => {
+  test('links that are given stay, beside those that movement makes', () => {
     const mobility: Mobility = { range: 100, step: 100, until: 1_000, movements: [scripted('0 n1 0 0\n0 n2 5 5')] };
     const scenario = {
       ...EMPTY_SCENARIO,
@@ -76,7 +76,7 @@ describe('moving nodes', () => {
     ]);
   });
 
-  it('at any step exactly those are linked who are in range', () => {
+  test('at any step exactly those are linked who are in range', () => {
     const { paths, links, entries } = move({});
     const linked = new Set(links.map((pair) => pair.join('-')));
     for (let from = -5_000, at = 0; at <= 60_000; from = at, at += 5_000) {
@@ -89,7 +89,7 @@ describe('moving nodes', () => {
     expect(entries.length).toBeGreaterThan(100);
   });
 
-  it('the same seed gives the same movement, another seed another one, and no link contradicts another', () => {
+  test('the same seed gives the same movement, another seed another one, and no link contradicts another', () => {
     const played = (seed: number) => move({ until: 20_000 }, seed);
     expect(played(1)).toEqual(played(1));
     expect(played(2).links).not.toEqual(played(1).links);
@@ -107,7 +107,7 @@ describe('moving nodes', () => {
     }
   });
 
-  it('nodes at random stay in their area, keep to their speeds and wait at their places', () => {
+  test('nodes at random stay in their area, keep to their speeds and wait at their places', () => {
     for (const { waypoints } of move({}).paths) {
       waypoints.slice(1).forEach((to, at) => {
         const from = waypoints[at] as typeof to;
@@ -119,7 +119,7 @@ describe('moving nodes', () => {
     }
   });
 
-  it.each<[Partial<Mobility>, RegExp]>([
+  test.each<[Partial<Mobility>, RegExp]>([
     [{ range: 0 }, /invalid mobility range 0: must be greater than 0/],
     [{ step: 0 }, /invalid mobility step 0 ms: must be at least 1 ms/],
     [{ step: 1, until: 1e7 }, /increase "step"/],
@@ -131,7 +131,7 @@ describe('moving nodes', () => {
     expect(() => move(spec)).toThrow(message);
   });
 
-  it.each([
+  test.each([
     ['0 n1 1', 'line 1: cannot parse "0 n1 1": expected a time, a node, x and y'],
     ['0 n1 1 far', 'line 1: invalid y value "far" in "0 n1 1 far": must be a number'],
     [

@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { parseGraph } from '../../../../src/testbed/scenario/topology/formats/graph-file.js';
 
 /** Names, links, and what a reader has to say besides. */
@@ -9,7 +9,7 @@ function read(text: string) {
 }
 
 describe('an edge list', () => {
-  it('names the ends of links, separated by blanks or commas, and nodes without links', () => {
+  test('names the ends of links, separated by blanks or commas, and nodes without links', () => {
     expect(read('# a road\nLausanne Geneva\nGeneva,Nyon , 3.5\n\n%\n Bern\t\r\n')).toMatchObject({
       names: ['Lausanne', 'Geneva', 'Nyon', 'Bern'],
       links: ['Lausanne-Geneva', 'Geneva-Nyon'],
@@ -21,7 +21,7 @@ describe('an edge list', () => {
     });
   });
 
-  it.each([
+  test.each([
     ['tabs', 'x1\tx2\nx2\tx3\n'],
     ['semicolons', 'x1;x2\nx2;x3'],
     ['carriage returns', 'x1 x2\rx2 x3\r'],
@@ -42,7 +42,7 @@ describe('an edge list', () => {
     expect(read(text)).toMatchObject({ names: ['x1', 'x2', 'x3'], links: ['x1-x2', 'x2-x3'] });
   });
 
-  it('may have blanks, commas and quotes in a name', () => {
+  test('may have blanks, commas and quotes in a name', () => {
     expect(read('New York,Boston\n"Washington, D.C.","New York"').links).toEqual([
       'New York-Boston',
       'Washington, D.C.-New York',
@@ -51,7 +51,7 @@ describe('an edge list', () => {
     expect(read('1 2, 7\n2 3, 5').links).toEqual(['1-2', '2-3']);
   });
 
-  it('may say what its links do, and what is not used is told', () => {
+  test('may say what its links do, and what is not used is told', () => {
     expect(read('from,to,delay_ms,Bandwidth (Mbps),km\na,b,20,100,7\nb,c,0.4,,9')).toMatchObject({
       described: [
         { ends: ['a', 'b'], delay: 20, bytesPerSecond: 12_500_000 },
@@ -94,7 +94,7 @@ describe('an edge list', () => {
     });
   });
 
-  it.each([
+  test.each([
     [
       'a b c d\nb c\nd e\nf',
       ['a-b', 'a-c', 'a-d', 'b-c', 'd-e'],
@@ -123,7 +123,7 @@ describe('an edge list', () => {
     expect(read(text)).toMatchObject({ links, notes: [expect.stringMatching(note)] });
   });
 
-  it('tells which comments may be links', () => {
+  test('tells which comments may be links', () => {
     const note = 'skipped 2 lines (starting at line 3) as comments; quote names that start with # or %';
     expect(read('source,target\na,b\n#linux,a\n# the south, old\n#linux,b')).toMatchObject({
       links: ['a-b'],
@@ -132,7 +132,7 @@ describe('an edge list', () => {
     expect(read('#source,target\na,b\n"#linux",a')).toMatchObject({ links: ['a-b', '#linux-a'], notes: [] });
   });
 
-  it.each([
+  test.each([
     ['Quelle;Ziel\na;b\nb;c', ['Quelle-Ziel', 'a-b', 'b-c'], 'the first line, "Quelle;Ziel", is treated as a link'],
     [
       'person1,person2\nann,bob',
@@ -148,7 +148,7 @@ describe('an edge list', () => {
     expect(notes.map((each) => each.slice(0, note?.length))).toEqual(note === undefined ? [] : [note]);
   });
 
-  it.each([
+  test.each([
     ['# 1\n2 3\n# 2\n3 4', [expect.stringContaining('if the file is in LGL format')]],
     ['# a\n2 0.5\n# b\n3 1', [expect.stringContaining('if the file is in LGL format')]],
     ['# north\n1 2\n# south\n2 4', []],
@@ -157,14 +157,14 @@ describe('an edge list', () => {
     expect(read(text)).toMatchObject({ links: { length: 2 }, notes });
   });
 
-  it('tells which loops it leaves out, and links that contradict one another', () => {
+  test('tells which loops it leaves out, and links that contradict one another', () => {
     expect(read('a b\na a\nb b').notes).toEqual(['skipped self-loops on 2 lines (starting at line 2)']);
     expect(read('source,target,delay\na,b,5\nb,a,7').notes).toContain(
       'skipped 1 line (starting at line 3) with a delay or bandwidth that conflicts with an earlier definition of the same link',
     );
   });
 
-  it.each([
+  test.each([
     ['a b\n, c', 'line 2: missing node name in ", c"; a link requires two names'],
     ['a,', 'line 1: missing node name in "a,"'],
     ['# nothing', 'the graph must contain at least one node'],
@@ -241,7 +241,7 @@ const graphml = (...body: string[]) =>
   );
 
 describe('a GraphML document', () => {
-  it('names nodes by their ids, in any order with the edges, whatever data and namespace it has', () => {
+  test('names nodes by their ids, in any order with the edges, whatever data and namespace it has', () => {
     const text = graphml(
       '<key id="d0" for="edge" attr.name="weight" attr.type="double"/>',
       '<graph id="G" edgedefault="directed">',
@@ -257,7 +257,7 @@ describe('a GraphML document', () => {
     expect(read(text.replace(' xmlns="http://graphml.graphdrawing.org/xmlns"', ''))).toMatchObject(graph);
   });
 
-  it('gives nodes their labels, and links their delays and bandwidths', () => {
+  test('gives nodes their labels, and links their delays and bandwidths', () => {
     const text = graphml(
       '<key id="d0" for="node" attr.name="label"/><key id="d1" for="node" attr.name="Latitude"/>',
       '<key id="d2" for="edge" attr.name="LinkSpeedRaw"/><key id="d3" for="edge" attr.name="delay"><default>5</default></key>',
@@ -281,7 +281,7 @@ describe('a GraphML document', () => {
     });
   });
 
-  it.each([
+  test.each([
     ['<a>', /^line 1: the root element must be <graphml>, not <a>$/],
     ['<a b', /^line 1: invalid XML: /],
     [graphml('<graph>', '<node id="a">', '</graph>'), /^line 5: invalid XML: /],
@@ -310,7 +310,7 @@ describe('a GraphML document', () => {
 });
 
 describe('a GML file', () => {
-  it('is nodes with their labels and links with their attributes, however it is drawn', () => {
+  test('is nodes with their labels and links with their attributes, however it is drawn', () => {
     const text = `Creator "a program"
 graph [
   directed 0
@@ -331,7 +331,7 @@ graph [
     });
   });
 
-  it('calls nodes by their ids where labels are ids of others', () => {
+  test('calls nodes by their ids where labels are ids of others', () => {
     const node = (id: number) => `node [ id ${id} label "${id + 1}" ]`;
     expect(read(`graph [ ${node(0)} ${node(1)} ${node(2)} edge [ source 0 target 1 ] ]`)).toMatchObject({
       names: ['1', '2', '3'],
@@ -343,7 +343,7 @@ graph [
     });
   });
 
-  it.each([
+  test.each([
     ['graph [\nnode [ label "a" ] ]', 'line 2: the "node" list is missing the "id" key'],
     ['graph [\nnode [ id 1 ]\nedge [ source 1 target 2 ] ]', 'line 3: an edge refers to unknown node "2"'],
     ['graph [\nnode [ id 1 ]', 'line 2: the "graph" list is missing its closing "]"'],
@@ -355,7 +355,7 @@ graph [
   });
 });
 
-it('takes defaults of many keys for many edges as one note, not as a value for each edge', () => {
+test('takes defaults of many keys for many edges as one note, not as a value for each edge', () => {
   const keys = Array.from({ length: 20_000 }, (_, at) => `<key id="k${at}" for="edge"><default>x</default></key>`).join(
     '',
   );

@@ -1,5 +1,5 @@
 import * as fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { Random } from '../../../../src/core/protocol/random.js';
 import { mean } from '../../../../src/testbed/recording/statistics.js';
 import {
@@ -51,7 +51,7 @@ function part(topology: Topology, kept: (node: number) => boolean): Topology {
 }
 
 describe('topologies', () => {
-  it.each([
+  test.each([
     ['line', 4, '0-1 1-2 2-3'],
     ['ring', 4, '0-1 1-2 2-3 0-3'],
     ['star', 4, '0-1 0-2 0-3'],
@@ -65,7 +65,7 @@ describe('topologies', () => {
     ).toBe(links);
   });
 
-  it('every possible graph is connected and has no loops and no repeated links', () => {
+  test('every possible graph is connected and has no loops and no repeated links', () => {
     fc.assert(
       fc.property(fc.constantFrom(...specs), fc.integer({ min: 5, max: 40 }), fc.nat(), (spec, half, seed) => {
         const topology = make(spec, half * 2, seed);
@@ -76,23 +76,23 @@ describe('topologies', () => {
     );
   });
 
-  it('a regular graph has the same number of links at every node, whatever the seed, up to the complete one', () => {
+  test('a regular graph has the same number of links at every node, whatever the seed, up to the complete one', () => {
     for (let seed = 0; seed < 20; seed++) expect(new Set(degrees(make('regular:4', 50, seed)))).toEqual(new Set([4]));
     for (let degree = 2; degree < 10; degree++)
       expect(new Set(degrees(make(`regular:${degree}`, 10, degree)))).toEqual(new Set([degree]));
   });
 
-  it('the same seed gives the same graph and another seed another one', () => {
+  test('the same seed gives the same graph and another seed another one', () => {
     expect(make('regular:4', 30, 7)).toEqual(make('regular:4', 30, 7));
     expect(make('regular:4', 30, 7)).not.toEqual(make('regular:4', 30, 8));
   });
 
-  it('a parameter by its name is the one that a bare number gives', () => {
+  test('a parameter by its name is the one that a bare number gives', () => {
     expect(make('regular:links=4', 30, 7)).toEqual(make('regular:4', 30, 7));
     expect(make('clusters:count=4', 40, 7)).toEqual(make('clusters:4', 40, 7));
   });
 
-  it('clusters are linked by as many bridges as asked for, in a ring, and by nothing else', () => {
+  test('clusters are linked by as many bridges as asked for, in a ring, and by nothing else', () => {
     const { edges } = make('clusters:count=4,bridges=3', 40);
     const cluster = (node: number) => Math.floor(node / 10);
     const borders = edges
@@ -102,7 +102,7 @@ describe('topologies', () => {
     expect(edges).toHaveLength(4 * 20 + 12);
   });
 
-  it('with a probability for each pair, so many pairs are linked', () => {
+  test('with a probability for each pair, so many pairs are linked', () => {
     const links = [1, 2, 3, 4, 5].map((seed) => make('erdos:p=0.1', 300, seed).edges.length);
     // 44,850 pairs: 4,485 links, deviation 64.
     for (const count of links) expect(Math.abs(count - 4_485)).toBeLessThan(5 * 64);
@@ -110,19 +110,19 @@ describe('topologies', () => {
     expect(make('erdos:p=1', 6).edges).toHaveLength(15);
   });
 
-  it('a share of a ring is led elsewhere', () => {
+  test('a share of a ring is led elsewhere', () => {
     const elsewhere = (rewired: number) =>
       make(`small-world:rewired=${rewired}`, 1_000).edges.filter(([a, b]) => (b - a + 2) % 1_000 > 4).length / 2_000;
     expect(elsewhere(0)).toBe(0);
     expect(Math.abs(elsewhere(0.3) - 0.3)).toBeLessThan(0.05);
   });
 
-  it('a node that is linked with all others already ends no search', () => {
+  test('a node that is linked with all others already ends no search', () => {
     for (let seed = 0; seed < 50; seed++)
       expect(areConnected(toLinks(make('small-world:links=2,rewired=1', 4, seed)))).toBe(true);
   });
 
-  it.each([
+  test.each([
     ['rnig', 10, /unknown topology "rnig"; valid topologies: line, ring/],
     ['ring', 2, /the ring topology requires at least 3 nodes, got 2/],
     ['line', 0, /the line topology requires at least 1 node, got 0/],
@@ -158,13 +158,13 @@ describe('topologies', () => {
     expect(() => make(spec, nodes)).toThrow(message);
   });
 
-  it('a ring, a line and a complete graph are cut into halves', () => {
+  test('a ring, a line and a complete graph are cut into halves', () => {
     for (const spec of ['ring', 'line', 'complete'])
       expect(bisect(make(spec, 10)), spec).toEqual([0, 0, 0, 0, 0, 1, 1, 1, 1, 1]);
     expect(bisect(make('line', 2))).toEqual([0, 1]);
   });
 
-  it('both sides of a cut network are connected in themselves', () => {
+  test('both sides of a cut network are connected in themselves', () => {
     fc.assert(
       fc.property(fc.constantFrom(...specs), fc.integer({ min: 3, max: 30 }), fc.nat(), (spec, half, seed) => {
         const topology = make(spec, half * 2, seed);
@@ -175,7 +175,7 @@ describe('topologies', () => {
     );
   });
 
-  it('help has a line for each', () => {
+  test('help has a line for each', () => {
     const lines = describeTopologies().filter((text) => !text.startsWith(' '));
     const kinds = new Set(specs.map((spec) => spec.split(':')[0]));
     expect(lines).toHaveLength(kinds.size);
@@ -188,7 +188,7 @@ const nodesOf = (links: Links) => Array.from({ length: links.nodes }, (_, node) 
 const degreesOf = (links: Links) => nodesOf(links).map((node) => links.degree(node));
 
 describe('compact graphs', () => {
-  it.each([
+  test.each([
     'ring',
     'tree:3',
     'grid:5',
@@ -207,7 +207,7 @@ describe('compact graphs', () => {
     }
   });
 
-  it('a regular graph of 10,000 nodes is connected, without loops or repeats, and other from another seed', () => {
+  test('a regular graph of 10,000 nodes is connected, without loops or repeats, and other from another seed', () => {
     const links = makeCompact('regular:8', 10_000);
     expect(new Set(degreesOf(links))).toEqual(new Set([8]));
     expect(areConnected(links)).toBe(true);
@@ -217,34 +217,34 @@ describe('compact graphs', () => {
     expect(toTopology(makeCompact('regular:8', 10_000, 2)).edges).not.toEqual(edges);
   });
 
-  it('a dense regular graph is found too', () => {
+  test('a dense regular graph is found too', () => {
     for (const degree of [15, 17, 18, 19])
       expect(new Set(degreesOf(makeCompact(`regular:${degree}`, 20)))).toEqual(new Set([degree]));
   });
 
-  it('every node of a torus has four neighbors', () => {
+  test('every node of a torus has four neighbors', () => {
     expect(new Set(degreesOf(makeCompact('torus:6', 30)))).toEqual(new Set([4]));
     expect(eccentricity(makeCompact('torus:6', 30), 7)).toBe(3 + 2);
   });
 
-  it('the means of degrees are those asked for', () => {
+  test('the means of degrees are those asked for', () => {
     expect(mean(degreesOf(makeCompact('erdos:10', 1_000)))).toBe(10);
     expect(mean(degreesOf(makeCompact('small-world:6', 1_000)))).toBe(6);
     expect(mean(degreesOf(makeCompact('preferential:3', 1_000)))).toBeCloseTo(6, 1);
   });
 
-  it('a graph with preferences has hubs, a random one of the same size has none', () => {
+  test('a graph with preferences has hubs, a random one of the same size has none', () => {
     const most = (spec: string) => degreesOf(makeCompact(spec, 2_000)).reduce((a, b) => Math.max(a, b));
     expect(most('preferential:4')).toBeGreaterThan(3 * most('erdos:16'));
   });
 
-  it('a small world is nearer than its ring', () => {
+  test('a small world is nearer than its ring', () => {
     expect(eccentricity(makeCompact('small-world:4', 1_000), 0)).toBeLessThan(
       eccentricity(makeCompact('ring', 1_000), 0) / 10,
     );
   });
 
-  it('a complete graph takes no room, and distances of any graph count hops', () => {
+  test('a complete graph takes no room, and distances of any graph count hops', () => {
     const complete = makeCompact('complete', 1_000_000);
     expect(complete).toBeInstanceOf(CompleteGraph);
     expect([0, 5, 6].map((at) => complete.neighbor(5, at))).toEqual([0, 6, 7]);
@@ -257,7 +257,7 @@ const measuresOf = (spec: string, nodes: number, steps?: number) =>
 const exact = (value: number) => ({ value, isExact: true });
 
 describe('the measures of a graph', () => {
-  it.each([
+  test.each([
     ['line', 5, 4, 2, 2],
     ['ring', 10, 5, 5, 25 / 9],
     ['star', 9, 2, 1, 16 / 9],
@@ -274,7 +274,7 @@ describe('the measures of a graph', () => {
     expect(measured.meanDistance.value).toBeCloseTo(mean, 10);
   });
 
-  it('hops are those of a search from each node by itself, in graphs of any number of parts', () => {
+  test('hops are those of a search from each node by itself, in graphs of any number of parts', () => {
     const pairs = fc.array(fc.tuple(fc.nat(99), fc.nat(99)), { maxLength: 200, size: 'max' });
     fc.assert(
       fc.property(fc.integer({ min: 1, max: 100 }), pairs, (nodes, ends) => {
@@ -291,7 +291,7 @@ describe('the measures of a graph', () => {
     );
   });
 
-  it('degrees are counted', () => {
+  test('degrees are counted', () => {
     expect(measuresOf('star', 9).degree).toEqual({
       min: 1,
       mean: 16 / 9,
@@ -304,7 +304,7 @@ describe('the measures of a graph', () => {
     expect(measuresOf('complete', 1_000_000).links).toBe(499_999_500_000);
   });
 
-  it('parts without a link between them are counted, and hops only where there is a way', () => {
+  test('parts without a link between them are counted, and hops only where there is a way', () => {
     const parts = measure(linksBetween(7, [0, 1, 1, 2, 3, 4, 5, 6]));
     expect([parts.components, parts.largestComponent, parts.diameter, parts.radius]).toEqual([
       3,
@@ -315,7 +315,7 @@ describe('the measures of a graph', () => {
     expect([measuresOf('ring', 100).components, measuresOf('ring', 100).largestComponent]).toEqual([1, 100]);
   });
 
-  it('clustering is the share of linked neighbors: all in a complete graph, half in a ring of four nearest, none in a tree', () => {
+  test('clustering is the share of linked neighbors: all in a complete graph, half in a ring of four nearest, none in a tree', () => {
     expect([
       measuresOf('complete', 5).clustering,
       measuresOf('small-world:links=4,rewired=0', 100).clustering,
@@ -323,7 +323,7 @@ describe('the measures of a graph', () => {
     ]).toEqual([exact(1), exact(0.5), exact(0)]);
   });
 
-  it('that would take too long are marked as estimates, and are close', () => {
+  test('that would take too long are marked as estimates, and are close', () => {
     const huge = measuresOf('small-world:links=4,rewired=0.01', 3_000, 1_000_000);
     expect([huge.diameter.isExact, huge.radius.isExact, huge.meanDistance.isExact]).toEqual([false, false, false]);
     expect(huge.diameter.value).toBeGreaterThanOrEqual(huge.radius.value);
@@ -332,7 +332,7 @@ describe('the measures of a graph', () => {
     expect(Math.abs(ring.meanDistance.value - 500)).toBeLessThan(1);
   });
 
-  it('clustering that would take too long is estimated from some nodes', () => {
+  test('clustering that would take too long is estimated from some nodes', () => {
     const huge = measuresOf('small-world:links=40,rewired=0', 1_000, 100_000).clustering;
     expect([huge.isExact, Math.abs(huge.value - (3 * 38) / (4 * 39)) < 1e-9]).toEqual([false, true]);
   });
