@@ -82,5 +82,7 @@ nodes:
   const twice = 'nodes: [{ name: n1, api: "a:1", gossip: "b:1" }, { name: n1, api: "a:1", gossip: "b:1" }]';
   for (const text of ['', '[]', 'n1'])
     expect(() => parseNodeList(text), text).toThrow(/:1:.*a node list must be a YAML map/);
-  expect(() => parseNodeList(twice)).toThrow(/name is n1, as of a node before(.|\n)*api is a:1(.|\n)*gossip is b:1/);
+  expect(() => parseNodeList(twice)).toThrow(
+    /duplicate name value "n1"(.|\n)*duplicate api value "a:1"(.|\n)*duplicate gossip value "b:1"/,
+  );
 });

@@ -90,7 +90,7 @@ describe('an edge list', () => {
     }
     expect(read('source,target,bandwidth\na,b,10')).toMatchObject({
       described: [],
-      notes: [expect.stringMatching(/not used: bandwidth/)],
+      notes: [expect.stringMatching(/ignored link attributes: bandwidth/)],
     });
   });
 

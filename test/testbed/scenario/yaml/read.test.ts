@@ -57,7 +57,10 @@ assert: {coverage: {at: 1 s, atLeast: 1, to: [007]}}`);
     expect(idle('workload: { once: 0 }')).toEqual([
       expect.stringContaining('even if the strategy is still sending packets or recording metrics'),
     ]);
-    expect([idle(''), idle('end: 10 s')]).toEqual([[expect.stringContaining('a run ends with its warm-up')], []]);
+    expect([idle(''), idle('end: 10 s')]).toEqual([
+      [expect.stringContaining('the run ends right after the warm-up')],
+      [],
+    ]);
     const files: Record<string, string> = {
       'places.txt': 'time_s node x y\n1700000000 a 0 0\n1700000030 a 9 0\n1700000090 a 5 0\n1700000120 a 6 0',
       'churn.txt': 'time_s node state\n1 a down\n70 a up',
@@ -65,8 +68,8 @@ assert: {coverage: {at: 1 s, atLeast: 1, to: [007]}}`);
     const text = `nodes: [a, b]\nworkload: {once: 0}\nmobility: {range: 9, until: 60 s, move: {positions: places.txt}}\nchurn: {trace: churn.txt, until: 60 s}`;
     expect(parseNetworkFile(text, 'net.yaml', (path) => files[path] as string).notes).toEqual([
       'places.txt: times are Unix timestamps and are measured from the start of the first trace (1700000000000 ms)',
-      '1 of 4 places of moving nodes have no effect because movement ends ends at 60000 ms; the first of them is at 120000 ms',
-      '1 of 2 churn trace events have no effect because it ends ends at 60000 ms; the first of them is at 70000 ms',
+      '1 of 4 waypoints have no effect because movement ends at 60000 ms; the first of them is at 120000 ms',
+      '1 of 2 churn trace events have no effect because churn ends at 60000 ms; the first of them is at 70000 ms',
     ]);
   });
 
