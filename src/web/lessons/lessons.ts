@@ -62,7 +62,7 @@ warmUp: 0
 `,
   steps: [
     {
-      say: 'Each node forwards a new rumor to one neighbor, then flips a coin. On heads, it forwards the rumor again. How many nodes will a rumor from n1 reach?',
+      say: 'Each node forwards a rumor, then flips a coin and repeats on heads. How many nodes will a rumor from n1 reach?',
       answers: ['All 20', 'Most of them', 'Only a few'],
       act: (story) => story.speak('n1'),
       isOver: ({ model }) => model.rumors.newest.length > 0,
@@ -74,8 +74,8 @@ warmUp: 0
         const result =
           known === 20
             ? 'By luck, the rumor reached all 20 nodes'
-            : `The rumor reached ${known} of 20 nodes and will never reach the rest`;
-        return `${story.guess(0)}${result}. Random forwarding is fast and cheap, but it does not guarantee delivery.`;
+            : `The rumor reached ${known} of 20 nodes and stopped`;
+        return `${story.guess(0)}${result}. Random forwarding is cheap but unreliable.`;
       },
     },
   ],
@@ -129,7 +129,7 @@ timeline:
     },
     {
       say: (story) =>
-        `${story.guess(2)}The rumor reached every node. Neighbors regularly compare their messages and fill in the gaps, which is called anti-entropy.`,
+        `${story.guess(2)}The rumor reached every node because neighbors compare messages and fill in the gaps.`,
     },
   ],
 };
@@ -168,8 +168,7 @@ workload: { from: ann, once: 500 ms, text: remember me }
       isOver: ({ model }) => isEverywhere(model.rumors.newest[0], model),
     },
     {
-      say: (story) =>
-        `${story.guess(1)}Her neighbors sent her own message back to her. A message that is replicated on every node survives the failure of any one node.`,
+      say: (story) => `${story.guess(1)}Her neighbors sent her own message back. Replicated data survives a crash.`,
     },
   ],
 };
@@ -199,7 +198,7 @@ const traffic: Lesson = {
       say: (story) => {
         const [never] = story.results.value;
         const isLucky = never !== undefined && never.reached === never.nodes;
-        return `${story.guess(1)}${isLucky ? 'By luck, no comparison was needed this time' : 'Without comparisons, some nodes miss the message, as the graph shows'}. Comparing too often wastes packets.`;
+        return `${story.guess(1)}${isLucky ? 'By luck, no comparison was needed' : 'Never comparing leaves gaps, as shown below'}. Comparing too often wastes packets.`;
       },
     },
   ],
@@ -242,7 +241,7 @@ workload: { every: 500 ms, messages: 12, start: 100 ms, text: "Train {n} leaves 
     {
       say: ({ accused, seed }) =>
         accused === undefined || accused === liarOf(seed)
-          ? 'One node alters the messages that it forwards. Purple nodes received an altered message. Click the node that is lying.'
+          ? 'One node alters the messages that it forwards. Purple nodes received an altered copy. Click the lying node.'
           : `${accused} forwards messages unchanged. Look for the place where blue turns purple.`,
       answers: ['Show another message'],
       act: (story) => story.findLies(),
@@ -250,7 +249,7 @@ workload: { every: 500 ms, messages: 12, start: 100 ms, text: "Train {n} leaves 
     },
     {
       say: ({ accused }) =>
-        `Correct: ${accused} had the original message but forwarded an altered copy. Receivers cannot detect this unless messages are signed.`,
+        `Correct: ${accused} received the original but forwarded an altered copy. Only a signature would let receivers detect this.`,
     },
   ],
 };

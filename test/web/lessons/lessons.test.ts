@@ -113,7 +113,7 @@ test('chance alone leaves some out', async () => {
   expect(player.story.isAtEnd).toBe(false);
   player.model.isWatched = true;
   await player.until('Your answer: All 20. The rumor reached 1');
-  expect(player.story.words).toMatch(/1\d of 20 nodes and will never reach the rest/);
+  expect(player.story.words).toMatch(/1\d of 20 nodes and stopped/);
 });
 
 test('what one side of a cut has said comes to the other side once it is healed', async () => {
