@@ -142,7 +142,7 @@ test('the three results stand side by side, and no network is left of them', asy
   expect([never?.reached, sometimes?.reached, often?.reached]).toEqual([shown, 20, 20]);
   expect(never?.reached).toBeLessThan(20);
   expect(sometimes?.datagrams).toBeLessThan((often?.datagrams ?? 0) / 4);
-  await expect(player.api.networks.getNetwork({ network: 'net1' })).rejects.toThrow('there is no network');
+  await expect(player.api.networks.getNetwork({ network: 'net1' })).rejects.toThrow('no network exists yet');
 });
 
 test('the node from which on another text is held is the one that lies', async () => {
