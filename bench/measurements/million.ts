@@ -6,7 +6,7 @@ const LOSSES = [0, 0.05];
 
 function rowsOf(loss: number): Row[] {
   const job = `million.${loss}`;
-  const about = loss === 0 ? 'nothing lost' : `${loss * 100} % of the datagrams lost`;
+  const about = loss === 0 ? 'nothing lost' : `${loss * 100}% of the datagrams lost`;
   const row = (name: string, what: string, unit: string): Row =>
     figureRow(`${job}.${name}`, `${about}: ${what}`, unit, [job, name]);
   return [

@@ -206,7 +206,7 @@ function drawPanel({ title, unit, series }, { start, end }, [cutStart, cutEnd], 
 
 function formatValue(value, unit) {
   if (unit === 'bytes') return `${value / 1e6} MB`;
-  if (unit === 'percentunit') return `${Math.round(value * 100)} %`;
+  if (unit === 'percentunit') return `${Math.round(value * 100)}%`;
   if (unit !== 's') return String(value);
   return value > 0 && value < 1 ? `${Math.round(value * 1e4) / 10} ms` : `${value} s`;
 }

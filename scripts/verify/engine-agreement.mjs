@@ -36,7 +36,7 @@ const CHECKED_NUMBERS = [
 /** @type {Metric[]} Metrics that are only reported. */
 const SHOWN_NUMBERS = [
   ['timeTo50', 'half of the deliveries, ms after publication', 0],
-  ['timeTo99', '99 %, ms after publication', 0],
+  ['timeTo99', '99%, ms after publication', 0],
 ];
 
 /** @typedef {[key: string, label: string, decimals: number]} Metric */
@@ -115,7 +115,7 @@ function row(file, [what, words, digits]) {
     if (value === undefined || emulated === undefined) return { text: 'never', isOff: isHeld };
     const away = value / emulated - 1;
     const isOff = isHeld && Math.abs(away) > TOLERANCE;
-    const text = `${value.toFixed(digits)} (${away < 0 ? '−' : '+'}${Math.abs(away * 100).toFixed(1)} %)`;
+    const text = `${value.toFixed(digits)} (${away < 0 ? '−' : '+'}${Math.abs(away * 100).toFixed(1)}%)`;
     return { text: isOff ? `**${text}**` : text, isOff };
   });
   const name = what === CHECKED_NUMBERS[0][0] ? `[${file}](../examples/networks/${file}.yaml)` : '';

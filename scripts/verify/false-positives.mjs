@@ -91,7 +91,7 @@ function machineOf({ runs: all }) {
   const pressure = machines.map(({ cpuPressure }) => cpuPressure ?? Number.NaN).toSorted((a, b) => a - b)[
     Math.floor(machines.length / 2)
   ];
-  return `late by ${Math.round(most(({ timerLag }) => timerLag.max))} ms at most, work up to ${most(({ slowdown }) => slowdown.p90).toFixed(1)} times its best, others kept a processor from nodes for up to ${Math.round(100 * most(({ cpuStarvation }) => cpuStarvation))} % of the time, somebody waited ${Math.round(100 * pressure)} % of the time`;
+  return `late by ${Math.round(most(({ timerLag }) => timerLag.max))} ms at most, work up to ${most(({ slowdown }) => slowdown.p90).toFixed(1)} times its best, others kept a processor from nodes for up to ${Math.round(100 * most(({ cpuStarvation }) => cpuStarvation))}% of the time, somebody waited ${Math.round(100 * pressure)}% of the time`;
 }
 
 let isBad = false;
@@ -101,7 +101,7 @@ for (const load of loads) {
     (outcome) => played.runs.filter(({ result }) => result.outcome === outcome).length,
   );
   console.log(
-    `${String(load).padStart(3)} % foreign load: ${passed} PASS, ${failed} FAIL, ${invalid} INVALID of ${runs} runs in ${Math.round(played.seconds)} s; ${machineOf(played)}`,
+    `${String(load).padStart(3)}% foreign load: ${passed} PASS, ${failed} FAIL, ${invalid} INVALID of ${runs} runs in ${Math.round(played.seconds)} s; ${machineOf(played)}`,
   );
   for (const { seed, result } of played.runs)
     if (result.outcome !== 'PASS') console.log(`      ${result.outcome} seed ${seed}: ${result.reasons.join('; ')}`);

@@ -10,15 +10,15 @@ export function formatBytes(bytes: number): string {
 }
 
 /**
- * Formats a fraction from 0 to 1 as a percentage with up to two decimals, for example `99.95 %`.
+ * Formats a fraction from 0 to 1 as a percentage with up to two decimals, for example `99.95%`.
  *
- * The value is rounded down, so `100 %` always means all. Values below 0.1% keep two significant digits, so `0 %` always
+ * The value is rounded down, so `100%` always means all. Values below 0.1% keep two significant digits, so `0%` always
  * means none.
  */
 export function formatPercent(fraction: number): string {
-  if (fraction < 0.001) return `${Number((fraction * 100).toPrecision(2))} %`;
+  if (fraction < 0.001) return `${Number((fraction * 100).toPrecision(2))}%`;
   // toPrecision removes floating-point error first: 0.57 * 10,000 is 5,699.999999999999.
-  return `${Math.floor(Number((fraction * 10_000).toPrecision(12))) / 100} %`;
+  return `${Math.floor(Number((fraction * 10_000).toPrecision(12))) / 100}%`;
 }
 
 /** Formats a number with three significant digits, as an integer from 100 up, and with an exponent below 0.0001. */

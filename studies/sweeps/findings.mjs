@@ -43,7 +43,7 @@ function coin(select) {
   return {
     text:
       `**The coin matters less.** From 0.2 to 0.8 it costs ${percents(costs.map((ratio) => ratio - 1))} more datagrams, and the time falls by ` +
-      `${Math.max(0, Math.round(100 * (1 - Math.min(...times))))} % at the most.`,
+      `${Math.max(0, Math.round(100 * (1 - Math.min(...times))))}% at the most.`,
     holds: Math.min(...costs) > 1 && Math.min(...times) > 0.75 && Math.max(...times) < 1.1,
   };
 }
@@ -99,5 +99,5 @@ function ratios(ones, others, column) {
 
 function percents(shares) {
   const [low, high] = [Math.min(...shares), Math.max(...shares)].map((share) => Math.round(100 * share));
-  return low === high ? `${low} %` : `${low} to ${high} %`;
+  return low === high ? `${low}%` : `${low} to ${high}%`;
 }

@@ -27,7 +27,7 @@ ${topologies.join('\n')}
 
 ![Time to all deliveries over datagrams per delivery, for each topology and loss](../media/dissemination-study.svg)
 
-A point is a way to spread: how long the last delivery took, and how many datagrams were sent for each. Medians of ${combinations[0].runs} seeds; bars are their 95 % confidence
+A point is a way to spread: how long the last delivery took, and how many datagrams were sent for each. Medians of ${combinations[0].runs} seeds; bars are their 95% confidence
 intervals.
 
 ## What it shows
@@ -66,7 +66,7 @@ function formatRow({ topology, loss }, combinations) {
     );
     return [formatMedian(found, 'time_to_100_ms', 0), formatMedian(found, 'packets_per_delivery', 1)];
   });
-  return `| \`${topology}\` | ${Number(loss) * 100} % | ${cells.join(' | ')} |`;
+  return `| \`${topology}\` | ${Number(loss) * 100}% | ${cells.join(' | ')} |`;
 }
 
 /** With its interval. */

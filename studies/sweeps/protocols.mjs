@@ -13,7 +13,7 @@ const DEMERS = [
 const HYPARVIEW = { distance: 6.39, maxHops: 9 };
 
 /** Ends of names of so many tenths of the nodes; n1 stays. */
-const CRASHED = { '50 %': '02468', '80 %': '02345689' };
+const CRASHED = { '50%': '02468', '80%': '02345689' };
 
 /** Plays everything. Returns the measurements; throws an Error where they are far from what was published. */
 export function playProtocols(runs) {
@@ -113,7 +113,7 @@ function check({ pull, shortRounds, hyparview, crashes, pushSum, sampling }) {
         near(middle, published.mean, 0.08) &&
         near(last, published.last, 0.08),
     ),
-    'rounds of 70 ms and of 1,000 ms agree within 2 %': near(shortRounds.traffic, pull[0].traffic, 0.02),
+    'rounds of 70 ms and of 1,000 ms agree within 2%': near(shortRounds.traffic, pull[0].traffic, 0.02),
     'HyParView has the published distances':
       near(hyparview.distance, HYPARVIEW.distance, 0.03) && near(hyparview.maxHops, HYPARVIEW.maxHops, 0.12),
     'nearly every node of HyParView is in five views':
@@ -178,7 +178,7 @@ function hyparviewSection({ hyparview, crashes }) {
   const shareOfFive = inDegrees.filter((degree) => degree === 5).length / inDegrees.length;
   const missing = crashes.map(
     ([share, residue]) =>
-      `| nodes that miss a text, 10 cycles after ${share} of 1,000 have crashed | ${digits(100 * residue)} % | about none (in words) |`,
+      `| nodes that miss a text, 10 cycles after ${share} of 1,000 have crashed | ${digits(100 * residue)}% | about none (in words) |`,
   );
   return `## HyParView
 
@@ -187,7 +187,7 @@ gossip-based broadcast". One run, 20 cycles after all had joined by one node (th
 
 | | measured | published |
 | --- | --: | --: |
-| nodes that are in five active views | ${digits(100 * shareOfFive, 1)} % | nearly all (in words) |
+| nodes that are in five active views | ${digits(100 * shareOfFive, 1)}% | nearly all (in words) |
 | mean distance to another node, in hops | ${digits(distance)} | ${HYPARVIEW.distance} (table 1) |
 | hops until the last node has a text | ${maxHops} | ${digits(HYPARVIEW.maxHops, 1)} (table 1) |
 ${missing.join('\n')}

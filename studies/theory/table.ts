@@ -28,7 +28,7 @@ export function formatPage(rows: readonly Row[], { nodes, seeds }: MeasurementCo
 One rumor in a complete graph of ${nodes.toLocaleString('en-GB')} emulated nodes, mongering alone: no anti-entropy, no early
 Statuses, no loss, delays of 10 to 100 ms, every other setting at its default. A node sends the rumor to a random peer; when the Status has come it goes on with probability 1 − 1/k
 and stops otherwise. k = 2 is the coin of the course and the default. This is the *blind coin* of Demers et al. 1987, "Epidemic
-algorithms for replicated database maintenance", whose table 2 stands beside it. Means of ${seeds} seeds, with 95 % intervals.
+algorithms for replicated database maintenance", whose table 2 stands beside it. Means of ${seeds} seeds, with 95% intervals.
 
 | k | \`coin\` | residue | Demers | rumors per node | Demers |
 | --- | --- | --- | --- | --- | --- |

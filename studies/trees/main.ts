@@ -16,7 +16,7 @@ const NETWORKS: readonly LargeNetwork[] = [
   { nodes: 10_000, origins: 40, every: 20, copies: [2.5, 1.2] },
 ];
 
-const COLUMNS = ['texts', 'last delivery ÷ lower bound: median', '99 %', 'slowest', 'copies per delivery'];
+const COLUMNS = ['texts', 'last delivery ÷ lower bound: median', '99%', 'slowest', 'copies per delivery'];
 
 /** Prints the table of one network. Returns whether it is as quick and as thrifty as trees are to be. */
 function measure({ nodes, origins, every, copies }: LargeNetwork): boolean {

@@ -41,7 +41,7 @@ describe('peerster network run --compare', () => {
   test('shows the residue where a strategy leaves any', async () => {
     const mute = file('mute.ts', 'export default () => ({ onRumor() {} });\n');
     const { io } = await run(file('gaps.yaml', `${NETWORK}settings: { antiEntropy: 0 }`), '--compare', `tree,${mute}`);
-    expect(io.stdout).toMatch(/^residue +0 % \* +93.8 %$/m); // all but the publisher
+    expect(io.stdout).toMatch(/^residue +0% \* +93.8%$/m); // all but the publisher
   });
 
   test('links without delay are no reason to say that nothing was delivered', async () => {

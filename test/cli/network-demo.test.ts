@@ -149,5 +149,5 @@ test('a network is described in words', () => {
     sentence: '10 real nodes on this machine, connected in a ring topology',
   });
   const lossy = { ...plain, topology: 'regular:4', delay: { min: 0, max: 0 }, loss: 0.2 };
-  expect(describeNetwork(lossy).title).toBe('Peerster: 10 nodes, regular:4, 20 % packet loss, seed 5');
+  expect(describeNetwork(lossy).title).toBe('Peerster: 10 nodes, regular:4, 20% packet loss, seed 5');
 });

@@ -25,7 +25,7 @@ describe('peerster network run', () => {
     expect(io.stdout).toMatch(/^kept: 8 nodes, ring, emulated, 1 run\n/);
     expect(io.stdout).toMatch(/time to 100% +[\d,]+ ms +80 ms\n/);
     expect(io.stdout).toMatch(/rumors per delivery +1\.29 +1\n/);
-    expect(io.stdout).toContain('  passed  no messages lost  (100 %');
+    expect(io.stdout).toContain('  passed  no messages lost  (100%');
     expect(io.stdout).toContain(`peerster network run ${path} --seed 3 --runs 1 --engine emulated`);
   });
 
@@ -250,7 +250,7 @@ describe('peerster network run', () => {
     const outputs = ['--json', json, '--junit', junit, '--html', html, '--pcap', pcap];
     const { status, io } = await network('run', file('real.yaml', real), '--repeat', '2', ...outputs);
     expect([status, io.stderr]).toEqual([0, '']);
-    expect(io.stdout).toMatch(/outcome {2}PASS {2}\(passed 2 of 2; 95% confidence interval 34\.\d+ % to 100 %\)/);
+    expect(io.stdout).toMatch(/outcome {2}PASS {2}\(passed 2 of 2; 95% confidence interval 34\.\d+% to 100%\)/);
     expect(io.stdout).toMatch(/successful checks per requirement: .*G2 \d/);
     const told = JSON.parse(readFileSync(json, 'utf8')) as {
       outcome: string;

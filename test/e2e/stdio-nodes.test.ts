@@ -256,7 +256,7 @@ describe('the complete node', requires('python'), () => {
     );
     expect(result).toMatchObject({ outcome: 'FAIL', remark: 'using a custom protocol', violations: [] });
     expect(result.reasons).toEqual([
-      'no messages lost: 91.66 %, 2 of 24 deliveries missing: message 2 from n1 never reached n4; message 2 from n2 never reached n4',
+      'no messages lost: 91.66%, 2 of 24 deliveries missing: message 2 from n1 never reached n4; message 2 from n2 never reached n4',
     ]);
     expect(report).toMatchObject({ rumors: 6, maxHops: 2 });
   });

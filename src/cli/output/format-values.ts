@@ -92,5 +92,5 @@ export class ProgressLine {
 export function formatProgressBar(done: number, all: number, rate: number, rest = ''): string {
   const part = all === 0 ? 0 : Math.min(1, done / all);
   const full = Math.round(part * WIDTH);
-  return `[${'#'.repeat(full)}${'-'.repeat(WIDTH - full)}] ${Math.floor(part * 100)} %  ${formatBytes(rate)}/s${rest}`;
+  return `[${'#'.repeat(full)}${'-'.repeat(WIDTH - full)}] ${Math.floor(part * 100)}%  ${formatBytes(rate)}/s${rest}`;
 }

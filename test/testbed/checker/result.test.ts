@@ -7,8 +7,8 @@ import { TRAFFIC_REQUIREMENTS } from '../../../src/testbed/scenario/traffic-requ
 import { encode } from '../../../src/wire/codec.js';
 import { UNFIT } from '../../support/submission-result.js';
 
-const KEPT = { assertion: 'no messages lost', passed: true, measured: '100 %' };
-const BROKEN = { assertion: 'no messages lost', passed: false, measured: '90 %' };
+const KEPT = { assertion: 'no messages lost', passed: true, measured: '100%' };
+const BROKEN = { assertion: 'no messages lost', passed: false, measured: '90%' };
 const DETECTED: DetectedViolation = {
   requirement: 'G5',
   node: 1,
@@ -50,7 +50,7 @@ test('an assertion about what is not known is INVALID, and excuses nothing else'
 
 test('the reasons name the requirement, the node, the time and what was seen, with the datagrams', () => {
   const { reasons, violations, checkCounts } = resultOf([BROKEN], seen([FINDING], []));
-  expect(reasons).toEqual(['G5: n1 answered nothing (1.500 s)', 'no messages lost: 90 %']);
+  expect(reasons).toEqual(['G5: n1 answered nothing (1.500 s)', 'no messages lost: 90%']);
   expect(violations[0]?.evidence).toEqual([
     { at: 1_400, from: 'n0', to: 'n1', summary: 'status {}', payloadHex: '1a00' },
   ]);

@@ -157,11 +157,11 @@ assert: [noneLost, {delivered: {to: n3, within: 5 s}}, {delivered: {to: n3, by: 
         ({ assertion, passed, measured }) => `${passed ? 'kept' : 'broken'}: ${assertion} (${measured})`,
       ),
     ).toEqual([
-      'broken: no messages lost (50 %, 3 of 6 deliveries missing: message 1 from n1 never reached n4, n5, n6)',
-      expect.stringMatching(/^kept: delivered to n3 within 5000 ms \(100 %, last delivery after \d{2,3} ms\)$/),
-      expect.stringMatching(/^kept: delivered to n3 by 4000 ms \(100 %, last delivery at 1\d{3} ms\)$/),
-      'kept: coverage of all at 5000 ms at most 50 % (50 %)',
-      'broken: residue at most 10 % (50 %)',
+      'broken: no messages lost (50%, 3 of 6 deliveries missing: message 1 from n1 never reached n4, n5, n6)',
+      expect.stringMatching(/^kept: delivered to n3 within 5000 ms \(100%, last delivery after \d{2,3} ms\)$/),
+      expect.stringMatching(/^kept: delivered to n3 by 4000 ms \(100%, last delivery at 1\d{3} ms\)$/),
+      'kept: coverage of all at 5000 ms at most 50% (50%)',
+      'broken: residue at most 10% (50%)',
     ]);
   });
 

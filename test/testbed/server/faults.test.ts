@@ -48,7 +48,7 @@ test('Explain tells what is down, what is lossy, what is on its way and when ant
   const { description, converged, missing } = await networks.explain({});
   expect(converged).toBe(false);
   expect(description).toMatch(
-    /^n2 is missing rumor 1 from n1: 99.9 % of the packets from n1 to n2 are lost \(fault bad\); .*; neighbor n1 has the rumor; the next anti-entropy round is in \d+ ms$/m,
+    /^n2 is missing rumor 1 from n1: 99.9% of the packets from n1 to n2 are lost \(fault bad\); .*; neighbor n1 has the rumor; the next anti-entropy round is in \d+ ms$/m,
   );
   expect(description).toMatch(
     /^n3 is missing rumor 1 from n1: the rumor is in flight; the nearest node that has it is 2 hops away$/m,

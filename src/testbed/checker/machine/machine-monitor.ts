@@ -228,10 +228,10 @@ export function unfitReasons(
       ? [`a CPU benchmark ran ${slowdown.p90.toFixed(1)} times slower than its best time`]
       : []),
     ...(cpuSteal > LIMITS.stolen
-      ? [`other virtual machines stole ${Math.round(cpuSteal * 100)} % of the CPU time`]
+      ? [`other virtual machines stole ${Math.round(cpuSteal * 100)}% of the CPU time`]
       : []),
     ...(cpuStarvation > LIMITS.starved
-      ? [`other programs starved nodes or clients of CPU for ${Math.round(cpuStarvation * 100)} % of the time`]
+      ? [`other programs starved nodes or clients of CPU for ${Math.round(cpuStarvation * 100)}% of the time`]
       : []),
     ...(isFlooded || isBurned ? [] : lostDatagrams(machine)),
   ];

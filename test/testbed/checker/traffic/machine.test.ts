@@ -87,9 +87,9 @@ test('a machine is unfit when it stood still, was slow, was taken away, or lost 
   expect(unfitReasons({ ...FIT, slowdown: { p90: 30 } }, 1_000)).toEqual([
     'a CPU benchmark ran 30.0 times slower than its best time',
   ]);
-  expect(unfitReasons({ ...FIT, cpuSteal: 0.2 }, 1_000)).toEqual(['other virtual machines stole 20 % of the CPU time']);
+  expect(unfitReasons({ ...FIT, cpuSteal: 0.2 }, 1_000)).toEqual(['other virtual machines stole 20% of the CPU time']);
   expect(unfitReasons({ ...FIT, cpuStarvation: 0.64 }, 1_000)).toEqual([
-    'other programs starved nodes or clients of CPU for 64 % of the time',
+    'other programs starved nodes or clients of CPU for 64% of the time',
   ]);
   expect(unfitReasons({ ...FIT, drops: { proxy: 2, nodes: { n1: 3 } } }, 1_000)).toEqual([
     'the kernel dropped 2 datagrams before the proxy could forward them',
