@@ -1,4 +1,5 @@
-// Command node is a gossip node: rumors with a coin, Statuses, anti-entropy and private messages. docs/writing-nodes.md shows how it is run.
+// Command node is an example gossip node with rumor mongering, anti-entropy and private messages. See
+// docs/writing-nodes.md for how to run it.
 package main
 
 import (
@@ -11,14 +12,14 @@ import (
 
 type gossiper struct {
 	*gossipnode.Host
-	origins  []string                              // in the order in which they were first heard of; that of a map is another one in each run
-	rumors   map[string][]*gossipnode.RumorMessage // of each origin; the first one has id 1
-	inFlight []*flight
-	nextHops map[string]string // for each origin the peer that brought its newest rumor
+	origins  []string                              // in discovery order; map order is not deterministic
+	rumors   map[string][]*gossipnode.RumorMessage // by origin; index 0 has ID 1
+	inFlight []*pendingRumor
+	nextHops map[string]string // for each origin, the peer that delivered its latest rumor
 }
 
-// flight is a rumor that a peer has not acknowledged yet.
-type flight struct {
+// pendingRumor is a rumor that was sent to a peer and has not been acknowledged yet.
+type pendingRumor struct {
 	peer  string
 	rumor *gossipnode.RumorMessage
 	timer *gossipnode.Timer
@@ -40,7 +41,7 @@ func (g *gossiper) OnSend(text, destination string) error {
 	case destination == "":
 		g.publish(text)
 	case g.nextHops[destination] == "":
-		return fmt.Errorf("nothing has come from %s yet, so there is no way to it", destination)
+		return fmt.Errorf("no route to %s: no rumor from that node has been received yet", destination)
 	default:
 		g.forward(&gossipnode.PrivateMessage{Origin: g.Name, Text: text, Destination: destination, HopLimit: 10})
 	}
@@ -63,7 +64,8 @@ func (g *gossiper) OnMessage(message gossipnode.Message, sender string) {
 	}
 }
 
-// forward sends a private message back the way that the newest rumor of its destination has come. There is no way to the node itself.
+// forward sends a private message to the next hop toward its destination. A message for this node stops here, because
+// the node has no route to itself.
 func (g *gossiper) forward(message *gossipnode.PrivateMessage) {
 	if message.HopLimit > 0 {
 		message.HopLimit--
@@ -88,7 +90,7 @@ func (g *gossiper) onRumor(rumor *gossipnode.RumorMessage, sender string) {
 	g.sendStatus(sender)
 }
 
-// accept stores a new rumor and sends it to one peer.
+// accept stores a new rumor and sends it to a random peer other than the sender.
 func (g *gossiper) accept(rumor *gossipnode.RumorMessage, sender string) {
 	if rumor.ID == 1 {
 		g.origins = append(g.origins, rumor.Origin)
@@ -98,27 +100,29 @@ func (g *gossiper) accept(rumor *gossipnode.RumorMessage, sender string) {
 }
 
 func (g *gossiper) sendRumor(reason, peer string, rumor *gossipnode.RumorMessage) {
-	isInFlight := slices.ContainsFunc(g.inFlight, func(f *flight) bool { return f.peer == peer && f.rumor == rumor })
+	isInFlight := slices.ContainsFunc(g.inFlight, func(f *pendingRumor) bool { return f.peer == peer && f.rumor == rumor })
 	if peer == "" || isInFlight {
 		return
 	}
 	g.Println(reason, peer)
 	g.Send(peer, rumor)
-	f := &flight{peer: peer, rumor: rumor}
+	f := &pendingRumor{peer: peer, rumor: rumor}
 	f.timer = g.After(time.Second, func() { g.flipCoin(f) })
 	g.inFlight = append(g.inFlight, f)
 }
 
-// flipCoin is called once for each flight: at the acknowledgment, or when none has come. With heads the rumor goes on to another peer.
-func (g *gossiper) flipCoin(f *flight) {
+// flipCoin is called once for each pending rumor, on acknowledgment or timeout. On heads, it sends the rumor to another
+// peer.
+func (g *gossiper) flipCoin(f *pendingRumor) {
 	f.timer.Stop()
-	g.inFlight = slices.DeleteFunc(g.inFlight, func(each *flight) bool { return each == f })
+	g.inFlight = slices.DeleteFunc(g.inFlight, func(each *pendingRumor) bool { return each == f })
 	if g.Random.Intn(2) == 0 {
 		g.sendRumor("FLIPPED COIN sending rumor to", g.RandomPeer(f.peer), f.rumor)
 	}
 }
 
-// onStatus compares what a peer holds with what this node holds: whoever has more sends the first rumor that the other one lacks.
+// onStatus compares version vectors. If the peer is missing a rumor, this node sends the first such rumor. Otherwise,
+// if this node is missing a rumor, it responds with its own Status. A Status also acknowledges pending rumors.
 func (g *gossiper) onStatus(status *gossipnode.StatusPacket, sender string) {
 	theirs := map[string]uint32{}
 	for _, entry := range status.Want {
@@ -147,7 +151,7 @@ func (g *gossiper) firstMissing(theirs map[string]uint32) *gossipnode.RumorMessa
 	return nil
 }
 
-// sendStatus sends the next id that this node expects of each origin.
+// sendStatus sends this node's version vector, which has the next expected ID for each origin.
 func (g *gossiper) sendStatus(peer string) {
 	status := &gossipnode.StatusPacket{}
 	for _, origin := range g.origins {

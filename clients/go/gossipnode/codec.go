@@ -1,3 +1,7 @@
+// This file implements the protobuf encoding of the Go codec used in the EPFL course (CS-438). A field's number is its
+// position in the struct, starting at 1. Strings and numbers are written even if they have the zero value. See W5 to
+// W14 in docs/protocol.md.
+
 package gossipnode
 
 import (
@@ -6,9 +10,6 @@ import (
 	"reflect"
 )
 
-// The encoding of packets: protobuf as the course's Go codec writes it. A field's number is its place in its struct. Every text and number is
-// written, also an empty one (docs/protocol.md, W5 to W14).
-
 const (
 	wireVarint  = 0
 	wireFixed64 = 1
@@ -16,9 +17,9 @@ const (
 	wireFixed32 = 5
 )
 
-var errMalformed = errors.New("malformed")
+var errMalformed = errors.New("malformed packet")
 
-// encode returns the bytes of a message, which is a pointer to a struct.
+// encode serializes message, which must be a pointer to a struct.
 func encode(message any) []byte { return appendFields(nil, reflect.ValueOf(message).Elem()) }
 
 func appendFields(bytes []byte, message reflect.Value) []byte {
@@ -64,14 +65,14 @@ func appendBlock(bytes []byte, number int, content []byte) []byte {
 	return append(bytes, content...)
 }
 
-// field is a field as it came. Those of wire types 1 and 5, which no packet has, come without a value.
+// field is a raw protobuf field. Values of wire types 1 and 5 are discarded because no packet uses those types.
 type field struct {
 	number, wireType uint64
 	value            uint64
 	content          []byte
 }
 
-// decode fills a message, which is a pointer to a struct. Unknown fields are skipped.
+// decode parses bytes into message, which must be a pointer to a struct. Unknown fields are skipped.
 func decode(bytes []byte, message any) error {
 	return decodeInto(reflect.ValueOf(message).Elem(), bytes)
 }
@@ -86,7 +87,7 @@ func decodeInto(message reflect.Value, bytes []byte) error {
 	return err
 }
 
-// setField puts a field as it came into one of a message; a repeated one is added to its list.
+// setField stores a raw field in a struct field. For a repeated field, it appends to the slice.
 func setField(value reflect.Value, from field) error {
 	if value.Kind() == reflect.Uint32 || value.Kind() == reflect.Uint64 {
 		if from.wireType != wireVarint || value.OverflowUint(from.value) {
@@ -122,7 +123,7 @@ func setContent(value reflect.Value, from field) error {
 	return nil
 }
 
-// readNumbers reads a list of numbers, packed or not.
+// readNumbers appends the values of a packed or unpacked repeated varint field.
 func readNumbers(numbers *[]uint64, from field) error {
 	if from.wireType == wireVarint {
 		*numbers = append(*numbers, from.value)
@@ -157,7 +158,7 @@ func readFields(bytes []byte) ([]field, error) {
 	return fields, nil
 }
 
-// readValue returns what follows the value.
+// readValue parses the field's value and returns the remaining bytes.
 func (f *field) readValue(bytes []byte) ([]byte, error) {
 	size := 0
 	switch f.wireType {

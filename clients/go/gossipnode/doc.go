@@ -1,14 +1,17 @@
-// Package gossipnode is the easiest way to write a gossip node: messages come in, messages go out, and the same program runs on a UDP socket
-// or in virtual time.
+// Package gossipnode is a framework for writing your own gossip node. It handles packet encoding, sockets, timers and
+// command-line flags. The same program runs on a UDP socket or, with --stdio, deterministically in virtual time.
+//
+// Implement [Node] and pass a constructor to [Run]:
 //
 //	type gossiper struct{ *gossipnode.Host }
 //
-//	func (g gossiper) OnMessage(message gossipnode.Message, sender string) { … }
-//	func (g gossiper) OnSend(text, destination string) error              { … }
+//	func (g gossiper) OnMessage(message gossipnode.Message, sender string) { ... }
+//	func (g gossiper) OnSend(text, destination string) error              { ... }
 //
 //	func main() {
 //		gossipnode.Run(func(host *gossipnode.Host) gossipnode.Node { return gossiper{host} })
 //	}
 //
-// It needs nothing but Go: copy this directory into your module to hand both in.
+// The package depends only on the standard library, so you can copy this directory into a submission. See
+// docs/writing-nodes.md.
 package gossipnode

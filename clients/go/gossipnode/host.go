@@ -8,24 +8,30 @@ import (
 	"time"
 )
 
-// Host is what a node has: a name, an address, peers, a clock, timers, random numbers and a way to others. In virtual time the same seed gives
-// the same run if the node takes time and chance only from here, and does nothing in the order of a map.
+// Host provides a node with its identity, peers, clock, timers, randomness and network access. Use a Host only from the
+// node's callbacks; it is not safe for concurrent use.
+//
+// A run in virtual time is reproducible if the node gets time and randomness only from its Host and does not depend on
+// map iteration order.
 type Host struct {
+	// Name is the node's name, which is the origin of its messages.
 	Name string
-	// Address is `ip:port`, as all addresses.
+	// Address is the node's gossip address, as ip:port.
 	Address string
-	// AntiEntropy is the time between two Statuses of anti-entropy; 0: none.
+	// AntiEntropy is the configured interval between anti-entropy Status packets, or 0 if disabled.
 	AntiEntropy time.Duration
-	// RouteRumors is the time between two route rumors; 0: none.
+	// RouteRumors is the configured interval between route rumors, or 0 if disabled.
 	RouteRumors time.Duration
-	// IsSimple reports whether the node is in simple mode: it then gets no messages but SimpleMessages, and otherwise none of these.
+	// IsSimple reports whether the node is in simple mode. A node receives only SimpleMessages in simple mode, and only
+	// other messages otherwise.
 	IsSimple bool
-	Random   *rand.Rand
-	peers    []string
-	runner   runner
+	// Random is the node's seeded random number generator.
+	Random *rand.Rand
+	peers  []string
+	runner runner
 }
 
-// runner runs a node, on sockets or in virtual time.
+// runner provides the I/O and the clock for a Host, either on sockets or in virtual time.
 type runner interface {
 	now() time.Duration
 	send(datagram []byte, to string)
@@ -42,8 +48,8 @@ func newHost(name, address string, peers []string, runner runner) *Host {
 	return host
 }
 
-// withPeriods sets the periods, which a node in simple mode has none of.
-func (h *Host) withPeriods(antiEntropy, routeRumors time.Duration, isSimple bool) *Host {
+// withIntervals sets the mode and the intervals. Both intervals stay 0 in simple mode.
+func (h *Host) withIntervals(antiEntropy, routeRumors time.Duration, isSimple bool) *Host {
 	h.IsSimple = isSimple
 	if !isSimple {
 		h.AntiEntropy, h.RouteRumors = antiEntropy, routeRumors
@@ -51,20 +57,21 @@ func (h *Host) withPeriods(antiEntropy, routeRumors time.Duration, isSimple bool
 	return h
 }
 
-// Peers returns the configured peers, and then those that have sent something.
+// Peers returns a copy of the peer addresses: first the configured peers, then the discovered peers.
 func (h *Host) Peers() []string { return slices.Clone(h.peers) }
 
-// Now is the time. Only differences have a meaning.
+// Now returns the current time relative to an arbitrary starting point.
 func (h *Host) Now() time.Duration { return h.runner.now() }
 
-// Send sends a message to an address; to "", as where there is no peer, nothing. It may get lost.
+// Send sends message to the peer address (ip:port). Delivery is not guaranteed. Send does nothing if peer is empty, so
+// it accepts any result of [Host.RandomPeer].
 func (h *Host) Send(peer string, message Message) {
 	if peer != "" {
 		h.runner.send(encodePacket(message), peer)
 	}
 }
 
-// SendToAll sends a message to all peers but one.
+// SendToAll sends message to every peer except excluded, which may be empty.
 func (h *Host) SendToAll(message Message, excluded string) {
 	for _, peer := range h.peers {
 		if peer != excluded {
@@ -73,23 +80,23 @@ func (h *Host) SendToAll(message Message, excluded string) {
 	}
 }
 
-// After calls a function once, later.
-func (h *Host) After(delay time.Duration, call func()) *Timer {
-	timer := &Timer{call: call, runner: h.runner}
+// After calls callback once after the delay. Use the returned Timer to cancel the call.
+func (h *Host) After(delay time.Duration, callback func()) *Timer {
+	timer := &Timer{callback: callback, runner: h.runner}
 	h.runner.schedule(timer, delay)
 	return timer
 }
 
-// Every calls a function now, and again and again after a period, a tenth more or less; with the period 0 never. Periods vary so that nodes that
-// start together do not stay in step.
-func (h *Host) Every(period time.Duration, call func()) {
-	if period > 0 {
-		h.After(time.Duration(float64(period)*(0.9+0.2*h.Random.Float64())), func() { h.Every(period, call) })
-		call()
+// Every calls callback immediately and then repeatedly. Each interval has a random jitter of up to 10%, so that nodes
+// that start together do not stay synchronized. If interval is 0, callback is never called.
+func (h *Host) Every(interval time.Duration, callback func()) {
+	if interval > 0 {
+		h.After(time.Duration(float64(interval)*(0.9+0.2*h.Random.Float64())), func() { h.Every(interval, callback) })
+		callback()
 	}
 }
 
-// RandomPeer returns any peer but one; "" if there is no other.
+// RandomPeer returns the address of a random peer other than excluded, or "" if there is none.
 func (h *Host) RandomPeer(excluded string) string {
 	others := slices.DeleteFunc(h.Peers(), func(peer string) bool { return peer == excluded })
 	if len(others) == 0 {
@@ -98,7 +105,8 @@ func (h *Host) RandomPeer(excluded string) string {
 	return others[h.Random.Intn(len(others))]
 }
 
-// Println prints a line, with blanks between the values.
+// Println prints a line of node output, formatted like fmt.Println. Use it instead of fmt.Println, whose output goes to
+// standard error in virtual time.
 func (h *Host) Println(values ...any) {
 	h.runner.printLine(strings.TrimSuffix(fmt.Sprintln(values...), "\n"))
 }
@@ -113,23 +121,23 @@ func (h *Host) removePeer(peer string) {
 	h.peers = slices.DeleteFunc(h.peers, func(each string) bool { return each == peer })
 }
 
-// Timer is a call that happens later, unless it is stopped.
+// Timer is a pending call that was scheduled with [Host.After].
 type Timer struct {
-	call   func()
-	runner runner
+	callback func()
+	runner   runner
 }
 
-// Stop keeps the call from happening. It does nothing if it has happened.
+// Stop cancels the call. It does nothing if the timer has already fired or been stopped.
 func (t *Timer) Stop() {
-	if t.call != nil {
-		t.call = nil
+	if t.callback != nil {
+		t.callback = nil
 		t.runner.cancel(t)
 	}
 }
 
 func (t *Timer) fire() {
-	if call := t.call; call != nil {
-		t.call = nil
-		call()
+	if callback := t.callback; callback != nil {
+		t.callback = nil
+		callback()
 	}
 }

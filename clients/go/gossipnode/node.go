@@ -1,39 +1,51 @@
 package gossipnode
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 )
 
-// Node is what a program does as a node. One call ends before the next one begins, on sockets and in virtual time: a node needs no locks, and
-// must not wait.
+// Node is the protocol logic that you implement. Its methods and timer callbacks run one at a time, so a Node needs no
+// locks. They must not block; use [Host.After] to wait.
 type Node interface {
-	// OnMessage is called with each message that comes.
+	// OnMessage is called for each valid incoming message. The sender is the peer's address (ip:port), which has
+	// already been added to the host's peers.
 	OnMessage(message Message, sender string)
-	// OnSend is called with a text of the node's user: for everybody, or for the node `destination` if that is not empty. The user sees the error.
+	// OnSend is called when the user sends a message. The destination is a node name for a private message, and empty
+	// for a broadcast. A returned error is reported to the user.
 	OnSend(text, destination string) error
 }
 
-// Commander is a node that shares, downloads or searches files.
-type Commander interface {
-	// OnCommand is called with what the client asks for besides texts.
+// CommandHandler is an optional interface for a [Node] that shares, downloads or searches for files.
+type CommandHandler interface {
+	// OnCommand is called for each file or search command. A returned error is reported to the user.
 	OnCommand(command Command) error
 }
 
-// Command is what a client asks its node for, in the form of the course's clients: a text (Text, Destination), a file to share (File) or to
-// download (File, Request, Destination), or a search (Keywords, Budget).
+// Command is a request from a client, in the format of the EPFL course (CS-438). It is one of:
+//   - a message (Text and optionally Destination)
+//   - a file to share (File)
+//   - a download (File, Request and optionally Destination)
+//   - a search (Keywords and optionally Budget)
 type Command struct {
-	Text, Destination, File string
-	// Request is the metahash of a file.
+	// Text is the message to send.
+	Text string
+	// Destination is the name of the recipient of a private message, or of the node to download from.
+	Destination string
+	// File is the name of the file to share, or the name under which to save a download.
+	File string
+	// Request is the metahash of the file to download.
 	Request []byte
-	// Keywords have commas between them.
+	// Keywords is a comma-separated list of search terms.
 	Keywords string
-	Budget   uint64
+	// Budget is the maximum number of nodes to search, or 0 if the user gave none.
+	Budget uint64
 }
 
 func (c Command) isText() bool { return c.File == "" && len(c.Request) == 0 && c.Keywords == "" }
 
-// receive hands a datagram to the node, after the lines that the course's nodes print for it.
+// receive decodes a datagram, prints the lines that the course requires, and passes the message to the node.
 func receive(datagram []byte, sender string, host *Host, node Node) {
 	message := decodePacket(datagram)
 	if message == nil || sender == host.Address {
@@ -47,12 +59,12 @@ func receive(datagram []byte, sender string, host *Host, node Node) {
 	node.OnMessage(message, sender)
 }
 
-func obey(command Command, host *Host, node Node) error {
-	if commander, isCommander := node.(Commander); !command.isText() && isCommander {
-		return commander.OnCommand(command)
+func handleCommand(command Command, host *Host, node Node) error {
+	if handler, isHandler := node.(CommandHandler); !command.isText() && isHandler {
+		return handler.OnCommand(command)
 	}
 	if !command.isText() {
-		return fmt.Errorf("this node only sends texts")
+		return errors.New("this node supports only text messages")
 	}
 	if command.Destination != "" {
 		host.Println("CLIENT MESSAGE", command.Text, "dest", command.Destination)
@@ -63,7 +75,7 @@ func obey(command Command, host *Host, node Node) error {
 	return node.OnSend(command.Text, command.Destination)
 }
 
-// printMessage prints the lines for a message that came (docs/protocol.md, section O).
+// printMessage prints the lines for an incoming message. See section O of docs/protocol.md.
 func printMessage(message Message, sender string, host *Host) {
 	switch m := message.(type) {
 	case *SimpleMessage:
@@ -89,7 +101,7 @@ func printMessage(message Message, sender string, host *Host) {
 
 func printPeers(host *Host) { printText(host, "PEERS", strings.Join(host.peers, ",")) }
 
-// printText prints a line without a blank at its end where there is no text.
+// printText prints start and text, without a trailing space if text is empty.
 func printText(host *Host, start, text string) {
 	if text == "" {
 		host.Println(start)

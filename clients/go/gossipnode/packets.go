@@ -2,32 +2,36 @@ package gossipnode
 
 import "math"
 
-// Message is what nodes send to one another, one in each datagram. docs/protocol.md says what a node does with it.
+// Message is a protocol message: a pointer to one of the packet types in this package, such as [*RumorMessage]. Each
+// datagram carries one message. docs/protocol.md specifies how nodes handle each type.
 type Message interface {
-	// fieldNumber is its field of a GossipPacket.
+	// fieldNumber returns the message's field number in a GossipPacket.
 	fieldNumber() int
 }
 
-// SimpleMessage is a text that goes to everybody, in simple mode.
+// SimpleMessage is a message that is flooded to all nodes in simple mode. OriginalName is the name of the publishing
+// node, RelayPeerAddr is the address of the last relay, and Contents is the text.
 type SimpleMessage struct{ OriginalName, RelayPeerAddr, Contents string }
 
-// RumorMessage is a numbered text of an origin. Ids start at 1; an empty text is a route rumor.
+// RumorMessage is a message that is gossiped to all nodes. Each origin numbers its rumors from ID 1. A rumor with an
+// empty Text is a route rumor.
 type RumorMessage struct {
 	Origin string
 	ID     uint32
 	Text   string
 }
 
-// PeerStatus is the next id that a node expects of an origin.
+// PeerStatus is one entry of a version vector. NextID is the lowest rumor ID that the sender is missing from the origin
+// named Identifier.
 type PeerStatus struct {
 	Identifier string
 	NextID     uint32
 }
 
-// StatusPacket is what a node holds of all origins.
+// StatusPacket carries the sender's version vector. It also acknowledges rumors.
 type StatusPacket struct{ Want []PeerStatus }
 
-// PrivateMessage is a text for one node.
+// PrivateMessage is a message that is routed to the node named Destination. Each hop decrements HopLimit.
 type PrivateMessage struct {
 	Origin      string
 	ID          uint32
@@ -36,35 +40,37 @@ type PrivateMessage struct {
 	HopLimit    uint32
 }
 
-// DataRequest asks a node for the chunk or metafile with this hash.
+// DataRequest asks the node named Destination for the chunk or metafile whose SHA-256 hash is HashValue.
 type DataRequest struct {
 	Origin, Destination string
 	HopLimit            uint32
 	HashValue           []byte
 }
 
-// DataReply is a chunk or metafile.
+// DataReply is the response to a [DataRequest]. Data is the requested chunk or metafile.
 type DataReply struct {
 	Origin, Destination string
 	HopLimit            uint32
 	HashValue, Data     []byte
 }
 
-// SearchRequest asks for files with one of these words in their names.
+// SearchRequest searches for files whose names contain one of the Keywords. Budget limits the number of nodes that the
+// request reaches.
 type SearchRequest struct {
 	Origin   string
 	Budget   uint64
 	Keywords []string
 }
 
-// SearchReply is the files that a node has found among its own.
+// SearchReply lists the files at the node named Origin that match a [SearchRequest].
 type SearchReply struct {
 	Origin, Destination string
 	HopLimit            uint32
 	Results             []SearchResult
 }
 
-// SearchResult is what a node has of a file. Chunks count from 1.
+// SearchResult describes one matching file. ChunkMap lists the chunks that the node has, numbered from 1, and
+// ChunkCount is the total number of chunks.
 type SearchResult struct {
 	FileName     string
 	MetafileHash []byte
@@ -81,7 +87,7 @@ func (*DataReply) fieldNumber() int      { return 6 }
 func (*SearchRequest) fieldNumber() int  { return 7 }
 func (*SearchReply) fieldNumber() int    { return 8 }
 
-// newMessage returns an empty message for a field of a GossipPacket; nil: there is no such field.
+// newMessage returns an empty message for a GossipPacket field number, or nil if the number is unknown.
 func newMessage(fieldNumber uint64) Message {
 	messages := []Message{
 		&SimpleMessage{}, &RumorMessage{}, &StatusPacket{}, &PrivateMessage{}, &DataRequest{}, &DataReply{}, &SearchRequest{}, &SearchReply{},
@@ -96,7 +102,7 @@ func encodePacket(message Message) []byte {
 	return appendBlock(nil, message.fieldNumber(), encode(message))
 }
 
-// decodePacket returns nil for what is no packet of this protocol, and for one that no node may accept.
+// decodePacket returns the message in a datagram, or nil if the datagram is malformed or the message is invalid.
 func decodePacket(datagram []byte) Message {
 	fields, err := readFields(datagram)
 	var message Message
@@ -116,26 +122,26 @@ func decodePacket(datagram []byte) Message {
 	return message
 }
 
-// isValid reports whether the names and ids of a message are some that a node may have (docs/protocol.md, I2 and M7).
+// isValid reports whether the message's names and ID are in range. See I2 and M7 in docs/protocol.md.
 func isValid(message Message) bool {
 	switch m := message.(type) {
 	case *RumorMessage:
-		return areNames(m.Origin) && m.ID > 0 && m.ID < math.MaxUint32
+		return areValidNames(m.Origin) && m.ID > 0 && m.ID < math.MaxUint32
 	case *PrivateMessage:
-		return areNames(m.Origin, m.Destination)
+		return areValidNames(m.Origin, m.Destination)
 	case *DataRequest:
-		return areNames(m.Origin, m.Destination)
+		return areValidNames(m.Origin, m.Destination)
 	case *DataReply:
-		return areNames(m.Origin, m.Destination)
+		return areValidNames(m.Origin, m.Destination)
 	case *SearchRequest:
-		return areNames(m.Origin)
+		return areValidNames(m.Origin)
 	case *SearchReply:
-		return areNames(m.Origin, m.Destination)
+		return areValidNames(m.Origin, m.Destination)
 	}
 	return true
 }
 
-func areNames(texts ...string) bool {
+func areValidNames(texts ...string) bool {
 	for _, text := range texts {
 		if text == "" || len(text) > 255 {
 			return false

@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-func TestPacketsAreWrittenAsByTheGoCodecOfTheCourse(t *testing.T) {
+func TestCodecMatchesCourseWireVectors(t *testing.T) {
 	content, err := os.ReadFile("../../../docs/wire-vectors.json")
 	if err != nil {
 		t.Fatal(err)
@@ -30,26 +30,26 @@ func TestPacketsAreWrittenAsByTheGoCodecOfTheCourse(t *testing.T) {
 		}
 	}
 	if count == 0 {
-		t.Error("there are no vectors of the course")
+		t.Error("found no vectors in the course dialect")
 	}
 }
 
-func TestFieldsAreThoseOfTheProtocol(t *testing.T) {
+func TestDecodeMapsFieldNumbersToStructFields(t *testing.T) {
 	private := decodePacket(unhex("220e0a014110011a024869220142280a"))
 	if expected := (&PrivateMessage{"A", 1, "Hi", "B", 10}); !reflect.DeepEqual(private, expected) {
 		t.Errorf("%v", private)
 	}
 }
 
-func TestWhatIsNoPacketIsDropped(t *testing.T) {
+func TestDecodeRejectsInvalidPackets(t *testing.T) {
 	for fault, datagram := range map[string]string{
-		"no message":              "",
-		"cut off":                 "0a",
-		"two messages":            "12080a014110011a01781a00",
-		"id 0":                    "12070a014110001a00",
-		"an empty name":           "12060a0010011a00",
-		"an id of 36 bits":        "120d0a0141108080808080011a0178",
-		"a number that is a text": "12060a0141120178",
+		"no message":      "",
+		"truncated":       "0a",
+		"two messages":    "12080a014110011a01781a00",
+		"ID 0":            "12070a014110001a00",
+		"empty name":      "12060a0010011a00",
+		"36-bit ID":       "120d0a0141108080808080011a0178",
+		"wrong wire type": "12060a0141120178",
 	} {
 		if message := decodePacket(unhex(datagram)); message != nil {
 			t.Errorf("%s: %v", fault, message)

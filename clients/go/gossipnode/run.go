@@ -11,7 +11,7 @@ import (
 	"time"
 )
 
-// options is the command line of a node and of its client.
+// options holds the command-line flags of the node and the client.
 type options struct {
 	uiPort                  int
 	gossipAddr, name, peers string
@@ -21,10 +21,13 @@ type options struct {
 	command                 Command
 }
 
-// Run runs a program that is a node. `start` is called once for each node; timers that it sets are the node's first ones.
+// Run parses the command line and runs the program. Call it from main. The start function creates the node and may set
+// its initial timers. The flags select one of three modes:
+//   - With node flags ("-name Ann -UIPort 10001"), the node runs on a UDP socket until the process is stopped.
+//   - With client flags ("-UIPort 10001 -msg hello"), Run sends the command to the node on that port and returns.
+//   - With "--stdio", the node runs in virtual time until standard input ends.
 //
-// With the flags of the course (`-name Ann -UIPort 10001 …`) the node is on a UDP socket. With those of the course's clients (`-UIPort 10001
-// -msg hello`) the program hands a command to the node with that port, and ends. With `--stdio` it plays a node in virtual time.
+// If an error occurs, Run prints it to standard error and exits with status 1.
 func Run(start func(host *Host) Node) {
 	if err := run(readFlags(), start); err != nil {
 		fmt.Fprintln(os.Stderr, err)
@@ -35,7 +38,7 @@ func Run(start func(host *Host) Node) {
 func run(flags *options, start func(*Host) Node) error {
 	if flags.usesStdio {
 		output := os.Stdout
-		os.Stdout = os.Stderr // a line of fmt.Println is no line of JSON
+		os.Stdout = os.Stderr // Keeps fmt.Println from corrupting the JSON Lines stream.
 		return runInVirtualTime(start, os.Stdin, output)
 	}
 	if flags.command.Text != "" || !flags.command.isText() {
@@ -57,7 +60,7 @@ func runOnSockets(flags *options, start func(*Host) Node) error {
 	if flags.name == "" {
 		flags.name = address
 	}
-	host := newHost(flags.name, address, peers, runner).withPeriods(seconds(flags.antiEntropy), seconds(flags.rtimer), flags.isSimple)
+	host := newHost(flags.name, address, peers, runner).withIntervals(seconds(flags.antiEntropy), seconds(flags.rtimer), flags.isSimple)
 	host.Random = rand.New(rand.NewSource(flags.seed))
 	runner.serve(host, start)
 	return nil
@@ -65,29 +68,29 @@ func runOnSockets(flags *options, start func(*Host) Node) error {
 
 func readFlags() *options {
 	o := &options{}
-	flag.IntVar(&o.uiPort, "UIPort", 10000, "`port` for clients")
-	flag.StringVar(&o.gossipAddr, "gossipAddr", "127.0.0.1:5000", "`ip:port` for other nodes")
-	flag.StringVar(&o.name, "name", "", "its `name`; without one, its address")
-	flag.StringVar(&o.peers, "peers", "", "the nodes that it knows: `ip:port,ip:port`")
-	flag.Float64Var(&o.antiEntropy, "antiEntropy", 1, "`seconds` between two Statuses; 0: none")
-	flag.Float64Var(&o.rtimer, "rtimer", 0, "`seconds` between two route rumors; 0: none")
-	flag.BoolVar(&o.isSimple, "simple", false, "send every text to everybody")
-	flag.Int64Var(&o.seed, "seed", time.Now().UnixNano(), "a `number` for its random choices")
-	flag.BoolVar(&o.usesStdio, "stdio", false, "play a node in virtual time, over stdio")
-	flag.StringVar(&o.command.Text, "msg", "", "client: a `text` to send")
-	flag.StringVar(&o.command.Destination, "dest", "", "client: the `node` that a text is for, or that has a file")
-	flag.StringVar(&o.command.File, "file", "", "client: a file to share, or the `name` for one to download")
-	flag.Func("request", "client: the `metahash` of a file to download", func(text string) (err error) {
+	flag.IntVar(&o.uiPort, "UIPort", 10000, "UDP `port` for client commands")
+	flag.StringVar(&o.gossipAddr, "gossipAddr", "127.0.0.1:5000", "gossip address, as `ip:port`")
+	flag.StringVar(&o.name, "name", "", "node `name` (default: the gossip address)")
+	flag.StringVar(&o.peers, "peers", "", "initial peers, as `ip:port,ip:port`")
+	flag.Float64Var(&o.antiEntropy, "antiEntropy", 1, "anti-entropy interval in `seconds` (0 disables it)")
+	flag.Float64Var(&o.rtimer, "rtimer", 0, "route rumor interval in `seconds` (0 disables route rumors)")
+	flag.BoolVar(&o.isSimple, "simple", false, "flood every message to all peers (simple mode)")
+	flag.Int64Var(&o.seed, "seed", time.Now().UnixNano(), "random `seed`")
+	flag.BoolVar(&o.usesStdio, "stdio", false, "run in virtual time over standard input and output")
+	flag.StringVar(&o.command.Text, "msg", "", "client: message `text` to send")
+	flag.StringVar(&o.command.Destination, "dest", "", "client: `node` to send a private message to or download from")
+	flag.StringVar(&o.command.File, "file", "", "client: `name` of the file to share or to save a download as")
+	flag.Func("request", "client: `metahash` of the file to download", func(text string) (err error) {
 		o.command.Request, err = hex.DecodeString(text)
 		return err
 	})
-	flag.StringVar(&o.command.Keywords, "keywords", "", "client: `words` to search files for, with commas")
-	flag.Uint64Var(&o.command.Budget, "budget", 0, "client: how many `nodes` a search may ask")
+	flag.StringVar(&o.command.Keywords, "keywords", "", "client: comma-separated `keywords` to search for")
+	flag.Uint64Var(&o.command.Budget, "budget", 0, "client: maximum number of `nodes` to search")
 	flag.Parse()
 	return o
 }
 
-// resolve returns addresses of `ip:port,ip:port`, also where a host has a name.
+// resolve converts a comma-separated list of host:port addresses to ip:port addresses.
 func resolve(text string) ([]string, error) {
 	var addresses []string
 	for _, each := range strings.Split(text, ",") {

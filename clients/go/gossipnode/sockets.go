@@ -7,14 +7,15 @@ import (
 	"time"
 )
 
-// receiveBuffer is the bytes that the system is asked to keep while the node is busy; it may give less.
-const receiveBuffer = 1 << 22
+// receiveBufferBytes is the requested socket receive buffer size. The operating system may grant less.
+const receiveBufferBytes = 1 << 22
 
-// socketRunner runs a node on a UDP socket, with a second one for its client. What happens waits for its turn.
+// socketRunner runs a node with one UDP socket for gossip and one for client commands. Datagrams and timers are queued
+// as tasks that a single goroutine runs.
 type socketRunner struct {
 	gossip, ui *net.UDPConn
-	turns      chan func()
-	since      time.Time
+	tasks      chan func()
+	startTime  time.Time
 }
 
 func openSockets(address string, uiPort int) (*socketRunner, error) {
@@ -23,7 +24,7 @@ func openSockets(address string, uiPort int) (*socketRunner, error) {
 		return nil, err
 	}
 	ui, err := openSocket(fmt.Sprintf("127.0.0.1:%d", uiPort), "-UIPort")
-	return &socketRunner{gossip: gossip, ui: ui, turns: make(chan func()), since: time.Now()}, err
+	return &socketRunner{gossip: gossip, ui: ui, tasks: make(chan func()), startTime: time.Now()}, err
 }
 
 func openSocket(address, flag string) (*net.UDPConn, error) {
@@ -33,57 +34,57 @@ func openSocket(address, flag string) (*net.UDPConn, error) {
 	}
 	socket, err := net.ListenUDP("udp4", resolved)
 	if err != nil {
-		return nil, fmt.Errorf("%w. Choose another one with %s", err, flag)
+		return nil, fmt.Errorf("%w; choose another address with %s", err, flag)
 	}
-	return socket, socket.SetReadBuffer(receiveBuffer)
+	return socket, socket.SetReadBuffer(receiveBufferBytes)
 }
 
-func (r *socketRunner) now() time.Duration { return time.Since(r.since) }
+func (r *socketRunner) now() time.Duration { return time.Since(r.startTime) }
 
 func (r *socketRunner) printLine(line string) { fmt.Println(line) }
 
 func (r *socketRunner) send(datagram []byte, to string) {
 	if address, err := netip.ParseAddrPort(to); err == nil {
-		_, _ = r.gossip.WriteToUDPAddrPort(datagram, address) // what cannot be sent is as good as lost on its way
+		_, _ = r.gossip.WriteToUDPAddrPort(datagram, address) // Treat a send error as packet loss.
 	}
 }
 
 func (r *socketRunner) schedule(timer *Timer, delay time.Duration) {
-	time.AfterFunc(delay, func() { r.turns <- timer.fire })
+	time.AfterFunc(delay, func() { r.tasks <- timer.fire })
 }
 
-// cancel does nothing: a stopped timer fires and calls nothing.
+// cancel does nothing, because firing a stopped Timer has no effect.
 func (r *socketRunner) cancel(*Timer) {}
 
-// serve runs the node for ever.
+// serve starts the node and runs its tasks. It never returns.
 func (r *socketRunner) serve(host *Host, start func(*Host) Node) {
 	node := start(host)
 	go r.read(r.gossip, func(datagram []byte, sender netip.AddrPort) { receive(datagram, sender.String(), host, node) })
-	go r.read(r.ui, func(content []byte, client netip.AddrPort) { r.answer(content, client, host, node) })
-	for turn := range r.turns {
-		turn()
+	go r.read(r.ui, func(content []byte, client netip.AddrPort) { r.handleClient(content, client, host, node) })
+	for task := range r.tasks {
+		task()
 	}
 }
 
-// read gives each datagram of a socket its turn.
-func (r *socketRunner) read(socket *net.UDPConn, take func([]byte, netip.AddrPort)) {
+// read queues a task for each datagram that arrives on the socket.
+func (r *socketRunner) read(socket *net.UDPConn, handle func([]byte, netip.AddrPort)) {
 	buffer := make([]byte, 65536)
 	for {
 		size, sender, err := socket.ReadFromUDPAddrPort(buffer)
 		if err != nil {
-			continue // of a datagram that was sent, and that nobody received
+			continue // Typically an ICMP error for an earlier datagram.
 		}
 		datagram := append([]byte(nil), buffer[:size]...)
-		r.turns <- func() { take(datagram, sender) }
+		r.tasks <- func() { handle(datagram, sender) }
 	}
 }
 
-// answer does what a client asks for and answers with nothing, or with the reason why the node refuses.
-func (r *socketRunner) answer(content []byte, client netip.AddrPort, host *Host, node Node) {
+// handleClient runs a client command. It responds with an empty datagram on success, or with the error message.
+func (r *socketRunner) handleClient(content []byte, client netip.AddrPort, host *Host, node Node) {
 	command := Command{}
 	err := decode(content, &command)
 	if err == nil {
-		err = obey(command, host, node)
+		err = handleCommand(command, host, node)
 	}
 	reason := ""
 	if err != nil {

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-func TestTheSameNodeAnswersOnASocket(t *testing.T) {
+func TestNodeRespondsOverUDP(t *testing.T) {
 	runner, host := serveEcho(t)
 	peer, err := net.Dial("udp4", host.Address)
 	if err != nil {
@@ -18,17 +18,17 @@ func TestTheSameNodeAnswersOnASocket(t *testing.T) {
 	if _, err := peer.Write(encodePacket(&RumorMessage{"A", 1, "Hello"})); err != nil {
 		t.Fatal(err)
 	}
-	answer := make([]byte, 1000)
-	size, err := peer.Read(answer)
-	if message := decodePacket(answer[:size]); !reflect.DeepEqual(message, &RumorMessage{"n1", 1, "Hello"}) {
+	response := make([]byte, 1000)
+	size, err := peer.Read(response)
+	if message := decodePacket(response[:size]); !reflect.DeepEqual(message, &RumorMessage{"n1", 1, "Hello"}) {
 		t.Errorf("%v %v", message, err)
 	}
 	if err := sendCommand(Command{Text: "now"}, runner.ui.LocalAddr().(*net.UDPAddr).Port); err == nil || err.Error() != "not now" {
-		t.Errorf("the client is told %v", err)
+		t.Errorf("sendCommand returned %v, want the error from OnSend", err)
 	}
 }
 
-func TestAClientWithoutANodeIsToldSo(t *testing.T) {
+func TestSendCommandFailsWithoutNode(t *testing.T) {
 	socket, err := openSocket("127.0.0.1:0", "-UIPort")
 	if err != nil {
 		t.Fatal(err)
@@ -40,7 +40,7 @@ func TestAClientWithoutANodeIsToldSo(t *testing.T) {
 	}
 }
 
-// serveEcho runs a node until the tests end.
+// serveEcho runs an echo node until the test process exits.
 func serveEcho(t *testing.T) (*socketRunner, *Host) {
 	runner, err := openSockets("127.0.0.1:0", 0)
 	if err != nil {

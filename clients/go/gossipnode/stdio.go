@@ -1,3 +1,6 @@
+// This file runs a node in virtual time over JSON Lines. For each event on standard input, the node writes its actions
+// to standard output, followed by {"done":true}. See docs/stdio-nodes.md.
+
 package gossipnode
 
 import (
@@ -10,20 +13,20 @@ import (
 	"time"
 )
 
-// event is a line of JSON that a node in virtual time reads (docs/stdio-nodes.md). Times are milliseconds.
+// event is one input line. Times are in milliseconds.
 type event struct {
 	Event, Name, Address, From, Timer, Text, Dest, Add, Remove string
 	Now, Seed                                                  int64
 	Peers                                                      []string
 	Simple                                                     bool
 	Data                                                       []byte
-	Settings                                                   struct{ AntiEntropy, RouteRumorInterval int64 }
+	Settings                                                   struct{ AntiEntropy, RouteRumors int64 }
 }
 
-// action is a line of JSON that it writes.
+// action is one output line.
 type action map[string]any
 
-// stdioRunner writes what a node does. Time stands still until its turn has ended.
+// stdioRunner writes a node's actions. Its clock does not advance during a step.
 type stdioRunner struct {
 	output *bufio.Writer
 	time   time.Duration
@@ -34,19 +37,21 @@ type stdioRunner struct {
 
 func (r *stdioRunner) now() time.Duration { return r.time }
 
-func (r *stdioRunner) send(datagram []byte, to string) { r.act(action{"send": datagram, "to": to}) }
+func (r *stdioRunner) send(datagram []byte, to string) {
+	r.writeAction(action{"send": datagram, "to": to})
+}
 
-func (r *stdioRunner) printLine(line string) { r.act(action{"print": line}) }
+func (r *stdioRunner) printLine(line string) { r.writeAction(action{"print": line}) }
 
 func (r *stdioRunner) schedule(timer *Timer, delay time.Duration) {
 	r.count++
 	name := strconv.Itoa(r.count)
 	r.timers[name], r.names[timer] = timer, name
-	r.act(action{"timer": name, "after": max(0, delay.Round(time.Millisecond).Milliseconds())})
+	r.writeAction(action{"timer": name, "after": max(0, delay.Round(time.Millisecond).Milliseconds())})
 }
 
 func (r *stdioRunner) cancel(timer *Timer) {
-	r.act(action{"timer": r.names[timer], "after": nil})
+	r.writeAction(action{"timer": r.names[timer], "after": nil})
 	r.forget(timer)
 }
 
@@ -55,15 +60,15 @@ func (r *stdioRunner) forget(timer *Timer) {
 	delete(r.names, timer)
 }
 
-func (r *stdioRunner) act(what action) {
+func (r *stdioRunner) writeAction(what action) {
 	line, err := json.Marshal(what)
 	if err != nil {
-		panic(err) // texts, numbers and bytes can always be written
+		panic(err) // Unreachable: actions contain only JSON-compatible values.
 	}
 	r.output.Write(append(line, '\n'))
 }
 
-// runInVirtualTime plays a node until its events end.
+// runInVirtualTime runs a node until input ends.
 func runInVirtualTime(start func(*Host) Node, input io.Reader, output io.Writer) error {
 	runner := &stdioRunner{output: bufio.NewWriter(output), timers: map[string]*Timer{}, names: map[*Timer]string{}}
 	var host *Host
@@ -74,31 +79,31 @@ func runInVirtualTime(start func(*Host) Node, input io.Reader, output io.Writer)
 		if err := events.Decode(&next); err == io.EOF {
 			return nil
 		} else if err != nil {
-			return fmt.Errorf("standard input has no line of JSON: %w", err)
+			return fmt.Errorf("invalid JSON on standard input: %w", err)
 		}
 		runner.time = milliseconds(next.Now)
 		if next.Event == "start" {
-			host = hostOf(next, runner)
+			host = hostFromStartEvent(next, runner)
 			node = start(host)
 		} else {
-			runner.react(next, host, node)
+			runner.handleEvent(next, host, node)
 		}
-		runner.act(action{"done": true})
+		runner.writeAction(action{"done": true})
 		if err := runner.output.Flush(); err != nil {
 			return err
 		}
 	}
 }
 
-// hostOf returns what the event `start` says. All chance comes from its seed.
-func hostOf(start event, runner runner) *Host {
+// hostFromStartEvent creates a Host with the identity, settings and seed of a "start" event.
+func hostFromStartEvent(start event, runner runner) *Host {
 	host := newHost(start.Name, start.Address, start.Peers, runner)
 	host.Random = rand.New(rand.NewSource(start.Seed))
-	return host.withPeriods(milliseconds(start.Settings.AntiEntropy), milliseconds(start.Settings.RouteRumorInterval), start.Simple)
+	return host.withIntervals(milliseconds(start.Settings.AntiEntropy), milliseconds(start.Settings.RouteRumors), start.Simple)
 }
 
-// react hands any other event to the node. Unknown ones are ignored.
-func (r *stdioRunner) react(next event, host *Host, node Node) {
+// handleEvent dispatches any event other than "start". Unknown events are ignored.
+func (r *stdioRunner) handleEvent(next event, host *Host, node Node) {
 	switch next.Event {
 	case "datagram":
 		receive(next.Data, next.From, host, node)
@@ -113,8 +118,8 @@ func (r *stdioRunner) react(next event, host *Host, node Node) {
 		}
 		host.removePeer(next.Remove)
 	case "send":
-		if err := obey(Command{Text: next.Text, Destination: next.Dest}, host, node); err != nil {
-			r.act(action{"error": err.Error()})
+		if err := handleCommand(Command{Text: next.Text, Destination: next.Dest}, host, node); err != nil {
+			r.writeAction(action{"error": err.Error()})
 		}
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// echo sends rumors back in its own name.
+// echo sends each rumor back with its own name as the origin.
 type echo struct {
 	*Host
 	timer *Timer
@@ -30,10 +30,10 @@ const events = `
 {"event":"start","now":0,"name":"n1","address":"10.0.0.1:5000","peers":["10.0.0.2:5000"],"seed":7}
 {"event":"datagram","now":12,"from":"10.0.0.2:5000","data":"EgwKAUEQARoFSGVsbG8="}
 {"event":"send","now":20,"text":"now"}
-{"event":"news of another year","now":30}
+{"event":"unknown","now":30}
 `
 
-const answers = `{"after":1500,"timer":"1"}
+const wantActions = `{"after":1500,"timer":"1"}
 {"done":true}
 {"print":"RUMOR origin A from 10.0.0.2:5000 ID 1 contents Hello"}
 {"print":"PEERS 10.0.0.2:5000"}
@@ -47,12 +47,12 @@ const answers = `{"after":1500,"timer":"1"}
 {"done":true}
 `
 
-func TestEachEventIsAnsweredByActionsAndDone(t *testing.T) {
+func TestStdioNodeRespondsToEachEventWithActionsAndDone(t *testing.T) {
 	var output strings.Builder
 	if err := runInVirtualTime(newEcho, strings.NewReader(events), &output); err != nil {
 		t.Fatal(err)
 	}
-	if output.String() != answers {
+	if output.String() != wantActions {
 		t.Errorf("%s", output.String())
 	}
 }
