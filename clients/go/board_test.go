@@ -11,9 +11,9 @@ import (
 	pb "github.com/peerster/peerster/clients/go/peersterv1alpha"
 )
 
-func TestEveryDeliveryComesOnceThoughTheServerIsKilled(t *testing.T) {
+func TestNetworkWatchDeliversOnceAcrossServerRestart(t *testing.T) {
 	t.Parallel()
-	ctx, directory, address := soon(t), t.TempDir(), freeAddress(t)
+	ctx, directory, address := testContext(t), t.TempDir(), freeAddress(t)
 	server := serve(ctx, t, address, directory)
 	request := peerster.Topology("ring", 4)
 	request.Engine, request.Storage = pb.NetworkEngine_NETWORK_ENGINE_LOCAL, true
@@ -27,7 +27,7 @@ func TestEveryDeliveryComesOnceThoughTheServerIsKilled(t *testing.T) {
 	again := must(peerster.OpenNetwork(ctx, address, "board", request))(t)
 	defer again.Close()
 	if board.Existed() || !again.Existed() {
-		t.Fatal("it was made twice, or never")
+		t.Fatal("want the first OpenNetwork to create the network and the second to find it")
 	}
 	must(again.Node("n2").Send(ctx, "b"))(t)
 	got = append(got, read(t, inbox, 4)...)
@@ -37,7 +37,7 @@ func TestEveryDeliveryComesOnceThoughTheServerIsKilled(t *testing.T) {
 	}
 }
 
-// read returns the next messages, with the nodes that have accepted them.
+// read returns the next count messages, each formatted as "TEXT at NODE".
 func read(t *testing.T, watch *peerster.Watch, count int) []string {
 	t.Helper()
 	var texts []string
@@ -58,7 +58,7 @@ func serve(ctx context.Context, t *testing.T, address, directory string) *progra
 	if err != nil {
 		t.Fatal(err)
 	}
-	server, _, err := program.StartApart(ctx, "network", "serve", "--ready", "--port", port, "--data", directory)
+	server, _, err := program.StartInTempDir(ctx, "network", "serve", "--ready", "--port", port, "--data", directory)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,3 +1,5 @@
+// This file opens gRPC connections and loads their TLS certificates and bearer tokens.
+
 package peerster
 
 import (
@@ -23,16 +25,17 @@ import (
 	"google.golang.org/grpc/metadata"
 )
 
-// keepAlive ends the calls of a server that hangs, or whose machine is lost without a word, within half a minute. One that computes for 20 s still answers
-// in time.
+// keepAlive fails calls within 30 seconds if the server hangs or becomes unreachable. A server may be busy for up to 20
+// seconds without losing the connection.
 var keepAlive = keepalive.ClientParameters{Time: 10 * time.Second, Timeout: 20 * time.Second}
 
-// WithTLS is an option of Connect and its siblings: the directory with ca.pem, client.pem and client-key.pem, copied from that of the server's
-// -tls. Without this option $PEERSTER_TLS names it; "" is plain text.
+// WithTLS returns a dial option that enables TLS. The directory must contain ca.pem, client.pem and client-key.pem,
+// copied from the server's -tls directory. With a token, only ca.pem is required. An empty directory name disables TLS.
+// The default is $PEERSTER_TLS.
 func WithTLS(directory string) grpc.DialOption { return tlsOption{directory: directory} }
 
-// WithToken is an option of Connect and its siblings: one of the tokens of the server's -token-file. Without this option it is the first one of
-// the file that $PEERSTER_TOKEN_FILE names; "" is none.
+// WithToken returns a dial option that sends a bearer token from the server's -token-file with every call. An empty
+// token disables this. The default is the first token in the file named by $PEERSTER_TOKEN_FILE.
 func WithToken(token string) grpc.DialOption { return tokenOption{token: token} }
 
 type tlsOption struct {
@@ -40,35 +43,36 @@ type tlsOption struct {
 	directory string
 }
 
-// tokenOption is a token, or the file whose first one it is.
+// tokenOption holds either a token or the path of a token file.
 type tokenOption struct {
 	grpc.EmptyDialOption
 	token, file string
 }
 
-// toGRPC makes options that gRPC knows of WithTLS, WithToken and the environment. It fails with the reason INVALID_CREDENTIALS.
-func toGRPC(options []grpc.DialOption) ([]grpc.DialOption, error) {
-	directory, token, err := chosen(options)
+// credentialOptions converts WithTLS, WithToken and their environment variables to gRPC dial options. It fails with
+// reason INVALID_CREDENTIALS.
+func credentialOptions(options []grpc.DialOption) ([]grpc.DialOption, error) {
+	directory, token, err := resolveCredentials(options)
 	if err != nil {
 		return nil, err
 	}
 	security := insecure.NewCredentials()
 	if directory != "" {
-		config, err := readDirectory(directory, token != "")
+		config, err := loadTLSConfig(directory, token != "")
 		if err != nil {
 			return nil, err
 		}
 		security = credentials.NewTLS(config)
 	}
-	made := []grpc.DialOption{grpc.WithTransportCredentials(security), grpc.WithKeepaliveParams(keepAlive)}
+	resolved := []grpc.DialOption{grpc.WithTransportCredentials(security), grpc.WithKeepaliveParams(keepAlive)}
 	if token != "" {
-		made = append(made, grpc.WithPerRPCCredentials(bearer(token)))
+		resolved = append(resolved, grpc.WithPerRPCCredentials(bearer(token)))
 	}
-	return made, nil
+	return resolved, nil
 }
 
-// chosen are the directory and the token, as the options say or else the environment.
-func chosen(options []grpc.DialOption) (directory, token string, err error) {
+// resolveCredentials returns the TLS directory and the token. Options override environment variables.
+func resolveCredentials(options []grpc.DialOption) (directory, token string, err error) {
 	directory, file := os.Getenv("PEERSTER_TLS"), os.Getenv("PEERSTER_TOKEN_FILE")
 	for _, option := range options {
 		switch option := option.(type) {
@@ -84,72 +88,74 @@ func chosen(options []grpc.DialOption) (directory, token string, err error) {
 	return directory, token, err
 }
 
-// credentialsFor are the options for a program that was started here, by what it says once it is up. What the environment says is for other
-// servers.
+// credentialsFor returns the dial options for a process that this client started, based on its ready line. They
+// override the environment variables, which are meant for other servers.
 func credentialsFor(ready map[string]any) []grpc.DialOption {
 	directory, _ := ready["tls"].(string)
 	file, _ := ready["tokenFile"].(string)
 	if directory != "" {
-		file = "" // its certificate may do everything
+		file = "" // The client certificate already has every scope.
 	}
 	return []grpc.DialOption{WithTLS(directory), tokenOption{file: file}}
 }
 
-// bearer is a token that goes with every call.
+// bearer sends a bearer token with every call.
 type bearer string
 
 func (token bearer) GetRequestMetadata(context.Context, ...string) (map[string]string, error) {
 	return map[string]string{"authorization": "Bearer " + string(token)}, nil
 }
 
-// RequireTransportSecurity: a server on loopback may take tokens without TLS.
+// RequireTransportSecurity returns false because a server on a loopback address may accept tokens without TLS.
 func (bearer) RequireTransportSecurity() bool { return false }
 
-// serverName is in every server's certificate. It is looked for instead of the address: the authority of the client's directory vouches for the
-// server, also behind a tunnel or the port of a container.
+// serverName is a name in every server certificate. The client verifies this name instead of the dialed address, so
+// verification also succeeds through a tunnel or a container's port mapping.
 const serverName = "peerster"
 
-const copyFiles = "copy ca.pem, client.pem and client-key.pem from the directory of the server's -tls"
+const copyAdvice = "copy ca.pem, client.pem and client-key.pem from the server's -tls directory"
 
-// readDirectory reads the certificates of a client. One with a token needs only ca.pem.
-func readDirectory(directory string, hasToken bool) (*tls.Config, error) {
+// loadTLSConfig reads a client's certificate directory. A client with a token needs only ca.pem.
+func loadTLSConfig(directory string, hasToken bool) (*tls.Config, error) {
 	path := filepath.Join(directory, "ca.pem")
-	authority, err := readFile(path, copyFiles)
+	authority, err := readFile(path, copyAdvice)
 	if err != nil {
 		return nil, err
 	}
 	config := &tls.Config{RootCAs: x509.NewCertPool(), ServerName: serverName, MinVersion: tls.VersionTLS12}
 	if !config.RootCAs.AppendCertsFromPEM(authority) {
-		return nil, invalidCredentials(nil, "there is no certificate in %s: %s again", path, copyFiles)
+		return nil, invalidCredentials(nil, "no certificate found in %s: %s", path, copyAdvice)
 	}
-	own, err := readOwn(filepath.Join(directory, "client.pem"), filepath.Join(directory, "client-key.pem"))
+	clientCertificate, err := readClientCertificate(filepath.Join(directory, "client.pem"), filepath.Join(directory, "client-key.pem"))
 	if hasToken && errors.Is(err, fs.ErrNotExist) {
 		return config, nil
 	}
-	// Not as Certificates: Go keeps one back that the server does not know, and the server could not say what is wrong with it.
-	config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return own, nil }
+	// With config.Certificates, Go would withhold a certificate from an authority that the server does not accept, and
+	// the server could not report what is wrong with it.
+	config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return clientCertificate, nil }
 	return config, err
 }
 
-func readOwn(certificatePath, keyPath string) (*tls.Certificate, error) {
-	certificate, err := readFile(certificatePath, copyFiles)
+func readClientCertificate(certificatePath, keyPath string) (*tls.Certificate, error) {
+	certificate, err := readFile(certificatePath, copyAdvice)
 	if err != nil {
 		return nil, err
 	}
-	key, err := readFile(keyPath, copyFiles)
+	key, err := readFile(keyPath, copyAdvice)
 	if err != nil {
 		return nil, err
 	}
-	own, err := tls.X509KeyPair(certificate, key)
+	clientCertificate, err := tls.X509KeyPair(certificate, key)
 	if err != nil {
-		return nil, invalidCredentials(err, "%s cannot be used with its key: %v; %s again", certificatePath, err, copyFiles)
+		return nil, invalidCredentials(err, "cannot load %s with its key: %v; %s", certificatePath, err, copyAdvice)
 	}
-	return &own, nil
+	return &clientCertificate, nil
 }
 
-// readToken returns the first token of a file as -token-file takes it: one a line, its scope before it, a comment after #.
+// readToken returns the first token in a token file. Each line has an optional scope followed by a token, and "#"
+// starts a comment.
 func readToken(file string) (string, error) {
-	content, err := readFile(file, "copy the file of the server's -token-file")
+	content, err := readFile(file, "copy the server's -token-file")
 	if err != nil {
 		return "", err
 	}
@@ -159,13 +165,13 @@ func readToken(file string) (string, error) {
 			return words[len(words)-1], nil
 		}
 	}
-	return "", invalidCredentials(nil, "there is no token in %s", file)
+	return "", invalidCredentials(nil, "no token found in %s", file)
 }
 
 func readFile(path, advice string) ([]byte, error) {
 	content, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, invalidCredentials(err, "there is no %s: %s", path, advice)
+		return nil, invalidCredentials(err, "%s not found: %s", path, advice)
 	}
 	if err != nil {
 		return nil, invalidCredentials(err, "%v; %s", err, advice)
@@ -173,33 +179,34 @@ func readFile(path, advice string) ([]byte, error) {
 	return content, nil
 }
 
-func invalidCredentials(cause error, form string, of ...any) error {
-	return &Error{Code: codes.InvalidArgument, Reason: "INVALID_CREDENTIALS", Message: fmt.Sprintf(form, of...), cause: cause}
+func invalidCredentials(cause error, format string, args ...any) error {
+	return &Error{Code: codes.InvalidArgument, Reason: "INVALID_CREDENTIALS", Message: fmt.Sprintf(format, args...), cause: cause}
 }
 
-// largestMessage leaves room for reports of large networks.
-const largestMessage = 64 << 20
+// maxMessageBytes is the receive limit. Reports of large networks exceed gRPC's default of 4 MiB.
+const maxMessageBytes = 64 << 20
 
-// dial opens a connection. It is used, and fails, with the first call. The caller's options outrank ours.
+// dial creates a connection that is established on the first call. The caller's options override the defaults.
 func dial(address string, options []grpc.DialOption) (*grpc.ClientConn, error) {
-	// A watch over a cut resumes at once; the library's own pauses grow to two minutes.
-	quick := backoff.Config{BaseDelay: 50 * time.Millisecond, Multiplier: 2, Jitter: 0.2, MaxDelay: time.Second}
-	made, err := toGRPC(options)
+	// Reconnect quickly so that watches resume promptly. gRPC's default backoff grows to two minutes.
+	reconnect := backoff.Config{BaseDelay: 50 * time.Millisecond, Multiplier: 2, Jitter: 0.2, MaxDelay: time.Second}
+	resolved, err := credentialOptions(options)
 	if err != nil {
 		return nil, err
 	}
-	ours := []grpc.DialOption{
-		grpc.WithConnectParams(grpc.ConnectParams{Backoff: quick, MinConnectTimeout: time.Second}),
-		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(largestMessage)),
-		grpc.WithNoProxy(), // as all clients: $HTTPS_PROXY is for the web
-		grpc.WithChainUnaryInterceptor(explainNoAnswer),
+	defaults := []grpc.DialOption{
+		grpc.WithConnectParams(grpc.ConnectParams{Backoff: reconnect, MinConnectTimeout: time.Second}),
+		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(maxMessageBytes)),
+		grpc.WithNoProxy(), // Like the other clients, ignore $HTTPS_PROXY, which is meant for web traffic.
+		grpc.WithChainUnaryInterceptor(explainDeadline),
 	}
-	connection, err := grpc.NewClient("passthrough:///"+address, slices.Concat(ours, made, options)...)
+	connection, err := grpc.NewClient("passthrough:///"+address, slices.Concat(defaults, resolved, options)...)
 	return connection, wrap(err)
 }
 
-// addressed names a node and a network behind a port; empty names are left out. Metadata is ASCII, so the names are escaped.
-func addressed(ctx context.Context, node, network string) context.Context {
+// withTarget adds the metadata that routes a call to a node of a network. Empty names are omitted. Names are
+// percent-encoded because metadata must be ASCII.
+func withTarget(ctx context.Context, node, network string) context.Context {
 	if node != "" {
 		ctx = metadata.AppendToOutgoingContext(ctx, "peerster-node", url.PathEscape(node))
 	}

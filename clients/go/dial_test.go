@@ -14,7 +14,7 @@ import (
 	pb "github.com/peerster/peerster/clients/go/peersterv1"
 )
 
-func TestTheCallersOptionsAreThoseOfTheConnection(t *testing.T) {
+func TestConnectNetworkAppliesDialOptions(t *testing.T) {
 	t.Parallel()
 	var called []string
 	note := grpc.WithUnaryInterceptor(func(
@@ -24,40 +24,40 @@ func TestTheCallersOptionsAreThoseOfTheConnection(t *testing.T) {
 		return invoke(ctx, method, request, response, connection, options...)
 	})
 	created := createNetwork(t, peerster.Topology("line", 1))
-	network := must(peerster.ConnectNetwork(created.Node("n1").Address(), created.Name(), note))(t)
+	network := must(peerster.ConnectNetwork(created.Address(), created.Name(), note))(t)
 	defer network.Close()
-	must(network.Node("n1").Info(soon(t)))(t)
+	must(network.Node("n1").Info(testContext(t)))(t)
 	if len(called) != 1 || called[0] != pb.NodeService_GetNode_FullMethodName {
 		t.Fatalf("called %v", called)
 	}
 }
 
-// nobody is the address of a proxy that does not exist.
-const nobody = "http://127.0.0.1:9"
+// deadProxy is a proxy URL on which nothing listens.
+const deadProxy = "http://127.0.0.1:9"
 
-// Go reads the variable once in each process, so the test runs itself again in another one.
-func TestAProxyOfTheWebIsNotAskedForNodes(t *testing.T) {
+// Go reads HTTPS_PROXY once per process, so the test reruns itself in a subprocess.
+func TestClientIgnoresHTTPSProxy(t *testing.T) {
 	t.Parallel()
-	if os.Getenv("HTTPS_PROXY") != nobody {
+	if os.Getenv("HTTPS_PROXY") != deadProxy {
 		again := exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$", "-test.v")
-		again.Env = append(os.Environ(), "HTTPS_PROXY="+nobody, "NO_PROXY=", "no_proxy=")
+		again.Env = append(os.Environ(), "HTTPS_PROXY="+deadProxy, "NO_PROXY=", "no_proxy=")
 		if output, err := again.CombinedOutput(); err != nil {
 			t.Fatalf("%s", output)
 		}
 		return
 	}
-	address := addressInTheNetwork(t) // for the loopback address nobody asks a proxy anyhow
+	address := nonLoopbackAddress(t) // Proxies never apply to loopback addresses.
 	node := peerstertest.StartNode(t, "alice", "-UIAddr="+address, "-insecure")
-	must(node.Info(soon(t)))(t)
+	must(node.Info(testContext(t)))(t)
 }
 
-// addressInTheNetwork is one of this machine that others could reach.
-func addressInTheNetwork(t *testing.T) string {
+// nonLoopbackAddress returns an IPv4 address of this machine, or skips the test if there is none.
+func nonLoopbackAddress(t *testing.T) string {
 	for _, each := range must(net.InterfaceAddrs())(t) {
 		if network, ok := each.(*net.IPNet); ok && network.IP.IsGlobalUnicast() && network.IP.To4() != nil {
 			return network.IP.String()
 		}
 	}
-	t.Skip("this machine has no address but the loopback one")
+	t.Skip("this machine has only loopback addresses")
 	return ""
 }

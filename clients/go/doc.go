@@ -1,5 +1,30 @@
-// Package peerster drives Peerster gossip nodes and whole networks of them. Package peerstertest starts them in tests.
+// Package peerster is the Go client for Peerster gossip nodes and networks.
 //
-// [StartNetwork] and [StartNode] start Peerster's program, which is found as $PEERSTER_PROGRAM, in the repository around the working directory, or
-// on the PATH; [ConnectNetwork] and [Connect] drive what runs. Calls end with their context and fail with an [Error].
+// [StartNetwork] and [StartNode] start the peerster program and connect to it. [ConnectNetwork] and [Connect] connect
+// to a server that is already running. In tests, use package peerstertest, which also stops the nodes when the test
+// ends.
+//
+//	network, err := peerster.StartNetwork(ctx, peerster.Topology("ring", 5))
+//	if err != nil {
+//		return err
+//	}
+//	defer network.Close()
+//	if _, err := network.Node("n1").Send(ctx, "hello"); err != nil {
+//		return err
+//	}
+//	return network.AwaitConverged(ctx, time.Minute)
+//
+// # Finding the program
+//
+// The client uses $PEERSTER_PROGRAM if it is set. Otherwise it looks for dist/peerster.cjs in the working directory and
+// its parents, and then for peerster on the PATH.
+//
+// # Time
+//
+// A context deadline is always real time. A timeout parameter is network time, which is virtual on the emulated engine.
+// By default, virtual time advances only while a call waits, for example [Network.AwaitConverged].
+//
+// # Errors
+//
+// Failed calls return an [*Error]. Use [ReasonOf] to distinguish errors, for example "TIMED_OUT" from "UNKNOWN_NODE".
 package peerster

@@ -14,20 +14,22 @@ import (
 	"google.golang.org/grpc/status"
 )
 
-// Error is what every call fails with. status.Code and status.FromError of gRPC read it, too.
+// Error is the error type of this package. It also works with status.Code and status.FromError from gRPC.
 type Error struct {
-	// Code is the canonical gRPC code.
+	// Code is the canonical gRPC status code.
 	Code codes.Code
-	// Reason is the node's own, such as TEXT_TOO_LONG or UNKNOWN_NODE (docs/api.md has the list); INVALID_CREDENTIALS where the certificates or
-	// the token of this client cannot be used, UNTRUSTED_SERVER where they do not vouch for who answers; empty where no node answered.
+	// Reason identifies the error, for example TEXT_TOO_LONG or UNKNOWN_NODE. docs/api.md lists the server's reasons.
+	// The client adds NOT_STARTED, INVALID_CREDENTIALS (unusable certificate or token) and UNTRUSTED_SERVER (failed TLS
+	// verification). Reason is empty if no server responded.
 	Reason string
-	// Message says what is wrong and what to do about it.
+	// Message describes the problem for a human reader.
 	Message string
-	// Metadata are what a program may want to know, such as "missing" of TIMED_OUT.
+	// Metadata has machine-readable details, for example "missing" for TIMED_OUT. It may be nil.
 	Metadata map[string]string
 	cause    error
 }
 
+// Error returns "REASON: message". The gRPC code replaces an empty reason.
 func (e *Error) Error() string {
 	reason := e.Reason
 	if reason == "" {
@@ -36,10 +38,10 @@ func (e *Error) Error() string {
 	return fmt.Sprintf("%s: %s", reason, e.Message)
 }
 
-// Unwrap returns the error from which this one was made: that of gRPC, or why the program did not start.
+// Unwrap returns the underlying error, such as the gRPC error or the cause of a failed start. It may return nil.
 func (e *Error) Unwrap() error { return e.cause }
 
-// GRPCStatus returns the status as gRPC has it, with all its details.
+// GRPCStatus returns the gRPC status, including its details.
 func (e *Error) GRPCStatus() *status.Status {
 	if s, ok := status.FromError(e.cause); ok && e.cause != nil && s.Code() == e.Code {
 		return s
@@ -47,8 +49,8 @@ func (e *Error) GRPCStatus() *status.Status {
 	return status.New(e.Code, e.Message)
 }
 
-// Is reports whether the call ended with its context: errors.Is(err, context.DeadlineExceeded), or context.Canceled. A node's own answer,
-// such as TIMED_OUT, is neither.
+// Is makes errors.Is match context.DeadlineExceeded or context.Canceled if the call's context ended the call. An error
+// from the server, such as TIMED_OUT, matches neither.
 func (e *Error) Is(target error) bool {
 	switch target {
 	case context.DeadlineExceeded:
@@ -59,7 +61,7 @@ func (e *Error) Is(target error) bool {
 	return false
 }
 
-// ReasonOf returns the reason of an error of this package, and "" for any other.
+// ReasonOf returns the Reason of the first [*Error] in err's chain, or "" if there is none.
 func ReasonOf(err error) string {
 	var e *Error
 	if errors.As(err, &e) {
@@ -68,8 +70,9 @@ func ReasonOf(err error) string {
 	return ""
 }
 
-// BlamesNodes reports whether a node did not do what it should, as against a call that was wrong or nobody there to answer it.
-func (e *Error) BlamesNodes() bool {
+// IsNodeFailure reports whether the error indicates that a node misbehaved, for example by crashing or by not
+// delivering a message in time. It is false for invalid requests and connection failures.
+func (e *Error) IsNodeFailure() bool {
 	switch e.Reason {
 	case "TIMED_OUT", "PROGRAM_FAILED", "CLOSED", "NO_ROUTE", "NO_SOURCE", "SOURCES_UNRESPONSIVE", "CORRUPT_FILE":
 		return true
@@ -77,10 +80,11 @@ func (e *Error) BlamesNodes() bool {
 	return false
 }
 
-// isCut reports whether this is what a broken connection or a node that stops looks like, and not an answer.
-func (e *Error) isCut() bool {
+// IsTransient reports whether the error looks like a lost connection or a node that is down, so that a retry may
+// succeed. It is also true for a canceled call, so check your context before you retry.
+func (e *Error) IsTransient() bool {
 	if errors.Is(e.cause, grpc.ErrClientConnClosing) {
-		return false // it was closed here, for good
+		return false // The caller closed the connection.
 	}
 	switch e.Code {
 	case codes.Unavailable, codes.Unknown, codes.Internal, codes.Canceled:
@@ -89,6 +93,7 @@ func (e *Error) isCut() bool {
 	return false
 }
 
+// wrap converts a non-nil error to an *Error.
 func wrap(err error) error {
 	if err == nil {
 		return nil
@@ -98,7 +103,7 @@ func wrap(err error) error {
 
 func toError(err error) *Error {
 	if e, ok := err.(*Error); ok {
-		return e // it has its reason
+		return e // Already converted.
 	}
 	s := status.Convert(err)
 	if message := explainConnectionFailure(s); message != "" {
@@ -113,53 +118,54 @@ func toError(err error) *Error {
 	return e
 }
 
-// explainNoAnswer stands around every call with one answer. Where the context's time runs out first, the error says whether the call may still be
-// carried out, and be repeated.
-func explainNoAnswer(ctx context.Context, method string, request, response any, connection *grpc.ClientConn, invoke grpc.UnaryInvoker, options ...grpc.CallOption) error {
-	limit := "in time"
+// explainDeadline is a unary interceptor. If the context's deadline expires before the response arrives, it returns an
+// error that states whether the call may still take effect and whether a retry is safe.
+func explainDeadline(ctx context.Context, method string, request, response any, connection *grpc.ClientConn, invoke grpc.UnaryInvoker, options ...grpc.CallOption) error {
+	limit := "before the deadline"
 	if deadline, ok := ctx.Deadline(); ok {
 		limit = fmt.Sprintf("within %v", max(0, time.Until(deadline).Round(time.Millisecond)))
 	}
 	err := invoke(ctx, method, request, response, connection, options...)
 	if s := status.Convert(err); s.Code() != codes.DeadlineExceeded || len(s.Details()) > 0 {
-		return err // a node's own answer, such as TIMED_OUT, has details
+		return err // Errors from the server, such as TIMED_OUT, have details.
 	}
 	name := path.Base(method)
-	return status.Errorf(codes.DeadlineExceeded, "%s had no answer %s%s", name, limit, mayStillHappen(name))
+	return status.Errorf(codes.DeadlineExceeded, "%s received no response %s%s", name, limit, retryAdvice(name))
 }
 
-// mayStillHappen goes by the names of methods. Most leave as it is what is so already.
-func mayStillHappen(method string) string {
-	for _, reading := range []string{"Get", "List", "Watch", "Await", "Explain"} {
-		if strings.HasPrefix(method, reading) {
+// retryAdvice returns the error message suffix for an RPC that timed out, or "" for a read-only RPC. RPCs are
+// idempotent unless they are listed here.
+func retryAdvice(method string) string {
+	for _, prefix := range []string{"Get", "List", "Watch", "Await", "Explain"} {
+		if strings.HasPrefix(method, prefix) {
 			return ""
 		}
 	}
-	advice := "repeating it is safe"
+	advice := "it is safe to retry"
 	switch method {
 	case "SendMessage":
-		advice = "a repeat publishes the text again, unless both have the same request id"
+		advice = "a retry publishes a duplicate unless both calls have the same request ID"
 	case "CreateNetwork", "AddNodes", "AddFaults", "RunTimeline", "Advance", "RunUntil":
-		advice = "see first whether it was, for a repeat does it again"
+		advice = "check before retrying, because a retry repeats the operation"
 	}
-	return "; it may still be carried out: " + advice
+	return "; the call may still take effect: " + advice
 }
 
-// handshakeFailures are what Go says of a server that its client does not trust, and what that means. The first that is found counts.
-var handshakeFailures = []struct{ said, message string }{
-	{"x509: certificate signed by unknown authority", "the server's certificate is of another authority than ca.pem: " + copyFiles + " again"},
-	{"x509: certificate has expired or is not yet valid", "the server's certificate has expired, or one of the two clocks is wrong: renew it there with peerster tls renew DIR"},
-	{"not " + serverName, "the server's certificate lacks the name " + serverName + ", which every server's has"},
-	{"first record does not look like a TLS handshake", "the server speaks no TLS: start it with -tls=DIR, or connect without a directory of certificates"},
+// handshakeFailures maps substrings of Go's TLS errors to actionable messages. The first match applies.
+var handshakeFailures = []struct{ substring, message string }{
+	{"x509: certificate signed by unknown authority", "the server's certificate is not signed by the authority in ca.pem: " + copyAdvice},
+	{"x509: certificate has expired or is not yet valid", "the server's certificate has expired, or a clock is wrong: run `peerster tls renew DIR` on the server"},
+	{"not " + serverName, "the server's certificate is not valid for the required name " + serverName},
+	{"first record does not look like a TLS handshake", "the server does not use TLS: start it with -tls=DIR, or connect without a certificate directory"},
 }
 
-// explainConnectionFailure says why there is no server that the certificates of this client vouch for; "" for any other status.
+// explainConnectionFailure returns a message for a known TLS handshake failure, or "" for any other status.
 func explainConnectionFailure(s *status.Status) string {
 	if s.Code() != codes.Unavailable || !strings.Contains(s.Message(), "authentication handshake failed") {
 		return ""
 	}
 	for _, failure := range handshakeFailures {
-		if strings.Contains(s.Message(), failure.said) {
+		if strings.Contains(s.Message(), failure.substring) {
 			return failure.message
 		}
 	}

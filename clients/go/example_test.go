@@ -11,7 +11,7 @@ import (
 	"github.com/peerster/peerster/clients/go"
 )
 
-// Ten nodes in virtual time: a text that one of them publishes reaches all.
+// This example publishes a message in an emulated ring of ten nodes and reads it at another node.
 func ExampleStartNetwork() {
 	ctx := context.Background()
 	network, err := peerster.StartNetwork(ctx, peerster.Topology("ring", 10))
@@ -34,7 +34,7 @@ func ExampleStartNetwork() {
 	// Output: n1 1 hello
 }
 
-// A cut network, and why a rumor has not arrived.
+// This example isolates one node, which prevents convergence until the partition is healed.
 func ExampleNetwork_Partition() {
 	ctx := context.Background()
 	network, err := peerster.StartNetwork(ctx, peerster.Topology("line", 3))
@@ -42,7 +42,7 @@ func ExampleNetwork_Partition() {
 		log.Fatal(err)
 	}
 	defer network.Close()
-	cut, err := network.Partition(ctx, "n3")
+	cut, err := network.Partition(ctx, []string{"n3"})
 	if err != nil {
 		log.Fatal(err)
 	}
@@ -60,7 +60,7 @@ func ExampleNetwork_Partition() {
 	// <nil>
 }
 
-// A watch yields every message once and in order, also across cuts of its connection. Its context says how long it may last.
+// This example reads one message from a watch. The context limits the lifetime of the watch.
 func ExampleNode_Watch() {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
@@ -87,7 +87,7 @@ func ExampleNode_Watch() {
 	// Output: hello
 }
 
-// An error has the canonical code of gRPC, a reason to decide by, and metadata.
+// This example inspects the gRPC code, the reason and the metadata of an error.
 func ExampleError() {
 	ctx := context.Background()
 	node, err := peerster.StartNode(ctx, "alice")
@@ -96,16 +96,16 @@ func ExampleError() {
 	}
 	defer node.Close()
 	_, err = node.Send(ctx, strings.Repeat("x", 9_000))
-	var refused *peerster.Error
-	if errors.As(err, &refused) {
-		fmt.Println(refused.Code, refused.Reason, refused.Metadata["limit"])
+	var failure *peerster.Error
+	if errors.As(err, &failure) {
+		fmt.Println(failure.Code, failure.Reason, failure.Metadata["limit"])
 	}
 	// Output: InvalidArgument TEXT_TOO_LONG 8192
 }
 
-// A grader: what a function finds wrong, and what the nodes were seen to do, make the outcome.
+// This example grades nodes by checking that every message is delivered.
 func ExampleGrade() {
-	request := peerster.Topology("ring", 5) // request.Program = peerster.Submission("students/ann") for an external program
+	request := peerster.Topology("ring", 5) // Set request.Program to grade an external program.
 	result, err := peerster.Grade(context.Background(), request, func(ctx context.Context, network *peerster.Network) ([]string, error) {
 		texts, err := network.SendFromAll(ctx)
 		if err != nil {
@@ -114,11 +114,11 @@ func ExampleGrade() {
 		if err := network.AwaitConverged(ctx, time.Minute); err != nil {
 			return nil, err
 		}
-		return network.Undelivered(ctx, texts)
+		return network.CheckDelivery(ctx, texts)
 	})
 	if err != nil {
 		log.Fatal(err)
 	}
-	fmt.Println(result, result.Status)
+	fmt.Println(result, result.ExitCode)
 	// Output: PASS 0
 }

@@ -1,3 +1,5 @@
+// This file implements file sharing, downloads and searches, and the helpers for streams and paginated lists.
+
 package peerster
 
 import (
@@ -12,118 +14,129 @@ import (
 	pb "github.com/peerster/peerster/clients/go/peersterv1"
 )
 
-// pieceSize is how much of a file goes into one request: gRPC refuses messages above 4 MiB.
-const pieceSize = 256 << 10
+// uploadBufferBytes is the maximum amount of file content per request. gRPC rejects messages above 4 MiB.
+const uploadBufferBytes = 256 << 10
 
-// Share shares what is read, under a name: others find it by that and get it by its metahash. An error of the reader is returned as it is,
-// and then nothing is shared.
+// Share uploads content to the node and shares it under the given file name. Other nodes search for the file by name
+// and download it by the metahash in the result.
+//
+// Share fails with reason INVALID_FILE if the name is invalid or the content is empty or larger than 1 GiB. An error
+// from the reader is returned unchanged, and nothing is shared.
 func (n *Node) Share(ctx context.Context, name string, content io.Reader) (*pb.NodeFile, error) {
-	ctx, cancel := context.WithCancel(n.Context(ctx))
+	ctx, cancel := context.WithCancel(n.OutgoingContext(ctx))
 	defer cancel()
 	stream, err := n.RPC.ShareFile(ctx)
 	if err != nil {
 		return nil, wrap(err)
 	}
 	if err = stream.Send(&pb.ShareFileRequest{Content: &pb.ShareFileRequest_Name{Name: name}}); err == nil {
-		_, err = io.CopyBuffer(sharing{stream}, struct{ io.Reader }{content}, make([]byte, pieceSize))
+		_, err = io.CopyBuffer(uploadWriter{stream}, struct{ io.Reader }{content}, make([]byte, uploadBufferBytes))
 	}
-	return shared(stream, err)
+	return finishUpload(stream, err)
 }
 
-// sharing writes pieces of a file into a call.
-type sharing struct {
+// uploadWriter sends each write as one request of a ShareFile call.
+type uploadWriter struct {
 	stream grpc.ClientStreamingClient[pb.ShareFileRequest, pb.ShareFileResponse]
 }
 
-func (s sharing) Write(piece []byte) (int, error) {
-	// What was sent must not change afterward, and the piece is filled again.
+func (s uploadWriter) Write(piece []byte) (int, error) {
+	// gRPC may still use a message after Send returns, but the caller reuses the buffer.
 	request := &pb.ShareFileRequest{Content: &pb.ShareFileRequest_Data{Data: bytes.Clone(piece)}}
-	return len(piece), unlessRefused(s.stream.Send(request))
+	return len(piece), wrapUnlessEOF(s.stream.Send(request))
 }
 
-// unlessRefused leaves EOF as it is: the node has refused, and its answer says why.
-func unlessRefused(err error) error {
+// wrapUnlessEOF wraps err but preserves io.EOF, which means that the node ended the call. The call's status has the
+// actual error.
+func wrapUnlessEOF(err error) error {
 	if errors.Is(err, io.EOF) {
 		return io.EOF
 	}
 	return wrap(err)
 }
 
-// SharePath shares a file that lies under the node's own shared directory.
+// SharePath shares a file by its path relative to the node's shared directory. It fails with reason UNKNOWN_FILE if the
+// file does not exist, and with UNREADABLE_FILE if the node cannot read it.
 func (n *Node) SharePath(ctx context.Context, path string) (*pb.NodeFile, error) {
-	stream, err := n.RPC.ShareFile(n.Context(ctx))
+	stream, err := n.RPC.ShareFile(n.OutgoingContext(ctx))
 	if err != nil {
 		return nil, wrap(err)
 	}
-	return shared(stream, stream.Send(&pb.ShareFileRequest{Content: &pb.ShareFileRequest_Path{Path: path}}))
+	return finishUpload(stream, stream.Send(&pb.ShareFileRequest{Content: &pb.ShareFileRequest_Path{Path: path}}))
 }
 
-// shared is the answer, unless sending failed. EOF is the reader's end, or a refusal of which the answer tells.
-func shared(stream grpc.ClientStreamingClient[pb.ShareFileRequest, pb.ShareFileResponse], err error) (*pb.NodeFile, error) {
+// finishUpload closes the stream and returns the node's response, unless sending failed with an error other than
+// io.EOF.
+func finishUpload(stream grpc.ClientStreamingClient[pb.ShareFileRequest, pb.ShareFileResponse], err error) (*pb.NodeFile, error) {
 	if err != nil && !errors.Is(err, io.EOF) {
 		return nil, err
 	}
-	answer, err := stream.CloseAndRecv()
-	return answer.GetFile(), wrap(err)
+	response, err := stream.CloseAndRecv()
+	return response.GetFile(), wrap(err)
 }
 
-// Files lists what the node shares, gets and has got.
+// Files returns the node's shared and downloaded files, including incomplete downloads.
 func (n *Node) Files(ctx context.Context) ([]*pb.NodeFile, error) {
-	return readPages(func(token string) ([]*pb.NodeFile, string, error) {
-		page, err := n.RPC.ListFiles(n.Context(ctx), &pb.ListFilesRequest{PageToken: token})
+	return collectPages(func(token string) ([]*pb.NodeFile, string, error) {
+		page, err := n.RPC.ListFiles(n.OutgoingContext(ctx), &pb.ListFilesRequest{PageToken: token})
 		return page.GetFiles(), page.GetNextPageToken(), err
 	})
 }
 
-// ReadFile writes the bytes of a file that the node has. An error of the writer is returned as it is.
-func (n *Node) ReadFile(ctx context.Context, metahash string, to io.Writer) error {
-	ctx, cancel := context.WithCancel(n.Context(ctx))
+// ReadFile copies the content of the file with the given metahash (64 hex digits) to writer. It fails with reason
+// UNKNOWN_FILE if the node does not have the file. An error from the writer is returned unchanged.
+func (n *Node) ReadFile(ctx context.Context, metahash string, writer io.Writer) error {
+	ctx, cancel := context.WithCancel(n.OutgoingContext(ctx))
 	defer cancel()
 	stream, err := n.RPC.ReadFile(ctx, &pb.ReadFileRequest{Metahash: metahash})
 	if err != nil {
 		return wrap(err)
 	}
-	for response, err := range received(stream) {
+	for response, err := range responses(stream) {
 		if err != nil {
 			return err
 		}
-		if _, err := to.Write(response.Data); err != nil {
+		if _, err := writer.Write(response.Data); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// Download is a file on its way. It is the node's: it goes on when its context ends, and the same call follows it.
+// Download tracks a download that runs on a node. The download continues if the context is canceled; call
+// [Node.Download] again with the same arguments to resume tracking it. A Download is not safe for concurrent use.
 type Download struct {
 	stream grpc.ServerStreamingClient[pb.DownloadFileResponse]
 	cancel context.CancelFunc
 	file   *pb.NodeFile
 }
 
-// Download gets a file by its metahash into the node's downloads directory, under a name, from these nodes or, without any, from whoever a
-// search of this node found.
+// Download starts downloading the file with the given metahash into the node's downloads directory, under name. The
+// sources are node names. Without sources, the node uses the results of its earlier searches, and the call fails with
+// reason NO_SOURCE if there are none.
 func (n *Node) Download(ctx context.Context, metahash, name string, sources ...string) (*Download, error) {
-	ctx, cancel := context.WithCancel(n.Context(ctx))
+	ctx, cancel := context.WithCancel(n.OutgoingContext(ctx))
 	stream, err := n.RPC.DownloadFile(ctx, &pb.DownloadFileRequest{Metahash: metahash, Name: name, Sources: sources})
-	if _, err := firstOf(stream, err); err != nil {
+	if _, err := receiveFirst(stream, err); err != nil {
 		cancel()
 		return nil, err
 	}
 	return &Download{stream: stream, cancel: cancel}, nil
 }
 
-// CancelDownload ends a download; chunks that came are kept.
+// CancelDownload stops the download of the file with the given metahash. The node keeps the chunks that it has
+// received. The call fails with codes.NotFound if there is no such download.
 func (n *Node) CancelDownload(ctx context.Context, metahash string) error {
-	_, err := n.RPC.CancelDownload(n.Context(ctx), &pb.CancelDownloadRequest{Metahash: metahash})
+	_, err := n.RPC.CancelDownload(n.OutgoingContext(ctx), &pb.CancelDownloadRequest{Metahash: metahash})
 	return wrap(err)
 }
 
-// Progress yields, some four times a second, how far it is, until the file is there. Once. On an emulated network time passes meanwhile.
+// Progress returns a single-use iterator that yields about four updates per second until the download completes or
+// fails. An emulated network advances during the iteration.
 func (d *Download) Progress() iter.Seq2[*pb.DownloadProgress, error] {
 	return func(yield func(*pb.DownloadProgress, error) bool) {
 		defer d.cancel()
-		for response, err := range received(d.stream) {
+		for response, err := range responses(d.stream) {
 			if err != nil {
 				yield(nil, err)
 				return
@@ -138,7 +151,8 @@ func (d *Download) Progress() iter.Seq2[*pb.DownloadProgress, error] {
 	}
 }
 
-// Wait returns the file once it is there.
+// Wait waits for the download to complete and returns the file. It fails with reason SOURCES_UNRESPONSIVE,
+// DOWNLOAD_CANCELED or CORRUPT_FILE if the download fails.
 func (d *Download) Wait() (*pb.NodeFile, error) {
 	for _, err := range d.Progress() {
 		if err != nil {
@@ -148,38 +162,44 @@ func (d *Download) Wait() (*pb.NodeFile, error) {
 	return d.file, nil
 }
 
-// Search is a search for files of other nodes. It is the node's: it goes on when its context ends, and FollowSearch finds it again.
+// Search tracks a file search that runs on a node. The search continues if the context is canceled; use
+// [Node.FollowSearch] to resume tracking it. A Search is not safe for concurrent use.
 type Search struct {
-	// ID is what FollowSearch and CancelSearch know it by.
+	// ID identifies the search in Node.FollowSearch and Node.CancelSearch.
 	ID     uint32
 	stream grpc.ServerStreamingClient[pb.SearchFilesResponse]
 	cancel context.CancelFunc
 	ended  *pb.SearchEnded
 }
 
-// Search begins a search for files whose names contain one of the keywords. The budget is how many nodes it may reach; 0: it widens by
-// itself until there are two full matches.
+// Search starts a search for files on other nodes whose names contain one of the keywords. The budget is the maximum
+// number of nodes to query. With a budget of 0, the search starts with 2 and widens every second, up to 32, until it
+// has two full matches.
+//
+// Search fails with codes.InvalidArgument if there are no keywords, and with reason TOO_MANY_SEARCHES if 64 searches
+// are running.
 func (n *Node) Search(ctx context.Context, budget uint64, keywords ...string) (*Search, error) {
 	return n.search(ctx, &pb.SearchFilesRequest{Keywords: keywords, Budget: budget})
 }
 
-// FollowSearch tells of a search of this node from its first match on.
+// FollowSearch tracks an existing search from its first match. It fails with reason UNKNOWN_SEARCH if the ID is
+// unknown.
 func (n *Node) FollowSearch(ctx context.Context, id uint32) (*Search, error) {
 	return n.search(ctx, &pb.SearchFilesRequest{SearchId: id})
 }
 
-// CancelSearch ends a search.
+// CancelSearch stops a search. It fails with reason UNKNOWN_SEARCH if the ID is unknown.
 func (n *Node) CancelSearch(ctx context.Context, id uint32) error {
-	_, err := n.RPC.CancelSearch(n.Context(ctx), &pb.CancelSearchRequest{SearchId: id})
+	_, err := n.RPC.CancelSearch(n.OutgoingContext(ctx), &pb.CancelSearchRequest{SearchId: id})
 	return wrap(err)
 }
 
-// Matches yields each file as it is found, and again where other chunks of it turn up, until the search is over. Once. On an emulated
-// network time passes meanwhile.
+// Matches returns a single-use iterator that yields matches until the search ends. A match is yielded again when its
+// set of chunks changes. An emulated network advances during the iteration.
 func (s *Search) Matches() iter.Seq2[*pb.SearchMatch, error] {
 	return func(yield func(*pb.SearchMatch, error) bool) {
 		defer s.cancel()
-		for response, err := range received(s.stream) {
+		for response, err := range responses(s.stream) {
 			if err != nil {
 				yield(nil, err)
 				return
@@ -194,13 +214,13 @@ func (s *Search) Matches() iter.Seq2[*pb.SearchMatch, error] {
 	}
 }
 
-// Ended tells how the search came out once Matches has yielded all of them; nil before that.
+// Ended returns why the search ended and its number of full matches, or nil until [Search.Matches] has finished.
 func (s *Search) Ended() *pb.SearchEnded { return s.ended }
 
 func (n *Node) search(ctx context.Context, request *pb.SearchFilesRequest) (*Search, error) {
-	ctx, cancel := context.WithCancel(n.Context(ctx))
+	ctx, cancel := context.WithCancel(n.OutgoingContext(ctx))
 	stream, err := n.RPC.SearchFiles(ctx, request)
-	first, err := firstOf(stream, err)
+	first, err := receiveFirst(stream, err)
 	if err != nil {
 		cancel()
 		return nil, err
@@ -208,8 +228,8 @@ func (n *Node) search(ctx context.Context, request *pb.SearchFilesRequest) (*Sea
 	return &Search{ID: first.GetStarted().GetSearchId(), stream: stream, cancel: cancel}, nil
 }
 
-// firstOf returns the first response of a call that has just been made.
-func firstOf[T any](stream grpc.ServerStreamingClient[T], err error) (*T, error) {
+// receiveFirst returns the first response of a new stream, or err if opening the stream failed.
+func receiveFirst[T any](stream grpc.ServerStreamingClient[T], err error) (*T, error) {
 	if err != nil {
 		return nil, wrap(err)
 	}
@@ -217,8 +237,8 @@ func firstOf[T any](stream grpc.ServerStreamingClient[T], err error) (*T, error)
 	return first, wrap(err)
 }
 
-// received yields what comes until the stream ends, which is no error.
-func received[T any](stream grpc.ServerStreamingClient[T]) iter.Seq2[*T, error] {
+// responses iterates over a stream until it ends. A normal end yields no error.
+func responses[T any](stream grpc.ServerStreamingClient[T]) iter.Seq2[*T, error] {
 	return func(yield func(*T, error) bool) {
 		for {
 			response, err := stream.Recv()
@@ -229,8 +249,9 @@ func received[T any](stream grpc.ServerStreamingClient[T]) iter.Seq2[*T, error] 
 	}
 }
 
-// listed yields the items of a list. read returns a page of it and the token of the next one, which is empty after the last.
-func listed[T any](read func(token string) ([]*T, string, error)) iter.Seq2[*T, error] {
+// paginate iterates over a paginated list. The read function returns one page and the next page token, which is empty
+// after the last page.
+func paginate[T any](read func(token string) ([]*T, string, error)) iter.Seq2[*T, error] {
 	return func(yield func(*T, error) bool) {
 		for token := ""; ; {
 			page, next, err := read(token)
@@ -250,9 +271,9 @@ func listed[T any](read func(token string) ([]*T, string, error)) iter.Seq2[*T, 
 	}
 }
 
-// readPages returns a whole list.
-func readPages[T any](read func(token string) ([]*T, string, error)) (all []*T, err error) {
-	for item, err := range listed(read) {
+// collectPages returns all items of a paginated list.
+func collectPages[T any](read func(token string) ([]*T, string, error)) (all []*T, err error) {
+	for item, err := range paginate(read) {
 		if err != nil {
 			return nil, err
 		}

@@ -12,9 +12,9 @@ import (
 	"github.com/peerster/peerster/clients/go/peerstertest"
 )
 
-func TestAFileOfManyPiecesIsSharedListedAndRead(t *testing.T) {
+func TestShareListAndReadLargeFile(t *testing.T) {
 	t.Parallel()
-	ctx, node := soon(t), createNode(t)
+	ctx, node := testContext(t), createNode(t)
 	content := bytes.Repeat([]byte("0123456789abcdef"), 40_000)
 	file := must(node.Share(ctx, "long.bin", bytes.NewReader(content)))(t)
 	if file.Name != "long.bin" || file.SizeBytes != uint64(len(content)) {
@@ -30,22 +30,22 @@ func TestAFileOfManyPiecesIsSharedListedAndRead(t *testing.T) {
 	}
 }
 
-func TestWhatANodeRefusesToShareIsAnErrorWithItsReason(t *testing.T) {
+func TestShareRejectsInvalidFile(t *testing.T) {
 	t.Parallel()
-	ctx, node := soon(t), createNode(t)
+	ctx, node := testContext(t), createNode(t)
 	if _, err := node.Share(ctx, "empty", strings.NewReader("")); peerster.ReasonOf(err) != "INVALID_FILE" {
 		t.Fatalf("got %v", err)
 	}
-	// Whoever is refused in the middle is done then: there is no end.
-	if _, err := node.Share(ctx, "..", endless{}); peerster.ReasonOf(err) != "INVALID_FILE" {
+	// The reader is infinite, so Share must return as soon as the node rejects the name.
+	if _, err := node.Share(ctx, "..", infiniteReader{}); peerster.ReasonOf(err) != "INVALID_FILE" {
 		t.Fatalf("got %v", err)
 	}
 }
 
-func TestAReaderThatFailsSharesNothing(t *testing.T) {
+func TestShareAbortsOnReaderError(t *testing.T) {
 	t.Parallel()
-	ctx, node := soon(t), createNode(t)
-	broken := errors.New("the disk is gone")
+	ctx, node := testContext(t), createNode(t)
+	broken := errors.New("read failed")
 	content := io.MultiReader(strings.NewReader("half"), iotest.ErrReader(broken))
 	if _, err := node.Share(ctx, "half.txt", content); !errors.Is(err, broken) {
 		t.Fatalf("got %v", err)
@@ -55,20 +55,20 @@ func TestAReaderThatFailsSharesNothing(t *testing.T) {
 	}
 }
 
-func TestADirectoryInAFlagIsOneOfHere(t *testing.T) {
+func TestRelativeFlagPathUsesWorkingDirectory(t *testing.T) {
 	t.Parallel()
 	node := peerstertest.StartNode(t, "alice", "-shared=peerstertest")
-	if file := must(node.SharePath(soon(t), "node.go"))(t); file.Name != "node.go" {
+	if file := must(node.SharePath(testContext(t), "node.go"))(t); file.Name != "node.go" {
 		t.Fatalf("shared %v", file)
 	}
-	if _, err := node.SharePath(soon(t), "nothing"); peerster.ReasonOf(err) != "UNKNOWN_FILE" {
+	if _, err := node.SharePath(testContext(t), "nothing"); peerster.ReasonOf(err) != "UNKNOWN_FILE" {
 		t.Fatalf("got %v", err)
 	}
 }
 
-func TestANodeThatNobodyKnowsTheWayToIsAnError(t *testing.T) {
+func TestUnknownDestinationSourceAndSearchReturnErrors(t *testing.T) {
 	t.Parallel()
-	ctx, node := soon(t), createNode(t)
+	ctx, node := testContext(t), createNode(t)
 	if _, err := node.SendPrivate(ctx, "bob", "hello"); peerster.ReasonOf(err) != "NO_ROUTE" {
 		t.Fatalf("got %v", err)
 	}
@@ -80,7 +80,7 @@ func TestANodeThatNobodyKnowsTheWayToIsAnError(t *testing.T) {
 	}
 }
 
-// endless is a file without an end: whoever shares it is done only when it is refused.
-type endless struct{}
+// infiniteReader never reaches EOF.
+type infiniteReader struct{}
 
-func (endless) Read(into []byte) (int, error) { return len(into), nil }
+func (infiniteReader) Read(into []byte) (int, error) { return len(into), nil }

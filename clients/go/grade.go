@@ -8,46 +8,50 @@ import (
 	pb "github.com/peerster/peerster/clients/go/peersterv1alpha"
 )
 
-// GradeResult is the outcome of a graded program with its reasons; docs/outcomes.md has the rules.
+// GradeResult is the result of [Grade]. See docs/outcomes.md for how the outcome is determined.
 type GradeResult struct {
-	// Outcome is PASS, FAIL, or INVALID: something was broken, but the machine was not fit to decide by which node.
-	Outcome string
-	// Reasons why it is not PASS, a line each.
+	// Outcome is OutcomePass, OutcomeFail or OutcomeInvalid.
+	Outcome pb.Outcome
+	// Reasons explains an outcome other than OutcomePass, with one line per reason.
 	Reasons []string
-	// Status is for os.Exit: 0 for PASS, 1 for FAIL, 3 for INVALID.
-	Status int
-	// Result has the evidence.
+	// ExitCode is the value for os.Exit: 0 for PASS, 1 for FAIL and 3 for INVALID.
+	ExitCode int
+	// Result is the server's full result, including violations and their evidence.
 	Result *pb.RunResult
 }
 
-var statuses = map[pb.Outcome]int{pb.Outcome_OUTCOME_PASS: 0, pb.Outcome_OUTCOME_FAIL: 1, pb.Outcome_OUTCOME_INVALID: 3}
+var exitCodes = map[pb.Outcome]int{OutcomePass: 0, OutcomeFail: 1, OutcomeInvalid: 3}
 
-// GradeResultOf adds the exit status to a result of the API.
-func GradeResultOf(result *pb.RunResult) *GradeResult {
-	outcome := strings.TrimPrefix(result.Outcome.String(), "OUTCOME_")
-	return &GradeResult{Outcome: outcome, Reasons: result.Reasons, Status: statuses[result.Outcome], Result: result}
+// NewGradeResult converts a result of [Network.Result] to a GradeResult.
+func NewGradeResult(result *pb.RunResult) *GradeResult {
+	return &GradeResult{Outcome: result.Outcome, Reasons: result.Reasons, ExitCode: exitCodes[result.Outcome], Result: result}
 }
 
+// String returns "PASS", "FAIL" or "INVALID", followed by one line per reason.
 func (r *GradeResult) String() string {
-	return strings.Join(append([]string{r.Outcome}, r.Reasons...), "\n")
+	outcome := strings.TrimPrefix(r.Outcome.String(), "OUTCOME_")
+	return strings.Join(append([]string{outcome}, r.Reasons...), "\n")
 }
 
-// Play drives a network and returns the failures that it finds, a line each.
-type Play func(ctx context.Context, network *Network) ([]string, error)
+// GradeFunc exercises a network for [Grade] and returns one line for each failure that it finds.
+type GradeFunc func(ctx context.Context, network *Network) ([]string, error)
 
-// Grade starts a network, runs the play on it, and returns the outcome by the play's failures and by the nodes' traffic. An error that is the
-// nodes' fault (Error.BlamesNodes) counts as a failure, and so does a program that does not build or start. Any other error is returned.
-func Grade(ctx context.Context, request *pb.CreateNetworkRequest, play Play) (*GradeResult, error) {
+// Grade starts a network, calls run, and stops the network. The outcome combines the failures that run returns with the
+// protocol violations that the server observed.
+//
+// A program that fails to build or start counts as a failure, and so does an error from run for which
+// [Error.IsNodeFailure] is true. Grade returns any other error.
+func Grade(ctx context.Context, request *pb.CreateNetworkRequest, run GradeFunc) (*GradeResult, error) {
 	network, err := StartNetwork(ctx, request)
 	if ReasonOf(err) == "PROGRAM_FAILED" {
-		return GradeResultOf(&pb.RunResult{Outcome: pb.Outcome_OUTCOME_FAIL, Reasons: []string{err.Error()}}), nil
+		return NewGradeResult(&pb.RunResult{Outcome: OutcomeFail, Reasons: []string{err.Error()}}), nil
 	}
 	if err != nil {
 		return nil, err
 	}
 	defer network.Close()
-	failures, err := play(ctx, network)
-	if e := (*Error)(nil); errors.As(err, &e) && e.BlamesNodes() {
+	failures, err := run(ctx, network)
+	if e := (*Error)(nil); errors.As(err, &e) && e.IsNodeFailure() {
 		failures, err = append(failures, e.Message), nil
 	}
 	if err != nil {
@@ -57,5 +61,5 @@ func Grade(ctx context.Context, request *pb.CreateNetworkRequest, play Play) (*G
 	if err != nil {
 		return nil, err
 	}
-	return GradeResultOf(result), nil
+	return NewGradeResult(result), nil
 }

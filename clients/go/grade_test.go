@@ -11,45 +11,45 @@ import (
 	pb "github.com/peerster/peerster/clients/go/peersterv1alpha"
 )
 
-func grade(t *testing.T, request *pb.CreateNetworkRequest, play peerster.Play) *peerster.GradeResult {
+func grade(t *testing.T, request *pb.CreateNetworkRequest, run peerster.GradeFunc) *peerster.GradeResult {
 	t.Helper()
-	result, err := peerster.Grade(context.Background(), request, play)
+	result, err := peerster.Grade(context.Background(), request, run)
 	if err != nil {
 		t.Fatal(err)
 	}
 	return result
 }
 
-func TestWhatWasFoundWrongFailsTheNodesAndSoDoesWhatTheyDoNotDoForTheGrader(t *testing.T) {
+func TestGradeCountsReportedFailuresAndTimeouts(t *testing.T) {
 	t.Parallel()
 	result := grade(t, peerster.Topology("line", 3), func(ctx context.Context, network *peerster.Network) ([]string, error) {
-		if _, err := network.Partition(ctx, "n3"); err != nil {
+		if _, err := network.Partition(ctx, []string{"n3"}); err != nil {
 			return nil, err
 		}
 		if _, err := network.SendFromAll(ctx); err != nil {
 			return nil, err
 		}
-		return []string{"n1 is rude"}, network.AwaitConverged(ctx, 2*time.Second)
+		return []string{"custom failure"}, network.AwaitConverged(ctx, 2*time.Second)
 	})
-	said, isRude := strings.CutPrefix(result.String(), "FAIL\nn1 is rude\n")
-	if result.Status != 1 || !isRude || !strings.Contains(said, "n3") {
-		t.Fatalf("status %d: %s", result.Status, result)
+	output, hasFailure := strings.CutPrefix(result.String(), "FAIL\ncustom failure\n")
+	if result.ExitCode != 1 || !hasFailure || !strings.Contains(output, "n3") {
+		t.Fatalf("status %d: %s", result.ExitCode, result)
 	}
 }
 
-func TestAMistakeOfTheGraderFailsNobody(t *testing.T) {
+func TestGradeReturnsGraderErrors(t *testing.T) {
 	t.Parallel()
-	play := func(ctx context.Context, network *peerster.Network) ([]string, error) {
+	run := func(ctx context.Context, network *peerster.Network) ([]string, error) {
 		_, err := network.Node("n9").Send(ctx, "hello")
 		return nil, err
 	}
-	result, err := peerster.Grade(context.Background(), peerster.Topology("line", 2), play)
+	result, err := peerster.Grade(context.Background(), peerster.Topology("line", 2), run)
 	if result != nil || peerster.ReasonOf(err) != "UNKNOWN_NODE" {
 		t.Fatal(result, err)
 	}
 }
 
-func TestAStdioNodeIsGradedInVirtualTime(t *testing.T) {
+func TestGradeRunsStdioNodeInVirtualTime(t *testing.T) {
 	t.Parallel()
 	request := peerster.Topology("line", 3)
 	request.Program = peerster.Submission("../../test/fixtures/stdio-node")
@@ -66,14 +66,14 @@ func TestAStdioNodeIsGradedInVirtualTime(t *testing.T) {
 		if err := network.AwaitConverged(ctx, time.Minute); err != nil {
 			return nil, err
 		}
-		return network.Undelivered(ctx, texts)
+		return network.CheckDelivery(ctx, texts)
 	})
 	if result.String() != "PASS" {
 		t.Fatal(result)
 	}
 }
 
-func TestAllSendAndWhoLacksOrHasTooMuchIsTold(t *testing.T) {
+func TestCheckDeliveryReportsMissingAndUnexpectedMessages(t *testing.T) {
 	t.Parallel()
 	ctx, network := context.Background(), createNetwork(t, peerster.Topology("line", 2))
 	texts, err := network.SendFromAll(ctx)
@@ -83,20 +83,20 @@ func TestAllSendAndWhoLacksOrHasTooMuchIsTold(t *testing.T) {
 	if err := network.AwaitConverged(ctx, time.Minute); err != nil {
 		t.Fatal(err)
 	}
-	if wrong, err := network.Undelivered(ctx, texts); err != nil || len(wrong) > 0 {
-		t.Fatal(wrong, err)
+	if failures, err := network.CheckDelivery(ctx, texts); err != nil || len(failures) > 0 {
+		t.Fatal(failures, err)
 	}
-	wrong, err := network.Undelivered(ctx, []string{"from n1", "more"})
-	want := []string{"n1 lacks more", "n1 has too much: from n2", "n2 lacks more", "n2 has too much: from n2"}
-	if err != nil || !slices.Equal(wrong, want) {
-		t.Fatal(wrong, err)
+	failures, err := network.CheckDelivery(ctx, []string{"from n1", "more"})
+	want := []string{"n1 is missing more", "n1 has unexpected messages: from n2", "n2 is missing more", "n2 has unexpected messages: from n2"}
+	if err != nil || !slices.Equal(failures, want) {
+		t.Fatal(failures, err)
 	}
 }
 
-func TestAFaultCanEndByItself(t *testing.T) {
+func TestHealAfterRemovesFault(t *testing.T) {
 	t.Parallel()
 	ctx, network := context.Background(), createNetwork(t, peerster.Topology("line", 2))
-	if _, err := network.AddFaults(ctx, peerster.Lasting(time.Second, peerster.Partition("n1"))); err != nil {
+	if _, err := network.AddFaults(ctx, peerster.HealAfter(time.Second, peerster.Partition([]string{"n1"}))); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := network.Advance(ctx, 2*time.Second); err != nil {

@@ -16,42 +16,42 @@ import (
 	pb "github.com/peerster/peerster/clients/go/peersterv1"
 )
 
-// hanging begins streams, and answers nothing else.
-type hanging struct{ pb.NodeServiceClient }
+// hangingClient accepts subscriptions but never responds to unary calls.
+type hangingClient struct{ pb.NodeServiceClient }
 
-func (hanging) GetVersionVector(ctx context.Context, _ *pb.GetVersionVectorRequest, _ ...grpc.CallOption) (*pb.GetVersionVectorResponse, error) {
+func (hangingClient) GetVersionVector(ctx context.Context, _ *pb.GetVersionVectorRequest, _ ...grpc.CallOption) (*pb.GetVersionVectorResponse, error) {
 	<-ctx.Done()
 	return nil, ctx.Err()
 }
 
-func (hanging) ListMessages(ctx context.Context, _ *pb.ListMessagesRequest, _ ...grpc.CallOption) (*pb.ListMessagesResponse, error) {
+func (hangingClient) ListMessages(ctx context.Context, _ *pb.ListMessagesRequest, _ ...grpc.CallOption) (*pb.ListMessagesResponse, error) {
 	<-ctx.Done()
 	return nil, ctx.Err()
 }
 
-func (hanging) WatchRumors(context.Context, *pb.WatchRumorsRequest, ...grpc.CallOption) (grpc.ServerStreamingClient[pb.WatchRumorsResponse], error) {
-	return begun{}, nil
+func (hangingClient) WatchRumors(context.Context, *pb.WatchRumorsRequest, ...grpc.CallOption) (grpc.ServerStreamingClient[pb.WatchRumorsResponse], error) {
+	return subscribedStream{}, nil
 }
 
-type begun struct {
+type subscribedStream struct {
 	grpc.ServerStreamingClient[pb.WatchRumorsResponse]
 }
 
-func (begun) Recv() (*pb.WatchRumorsResponse, error) {
+func (subscribedStream) Recv() (*pb.WatchRumorsResponse, error) {
 	return &pb.WatchRumorsResponse{Event: &pb.WatchRumorsResponse_Subscribed{Subscribed: &pb.Subscribed{}}, ResumeToken: "1"}, nil
 }
 
-func TestAWatchEndsWhereItsServerHangs(t *testing.T) {
+func TestWatchTimesOutIfServerHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		node := &peerster.Node{RPC: hanging{}}
+		node := &peerster.Node{RPC: hangingClient{}}
 		if _, err := node.Watch(t.Context()); status.Code(err) != codes.Unavailable {
-			t.Fatalf("it begins with %v", err)
+			t.Fatalf("Watch returned %v, want Unavailable", err)
 		}
-		watch := must(node.Watch(t.Context(), peerster.FromBeginning(), peerster.Within(time.Second)))(t)
+		watch := must(node.Watch(t.Context(), peerster.FromBeginning(), peerster.WithTimeout(time.Second)))(t)
 		defer watch.Close()
 		for _, err := range watch.All() {
 			if peerster.ReasonOf(err) != "TIMED_OUT" {
-				t.Fatalf("it ends with %v", err)
+				t.Fatalf("got %v, want TIMED_OUT", err)
 			}
 		}
 	})

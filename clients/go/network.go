@@ -2,12 +2,15 @@ package peerster
 
 import (
 	"context"
+	"fmt"
 	"iter"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/durationpb"
 
@@ -16,10 +19,15 @@ import (
 	npb "github.com/peerster/peerster/clients/go/peersterv1alpha"
 )
 
-// Network is a network of nodes: in virtual time, on real sockets, or as processes. Its methods fail with *Error. Safe for concurrent use.
-// Times are of the network's own time.
+// Network is a client for a network of gossip nodes. Get a Network from [StartNetwork], [CreateNetwork], [OpenNetwork]
+// or [ConnectNetwork].
+//
+// Durations are in network time, which is virtual on the emulated engine. Methods that take several node names also
+// accept the ranges and patterns of [Select], and fail with reason UNKNOWN_NODE if a name does not exist.
+//
+// A Network is safe for concurrent use. Its methods return errors of type [*Error].
 type Network struct {
-	// RPC is the generated client, for whatever has no method here.
+	// RPC is the generated gRPC client, for RPCs that have no method here. Set Network in each request to Name().
 	RPC        npb.NetworkServiceClient
 	nodes      pb.NodeServiceClient
 	address    string
@@ -28,11 +36,16 @@ type Network struct {
 	existed    bool
 	notes      []string
 	connection *grpc.ClientConn
-	process    *program.Process
+	process    *program.Process // nil unless StartNetwork started the server
+	clients    sync.Map         // node name to *Node
+	isEmulated bool             // false if the engine is unknown
 }
 
-// ConnectNetwork drives a network of the server at an address. The name may be empty while the server has exactly one. Options are those of
-// gRPC, such as interceptors.
+// ConnectNetwork returns a client for the named network on the server at address (host:port). The name may be empty if
+// the server has exactly one network. The connection is established on the first call. The caller must call
+// [Network.Close]. The options and errors are those of [Connect].
+//
+//	network, err := peerster.ConnectNetwork("127.0.0.1:10100", "board")
 func ConnectNetwork(address, name string, options ...grpc.DialOption) (*Network, error) {
 	connection, err := dial(address, options)
 	if err != nil {
@@ -42,7 +55,13 @@ func ConnectNetwork(address, name string, options ...grpc.DialOption) (*Network,
 	return &Network{RPC: npb.NewNetworkServiceClient(connection), nodes: nodes, address: address, name: name, connection: connection}, nil
 }
 
-// CreateNetwork makes a network on the server at an address. Options are those of gRPC.
+// CreateNetwork creates a network on the running server at address (host:port). The network keeps running after
+// [Network.Close]; use [Network.Delete] to stop it. The options are those of [Connect].
+//
+// CreateNetwork fails with reason INVALID_REQUEST or INVALID_SETTING if the request is invalid, with NAME_IN_USE if the
+// name is taken, and with PROGRAM_FAILED if an external program fails to build or start.
+//
+//	network, err := peerster.CreateNetwork(ctx, "127.0.0.1:10100", peerster.Topology("ring", 5))
 func CreateNetwork(ctx context.Context, address string, request *npb.CreateNetworkRequest, options ...grpc.DialOption) (*Network, error) {
 	network, err := ConnectNetwork(address, "", options...)
 	if err != nil {
@@ -54,78 +73,140 @@ func CreateNetwork(ctx context.Context, address string, request *npb.CreateNetwo
 		return nil, wrap(err)
 	}
 	network.name, network.seed, network.existed, network.notes = created.Network.Name, created.Network.Seed, created.Existed, created.Notes
+	network.isEmulated = created.Network.Engine == EngineEmulated
 	return network, nil
 }
 
-// OpenNetwork returns the network of this name on the server at an address: made, or found again as it stands; Existed says which. What the request
-// has must be as it was when the network was made; what it leaves out may be anything. Networks of `peerster network serve --data DIR` with real
-// sockets come back with their server.
+// OpenNetwork is like [CreateNetwork], but returns the existing network if the server already has one with this name.
+// Every field that is set in request must match the request that created that network, or the call fails with
+// codes.AlreadyExists.
+//
+// If the server runs with "--data DIR", networks on real sockets survive a server restart. Emulated networks do not.
 func OpenNetwork(ctx context.Context, address, name string, request *npb.CreateNetworkRequest, options ...grpc.DialOption) (*Network, error) {
-	opening := &npb.CreateNetworkRequest{}
-	proto.Merge(opening, request)
-	opening.Name, opening.OpenExisting = name, true
-	return CreateNetwork(ctx, address, opening, options...)
+	openRequest := &npb.CreateNetworkRequest{}
+	proto.Merge(openRequest, request)
+	openRequest.Name, openRequest.OpenExisting = name, true
+	return CreateNetwork(ctx, address, openRequest, options...)
 }
 
-// Existed says whether OpenNetwork has found the network. An emulated one ends with its server, and is a new one then.
+// Existed reports whether [OpenNetwork] found an existing network instead of creating one.
 func (n *Network) Existed() bool { return n.existed }
 
-// Notes says what the server left out or took for granted when the network was made here: a line each.
+// Notes returns the server's remarks on the request that created the network, such as ignored input and assumed values.
 func (n *Network) Notes() []string { return n.notes }
 
-// Name is the network's on its server.
+// Name returns the network's name on its server. It is empty if [ConnectNetwork] was called without a name.
 func (n *Network) Name() string { return n.name }
 
-// Seed is that of everything left to chance, for a network that was created here; 0 for others.
+// Address returns the host:port of the network server's gRPC API.
+func (n *Network) Address() string { return n.address }
+
+// String returns a description such as "Network(net1 at 127.0.0.1:10100)". It makes no RPC.
+func (n *Network) String() string {
+	if n.name == "" {
+		return fmt.Sprintf("Network(%s)", n.address)
+	}
+	return fmt.Sprintf("Network(%s at %s)", n.name, n.address)
+}
+
+// Seed returns the network's random seed, or 0 for a network from [ConnectNetwork].
 func (n *Network) Seed() uint64 { return n.seed }
 
-// Close ends the connection, and the network and its server if StartNetwork has started them.
-func (n *Network) Close() error { return closeBoth(n.connection, n.process) }
+// Close closes the connection and, if [StartNetwork] started the server, stops the server and its nodes. It is safe to
+// call Close more than once.
+func (n *Network) Close() error { return closeAndStop(n.connection, n.process) }
 
-// Delete ends the network and everything in it.
+// Delete stops all nodes and deletes the network from its server.
 func (n *Network) Delete(ctx context.Context) error {
 	_, err := n.RPC.DeleteNetwork(ctx, &npb.DeleteNetworkRequest{Network: n.name})
 	return wrap(err)
 }
 
-// Node is a node by its name. It is not looked for until it is called.
+// Node returns the client for the named node. It makes no RPC, so an unknown name is reported as UNKNOWN_NODE by the
+// first call on the result. The same name always returns the same *Node.
 func (n *Network) Node(name string) *Node {
-	return &Node{RPC: n.nodes, address: n.address, name: name, network: n.name, connection: n.connection}
+	node, _ := n.clients.LoadOrStore(name, &Node{RPC: n.nodes, address: n.address, name: name, network: n})
+	return node.(*Node)
 }
 
-// Watch has what every node accepts, in one stream, as Node.Watch: each message has its Node, and comes once from each. After(message.ResumeToken) goes on after
-// a message, at every node: so a program survives its own restart, and that of the server.
+// Nodes returns all nodes in the order in which they were added, including nodes that are down or paused.
+func (n *Network) Nodes(ctx context.Context) ([]*Node, error) {
+	return n.nodesWhere(ctx, func(*npb.NetworkNode) bool { return true })
+}
+
+// RunningNodes returns the nodes that are neither down nor paused, in the order in which they were added.
+func (n *Network) RunningNodes(ctx context.Context) ([]*Node, error) {
+	return n.nodesWhere(ctx, func(node *npb.NetworkNode) bool { return node.State == NodeUp })
+}
+
+// Len returns the number of nodes, including nodes that are down or paused.
+func (n *Network) Len(ctx context.Context) (int, error) {
+	response, err := n.Describe(ctx)
+	return int(response.GetNetwork().GetNodeCount()), err
+}
+
+func (n *Network) nodesWhere(ctx context.Context, matches func(*npb.NetworkNode) bool) ([]*Node, error) {
+	var nodes []*Node
+	for node, err := range n.NodeStatuses(ctx) {
+		if err != nil {
+			return nil, err
+		}
+		if matches(node) {
+			nodes = append(nodes, n.Node(node.Name))
+		}
+	}
+	return nodes, nil
+}
+
+// findNode returns the server's entry for the named node, or an UNKNOWN_NODE error.
+func (n *Network) findNode(ctx context.Context, name string) (*npb.NetworkNode, error) {
+	for node, err := range n.NodeStatuses(ctx) {
+		if err != nil || node.Name == name {
+			return node, err
+		}
+	}
+	message := fmt.Sprintf("node %q not found in %v", name, n)
+	return nil, &Error{Code: codes.NotFound, Reason: "UNKNOWN_NODE", Message: message}
+}
+
+// Watch is like [Node.Watch], but merges the messages of all nodes into one stream. A message appears once for each
+// node that accepts it, and its Node field names that node. A message's resume token continues the whole stream,
+// including after a restart of the client or the server.
 func (n *Network) Watch(ctx context.Context, options ...WatchOption) (*Watch, error) {
 	return n.Node("*").Watch(ctx, options...)
 }
 
-// Events is what happens at every node and on every link, until the context ends.
+// Events opens a stream of the node, link, packet and fault events that match filter. A nil filter matches all events.
+// The first response confirms the subscription. The stream ends when ctx is done and does not reconnect.
 func (n *Network) Events(ctx context.Context, filter *npb.NetworkEventFilter) (npb.NetworkService_WatchNetworkClient, error) {
 	events, err := n.RPC.WatchNetwork(ctx, &npb.WatchNetworkRequest{Network: n.name, Filter: filter})
 	return events, wrap(err)
 }
 
-// SetSpeed sets how much of its time passes in an emulated network in a real second; 0: as fast as it can, and only while a call waits.
+// SetSpeed sets the number of virtual seconds that pass per real second. At speed 0, the default, time advances as fast
+// as possible, but only while a call waits. SetSpeed fails with reason UNSUPPORTED unless the network is emulated.
 func (n *Network) SetSpeed(ctx context.Context, speed float64) error {
 	_, err := n.RPC.SetSpeed(ctx, &npb.SetSpeedRequest{Network: n.name, Speed: speed})
 	return wrap(err)
 }
 
-// States yields every node that is not gone, with what it does and where it is reached.
-func (n *Network) States(ctx context.Context) iter.Seq2[*npb.NetworkNode, error] {
-	return listed(func(token string) ([]*npb.NetworkNode, string, error) {
+// NodeStatuses returns an iterator over the name, state and addresses of each node, in the order in which the nodes were
+// added. Removed nodes are omitted. The iterator stops after yielding an error.
+func (n *Network) NodeStatuses(ctx context.Context) iter.Seq2[*npb.NetworkNode, error] {
+	return paginate(func(token string) ([]*npb.NetworkNode, string, error) {
 		page, err := n.RPC.ListNodes(ctx, &npb.ListNodesRequest{Network: n.name, PageSize: pageSize, PageToken: token})
 		return page.GetNodes(), page.GetNextPageToken(), err
 	})
 }
 
-// Describe tells of the network as a whole: of a large one the first 1,000 nodes and 10,000 links.
+// Describe returns the network's summary, settings and active faults, with its first 1,000 nodes and 10,000 links.
 func (n *Network) Describe(ctx context.Context) (*npb.GetNetworkResponse, error) {
-	described, err := n.RPC.GetNetwork(ctx, &npb.GetNetworkRequest{Network: n.name})
-	return described, wrap(err)
+	response, err := n.RPC.GetNetwork(ctx, &npb.GetNetworkRequest{Network: n.name})
+	return response, wrap(err)
 }
 
-// AddNode adds a node, linked with its neighbors. An empty name is chosen by the server.
+// AddNode starts a new node and links it to the named neighbors. If name is empty, the server chooses a name. AddNode
+// fails with reason NAME_IN_USE if a current or removed node has the name.
 func (n *Network) AddNode(ctx context.Context, name string, neighbors ...string) (*Node, error) {
 	node := &npb.NewNode{Name: name, Neighbors: neighbors}
 	added, err := n.RPC.AddNodes(ctx, &npb.AddNodesRequest{Network: n.name, Nodes: []*npb.NewNode{node}})
@@ -135,136 +216,163 @@ func (n *Network) AddNode(ctx context.Context, name string, neighbors ...string)
 	return n.Node(added.Nodes[0].Name), nil
 }
 
-// Remove ends nodes for good.
-func (n *Network) Remove(ctx context.Context, names ...string) error {
-	_, err := n.RPC.RemoveNodes(ctx, &npb.RemoveNodesRequest{Network: n.name, Nodes: Named(names...)})
+// RemoveNodes stops the named nodes permanently. Their names cannot be reused.
+func (n *Network) RemoveNodes(ctx context.Context, names ...string) error {
+	_, err := n.RPC.RemoveNodes(ctx, &npb.RemoveNodesRequest{Network: n.name, Nodes: Select(names...)})
 	return wrap(err)
 }
 
-// Crash stops nodes in the middle of whatever they do.
-func (n *Network) Crash(ctx context.Context, names ...string) error {
-	_, err := n.RPC.CrashNodes(ctx, &npb.CrashNodesRequest{Network: n.name, Nodes: Named(names...)})
+// Kill stops the named nodes abruptly, as a crash does. Nodes that are already down are not affected.
+func (n *Network) Kill(ctx context.Context, names ...string) error {
+	_, err := n.RPC.CrashNodes(ctx, &npb.CrashNodesRequest{Network: n.name, Nodes: Select(names...)})
 	return wrap(err)
 }
 
-// Restart brings crashed nodes back, with all that they held or (NODE_MEMORY_LOST) as new nodes under their old names.
-func (n *Network) Restart(ctx context.Context, memory npb.NodeMemory, names ...string) error {
-	_, err := n.RPC.RestartNodes(ctx, &npb.RestartNodesRequest{Network: n.name, Nodes: Named(names...), Memory: memory})
+// Restart starts the named nodes again after [Network.Kill]. Like real processes, the nodes lose their in-memory state,
+// but persistent storage survives. Running nodes are not affected, so "*" restarts every node that is down. Restart
+// fails with reason INVALID_STATE if a named node is paused.
+func (n *Network) Restart(ctx context.Context, names ...string) error {
+	return n.restart(ctx, memoryFor(nil), names)
+}
+
+// RestartWith is like [Network.Restart] with an option. It fails with reason UNSUPPORTED if the engine does not
+// support the option.
+//
+//	err := network.RestartWith(ctx, peerster.KeepMemory(), "n1", "n2")
+func (n *Network) RestartWith(ctx context.Context, option RestartOption, names ...string) error {
+	return n.restart(ctx, memoryFor([]RestartOption{option}), names)
+}
+
+func (n *Network) restart(ctx context.Context, memory npb.NodeMemory, names []string) error {
+	_, err := n.RPC.RestartNodes(ctx, &npb.RestartNodesRequest{Network: n.name, Nodes: Select(names...), Memory: memory})
 	return wrap(err)
 }
 
-// Pause makes nodes do nothing until they are resumed.
+// Pause suspends the named nodes until [Network.Resume] is called. Packets for a paused node are queued or dropped, as
+// in a socket buffer. Pause fails with reason INVALID_STATE if a named node is down.
 func (n *Network) Pause(ctx context.Context, names ...string) error {
-	_, err := n.RPC.PauseNodes(ctx, &npb.PauseNodesRequest{Network: n.name, Nodes: Named(names...)})
+	_, err := n.RPC.PauseNodes(ctx, &npb.PauseNodesRequest{Network: n.name, Nodes: Select(names...)})
 	return wrap(err)
 }
 
-// Resume lets paused nodes go on.
+// Resume continues the named paused nodes. It fails with reason INVALID_STATE if a named node is down.
 func (n *Network) Resume(ctx context.Context, names ...string) error {
-	_, err := n.RPC.ResumeNodes(ctx, &npb.ResumeNodesRequest{Network: n.name, Nodes: Named(names...)})
+	_, err := n.RPC.ResumeNodes(ctx, &npb.ResumeNodesRequest{Network: n.name, Nodes: Select(names...)})
 	return wrap(err)
 }
 
-// Link makes two nodes neighbors of one another.
+// Link makes the nodes named a and b peers of each other.
 func (n *Network) Link(ctx context.Context, a, b string) error {
 	_, err := n.RPC.AddLinks(ctx, &npb.AddLinksRequest{Network: n.name, Links: []*npb.NetworkLink{{A: a, B: b}}})
 	return wrap(err)
 }
 
-// Unlink cuts a link.
+// Unlink removes the link between the nodes named a and b, and removes each node from the other's peers.
 func (n *Network) Unlink(ctx context.Context, a, b string) error {
 	_, err := n.RPC.RemoveLinks(ctx, &npb.RemoveLinksRequest{Network: n.name, Links: []*npb.NetworkLink{{A: a, B: b}}})
 	return wrap(err)
 }
 
-// AddFaults puts faults in force and returns their ids.
+// AddFaults injects the faults and returns their IDs for [Network.Heal]. Build faults with [Loss], [Delay],
+// [Duplication], [Slow], [Partition] and [HealAfter].
 func (n *Network) AddFaults(ctx context.Context, faults ...*npb.Fault) ([]string, error) {
 	added, err := n.RPC.AddFaults(ctx, &npb.AddFaultsRequest{Network: n.name, Faults: faults})
 	return added.GetIds(), wrap(err)
 }
 
-// Partition cuts some nodes off from all others, and returns the fault's id.
-func (n *Network) Partition(ctx context.Context, side ...string) (string, error) {
-	ids, err := n.AddFaults(ctx, Partition(side...))
+// Partition drops all packets between the given groups of nodes, and returns the fault's ID for [Network.Heal]. Nodes
+// that are in no group form one more group. Use [Names] to build a group from nodes. Partition fails with reason
+// INVALID_REQUEST if no group is given or a name appears twice.
+//
+//	// Three groups: n1 and n2; n3; all other nodes.
+//	id, err := network.Partition(ctx, []string{"n1", "n2"}, []string{"n3"})
+func (n *Network) Partition(ctx context.Context, groups ...[]string) (string, error) {
+	ids, err := n.AddFaults(ctx, Partition(groups...))
 	if err != nil {
 		return "", err
 	}
 	return ids[0], nil
 }
 
-// Faults lists the faults in force.
+// Faults returns the active faults.
 func (n *Network) Faults(ctx context.Context) ([]*npb.Fault, error) {
-	return readPages(func(token string) ([]*npb.Fault, string, error) {
+	return collectPages(func(token string) ([]*npb.Fault, string, error) {
 		page, err := n.RPC.ListFaults(ctx, &npb.ListFaultsRequest{Network: n.name, PageToken: token})
 		return page.GetFaults(), page.GetNextPageToken(), err
 	})
 }
 
-// Heal ends these faults, or all.
+// Heal removes the faults with the given IDs, or all faults if no ID is given. It fails with reason UNKNOWN_FAULT if an
+// ID never existed.
 func (n *Network) Heal(ctx context.Context, ids ...string) error {
 	_, err := n.RPC.HealFaults(ctx, &npb.HealFaultsRequest{Network: n.name, Ids: ids})
 	return wrap(err)
 }
 
-// Advance lets so much time pass, at once on an emulated network, and returns the network's time.
+// Advance runs the network for the given duration and returns the time since the network was created. An emulated
+// network runs as fast as possible. On other engines, the call waits in real time.
 func (n *Network) Advance(ctx context.Context, duration time.Duration) (time.Duration, error) {
 	now, err := n.RPC.Advance(ctx, &npb.AdvanceRequest{Network: n.name, Duration: durationpb.New(duration)})
 	return now.GetTime().AsDuration(), wrap(err)
 }
 
-// RunUntilHeld lets time pass until these nodes hold at least a vector, and reports whether they did within the limit.
-func (n *Network) RunUntilHeld(ctx context.Context, vector Vector, timeout time.Duration, names ...string) (bool, error) {
-	condition := &npb.DeliveredCondition{Nodes: Named(names...), VersionVector: fromVector(vector)}
+// RunUntilDelivered runs the network until the named nodes have every rumor that vector covers, or until the timeout
+// expires. It reports whether the rumors were delivered. A timeout is not an error.
+func (n *Network) RunUntilDelivered(ctx context.Context, vector VersionVector, timeout time.Duration, names ...string) (bool, error) {
+	condition := &npb.DeliveredCondition{Nodes: Select(names...), VersionVector: fromVector(vector)}
 	request := &npb.RunUntilRequest{Network: n.name, Condition: &npb.RunUntilRequest_Delivered{Delivered: condition}, Timeout: durationpb.New(timeout)}
-	ran, err := n.RPC.RunUntil(ctx, request)
-	return ran.GetConditionMet(), wrap(err)
+	response, err := n.RPC.RunUntil(ctx, request)
+	return response.GetConditionMet(), wrap(err)
 }
 
-// AwaitConverged returns once every node that is up holds every rumor that any of them holds. The error TIMED_OUT says who lacks what.
+// AwaitConverged waits until every running or paused node has every rumor that any of those nodes has. If the timeout
+// expires, it fails with reason TIMED_OUT, and the error lists the rumors that each node is missing.
 func (n *Network) AwaitConverged(ctx context.Context, timeout time.Duration) error {
 	_, err := n.RPC.AwaitConverged(ctx, &npb.AwaitConvergedRequest{Network: n.name, Timeout: durationpb.New(timeout)})
 	return wrap(err)
 }
 
-// Explain tells why the network has not converged: in words, and as data.
+// Explain reports whether the network has converged and, if not, which rumors are missing and why.
 func (n *Network) Explain(ctx context.Context) (*npb.ExplainResponse, error) {
 	explanation, err := n.RPC.Explain(ctx, &npb.ExplainRequest{Network: n.name})
 	return explanation, wrap(err)
 }
 
-// ExplainRumor tells why a rumor has not reached a node.
+// ExplainRumor reports why one rumor has not reached one node.
 func (n *Network) ExplainRumor(ctx context.Context, rumor *npb.RumorAtNode) (*npb.ExplainResponse, error) {
 	explanation, err := n.RPC.Explain(ctx, &npb.ExplainRequest{Network: n.name, Rumor: rumor})
 	return explanation, wrap(err)
 }
 
-// Lines are the last lines that a node has printed, or would print as a process; so many of them, or with limit 0 all that are kept. The
-// error INVALID_STATE says that the network was created without MaxOutputLines.
-func (n *Network) Lines(ctx context.Context, node string, limit uint32) ([]string, error) {
+// OutputLines returns the last limit lines that the named node printed, or would print if it were a process. A limit of
+// 0 returns all retained lines. Unless the nodes are processes, OutputLines fails with reason INVALID_STATE if the
+// network was created without MaxOutputLines.
+func (n *Network) OutputLines(ctx context.Context, node string, limit uint32) ([]string, error) {
 	list, err := n.RPC.ListOutputLines(ctx, &npb.ListOutputLinesRequest{Network: n.name, Node: node, Limit: limit})
 	return list.GetLines(), wrap(err)
 }
 
-// Report tells what the network has done since its creation.
+// Report returns the network's statistics since its creation, and its result.
 func (n *Network) Report(ctx context.Context) (*npb.GetReportResponse, error) {
 	report, err := n.RPC.GetReport(ctx, &npb.GetReportRequest{Network: n.name})
 	return report, wrap(err)
 }
 
-// Result returns PASS, FAIL or INVALID with the requirements that the nodes broke; docs/outcomes.md has the rules. The failures are those that
-// the caller has found, a line each. GradeResult adds an exit status.
+// Result returns the outcome of the run so far, with the requirements that the nodes violated. Each failure describes a
+// problem that the caller found and counts as a failed assertion. See docs/outcomes.md and [NewGradeResult].
 func (n *Network) Result(ctx context.Context, failures ...string) (*npb.RunResult, error) {
 	report, err := n.RPC.GetReport(ctx, &npb.GetReportRequest{Network: n.name, Failures: failures})
 	return report.GetResult(), wrap(err)
 }
 
-// SendFromAll has every node that is up publish a text of its own, and returns these texts.
+// SendFromAll publishes the message "from NAME" at every running node, and returns the texts for
+// [Network.CheckDelivery].
 func (n *Network) SendFromAll(ctx context.Context) ([]string, error) {
-	names, err := n.up(ctx)
-	texts := make([]string, 0, len(names))
-	for _, name := range names {
-		text := "from " + name
-		if _, err := n.Node(name).Send(ctx, text); err != nil {
+	nodes, err := n.RunningNodes(ctx)
+	texts := make([]string, 0, len(nodes))
+	for _, node := range nodes {
+		text := "from " + node.Name()
+		if _, err := node.Send(ctx, text); err != nil {
 			return nil, err
 		}
 		texts = append(texts, text)
@@ -272,95 +380,101 @@ func (n *Network) SendFromAll(ctx context.Context) ([]string, error) {
 	return texts, err
 }
 
-// Undelivered tells what is wrong where every node that is up should have each of these rumors once and no others, a line each.
-func (n *Network) Undelivered(ctx context.Context, texts []string) (wrong []string, err error) {
-	names, err := n.up(ctx)
-	for _, name := range names {
-		var had []string
-		for message, err := range n.Node(name).Messages(ctx, &pb.MessageFilter{Kind: pb.MessageKind_MESSAGE_KIND_RUMOR}) {
+// CheckDelivery checks that every running node has exactly the rumors with the given texts, in any order. It returns
+// one line for each node with missing rumors and one for each node with unexpected or duplicate rumors.
+func (n *Network) CheckDelivery(ctx context.Context, texts []string) (failures []string, err error) {
+	nodes, err := n.RunningNodes(ctx)
+	for _, node := range nodes {
+		var delivered []string
+		for message, err := range node.Messages(ctx, &pb.MessageFilter{Kind: MessageRumor}) {
 			if err != nil {
 				return nil, err
 			}
-			had = append(had, message.Text)
+			delivered = append(delivered, message.Text)
 		}
-		if lacks := without(texts, had); len(lacks) > 0 {
-			wrong = append(wrong, name+" lacks "+strings.Join(lacks, ", "))
+		if missing := subtract(texts, delivered); len(missing) > 0 {
+			failures = append(failures, node.Name()+" is missing "+strings.Join(missing, ", "))
 		}
-		if more := without(had, texts); len(more) > 0 {
-			wrong = append(wrong, name+" has too much: "+strings.Join(more, ", "))
+		if unexpected := subtract(delivered, texts); len(unexpected) > 0 {
+			failures = append(failures, node.Name()+" has unexpected messages: "+strings.Join(unexpected, ", "))
 		}
 	}
-	return wrong, err
+	return failures, err
 }
 
-// without returns what is left of texts, in order, once each of the others has taken away one that is the same.
-func without(texts, others []string) []string {
-	times := map[string]int{}
+// subtract returns the multiset difference of texts and others, sorted.
+func subtract(texts, others []string) []string {
+	counts := map[string]int{}
 	for _, text := range others {
-		times[text]++
+		counts[text]++
 	}
-	left := slices.Sorted(slices.Values(texts))
-	return slices.DeleteFunc(left, func(text string) bool {
-		times[text]--
-		return times[text] >= 0
+	remaining := slices.Sorted(slices.Values(texts))
+	return slices.DeleteFunc(remaining, func(text string) bool {
+		counts[text]--
+		return counts[text] >= 0
 	})
 }
 
-// up returns the names of the nodes that are up.
-func (n *Network) up(ctx context.Context) (names []string, err error) {
-	for node, err := range n.States(ctx) {
-		if err != nil {
-			return nil, err
-		}
-		if node.State == npb.NodeState_NODE_STATE_UP {
-			names = append(names, node.Name)
-		}
+// Names returns the names of the nodes, for methods that select nodes by name.
+//
+//	id, err := network.Partition(ctx, peerster.Names(alice, bob), peerster.Names(carol))
+func Names(nodes ...*Node) []string {
+	names := make([]string, len(nodes))
+	for i, node := range nodes {
+		names[i] = node.Name()
 	}
-	return names, nil
+	return names
 }
 
-// Named selects nodes by name; "n3..n7" stands for these two and all nodes added between them, "*" alone for all.
-func Named(names ...string) *npb.NodeSelection {
+// Select returns a selection of nodes by name, for use in requests. The range "n3..n7" selects n3, n7 and all nodes
+// that were added between them. In a pattern, "*" matches any characters and "?" matches one character.
+func Select(names ...string) *npb.NodeSelection {
 	if len(names) == 1 && names[0] == "*" {
 		return &npb.NodeSelection{All: true}
 	}
 	return &npb.NodeSelection{Names: names}
 }
 
-// Lasting is a fault that heals by itself after this time of the network.
-func Lasting(duration time.Duration, fault *npb.Fault) *npb.Fault {
+// HealAfter sets fault to heal automatically after the given network time, and returns the same fault.
+func HealAfter(duration time.Duration, fault *npb.Fault) *npb.Fault {
 	fault.Duration = durationpb.New(duration)
 	return fault
 }
 
-// Partition is the fault by which nothing crosses between some nodes and all others.
-func Partition(side ...string) *npb.Fault {
-	// A node is in the first group that names it, so the second one is the rest.
-	groups := []*npb.NodeSelection{Named(side...), {All: true}}
-	return &npb.Fault{Selection: &npb.LinkSelection{Groups: groups}, Kind: &npb.Fault_LinkFailure{LinkFailure: &npb.LinkFailureFault{}}}
+// Partition returns a fault that drops all packets between the groups. See [Network.Partition].
+func Partition(groups ...[]string) *npb.Fault {
+	selection := &npb.LinkSelection{}
+	for _, group := range groups {
+		selection.Groups = append(selection.Groups, Select(group...))
+	}
+	// A node belongs to the first group that selects it, so a final group of all nodes contains the remaining nodes.
+	if !slices.ContainsFunc(selection.Groups, (*npb.NodeSelection).GetAll) {
+		selection.Groups = append(selection.Groups, Select("*"))
+	}
+	return &npb.Fault{Selection: selection, Kind: &npb.Fault_LinkFailure{LinkFailure: &npb.LinkFailureFault{}}}
 }
 
-// Loss is the fault by which each datagram on any link is lost with a probability.
+// Loss returns a fault that drops each packet on every link with the given probability (0 to 1).
 func Loss(probability float64) *npb.Fault {
 	return &npb.Fault{Kind: &npb.Fault_Loss{Loss: probability}}
 }
 
-// Delay is the fault by which datagrams on any link take longer.
-func Delay(by time.Duration) *npb.Fault {
-	return &npb.Fault{Kind: &npb.Fault_Delay{Delay: constant(by)}}
+// Delay returns a fault that adds a constant delay to each packet on every link.
+func Delay(delay time.Duration) *npb.Fault {
+	return &npb.Fault{Kind: &npb.Fault_Delay{Delay: constantDelay(delay)}}
 }
 
-// Duplication is the fault by which a share of the datagrams arrives twice.
+// Duplication returns a fault that duplicates each packet on every link with the given probability (0 to 1).
 func Duplication(probability float64) *npb.Fault {
 	return &npb.Fault{Kind: &npb.Fault_Duplication{Duplication: probability}}
 }
 
-// Slow is the fault by which nodes take so much longer for each datagram.
-func Slow(by time.Duration, names ...string) *npb.Fault {
-	slow := &npb.SlowFault{Delay: durationpb.New(by)}
-	return &npb.Fault{Selection: &npb.LinkSelection{Senders: Named(names...)}, Kind: &npb.Fault_Slow{Slow: slow}}
+// Slow returns a fault that adds a delay to each packet that the named nodes send or receive.
+func Slow(delay time.Duration, names ...string) *npb.Fault {
+	slow := &npb.SlowFault{Delay: durationpb.New(delay)}
+	return &npb.Fault{Selection: &npb.LinkSelection{Senders: Select(names...)}, Kind: &npb.Fault_Slow{Slow: slow}}
 }
 
-func constant(delay time.Duration) *npb.DelayFault {
+func constantDelay(delay time.Duration) *npb.DelayFault {
 	return &npb.DelayFault{Distribution: &npb.DelayFault_Constant{Constant: durationpb.New(delay)}}
 }

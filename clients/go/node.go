@@ -3,7 +3,9 @@ package peerster
 import (
 	"context"
 	"errors"
+	"fmt"
 	"iter"
+	"sync"
 	"time"
 
 	"google.golang.org/grpc"
@@ -11,21 +13,35 @@ import (
 
 	"github.com/peerster/peerster/clients/go/internal/program"
 	pb "github.com/peerster/peerster/clients/go/peersterv1"
+	npb "github.com/peerster/peerster/clients/go/peersterv1alpha"
 )
 
-// Node is a gossip node, wherever it runs: a process of its own, or a node of a network. Its methods fail with *Error. Safe for
-// concurrent use.
+// Node is a client for one gossip node, either standalone or part of a [Network]. Get a Node from [StartNode],
+// [Connect] or [Network.Node].
+//
+// A Node is safe for concurrent use. Its methods return errors of type [*Error]. Calls to a network node fail with
+// reason CLOSED while the node is down, and with UNKNOWN_NODE if the network has no such node.
 type Node struct {
-	// RPC is the generated client, for whatever has no method here. Use Context for its calls.
-	RPC           pb.NodeServiceClient
-	address       string
-	name, network string
-	connection    *grpc.ClientConn
-	process       *program.Process
+	// RPC is the generated gRPC client, for RPCs that have no method here. Call it with [Node.OutgoingContext].
+	RPC pb.NodeServiceClient
+
+	address    string
+	connection *grpc.ClientConn
+	network    *Network     // nil for a standalone node
+	process    *nodeProcess // nil unless StartNode started the node
+
+	mutex         sync.Mutex // guards name and gossipAddress
+	name          string     // empty until first looked up if Connect created the node
+	gossipAddress string     // last known value
 }
 
-// Connect drives the node at an address, such as 127.0.0.1:10000. Nothing is sent before the first call. Options are those of gRPC, such as
-// interceptors.
+// Connect returns a client for the running node whose gRPC API listens on address (host:port). The connection is
+// established on the first call. The caller must call [Node.Close].
+//
+// The options are [WithTLS], [WithToken] and any option of [grpc.NewClient]. Connect fails with reason
+// INVALID_CREDENTIALS if it cannot load the certificates or the token.
+//
+//	node, err := peerster.Connect("127.0.0.1:10000")
 func Connect(address string, options ...grpc.DialOption) (*Node, error) {
 	connection, err := dial(address, options)
 	if err != nil {
@@ -34,135 +50,278 @@ func Connect(address string, options ...grpc.DialOption) (*Node, error) {
 	return &Node{RPC: pb.NewNodeServiceClient(connection), address: address, connection: connection}, nil
 }
 
-// Address is where the node is reached.
+// Address returns the host:port of the gRPC API through which this client reaches the node. For a network node, this is
+// the address of the network server. See also [Node.GossipAddress].
 func (n *Node) Address() string { return n.address }
 
-// Context adds to a context what names this node, if it is one of a network.
-func (n *Node) Context(ctx context.Context) context.Context { return addressed(ctx, n.name, n.network) }
+// lookupTimeout limits the RPCs behind Name and GossipAddress, which take no context.
+const lookupTimeout = 10 * time.Second
 
-// Close ends the connection, and the node if StartNode has started it. A node of a network shares the network's connection, and closes
-// nothing.
-func (n *Node) Close() error {
-	if n.name != "" {
-		return nil
+// Name returns the node's name, which is the origin of the messages that the node publishes.
+//
+// For a node from [Connect], the first call fetches the name and returns "" if the node does not respond within 10
+// seconds. Use [Node.Info] to get the error.
+func (n *Node) Name() string {
+	if name, _ := n.identity(); name != "" || n.network != nil {
+		return name
 	}
-	return closeBoth(n.connection, n.process)
+	ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)
+	defer cancel()
+	info, _ := n.Info(ctx)
+	return info.GetName()
 }
 
-func closeBoth(connection *grpc.ClientConn, process *program.Process) error {
+// GossipAddress returns the address at which peers reach the node: ip:port, or "virtual:N" on the emulated engine.
+//
+// Unless the node comes from [StartNode], GossipAddress makes an RPC that takes at most 10 seconds, because a restart
+// can change the address. If the RPC fails, GossipAddress returns the last known address, or "" if there is none. For
+// an emulated node that is down, the name substitutes for an unknown address.
+func (n *Node) GossipAddress() string {
+	ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)
+	defer cancel()
+	address, _ := n.resolveGossipAddress(ctx)
+	return address
+}
+
+// resolveGossipAddress returns the node's current gossip address, or the last known address if the lookup fails.
+func (n *Node) resolveGossipAddress(ctx context.Context) (string, error) {
+	var err error
+	switch {
+	case n.process != nil: // The address was reported at startup and survives restarts.
+	case n.network != nil && !n.network.isEmulated:
+		// Ask the server instead of the node, because the server also responds while the node is down or paused.
+		var state *npb.NetworkNode
+		if state, err = n.network.findNode(ctx, n.Name()); err != nil {
+			break
+		}
+		if state.GossipAddress == "" { // Only the node itself reports a virtual address.
+			_, err = n.Info(ctx)
+			break
+		}
+		n.mutex.Lock()
+		n.gossipAddress = state.GossipAddress
+		n.mutex.Unlock()
+	default:
+		_, err = n.Info(ctx)
+	}
+	name, address := n.identity()
+	if address != "" {
+		return address, nil
+	}
+	if n.network != nil && ReasonOf(err) == "CLOSED" {
+		return name, nil // An emulated network accepts a node's name as its address.
+	}
+	return "", err
+}
+
+// identity returns the cached name and gossip address.
+func (n *Node) identity() (name, gossipAddress string) {
+	n.mutex.Lock()
+	defer n.mutex.Unlock()
+	return n.name, n.gossipAddress
+}
+
+// String returns a description such as "Node(alice at 127.0.0.1:10000)". It makes no RPC.
+func (n *Node) String() string {
+	name, _ := n.identity()
+	switch {
+	case n.network != nil:
+		return fmt.Sprintf("Node(%s in %v)", name, n.network)
+	case name == "":
+		return fmt.Sprintf("Node(%s)", n.address)
+	}
+	return fmt.Sprintf("Node(%s at %s)", name, n.address)
+}
+
+// OutgoingContext returns ctx with the gRPC metadata that routes a call on [Node.RPC] to this node. For a standalone
+// node, it returns ctx unchanged.
+func (n *Node) OutgoingContext(ctx context.Context) context.Context {
+	if n.network == nil {
+		return ctx
+	}
+	return withTarget(ctx, n.Name(), n.network.name)
+}
+
+// Close closes the connection and, if [StartNode] started the node, stops the process. Close has no effect on a network
+// node, which shares the network's connection. It is safe to call Close more than once.
+func (n *Node) Close() error {
+	if n.network != nil {
+		return nil
+	}
+	err := closeAndStop(n.connection, nil)
+	if n.process != nil {
+		n.process.stop()
+	}
+	return err
+}
+
+// closeAndStop closes the connection and stops the process, which may be nil.
+func closeAndStop(connection *grpc.ClientConn, process *program.Process) error {
 	err := connection.Close()
 	if process != nil {
 		process.Stop()
 	}
 	if errors.Is(err, grpc.ErrClientConnClosing) {
-		return nil // closed already
+		return nil // Closing twice is not an error.
 	}
 	return wrap(err)
 }
 
-// Info tells who the node is, how it is set and what it has counted.
+// Info returns the node's identity, settings and counters.
 func (n *Node) Info(ctx context.Context) (*pb.Node, error) {
-	response, err := n.RPC.GetNode(n.Context(ctx), &pb.GetNodeRequest{})
-	return response.GetNode(), wrap(err)
+	response, err := n.RPC.GetNode(n.OutgoingContext(ctx), &pb.GetNodeRequest{})
+	if err != nil {
+		return nil, wrap(err)
+	}
+	info := response.GetNode()
+	n.mutex.Lock()
+	defer n.mutex.Unlock()
+	n.gossipAddress = info.GetGossipAddress()
+	if n.network == nil {
+		n.name = info.GetName()
+	}
+	return info, nil
 }
 
-// Send publishes a text as a rumor for everybody.
+// Send publishes text (1 to 8,192 bytes of UTF-8) as a rumor. It returns when this node has accepted the message. Pass
+// the response to [Node.AwaitMessage] to wait for delivery at another node.
+//
+// Send fails with reason INVALID_TEXT or TEXT_TOO_LONG if the text is invalid.
 func (n *Node) Send(ctx context.Context, text string) (*pb.SendMessageResponse, error) {
 	return n.SendMessage(ctx, &pb.SendMessageRequest{Text: text})
 }
 
-// SendPrivate sends a text to one node alone. The error NO_ROUTE says that nothing of that node has come yet; a message that was sent may
-// still be lost on its way.
+// SendPrivate sends text to the node named destination. Delivery is not acknowledged, so the message can be lost.
+//
+// SendPrivate fails with reason NO_ROUTE if this node has not yet received a packet from the destination.
 func (n *Node) SendPrivate(ctx context.Context, destination, text string) (*pb.SendMessageResponse, error) {
 	return n.SendMessage(ctx, &pb.SendMessageRequest{Text: text, Destination: destination})
 }
 
-// SendMessage publishes a text, or with a destination sends it to that node alone. With a request id it may be repeated safely. With MinReplicas it returns
-// once so many nodes hold the text, this one and neighbors; the error TIMED_OUT has in Metadata["replicaCount"] how many do.
+// SendMessage is the general form of [Node.Send] and [Node.SendPrivate]. Set RequestId to make retries idempotent.
+//
+// If MinReplicas is set, the call returns after that many nodes, including this node, have stored the message. It fails
+// with reason TOO_FEW_PEERS if the node has too few peers, and with TIMED_OUT if replication takes too long.
+// Metadata["replicaCount"] of a TIMED_OUT error is the number of nodes that have the message.
 func (n *Node) SendMessage(ctx context.Context, request *pb.SendMessageRequest) (*pb.SendMessageResponse, error) {
-	sent, err := n.RPC.SendMessage(n.Context(ctx), request)
+	sent, err := n.RPC.SendMessage(n.OutgoingContext(ctx), request)
 	return sent, wrap(err)
 }
 
-// pageSize is the most that a node puts into a page.
+// pageSize is the largest page size that ListMessages accepts.
 const pageSize = 1_000
 
-// Messages yields everything that the node has accepted and the filter lets pass (nil: all), oldest first, over as many pages as it takes.
+// Messages returns an iterator over the messages in the node's log that match filter, oldest first. A nil filter
+// matches all messages. The iterator fetches pages as needed and stops after yielding an error.
 func (n *Node) Messages(ctx context.Context, filter *pb.MessageFilter) iter.Seq2[*pb.NodeMessage, error] {
-	return listed(func(token string) ([]*pb.NodeMessage, string, error) {
-		page, err := n.RPC.ListMessages(n.Context(ctx), &pb.ListMessagesRequest{PageSize: pageSize, PageToken: token, Filter: filter})
+	return paginate(func(token string) ([]*pb.NodeMessage, string, error) {
+		page, err := n.RPC.ListMessages(n.OutgoingContext(ctx), &pb.ListMessagesRequest{PageSize: pageSize, PageToken: token, Filter: filter})
 		return page.GetMessages(), page.GetNextPageToken(), err
 	})
 }
 
-// AddPeer adds a peer by address.
-func (n *Node) AddPeer(ctx context.Context, address string) (*pb.Peer, error) {
-	added, err := n.RPC.AddPeer(n.Context(ctx), &pb.AddPeerRequest{Address: address})
+// AddPeer adds peer to this node's configured peers and returns the new entry. It fails like [Node.AddPeerAddress], or
+// if the peer's gossip address cannot be determined.
+//
+// On the local and processes engines, packets to a peer added this way bypass the network's relays, so faults do not
+// affect them. Use [Network.Link] to add a link that faults apply to.
+func (n *Node) AddPeer(ctx context.Context, peer *Node) (*pb.Peer, error) {
+	address, err := peer.resolveGossipAddress(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return n.AddPeerAddress(ctx, address)
+}
+
+// AddPeerAddress adds the node with the given gossip address (host:port) to this node's configured peers and returns
+// the new entry. A discovered peer with that address becomes a configured peer.
+//
+// AddPeerAddress fails with reason INVALID_ADDRESS if the address is malformed or is this node's own address, and with
+// TOO_MANY_PEERS if the peer limit is reached.
+func (n *Node) AddPeerAddress(ctx context.Context, address string) (*pb.Peer, error) {
+	added, err := n.RPC.AddPeer(n.OutgoingContext(ctx), &pb.AddPeerRequest{Address: address})
 	return added.GetPeer(), wrap(err)
 }
 
-// RemovePeer forgets a peer; it is learned again if it is heard from.
-func (n *Node) RemovePeer(ctx context.Context, address string) error {
-	_, err := n.RPC.RemovePeer(n.Context(ctx), &pb.RemovePeerRequest{Address: address})
+// RemovePeer removes peer from this node's peers, like [Node.RemovePeerAddress].
+//
+// On the local and processes engines, a node knows its neighbors in the topology by relay addresses, so RemovePeer does
+// not remove them. Use [Network.Unlink] for those neighbors.
+func (n *Node) RemovePeer(ctx context.Context, peer *Node) error {
+	address, err := peer.resolveGossipAddress(ctx)
+	if err != nil {
+		return err
+	}
+	return n.RemovePeerAddress(ctx, address)
+}
+
+// RemovePeerAddress removes the peer with the given gossip address. Removing an unknown peer is not an error. The node
+// discovers the peer again if the peer sends another packet; use [Network.Unlink] or [Network.Partition] to prevent
+// that.
+func (n *Node) RemovePeerAddress(ctx context.Context, address string) error {
+	_, err := n.RPC.RemovePeer(n.OutgoingContext(ctx), &pb.RemovePeerRequest{Address: address})
 	return wrap(err)
 }
 
-// Peers lists the peers, configured ones first.
+// Peers returns the node's peers: first the configured peers, then the discovered peers.
 func (n *Node) Peers(ctx context.Context) ([]*pb.Peer, error) {
-	return readPages(func(token string) ([]*pb.Peer, string, error) {
-		page, err := n.RPC.ListPeers(n.Context(ctx), &pb.ListPeersRequest{PageToken: token})
+	return collectPages(func(token string) ([]*pb.Peer, string, error) {
+		page, err := n.RPC.ListPeers(n.OutgoingContext(ctx), &pb.ListPeersRequest{PageToken: token})
 		return page.GetPeers(), page.GetNextPageToken(), err
 	})
 }
 
-// Routes lists, for each node of which something came, the neighbor that what is for it goes to.
+// Routes returns the node's routing table, which has the next hop for each known destination.
 func (n *Node) Routes(ctx context.Context) ([]*pb.Route, error) {
-	return readPages(func(token string) ([]*pb.Route, string, error) {
-		page, err := n.RPC.ListRoutes(n.Context(ctx), &pb.ListRoutesRequest{PageToken: token})
+	return collectPages(func(token string) ([]*pb.Route, string, error) {
+		page, err := n.RPC.ListRoutes(n.OutgoingContext(ctx), &pb.ListRoutesRequest{PageToken: token})
 		return page.GetRoutes(), page.GetNextPageToken(), err
 	})
 }
 
-// Vector tells, for each origin, the last id up to which everything is held.
-type Vector map[string]uint32
+// VersionVector maps each origin to the highest ID up to which a node has every rumor from that origin.
+type VersionVector map[string]uint32
 
-// Status is the node's vector.
-func (n *Node) Status(ctx context.Context) (Vector, error) {
-	status, err := n.RPC.GetVersionVector(n.Context(ctx), &pb.GetVersionVectorRequest{})
-	return toVector(status.GetVersionVector()), wrap(err)
+// VersionVector returns the node's current version vector.
+func (n *Node) VersionVector(ctx context.Context) (VersionVector, error) {
+	response, err := n.RPC.GetVersionVector(n.OutgoingContext(ctx), &pb.GetVersionVectorRequest{})
+	return toVector(response.GetVersionVector()), wrap(err)
 }
 
-// AwaitRumors returns once the node holds at least a vector. The error TIMED_OUT says which origins and ids are missing. On an emulated
-// network the timeout is virtual, and time passes while this waits.
-func (n *Node) AwaitRumors(ctx context.Context, vector Vector, timeout time.Duration) error {
+// AwaitRumors waits until the node has every rumor that vector covers. The timeout is in network time, and an emulated
+// network advances during the call.
+//
+// If the timeout expires, AwaitRumors fails with reason TIMED_OUT, and the error lists the missing origins and IDs.
+func (n *Node) AwaitRumors(ctx context.Context, vector VersionVector, timeout time.Duration) error {
 	request := &pb.AwaitRumorsRequest{VersionVector: fromVector(vector), Timeout: durationpb.New(timeout)}
-	_, err := n.RPC.AwaitRumors(n.Context(ctx), request)
+	_, err := n.RPC.AwaitRumors(n.OutgoingContext(ctx), request)
 	return wrap(err)
 }
 
-// AwaitMessage returns once the node holds the rumor that Send returned, at this node or another one. As AwaitRumors otherwise.
+// AwaitMessage waits until the node has the rumor identified by sent, the result of [Node.Send] on any node. The
+// timeout and errors are those of [Node.AwaitRumors].
 func (n *Node) AwaitMessage(ctx context.Context, sent *pb.SendMessageResponse, timeout time.Duration) error {
-	return n.AwaitRumors(ctx, Vector{sent.Origin: sent.Id}, timeout)
+	return n.AwaitRumors(ctx, VersionVector{sent.Origin: sent.Id}, timeout)
 }
 
-// Shutdown closes the node as SIGTERM does.
+// Shutdown asks the node to stop gracefully, as SIGTERM does. To simulate a crash, use [Node.Kill].
 func (n *Node) Shutdown(ctx context.Context) error {
-	_, err := n.RPC.Shutdown(n.Context(ctx), &pb.ShutdownRequest{})
+	_, err := n.RPC.Shutdown(n.OutgoingContext(ctx), &pb.ShutdownRequest{})
 	return wrap(err)
 }
 
-func toVector(origins []*pb.VersionVectorEntry) Vector {
-	vector := make(Vector, len(origins))
-	for _, each := range origins {
-		vector[each.Origin] = each.LastId
+func toVector(entries []*pb.VersionVectorEntry) VersionVector {
+	vector := make(VersionVector, len(entries))
+	for _, entry := range entries {
+		vector[entry.Origin] = entry.LastId
 	}
 	return vector
 }
 
-func fromVector(vector Vector) []*pb.VersionVectorEntry {
-	origins := make([]*pb.VersionVectorEntry, 0, len(vector))
+func fromVector(vector VersionVector) []*pb.VersionVectorEntry {
+	entries := make([]*pb.VersionVectorEntry, 0, len(vector))
 	for origin, lastID := range vector {
-		origins = append(origins, &pb.VersionVectorEntry{Origin: origin, LastId: lastID})
+		entries = append(entries, &pb.VersionVectorEntry{Origin: origin, LastId: lastID})
 	}
-	return origins
+	return entries
 }

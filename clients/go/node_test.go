@@ -11,15 +11,15 @@ import (
 	"github.com/peerster/peerster/clients/go/peerstertest"
 )
 
-func soon(t *testing.T) context.Context {
+func testContext(t *testing.T) context.Context {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	t.Cleanup(cancel)
 	return ctx
 }
 
-func TestANodeSpreadsAlongTreesUnlessToldOtherwise(t *testing.T) {
+func TestStartNodeDefaultsToTreeStrategy(t *testing.T) {
 	t.Parallel()
-	ctx := soon(t)
+	ctx := testContext(t)
 	_, err := peerster.StartNode(ctx, "alice", "-set=coin=0.3")
 	if err == nil || !strings.Contains(err.Error(), "setting coin applies only to the mongering strategy, but nodes use tree by default") {
 		t.Fatalf("got %v", err)
@@ -27,10 +27,10 @@ func TestANodeSpreadsAlongTreesUnlessToldOtherwise(t *testing.T) {
 	peerstertest.StartNode(t, "alice", "-strategy=mongering", "-set=coin=0.3")
 }
 
-func TestAListIsReadOverAllItsPages(t *testing.T) {
+func TestMessagesReadsAllPages(t *testing.T) {
 	t.Parallel()
-	ctx, node := soon(t), createNode(t)
-	const count = 150 // a page ends at about 1 MiB
+	ctx, node := testContext(t), createNode(t)
+	const count = 150 // Exceeds the page limit of about 1 MiB.
 	text := func(number int) string { return strings.Repeat(fmt.Sprintf("%04d", number), 2_000) }
 	for number := range count {
 		must(node.Send(ctx, text(number)))(t)
@@ -38,7 +38,7 @@ func TestAListIsReadOverAllItsPages(t *testing.T) {
 	got := 0
 	for message, err := range node.Messages(ctx, nil) {
 		if err != nil || message.Text != text(got) {
-			t.Fatalf("message %d is another one, %v", got, err)
+			t.Fatalf("message %d has the wrong text (error: %v)", got, err)
 		}
 		got++
 	}
@@ -47,7 +47,7 @@ func TestAListIsReadOverAllItsPages(t *testing.T) {
 	}
 }
 
-// must stops the test at an error.
+// must returns a function that returns value, or fails the test if err is not nil.
 func must[T any](value T, err error) func(*testing.T) T {
 	return func(t *testing.T) T {
 		t.Helper()

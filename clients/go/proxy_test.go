@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// proxy is a TCP relay in front of a port whose connections can be cut.
+// proxy is a TCP proxy that can drop its connections.
 type proxy struct {
 	listener net.Listener
 	mutex    sync.Mutex
@@ -22,22 +22,22 @@ func startProxyAt(t *testing.T, host, target string) *proxy {
 	go p.accept()
 	t.Cleanup(func() {
 		_ = p.listener.Close()
-		p.cut()
+		p.disconnect()
 	})
 	return p
 }
 
 func (p *proxy) address() string { return p.listener.Addr().String() }
 
-// leadTo says where new connections go.
-func (p *proxy) leadTo(target string) {
+// setTarget changes the destination of new connections.
+func (p *proxy) setTarget(target string) {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
 	p.target = target
 }
 
-// cut ends every connection that is open now.
-func (p *proxy) cut() {
+// disconnect closes all open connections.
+func (p *proxy) disconnect() {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
 	for _, each := range p.open {

@@ -2,8 +2,10 @@ package peerster
 
 import (
 	"context"
-	"fmt"
+	"net"
 	"path/filepath"
+	"slices"
+	"strings"
 
 	"google.golang.org/grpc/codes"
 
@@ -11,14 +13,23 @@ import (
 	pb "github.com/peerster/peerster/clients/go/peersterv1alpha"
 )
 
-// StartNode starts `peerster node` on ports that the system chooses, with more flags as they are, such as -antiEntropy=10, or -data=alice-data
-// for a node whose log outlives it. It
-// spreads rumors along trees, by which messages arrive soonest, unless -strategy says otherwise. Close ends it,
-// and so does the end of this process. Paths in flags are from the working directory, and so are _SharedFiles and _Downloads. The error
-// NOT_STARTED shows what the program said.
+// nodeEnvironment has the default environment variables of a node from StartNode.
+var nodeEnvironment = []string{"PEERSTER_STRATEGY=tree"}
+
+// StartNode starts a standalone node in a new process, on free ports of 127.0.0.1, and waits until the node is ready.
+// [Node.Close] stops the node. The node also exits when the calling process exits.
+//
+// The flags are passed to "peerster node", for example "-antiEntropy=10", or "-data=alice-data" for persistent storage.
+// The default dissemination strategy is tree. Relative paths, including the default _SharedFiles and _Downloads
+// directories, are resolved against the working directory.
+//
+// StartNode fails with reason NOT_STARTED if the program is missing, exits, or is not ready within 20 seconds. The
+// error includes the program's output.
+//
+//	alice, err := peerster.StartNode(ctx, "alice", "-data=alice-data")
 func StartNode(ctx context.Context, name string, flags ...string) (*Node, error) {
-	argv := append([]string{"node", "-name=" + name, "-UIPort=0", "-gossipAddr=127.0.0.1:0", "-ready"}, flags...)
-	process, ready, err := program.Start(ctx, []string{"PEERSTER_STRATEGY=tree"}, argv...)
+	args := append([]string{"node", "-name=" + name, "-UIPort=0", "-gossipAddr=127.0.0.1:0", "-ready"}, flags...)
+	process, ready, err := program.Start(ctx, nodeEnvironment, args...)
 	if err != nil {
 		return nil, notStarted(err)
 	}
@@ -27,19 +38,53 @@ func StartNode(ctx context.Context, name string, flags ...string) (*Node, error)
 		process.Stop()
 		return nil, err
 	}
-	node.process = process
+	node.name, node.gossipAddress = ready["name"].(string), ready["gossipAddress"].(string)
+	node.process = &nodeProcess{process: process, args: pinPorts(args, node.address, node.gossipAddress)}
 	return node, nil
 }
 
-// StartNetwork starts a server with one network. Close ends both, and so does the end of this process. A Program of the request, an external
-// node, is built and runs on this machine. Downloads of nodes on real sockets go with the network; ReadFile reads them. The server gets more flags
-// as they are, such as --tls=/home/ann/certificates; paths in them begin at the root, because it works in a directory of its own.
-func StartNetwork(ctx context.Context, request *pb.CreateNetworkRequest, flags ...string) (*Network, error) {
-	argv := append([]string{"network", "serve", "--port", "0", "--ready"}, flags...)
-	if request.Program != nil {
-		argv = append(argv, "--allow-programs")
+// pinPorts returns args with additional flags that select the ports that the node chose at startup. If a flag is
+// repeated, the node uses the last value.
+func pinPorts(args []string, apiAddress, gossipAddress string) []string {
+	_, apiPort, _ := net.SplitHostPort(apiAddress)
+	pinned := append(slices.Clone(args), "-UIPort="+apiPort)
+	// The reported gossip address can differ from the address that the node binds, so use only its port.
+	if host, port, _ := net.SplitHostPort(lastFlagValue(args, "gossipAddr")); port == "0" {
+		_, port, _ = net.SplitHostPort(gossipAddress)
+		pinned = append(pinned, "-gossipAddr="+net.JoinHostPort(host, port))
 	}
-	process, ready, err := program.StartApart(ctx, argv...)
+	return pinned
+}
+
+// lastFlagValue returns the last value of a flag that is written as "-name=value" or "-name value".
+func lastFlagValue(args []string, name string) (last string) {
+	for i, arg := range args {
+		flag, value, hasValue := strings.Cut(arg, "=")
+		if flag != "-"+name && flag != "--"+name {
+			continue
+		}
+		if !hasValue && i+1 < len(args) {
+			value = args[i+1]
+		}
+		last = value
+	}
+	return last
+}
+
+// StartNetwork starts a network server in a new process and creates a network on it. Use [Topology] to build the
+// request. [Network.Close] stops the server and its nodes. The server also exits when the calling process exits.
+//
+// The flags are passed to "peerster network serve", for example "--tls=/home/ann/certificates". Paths must be absolute
+// because the server runs in a temporary directory. Downloaded files are deleted with that directory; read them with
+// [Node.ReadFile]. If request.Program is set, that program is built and run on this machine.
+//
+// StartNetwork fails with reason NOT_STARTED if the server does not start, or with an error of [CreateNetwork].
+func StartNetwork(ctx context.Context, request *pb.CreateNetworkRequest, flags ...string) (*Network, error) {
+	args := append([]string{"network", "serve", "--port", "0", "--ready"}, flags...)
+	if request.Program != nil {
+		args = append(args, "--allow-programs")
+	}
+	process, ready, err := program.StartInTempDir(ctx, args...)
 	if err != nil {
 		return nil, notStarted(err)
 	}
@@ -56,57 +101,36 @@ func notStarted(err error) error {
 	return &Error{Code: codes.Unavailable, Reason: "NOT_STARTED", Message: err.Error(), cause: err}
 }
 
-// Topology asks for a named graph, such as line, ring or regular:4; `peerster network up --help` lists them.
+// Topology returns a request for a network with the named topology, for example "line", "ring" or "regular:4". The
+// nodes are named n1, n2 and so on. "peerster network up --help" lists the topologies.
+//
+// The network is emulated and has a random seed by default. Set fields of the request to change that:
+//
+//	request := peerster.Topology("ring", 5)
+//	request.Engine = peerster.EngineLocal
 func Topology(name string, nodes uint32) *pb.CreateNetworkRequest {
 	topology := &pb.Topology{Name: name, Nodes: nodes}
 	return &pb.CreateNetworkRequest{Shape: &pb.CreateNetworkRequest_Topology{Topology: topology}}
 }
 
-// Submission is an external program of which only the directory is known: its files say how it is built and started. Without a directory it is
-// nil, and nodes are ours.
+// Submission returns the external program in directory, for the Program field of a request. The server detects how to
+// build and start the program from its files. If directory is empty, Submission returns nil, which selects the built-in
+// node.
 func Submission(directory string) *pb.ExternalProgram {
 	if directory == "" {
 		return nil
 	}
 	if absolute, err := filepath.Abs(directory); err == nil {
-		directory = absolute // where nobody knows where this is, the server says that it needs a path from the root
+		directory = absolute // If Abs fails, the server rejects the relative path.
 	}
 	return &pb.ExternalProgram{Directory: directory}
 }
 
-var engines = map[string]pb.NetworkEngine{
-	"emulated":  pb.NetworkEngine_NETWORK_ENGINE_EMULATED,
-	"local":     pb.NetworkEngine_NETWORK_ENGINE_LOCAL,
-	"processes": pb.NetworkEngine_NETWORK_ENGINE_PROCESSES,
-	"attached":  pb.NetworkEngine_NETWORK_ENGINE_ATTACHED,
-}
-
-// Engine is where the nodes of a network live: emulated, local, processes or attached (docs/attached.md). Empty: processes for an external program, else emulated,
-// unless a file says so.
-func Engine(name string) (pb.NetworkEngine, error) {
-	engine, known := engines[name]
-	if !known && name != "" {
-		return engine, fmt.Errorf("the engine is %q; it must be emulated, local, processes or attached", name)
-	}
-	return engine, nil
-}
-
-// Kill ends at once a node that StartNode has started, as a crash does.
-func (n *Node) Kill() {
-	if n.process != nil {
-		n.process.Kill()
-	}
-}
-
-// Said are the last lines of a node that StartNode has started.
-func (n *Node) Said() string { return saidBy(n.process) }
-
-// Said are the last lines of the server that StartNetwork has started.
-func (n *Network) Said() string { return saidBy(n.process) }
-
-func saidBy(process *program.Process) string {
-	if process == nil {
+// Output returns the last 200 lines that the server has written to standard output and standard error. It returns ""
+// unless [StartNetwork] started the server.
+func (n *Network) Output() string {
+	if n.process == nil {
 		return ""
 	}
-	return process.Said()
+	return n.process.Output()
 }

@@ -17,31 +17,32 @@ import (
 	"github.com/peerster/peerster/clients/go/peerstertest"
 )
 
-// servers are those of all tests here: nodes take a moment to start.
+// servers holds the nodes that all TLS subtests share, because nodes are slow to start.
 type servers struct {
-	// alice speaks TLS and takes tokens, other speaks TLS with another authority, plain takes tokens only.
+	// alice accepts TLS and tokens, other uses a different certificate authority, and plain accepts only tokens.
 	alice, other, plain *peerster.Node
-	// The directory is that of alice.
+	// directory is alice's -tls directory, and tokens is the path of the token file.
 	directory, tokens string
 }
 
-// Not parallel: some of these change the environment. `make verify CHECK=extended` has those, too, whose statements other tests show: without TLS, or of the node.
+// TestTLS is not parallel because some subtests change the environment. Subtests that overlap with other suites run
+// only if PEERSTER_THOROUGH is set.
 func TestTLS(t *testing.T) {
 	s := servers{directory: t.TempDir(), tokens: filepath.Join(t.TempDir(), "tokens")}
 	s.alice = peerstertest.StartNode(t, "alice", "-tls="+s.directory, "-token-file="+s.tokens)
 	s.other = peerstertest.StartNode(t, "other", "-tls="+t.TempDir())
 	s.plain = peerstertest.StartNode(t, "plain", "-token-file="+s.tokens)
 	tests := map[string]func(*testing.T, servers){
-		"the three copied files reach a node, also at an address that its certificate lacks": reachByFiles,
-		"the environment names the directory or a file of tokens unless options do":          reachByEnvironment,
-		"servers that the directory does not vouch for are not trusted":                      distrustServers,
-		"clients that a server does not know are told why":                                   refuseStrangers,
-		"a directory that lacks a file or has another one is refused before any call":        refuseDirectories,
+		"connects with copied files, even at an address that is not in the certificate": testCertificateFiles,
+		"reads credentials from the environment unless options override them":           testEnvironment,
+		"rejects untrusted servers":                          testUntrustedServers,
+		"reports why the server rejected the client":         testUnauthenticatedClients,
+		"rejects missing or invalid files before connecting": testInvalidDirectories,
 	}
 	if os.Getenv("PEERSTER_THOROUGH") != "" {
-		tests["a network and its nodes are reached"] = reachNetwork
-		tests["a missing scope is named"] = refuseByScope
-		tests["a watch goes on after cuts and ends with a server that it does not trust"] = watchOverCuts
+		tests["connects to a network and its nodes"] = testNetworkOverTLS
+		tests["reports a missing scope"] = testMissingScope
+		tests["resumes a watch until it reaches an untrusted server"] = testWatchOverTLS
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) { test(t, s) })
@@ -54,98 +55,98 @@ func connect(t *testing.T, address string, options ...grpc.DialOption) *peerster
 	return node
 }
 
-// expectRefusal sends with these options, and wants to be told why that may not be.
-func expectRefusal(t *testing.T, address, reason, said string, options ...grpc.DialOption) *peerster.Error {
+// expectSendError connects with the options and checks that Send fails with the given reason and message substring.
+func expectSendError(t *testing.T, address, reason, substring string, options ...grpc.DialOption) *peerster.Error {
 	t.Helper()
-	_, err := connect(t, address, options...).Send(soon(t), "hello")
-	var refused *peerster.Error
-	if !errors.As(err, &refused) || refused.Reason != reason || !strings.Contains(refused.Message, said) {
-		t.Fatalf("got %v, not %s with %q", err, reason, said)
+	_, err := connect(t, address, options...).Send(testContext(t), "hello")
+	var failure *peerster.Error
+	if !errors.As(err, &failure) || failure.Reason != reason || !strings.Contains(failure.Message, substring) {
+		t.Fatalf("got %v, want %s with %q", err, reason, substring)
 	}
-	return refused
+	return failure
 }
 
-func reachByFiles(t *testing.T, s servers) {
-	files := copied(t, s.directory, three...)
+func testCertificateFiles(t *testing.T, s servers) {
+	files := copyFiles(t, s.directory, clientFiles...)
 	for _, address := range []string{s.alice.Address(), startProxyAt(t, "127.0.0.2", s.alice.Address()).address()} {
-		if info := must(connect(t, address, peerster.WithTLS(files)).Info(soon(t)))(t); info.Name != "alice" {
-			t.Fatalf("%s leads to %s", address, info.Name)
+		if info := must(connect(t, address, peerster.WithTLS(files)).Info(testContext(t)))(t); info.Name != "alice" {
+			t.Fatalf("node at %s is %s, want alice", address, info.Name)
 		}
 	}
 }
 
-func reachByEnvironment(t *testing.T, s servers) {
-	t.Setenv("PEERSTER_TLS", copied(t, s.directory, three...))
-	must(connect(t, s.alice.Address()).Info(soon(t)))(t)
-	t.Setenv("PEERSTER_TLS", copied(t, s.directory, "ca.pem"))
+func testEnvironment(t *testing.T, s servers) {
+	t.Setenv("PEERSTER_TLS", copyFiles(t, s.directory, clientFiles...))
+	must(connect(t, s.alice.Address()).Info(testContext(t)))(t)
+	t.Setenv("PEERSTER_TLS", copyFiles(t, s.directory, "ca.pem"))
 	t.Setenv("PEERSTER_TOKEN_FILE", s.tokens)
-	must(connect(t, s.alice.Address()).Info(soon(t)))(t)
-	must(connect(t, s.plain.Address(), peerster.WithTLS("")).Info(soon(t)))(t)
-	must(peerstertest.StartNode(t, "bob").Info(soon(t)))(t) // which is reached as it says
+	must(connect(t, s.alice.Address()).Info(testContext(t)))(t)
+	must(connect(t, s.plain.Address(), peerster.WithTLS("")).Info(testContext(t)))(t)
+	must(peerstertest.StartNode(t, "bob").Info(testContext(t)))(t) // A started node ignores the variables.
 }
 
-func reachNetwork(t *testing.T, s servers) {
+func testNetworkOverTLS(t *testing.T, s servers) {
 	directory := t.TempDir()
 	started := peerstertest.StartNetwork(t, peerstertest.Topology("line", 2), "--tls="+directory)
-	network := must(peerster.ConnectNetwork(started.Node("n1").Address(), started.Name(), peerster.WithTLS(copied(t, directory, three...))))(t)
+	network := must(peerster.ConnectNetwork(started.Node("n1").Address(), started.Name(), peerster.WithTLS(copyFiles(t, directory, clientFiles...))))(t)
 	defer network.Close()
-	must(network.Node("n1").Send(soon(t), "hello"))(t)
-	check(t, network.AwaitConverged(soon(t), time.Minute))
+	must(network.Node("n1").Send(testContext(t), "hello"))(t)
+	check(t, network.AwaitConverged(testContext(t), time.Minute))
 }
 
-func distrustServers(t *testing.T, s servers) {
-	trusted := peerster.WithTLS(copied(t, s.directory, three...))
-	refused := expectRefusal(t, s.other.Address(), "UNTRUSTED_SERVER", "another authority than ca.pem: copy ca.pem", trusted)
-	if refused.Code != codes.Unauthenticated || status.Code(refused) != codes.Unauthenticated {
-		t.Fatalf("its code is %v, %v", refused.Code, status.Code(refused))
+func testUntrustedServers(t *testing.T, s servers) {
+	trusted := peerster.WithTLS(copyFiles(t, s.directory, clientFiles...))
+	failure := expectSendError(t, s.other.Address(), "UNTRUSTED_SERVER", "not signed by the authority in ca.pem: copy ca.pem", trusted)
+	if failure.Code != codes.Unauthenticated || status.Code(failure) != codes.Unauthenticated {
+		t.Fatalf("got codes %v and %v, want Unauthenticated", failure.Code, status.Code(failure))
 	}
-	expectRefusal(t, s.plain.Address(), "UNTRUSTED_SERVER", "speaks no TLS", trusted)
-	directory := copied(t, s.directory, append([]string{"ca-key.pem", "server.pem", "server-key.pem"}, three...)...)
+	expectSendError(t, s.plain.Address(), "UNTRUSTED_SERVER", "does not use TLS", trusted)
+	directory := copyFiles(t, s.directory, append([]string{"ca-key.pem", "server.pem", "server-key.pem"}, clientFiles...)...)
 	runTLS(t, "renew", directory, "--days", "0")
-	check(t, os.Remove(filepath.Join(directory, "ca-key.pem"))) // else the node would make a new one
-	expectRefusal(t, peerstertest.StartNode(t, "late", "-tls="+directory).Address(), "UNTRUSTED_SERVER", "has expired", trusted)
+	check(t, os.Remove(filepath.Join(directory, "ca-key.pem"))) // Prevents automatic renewal.
+	expectSendError(t, peerstertest.StartNode(t, "late", "-tls="+directory).Address(), "UNTRUSTED_SERVER", "has expired", trusted)
 }
 
-func refuseStrangers(t *testing.T, s servers) {
-	expectRefusal(t, s.plain.Address(), "UNAUTHENTICATED", "token")
-	authority := peerster.WithTLS(copied(t, s.directory, "ca.pem"))
+func testUnauthenticatedClients(t *testing.T, s servers) {
+	expectSendError(t, s.plain.Address(), "UNAUTHENTICATED", "token")
+	authority := peerster.WithTLS(copyFiles(t, s.directory, "ca.pem"))
 	words := strings.Fields(string(must(os.ReadFile(s.tokens))(t)))
-	must(connect(t, s.alice.Address(), authority, peerster.WithToken(words[len(words)-1])).Send(soon(t), "hello"))(t)
+	must(connect(t, s.alice.Address(), authority, peerster.WithToken(words[len(words)-1])).Send(testContext(t), "hello"))(t)
 }
 
-func refuseByScope(t *testing.T, s servers) {
-	files := peerster.WithTLS(certificatesFor(t, s.directory, "--scope", "read"))
-	must(connect(t, s.alice.Address(), files).Info(soon(t)))(t)
-	refused := expectRefusal(t, s.alice.Address(), "MISSING_SCOPE", "", files)
-	if refused.Code != codes.PermissionDenied || refused.Metadata["requiredScope"] != "write" || refused.Metadata["scope"] != "read" {
-		t.Fatalf("got %#v", refused)
+func testMissingScope(t *testing.T, s servers) {
+	files := peerster.WithTLS(issueCertificate(t, s.directory, "--scope", "read"))
+	must(connect(t, s.alice.Address(), files).Info(testContext(t)))(t)
+	failure := expectSendError(t, s.alice.Address(), "MISSING_SCOPE", "", files)
+	if failure.Code != codes.PermissionDenied || failure.Metadata["requiredScope"] != "write" || failure.Metadata["scope"] != "read" {
+		t.Fatalf("got %#v", failure)
 	}
 }
 
-func refuseDirectories(t *testing.T, s servers) {
-	for _, name := range three {
-		files := copied(t, s.directory, three...)
+func testInvalidDirectories(t *testing.T, s servers) {
+	for _, name := range clientFiles {
+		files := copyFiles(t, s.directory, clientFiles...)
 		path := filepath.Join(files, name)
 		check(t, os.WriteFile(path, []byte("hello"), 0o600))
 		expectInvalid(t, files, "copy ca.pem, client.pem and client-key.pem")
 		check(t, os.Remove(path))
-		expectInvalid(t, files, fmt.Sprintf("there is no %s: copy ca.pem, client.pem and client-key.pem", path))
+		expectInvalid(t, files, fmt.Sprintf("%s not found: copy ca.pem, client.pem and client-key.pem", path))
 	}
 }
 
-func expectInvalid(t *testing.T, directory, said string) {
+func expectInvalid(t *testing.T, directory, substring string) {
 	t.Helper()
 	_, err := peerster.Connect("127.0.0.1:1", peerster.WithTLS(directory))
-	if peerster.ReasonOf(err) != "INVALID_CREDENTIALS" || !strings.Contains(err.Error(), said) {
-		t.Errorf("got %v, not %q", err, said)
+	if peerster.ReasonOf(err) != "INVALID_CREDENTIALS" || !strings.Contains(err.Error(), substring) {
+		t.Errorf("got %v, want %q", err, substring)
 	}
 }
 
-func watchOverCuts(t *testing.T, s servers) {
+func testWatchOverTLS(t *testing.T, s servers) {
 	proxy := startProxy(t, s.alice.Address())
-	watch := must(connect(t, proxy.address(), peerster.WithTLS(s.directory)).Watch(soon(t)))(t)
+	watch := must(connect(t, proxy.address(), peerster.WithTLS(s.directory)).Watch(testContext(t)))(t)
 	defer watch.Close()
-	must(s.alice.Send(soon(t), "1"))(t)
+	must(s.alice.Send(testContext(t), "1"))(t)
 	got, last := 0, error(nil)
 	for message, err := range watch.All() {
 		if last = err; err != nil {
@@ -155,12 +156,12 @@ func watchOverCuts(t *testing.T, s servers) {
 			t.Fatalf("got %q after %d", message.Text, got-1)
 		}
 		if got == 10 {
-			proxy.leadTo(s.other.Address())
+			proxy.setTarget(s.other.Address())
 		}
-		must(s.alice.Send(soon(t), fmt.Sprint(got+1)))(t)
-		proxy.cut()
+		must(s.alice.Send(testContext(t), fmt.Sprint(got+1)))(t)
+		proxy.disconnect()
 	}
 	if got < 10 || peerster.ReasonOf(last) != "UNTRUSTED_SERVER" {
-		t.Fatalf("it ended after %d with %v", got, last)
+		t.Fatalf("watch ended after %d messages with %v", got, last)
 	}
 }

@@ -19,23 +19,23 @@ import (
 
 const metahash = "1804cd34f9d6cc735b70b634786f9d5a42243d0da1ecd5f1e681d718a370899e"
 
-// content is the file of the transcript.
+// content returns the content of the file that the transcript shares.
 func content() []byte {
 	bytes := make([]byte, 20_000)
-	for place := range bytes {
-		bytes[place] = byte(place % 251)
+	for i := range bytes {
+		bytes[i] = byte(i % 251)
 	}
 	return bytes
 }
 
-// transcript is a session; its steps have the numbers of clients/README.md.
+// transcript runs the session that every client must pass. The step numbers match clients/README.md.
 type transcript struct {
 	*testing.T
 	ctx     context.Context
 	network *peerster.Network
 }
 
-func TestTheTranscript(t *testing.T) {
+func TestTranscript(t *testing.T) {
 	t.Parallel()
 	engines := []npb.NetworkEngine{npb.NetworkEngine_NETWORK_ENGINE_EMULATED}
 	if os.Getenv("PEERSTER_THOROUGH") != "" {
@@ -47,7 +47,7 @@ func TestTheTranscript(t *testing.T) {
 			request, seed := peerstertest.Topology("line", 5), uint64(7)
 			request.Engine, request.Seed, request.MaxOutputLines = engine, &seed, 2_000
 			request.Settings = map[string]float64{"antiEntropy": 1_000, "searchTimeout": 300}
-			session := transcript{T: t, ctx: soon(t), network: peerstertest.StartNetwork(t, request)}
+			session := transcript{T: t, ctx: testContext(t), network: peerstertest.StartNetwork(t, request)}
 			session.step1Create()
 			session.step2AddAPeer()
 			session.steps3And4SendWatchResume()
@@ -56,9 +56,9 @@ func TestTheTranscript(t *testing.T) {
 			session.step10Share()
 			session.step11Search()
 			session.step12Download()
-			cut := session.steps13And14Partition()
-			session.steps15And16Explain(cut)
-			session.step17Heal(cut)
+			faultID := session.steps13And14Partition()
+			session.steps15And16Explain(faultID)
+			session.step17Heal(faultID)
 			session.steps18To20CrashAndRestart()
 			session.step21Lines()
 			session.step22Errors()
@@ -69,12 +69,12 @@ func TestTheTranscript(t *testing.T) {
 }
 
 func (t transcript) step1Create() {
-	told := must(t.network.Describe(t.ctx))(t.T)
+	got := must(t.network.Describe(t.ctx))(t.T)
 	var nodes, links []string
-	for _, node := range told.Nodes {
+	for _, node := range got.Nodes {
 		nodes = append(nodes, node.Name+" "+node.State.String())
 	}
-	for _, link := range told.Links {
+	for _, link := range got.Links {
 		links = append(links, link.A+"–"+link.B)
 	}
 	t.equal(strings.Join(nodes, ", "), "n1 NODE_STATE_UP, n2 NODE_STATE_UP, n3 NODE_STATE_UP, n4 NODE_STATE_UP, n5 NODE_STATE_UP")
@@ -83,7 +83,7 @@ func (t transcript) step1Create() {
 
 func (t transcript) step2AddAPeer() {
 	address := must(t.node("n5").Info(t.ctx))(t.T).GossipAddress
-	added := must(t.node("n3").AddPeer(t.ctx, address))(t.T)
+	added := must(t.node("n3").AddPeerAddress(t.ctx, address))(t.T)
 	t.equal([]any{added.Address, added.Configured}, []any{address, true})
 	peers := must(t.node("n3").Peers(t.ctx))(t.T)
 	isAdded := func(peer *pb.Peer) bool { return peer.Address == address }
@@ -98,34 +98,34 @@ func (t transcript) steps3And4SendWatchResume() {
 	sent := t.send("n1", "hello")
 	t.equal(sent.Origin, "n1")
 	t.equal(sent.Id, 1)
-	t.await("n5", peerster.Vector{"n1": 1})
+	t.await("n5", peerster.VersionVector{"n1": 1})
 	t.equal(next(), "n1 1 hello")
-	proxy.cut()
+	proxy.disconnect()
 	t.equal(t.send("n1", "while cut").Id, 2)
-	t.await("n5", peerster.Vector{"n1": 2})
+	t.await("n5", peerster.VersionVector{"n1": 2})
 	t.equal(next(), "n1 2 while cut")
 }
 
 func (t transcript) steps5And6Await() {
 	t.equal(t.send("n5", "hello back").Id, 1)
-	t.converge(peerster.Vector{"n1": 2, "n5": 1})
-	t.equal(must(t.node("n1").Status(t.ctx))(t.T), peerster.Vector{"n1": 2, "n5": 1})
-	late := t.refused(t.node("n1").AwaitRumors(t.ctx, peerster.Vector{"n9": 1}, 100*time.Millisecond), "TIMED_OUT")
-	t.equal(late.Metadata["missingOriginCount"], "1")
+	t.converge(peerster.VersionVector{"n1": 2, "n5": 1})
+	t.equal(must(t.node("n1").VersionVector(t.ctx))(t.T), peerster.VersionVector{"n1": 2, "n5": 1})
+	timeout := t.expectReason(t.node("n1").AwaitRumors(t.ctx, peerster.VersionVector{"n9": 1}, 100*time.Millisecond), "TIMED_OUT")
+	t.equal(timeout.Metadata["missingOriginCount"], "1")
 }
 
 func (t transcript) steps7To9PrivateMessage() {
 	peers, routes := must(t.node("n1").Peers(t.ctx))(t.T), must(t.node("n1").Routes(t.ctx))(t.T)
 	t.equal([]int{len(peers), len(routes)}, []int{1, 1})
 	t.equal([]string{routes[0].Destination, routes[0].NextHop}, []string{"n5", peers[0].Address})
-	next := t.watch(t.node("n5"), peerster.Filtered(&pb.MessageFilter{Kind: pb.MessageKind_MESSAGE_KIND_PRIVATE}))
+	next := t.watch(t.node("n5"), peerster.WithFilter(&pb.MessageFilter{Kind: pb.MessageKind_MESSAGE_KIND_PRIVATE}))
 	t.equal(must(t.node("n1").SendPrivate(t.ctx, "n5", "for you alone"))(t.T).Id, 0)
 	must(t.network.Advance(t.ctx, 100*time.Millisecond))(t.T)
 	t.equal(next(), "n1 0 for you alone")
 	t.equal(t.texts("n5", &pb.MessageFilter{Conversation: "n1"}), []string{"for you alone"})
 	t.equal(len(t.texts("n3", &pb.MessageFilter{Kind: pb.MessageKind_MESSAGE_KIND_PRIVATE})), 0)
 	_, err := t.node("n1").SendPrivate(t.ctx, "n9", "for nobody")
-	t.refused(err, "NO_ROUTE")
+	t.expectReason(err, "NO_ROUTE")
 }
 
 func (t transcript) step10Share() {
@@ -159,74 +159,74 @@ func (t transcript) step12Download() {
 }
 
 func (t transcript) steps13And14Partition() string {
-	cut := must(t.network.Partition(t.ctx, "n1..n2"))(t.T)
+	faultID := must(t.network.Partition(t.ctx, []string{"n1..n2"}))(t.T)
 	faults := must(t.network.Faults(t.ctx))(t.T)
-	t.equal([]any{len(faults), faults[0].Id}, []any{1, cut})
+	t.equal([]any{len(faults), faults[0].Id}, []any{1, faultID})
 	t.equal(t.send("n1", "left").Id, 3)
 	t.equal(t.send("n5", "right").Id, 2)
-	t.equal(must(t.network.RunUntilHeld(t.ctx, peerster.Vector{"n1": 3}, time.Minute, "n1..n2"))(t.T), true)
-	t.equal(must(t.network.RunUntilHeld(t.ctx, peerster.Vector{"n5": 2}, time.Minute, "n3..n5"))(t.T), true)
+	t.equal(must(t.network.RunUntilDelivered(t.ctx, peerster.VersionVector{"n1": 3}, time.Minute, "n1..n2"))(t.T), true)
+	t.equal(must(t.network.RunUntilDelivered(t.ctx, peerster.VersionVector{"n5": 2}, time.Minute, "n3..n5"))(t.T), true)
 	must(t.network.Advance(t.ctx, 500*time.Millisecond))(t.T)
-	t.equal(must(t.node("n3").Status(t.ctx))(t.T), peerster.Vector{"n1": 2, "n5": 2})
-	return cut
+	t.equal(must(t.node("n3").VersionVector(t.ctx))(t.T), peerster.VersionVector{"n1": 2, "n5": 2})
+	return faultID
 }
 
-func (t transcript) steps15And16Explain(cut string) {
+func (t transcript) steps15And16Explain(faultID string) {
 	rumor := must(t.network.ExplainRumor(t.ctx, &npb.RumorAtNode{Origin: "n1", Id: 3, Node: "n5"}))(t.T)
 	t.equal([]any{rumor.Converged, len(rumor.Missing)}, []any{false, 1})
-	lack := rumor.Missing[0]
-	slices.Sort(lack.Replicas)
-	t.equal([]any{lack.Node, lack.Origin, lack.FirstId, lack.LastId, lack.Replicas}, []any{"n5", "n1", 3, 3, []string{"n1", "n2"}})
-	isCut := func(each *npb.Obstacle) bool {
-		return each.Kind == npb.ObstacleKind_OBSTACLE_KIND_LINK_FAILURE && each.FaultId == cut
+	missing := rumor.Missing[0]
+	slices.Sort(missing.Replicas)
+	t.equal([]any{missing.Node, missing.Origin, missing.FirstId, missing.LastId, missing.Replicas}, []any{"n5", "n1", 3, 3, []string{"n1", "n2"}})
+	isPartition := func(each *npb.Obstacle) bool {
+		return each.Kind == npb.ObstacleKind_OBSTACLE_KIND_LINK_FAILURE && each.FaultId == faultID
 	}
-	t.equal(slices.ContainsFunc(lack.Obstacles, isCut), true)
+	t.equal(slices.ContainsFunc(missing.Obstacles, isPartition), true)
 	whole := must(t.network.Explain(t.ctx))(t.T)
 	t.equal([]any{whole.Converged, whole.MissingCount}, []any{false, 5})
 }
 
-func (t transcript) step17Heal(cut string) {
-	check(t.T, t.network.Heal(t.ctx, cut))
+func (t transcript) step17Heal(faultID string) {
+	check(t.T, t.network.Heal(t.ctx, faultID))
 	t.equal(len(must(t.network.Faults(t.ctx))(t.T)), 0)
-	t.converge(peerster.Vector{"n1": 3, "n5": 2})
+	t.converge(peerster.VersionVector{"n1": 3, "n5": 2})
 	t.equal(must(t.network.Explain(t.ctx))(t.T).Converged, true)
 }
 
 func (t transcript) steps18To20CrashAndRestart() {
 	next := t.watch(t.node("n4"), peerster.FromBeginning())
-	told := []string{next(), next(), next(), next(), next()}
-	slices.Sort(told)
-	t.equal(told, []string{"n1 1 hello", "n1 2 while cut", "n1 3 left", "n5 1 hello back", "n5 2 right"})
-	check(t.T, t.network.Crash(t.ctx, "n4"))
+	got := []string{next(), next(), next(), next(), next()}
+	slices.Sort(got)
+	t.equal(got, []string{"n1 1 hello", "n1 2 while cut", "n1 3 left", "n5 1 hello back", "n5 2 right"})
+	check(t.T, t.network.Kill(t.ctx, "n4"))
 	_, err := t.node("n4").Info(t.ctx)
-	t.refused(err, "CLOSED")
-	for node, err := range t.network.States(t.ctx) {
+	t.expectReason(err, "CLOSED")
+	for node, err := range t.network.NodeStatuses(t.ctx) {
 		check(t.T, err)
 		t.equal([]any{node.Name, node.State == npb.NodeState_NODE_STATE_DOWN}, []any{node.Name, node.Name == "n4"})
 	}
 	t.equal(t.send("n1", "without n4").Id, 4)
-	t.await("n5", peerster.Vector{"n1": 4})
-	check(t.T, t.network.Restart(t.ctx, npb.NodeMemory_NODE_MEMORY_LOST, "n4"))
-	t.await("n4", peerster.Vector{"n1": 4, "n5": 2})
+	t.await("n5", peerster.VersionVector{"n1": 4})
+	check(t.T, t.network.Restart(t.ctx, "n4"))
+	t.await("n4", peerster.VersionVector{"n1": 4, "n5": 2})
 	t.equal(next(), "n1 4 without n4")
 	t.equal(len(t.texts("n4", &pb.MessageFilter{Kind: pb.MessageKind_MESSAGE_KIND_RUMOR})), 6)
-	t.converge(peerster.Vector{"n1": 4, "n5": 2})
+	t.converge(peerster.VersionVector{"n1": 4, "n5": 2})
 }
 
 func (t transcript) step21Lines() {
-	lines := must(t.network.Lines(t.ctx, "n5", 0))(t.T)
+	lines := must(t.network.OutputLines(t.ctx, "n5", 0))(t.T)
 	isPrivate := func(line string) bool {
 		return strings.HasPrefix(line, "PRIVATE origin n1 hop-limit ") && strings.HasSuffix(line, " contents for you alone")
 	}
 	t.equal([]bool{slices.Contains(lines, "CLIENT MESSAGE hello back"), slices.ContainsFunc(lines, isPrivate)}, []bool{true, true})
-	t.equal(len(must(t.network.Lines(t.ctx, "n5", 2))(t.T)), 2)
+	t.equal(len(must(t.network.OutputLines(t.ctx, "n5", 2))(t.T)), 2)
 }
 
 func (t transcript) step22Errors() {
 	_, err := t.node("n9").Info(t.ctx)
-	t.refused(err, "UNKNOWN_NODE")
+	t.expectReason(err, "UNKNOWN_NODE")
 	_, err = t.node("n1").Send(t.ctx, strings.Repeat("x", 8_193))
-	t.equal(t.refused(err, "TEXT_TOO_LONG").Metadata["limit"], "8192")
+	t.equal(t.expectReason(err, "TEXT_TOO_LONG").Metadata["limit"], "8192")
 }
 
 func (t transcript) step23Report(engine npb.NetworkEngine) {
@@ -247,19 +247,19 @@ func (t transcript) send(node, text string) *pb.SendMessageResponse {
 	return must(t.node(node).Send(t.ctx, text))(t.T)
 }
 
-func (t transcript) await(node string, vector peerster.Vector) {
+func (t transcript) await(node string, vector peerster.VersionVector) {
 	t.Helper()
 	check(t.T, t.node(node).AwaitRumors(t.ctx, vector, time.Minute))
 }
 
-// converge waits until all agree, and holds what they agree on against a vector.
-func (t transcript) converge(vector peerster.Vector) {
+// converge waits for convergence and checks the resulting version vector.
+func (t transcript) converge(vector peerster.VersionVector) {
 	t.Helper()
 	check(t.T, t.network.AwaitConverged(t.ctx, time.Minute))
-	t.equal(must(t.node("n2").Status(t.ctx))(t.T), vector)
+	t.equal(must(t.node("n2").VersionVector(t.ctx))(t.T), vector)
 }
 
-// watch begins a watch and returns what tells its next message.
+// watch starts a watch and returns a function that reads and formats the next message.
 func (t transcript) watch(node *peerster.Node, options ...peerster.WatchOption) func() string {
 	t.Helper()
 	watch := must(node.Watch(t.ctx, options...))(t.T)
@@ -285,8 +285,8 @@ func (t transcript) texts(node string, filter *pb.MessageFilter) []string {
 	return texts
 }
 
-// refused is the error, which must have a reason.
-func (t transcript) refused(err error, reason string) *peerster.Error {
+// expectReason checks that err has the given reason and returns it as an *Error.
+func (t transcript) expectReason(err error, reason string) *peerster.Error {
 	t.Helper()
 	e, _ := err.(*peerster.Error)
 	if e == nil || e.Reason != reason {
@@ -295,7 +295,7 @@ func (t transcript) refused(err error, reason string) *peerster.Error {
 	return e
 }
 
-// equal compares as the two are printed: numbers of different types are the same.
+// equal compares the printed forms of two values, so numbers of different types can be equal.
 func (t transcript) equal(got, want any) {
 	t.Helper()
 	if fmt.Sprint(got) != fmt.Sprint(want) {

@@ -1,3 +1,12 @@
+// This file implements resumable watches on top of the WatchRumors RPC.
+//
+// A watch stores the resume token of each response and resubscribes with that token after a transient error. A node
+// that restarts without its log receives old rumors again from its peers, so the watch also filters duplicates by
+// origin, epoch and ID.
+//
+// On an emulated network, a watch calls ListMessages with a wait timeout before each receive. That call advances
+// virtual time exactly until the next message, which keeps runs deterministic.
+
 package peerster
 
 import (
@@ -15,68 +24,79 @@ import (
 )
 
 const (
-	firstPause   = 50 * time.Millisecond
-	longestPause = time.Second
-	// answerTimeout is the time in which a stream has to begin: a call may stay without an answer whose server ends just then.
-	answerTimeout = 10 * time.Second
+	minBackoff = 50 * time.Millisecond
+	maxBackoff = time.Second
+	// subscribeTimeout limits the wait for the first response of a stream. A call that races with a server shutdown may
+	// never get a response.
+	subscribeTimeout = 10 * time.Second
 )
 
-// Watch follows a node's messages across cuts and restarts of the node, each exactly once and in the order of its log.
+// Watch is a subscription to messages, created by [Node.Watch] or [Network.Watch]. It delivers each message once, in
+// log order, and resumes automatically after lost connections and node restarts.
+//
+// Only one goroutine may read from a Watch at a time. Close may be called from any goroutine.
 type Watch struct {
-	node    *Node
-	ctx     context.Context
-	cancel  context.CancelFunc
-	request *pb.WatchRumorsRequest
-	stream  pb.NodeService_WatchRumorsClient
-	calls   context.Context // of the stream, and of what is asked beside it
-	end     context.CancelFunc
-	seen    *seen
-	unread  []*pb.NodeMessage // of the last response: whoever leaves the loop may go on in another one
-	pause   time.Duration
-	// timeout is that of each message; 0: none.
+	node         *Node
+	ctx          context.Context
+	cancel       context.CancelFunc
+	request      *pb.WatchRumorsRequest
+	stream       pb.NodeService_WatchRumorsClient
+	streamCtx    context.Context // context of the current stream and its auxiliary calls
+	cancelStream context.CancelFunc
+	dedup        *dedup
+	unread       []*pb.NodeMessage // received but not yet yielded; kept between calls to All
+	backoff      time.Duration
+	// timeout is the maximum wait for each message, or 0 for the default.
 	timeout time.Duration
-	// looksOn: an emulated network does not run for this watch.
-	looksOn bool
-	virtual bool
+	// isPassive is true if reading must not advance an emulated network.
+	isPassive bool
+	isVirtual bool
 }
 
-// WatchOption says where a watch begins and what it is about.
+// WatchOption configures [Node.Watch] and [Network.Watch].
 type WatchOption func(*Watch)
 
-// patience is how much of its time an emulated network runs for a message.
-const patience = time.Minute
+// defaultVirtualTimeout is the default wait for each message on an emulated network, in virtual time.
+const defaultVirtualTimeout = time.Minute
 
-// FromBeginning begins with the oldest message that the node keeps. Without it a watch begins with what comes after it.
+// FromBeginning starts the watch at the oldest message in the node's log. By default, a watch delivers only new
+// messages.
 func FromBeginning() WatchOption {
 	return func(w *Watch) { w.request.ResumeToken, w.request.FromBeginning = "", true }
 }
 
-// After begins after a message, by the Next of a SendMessageResponse or of any other response.
-func After(resumeToken string) WatchOption {
+// WithResumeToken starts the watch after the message with the given ResumeToken. Messages and SendMessage responses
+// have such a token. The watch fails with reason RESUME_TOKEN_EXPIRED if the log no longer has the messages that
+// follow.
+func WithResumeToken(resumeToken string) WatchOption {
 	return func(w *Watch) { w.request.ResumeToken, w.request.FromBeginning = resumeToken, false }
 }
 
-// Filtered leaves out what the filter does not let pass.
-func Filtered(filter *pb.MessageFilter) WatchOption {
+// WithFilter restricts the watch to messages that match filter.
+func WithFilter(filter *pb.MessageFilter) WatchOption {
 	return func(w *Watch) { w.request.Filter = filter }
 }
 
-// Within is how long to wait for each message, of the network's time; then All yields the reason TIMED_OUT, and may be asked again. Without it an
-// emulated network runs for a minute, and any other node is waited for as long as it takes.
-func Within(timeout time.Duration) WatchOption {
+// WithTimeout limits the wait for each message, in network time. If the timeout expires, the read fails with reason
+// TIMED_OUT, and the watch remains usable. The default is one minute on an emulated network and no limit otherwise.
+func WithTimeout(timeout time.Duration) WatchOption {
 	return func(w *Watch) { w.timeout = timeout }
 }
 
-// LookingOn lets an emulated network run only during other calls. Without it the network runs while somebody waits for the next message, and no
-// further. Within has no effect there.
-func LookingOn() WatchOption {
-	return func(w *Watch) { w.looksOn = true }
+// WithoutAdvancingTime prevents the watch from advancing an emulated network, so messages arrive only while other calls
+// advance time. [WithTimeout] then does not apply. By default, a read advances the network until the next message
+// arrives. The option has no effect on other engines.
+func WithoutAdvancingTime() WatchOption {
+	return func(w *Watch) { w.isPassive = true }
 }
 
-// Watch subscribes. The subscription stands when this returns: whatever is accepted from then on will come. It ends with its context.
+// Watch subscribes to the node's messages. Every message that the node accepts after Watch returns is delivered. The
+// watch ends when ctx is done or [Watch.Close] is called.
+//
+// Watch fails with codes.Unavailable if the node is unreachable or does not respond within 10 seconds.
 func (n *Node) Watch(ctx context.Context, options ...WatchOption) (*Watch, error) {
 	ctx, cancel := context.WithCancel(ctx)
-	watch := &Watch{node: n, ctx: ctx, cancel: cancel, request: &pb.WatchRumorsRequest{}, seen: newSeen(), pause: firstPause}
+	watch := &Watch{node: n, ctx: ctx, cancel: cancel, request: &pb.WatchRumorsRequest{}, dedup: newDedup(), backoff: minBackoff}
 	for _, option := range options {
 		option(watch)
 	}
@@ -87,11 +107,26 @@ func (n *Node) Watch(ctx context.Context, options ...WatchOption) (*Watch, error
 	return watch, nil
 }
 
-// Close ends the watch.
+// Close ends the watch and unblocks a pending read. It is safe to call Close more than once.
 func (w *Watch) Close() { w.cancel() }
 
-// All yields messages until the watch is closed or its context is canceled, which is no error. An error ends it, and so does the deadline of
-// its context, which is one: a loop that waits for a message must not end as if it had come.
+// String returns a description such as "Watch(Node(alice at 127.0.0.1:10000))".
+func (w *Watch) String() string { return fmt.Sprintf("Watch(%v)", w.node) }
+
+// Next waits for the next message. It returns the errors that [Watch.All] yields. If the watch is closed or its
+// context is canceled, Next returns an error that matches context.Canceled.
+func (w *Watch) Next() (*pb.NodeMessage, error) {
+	for message, err := range w.All() {
+		return message, err
+	}
+	return nil, wrap(status.FromContextError(w.ctx.Err()).Err())
+}
+
+// All returns an iterator over the messages. After a break, another call to All continues with the next message.
+//
+// The iteration ends without an error if the watch is closed or its context is canceled. Otherwise it ends after
+// yielding an error, for example TIMED_OUT (see [WithTimeout]). An expired context deadline is yielded as an error, so
+// that a loop cannot mistake it for success.
 func (w *Watch) All() iter.Seq2[*pb.NodeMessage, error] {
 	return func(yield func(*pb.NodeMessage, error) bool) {
 		for w.ctx.Err() == nil {
@@ -103,7 +138,7 @@ func (w *Watch) All() iter.Seq2[*pb.NodeMessage, error] {
 				}
 				continue
 			}
-			response, err := w.recvInTime()
+			response, err := w.recvWithTimeout()
 			if err != nil {
 				if err := w.resume(err); err != nil {
 					yield(nil, err)
@@ -119,28 +154,30 @@ func (w *Watch) All() iter.Seq2[*pb.NodeMessage, error] {
 	}
 }
 
-// recvInTime is recv, but a server that hangs keeps nobody waiting who has said how long. An emulated network computes for as long as it takes.
-func (w *Watch) recvInTime() (*pb.WatchRumorsResponse, error) {
-	if w.virtual || w.timeout == 0 {
+// recvWithTimeout calls recv and enforces the watch's timeout even if the server hangs. An emulated network has no
+// real-time limit, because simulating the timeout can take arbitrarily long.
+func (w *Watch) recvWithTimeout() (*pb.WatchRumorsResponse, error) {
+	if w.isVirtual || w.timeout == 0 {
 		return w.recv()
 	}
-	limit := max(w.timeout, w.timeout+answerTimeout) // the sum may be too large to be one
-	return w.within(limit, timedOut(w.timeout), w.recv)
+	limit := max(w.timeout, w.timeout+subscribeTimeout) // max guards against overflow.
+	return w.receiveWithin(limit, timedOut(w.timeout), w.recv)
 }
 
-// within returns the response that receive gets. Where that takes longer than the limit, it ends the stream and returns the error late.
-func (w *Watch) within(limit time.Duration, late error, receive func() (*pb.WatchRumorsResponse, error)) (*pb.WatchRumorsResponse, error) {
-	timer := time.AfterFunc(limit, w.end)
+// receiveWithin calls receive. If that takes longer than limit, it cancels the stream and returns timeoutErr.
+func (w *Watch) receiveWithin(limit time.Duration, timeoutErr error, receive func() (*pb.WatchRumorsResponse, error)) (*pb.WatchRumorsResponse, error) {
+	timer := time.AfterFunc(limit, w.cancelStream)
 	response, err := receive()
 	if !timer.Stop() && w.ctx.Err() == nil {
-		return nil, late
+		return nil, timeoutErr
 	}
 	return response, err
 }
 
-// recv returns the next response. Where time is virtual, or limited, it first lets the network run until there is a message.
+// recv returns the next response. If the watch advances virtual time or has a timeout, recv first waits until a message
+// is available.
 func (w *Watch) recv() (*pb.WatchRumorsResponse, error) {
-	if !(w.virtual && w.looksOn) && (w.virtual || w.timeout > 0) {
+	if !(w.isVirtual && w.isPassive) && (w.isVirtual || w.timeout > 0) {
 		if err := w.awaitMessage(); err != nil {
 			return nil, err
 		}
@@ -151,12 +188,12 @@ func (w *Watch) recv() (*pb.WatchRumorsResponse, error) {
 func (w *Watch) awaitMessage() error {
 	limit := w.timeout
 	if limit == 0 {
-		limit = patience
+		limit = defaultVirtualTimeout
 	}
 	request := &pb.ListMessagesRequest{PageToken: w.request.ResumeToken, PageSize: 1, Filter: w.request.Filter, WaitTimeout: durationpb.New(limit)}
-	page, err := w.node.RPC.ListMessages(w.calls, request)
+	page, err := w.node.RPC.ListMessages(w.streamCtx, request)
 	if ReasonOf(wrap(err)) == "RESUME_TOKEN_EXPIRED" {
-		return nil // a restarted node has another log: the stream shows it
+		return nil // The node restarted with a new log, which the stream reports.
 	}
 	if err != nil || len(page.Messages) > 0 || page.NextPageToken != "" {
 		return err
@@ -165,32 +202,33 @@ func (w *Watch) awaitMessage() error {
 }
 
 func timedOut(limit time.Duration) error {
-	return &Error{Code: codes.DeadlineExceeded, Reason: "TIMED_OUT", Message: fmt.Sprintf("nothing came within %v", limit)}
+	return &Error{Code: codes.DeadlineExceeded, Reason: "TIMED_OUT", Message: fmt.Sprintf("no message received within %v", limit)}
 }
 
-// subscribe begins after what was read. The stream before it has ended.
-func (w *Watch) subscribe(late bool) error {
-	if w.end != nil {
-		w.end()
+// subscribe replaces the current stream with a new stream that starts at the stored resume token.
+func (w *Watch) subscribe(fromNow bool) error {
+	if w.cancelStream != nil {
+		w.cancelStream()
 	}
-	w.calls, w.end = context.WithCancel(w.node.Context(w.ctx))
-	limit := answerTimeout
-	if w.stream != nil && !w.virtual && w.timeout > 0 {
+	w.streamCtx, w.cancelStream = context.WithCancel(w.node.OutgoingContext(w.ctx))
+	limit := subscribeTimeout
+	if w.stream != nil && !w.isVirtual && w.timeout > 0 {
 		limit = min(w.timeout, limit)
 	}
-	unanswered := status.Errorf(codes.Unavailable, "no answer came within %v", limit)
-	first, err := w.within(limit, unanswered, func() (*pb.WatchRumorsResponse, error) { return w.begin(late) })
+	timeoutErr := status.Errorf(codes.Unavailable, "no response received within %v", limit)
+	first, err := w.receiveWithin(limit, timeoutErr, func() (*pb.WatchRumorsResponse, error) { return w.openStream(fromNow) })
 	if err != nil {
 		return wrap(err)
 	}
-	w.virtual = first.GetSubscribed().GetVirtualTime()
+	w.isVirtual = first.GetSubscribed().GetVirtualTime()
 	w.read(first)
 	return nil
 }
 
-// begin returns the first response of a new stream. Whoever begins now has "seen" what the node held before: a restarted node will tell it all again.
-func (w *Watch) begin(late bool) (*pb.WatchRumorsResponse, error) {
-	stream, err := w.node.RPC.WatchRumors(w.calls, w.request)
+// openStream opens a stream and returns its first response. If fromNow is true, the rumors that the node already has
+// are marked as seen, so that the watch does not deliver them when the node receives them again after a restart.
+func (w *Watch) openStream(fromNow bool) (*pb.WatchRumorsResponse, error) {
+	stream, err := w.node.RPC.WatchRumors(w.streamCtx, w.request)
 	if err != nil {
 		return nil, err
 	}
@@ -199,36 +237,36 @@ func (w *Watch) begin(late bool) (*pb.WatchRumorsResponse, error) {
 		return nil, err
 	}
 	if first.GetSubscribed().GetLogReset() {
-		w.seen.restart()
+		w.dedup.restart()
 	}
-	if late {
-		held, err := w.node.RPC.GetVersionVector(w.calls, &pb.GetVersionVectorRequest{})
+	if fromNow {
+		response, err := w.node.RPC.GetVersionVector(w.streamCtx, &pb.GetVersionVectorRequest{})
 		if err != nil {
 			return nil, err
 		}
-		w.seen.before(held.VersionVector)
+		w.dedup.markSeen(response.VersionVector)
 	}
 	w.stream = stream
 	return first, nil
 }
 
-// read returns the messages of a response that are new, after having noted where to resume.
+// read stores the response's resume token and returns the messages that are not duplicates.
 func (w *Watch) read(response *pb.WatchRumorsResponse) []*pb.NodeMessage {
 	var fresh []*pb.NodeMessage
 	for _, message := range response.GetBatch().GetMessages() {
-		if w.seen.add(message) {
+		if w.dedup.add(message) {
 			fresh = append(fresh, message)
 		}
 	}
 	w.request.ResumeToken = response.ResumeToken
 	if len(fresh) > 0 {
-		w.pause = firstPause
+		w.backoff = minBackoff
 	}
 	return fresh
 }
 
-// resume subscribes again after a cut, as often as it takes; nil once it has, or once the context has ended. A node that stays away for the time
-// of a message, here real time, is an error.
+// resume resubscribes with exponential backoff while errors are transient. It returns nil on success or when the
+// context is done. It returns TIMED_OUT if the node is unavailable for longer than the watch's timeout, in real time.
 func (w *Watch) resume(cause error) error {
 	since := time.Now()
 	for failure := wrap(cause); failure != nil; failure = w.subscribe(false) {
@@ -236,7 +274,7 @@ func (w *Watch) resume(cause error) error {
 		if w.ctx.Err() != nil {
 			return nil
 		}
-		if errors.As(failure, &e) && !e.isCut() {
+		if errors.As(failure, &e) && !e.IsTransient() {
 			return failure
 		}
 		if w.timeout > 0 && time.Since(since) > w.timeout {
@@ -245,67 +283,69 @@ func (w *Watch) resume(cause error) error {
 		select {
 		case <-w.ctx.Done():
 			return nil
-		case <-time.After(w.pause):
-			w.pause = min(2*w.pause, longestPause)
+		case <-time.After(w.backoff):
+			w.backoff = min(2*w.backoff, maxBackoff)
 		}
 	}
 	return nil
 }
 
-// seen is a vector of the rumors that a watch has delivered. Within one log nothing comes twice, so it is only asked after a restart of
-// the node, whose new log tells the network's rumors again. Messages without ids (simple mode) cannot be recognized and pass.
-type seen struct {
+// dedup filters out rumors that a watch has already delivered. One log never contains duplicates, so IDs are compared
+// only with the version vector from before the last log reset (earlier). Simple and private messages have no IDs and
+// always pass.
+type dedup struct {
 	highest, earlier map[vectorKey]uint32
 	first            map[vectorKey]*pb.NodeMessage
-	epochs           map[string]uint32 // of each origin when the watch began: those before it are old
+	epochs           map[string]uint32 // epoch of each origin when the watch started
 }
 
-// vectorKey is a node, and an epoch of an origin: in the stream of all nodes each of them has a vector of its own, and so has each epoch.
+// vectorKey identifies a sequence of rumor IDs. It includes the receiving node because a network watch delivers each
+// rumor once per node.
 type vectorKey struct {
 	node, origin string
 	epoch        uint32
 }
 
-func newSeen() *seen {
-	return &seen{highest: map[vectorKey]uint32{}, first: map[vectorKey]*pb.NodeMessage{}, epochs: map[string]uint32{}}
+func newDedup() *dedup {
+	return &dedup{highest: map[vectorKey]uint32{}, first: map[vectorKey]*pb.NodeMessage{}, epochs: map[string]uint32{}}
 }
 
-// restart says that another log begins.
-func (s *seen) restart() {
+// restart records that the node has started a new log.
+func (s *dedup) restart() {
 	s.earlier = make(map[vectorKey]uint32, len(s.highest))
 	for key, id := range s.highest {
 		s.earlier[key] = id
 	}
 }
 
-// before counts as seen whatever a vector holds.
-func (s *seen) before(origins []*pb.VersionVectorEntry) {
-	for _, each := range origins {
-		s.epochs[each.Origin] = each.GetEpoch()
-		s.note(vectorKey{origin: each.Origin, epoch: each.GetEpoch()}, each.LastId)
+// markSeen marks all rumors that a version vector covers as delivered.
+func (s *dedup) markSeen(entries []*pb.VersionVectorEntry) {
+	for _, entry := range entries {
+		s.epochs[entry.Origin] = entry.GetEpoch()
+		s.record(vectorKey{origin: entry.Origin, epoch: entry.GetEpoch()}, entry.LastId)
 	}
 }
 
-// add notes a message and reports whether it is new.
-func (s *seen) add(message *pb.NodeMessage) bool {
+// add records a message and reports whether it is new.
+func (s *dedup) add(message *pb.NodeMessage) bool {
 	if message.Kind != pb.MessageKind_MESSAGE_KIND_RUMOR {
 		return true
 	}
 	key := vectorKey{message.Node, message.Origin, message.GetEpoch()}
-	// What was published on the node itself after its restart is new, even where it could not know that the id was taken.
+	// A message that the node itself published after a restart is new, even if the node reused an ID.
 	isOwn := message.ReceivedFrom == ""
 	if !isOwn {
-		s.noteFirst(key, message)
+		s.detectIDReuse(key, message)
 	}
 	isOld := message.GetEpoch() < s.epochs[message.Origin]
 	isNew := isOwn || !isOld && message.Id > s.earlier[key]
-	s.note(key, message.Id)
+	s.record(key, message.Id)
 	return isNew
 }
 
-// noteFirst notices where an origin counts from 1 again, since all nodes that held its rumors have lost their memory: the id of the first one comes with
-// another text.
-func (s *seen) noteFirst(key vectorKey, message *pb.NodeMessage) {
+// detectIDReuse resets the state for an origin that has restarted its IDs at 1, which happens if every node that had
+// its rumors lost its memory. The sign is that the first ID seen from the origin reappears with a different text.
+func (s *dedup) detectIDReuse(key vectorKey, message *pb.NodeMessage) {
 	first, known := s.first[key]
 	if known && (first.Id != message.Id || first.Text == message.Text) {
 		return
@@ -317,7 +357,7 @@ func (s *seen) noteFirst(key vectorKey, message *pb.NodeMessage) {
 	}
 }
 
-func (s *seen) note(key vectorKey, id uint32) {
+func (s *dedup) record(key vectorKey, id uint32) {
 	if id > s.highest[key] {
 		s.highest[key] = id
 	}

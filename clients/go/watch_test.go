@@ -16,13 +16,12 @@ import (
 	"github.com/peerster/peerster/clients/go"
 	"github.com/peerster/peerster/clients/go/peerstertest"
 	pb "github.com/peerster/peerster/clients/go/peersterv1"
-	npb "github.com/peerster/peerster/clients/go/peersterv1alpha"
 )
 
-func TestAWatchThatIsCutAgainAndAgainDeliversEverythingOnceAndInOrder(t *testing.T) {
+func TestWatchDeliversOnceAndInOrderAcrossDisconnects(t *testing.T) {
 	t.Parallel()
-	const cuts, each = 20, 3
-	ctx, network := soon(t), createNetwork(t, peerster.Topology("line", 1))
+	const disconnects, batchSize = 20, 3
+	ctx, network := testContext(t), createNetwork(t, peerster.Topology("line", 1))
 	node := network.Node("n1")
 	proxy := startProxy(t, node.Address())
 	watched := must(peerster.ConnectNetwork(proxy.address(), network.Name()))(t)
@@ -31,7 +30,7 @@ func TestAWatchThatIsCutAgainAndAgainDeliversEverythingOnceAndInOrder(t *testing
 	defer watch.Close()
 	next, got := uint32(0), 0
 	send := func() {
-		for range each {
+		for range batchSize {
 			next++
 			must(node.Send(ctx, fmt.Sprint(next)))(t)
 		}
@@ -41,55 +40,55 @@ func TestAWatchThatIsCutAgainAndAgainDeliversEverythingOnceAndInOrder(t *testing
 		if got++; err != nil || message.Id != uint32(got) {
 			t.Fatalf("message %d is %v, %v", got, message, err)
 		}
-		if got == cuts*each {
+		if got == disconnects*batchSize {
 			break
 		}
-		// In the middle of what is there to be read.
-		if got%each == 1 && next < cuts*each {
+		// Disconnect while messages are still unread.
+		if got%batchSize == 1 && next < disconnects*batchSize {
 			send()
-			proxy.cut()
+			proxy.disconnect()
 		}
 	}
 }
 
-func TestAWatchThatIsCutAgainAndAgainOfANodeThatIsKilledTellsEveryRumorThatAnotherHoldsOnce(t *testing.T) {
+func TestWatchDeliversOnceAcrossDisconnectsAndRestarts(t *testing.T) {
 	t.Parallel()
-	const cuts, killEach = 20, 7
-	ctx, keeper := soon(t), peerstertest.StartNode(t, "keeper")
-	flags := []string{"-peers=" + must(keeper.Info(ctx))(t).GossipAddress, "-gossipAddr=127.0.0.1:0", "-set=antiEntropy=100"}
+	const disconnects, killInterval = 20, 7
+	ctx, publisher := testContext(t), peerstertest.StartNode(t, "keeper")
+	flags := []string{"-peers=" + must(publisher.Info(ctx))(t).GossipAddress, "-gossipAddr=127.0.0.1:0", "-set=antiEntropy=100"}
 	node := peerstertest.StartNode(t, "alice", flags...)
-	// A node that comes back under its old address is one that its neighbors know.
+	// Reuse the gossip address so that the publisher still knows the restarted node.
 	flags[1] = "-gossipAddr=" + must(node.Info(ctx))(t).GossipAddress
 	proxy := startProxy(t, node.Address())
 	watched := must(peerster.Connect(proxy.address()))(t)
 	defer watched.Close()
 	watch := must(watched.Watch(ctx, peerster.FromBeginning()))(t)
 	defer watch.Close()
-	must(keeper.Send(ctx, "1"))(t)
+	must(publisher.Send(ctx, "1"))(t)
 	got := 0
 	for message, err := range watch.All() {
 		if got++; err != nil || message.Text != fmt.Sprint(got) {
 			t.Fatalf("message %d is %v, %v", got, message, err)
 		}
-		if got > cuts {
+		if got > disconnects {
 			break
 		}
-		if got%killEach == 0 {
-			node.Kill()
+		if got%killInterval == 0 {
+			check(t, node.Kill(ctx))
 			node = peerstertest.StartNode(t, "alice", flags...)
-			proxy.leadTo(node.Address())
+			proxy.setTarget(node.Address())
 		}
-		proxy.cut()
-		must(keeper.Send(ctx, fmt.Sprint(got+1)))(t)
+		proxy.disconnect()
+		must(publisher.Send(ctx, fmt.Sprint(got+1)))(t)
 	}
 }
 
-func TestAWatchBeginsAfterAMessage(t *testing.T) {
+func TestWatchStartsAfterResumeToken(t *testing.T) {
 	t.Parallel()
-	ctx, node := soon(t), peerstertest.StartNode(t, "alice")
+	ctx, node := testContext(t), peerstertest.StartNode(t, "alice")
 	sent := must(node.Send(ctx, "before"))(t)
 	must(node.Send(ctx, "after"))(t)
-	watch := must(node.Watch(ctx, peerster.After(sent.ResumeToken)))(t)
+	watch := must(node.Watch(ctx, peerster.WithResumeToken(sent.ResumeToken)))(t)
 	defer watch.Close()
 	for message, err := range watch.All() {
 		if err != nil || message.Text != "after" {
@@ -99,9 +98,9 @@ func TestAWatchBeginsAfterAMessage(t *testing.T) {
 	}
 }
 
-func TestAWatchEndsWithItsContext(t *testing.T) {
+func TestWatchEndsWhenContextIsCanceled(t *testing.T) {
 	t.Parallel()
-	ctx, cancel := context.WithCancel(soon(t))
+	ctx, cancel := context.WithCancel(testContext(t))
 	watch := must(createNode(t).Watch(ctx))(t)
 	cancel()
 	for message, err := range watch.All() {
@@ -109,43 +108,43 @@ func TestAWatchEndsWithItsContext(t *testing.T) {
 	}
 }
 
-func TestAWatchThatWaitsInVainSaysSoAtItsDeadline(t *testing.T) {
+func TestWatchYieldsErrorAtContextDeadline(t *testing.T) {
 	t.Parallel()
 	node := createNode(t)
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
-	watch := must(node.Watch(ctx, peerster.LookingOn()))(t) // or the network runs for a minute of its time, at once
+	watch := must(node.Watch(ctx, peerster.WithoutAdvancingTime()))(t) // Otherwise the virtual timeout expires first.
 	defer watch.Close()
-	var ends []error
+	var errs []error
 	for _, err := range watch.All() {
-		ends = append(ends, err)
+		errs = append(errs, err)
 	}
-	if len(ends) != 1 || !errors.Is(ends[0], context.DeadlineExceeded) {
-		t.Fatalf("got %v", ends)
+	if len(errs) != 1 || !errors.Is(errs[0], context.DeadlineExceeded) {
+		t.Fatalf("got %v", errs)
 	}
 }
 
-func TestAWatchWhoseNodeIsClosedHereEndsWithAnError(t *testing.T) {
+func TestWatchFailsWhenConnectionIsClosed(t *testing.T) {
 	t.Parallel()
 	network := createNetwork(t, peerster.Topology("line", 1))
-	watch := must(network.Node("n1").Watch(soon(t)))(t)
+	watch := must(network.Node("n1").Watch(testContext(t)))(t)
 	defer watch.Close()
 	check(t, network.Close())
-	var ends []error
+	var errs []error
 	for _, err := range watch.All() {
-		ends = append(ends, err)
+		errs = append(errs, err)
 	}
-	if len(ends) != 1 || !errors.Is(ends[0], context.Canceled) {
-		t.Fatalf("got %v", ends)
+	if len(errs) != 1 || !errors.Is(errs[0], context.Canceled) {
+		t.Fatalf("got %v", errs)
 	}
 }
 
-func TestAnEmulatedNetworkRunsForAReaderAndNoFurther(t *testing.T) {
+func TestWatchAdvancesVirtualTimeDeterministically(t *testing.T) {
 	t.Parallel()
-	ctx, times := soon(t), map[time.Duration]bool{}
+	ctx, times := testContext(t), map[time.Duration]bool{}
 	for range 20 {
 		ring := createNetwork(t, peerster.Topology("ring", 5))
-		inbox := must(ring.Node("n3").Watch(ctx, peerster.Within(time.Minute)))(t)
+		inbox := must(ring.Node("n3").Watch(ctx, peerster.WithTimeout(time.Minute)))(t)
 		sent := must(ring.Node("n1").Send(ctx, "hello"))(t)
 		for message, err := range inbox.All() {
 			if check(t, err); message.Text != "hello" {
@@ -157,14 +156,14 @@ func TestAnEmulatedNetworkRunsForAReaderAndNoFurther(t *testing.T) {
 		times[must(ring.Advance(ctx, 0))(t)] = true
 	}
 	if len(times) != 1 {
-		t.Fatalf("the same network has got to %v", times)
+		t.Fatalf("identical runs ended at different times: %v", times)
 	}
 }
 
-func TestAReadInVainEndsInTime(t *testing.T) {
+func TestWatchTimesOutWithoutMessages(t *testing.T) {
 	t.Parallel()
-	ctx, network := soon(t), createNetwork(t, peerster.Topology("line", 2))
-	inbox := must(network.Node("n2").Watch(ctx, peerster.Within(100*time.Millisecond)))(t)
+	ctx, network := testContext(t), createNetwork(t, peerster.Topology("line", 2))
+	inbox := must(network.Node("n2").Watch(ctx, peerster.WithTimeout(100*time.Millisecond)))(t)
 	reasonOfNext := func() (reason string) {
 		for _, err := range inbox.All() {
 			return peerster.ReasonOf(err)
@@ -172,15 +171,15 @@ func TestAReadInVainEndsInTime(t *testing.T) {
 		return ""
 	}
 	alive := reasonOfNext()
-	check(t, network.Crash(ctx, "n2"))
+	check(t, network.Kill(ctx, "n2"))
 	if crashed := reasonOfNext(); alive != "TIMED_OUT" || crashed != "TIMED_OUT" {
-		t.Fatalf("a living node ends a read with %q, a crashed one with %q", alive, crashed)
+		t.Fatalf("got %q for a running node and %q for a killed node, want TIMED_OUT", alive, crashed)
 	}
 }
 
-func TestWhatIsNewAfterAllNodesHaveLostTheirMemoryIsReadThoughItsIdsAreOld(t *testing.T) {
+func TestWatchDeliversNewMessagesWithReusedIDs(t *testing.T) {
 	t.Parallel()
-	ctx, network := soon(t), createNetwork(t, peerster.Topology("line", 2))
+	ctx, network := testContext(t), createNetwork(t, peerster.Topology("line", 2))
 	watch := must(network.Node("n2").Watch(ctx, peerster.FromBeginning()))(t)
 	defer watch.Close()
 	for _, texts := range [][]string{{"a", "b", "c"}, {"A", "B"}} {
@@ -190,22 +189,22 @@ func TestWhatIsNewAfterAllNodesHaveLostTheirMemoryIsReadThoughItsIdsAreOld(t *te
 		got := 0
 		for message, err := range watch.All() {
 			if err != nil || message.Text != texts[got] {
-				t.Fatalf("%q came as %v, %v", texts[got], message, err)
+				t.Fatalf("want %q, got %v, %v", texts[got], message, err)
 			}
 			if got++; got == len(texts) {
 				break
 			}
 		}
-		check(t, network.Crash(ctx, "n1", "n2"))
-		check(t, network.Restart(ctx, npb.NodeMemory_NODE_MEMORY_LOST, "n1", "n2"))
+		check(t, network.Kill(ctx, "n1", "n2"))
+		check(t, network.Restart(ctx, "n1", "n2"))
 	}
 }
 
-func TestAReaderThatLeavesItsLoopGoesOnInAnotherOne(t *testing.T) {
+func TestWatchContinuesAfterBreak(t *testing.T) {
 	t.Parallel()
-	ctx, network := soon(t), createNetwork(t, peerster.Topology("line", 1))
+	ctx, network := testContext(t), createNetwork(t, peerster.Topology("line", 1))
 	node, read := network.Node("n1"), 0
-	for number := range 40 { // so many come in one response
+	for number := range 40 { // These messages arrive in one batch.
 		must(node.Send(ctx, fmt.Sprint(number)))(t)
 	}
 	watch := must(node.Watch(ctx, peerster.FromBeginning()))(t)
@@ -221,21 +220,21 @@ func TestAReaderThatLeavesItsLoopGoesOnInAnotherOne(t *testing.T) {
 	}
 }
 
-// silent ends the first stream, and leaves the second without an answer.
-type silent struct {
+// stallingServer fails the first stream and never responds on later streams.
+type stallingServer struct {
 	pb.UnimplementedNodeServiceServer
 	streams atomic.Int32
 }
 
-func (*silent) GetVersionVector(context.Context, *pb.GetVersionVectorRequest) (*pb.GetVersionVectorResponse, error) {
+func (*stallingServer) GetVersionVector(context.Context, *pb.GetVersionVectorRequest) (*pb.GetVersionVectorResponse, error) {
 	return &pb.GetVersionVectorResponse{}, nil
 }
 
-func (*silent) ListMessages(context.Context, *pb.ListMessagesRequest) (*pb.ListMessagesResponse, error) {
+func (*stallingServer) ListMessages(context.Context, *pb.ListMessagesRequest) (*pb.ListMessagesResponse, error) {
 	return &pb.ListMessagesResponse{NextPageToken: "1"}, nil
 }
 
-func (s *silent) WatchRumors(_ *pb.WatchRumorsRequest, stream grpc.ServerStreamingServer[pb.WatchRumorsResponse]) error {
+func (s *stallingServer) WatchRumors(_ *pb.WatchRumorsRequest, stream grpc.ServerStreamingServer[pb.WatchRumorsResponse]) error {
 	if s.streams.Add(1) > 1 {
 		<-stream.Context().Done()
 		return nil
@@ -244,24 +243,24 @@ func (s *silent) WatchRumors(_ *pb.WatchRumorsRequest, stream grpc.ServerStreami
 	if err := stream.Send(&pb.WatchRumorsResponse{Event: subscribed, ResumeToken: "1"}); err != nil {
 		return err
 	}
-	return status.Error(codes.Unavailable, "the server ends")
+	return status.Error(codes.Unavailable, "server is shutting down")
 }
 
-func TestAWatchWhoseNewStreamGetsNoAnswerKeepsItsTimeout(t *testing.T) {
+func TestWatchTimesOutIfResubscriptionHangs(t *testing.T) {
 	t.Parallel()
 	listener := must(net.Listen("tcp", "127.0.0.1:0"))(t)
 	server := grpc.NewServer()
-	pb.RegisterNodeServiceServer(server, &silent{})
+	pb.RegisterNodeServiceServer(server, &stallingServer{})
 	go func() { _ = server.Serve(listener) }()
 	t.Cleanup(server.Stop)
 	node := must(peerster.Connect(listener.Addr().String()))(t)
 	defer node.Close()
-	watch := must(node.Watch(soon(t), peerster.Within(100*time.Millisecond)))(t)
+	watch := must(node.Watch(testContext(t), peerster.WithTimeout(100*time.Millisecond)))(t)
 	for _, err := range watch.All() {
 		if peerster.ReasonOf(err) != "TIMED_OUT" {
-			t.Fatalf("it ends with %v", err)
+			t.Fatalf("got %v, want TIMED_OUT", err)
 		}
 		return
 	}
-	t.Fatal("it ends without an error")
+	t.Fatal("watch ended without an error")
 }

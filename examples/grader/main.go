@@ -1,9 +1,11 @@
-// Grades a node: ten of them must deliver everything, with 20 % of the datagrams lost and across a partition that heals.
+// Command grader is an example grader. Ten nodes must deliver every message despite 20% packet loss and a temporary
+// partition.
 //
 //	go -C examples/grader run . -engine processes
 //	go -C examples/grader run . -submission path/to/a/students/node
 //
-// PASS (exit status 0), FAIL (1) with what was broken by whom, or INVALID (3): something was, but the machine was not fit to decide.
+// It prints the outcome with its reasons and exits with status 0 (PASS), 1 (FAIL) or 3 (INVALID: the machine was too
+// overloaded for a reliable result).
 package main
 
 import (
@@ -18,39 +20,39 @@ import (
 )
 
 var (
-	submission = flag.String("submission", "", "the directory of an external node, in place of Peerster's")
-	seed       = flag.Uint64("seed", 1, "of all random choices")
-	within     = flag.Duration("within", 2*time.Minute, "until everything has arrived")
+	submission = flag.String("submission", "", "directory of the external node to grade (default: the built-in node)")
+	seed       = flag.Uint64("seed", 1, "random seed")
+	timeout    = flag.Duration("within", 2*time.Minute, "time limit for delivering all messages")
 )
 
-// play returns what is wrong with the nodes.
-func play(ctx context.Context, network *peerster.Network) ([]string, error) {
-	cut := peerster.Lasting(2*time.Second, peerster.Partition("n1..n5"))
-	if _, err := network.AddFaults(ctx, peerster.Loss(0.2), cut); err != nil {
+// run injects faults, publishes a message at every node, and returns the delivery failures.
+func run(ctx context.Context, network *peerster.Network) ([]string, error) {
+	partition := peerster.HealAfter(2*time.Second, peerster.Partition([]string{"n1..n5"}))
+	if _, err := network.AddFaults(ctx, peerster.Loss(0.2), partition); err != nil {
 		return nil, err
 	}
 	texts, err := network.SendFromAll(ctx)
 	if err != nil {
 		return nil, err
 	}
-	if err := network.AwaitConverged(ctx, *within); err != nil {
+	if err := network.AwaitConverged(ctx, *timeout); err != nil {
 		return nil, err
 	}
-	return network.Undelivered(ctx, texts)
+	return network.CheckDelivery(ctx, texts)
 }
 
 func main() {
 	request := peerster.Topology("ring", 10)
-	flag.Func("engine", "what runs the nodes: emulated, local or processes", func(name string) (err error) {
-		request.Engine, err = peerster.Engine(name)
+	flag.Func("engine", "engine that runs the nodes: emulated, local or processes", func(name string) (err error) {
+		request.Engine, err = peerster.ParseEngine(name)
 		return err
 	})
 	flag.Parse()
 	request.Seed, request.Program = seed, peerster.Submission(*submission)
-	result, err := peerster.Grade(context.Background(), request, play)
+	result, err := peerster.Grade(context.Background(), request, run)
 	if err != nil {
 		log.Fatal(err)
 	}
 	fmt.Println(result)
-	os.Exit(result.Status)
+	os.Exit(result.ExitCode)
 }

@@ -8,27 +8,27 @@ import (
 	"testing"
 )
 
-func TestOurNodePasses(t *testing.T) {
+func TestBuiltInNodePasses(t *testing.T) {
 	t.Parallel()
-	if status, said := graded(t, ""); said != "PASS\n" {
-		t.Fatalf("status %d: %s", status, said)
+	if status, output := runGrader(t, ""); output != "PASS\n" {
+		t.Fatalf("status %d: %s", status, output)
 	}
 }
 
-func TestASubmissionThatDoesNotBuildFailsWithWhatTheBuildSaid(t *testing.T) {
+func TestBuildErrorFailsSubmission(t *testing.T) {
 	t.Parallel()
 	directory := t.TempDir()
 	if err := os.WriteFile(directory+"/main.go", []byte("package main\n\nfunc main() { return \"gossipAddr\" }\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if status, said := graded(t, "", "-submission", directory); status != 1 || !strings.HasPrefix(said, "FAIL\n") || !strings.Contains(said, "go build") {
-		t.Fatalf("status %d: %s", status, said)
+	if status, output := runGrader(t, "", "-submission", directory); status != 1 || !strings.HasPrefix(output, "FAIL\n") || !strings.Contains(output, "go build") {
+		t.Fatalf("status %d: %s", status, output)
 	}
 }
 
-// graded runs the program, with a fault planted into the submission.
-func graded(t *testing.T, mutant string, argv ...string) (status int, said string) {
-	command := exec.Command(grader, argv...)
+// runGrader runs the grader in a subprocess. A nonempty mutant enables that deliberate bug in the submission.
+func runGrader(t *testing.T, mutant string, args ...string) (status int, output string) {
+	command := exec.Command(grader, args...)
 	command.Env = append(os.Environ(), "GO_NODE_MUTANT="+mutant, "GRADE=yes")
 	out, err := command.CombinedOutput()
 	if exit := (*exec.ExitError)(nil); err != nil && !errors.As(err, &exit) {
@@ -37,7 +37,7 @@ func graded(t *testing.T, mutant string, argv ...string) (status int, said strin
 	return command.ProcessState.ExitCode(), string(out)
 }
 
-// grader is this very program of tests, which is the grader where it is told so.
+// grader is the path of this test binary, which acts as the grader if GRADE is set.
 var grader, _ = os.Executable()
 
 func TestMain(m *testing.M) {

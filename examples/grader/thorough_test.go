@@ -7,12 +7,12 @@ import (
 	"testing"
 )
 
-func TestOurNodePassesOnRealSocketsToo(t *testing.T) {
+func TestBuiltInNodePassesOnRealSockets(t *testing.T) {
 	for _, engine := range []string{"local", "processes"} {
 		t.Run(engine, func(t *testing.T) {
 			t.Parallel()
-			if status, said := graded(t, "", "-engine", engine); said != "PASS\n" {
-				t.Fatalf("status %d: %s", status, said)
+			if status, output := runGrader(t, "", "-engine", engine); output != "PASS\n" {
+				t.Fatalf("status %d: %s", status, output)
 			}
 		})
 	}
@@ -20,19 +20,19 @@ func TestOurNodePassesOnRealSocketsToo(t *testing.T) {
 
 const directory = "../../test/fixtures/go-node"
 
-func TestASubmissionPassesUnlessTheMachineIsNotFitToSaySo(t *testing.T) {
+func TestCorrectSubmissionPassesUnlessMachineIsOverloaded(t *testing.T) {
 	t.Parallel()
-	if status, said := graded(t, "", "-submission", directory); said != "PASS\n" && status != 3 {
-		t.Fatalf("status %d: %s", status, said)
+	if status, output := runGrader(t, "", "-submission", directory); output != "PASS\n" && status != 3 {
+		t.Fatalf("status %d: %s", status, output)
 	}
 }
 
-func TestASubmissionThatTellsIdsFrom0NeverPassesAndIsToldTheSentenceThatItBreaks(t *testing.T) {
+func TestSubmissionWithZeroBasedIDsFailsRequirementG1(t *testing.T) {
 	t.Parallel()
-	status, said := graded(t, "ids-start-at-0", "-submission", directory, "-within", "2s")
-	// On a machine that is too busy its client may not even reach the node, which then sends nothing.
-	isTold := strings.Contains(said, "\nG1: ") || strings.Contains(said, "client")
-	if status != 3 && (status != 1 || !isTold) {
-		t.Fatalf("status %d: %s", status, said)
+	status, output := runGrader(t, "ids-start-at-0", "-submission", directory, "-within", "2s")
+	// On an overloaded machine, the submission's client may fail to reach the node, which then sends nothing.
+	isReported := strings.Contains(output, "\nG1: ") || strings.Contains(output, "client")
+	if status != 3 && (status != 1 || !isReported) {
+		t.Fatalf("status %d: %s", status, output)
 	}
 }

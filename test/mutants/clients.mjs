@@ -112,8 +112,8 @@ export const CLIENTS = [
     'if errors.Is(w.ctx.Err(), context.DeadlineExceeded) {',
     'if errors.Is(nil, context.DeadlineExceeded) {',
   ],
-  ['go-watch-outlives-its-client', 'go/errors.go', 'return false // it was closed here, for good', 'return true'],
-  ['go-message-that-came-twice-is-not-told', 'go/network.go', 'return times[text] >= 0', 'return times[text] >= -1'],
+  ['go-watch-outlives-its-client', 'go/errors.go', 'return false // The caller closed the connection.', 'return true'],
+  ['go-message-that-came-twice-is-not-told', 'go/network.go', 'return counts[text] >= 0', 'return counts[text] >= -1'],
   ['go-pieces-of-a-file-lose-their-end', 'go/files.go', 'bytes.Clone(piece)', 'bytes.Clone(piece[:1])'],
   ['go-list-ends-with-its-first-page', 'go/files.go', 'token = next;', 'token = next[:0];'],
   [

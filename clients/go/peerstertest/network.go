@@ -18,38 +18,40 @@ import (
 )
 
 var (
-	engineFlag = flag.String("peerster.engine", "", "where the nodes of networks live: emulated, local or processes (default emulated, or as a network file says)")
-	seedFlag   = flag.Uint64("peerster.seed", 0, "of everything left to chance (default a new one for each run, or as a network file says)")
+	engineFlag = flag.String("peerster.engine", "", "engine for networks: emulated, local or processes (default: the network file's, or emulated)")
+	seedFlag   = flag.Uint64("peerster.seed", 0, "random seed for networks (default: the network file's, or a new seed for each run)")
 )
 
-// newSeed is that of a run without a seed of its own, so that one number plays a test of several networks again.
-var newSeed = sync.OnceValue(func() uint64 { return uint64(rand.Uint32()) + 1 })
+// defaultSeed is shared by all networks in the process, so that one seed reproduces a test with several networks.
+var defaultSeed = sync.OnceValue(func() uint64 { return uint64(rand.Uint32()) + 1 })
 
 const (
-	// toldLines and toldNodes are how much a failing test tells.
-	toldLines, toldNodes = 20, 20
-	reportTimeout        = 5 * time.Second
+	// maxReportedLines (per node) and maxReportedNodes limit the log of a failed test.
+	maxReportedLines, maxReportedNodes = 20, 20
+	reportTimeout                      = 5 * time.Second
 )
 
-// creationTimeout: twenty processes on a busy machine take their time.
+// creationTimeout is long enough to start 20 processes on a busy machine.
 const creationTimeout = 2 * time.Minute
 
-// Topology asks for a named graph, such as line, ring or regular:4; `peerster network up --help` lists them.
+// Topology returns a request for a network with the named topology and node count. See [peerster.Topology].
 func Topology(name string, nodes uint32) *pb.CreateNetworkRequest {
 	return peerster.Topology(name, nodes)
 }
 
-// File asks for the network of a network file. What other files it names is to be said, by their paths there.
-func File(t testing.TB, path string, named ...string) *pb.CreateNetworkRequest {
+// NetworkFile returns a request for the network that the YAML file at path describes. List any files that the network
+// file refers to in referencedFiles, with paths as written in the network file. NetworkFile calls t.Fatal if it cannot
+// read a file.
+func NetworkFile(t testing.TB, path string, referencedFiles ...string) *pb.CreateNetworkRequest {
 	t.Helper()
-	files := make(map[string][]byte, len(named))
-	for _, name := range named {
-		files[name] = read(t, filepath.Join(filepath.Dir(path), name))
+	files := make(map[string][]byte, len(referencedFiles))
+	for _, name := range referencedFiles {
+		files[name] = mustReadFile(t, filepath.Join(filepath.Dir(path), name))
 	}
-	return &pb.CreateNetworkRequest{Shape: &pb.CreateNetworkRequest_NetworkFile{NetworkFile: string(read(t, path))}, Files: files}
+	return &pb.CreateNetworkRequest{Shape: &pb.CreateNetworkRequest_NetworkFile{NetworkFile: string(mustReadFile(t, path))}, Files: files}
 }
 
-func read(t testing.TB, path string) []byte {
+func mustReadFile(t testing.TB, path string) []byte {
 	t.Helper()
 	content, err := os.ReadFile(path)
 	if err != nil {
@@ -58,12 +60,17 @@ func read(t testing.TB, path string) []byte {
 	return content
 }
 
-// StartNetwork starts a server with one network. What the request leaves open is as the flags -peerster.engine and -peerster.seed say. They
-// outrank a network file; without them its own engine and seed hold.
-// A test that fails logs what has not converged, the seed, and the last lines of each node. More flags are those of peerster.StartNetwork.
+// StartNetwork calls [peerster.StartNetwork] and stops the network when the test ends. It calls t.Fatal if the network
+// does not start within two minutes.
+//
+// If the request has no engine or seed, StartNetwork fills them in from -peerster.engine and -peerster.seed. These
+// flags override a network file. If the test fails, StartNetwork logs each node's last output, the missing rumors and a
+// command that reproduces the run.
+//
+//	network := peerstertest.StartNetwork(t, peerstertest.Topology("ring", 5))
 func StartNetwork(t testing.TB, request *pb.CreateNetworkRequest, flags ...string) *peerster.Network {
 	t.Helper()
-	complete(t, request)
+	applyDefaults(t, request)
 	ctx, cancel := context.WithTimeout(context.Background(), creationTimeout)
 	defer cancel()
 	network, err := peerster.StartNetwork(ctx, request, flags...)
@@ -79,51 +86,51 @@ func StartNetwork(t testing.TB, request *pb.CreateNetworkRequest, flags ...strin
 	return network
 }
 
-func complete(t testing.TB, request *pb.CreateNetworkRequest) {
+func applyDefaults(t testing.TB, request *pb.CreateNetworkRequest) {
 	t.Helper()
 	if request.Engine == pb.NetworkEngine_NETWORK_ENGINE_UNSPECIFIED && request.Program == nil {
-		engine, err := peerster.Engine(*engineFlag)
+		engine, err := peerster.ParseEngine(*engineFlag)
 		if err != nil {
 			t.Fatal(err)
 		}
 		request.Engine = engine
 	}
 	if request.MaxOutputLines == 0 {
-		request.MaxOutputLines = toldLines
+		request.MaxOutputLines = maxReportedLines
 	}
 	if request.Seed == nil {
 		request.Seed = seedFor(request)
 	}
 }
 
-// seedFor returns nil where the network file says.
+// seedFor returns the seed for a request, or nil if the network file determines the seed.
 func seedFor(request *pb.CreateNetworkRequest) *uint64 {
 	seed := *seedFlag
 	if seed == 0 {
 		if _, isFile := request.Shape.(*pb.CreateNetworkRequest_NetworkFile); isFile {
 			return nil
 		}
-		seed = newSeed()
+		seed = defaultSeed()
 	}
 	return &seed
 }
 
-// report says what a person wants to know of a network in which a test failed.
+// report logs diagnostics for a failed test.
 func report(t testing.TB, network *peerster.Network) {
 	ctx, cancel := context.WithTimeout(context.Background(), reportTimeout)
 	defer cancel()
 	reportLines(ctx, t, network)
 	if explanation, err := network.Explain(ctx); err == nil && !explanation.Converged {
-		t.Logf("what is missing:\n%s", explanation.Description)
+		t.Logf("missing rumors:\n%s", explanation.Description)
 	}
-	if said := network.Said(); said != "" {
-		t.Logf("the server said last:\n%s", said)
+	if output := network.Output(); output != "" {
+		t.Logf("last output of the server:\n%s", output)
 	}
-	t.Logf("seed %d; again with: %s", network.Seed(), again(t.Name(), network.Seed()))
+	t.Logf("seed %d; reproduce with: %s", network.Seed(), rerunCommand(t.Name(), network.Seed()))
 }
 
-// again is the command that plays a test again.
-func again(test string, seed uint64) string {
+// rerunCommand returns the command that reruns a test with the same engine and seed.
+func rerunCommand(test string, seed uint64) string {
 	engine := ""
 	if *engineFlag != "" {
 		engine = " -peerster.engine=" + *engineFlag
@@ -132,29 +139,30 @@ func again(test string, seed uint64) string {
 	return fmt.Sprintf("go test -run '^%s$'%s -peerster.seed=%d", name, engine, seed)
 }
 
-// reportLines shows what happened last at the first nodes. Their Statuses would hide it.
+// reportLines logs the last output of the first nodes, without routine lines such as Status packets.
 func reportLines(ctx context.Context, t testing.TB, network *peerster.Network) {
 	shown := 0
-	for node, err := range network.States(ctx) {
-		if shown++; err != nil || shown > toldNodes {
+	for node, err := range network.NodeStatuses(ctx) {
+		if shown++; err != nil || shown > maxReportedNodes {
 			return
 		}
-		request := &pb.ListOutputLinesRequest{Network: network.Name(), Node: node.Name, Limit: toldLines, Notable: true}
+		request := &pb.ListOutputLinesRequest{Network: network.Name(), Node: node.Name, Limit: maxReportedLines, Notable: true}
 		if list, err := network.RPC.ListOutputLines(ctx, request); err == nil && len(list.Lines) > 0 {
-			t.Logf("%s printed last:\n%s", node.Name, strings.Join(list.Lines, "\n"))
+			t.Logf("last output of %s:\n%s", node.Name, strings.Join(list.Lines, "\n"))
 		}
 	}
 }
 
-// Eventually asks a fact again and again until it holds, and fails the test if it does not within the timeout. What a call can await needs
-// none of this: AwaitRumors and AwaitConverged return as soon as they can.
-func Eventually(t testing.TB, timeout time.Duration, fact func() bool) {
+// Eventually polls condition every 10 ms until it returns true, and calls t.Fatal if the timeout expires first. The
+// timeout is real time, and polling does not advance an emulated network. To wait for messages, use
+// [peerster.Node.AwaitMessage] or [peerster.Network.AwaitConverged] instead.
+func Eventually(t testing.TB, timeout time.Duration, condition func() bool) {
 	t.Helper()
-	for deadline := time.Now().Add(timeout); !fact(); time.Sleep(askAgain) {
+	for deadline := time.Now().Add(timeout); !condition(); time.Sleep(pollInterval) {
 		if time.Now().After(deadline) {
-			t.Fatalf("it does not hold after %v", timeout)
+			t.Fatalf("condition not met within %v", timeout)
 		}
 	}
 }
 
-const askAgain = 10 * time.Millisecond
+const pollInterval = 10 * time.Millisecond

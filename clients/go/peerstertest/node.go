@@ -1,5 +1,18 @@
-// Package peerstertest starts gossip nodes and whole networks of them in tests. They end with their test, and a test that fails logs what
-// they printed last.
+// Package peerstertest starts Peerster nodes and networks for tests. They stop when the test ends, and a failed test
+// logs their last output.
+//
+//	func TestConvergence(t *testing.T) {
+//		ctx := context.Background()
+//		network := peerstertest.StartNetwork(t, peerstertest.Topology("ring", 5))
+//		if _, err := network.Node("n1").Send(ctx, "hello"); err != nil {
+//			t.Fatal(err)
+//		}
+//		if err := network.AwaitConverged(ctx, time.Minute); err != nil {
+//			t.Fatal(err)
+//		}
+//	}
+//
+// The package adds two flags to "go test": -peerster.engine (emulated, local or processes) and -peerster.seed.
 package peerstertest
 
 import (
@@ -12,8 +25,10 @@ import (
 	"github.com/peerster/peerster/clients/go"
 )
 
-// StartNode starts `peerster node` on ports that the system chooses, with more flags as they are, such as -antiEntropy=10. Downloads go to a
-// temporary directory of the test.
+// StartNode calls [peerster.StartNode] and stops the node when the test ends. It calls t.Fatal if the node does not
+// start. Downloads go to a temporary directory. If the test fails, the node's last output is logged.
+//
+//	alice := peerstertest.StartNode(t, "alice", "-antiEntropy=10")
 func StartNode(t testing.TB, name string, flags ...string) *peerster.Node {
 	t.Helper()
 	flags = append([]string{"-downloads=" + t.TempDir()}, flags...)
@@ -23,18 +38,18 @@ func StartNode(t testing.TB, name string, flags ...string) *peerster.Node {
 	}
 	t.Cleanup(func() {
 		_ = node.Close()
-		if lines := notable(node.Said()); t.Failed() && lines != "" {
-			t.Logf("%s printed last:\n%s", name, lines)
+		if lines := notableLines(node.Output()); t.Failed() && lines != "" {
+			t.Logf("last output of %s:\n%s", name, lines)
 		}
 	})
 	return node
 }
 
-// quietLine is what a node prints of every packet, also while nothing happens. Networks leave these lines out by themselves.
-var quietLine = regexp.MustCompile(`^(STATUS from|PEERS|MONGERING with|FLIPPED COIN sending|IN SYNC WITH|DSDV)\b`)
+// routineLine matches the lines that a node prints even when it is idle. The network server applies the same filter.
+var routineLine = regexp.MustCompile(`^(STATUS from|PEERS|MONGERING with|FLIPPED COIN sending|IN SYNC WITH|DSDV)\b`)
 
-// notable are the last of the lines that say what happened.
-func notable(said string) string {
-	lines := slices.DeleteFunc(strings.Split(said, "\n"), quietLine.MatchString)
-	return strings.Join(lines[max(0, len(lines)-toldLines):], "\n")
+// notableLines returns the last lines of output that are not routine.
+func notableLines(output string) string {
+	lines := slices.DeleteFunc(strings.Split(output, "\n"), routineLine.MatchString)
+	return strings.Join(lines[max(0, len(lines)-maxReportedLines):], "\n")
 }

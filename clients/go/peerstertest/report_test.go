@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -15,83 +16,85 @@ import (
 	pb "github.com/peerster/peerster/clients/go/peersterv1alpha"
 )
 
-// failing is a test that has failed: what it logs is kept, and what it leaves to be cleaned up is done at its end.
-type failing struct {
+// failedTest is a testing.TB that reports failure. It records logs and runs cleanups when end is called.
+type failedTest struct {
 	testing.TB
 	logged   strings.Builder
 	cleanups []func()
 }
 
-func (f *failing) Failed() bool                { return true }
-func (f *failing) Cleanup(cleanup func())      { f.cleanups = append(f.cleanups, cleanup) }
-func (f *failing) Logf(form string, of ...any) { fmt.Fprintf(&f.logged, form+"\n", of...) }
+func (f *failedTest) Failed() bool                    { return true }
+func (f *failedTest) Cleanup(cleanup func())          { f.cleanups = append(f.cleanups, cleanup) }
+func (f *failedTest) Logf(format string, args ...any) { fmt.Fprintf(&f.logged, format+"\n", args...) }
 
-func (f *failing) end() string {
+func (f *failedTest) end() string {
 	for _, cleanup := range slices.Backward(f.cleanups) {
 		cleanup()
 	}
 	return f.logged.String()
 }
 
-func TestAFailingTestTellsTheLastLinesWhatIsMissingAndTheSeed(t *testing.T) {
+func TestFailedTestLogsOutputMissingRumorsAndSeed(t *testing.T) {
 	t.Parallel()
-	failed, seed, ctx := &failing{TB: t}, uint64(7), context.Background()
+	failed, seed, ctx := &failedTest{TB: t}, uint64(7), context.Background()
 	request := peerstertest.Topology("line", 3)
 	request.Engine, request.Seed = pb.NetworkEngine_NETWORK_ENGINE_EMULATED, &seed
 	network := peerstertest.StartNetwork(failed, request)
-	if _, err := network.Partition(ctx, "n3"); err != nil {
+	if _, err := network.Partition(ctx, []string{"n3"}); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := network.Node("n1").Send(ctx, "hello"); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := network.Advance(ctx, time.Minute); err != nil { // only Statuses come after the text
+	if _, err := network.Advance(ctx, time.Minute); err != nil { // Produces many routine Status lines.
 		t.Fatal(err)
 	}
 	logged := failed.end()
-	for _, part := range []string{"n1 printed last:\nCLIENT MESSAGE hello\n", "what is missing:\nn3 is missing rumor 1 from n1", "-peerster.seed=7"} {
+	for _, part := range []string{"last output of n1:\nCLIENT MESSAGE hello\n", "missing rumors:\nn3 is missing rumor 1 from n1", "-peerster.seed=7"} {
 		if !strings.Contains(logged, part) {
-			t.Errorf("it does not say %q but\n%s", part, logged)
+			t.Errorf("log does not contain %q:\n%s", part, logged)
 		}
 	}
 }
 
-func TestAFailingTestTellsWhatHappenedAtItsNodes(t *testing.T) {
+func TestFailedTestLogsNodeOutput(t *testing.T) {
 	t.Parallel()
-	failed := &failing{TB: t}
+	failed := &failedTest{TB: t}
 	if _, err := peerstertest.StartNode(failed, "alice").Send(context.Background(), "hello"); err != nil {
 		t.Fatal(err)
 	}
-	if logged := failed.end(); logged != "alice printed last:\nCLIENT MESSAGE hello\n" { // without PEERS, which follows
-		t.Fatalf("it says %q", logged)
+	// The PEERS line is omitted.
+	want := regexp.MustCompile(`^last output of alice:\n.* node started .*\nCLIENT MESSAGE hello\n$`)
+	if logged := failed.end(); !want.MatchString(logged) {
+		t.Fatalf("got %q", logged)
 	}
 }
 
 const file = "engine: local\nseed: 5\nnodes: 2\ntopology: line\n"
 
-// Not parallel: the flags are everybody's.
-func TestANetworkFileKeepsItsEngineAndSeedUnlessFlagsNameOthers(t *testing.T) {
+// This test is not parallel because it changes global flags.
+func TestFlagsOverrideEngineAndSeedOfNetworkFile(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "net.yaml")
 	if err := os.WriteFile(path, []byte(file), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	for _, each := range []struct{ engine, seed, runs, again string }{
+	for _, test := range []struct{ engine, seed, want, rerun string }{
 		{"", "0", "NETWORK_ENGINE_LOCAL 5", "$' -peerster.seed=5"},
 		{"emulated", "7", "NETWORK_ENGINE_EMULATED 7", "$' -peerster.engine=emulated -peerster.seed=7"},
 	} {
-		setFlag(t, "peerster.engine", each.engine)
-		setFlag(t, "peerster.seed", each.seed)
-		failed := &failing{TB: t}
-		network := peerstertest.StartNetwork(failed, peerstertest.File(t, path))
+		setFlag(t, "peerster.engine", test.engine)
+		setFlag(t, "peerster.seed", test.seed)
+		failed := &failedTest{TB: t}
+		network := peerstertest.StartNetwork(failed, peerstertest.NetworkFile(t, path))
 		described, err := network.Describe(context.Background())
 		if err != nil {
 			t.Fatal(err)
 		}
-		if runs := fmt.Sprint(described.Network.Engine, " ", described.Network.Seed); runs != each.runs {
-			t.Errorf("it runs on %s, not %s", runs, each.runs)
+		if got := fmt.Sprint(described.Network.Engine, " ", described.Network.Seed); got != test.want {
+			t.Errorf("got engine and seed %s, want %s", got, test.want)
 		}
-		if logged := failed.end(); !strings.Contains(logged, each.again) {
-			t.Errorf("it does not say %q but\n%s", each.again, logged)
+		if logged := failed.end(); !strings.Contains(logged, test.rerun) {
+			t.Errorf("log does not contain %q:\n%s", test.rerun, logged)
 		}
 	}
 }
@@ -104,41 +107,41 @@ func setFlag(t *testing.T, name, value string) {
 	}
 }
 
-func TestANodeThatDoesNotStartSaysWhy(t *testing.T) {
+func TestStartNodeFailsTestWithProgramOutput(t *testing.T) {
 	t.Parallel()
-	failed := &stopped{failing: failing{TB: t}}
+	failed := &fatalTest{failedTest: failedTest{TB: t}}
 	func() {
 		defer func() { _ = recover() }()
 		peerstertest.StartNode(failed, "alice", "-set=nonsense")
 	}()
 	failed.end()
-	if !strings.Contains(failed.why, "invalid -set value") {
-		t.Fatalf("it says %q", failed.why)
+	if !strings.Contains(failed.message, "invalid -set value") {
+		t.Fatalf("got %q", failed.message)
 	}
 }
 
-// stopped is a test that ends with its first failure, and says why.
-type stopped struct {
-	failing
-	why string
+// fatalTest is a testing.TB that records the message of Fatal and then panics.
+type fatalTest struct {
+	failedTest
+	message string
 }
 
-func (s *stopped) Fatal(of ...any) { s.Fatalf("%v", of...) }
+func (s *fatalTest) Fatal(args ...any) { s.Fatalf("%v", args...) }
 
-func (s *stopped) Fatalf(form string, of ...any) {
-	s.why = fmt.Sprintf(form, of...)
-	panic(s.why)
+func (s *fatalTest) Fatalf(format string, args ...any) {
+	s.message = fmt.Sprintf(format, args...)
+	panic(s.message)
 }
 
-func TestAFactThatDoesNotComeFailsTheTest(t *testing.T) {
+func TestEventuallyFailsTestOnTimeout(t *testing.T) {
 	t.Parallel()
-	failed, asked := &stopped{failing: failing{TB: t}}, 0
-	peerstertest.Eventually(failed, time.Minute, func() bool { asked++; return asked == 3 })
+	failed, calls := &fatalTest{failedTest: failedTest{TB: t}}, 0
+	peerstertest.Eventually(failed, time.Minute, func() bool { calls++; return calls == 3 })
 	func() {
 		defer func() { _ = recover() }()
 		peerstertest.Eventually(failed, time.Millisecond, func() bool { return false })
 	}()
-	if asked != 3 || failed.why != "it does not hold after 1ms" {
-		t.Fatalf("asked %d times; it says %q", asked, failed.why)
+	if calls != 3 || failed.message != "condition not met within 1ms" {
+		t.Fatalf("got %d calls and failure %q", calls, failed.message)
 	}
 }

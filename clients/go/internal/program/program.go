@@ -1,4 +1,4 @@
-// Package program starts Peerster's program.
+// Package program finds, starts and stops the peerster program, and captures its output.
 package program
 
 import (
@@ -18,65 +18,67 @@ import (
 )
 
 const (
-	// programVariable names Peerster's program, an executable or its dist/peerster.cjs.
+	// programVariable is the environment variable with the path of the peerster executable or dist/peerster.cjs.
 	programVariable = "PEERSTER_PROGRAM"
-	keptLines       = 200
-	// longestPiece is the most of a line that is kept as one.
-	longestPiece = 64 << 10
+	maxLines        = 200
+	// maxLineBytes is the length at which an output line is split.
+	maxLineBytes = 64 << 10
 	readyTimeout = 20 * time.Second
 	stopTimeout  = 5 * time.Second
-	// outputTimeout is how long something that the program started, and that outlives it, may hold its output.
+	// outputTimeout limits how long a child process can keep the output pipe open after the program exits.
 	outputTimeout = 2 * time.Second
 )
 
-// Process is a running program. It ends by Stop, and when the process that started it is gone, however that one ended.
+// Process is a running peerster program. The program exits when its standard input closes, so it never outlives the
+// parent process.
 type Process struct {
 	command   *exec.Cmd
 	stdin     io.Closer
-	directory string // goes with it; empty: none of its own
+	directory string // temporary working directory that is removed on exit, or empty
 	ready     chan map[string]any
-	ended     chan struct{}
+	exited    chan struct{}
 	mutex     sync.Mutex
 	lines     []string
 }
 
-// StartApart runs the program as Start does, in a directory of its own that goes with it.
-func StartApart(ctx context.Context, argv ...string) (*Process, map[string]any, error) {
+// StartInTempDir is like Start, but runs the program in a temporary directory that is removed when the program exits.
+func StartInTempDir(ctx context.Context, args ...string) (*Process, map[string]any, error) {
 	directory, err := os.MkdirTemp("", "peerster-")
 	if err != nil {
 		return nil, nil, err
 	}
-	return start(ctx, directory, nil, argv)
+	return start(ctx, directory, nil, args)
 }
 
-// Start runs the program until its ready line, which it returns too. Defaults are variables that the user's environment outranks.
-func Start(ctx context.Context, defaults []string, argv ...string) (*Process, map[string]any, error) {
-	return start(ctx, "", defaults, argv)
+// Start starts the program, waits for its JSON ready line, and returns the process and the parsed line. The defaults
+// are NAME=VALUE environment entries that the caller's environment overrides.
+func Start(ctx context.Context, defaults []string, args ...string) (*Process, map[string]any, error) {
+	return start(ctx, "", defaults, args)
 }
 
-func start(ctx context.Context, directory string, defaults, argv []string) (*Process, map[string]any, error) {
+func start(ctx context.Context, directory string, defaults, args []string) (*Process, map[string]any, error) {
 	program, err := find()
 	if err != nil {
 		_ = os.RemoveAll(directory)
 		return nil, nil, err
 	}
-	command := exec.Command(program[0], append(program[1:], argv...)...)
+	command := exec.Command(program[0], append(program[1:], args...)...)
 	command.Dir = directory
-	command.Env = append(append(defaults, os.Environ()...), "PEERSTER_EXIT_ON_STDIN_CLOSE=1") // of two values the last one counts
-	p := &Process{command: command, directory: directory, ready: make(chan map[string]any, 1), ended: make(chan struct{})}
+	command.Env = append(append(defaults, os.Environ()...), "PEERSTER_EXIT_ON_STDIN_CLOSE=1") // The last value wins.
+	p := &Process{command: command, directory: directory, ready: make(chan map[string]any, 1), exited: make(chan struct{})}
 	if err := p.run(); err != nil {
 		_ = os.RemoveAll(directory)
-		return nil, nil, fmt.Errorf("%s does not start: %w", program[0], err)
+		return nil, nil, fmt.Errorf("cannot start %s: %w", program[0], err)
 	}
 	select {
 	case ready := <-p.ready:
 		return p, ready, nil
-	case <-p.ended:
+	case <-p.exited:
 	case <-ctx.Done():
 	case <-time.After(readyTimeout):
 	}
 	p.Stop()
-	return nil, nil, fmt.Errorf("the program did not get ready; it said:\n%s", p.Said())
+	return nil, nil, fmt.Errorf("peerster did not become ready; its output was:\n%s", p.Output())
 }
 
 func (p *Process) run() error {
@@ -88,7 +90,7 @@ func (p *Process) run() error {
 	p.stdin = stdin
 	p.command.Stdout, p.command.Stderr = writer, writer
 	p.command.WaitDelay = outputTimeout
-	// A group of its own, so that Ctrl-C in a terminal reaches the test only, which then ends it in order.
+	// Use a separate process group so that Ctrl-C reaches only the parent, which can then stop the program cleanly.
 	p.command.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	if err := p.command.Start(); err != nil {
 		return err
@@ -101,86 +103,88 @@ func (p *Process) run() error {
 	go func() {
 		_ = p.command.Wait()
 		_ = writer.Close()
-		<-read // so that Said has the last words of a program that failed
+		<-read // Ensures that Output includes the final lines of a failed program.
 		_ = os.RemoveAll(p.directory)
-		close(p.ended)
+		close(p.exited)
 	}()
 	return nil
 }
 
-// read reads to the end, whatever comes: a program whose output nobody reads stops. A line that is too long comes in pieces.
+// read consumes all output, because the program blocks if its output pipe fills up. Long lines are split.
 func (p *Process) read(output io.Reader) {
-	reader := bufio.NewReaderSize(output, longestPiece)
+	reader := bufio.NewReaderSize(output, maxLineBytes)
 	for {
 		line, _, err := reader.ReadLine()
 		if err != nil {
 			return
 		}
-		p.note(string(line))
+		p.handleLine(string(line))
 	}
 }
 
-func (p *Process) note(line string) {
+func (p *Process) handleLine(line string) {
 	var ready map[string]any
 	if strings.HasPrefix(line, `{"ready":true`) && json.Unmarshal([]byte(line), &ready) == nil {
 		select {
 		case p.ready <- ready:
 			return
-		default: // it says so once; this is a text that looks like it
+		default: // The program prints only one ready line, so this line is ordinary output.
 		}
 	}
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
 	p.lines = append(p.lines, line)
-	p.lines = p.lines[max(0, len(p.lines)-keptLines):]
+	p.lines = p.lines[max(0, len(p.lines)-maxLines):]
 }
 
-// Said are the last lines that it has written.
-func (p *Process) Said() string {
+// Output returns the last 200 lines of standard output and standard error.
+func (p *Process) Output() string {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
 	return strings.Join(p.lines, "\n")
 }
 
-// Stop ends it as Ctrl-C does, and by force if that takes too long.
+// Stop sends SIGTERM, then SIGKILL after 5 seconds, and waits for the program to exit.
 func (p *Process) Stop() {
 	p.signal(syscall.SIGTERM)
 	select {
-	case <-p.ended:
+	case <-p.exited:
 	case <-time.After(stopTimeout):
 		p.Kill()
 	}
 	_ = p.stdin.Close()
 }
 
-// Kill ends it at once, as a crash does.
+// Kill sends SIGKILL and waits for the program to exit.
 func (p *Process) Kill() {
 	p.signal(syscall.SIGKILL)
-	<-p.ended
+	<-p.exited
 }
 
-// signal reaches the program and what it started. Once it has ended, its number may be another program's.
+// signal signals the program's process group. It does nothing after the program has exited, because the process ID may
+// have been reused.
 func (p *Process) signal(signal syscall.Signal) {
 	select {
-	case <-p.ended:
+	case <-p.exited:
 	default:
 		_ = syscall.Kill(-p.command.Process.Pid, signal)
 	}
 }
 
-// find tells how to start Peerster: as $PEERSTER_PROGRAM says, as it lies in the repository around the working directory, or as on the PATH.
+// find returns the command that starts peerster. It tries $PEERSTER_PROGRAM, then dist/peerster.cjs in the working
+// directory and its parents, then the PATH.
 func find() ([]string, error) {
-	if named := os.Getenv(programVariable); named != "" {
-		path, err := filepath.Abs(named)
+	if configured := os.Getenv(programVariable); configured != "" {
+		path, err := filepath.Abs(configured)
 		if err == nil && !exists(path) {
 			err = notFound(path)
 		}
-		return runnable(path), err
+		return commandFor(path), err
 	}
 	directory, err := os.Getwd()
 	for ; err == nil && directory != filepath.Dir(directory); directory = filepath.Dir(directory) {
 		if path := filepath.Join(directory, "dist", "peerster.cjs"); exists(path) {
-			return runnable(path), nil
+			return commandFor(path), nil
 		}
 	}
 	if path, err := exec.LookPath("peerster"); err == nil {
@@ -189,7 +193,7 @@ func find() ([]string, error) {
 	return nil, notFound("peerster on the PATH")
 }
 
-// notFound is the error for a program that is not there: to errors.Is it is fs.ErrNotExist.
+// notFound is the error for a missing program. It matches fs.ErrNotExist.
 type notFound string
 
 func (what notFound) Error() string { return "there is no " + string(what) + ": " + hint }
@@ -198,7 +202,7 @@ func (notFound) Is(target error) bool { return target == fs.ErrNotExist }
 
 const hint = "set " + programVariable + " to the dist/peerster.cjs that `make build` makes in Peerster's repository"
 
-func runnable(path string) []string {
+func commandFor(path string) []string {
 	if strings.HasSuffix(path, ".cjs") {
 		return []string{"node", path}
 	}

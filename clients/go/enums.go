@@ -1,0 +1,70 @@
+package peerster
+
+import (
+	"fmt"
+
+	"google.golang.org/grpc/codes"
+
+	pb "github.com/peerster/peerster/clients/go/peersterv1"
+	npb "github.com/peerster/peerster/clients/go/peersterv1alpha"
+)
+
+// Engines, for the Engine field of a CreateNetworkRequest.
+const (
+	// EngineEmulated runs the nodes deterministically in virtual time.
+	EngineEmulated = npb.NetworkEngine_NETWORK_ENGINE_EMULATED
+	// EngineLocal runs the nodes on UDP sockets in the server's process.
+	EngineLocal = npb.NetworkEngine_NETWORK_ENGINE_LOCAL
+	// EngineProcesses runs each node in its own process.
+	EngineProcesses = npb.NetworkEngine_NETWORK_ENGINE_PROCESSES
+	// EngineAttached uses nodes that are already running. See docs/attached.md.
+	EngineAttached = npb.NetworkEngine_NETWORK_ENGINE_ATTACHED
+)
+
+// Node states, as returned by [Node.State] and [Network.NodeStatuses].
+const (
+	// NodeUp is the state of a running node.
+	NodeUp = npb.NodeState_NODE_STATE_UP
+	// NodePaused is the state of a node that processes nothing until it is resumed.
+	NodePaused = npb.NodeState_NODE_STATE_PAUSED
+	// NodeDown is the state of a node that was killed or has crashed.
+	NodeDown = npb.NodeState_NODE_STATE_DOWN
+)
+
+// Message kinds, for the Kind field of a NodeMessage or a MessageFilter.
+const (
+	// MessageRumor is a message that is delivered to every node.
+	MessageRumor = pb.MessageKind_MESSAGE_KIND_RUMOR
+	// MessageSimple is a message that is flooded in simple mode.
+	MessageSimple = pb.MessageKind_MESSAGE_KIND_SIMPLE
+	// MessagePrivate is a message that is routed to one destination.
+	MessagePrivate = pb.MessageKind_MESSAGE_KIND_PRIVATE
+)
+
+// Outcomes of a run. See docs/outcomes.md.
+const (
+	// OutcomePass means that no check failed.
+	OutcomePass = npb.Outcome_OUTCOME_PASS
+	// OutcomeFail means that at least one check failed.
+	OutcomeFail = npb.Outcome_OUTCOME_FAIL
+	// OutcomeInvalid means that the result is unreliable, for example because the machine was overloaded.
+	OutcomeInvalid = npb.Outcome_OUTCOME_INVALID
+)
+
+var engines = map[string]npb.NetworkEngine{
+	"emulated":  EngineEmulated,
+	"local":     EngineLocal,
+	"processes": EngineProcesses,
+	"attached":  EngineAttached,
+}
+
+// ParseEngine returns the engine with the given name: "emulated", "local", "processes" or "attached". An empty name
+// returns the zero value, which lets the server choose. Any other name is an INVALID_REQUEST error.
+func ParseEngine(name string) (npb.NetworkEngine, error) {
+	engine, known := engines[name]
+	if !known && name != "" {
+		message := fmt.Sprintf("invalid engine %q: must be emulated, local, processes or attached", name)
+		return engine, &Error{Code: codes.InvalidArgument, Reason: "INVALID_REQUEST", Message: message}
+	}
+	return engine, nil
+}

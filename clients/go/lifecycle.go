@@ -1,0 +1,162 @@
+// This file implements killing, restarting, pausing and resuming a single node. A network node delegates to its
+// server. A node from StartNode controls its own process. A node from Connect supports none of these operations.
+
+package peerster
+
+import (
+	"context"
+	"fmt"
+	"sync"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+
+	"github.com/peerster/peerster/clients/go/internal/program"
+	pb "github.com/peerster/peerster/clients/go/peersterv1"
+	npb "github.com/peerster/peerster/clients/go/peersterv1alpha"
+)
+
+// RestartOption configures [Node.Restart] and [Network.RestartWith].
+type RestartOption func(*restartOptions)
+
+type restartOptions struct{ keepMemory bool }
+
+// KeepMemory makes a restarted node keep its in-memory state, including its messages. Only nodes that run inside the
+// network server ([EngineEmulated] and [EngineLocal]) support this option.
+func KeepMemory() RestartOption {
+	return func(o *restartOptions) { o.keepMemory = true }
+}
+
+func memoryFor(options []RestartOption) npb.NodeMemory {
+	var o restartOptions
+	for _, option := range options {
+		option(&o)
+	}
+	if o.keepMemory {
+		return npb.NodeMemory_NODE_MEMORY_KEPT
+	}
+	return npb.NodeMemory_NODE_MEMORY_LOST
+}
+
+// Kill stops the node abruptly, as a crash does. A process from [StartNode] receives SIGKILL. Killing a node that is
+// already down has no effect.
+//
+// Kill fails with reason UNSUPPORTED for a node from [Connect]. Use [Node.Shutdown] to stop such a node.
+func (n *Node) Kill(ctx context.Context) error {
+	switch {
+	case n.network != nil:
+		return n.network.Kill(ctx, n.Name())
+	case n.process != nil:
+		n.process.current().Kill()
+		return nil
+	}
+	return unsupported("cannot kill %v: it is not part of a network and StartNode did not start it; use Shutdown", n)
+}
+
+// Restart starts the node again, after killing it if it is still running. Like a real process, the node loses its
+// in-memory state unless [KeepMemory] is given. Persistent storage survives. A node from [StartNode] keeps its flags
+// and addresses. A network node may get a new gossip address. The Node and its watches remain usable.
+//
+// Restart fails with reason UNSUPPORTED for a node from [Connect] or if the node cannot keep its memory, and with
+// NOT_STARTED if a process from [StartNode] fails to start.
+func (n *Node) Restart(ctx context.Context, options ...RestartOption) error {
+	memory := memoryFor(options)
+	switch {
+	case n.network != nil:
+		if err := n.Kill(ctx); err != nil {
+			return err
+		}
+		return n.network.restart(ctx, memory, []string{n.Name()})
+	case n.process == nil:
+		return unsupported("cannot restart %v: it is not part of a network and StartNode did not start it", n)
+	case memory == npb.NodeMemory_NODE_MEMORY_KEPT:
+		return unsupported("cannot restart %v with KeepMemory: a killed process loses its memory; use -data=DIR", n)
+	}
+	if err := n.process.restart(ctx); err != nil {
+		return err
+	}
+	// gRPC fails calls immediately while it backs off from the killed process, so wait until it has reconnected.
+	n.connection.ResetConnectBackoff()
+	_, err := n.RPC.GetNode(ctx, &pb.GetNodeRequest{}, grpc.WaitForReady(true))
+	return wrap(err)
+}
+
+// Pause suspends a network node until [Node.Resume] is called. It fails with reason UNSUPPORTED for a standalone
+// node, and with INVALID_STATE if the node is down.
+func (n *Node) Pause(ctx context.Context) error {
+	if n.network == nil {
+		return unsupported("cannot pause %v: it is not part of a network", n)
+	}
+	return n.network.Pause(ctx, n.Name())
+}
+
+// Resume continues a paused network node. It fails with reason UNSUPPORTED for a standalone node, and with
+// INVALID_STATE if the node is down.
+func (n *Node) Resume(ctx context.Context) error {
+	if n.network == nil {
+		return unsupported("cannot resume %v: it is not part of a network", n)
+	}
+	return n.network.Resume(ctx, n.Name())
+}
+
+// State returns the state of a network node: [NodeUp], [NodePaused] or [NodeDown]. It fails with reason UNSUPPORTED
+// for a standalone node, and with UNKNOWN_NODE if the node was removed.
+func (n *Node) State(ctx context.Context) (npb.NodeState, error) {
+	if n.network == nil {
+		return 0, unsupported("cannot get the state of %v: it is not part of a network", n)
+	}
+	node, err := n.network.findNode(ctx, n.Name())
+	return node.GetState(), err
+}
+
+// Output returns the last 200 lines that a node from [StartNode] has written to standard output and standard error
+// since it last started. It returns "" for other nodes. For a network node, use [Network.OutputLines].
+func (n *Node) Output() string {
+	if n.process == nil {
+		return ""
+	}
+	return n.process.current().Output()
+}
+
+func unsupported(format string, args ...any) error {
+	return &Error{Code: codes.Unimplemented, Reason: "UNSUPPORTED", Message: fmt.Sprintf(format, args...)}
+}
+
+// nodeProcess is the process of a node from StartNode, across restarts.
+type nodeProcess struct {
+	args []string // command line that starts the node again on the same addresses
+
+	mutex     sync.Mutex // guards the fields below and serializes restarts
+	process   *program.Process
+	isStopped bool
+}
+
+func (p *nodeProcess) current() *program.Process {
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	return p.process
+}
+
+func (p *nodeProcess) restart(ctx context.Context) error {
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	if p.isStopped {
+		return &Error{Code: codes.FailedPrecondition, Reason: "INVALID_STATE", Message: "cannot restart a closed node"}
+	}
+	p.process.Kill()
+	p.process.Stop() // Releases the pipe to the old process.
+	process, _, err := program.Start(ctx, nodeEnvironment, p.args...)
+	if err != nil {
+		return notStarted(err)
+	}
+	p.process = process
+	return nil
+}
+
+// stop terminates the process and prevents further restarts.
+func (p *nodeProcess) stop() {
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	p.isStopped = true
+	p.process.Stop()
+}
