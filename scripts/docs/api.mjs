@@ -1,22 +1,22 @@
-// docs/api.md, from the comments of the services under proto/peerster.
+// Generates docs/api.md from the comments in the service definitions under proto/peerster.
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 
-/** The files of the API, each with its title. */
+/** The .proto files to document, each with a chapter title and an introductory note. */
 const FILES = [
   [
     'peerster/v1/node.proto',
-    'A node',
-    'Try any of it with `peerster call METHOD JSON`, `grpcurl -plaintext 127.0.0.1:10000 list` or `buf curl`.',
+    'Node API',
+    'To try a method from a terminal, run `peerster call METHOD JSON`, or use `grpcurl` or `buf curl`.',
   ],
-  ['peerster/v1alpha/network.proto', 'A network', '[Networks by hand](networks.md) shows it at work.'],
+  ['peerster/v1alpha/network.proto', 'Network API', 'For a walkthrough with examples, see [networks.md](networks.md).'],
   [
     'peerster/v1alpha/attachment.proto',
-    'A node in a run',
-    '[Nodes that run already](attached.md) tells what it is for.',
+    'Attachment API',
+    'For an introduction to the `attached` engine, see [attached.md](attached.md).',
   ],
 ];
-// Field numbers of FileDescriptorProto and its parts, as they stand in the paths of SourceCodeInfo.
+// Field numbers of FileDescriptorProto and its nested messages, as used in SourceCodeInfo paths.
 const [MESSAGES, ENUMS, SERVICES, FIELDS, VALUES, METHODS, SYNTAX] = [4, 5, 6, 2, 2, 2, 12];
 
 const SCALARS = { TYPE_MESSAGE: '', TYPE_ENUM: '' };
@@ -39,12 +39,12 @@ function withComments(file) {
         leadingComments
           .trim()
           .split('\n')
-          .map((line) => line.trim()),
+          .map((line) => line.replace(/^ /, '')), // Keep the indentation of wrapped list items.
       );
-  return { file, say: (...path) => comments.get(path.join('.')) ?? [] };
+  return { file, commentAt: (...path) => comments.get(path.join('.')) ?? [] };
 }
 
-const sentence = (lines) => lines.join(' ').replaceAll('|', '\\|');
+const tableCell = (lines) => lines.join(' ').replaceAll('|', '\\|');
 const short = (typeName) => typeName.replace(/^\.peerster\.\w+\./, '').replace(/^\./, '');
 const anchor = (name) => `#${name.toLowerCase()}`;
 const linked = (name) => (name.includes('.') ? `\`${name}\`` : `[${name}](${anchor(name)})`);
@@ -60,46 +60,48 @@ function typeOf(field, nested) {
 
 function method(call, lines) {
   const response = `${call.serverStreaming ? 'stream of ' : ''}${linked(short(call.outputType))}`;
-  return `### ${call.name}\n\n${linked(short(call.inputType))} → ${response}\n\n${lines.join('\n')}\n`;
+  return `### ${call.name}\n\n${call.clientStreaming ? 'stream of ' : ''}${linked(short(call.inputType))} → ${response}\n\n${lines.join('\n')}\n`;
 }
 
-function message({ name, field = [], oneofDecl = [], nestedType = [] }, at, say) {
+function message({ name, field = [], oneofDecl = [], nestedType = [] }, at, commentAt) {
   const rows = field.map((one, index) => {
     const choice =
       one.oneofIndex !== undefined && !one.proto3Optional ? ` (one of \`${oneofDecl[one.oneofIndex].name}\`)` : '';
-    return `| ${one.number} | \`${one.name}\`${choice} | ${typeOf(one, nestedType)} | ${sentence(say(MESSAGES, at, FIELDS, index))} |`;
+    return `| ${one.number} | \`${one.name}\`${choice} | ${typeOf(one, nestedType)} | ${tableCell(commentAt(MESSAGES, at, FIELDS, index))} |`;
   });
-  const table = rows.length > 0 ? `\n| | field | type | |\n| --: | --- | --- | --- |\n${rows.join('\n')}\n` : '';
-  return `### ${name}\n\n${say(MESSAGES, at).join('\n')}\n${table}`;
+  const table =
+    rows.length > 0 ? `\n| Number | Field | Type | Description |\n| --: | --- | --- | --- |\n${rows.join('\n')}\n` : '';
+  return `### ${name}\n\n${commentAt(MESSAGES, at).join('\n')}\n${table}`;
 }
 
-function enumeration({ name, value }, at, say) {
+function enumeration({ name, value }, at, commentAt) {
   const rows = value.map(
-    (one, index) => `| ${one.number ?? 0} | \`${one.name}\` | ${sentence(say(ENUMS, at, VALUES, index))} |`,
+    (one, index) => `| ${one.number ?? 0} | \`${one.name}\` | ${tableCell(commentAt(ENUMS, at, VALUES, index))} |`,
   );
-  return `### ${name}\n\n${say(ENUMS, at).join('\n')}\n\n| | value | |\n| --: | --- | --- |\n${rows.join('\n')}\n`;
+  return `### ${name}\n\n${commentAt(ENUMS, at).join('\n')}\n\n| Number | Value | Description |\n| --: | --- | --- |\n${rows.join('\n')}\n`;
 }
 
-function chapter({ title, hint, file, say }) {
+function chapter({ title, hint, file, commentAt }) {
   const [service] = file.service;
   return [
-    `## ${title}\n\n${say(SYNTAX).join('\n')}\n`,
+    `## ${title}\n\n${commentAt(SYNTAX).join('\n')}\n`,
     `${hint}\n`,
-    `## ${file.package}.${service.name}\n\n${say(SERVICES, 0).join('\n')}\n`,
-    ...service.method.map((call, index) => method(call, say(SERVICES, 0, METHODS, index))),
-    `## Messages of ${service.name}\n`,
-    ...file.messageType.map((one, at) => message(one, at, say)),
-    `## Enumerations of ${service.name}\n`,
-    ...(file.enumType ?? []).map((one, at) => enumeration(one, at, say)),
+    `## ${file.package}.${service.name}\n\n${commentAt(SERVICES, 0).join('\n')}\n`,
+    ...service.method.map((call, index) => method(call, commentAt(SERVICES, 0, METHODS, index))),
+    `## ${service.name} messages\n`,
+    ...file.messageType.map((one, at) => message(one, at, commentAt)),
+    ...(file.enumType === undefined ? [] : [`## ${service.name} enums\n`]),
+    ...(file.enumType ?? []).map((one, at) => enumeration(one, at, commentAt)),
   ];
 }
 
 export function apiReference() {
   return [
-    '<!-- Made by `make docs` from proto/peerster and scripts/docs/api-over-http.md. Edit these. -->\n# The API\n',
-    'Two services: that of [a node](#a-node), on its UIPort, and that of [networks](#a-network) of nodes. They speak gRPC, and HTTP with JSON',
-    '[for browsers and curl](#from-a-browser-and-with-curl).\n',
-    'From the first release on, the package `peerster.v1` stays backward compatible: fields and methods may be added, but not renamed, changed or removed. `peerster.v1alpha` still changes.\n',
+    '<!-- Generated by `make docs` from proto/peerster and scripts/docs/api-over-http.md. Do not edit. -->\n# API reference\n',
+    'Peerster has three gRPC APIs. The [Node API](#node-api) controls a single node, the [Network API](#network-api) creates and controls',
+    'test networks, and the [Attachment API](#attachment-api) lets a test network use nodes that are already running.',
+    'The Node and Network APIs are also available over [HTTP and JSON](#http-and-json).\n',
+    'Starting with the first release, the `peerster.v1` package is backward compatible. Fields and methods may be added, but will not be renamed, changed or removed. The `peerster.v1alpha` package is experimental and may change.\n',
     readFileSync('scripts/docs/api-over-http.md', 'utf8'),
     ...describe().flatMap(chapter),
   ].join('\n');
