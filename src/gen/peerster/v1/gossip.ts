@@ -12,255 +12,461 @@ export const protobufPackage = "peerster.v1";
 export const protobufFileName = "peerster/v1/gossip.proto";
 
 /**
- * What travels between nodes: one GossipPacket per UDP datagram. docs/protocol.md says what a node does with each.
+ * The wire format that nodes use to communicate with each other. Each UDP datagram contains one GossipPacket. See
+ * docs/protocol.md for the rules that govern each packet type.
  *
- * This is not a `oneof`: a oneof decodes last-wins, and a packet with several messages must be told from one with one message.
- * Scalars are `optional` because the Go codec writes zeros and the presence of a field matters (StatusPacket.route).
+ * Fields numbered 16 and higher are Peerster extensions, which other implementations ignore. Scalar fields are
+ * `optional` because the Go codec of the EPFL course (CS-438) writes zero values explicitly, and because the presence
+ * of some fields is significant (see `StatusPacket.route`).
  */
 
-/** Exactly one field is set, but for greeted_strategy_message. Zero or several: not a packet. */
+/**
+ * The envelope for every datagram that nodes exchange.
+ *
+ * Exactly one field must be set, except that `greeted_strategy_message` accompanies `status`. Receivers drop any other
+ * packet. The fields do not form a `oneof` because a `oneof` decoder keeps only the last field and could not detect
+ * invalid packets.
+ */
 export interface GossipPacket {
-  simple: SimpleMessage | undefined;
-  rumor: RumorMessage | undefined;
-  status: StatusPacket | undefined;
-  private: PrivateMessage | undefined;
-  dataRequest: DataRequest | undefined;
-  dataReply: DataReply | undefined;
-  searchRequest: SearchRequest | undefined;
+  /** A message that is broadcast in simple mode. */
+  simple:
+    | SimpleMessage
+    | undefined;
+  /** A rumor that is being gossiped to all nodes. */
+  rumor:
+    | RumorMessage
+    | undefined;
+  /** The sender's version vector. */
+  status:
+    | StatusPacket
+    | undefined;
+  /** A private message that is being routed to one node. */
+  private:
+    | PrivateMessage
+    | undefined;
+  /** A request for a file chunk or a metafile. */
+  dataRequest:
+    | DataRequest
+    | undefined;
+  /** A response that contains a file chunk or a metafile. */
+  dataReply:
+    | DataReply
+    | undefined;
+  /** A request to search for files by keyword. */
+  searchRequest:
+    | SearchRequest
+    | undefined;
+  /** A response that lists the files that match a search. */
   searchReply:
     | SearchReply
     | undefined;
-  /** Extension: several rumors in one datagram, only to a peer whose Status announced capability bit 1. */
+  /** Extension. Several rumors in one datagram. Sent only to peers that have announced the bundles capability. */
   bundle:
     | RumorBundle
     | undefined;
-  /** Extension: what its sender holds of some origins, only to a peer whose Status announced capability bit 2. */
+  /**
+   * Extension. The sender's state in the broadcast trees of one or more origins. Sent only to peers that have announced
+   * the trees capability.
+   */
   tree:
     | TreeStatus
     | undefined;
-  /** Extension: what a user's own dissemination strategy says to the same strategy at a peer; only to one whose Status announced the number of the strategy. */
+  /**
+   * Extension. A message from a custom dissemination strategy. Sent only to peers that have announced the same
+   * strategy.
+   */
   strategyMessage:
     | StrategyMessage
     | undefined;
-  /** Extension: the same after a Status in `status`, to a peer that has not announced anything yet. */
+  /**
+   * Extension. The first message from a custom dissemination strategy to a peer whose capabilities are not known yet.
+   * This field is sent together with `status`, so a peer without the strategy sees an ordinary Status packet.
+   */
   greetedStrategyMessage: StrategyMessage | undefined;
 }
 
-/** Simple mode's message. */
+/** A message that is broadcast in simple mode, without IDs or acknowledgments. */
 export interface SimpleMessage {
+  /** The name of the node that published the message. */
   originalName?:
     | string
     | undefined;
-  /** ip:port of the node that sent this copy. */
-  relayPeerAddr?: string | undefined;
+  /** The address (`ip:port`) of the node that sent or relayed this copy of the message. */
+  relayPeerAddr?:
+    | string
+    | undefined;
+  /** The message payload. */
   contents?: string | undefined;
 }
 
-/** A rumor. Ids start at 1; an empty text is a route rumor. */
+/**
+ * A message that is gossiped to every node. The origin and the ID identify the rumor.
+ *
+ * Fields 16 to 21 are used only if the origin signs its rumors. See "Signed rumors" in docs/protocol.md.
+ */
 export interface RumorMessage {
-  origin?: string | undefined;
-  id?: number | undefined;
-  text?:
-    | string
-    | undefined;
-  /** Extension: the signature of the origin. docs/protocol.md, "Signed rumors". A random number that the origin draws at each start. */
-  runId?:
-    | number
-    | undefined;
-  /** The id of the origin's text before this rumor; left out: the id before. */
-  previousId?:
-    | number
-    | undefined;
-  /** The SHA-256 of that text's RumorMessage, all of its fields included; left out where there is none. */
-  previousHash?:
-    | Uint8Array
-    | undefined;
-  /** The public key: Ed25519, 32 bytes. */
-  key?:
-    | Uint8Array
-    | undefined;
-  /** The SHA-256 of the origin's next text, where one signature stands for both. Zeros: it stands for no more. */
-  nextHash?:
-    | Uint8Array
-    | undefined;
-  /** Of all bytes of this message before this field, which is the last one: Ed25519, 64 bytes. */
-  signature?: Uint8Array | undefined;
-}
-
-/** Extension: rumors in the order in which they are to be read. */
-export interface RumorBundle {
-  rumors: RumorMessage[];
-  /** As if it had come alone after them; only to a peer whose Status announced capability bit 2. */
-  tree: TreeStatus | undefined;
-}
-
-/** Extension: the place of its sender in the trees along which rumors spread. docs/protocol.md, "Trees". */
-export interface TreeStatus {
-  entries: TreeEntry[];
-}
-
-/** What a node holds of one origin. */
-export interface TreeEntry {
+  /** The name of the node that published the rumor, 1 to 255 bytes of UTF-8. */
   origin?:
     | string
     | undefined;
-  /** The last contiguous id held, plus one; 1: nothing. */
+  /** The sequence number that the origin assigned to the rumor, from 1 to 2^32 - 2. */
+  id?:
+    | number
+    | undefined;
+  /** The message payload. A rumor with an empty payload is a route rumor, which only announces a route to the origin. */
+  text?:
+    | string
+    | undefined;
+  /**
+   * Extension. A random number that the origin chooses each time it starts. Receivers use this number to distinguish a
+   * restart from a fork.
+   */
+  runId?:
+    | number
+    | undefined;
+  /**
+   * Extension. The ID of the origin's previous rumor with a payload, or 0 if there is none. Omitted if the value equals
+   * `id` - 1.
+   */
+  previousId?:
+    | number
+    | undefined;
+  /**
+   * Extension. The SHA-256 hash of the origin's previous signed rumor with a payload, computed over the entire encoded
+   * RumorMessage. Omitted if there is no such rumor.
+   */
+  previousHash?:
+    | Uint8Array
+    | undefined;
+  /** Extension. The origin's 32-byte Ed25519 public key. */
+  key?:
+    | Uint8Array
+    | undefined;
+  /**
+   * Extension. The SHA-256 hash of the origin's next rumor, which lets one signature cover a series of rumors. A value
+   * of 32 zero bytes ends the series.
+   */
+  nextHash?:
+    | Uint8Array
+    | undefined;
+  /**
+   * Extension. The 64-byte Ed25519 signature over all preceding bytes of the encoded message. This field must be
+   * encoded last.
+   */
+  signature?: Uint8Array | undefined;
+}
+
+/** A protocol extension that carries several rumors in one datagram. */
+export interface RumorBundle {
+  /** The bundled rumors. The receiver processes them in order, as if each had arrived separately. */
+  rumors: RumorMessage[];
+  /**
+   * A tree status that the receiver processes after the rumors. Sent only to peers that have announced the trees
+   * capability.
+   */
+  tree: TreeStatus | undefined;
+}
+
+/** A protocol extension that nodes use to maintain a broadcast tree for each origin. See "Trees" in docs/protocol.md. */
+export interface TreeStatus {
+  /** The sender's state for each origin that this update covers. */
+  entries: TreeEntry[];
+}
+
+/** The sender's state in the broadcast tree of one origin. */
+export interface TreeEntry {
+  /** The name of the origin at the root of the tree. */
+  origin?:
+    | string
+    | undefined;
+  /**
+   * The ID of the next rumor that the sender expects from the origin. A value of 1 means that the sender has no rumors
+   * from the origin.
+   */
   nextId?:
     | number
     | undefined;
-  /** ms since the last of these rumors came to the sender, or could have come. */
+  /**
+   * The time since the sender received the origin's latest rumor, or could have received it from another neighbor, in
+   * milliseconds.
+   */
   age?:
     | number
     | undefined;
-  /** The sender wants the next rumors of this origin from the receiver, as soon as they come. */
+  /** If true, the sender asks the receiver to forward the origin's rumors as soon as they arrive. */
   wanted?:
     | boolean
     | undefined;
-  /** Links between the origin and the receiver, by way of the sender. Only to a peer that has not said whether it wants these rumors. */
+  /**
+   * The number of hops from the origin to the receiver through the sender. Sent only to peers that have not yet
+   * indicated whether they want the origin's rumors.
+   */
   hops?: number | undefined;
 }
 
-/** Extension: up to 1,024 bytes between dissemination strategies of users. docs/strategies.md. */
+/**
+ * A protocol extension that carries data between two nodes that run the same custom dissemination strategy. See
+ * docs/strategies.md.
+ */
 export interface StrategyMessage {
-  /** A hash of the strategy. Nodes with another strategy drop the message. */
-  strategy?: number | undefined;
+  /** The 32-bit hash that identifies the strategy. A node that runs a different strategy drops the message. */
+  strategy?:
+    | number
+    | undefined;
+  /** The strategy-defined payload, up to 1,024 bytes. */
   content?: Uint8Array | undefined;
 }
 
-/** One entry of a vector: next_id is the last contiguous id held, plus one. */
+/** An entry in the version vector of a Status packet. */
 export interface PeerStatus {
-  identifier?: string | undefined;
+  /** The name of the origin that this entry describes. */
+  identifier?:
+    | string
+    | undefined;
+  /** The ID of the next rumor that the sender expects from the origin. The sender has all rumors with lower IDs. */
   nextId?: number | undefined;
 }
 
-/** A vector of what the sender holds; also the acknowledgment of a rumor. */
+/**
+ * A packet that carries the sender's version vector. Nodes send Status packets to acknowledge rumors and for
+ * anti-entropy.
+ */
 export interface StatusPacket {
+  /** The sender's version vector, with one entry per origin. */
   want: PeerStatus[];
-  /** Written by reference nodes only, and by them always, even when empty. Not empty: the acknowledgment of a route rumor. */
+  /**
+   * A field that only the reference implementation (ageapps/Peerster) sends. That implementation always includes the
+   * field, so its presence identifies the dialect. A non-empty value acknowledges a route rumor.
+   */
   route?:
     | string
     | undefined;
   /**
-   * Extension: bits of what the sender understands. 1: bundles, ranges, differences and fingerprints; 2: trees; 4: it checks signatures. Bits 9
-   * to 23: the number of its dissemination strategy, if that is a user's own.
+   * Extension. A bit mask of the protocol extensions that the sender supports:
+   *
+   * - 0x1 (bundles): rumor bundles, partial version vectors, fingerprints and multi-block data requests.
+   * - 0x2 (trees): broadcast trees.
+   * - 0x4 (signatures): signature verification.
+   * - 0x7fff00: a number that identifies the sender's custom dissemination strategy, or 0 if it has none.
    */
   capabilities?:
     | number
     | undefined;
-  /** Extension: the Status speaks only of the origins in this range. */
+  /**
+   * Extension. If set, this Status covers only the origins whose names are in the range. Cannot be combined with
+   * `listed`.
+   */
   range:
     | StatusRange
     | undefined;
-  /** Extension: the Status speaks only of the origins in `want`. */
+  /** Extension. If true, this Status covers only the origins in `want` and implies nothing about other origins. */
   listed?:
     | boolean
     | undefined;
-  /** Extension: asks whether the receiver is at its address; not 0. */
+  /**
+   * Extension. A nonzero number that the receiver should echo in `response` to prove that it receives packets at its
+   * address.
+   */
   challenge?:
     | number
     | undefined;
-  /** Extension: the number of a challenge that came, sent back. */
+  /** Extension. The `challenge` value from the Status packet that this packet answers. */
   response?:
     | number
     | undefined;
-  /** Extension: what the sender holds, in a few bytes. `want` is then empty. */
+  /** Extension. A compact summary that replaces a large version vector. If this field is set, `want` is empty. */
   fingerprints: Fingerprints | undefined;
 }
 
-/** Extension: origins with after < origin <= up_to, compared by UTF-16 code units. No up_to: to the end. */
+/** A protocol extension that limits a Status packet to a range of origin names. Names are compared by UTF-16 code units. */
 export interface StatusRange {
-  after?: string | undefined;
-  upTo?: string | undefined;
-}
-
-/** Extension: fingerprints of ranges of a vector. docs/protocol.md, X18. */
-export interface Fingerprints {
-  /** Chosen at random each time, and kept in answers. */
-  salt?: number | undefined;
-  ranges: RangeFingerprint[];
-}
-
-/** The fingerprint of what a node holds of the origins with after < origin <= up_to. */
-export interface RangeFingerprint {
-  /** Left out: the end of the range before, or the first name. */
+  /** The exclusive lower bound of the range. If omitted, the range has no lower bound. */
   after?:
     | string
     | undefined;
-  /** Left out: the last name. */
+  /** The inclusive upper bound of the range. If omitted, the range has no upper bound. */
+  upTo?: string | undefined;
+}
+
+/**
+ * A protocol extension that summarizes a version vector as hashes of name ranges, so that two nodes can find
+ * differences without exchanging the whole vector. See X18 in docs/protocol.md.
+ */
+export interface Fingerprints {
+  /**
+   * The random salt for the hash function. The initiator chooses a new salt for each exchange, and replies reuse that
+   * salt.
+   */
+  salt?:
+    | number
+    | undefined;
+  /** The fingerprint of each range of origin names. */
+  ranges: RangeFingerprint[];
+}
+
+/** A hash of the version vector entries in one range of origin names. */
+export interface RangeFingerprint {
+  /**
+   * The exclusive lower bound of the range. If omitted, the range starts where the previous range ended. For the first
+   * range, omitting this field means that there is no lower bound.
+   */
+  after?:
+    | string
+    | undefined;
+  /** The inclusive upper bound of the range. If omitted, the range has no upper bound. */
   upTo?:
     | string
     | undefined;
-  /** The sum of the hashes of all entries, modulo 2^53. */
+  /** The sum of the hashes of all version vector entries in the range, modulo 2^53. */
   fingerprint?: bigint | undefined;
 }
 
-/** A private message. Reference nodes write the destination as field 3 and the text as field 4. */
+/**
+ * A message that is routed hop by hop to one destination, without acknowledgment.
+ *
+ * The reference implementation (ageapps/Peerster) swaps two field numbers: it encodes the destination as field 3 and
+ * the text as field 4.
+ */
 export interface PrivateMessage {
-  origin?: string | undefined;
-  id?: number | undefined;
-  text?: string | undefined;
-  destination?: string | undefined;
+  /** The name of the node that sent the message. */
+  origin?:
+    | string
+    | undefined;
+  /** An identifier that Peerster nodes use to detect duplicates. Nodes of the EPFL course (CS-438) always send 0. */
+  id?:
+    | number
+    | undefined;
+  /** The message payload. */
+  text?:
+    | string
+    | undefined;
+  /** The name of the node to which the packet is routed. */
+  destination?:
+    | string
+    | undefined;
+  /** The number of hops that the packet may still travel. Each forwarding node decrements the value. */
   hopLimit?: number | undefined;
 }
 
-/** Asks for a chunk or a metafile by its hash. */
+/** A request for a block (a file chunk or a metafile), identified by its hash. */
 export interface DataRequest {
-  origin?: string | undefined;
-  destination?: string | undefined;
-  hopLimit?: number | undefined;
+  /** The name of the node that is requesting the block. */
+  origin?:
+    | string
+    | undefined;
+  /** The name of the node to which the packet is routed. */
+  destination?:
+    | string
+    | undefined;
+  /** The number of hops that the packet may still travel. Each forwarding node decrements the value. */
+  hopLimit?:
+    | number
+    | undefined;
+  /** The SHA-256 hash of the requested block. */
   hashValue?:
     | Uint8Array
     | undefined;
-  /** Extension: further blocks that are asked for, each as if alone; only to a peer whose Status announced capability bit 1. */
+  /**
+   * Extension. The hashes of up to 31 additional blocks to request. Sent only to peers that have announced the bundles
+   * capability.
+   */
   moreHashValues: Uint8Array[];
-  /** Extension: how many blocks one answer may bring; one where it is not told. */
+  /** Extension. The maximum number of blocks that one DataReply may contain. The default is 1. */
   blocksPerReply?: number | undefined;
 }
 
-/** A chunk or a metafile. */
+/** A response to a DataRequest that contains a block (a file chunk or a metafile). */
 export interface DataReply {
-  origin?: string | undefined;
-  destination?: string | undefined;
-  hopLimit?: number | undefined;
-  hashValue?: Uint8Array | undefined;
+  /** The name of the node that is sending the block. */
+  origin?:
+    | string
+    | undefined;
+  /** The name of the node to which the packet is routed. */
+  destination?:
+    | string
+    | undefined;
+  /** The number of hops that the packet may still travel. Each forwarding node decrements the value. */
+  hopLimit?:
+    | number
+    | undefined;
+  /** The SHA-256 hash of `data`. */
+  hashValue?:
+    | Uint8Array
+    | undefined;
+  /** The content of the block, up to 8,192 bytes. */
   data?:
     | Uint8Array
     | undefined;
-  /** Extension: further blocks that the same request asked for; only where it allowed them. */
+  /** Extension. Additional blocks for the same request. Sent only if `DataRequest.blocks_per_reply` was greater than 1. */
   more: DataBlock[];
 }
 
-/** A further block of a DataReply. */
+/** An additional block in a DataReply. */
 export interface DataBlock {
-  hashValue?: Uint8Array | undefined;
+  /** The SHA-256 hash of `data`. */
+  hashValue?:
+    | Uint8Array
+    | undefined;
+  /** The content of the block, up to 8,192 bytes. */
   data?: Uint8Array | undefined;
 }
 
-/** Asks for files whose names match one of the keywords. */
+/** A request for files whose names match any of the given keywords. */
 export interface SearchRequest {
-  origin?: string | undefined;
-  budget?: bigint | undefined;
+  /** The name of the node that started the search. */
+  origin?:
+    | string
+    | undefined;
+  /**
+   * The number of nodes that the request may still reach. Each receiver subtracts 1 and divides the remainder among its
+   * neighbors.
+   */
+  budget?:
+    | bigint
+    | undefined;
+  /** The keywords to match against file names. */
   keywords: string[];
 }
 
-/** What a node has of the files asked for. */
+/** A response to a SearchRequest that lists the matching files on one node. */
 export interface SearchReply {
-  origin?: string | undefined;
-  destination?: string | undefined;
-  hopLimit?: number | undefined;
+  /** The name of the node that has the files. */
+  origin?:
+    | string
+    | undefined;
+  /** The name of the node that started the search. */
+  destination?:
+    | string
+    | undefined;
+  /** The number of hops that the packet may still travel. Each forwarding node decrements the value. */
+  hopLimit?:
+    | number
+    | undefined;
+  /** The matching files of up to 2 MiB. */
   results: SearchResult[];
-  /** Extension: files above 2 MiB. Their chunk maps tell of parts of 2 MiB. */
+  /**
+   * Extension. The matching files that are larger than 2 MiB. Each entry in their chunk maps represents a 2 MiB part
+   * instead of a single chunk.
+   */
   trees: SearchResult[];
 }
 
-/** One file of a SearchReply. */
+/** A matching file in a SearchReply. */
 export interface SearchResult {
-  fileName?: string | undefined;
+  /** The name of the file on the responding node. */
+  fileName?:
+    | string
+    | undefined;
+  /** The SHA-256 hash of the file's metafile, also called the metahash. */
   metafileHash?:
     | Uint8Array
     | undefined;
-  /** Chunks held; counted from 1 by course nodes and from 0 by reference nodes. Written packed. */
+  /**
+   * The numbers of the chunks that the responding node has, in packed encoding. Nodes of the EPFL course (CS-438)
+   * number chunks from 1, and the reference implementation numbers them from 0.
+   */
   chunkMap: bigint[];
+  /** The total number of chunks in the file. */
   chunkCount?: bigint | undefined;
 }
 

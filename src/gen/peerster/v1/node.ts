@@ -15,40 +15,43 @@ export const protobufPackage = "peerster.v1";
 export const protobufFileName = "peerster/v1/node.proto";
 
 /**
- * The API on a node's UIPort. Every method works from any gRPC client; reflection (v1 and v1alpha) and grpc.health.v1 are served
- * beside it, so that `grpcurl` and `buf curl` need no files.
+ * The gRPC API that every Peerster node serves on its UIPort. The node also serves gRPC reflection (v1 and v1alpha) and
+ * grpc.health.v1, so tools such as `grpcurl` and `buf curl` work without the .proto files.
  *
- * Errors are canonical gRPC codes, each with one google.rpc.ErrorInfo (domain "peerster"). The codes and their reasons:
+ * Errors use the canonical gRPC status codes. Each error includes a google.rpc.ErrorInfo with the domain "peerster" and
+ * a machine-readable reason. Each method lists its errors in the form `CODE (REASON)`. The following errors are common
+ * to many methods and are not repeated:
  *
- * - INVALID_ARGUMENT: INVALID_TEXT, TEXT_TOO_LONG, INVALID_ADDRESS, INVALID_REQUEST, REQUEST_ID_REUSED, INVALID_FILE
- * - NOT_FOUND: NO_ROUTE (metadata: destination), UNKNOWN_FILE, NO_SOURCE, UNKNOWN_SEARCH
- * - OUT_OF_RANGE: RESUME_TOKEN_EXPIRED (metadata: oldestOffset)
- * - RESOURCE_EXHAUSTED: TOO_MANY_PEERS, IDS_EXHAUSTED, TOO_MANY_FILES, TOO_MANY_SEARCHES
- * - FAILED_PRECONDITION: UNREADABLE_FILE, INVALID_STATE, TOO_FEW_PEERS (metadata: peerCount), DISK_FAILED, PROGRAM_FAILED (the node is an external program)
- * - ABORTED: FILE_CHANGED, DOWNLOAD_CANCELED
- * - DATA_LOSS: CORRUPT_FILE
- * - DEADLINE_EXCEEDED: TIMED_OUT (metadata: missing, missingOriginCount; of SendMessage: replicaCount, id), SOURCES_UNRESPONSIVE
- * - UNIMPLEMENTED: UNSUPPORTED
- * - UNAVAILABLE: CLOSED
- * - UNAUTHENTICATED: UNAUTHENTICATED, and PERMISSION_DENIED: MISSING_SCOPE (metadata: requiredScope, scope), where the node asks for certificates or tokens
- * - UNKNOWN: WRITE_FAILED (the disk of the node's log fails, and the node stops; or it is full, and this is saved once there is room)
- * - INTERNAL: INTERNAL, a fault of the node
+ * - INVALID_ARGUMENT (INVALID_REQUEST): A field has an invalid value, for example a negative page size or a malformed
+ *   token.
+ * - UNAUTHENTICATED (UNAUTHENTICATED): The node requires a client certificate or a bearer token, and the call has no
+ *   valid credentials.
+ * - PERMISSION_DENIED (MISSING_SCOPE): The caller's credentials lack the required scope. Metadata: `requiredScope`,
+ *   `scope`.
+ * - UNAVAILABLE (CLOSED): The node is shutting down. In a network, the node may also be down or paused.
+ * - UNIMPLEMENTED (UNSUPPORTED): The node does not support the operation, for example because it runs an external
+ *   program.
+ * - FAILED_PRECONDITION (DISK_FAILED): The node's disk is full or has failed.
+ * - UNKNOWN (WRITE_FAILED): The node accepted the change but could not write it to disk. If the disk is full, the node
+ *   writes the change when space becomes available. After any other disk error, the node stops.
+ * - FAILED_PRECONDITION (PROGRAM_FAILED): The node runs an external program, and that program failed.
+ * - INTERNAL (INTERNAL): The node encountered an unexpected error. See the node's standard error for details.
  *
- * With all of these but INTERNAL, WRITE_FAILED and PROGRAM_FAILED the operation certainly did not happen. One exception: where SendMessage has waited in
- * vain for copies, its text is published unless `min_replicas` is 0. Where no answer came, give SendMessage a request_id and repeat it.
+ * A failed call has no effect unless the method documents otherwise. The exceptions are INTERNAL, WRITE_FAILED and
+ * PROGRAM_FAILED, after which the outcome is unknown. To retry SendMessage safely, set `request_id`.
  *
- * The value UNSPECIFIED of an enumeration means that the field is unset, and nothing else. What is then so, the field says.
+ * In every enum, the UNSPECIFIED value means that the field is not set. Each field documents its own default.
  */
 
-/** What a log entry is. */
+/** The type of a message in a node's log. */
 export enum MessageKind {
-  /** MESSAGE_KIND_UNSPECIFIED - Unset. */
+  /** MESSAGE_KIND_UNSPECIFIED - Default value. Indicates that the field is not set. */
   MESSAGE_KIND_UNSPECIFIED = 0,
-  /** MESSAGE_KIND_RUMOR - A rumor with a text. */
+  /** MESSAGE_KIND_RUMOR - A rumor, which is gossiped to every node. */
   MESSAGE_KIND_RUMOR = 1,
-  /** MESSAGE_KIND_SIMPLE - A SimpleMessage. */
+  /** MESSAGE_KIND_SIMPLE - A message that was broadcast in simple mode, without an ID or acknowledgments. */
   MESSAGE_KIND_SIMPLE = 2,
-  /** MESSAGE_KIND_PRIVATE - A private message. */
+  /** MESSAGE_KIND_PRIVATE - A private message, which is routed to a single destination. */
   MESSAGE_KIND_PRIVATE = 3,
   UNRECOGNIZED = -1,
 }
@@ -90,13 +93,16 @@ export function messageKindToJSON(object: MessageKind): string {
   }
 }
 
-/** When a message counts as saved. */
+/** The durability guarantee that a node provides before it acknowledges a message. */
 export enum SyncMode {
-  /** SYNC_MODE_UNSPECIFIED - Unset. */
+  /** SYNC_MODE_UNSPECIFIED - Default value. Indicates that the field is not set. */
   SYNC_MODE_UNSPECIFIED = 0,
-  /** SYNC_MODE_ALWAYS - Once it is synced to the disk. It survives a crash of the machine. */
+  /** SYNC_MODE_ALWAYS - Each message is synced to disk before it is acknowledged, so it survives a power failure. */
   SYNC_MODE_ALWAYS = 1,
-  /** SYNC_MODE_INTERVAL - Once it is written. It survives the end of the process; a crash of the machine may take the last 100 ms. */
+  /**
+   * SYNC_MODE_INTERVAL - Each message is written before it is acknowledged, and the log is synced periodically. A process crash loses
+   * nothing, but a power failure can lose the messages from the last 100 ms.
+   */
   SYNC_MODE_INTERVAL = 2,
   UNRECOGNIZED = -1,
 }
@@ -133,15 +139,15 @@ export function syncModeToJSON(object: SyncMode): string {
   }
 }
 
-/** How a peer writes its packets. */
+/** The variant of the packet encoding that a peer uses. */
 export enum PeerDialect {
-  /** PEER_DIALECT_UNSPECIFIED - Unset. */
+  /** PEER_DIALECT_UNSPECIFIED - Default value. Indicates that the field is not set. */
   PEER_DIALECT_UNSPECIFIED = 0,
-  /** PEER_DIALECT_COURSE - The course's form. */
+  /** PEER_DIALECT_COURSE - The encoding that the EPFL course (CS-438) specifies. */
   PEER_DIALECT_COURSE = 1,
-  /** PEER_DIALECT_REFERENCE - That of the reference node ageapps/Peerster. */
+  /** PEER_DIALECT_REFERENCE - The encoding of the reference implementation, ageapps/Peerster. */
   PEER_DIALECT_REFERENCE = 2,
-  /** PEER_DIALECT_PEERSTER - A node of this program: course form, with extensions. */
+  /** PEER_DIALECT_PEERSTER - The encoding of the EPFL course (CS-438) with Peerster's protocol extensions. */
   PEER_DIALECT_PEERSTER = 3,
   UNRECOGNIZED = -1,
 }
@@ -183,15 +189,18 @@ export function peerDialectToJSON(object: PeerDialect): string {
   }
 }
 
-/** Why a search ended. */
+/** The reason why a file search ended. */
 export enum SearchEndReason {
-  /** SEARCH_END_REASON_UNSPECIFIED - Unset. */
+  /** SEARCH_END_REASON_UNSPECIFIED - Default value. Indicates that the field is not set. */
   SEARCH_END_REASON_UNSPECIFIED = 0,
-  /** SEARCH_END_REASON_FOUND - There are 2 full matches. */
+  /**
+   * SEARCH_END_REASON_FOUND - The search found enough full matches. The `searchMatchThreshold` setting defines the required number, which is 2 by
+   * default.
+   */
   SEARCH_END_REASON_FOUND = 1,
-  /** SEARCH_END_REASON_EXHAUSTED - Nobody answers any more, and there are not. */
+  /** SEARCH_END_REASON_EXHAUSTED - The last round of the search timed out before enough full matches were found. */
   SEARCH_END_REASON_EXHAUSTED = 2,
-  /** SEARCH_END_REASON_CANCELED - CancelSearch ended it. */
+  /** SEARCH_END_REASON_CANCELED - The search was canceled with CancelSearch. */
   SEARCH_END_REASON_CANCELED = 3,
   UNRECOGNIZED = -1,
 }
@@ -233,53 +242,56 @@ export function searchEndReasonToJSON(object: SearchEndReason): string {
   }
 }
 
-/** Kinds of trace events. */
+/** The type of a protocol event in a node's trace. */
 export enum EventKind {
-  /** EVENT_KIND_UNSPECIFIED - Unset. */
+  /** EVENT_KIND_UNSPECIFIED - Default value. Indicates that the field is not set. */
   EVENT_KIND_UNSPECIFIED = 0,
-  /** EVENT_KIND_CLIENT - A client's text was accepted. */
+  /** EVENT_KIND_CLIENT - The node accepted a message from a client. */
   EVENT_KIND_CLIENT = 1,
-  /** EVENT_KIND_SIMPLE - A SimpleMessage came. */
+  /** EVENT_KIND_SIMPLE - The node received a simple-mode message. */
   EVENT_KIND_SIMPLE = 2,
-  /** EVENT_KIND_RUMOR - A rumor came, new or old. */
+  /** EVENT_KIND_RUMOR - The node received a rumor. The rumor can be new or a duplicate. */
   EVENT_KIND_RUMOR = 3,
-  /** EVENT_KIND_STATUS - A Status came. */
+  /** EVENT_KIND_STATUS - The node received a Status packet with a peer's version vector. */
   EVENT_KIND_STATUS = 4,
-  /** EVENT_KIND_MONGERING - A rumor was sent. */
+  /** EVENT_KIND_MONGERING - The node sent a rumor to a peer. */
   EVENT_KIND_MONGERING = 5,
-  /** EVENT_KIND_COIN - The coin was flipped. */
+  /** EVENT_KIND_COIN - The node flipped a coin to decide whether to continue mongering a rumor. */
   EVENT_KIND_COIN = 6,
-  /** EVENT_KIND_IN_SYNC - A peer holds what this node holds. */
+  /** EVENT_KIND_IN_SYNC - A Status packet showed that a peer has the same rumors as this node. */
   EVENT_KIND_IN_SYNC = 7,
-  /** EVENT_KIND_PEER_DISCOVERED - A peer was learned. */
+  /** EVENT_KIND_PEER_DISCOVERED - The node discovered a new peer from an incoming packet. */
   EVENT_KIND_PEER_DISCOVERED = 8,
-  /** EVENT_KIND_PEER_REMOVED - A peer was removed or fell out. */
+  /** EVENT_KIND_PEER_REMOVED - A peer was removed by a client or evicted from the peer table. */
   EVENT_KIND_PEER_REMOVED = 9,
-  /** EVENT_KIND_COLLISION - An (origin, id) came again with another text. */
+  /** EVENT_KIND_COLLISION - The node received a rumor with a known origin and ID but a different payload. The node keeps the first rumor. */
   EVENT_KIND_COLLISION = 10,
-  /** EVENT_KIND_DROPPED - A datagram or packet changed nothing. */
+  /** EVENT_KIND_DROPPED - The node dropped an incoming packet. */
   EVENT_KIND_DROPPED = 11,
-  /** EVENT_KIND_RELEASED - A rumor held for want of earlier ones was accepted (it came before, as an EVENT_KIND_RUMOR that was not new). */
+  /**
+   * EVENT_KIND_RELEASED - The node accepted a buffered out-of-order rumor because the preceding rumors arrived. The rumor was reported
+   * earlier as EVENT_KIND_RUMOR with `accepted` set to false.
+   */
   EVENT_KIND_RELEASED = 12,
-  /** EVENT_KIND_ROUTE - A newer rumor of its origin came: packets for that node go to this neighbor from now on. */
+  /** EVENT_KIND_ROUTE - The node updated its route to an origin after receiving a newer rumor from that origin. */
   EVENT_KIND_ROUTE = 13,
-  /** EVENT_KIND_PRIVATE - A private message for this node came. */
+  /** EVENT_KIND_PRIVATE - The node received a private message that is addressed to it. */
   EVENT_KIND_PRIVATE = 14,
-  /** EVENT_KIND_DOWNLOADING - A chunk or the metafile of a download was asked of a node for the first time. */
+  /** EVENT_KIND_DOWNLOADING - The node sent its first request to a source for a chunk or a metafile. */
   EVENT_KIND_DOWNLOADING = 15,
-  /** EVENT_KIND_RECONSTRUCTED - A download is done. */
+  /** EVENT_KIND_RECONSTRUCTED - A download completed, and the file was saved. */
   EVENT_KIND_RECONSTRUCTED = 16,
-  /** EVENT_KIND_DOWNLOAD_FAILED - A download failed, or was canceled. */
+  /** EVENT_KIND_DOWNLOAD_FAILED - A download failed or was canceled. */
   EVENT_KIND_DOWNLOAD_FAILED = 17,
-  /** EVENT_KIND_FOUND - A search found a file at a node, or other chunks of it. */
+  /** EVENT_KIND_FOUND - A search found a new match, or the list of chunks in an earlier match changed. */
   EVENT_KIND_FOUND = 18,
-  /** EVENT_KIND_SEARCH_FINISHED - A search has 2 full matches. */
+  /** EVENT_KIND_SEARCH_FINISHED - A search reached the required number of full matches (2 by default). */
   EVENT_KIND_SEARCH_FINISHED = 19,
-  /** EVENT_KIND_SEARCH_ENDED - A search asks no more. */
+  /** EVENT_KIND_SEARCH_ENDED - A search stopped sending requests because it succeeded, timed out or was canceled. */
   EVENT_KIND_SEARCH_ENDED = 20,
-  /** EVENT_KIND_NAME_CONFLICT - A rumor of the node's own name came that it has not issued: another node has that name too. */
+  /** EVENT_KIND_NAME_CONFLICT - The node received a rumor that was published under its own name by another node. */
   EVENT_KIND_NAME_CONFLICT = 21,
-  /** EVENT_KIND_FORKED - An origin has signed two messages where there can only be one. It is told once of an origin; the first message is kept. */
+  /** EVENT_KIND_FORKED - An origin signed two conflicting rumors. The node keeps the first rumor and reports this event once per origin. */
   EVENT_KIND_FORKED = 22,
   UNRECOGNIZED = -1,
 }
@@ -416,659 +428,785 @@ export function eventKindToJSON(object: EventKind): string {
   }
 }
 
-/** An accepted message. */
+/** A message that a node has accepted into its log. */
 export interface NodeMessage {
-  /** What it is. */
+  /** The type of the message: rumor, simple or private. */
   kind: MessageKind;
-  /** Name of the node that published it. */
+  /** The name of the node that published the message. */
   origin: string;
-  /** From 1; 0 for a SimpleMessage and a private message. */
+  /** The sequence number that the origin assigned to the rumor, starting at 1. Always 0 for simple and private messages. */
   id: number;
-  /** The text; route rumors have none and are not in the log. */
+  /** The message payload. Route rumors have no payload and do not appear in the log. */
   text: string;
-  /** ip:port of the peer that delivered it first; empty if it was published here. */
+  /** The address (`ip:port`) of the peer that first delivered the message. Empty if this node published the message. */
   receivedFrom: string;
-  /** When this node accepted it. */
+  /** The time at which this node accepted the message. */
   acceptTime:
     | Timestamp
     | undefined;
-  /** Its place in this node's log, from 1. */
+  /**
+   * The position of the message in this node's log, starting at 1. The same message can have different offsets on
+   * different nodes.
+   */
   offset: bigint;
-  /** For a private message: whom it is for. */
+  /** The name of the recipient of a private message. Empty for other messages. */
   destination: string;
-  /** For whoever goes on after this message: `resume_token` of WatchRumors, and `page_token` of ListMessages. */
+  /**
+   * An opaque token for resuming after this message. Pass it as `resume_token` to WatchRumors or as `page_token` to
+   * ListMessages.
+   */
   resumeToken: string;
-  /** Which node has accepted it, where the call is about all nodes of a network; else empty. */
+  /**
+   * The name of the node that accepted the message. Set only if the call addresses all nodes of a network with
+   * `peerster-node: *`.
+   */
   node: string;
   /**
-   * In networks of a server: another number where the origin gives out ids again, because no node has kept the earlier texts. Origin, epoch and id are
-   * those of one text. Not set by a node that is called without a server.
+   * A number that changes when the origin loses its state and reuses rumor IDs. Together, `origin`, `epoch` and `id`
+   * uniquely identify a rumor. Set only if the node is called through a network server.
    */
   epoch?: number | undefined;
 }
 
-/** One entry of a vector. */
+/** An entry in a version vector, which summarizes the rumors that a node has from one origin. */
 export interface VersionVectorEntry {
-  /** Name of the node that publishes. */
+  /** The name of the node that published the rumors. */
   origin: string;
-  /** All its rumors up to this id are held; 0: not the first one. */
+  /**
+   * The highest ID up to which every rumor from the origin is present. A value of 0 means that the first rumor is
+   * missing.
+   */
   lastId: number;
-  /** That of the last id, as in NodeMessage. Only GetVersionVector returns it. */
+  /**
+   * The epoch of the rumor with ID `last_id` (see `NodeMessage.epoch`). Set only in GetVersionVector responses from a
+   * network server.
+   */
   epoch?: number | undefined;
 }
 
-/** Counts of one kind of packet. */
+/** Traffic counters for one packet type. */
 export interface PacketCount {
-  /** "simple", "rumor", "status", "private", "data_request", "data_reply", "search_request", "search_reply", "bundle". */
+  /**
+   * The packet type, for example `rumor`, `status`, `bundle`, `simple`, `private`, `data_request`, `data_reply`,
+   * `search_request` or `search_reply`.
+   */
   kind: string;
-  /** Datagrams received and understood. */
+  /** The number of datagrams that were received and successfully decoded. */
   packetsIn: bigint;
-  /** Bytes of these. */
+  /** The total size of the received datagrams, in bytes. */
   bytesIn: bigint;
-  /** Datagrams handed to the socket. */
+  /** The number of datagrams that were passed to the socket for sending. */
   packetsOut: bigint;
-  /** Bytes of these. */
+  /** The total size of the sent datagrams, in bytes. */
   bytesOut: bigint;
 }
 
-/** Datagrams or packets that changed nothing. */
+/** The number of packets that a node dropped for one reason. */
 export interface DropCount {
-  /** E.g. "malformed", "origins-full"; docs/protocol.md has the list. */
+  /**
+   * The reason for dropping the packets, for example `malformed` or `origins-full`. See docs/protocol.md for all
+   * reasons.
+   */
   reason: string;
-  /** How many. */
+  /** The number of packets that were dropped for this reason. */
   count: bigint;
 }
 
-/** What a node has counted since it started. */
+/** Cumulative traffic counters since the node started. */
 export interface Counters {
-  /** By kind, only kinds that were seen. */
+  /** The traffic counters for each packet type. Types without any traffic are omitted. */
   packets: PacketCount[];
-  /** By reason, only reasons that occurred. */
+  /** The number of dropped packets for each reason. Reasons that have not occurred are omitted. */
   drops: DropCount[];
-  /** Datagrams the socket could not send. */
+  /** The number of datagrams that the socket failed to send. */
   sendErrorCount: bigint;
   /**
-   * Datagrams lost in this machine's UDP receive buffers since the node started, over all its processes; absent where the system
-   * does not report them.
+   * The number of datagrams lost to UDP receive buffer overflows since the node started. The count covers all processes
+   * on the machine. Unset if the operating system does not report this value.
    */
   receiveBufferErrorCount?: bigint | undefined;
 }
 
-/** A protocol constant. */
+/** A configurable protocol parameter and its current value. */
 export interface Setting {
-  /** As in docs/settings.md. */
+  /** The name of the setting, as listed in docs/settings.md. */
   name: string;
-  /** In `unit`. */
+  /** The value of the setting, in the unit given by `unit`. */
   value: number;
-  /** E.g. "ms". */
+  /** The unit of the value, for example `ms`. */
   unit: string;
 }
 
-/** Asks for the node. */
+/** Request message for NodeService.GetNode. */
 export interface GetNodeRequest {
 }
 
-/** The node. */
+/** Response message for NodeService.GetNode. */
 export interface GetNodeResponse {
-  /** As it is now. */
+  /** The current state of the node. */
   node: Node | undefined;
 }
 
-/** A node's identity, settings and counters. */
+/** The identity, settings and counters of a node. */
 export interface Node {
-  /** Its name, the origin of its messages. */
+  /** The name of the node, which is also the origin of the messages that it publishes. */
   name: string;
-  /** Of its log: new at every start, unless the node has continued its log on disk. */
+  /**
+   * The identifier of the node's log. The identifier changes on every start, unless the node restores its log from a
+   * data directory.
+   */
   incarnation: string;
-  /** ip:port on which it gossips, as others should write it. */
+  /** The UDP address (`ip:port`) at which other nodes can reach this node. Pass this address to AddPeer on another node. */
   gossipAddress: string;
-  /** ip:port on which it serves this API. */
+  /** The TCP address (`ip:port`) on which the node serves this API. */
   uiAddress: string;
-  /** Of the program. */
+  /** The version of Peerster that the node is running. */
   version: string;
-  /** How it spreads texts: `tree`, `mongering`, `simple`, or the path of a strategy of its user's own. Empty: by a function of the program that it is part of. */
+  /**
+   * The node's dissemination strategy: `tree`, `mongering`, `simple`, or the path of a custom strategy. Empty if an
+   * embedding application supplied an unnamed strategy.
+   */
   strategy: string;
-  /** Every protocol constant in force. */
+  /** The effective values of all protocol settings. */
   settings: Setting[];
-  /** When it started. */
+  /** The time at which the node started. */
   startTime:
     | Timestamp
     | undefined;
-  /** What it has counted. */
+  /** The traffic counters since the node started. */
   counters:
     | Counters
     | undefined;
-  /** After the last message of its log: WatchRumors goes on from here. */
+  /**
+   * A token for the current end of the log. Pass it to WatchRumors to receive every message that is accepted after this
+   * call.
+   */
   resumeToken: string;
-  /** Number of the oldest message that its log still has, or will have. */
+  /**
+   * The offset of the oldest message in the log. If the log is empty, this is the offset that the next message will
+   * have.
+   */
   oldestOffset: bigint;
-  /** Its log on disk; not set where its messages end with it. */
+  /** The node's storage configuration. Unset if the node keeps its messages only in memory. */
   storage:
     | NodeStorage
     | undefined;
-  /** How it signs its messages; unset: it does not (setting `signatures`). */
+  /** The node's signing state. Unset if the `signatures` setting is disabled. */
   signing: Signing | undefined;
 }
 
-/** The signatures of a node. */
+/** The state of a node that signs and verifies rumors. */
 export interface Signing {
-  /** Its public key (Ed25519, 32 bytes) in hex. With a blank and the name behind it, it is a line of the list of keys of other nodes. */
+  /**
+   * The node's 32-byte Ed25519 public key, in hexadecimal. To trust this node, add a line with the key, a space and the
+   * node's name to another node's trusted keys file.
+   */
   publicKey: string;
-  /** Names of the origins that have signed two messages where there can only be one. */
+  /** The names of the origins that have signed two conflicting rumors. */
   forkedOrigins: string[];
 }
 
-/** The log of a node on disk. */
+/** The configuration of a node's persistent log. */
 export interface NodeStorage {
-  /** The node's data directory. */
+  /** The path of the node's data directory. */
   dataDirectory: string;
-  /** When SendMessage is answered, and when readers see a message. */
+  /** The durability that a message must reach before SendMessage returns and readers can see the message. */
   syncMode: SyncMode;
 }
 
-/** A text to publish. */
+/** Request message for NodeService.SendMessage. */
 export interface SendMessageRequest {
-  /** 1 to 8,192 bytes of UTF-8; line breaks and other control characters are taken as they are. */
+  /** Required. The message payload, 1 to 8,192 bytes of UTF-8. Line breaks and other control characters are preserved. */
   text: string;
-  /** Empty: a rumor for everybody. Else the name of the node that it is for. */
+  /**
+   * Optional. The name of the node that should receive the message privately. If empty, the message is published to all
+   * nodes.
+   */
   destination: string;
   /**
-   * Optional, up to 128 characters. A repeat with the same id and text returns the first answer and publishes nothing; the last
-   * 4,096 ids are remembered, after a restart too where the node has a log on disk.
+   * Optional. An idempotency key of up to 128 characters. Repeating a request with the same ID, text and destination
+   * returns the original response and does not publish the message again. The node keeps the last 4,096 request IDs,
+   * and persists them if it has a data directory.
    */
   requestId: string;
-  /** How many nodes are to hold the text before the call returns: this one, and neighbors. 0 and 1: this one alone. Only for rumors. */
+  /**
+   * Optional. The number of nodes that must have the message before the call returns, counting this node and its direct
+   * peers. If 0 or 1, the call does not wait for peers. Larger values are valid only for rumors.
+   */
   minReplicas: number;
-  /** How long to wait for the copies; unset: the call's own deadline. */
+  /** Optional. The maximum time to wait for `min_replicas` replicas. If unset, the call waits until its deadline. */
   timeout: Duration | undefined;
 }
 
-/** The published message. */
+/** Response message for NodeService.SendMessage. */
 export interface SendMessageResponse {
-  /** The node's name. */
+  /** The name of the node that published the message. */
   origin: string;
-  /** The id it was given; 0 in simple mode and for a private message. */
+  /** The ID that was assigned to the rumor. Always 0 for simple and private messages. */
   id: number;
-  /** Give it to WatchRumors to go on after this message. */
+  /** An opaque token for the log position after this message. Pass it to WatchRumors to receive all later messages. */
   resumeToken: string;
 }
 
-/** Which messages a call is about. Empty fields do not restrict. */
+/** Criteria for selecting messages. A message must match every field that is set. */
 export interface MessageFilter {
-  /** Only of this origin. */
+  /** Optional. Matches only messages that were published by the node with this name. */
   origin: string;
-  /** Only of this kind. */
+  /** Optional. Matches only messages of this type. */
   kind: MessageKind;
-  /** Only private messages to or from this node. */
+  /**
+   * Optional. Matches only private messages that were sent to or from the node with this name. If this field is set,
+   * `kind` must be unset or MESSAGE_KIND_PRIVATE.
+   */
   conversation: string;
 }
 
-/** A page of the log. */
+/** Request message for NodeService.ListMessages. */
 export interface ListMessagesRequest {
-  /** Messages at the most: 1 to 1,000; 0 means 100. A page is also cut at about 1 MiB. */
+  /**
+   * Optional. The maximum number of messages to return. The default is 100, and values above 1,000 are reduced to
+   * 1,000. A page can be shorter because its size is also limited to about 1 MiB.
+   */
   pageSize: number;
-  /** `next_page_token` of the last response, or any `resume_token`: the page goes on after that message. Empty for the first page. */
+  /**
+   * Optional. The `next_page_token` from a previous response, or any resume token from this node. If empty, the first
+   * page is returned.
+   */
   pageToken: string;
-  /** Which messages. */
+  /** Optional. The criteria that messages must match. If unset, all messages are returned. */
   filter:
     | MessageFilter
     | undefined;
-  /** From the end of the log backward, e.g. to show the last messages and earlier ones on demand. The same for all pages. */
+  /** Optional. If true, messages are listed from newest to oldest. Use the same value for every page of a listing. */
   newestFirst: boolean;
   /**
-   * Where nothing follows yet, returns once something does, or empty after this time. It is that of the network: an emulated one runs
-   * meanwhile, and no further. Unset: returns at once.
+   * Optional. The maximum time to wait for a matching message if none is available yet (long polling). If the timeout
+   * expires, the call returns an empty page. On an emulated network, the timeout is in virtual time, which advances
+   * while the call waits. If unset, the call returns immediately. Cannot be combined with `newest_first`.
    */
   waitTimeout: Duration | undefined;
 }
 
-/** A page of the log. */
+/** Response message for NodeService.ListMessages. */
 export interface ListMessagesResponse {
-  /** Oldest first, unless asked for otherwise. */
+  /** The matching messages, oldest first unless `newest_first` was set. */
   messages: NodeMessage[];
-  /** For the next page; empty after the last. */
+  /**
+   * The token to pass as `page_token` to retrieve the next page. Empty if there are no more pages. With a filter, a
+   * page can be empty even though more pages follow.
+   */
   nextPageToken: string;
-  /** Give it to WatchRumors to go on after what has been read; with `newest_first` after the first message of this page. */
+  /**
+   * An opaque token for the log position after the newest message that this page covers. Pass it to WatchRumors to
+   * continue without gaps or duplicates.
+   */
   resumeToken: string;
 }
 
-/** A subscription. */
+/** Request message for NodeService.WatchRumors. */
 export interface WatchRumorsRequest {
-  /** Begins after this message: `resume_token` of any earlier response. Empty: with the first message accepted after the subscription. */
+  /**
+   * Optional. A resume token from an earlier response or message. The stream starts after that position. If empty,
+   * `from_beginning` determines where the stream starts.
+   */
   resumeToken: string;
-  /** Without `resume_token`: begins with the oldest message kept. */
+  /**
+   * Optional. If true, the stream starts at the oldest message in the log. If false, the stream delivers only new
+   * messages. Ignored if `resume_token` is set.
+   */
   fromBeginning: boolean;
-  /** Which messages. */
+  /** Optional. The criteria that messages must match. If unset, all messages are delivered. */
   filter:
     | MessageFilter
     | undefined;
-  /** How often to mark progress while nothing comes; unset: 10 s; at least 100 ms. */
+  /**
+   * Optional. The interval between `progress` responses while the stream is idle. The default is 10 seconds, and the
+   * minimum is 100 ms.
+   */
   progressInterval:
     | Duration
     | undefined;
   /**
-   * Lets the time of an emulated network pass while this watch has nothing to return, a minute at the most after its last message. Without it such a
-   * network stands still between calls.
+   * Optional. If true, the virtual time of an emulated network advances while this stream waits for messages, up to one
+   * minute past the last message. Has no effect on nodes that run in real time.
    */
   advanceTime: boolean;
 }
 
-/** First `subscribed`; then messages, or a mark of progress. */
+/** Response message for NodeService.WatchRumors. */
 export interface WatchRumorsResponse {
-  /** What this response is. */
+  /** The content of this response. */
   event:
     | //
-    /** The subscription stands: whatever is accepted from now on will come. */
+    /**
+     * Confirms that the watch is established. This is always the first response, and every matching message that the
+     * node accepts afterward is delivered.
+     */
     { $case: "subscribed"; value: Subscribed }
     | //
-    /** Messages in log order: one when live, several when catching up. */
+    /** One or more messages, in log order. */
     { $case: "batch"; value: MessageBatch }
     | //
-    /** Nothing new for this subscription up to `resume_token`. */
+    /** A heartbeat that indicates that there are no new matching messages up to `resume_token`. */
     { $case: "progress"; value: WatchProgress }
     | undefined;
-  /** Give it back to go on after this response. */
+  /** An opaque token for the log position after this response. Pass it to WatchRumors to resume after a disconnect. */
   resumeToken: string;
 }
 
-/** The first response of a watch. */
+/** The first response on a watch stream, which confirms that the watch is established. */
 export interface Subscribed {
-  /** The log is another one than that of `resume_token`, as after a restart without it or from a backup: it is read from its beginning. */
+  /**
+   * True if the resume token belongs to a different log, for example because the node restarted without its data or was
+   * restored from a backup. In that case, the stream starts at the beginning of the current log.
+   */
   logReset: boolean;
   /**
-   * The node is emulated, and its time passes only during calls that wait for something, as ListMessages with `wait_timeout`, AwaitRumors, or
-   * WatchRumors with `advance_time`.
+   * True if the node runs in an emulated network. By default, virtual time advances only while a call is waiting, for
+   * example AwaitRumors, ListMessages with `wait_timeout`, or WatchRumors with `advance_time`.
    */
   virtualTime: boolean;
 }
 
-/** Some messages. */
+/** A group of messages that is delivered in one WatchRumors response. */
 export interface MessageBatch {
-  /** In log order. */
+  /**
+   * The messages, in log order. A batch normally contains one message, but can contain up to 128 while the stream is
+   * catching up.
+   */
   messages: NodeMessage[];
 }
 
-/** A mark while idle. */
+/** A heartbeat that WatchRumors sends while the stream is idle. */
 export interface WatchProgress {
 }
 
-/** A peer to add. */
+/** Request message for NodeService.AddPeer. */
 export interface AddPeerRequest {
-  /** host:port, [ipv6]:port. */
+  /** Required. The gossip address of the peer to add, as `host:port` or `[ipv6]:port`. */
   address: string;
 }
 
-/** The peer added. */
+/** Response message for NodeService.AddPeer. */
 export interface AddPeerResponse {
-  /** As it stands now. */
+  /** The peer that was added. */
   peer: Peer | undefined;
 }
 
-/** A peer to forget. */
+/** Request message for NodeService.RemovePeer. */
 export interface RemovePeerRequest {
-  /** host:port as in ListPeers. */
+  /** Required. The gossip address of the peer to remove, as `host:port` or `[ipv6]:port`. */
   address: string;
 }
 
-/** Nothing. */
+/** Response message for NodeService.RemovePeer. */
 export interface RemovePeerResponse {
 }
 
-/** Asks for peers. */
+/** Request message for NodeService.ListPeers. */
 export interface ListPeersRequest {
-  /** Peers at the most: 1 to 10,000; 0 means 1,000. */
+  /**
+   * Optional. The maximum number of peers to return. The default is 1,000, and values above 10,000 are reduced to
+   * 10,000.
+   */
   pageSize: number;
-  /** `next_page_token` of the last response. Empty for the first page. */
+  /** Optional. The `next_page_token` from a previous ListPeers response. If empty, the first page is returned. */
   pageToken: string;
 }
 
-/** A page of peers. */
+/** Response message for NodeService.ListPeers. */
 export interface ListPeersResponse {
-  /** Configured first, in the order they were given; then learned. */
+  /** The node's peers. Configured peers come first, in the order in which they were added, followed by discovered peers. */
   peers: Peer[];
-  /** For the next page; empty after the last. */
+  /** The token to pass as `page_token` to retrieve the next page. Empty if there are no more pages. */
   nextPageToken: string;
 }
 
-/** A neighbor. */
+/** A neighbor with which a node exchanges packets directly. */
 export interface Peer {
-  /** host:port. */
+  /** The peer's gossip address, as `ip:port`. */
   address: string;
-  /** Given by the user; otherwise learned from a datagram. */
+  /** True if a user added the peer. False if the node discovered the peer from an incoming packet. */
   configured: boolean;
-  /** Unset: never. */
+  /** The time at which the node last received a packet from the peer. Unset if no packet has been received. */
   lastHeardTime:
     | Timestamp
     | undefined;
-  /** As seen in its Status. Unset: not known yet. */
+  /** The peer's packet encoding, as detected from its Status packets. Unspecified until the encoding has been detected. */
   dialect: PeerDialect;
 }
 
-/** A search. */
+/** Request message for NodeService.SearchFiles. */
 export interface SearchFilesRequest {
-  /** A file matches whose name contains one of these, case-sensitive; `*` stands for any characters. */
+  /**
+   * The keywords to search for, up to 8,192 bytes in total. A file matches if its name contains any keyword. Matching
+   * is case-sensitive, and `*` matches any sequence of characters. Required unless `search_id` is set.
+   */
   keywords: string[];
-  /** How many nodes the search may reach, in one round. 0: it begins with 2 and widens every second, up to 32, until 2 full matches. */
+  /**
+   * Optional. The maximum number of nodes that the search request can reach. If 0, the node runs an expanding-ring
+   * search. With the default settings, that search starts with a budget of 2 and doubles it every second, up to 32,
+   * until it finds two full matches.
+   */
   budget: bigint;
-  /** Not 0: follow this search instead, from its first match on. */
+  /**
+   * Optional. The ID of an existing search to follow, starting from its first match. If set, `keywords` and `budget`
+   * are ignored.
+   */
   searchId: number;
 }
 
-/** What a search does. */
+/** Response message for NodeService.SearchFiles. */
 export interface SearchFilesResponse {
-  /** What this response is. */
+  /** The content of this response. */
   event:
     | //
-    /** The node has begun. */
+    /** Confirms that the search has started. This is always the first response. */
     { $case: "started"; value: SearchStarted }
     | //
-    /** A file at a node. */
+    /** A new match, or an update to the list of chunks in an earlier match. */
     { $case: "found"; value: SearchMatch }
     | //
-    /** It is over. Replies that come later are still printed and remembered. */
+    /**
+     * The outcome of the search. This is always the last response. The node still records late replies and can use them
+     * for downloads.
+     */
     { $case: "ended"; value: SearchEnded }
     | undefined;
 }
 
-/** A search that goes on. */
+/** A notification that a file search has started. */
 export interface SearchStarted {
-  /** To follow or to cancel it. */
+  /** The ID of the search. Pass it to SearchFiles to follow the search, or to CancelSearch to stop it. */
   searchId: number;
 }
 
-/** What a node has of a file. */
+/** A search result that describes which chunks of a file are available on one node. */
 export interface SearchMatch {
-  /** As that node calls it. */
+  /** The name of the file on the node that reported the match. */
   fileName: string;
-  /** 64 hex digits. */
+  /** The SHA-256 metahash that identifies the file, as 64 hexadecimal digits. */
   metahash: string;
-  /** Name of the node. */
+  /** The name of the node that has the file. */
   node: string;
-  /** Chunks that it has, from 1. */
+  /** The numbers of the chunks that the node has, in ascending order. Chunks are numbered from 1. */
   chunks: number[];
-  /** Of the whole file. */
+  /** The total number of chunks in the file. */
   chunkCount: bigint;
 }
 
-/** The end of a search. */
+/** The outcome of a file search. */
 export interface SearchEnded {
-  /** Why it ended. */
+  /** The reason why the search ended. */
   reason: SearchEndReason;
-  /** Pairs of a file and a node that has all of it; a file that is complete only over several nodes counts as one. */
+  /**
+   * The number of full matches. Each node that has every chunk of a matching file counts as one full match. A file that
+   * is complete only across several nodes also counts as one.
+   */
   fullMatchCount: number;
 }
 
-/** A search to end. */
+/** Request message for NodeService.CancelSearch. */
 export interface CancelSearchRequest {
-  /** As in SearchStarted. */
+  /** Required. The ID of the search to cancel, from `SearchStarted.search_id`. */
   searchId: number;
 }
 
-/** It has ended. */
+/** Response message for NodeService.CancelSearch. */
 export interface CancelSearchResponse {
 }
 
-/** Asks for the routing table. */
+/** Request message for NodeService.ListRoutes. */
 export interface ListRoutesRequest {
-  /** Routes at the most: 1 to 10,000; 0 means 1,000. */
+  /**
+   * Optional. The maximum number of routes to return. The default is 1,000, and values above 10,000 are reduced to
+   * 10,000.
+   */
   pageSize: number;
-  /** `next_page_token` of the last response. Empty for the first page. */
+  /** Optional. The `next_page_token` from a previous ListRoutes response. If empty, the first page is returned. */
   pageToken: string;
 }
 
-/** A page of the routing table. */
+/** Response message for NodeService.ListRoutes. */
 export interface ListRoutesResponse {
-  /** In order of first appearance. */
+  /** The routes, in the order in which their destinations were first seen. */
   routes: Route[];
-  /** For the next page; empty after the last. */
+  /** The token to pass as `page_token` to retrieve the next page. Empty if there are no more pages. */
   nextPageToken: string;
 }
 
-/** Asks a node to show the way to itself. */
+/** Request message for NodeService.AnnounceRoute. */
 export interface AnnounceRouteRequest {
 }
 
-/** The way is shown. */
+/** Response message for NodeService.AnnounceRoute. */
 export interface AnnounceRouteResponse {
 }
 
-/** The way to a node. */
+/** An entry in a node's routing table. */
 export interface Route {
-  /** Its name. */
+  /** The name of the destination node. */
   destination: string;
-  /** host:port of the neighbor that delivered its newest rumor or, while there is none, other packets of it. */
+  /**
+   * The address (`ip:port`) of the peer to which packets for the destination are forwarded. This peer delivered the
+   * destination's newest rumor or, if there is no rumor yet, another packet from the destination.
+   */
   nextHop: string;
-  /** Of that rumor; 0 while there is none. */
+  /** The ID of the rumor from which the route was learned, or 0 if the route was learned from another type of packet. */
   rumorId: number;
 }
 
-/** A file to share: `path` alone, or `name` and then any number of `data`. */
+/** Request message for NodeService.ShareFile. */
 export interface ShareFileRequest {
-  /** What this request is. */
+  /**
+   * The content of this request. The first request must contain `path` or `name`. Requests after `name` must contain
+   * `data`.
+   */
   content:
     | //
-    /** Of a file under the node's shared directory, relative to it. */
+    /**
+     * The path of an existing file, relative to the node's shared directory. Sharing by path requires the `admin`
+     * scope.
+     */
     { $case: "path"; value: string }
     | //
-    /** Of the file whose bytes follow: a base name. */
+    /**
+     * The name of the file to upload, up to 255 bytes. Directory components are removed. Send the content in the
+     * requests that follow.
+     */
     { $case: "name"; value: string }
     | //
-    /** The next bytes. */
+    /** The next part of the uploaded file's content. */
     { $case: "data"; value: Uint8Array }
     | undefined;
 }
 
-/** The file is shared. */
+/** Response message for NodeService.ShareFile. */
 export interface ShareFileResponse {
-  /** As others can find it. */
+  /** The shared file, including the metahash that other nodes need to download it. */
   file: NodeFile | undefined;
 }
 
-/** A file of a node. */
+/** A file that a node has shared or downloaded, or is downloading. */
 export interface NodeFile {
-  /** A base name. */
+  /** The name of the file, without a directory. */
   name: string;
-  /** 64 hex digits. */
+  /** The SHA-256 metahash that identifies the file, as 64 hexadecimal digits. */
   metahash: string;
-  /** 0 while it is not known. */
+  /** The size of the file in bytes, or 0 if the size is not known yet. */
   sizeBytes: bigint;
-  /** Of 8,192 bytes each, but for the last one. */
+  /** The total number of chunks in the file. Every chunk except the last is 8,192 bytes long. */
   chunkCount: bigint;
-  /** Chunks that the node holds and serves. */
+  /**
+   * The number of chunks that the node has stored and can serve to other nodes. Equal to `chunk_count` if the file is
+   * complete.
+   */
   storedChunkCount: bigint;
 }
 
-/** Asks for files. */
+/** Request message for NodeService.ListFiles. */
 export interface ListFilesRequest {
-  /** Files at the most: 1 to 10,000; 0 means 1,000. */
+  /**
+   * Optional. The maximum number of files to return. The default is 1,000, and values above 10,000 are reduced to
+   * 10,000.
+   */
   pageSize: number;
-  /** `next_page_token` of the last response. Empty for the first page. */
+  /** Optional. The `next_page_token` from a previous ListFiles response. If empty, the first page is returned. */
   pageToken: string;
 }
 
-/** A page of files. */
+/** Response message for NodeService.ListFiles. */
 export interface ListFilesResponse {
-  /** In order of appearance. */
+  /** The files, in the order in which they were added to the node. */
   files: NodeFile[];
-  /** For the next page; empty after the last. */
+  /** The token to pass as `page_token` to retrieve the next page. Empty if there are no more pages. */
   nextPageToken: string;
 }
 
-/** A file to get. */
+/** Request message for NodeService.DownloadFile. */
 export interface DownloadFileRequest {
-  /** 64 hex digits. */
+  /** Required. The metahash of the file to download, as 64 hexadecimal digits. */
   metahash: string;
-  /** To save it under. Only its base name is taken. */
+  /** Required. The name under which to save the file, up to 255 bytes. Directory components are removed. */
   name: string;
-  /** Only these nodes are asked. Empty: whoever a search of this node found. */
+  /**
+   * Optional. The names of the nodes to download from. If empty, the node uses the sources that its earlier searches
+   * found.
+   */
   sources: string[];
 }
 
-/** Progress of a download, or the file. */
+/** Response message for NodeService.DownloadFile. */
 export interface DownloadFileResponse {
-  /** What this response is. */
+  /** The content of this response. */
   event:
     | //
-    /** The node has begun, or was at it already. */
+    /** Confirms that the download has started or was already running. This is always the first response. */
     { $case: "started"; value: DownloadStarted }
     | //
-    /** How far it is. */
+    /** A periodic progress update. */
     { $case: "progress"; value: DownloadProgress }
     | //
-    /** It is done: the file is in the downloads directory. */
+    /** The completed file, which is now in the downloads directory. This is always the last response. */
     { $case: "file"; value: NodeFile }
     | undefined;
 }
 
-/** A download that runs. */
+/** A notification that a download is in progress. */
 export interface DownloadStarted {
-  /** The base name that it will be saved under. */
+  /** The name under which the file will be saved in the downloads directory. */
   name: string;
 }
 
-/** Progress of a download. */
+/** A snapshot of a download's progress. */
 export interface DownloadProgress {
-  /** Chunks received. */
+  /** The number of chunks that have been stored so far. */
   storedChunkCount: bigint;
-  /** Chunks of the file; 0 until the metafile has arrived. */
+  /** The total number of chunks in the file, or 0 until the metafile has been received. */
   chunkCount: bigint;
-  /** Bytes received. */
+  /** The number of bytes of the file that have been received so far. */
   receivedBytes: bigint;
-  /** Since the last response. */
+  /** The download rate since the previous progress update, in bytes per second. */
   bytesPerSecond: number;
-  /** Who is asked. */
+  /** The nodes from which the file is being requested. */
   sources: DownloadSource[];
 }
 
-/** A node that is asked for a file. */
+/** A node from which a file is being downloaded. */
 export interface DownloadSource {
-  /** Its name. */
+  /** The name of the source node. */
   name: string;
-  /** Blocks that came from it: chunks, metafiles. */
+  /** The number of blocks (chunks and metafiles) that have been received from this source. */
   blockCount: bigint;
-  /** It has not answered for a while. */
+  /** True if the source has stopped responding to requests. */
   unresponsive: boolean;
 }
 
-/** A file to read. */
+/** Request message for NodeService.ReadFile. */
 export interface ReadFileRequest {
-  /** 64 hex digits. */
+  /** Required. The metahash of the file to read, as 64 hexadecimal digits. */
   metahash: string;
 }
 
-/** Some bytes of a file. */
+/** Response message for NodeService.ReadFile. */
 export interface ReadFileResponse {
-  /** The next ones. */
+  /** The next part of the file's content. Concatenate the parts in order to obtain the whole file. */
   data: Uint8Array;
 }
 
-/** A download to end. */
+/** Request message for NodeService.CancelDownload. */
 export interface CancelDownloadRequest {
-  /** 64 hex digits. */
+  /** Required. The metahash of the file that is being downloaded, as 64 hexadecimal digits. */
   metahash: string;
 }
 
-/** It has ended. */
+/** Response message for NodeService.CancelDownload. */
 export interface CancelDownloadResponse {
 }
 
-/** Asks for the vector. */
+/** Request message for NodeService.GetVersionVector. */
 export interface GetVersionVectorRequest {
 }
 
-/** The vector. */
+/** Response message for NodeService.GetVersionVector. */
 export interface GetVersionVectorResponse {
-  /** In order of first appearance. */
+  /** The version vector, with one entry per origin, in the order in which the origins were first seen. */
   versionVector: VersionVectorEntry[];
 }
 
-/** A vector to wait for. */
+/** Request message for NodeService.AwaitRumors. */
 export interface AwaitRumorsRequest {
-  /** The node must hold at least these: of a message that SendMessage returned, its origin and its id. */
+  /**
+   * The rumors to wait for. For each entry, the node must have every rumor from `origin` up to `last_id`, which must be
+   * at least 1. If the list is empty, the call returns immediately.
+   */
   versionVector: VersionVectorEntry[];
-  /** How long to wait; unset: the call's own deadline. */
+  /** Optional. The maximum time to wait. If unset, the call waits until its deadline. */
   timeout: Duration | undefined;
 }
 
-/** The vector is there. */
+/** Response message for NodeService.AwaitRumors. */
 export interface AwaitRumorsResponse {
-  /** What the node holds of the origins asked for. */
+  /** The node's current version vector entries for the requested origins. */
   versionVector: VersionVectorEntry[];
 }
 
-/** A subscription to the trace. */
+/** Request message for NodeService.WatchEvents. */
 export interface WatchEventsRequest {
-  /** Only these; empty: all. */
+  /** Optional. The event types to stream. If empty, all events are streamed. */
   kinds: EventKind[];
 }
 
-/** First `subscribed`, then events. */
+/** Response message for NodeService.WatchEvents. */
 export interface WatchEventsResponse {
-  /** What this response is. */
+  /** The content of this response. */
   payload:
     | //
-    /** The subscription stands. */
+    /** Confirms that the watch is established. This is always the first response. */
     { $case: "subscribed"; value: Subscribed }
     | //
-    /** Something happened. */
+    /** The next event in the node's trace. */
     { $case: "event"; value: TraceEvent }
     | //
-    /** So many events were left out here because the watcher was slow. */
+    /** The number of events that were dropped at this point in the stream because the client was reading too slowly. */
     { $case: "missedEventCount"; value: bigint }
     | undefined;
 }
 
-/** One thing that a node did or saw. */
+/** A protocol event in a node's trace. The event type determines which fields are set. */
 export interface TraceEvent {
-  /** Which. */
+  /** The type of the event. */
   kind: EventKind;
-  /** When. */
+  /** The time at which the event occurred. */
   time:
     | Timestamp
     | undefined;
-  /** The peer it is about, as ip:port; empty where there is none. */
+  /** The address (`ip:port`) of the peer that was involved in the event. Empty if no peer was involved. */
   peer: string;
-  /** Of the rumor or message it is about. */
+  /**
+   * The origin of the rumor or message. For EVENT_KIND_DOWNLOADING and EVENT_KIND_FOUND, this is the name of the node
+   * that has the file.
+   */
   origin: string;
-  /** Of the rumor it is about. */
+  /** The rumor ID, or 0 if the event does not involve a rumor. */
   id: number;
-  /** Of the rumor or message it is about. */
+  /** The payload of the rumor or message. For EVENT_KIND_DOWNLOAD_FAILED, this is the error message. */
   text: string;
-  /** EVENT_KIND_RUMOR: accepted now, not known before. */
+  /** True if the rumor was new and the node accepted it. Set for EVENT_KIND_RUMOR and EVENT_KIND_RELEASED. */
   accepted: boolean;
-  /** EVENT_KIND_COIN: mongering goes on. */
+  /** True if the coin came up heads, which means that the node continues mongering the rumor. Set for EVENT_KIND_COIN. */
   heads: boolean;
-  /** EVENT_KIND_STATUS: the vector that came. */
+  /** The version vector that the peer sent. Set for EVENT_KIND_STATUS. */
   versionVector: VersionVectorEntry[];
-  /** EVENT_KIND_DROPPED: why. */
+  /** The drop reason for EVENT_KIND_DROPPED, or the error reason for EVENT_KIND_DOWNLOAD_FAILED. */
   reason: string;
-  /** EVENT_KIND_DROPPED: of the datagram. */
+  /** The size of the dropped datagram in bytes, or 0 if the size is unknown. Set for EVENT_KIND_DROPPED. */
   sizeBytes: number;
-  /** EVENT_KIND_CLIENT: whom the text is for; empty for everybody. */
+  /** The recipient of a private message, or empty if the message is for all nodes. Set for EVENT_KIND_CLIENT. */
   destination: string;
-  /** EVENT_KIND_PRIVATE: hops that were left. */
+  /** The remaining hop limit of the private message when it arrived. Set for EVENT_KIND_PRIVATE. */
   hopLimit: number;
-  /** Of the file that it is about. */
+  /** The name of the file that is being downloaded. Set for download events. */
   fileName: string;
-  /** Of the file that it is about: 64 hex digits. */
+  /** The metahash of the file that is being downloaded, as 64 hexadecimal digits. Set for download events. */
   metahash: string;
-  /** EVENT_KIND_DOWNLOADING: from 1; 0 is the metafile. `origin` is the node that is asked. */
+  /** The number of the requested chunk, starting at 1, or 0 for the metafile. Set for EVENT_KIND_DOWNLOADING. */
   chunk: bigint;
-  /** EVENT_KIND_FOUND: what was found; `origin` is the node. */
+  /** The match that the search found. Set for EVENT_KIND_FOUND. */
   found:
     | SearchMatch
     | undefined;
-  /** EVENT_KIND_SEARCH_FINISHED, EVENT_KIND_SEARCH_ENDED: which search. */
+  /** The ID of the search. Set for EVENT_KIND_SEARCH_FINISHED and EVENT_KIND_SEARCH_ENDED. */
   searchId: number;
-  /** EVENT_KIND_SEARCH_ENDED: why it ended. */
+  /** The reason why the search ended. Set for EVENT_KIND_SEARCH_ENDED. */
   searchEndReason: SearchEndReason;
 }
 
-/** Asks the node to close. */
+/** Request message for NodeService.Shutdown. */
 export interface ShutdownRequest {
 }
 
-/** The node is closing. */
+/** Response message for NodeService.Shutdown. */
 export interface ShutdownResponse {
 }
 
@@ -7641,13 +7779,16 @@ export const ShutdownResponse: MessageFns<ShutdownResponse> = {
   },
 };
 
-/** One gossip node, as its user sees it. */
+/**
+ * Controls a single gossip node. Clients use this service to send and receive messages, manage peers, share files and
+ * inspect the node's state.
+ */
 export type NodeServiceDefinition = typeof NodeServiceDefinition;
 export const NodeServiceDefinition = {
   name: "NodeService",
   fullName: "peerster.v1.NodeService",
   methods: {
-    /** The node's identity, settings and counters. */
+    /** Returns the node's identity, settings and packet counters. */
     getNode: {
       name: "GetNode",
       requestType: GetNodeRequest as typeof GetNodeRequest,
@@ -7657,12 +7798,28 @@ export const NodeServiceDefinition = {
       options: {},
     },
     /**
-     * Publishes a text as a rumor (or, in simple mode, as a SimpleMessage), or sends it to one node. Returns once the node has accepted
-     * it, and saved it where it has a log on disk (Node.storage): synced, or with SYNC_MODE_INTERVAL only written, so that a
-     * crash of the machine may take the texts of the last 100 ms. INVALID_ARGUMENT: empty or too long (bytes over 8,192). NOT_FOUND: no route to the destination, nothing was sent; between
-     * nodes of one network it waits for a route until the call's deadline. A private message that was sent may still be lost on its way: nothing acknowledges it.
-     * With `min_replicas` it returns once so many nodes hold the text. FAILED_PRECONDITION: there are not so many. DEADLINE_EXCEEDED: there was no time for it; the
-     * error says how many hold the text, and a repeat with the same request_id goes on waiting.
+     * Publishes a message to all nodes, or sends a private message to one node.
+     *
+     * The call returns when this node has accepted the message. If the node has a data directory, the call also waits
+     * until the message is stored as `NodeStorage.sync_mode` specifies. If `min_replicas` is greater than 1, the call
+     * waits until that many nodes have the message.
+     *
+     * Private messages are not acknowledged and can be lost in transit. If both nodes belong to a NetworkService network
+     * and no route exists yet, the call waits for a route until its deadline.
+     *
+     * Errors:
+     *
+     * - INVALID_ARGUMENT (INVALID_TEXT): The text is empty or is not valid Unicode.
+     * - INVALID_ARGUMENT (TEXT_TOO_LONG): The text exceeds 8,192 bytes.
+     * - INVALID_ARGUMENT (REQUEST_ID_REUSED): The request ID was already used for a different message.
+     * - INVALID_ARGUMENT (INVALID_REQUEST): The request ID is too long, or `min_replicas` is greater than 1 for a private
+     *   or simple message.
+     * - NOT_FOUND (NO_ROUTE): The node has no route to the destination. Metadata: `destination`.
+     * - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. Metadata: `peerCount`.
+     * - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has used all available rumor IDs.
+     * - DEADLINE_EXCEEDED (TIMED_OUT): Fewer than `min_replicas` nodes received the message in time. The message was
+     *   still published unless `replicaCount` is 0. Retry with the same `request_id` to keep waiting. Metadata:
+     *   `replicaCount`, `id`.
      */
     sendMessage: {
       name: "SendMessage",
@@ -7672,7 +7829,16 @@ export const NodeServiceDefinition = {
       responseStream: false,
       options: {},
     },
-    /** A page of the log, from its beginning or its end. OUT_OF_RANGE: what follows the page token is no longer kept, or it is of another log. */
+    /**
+     * Lists the messages in the node's log, oldest first by default.
+     *
+     * Errors:
+     *
+     * - INVALID_ARGUMENT (INVALID_REQUEST): The page token or the filter is invalid, or both `wait_timeout` and
+     *   `newest_first` are set.
+     * - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): The next message has been evicted from the log, or the page token belongs to
+     *   a different log. Metadata: `oldestOffset`.
+     */
     listMessages: {
       name: "ListMessages",
       requestType: ListMessagesRequest as typeof ListMessagesRequest,
@@ -7682,9 +7848,19 @@ export const NodeServiceDefinition = {
       options: {},
     },
     /**
-     * Every message of the log exactly once, in log order, from now on or after a message. The first response is `subscribed`.
-     * Ends with UNAVAILABLE when the node shuts down. OUT_OF_RANGE as for ListMessages.
-     * A server of networks takes `peerster-node: *`, too: what all nodes accept, in one stream, across their crashes and restarts.
+     * Streams messages as the node accepts them, including simple and private messages.
+     *
+     * The first response is always `subscribed`. After that, the stream delivers each matching message exactly once, in
+     * log order. By default, only new messages are delivered. Set `from_beginning` or `resume_token` to start earlier.
+     *
+     * To watch all nodes of a NetworkService network in one stream, send the metadata `peerster-node: *`. That stream
+     * continues across node crashes and restarts.
+     *
+     * Errors:
+     *
+     * - INVALID_ARGUMENT (INVALID_REQUEST): The resume token, the filter or the progress interval is invalid.
+     * - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): The next message has been evicted from the log. Metadata: `oldestOffset`.
+     * - UNAVAILABLE (CLOSED): The node shut down. Reconnect with the last resume token.
      */
     watchRumors: {
       name: "WatchRumors",
@@ -7694,7 +7870,17 @@ export const NodeServiceDefinition = {
       responseStream: true,
       options: {},
     },
-    /** Adds a peer by address, or makes a learned one a configured one. INVALID_ARGUMENT: not an address, or the node's own. */
+    /**
+     * Adds a configured peer to the node.
+     *
+     * If the address belongs to a discovered peer, that peer becomes a configured peer. Adding the same peer again has no
+     * effect. A node with a data directory keeps the peer across restarts.
+     *
+     * Errors:
+     *
+     * - INVALID_ARGUMENT (INVALID_ADDRESS): The address is malformed, cannot be resolved, or is the node's own address.
+     * - RESOURCE_EXHAUSTED (TOO_MANY_PEERS): The node already has 65,536 configured peers.
+     */
     addPeer: {
       name: "AddPeer",
       requestType: AddPeerRequest as typeof AddPeerRequest,
@@ -7703,7 +7889,16 @@ export const NodeServiceDefinition = {
       responseStream: false,
       options: {},
     },
-    /** Forgets a peer, if it is one; it is learned again if it is heard from. */
+    /**
+     * Removes a peer from the node.
+     *
+     * The call succeeds even if the address is not a peer. If the removed peer sends another packet, the node adds it
+     * again as a discovered peer.
+     *
+     * Errors:
+     *
+     * - INVALID_ARGUMENT (INVALID_ADDRESS): The address is malformed or cannot be resolved.
+     */
     removePeer: {
       name: "RemovePeer",
       requestType: RemovePeerRequest as typeof RemovePeerRequest,
@@ -7712,10 +7907,7 @@ export const NodeServiceDefinition = {
       responseStream: false,
       options: {},
     },
-    /**
-     * A page of the peers, configured ones first. INVALID_ARGUMENT here and in other lists: the page token is of another list or filter
-     * (ListMessages takes any `resume_token`).
-     */
+    /** Lists the node's configured peers, followed by its discovered peers. */
     listPeers: {
       name: "ListPeers",
       requestType: ListPeersRequest as typeof ListPeersRequest,
@@ -7725,10 +7917,19 @@ export const NodeServiceDefinition = {
       options: {},
     },
     /**
-     * Searches for files of other nodes by keywords in their names. The first response is `started`; then every match, and again where its
-     * chunks have changed; `ended` with the reason at last. The search is the node's: it goes on when this call ends, and a call with its
-     * id follows it from its beginning. INVALID_ARGUMENT: no keyword, keywords over 8,192 bytes. NOT_FOUND: no such search.
-     * RESOURCE_EXHAUSTED: 64 searches are going on. FAILED_PRECONDITION: the node is in simple mode.
+     * Searches other nodes for files whose names match the given keywords.
+     *
+     * The stream returns `started`, then a `found` response for each new or updated match, and finally `ended`. Canceling
+     * the call does not stop the search. Use CancelSearch to stop the search, or call SearchFiles with `search_id` to
+     * receive its results again.
+     *
+     * Errors:
+     *
+     * - INVALID_ARGUMENT (INVALID_REQUEST): The request has no keywords, the keywords exceed 8,192 bytes in total, or the
+     *   budget is too large.
+     * - NOT_FOUND (UNKNOWN_SEARCH): The search ID does not exist or has expired.
+     * - RESOURCE_EXHAUSTED (TOO_MANY_SEARCHES): The node is already running 64 searches.
+     * - FAILED_PRECONDITION (INVALID_STATE): The node is in simple mode.
      */
     searchFiles: {
       name: "SearchFiles",
@@ -7738,7 +7939,13 @@ export const NodeServiceDefinition = {
       responseStream: true,
       options: {},
     },
-    /** Ends a search, if it is not over. NOT_FOUND: there was no such search. */
+    /**
+     * Cancels a file search. The call has no effect if the search has already ended.
+     *
+     * Errors:
+     *
+     * - NOT_FOUND (UNKNOWN_SEARCH): The search ID does not exist or has expired.
+     */
     cancelSearch: {
       name: "CancelSearch",
       requestType: CancelSearchRequest as typeof CancelSearchRequest,
@@ -7747,7 +7954,7 @@ export const NodeServiceDefinition = {
       responseStream: false,
       options: {},
     },
-    /** A page of the routing table: for each node of which something came the neighbor that packets for it go to. */
+    /** Lists the node's routing table, which maps each known destination to its next hop. */
     listRoutes: {
       name: "ListRoutes",
       requestType: ListRoutesRequest as typeof ListRoutesRequest,
@@ -7757,8 +7964,14 @@ export const NodeServiceDefinition = {
       options: {},
     },
     /**
-     * Issues a rumor without a text, by which all nodes learn a route to this one: for private messages to a node that has published nothing. A node can do
-     * so by itself from time to time (`-rtimer`). FAILED_PRECONDITION: the node is in simple mode.
+     * Publishes a route rumor (a rumor without a payload) so that other nodes learn a route to this node.
+     *
+     * Use this method to let a node receive private messages before it has published anything. To announce routes
+     * periodically, start the node with `-rtimer`.
+     *
+     * Errors:
+     *
+     * - FAILED_PRECONDITION (INVALID_STATE): The node is in simple mode.
      */
     announceRoute: {
       name: "AnnounceRoute",
@@ -7769,9 +7982,21 @@ export const NodeServiceDefinition = {
       options: {},
     },
     /**
-     * Shares a file with other nodes: one under the node's shared directory by its path, or bytes that the client streams under a name. The
-     * content is copied into the node's store first: what happens to the file afterward changes nothing. INVALID_ARGUMENT: no such name,
-     * an empty file or one above 1 GiB. NOT_FOUND: no such file. FAILED_PRECONDITION: it cannot be read. ABORTED: it changed meanwhile.
+     * Makes a file available for other nodes to search for and download.
+     *
+     * Send either one request with `path`, or one request with `name` followed by requests with `data`. The node copies
+     * the content into its chunk store, so later changes to the original file have no effect.
+     *
+     * Errors:
+     *
+     * - INVALID_ARGUMENT (INVALID_REQUEST): The requests are not in the order described above.
+     * - INVALID_ARGUMENT (INVALID_FILE): The name is invalid, the path is not a regular file in the shared directory, or
+     *   the file is empty or larger than 1 GiB.
+     * - NOT_FOUND (UNKNOWN_FILE): The path does not exist.
+     * - FAILED_PRECONDITION (UNREADABLE_FILE): The node cannot read the file.
+     * - ABORTED (FILE_CHANGED): The file changed while the node was reading it.
+     * - RESOURCE_EXHAUSTED (TOO_MANY_FILES): The node already shares 65,536 files.
+     * - PERMISSION_DENIED (MISSING_SCOPE): The request uses `path`, and the caller lacks the `admin` scope.
      */
     shareFile: {
       name: "ShareFile",
@@ -7781,7 +8006,7 @@ export const NodeServiceDefinition = {
       responseStream: false,
       options: {},
     },
-    /** A page of what the node has: files that it shares, and those that it downloads or has downloaded, unfinished ones included. */
+    /** Lists the files that the node has shared or downloaded, including incomplete downloads. */
     listFiles: {
       name: "ListFiles",
       requestType: ListFilesRequest as typeof ListFilesRequest,
@@ -7791,10 +8016,22 @@ export const NodeServiceDefinition = {
       options: {},
     },
     /**
-     * Gets a file and saves it in the node's downloads directory. The first response is `started`; then progress, some four times a second,
-     * and `file` at the end. The download is the node's: it goes on when this call ends, and the same call again follows it. NOT_FOUND:
-     * nobody is known to have it. DEADLINE_EXCEEDED: the sources do not answer; the chunks that came are kept, and another call goes on from them.
-     * ABORTED: CancelDownload ended it. DATA_LOSS: what the metahash names is no file. FAILED_PRECONDITION: it runs under another name.
+     * Downloads a file from other nodes and saves it in the node's downloads directory.
+     *
+     * The stream returns `started`, then `progress` about four times per second, and finally `file`. Canceling the call
+     * does not stop the download. Use CancelDownload to stop the download, or repeat the request to follow its progress
+     * again. The node keeps the chunks of a failed download, so a retry resumes the download.
+     *
+     * Errors:
+     *
+     * - INVALID_ARGUMENT (INVALID_REQUEST): The metahash is not 64 hexadecimal digits.
+     * - INVALID_ARGUMENT (INVALID_FILE): The file name is invalid.
+     * - NOT_FOUND (NO_SOURCE): No node is known to have the file. Search for the file first, or set `sources`.
+     * - FAILED_PRECONDITION (INVALID_STATE): The file is already being downloaded under a different name.
+     * - RESOURCE_EXHAUSTED (TOO_MANY_FILES): The node is already running 64 downloads.
+     * - DEADLINE_EXCEEDED (SOURCES_UNRESPONSIVE): No data arrived within the `downloadIdleTimeout` setting.
+     * - ABORTED (DOWNLOAD_CANCELED): The download was canceled with CancelDownload.
+     * - DATA_LOSS (CORRUPT_FILE): The metahash does not identify a valid file.
      */
     downloadFile: {
       name: "DownloadFile",
@@ -7804,7 +8041,14 @@ export const NodeServiceDefinition = {
       responseStream: true,
       options: {},
     },
-    /** The bytes of a file that the node has, in order. NOT_FOUND: it does not have it. FAILED_PRECONDITION: chunks of it are missing. */
+    /**
+     * Streams the content of a file that the node has shared or downloaded.
+     *
+     * Errors:
+     *
+     * - NOT_FOUND (UNKNOWN_FILE): The node has no file with this metahash.
+     * - FAILED_PRECONDITION (INVALID_STATE): The file has not been downloaded completely.
+     */
     readFile: {
       name: "ReadFile",
       requestType: ReadFileRequest as typeof ReadFileRequest,
@@ -7813,7 +8057,13 @@ export const NodeServiceDefinition = {
       responseStream: true,
       options: {},
     },
-    /** Ends a download; chunks that came are kept. NOT_FOUND: there is none. */
+    /**
+     * Cancels a download. The node keeps the chunks that it has already received.
+     *
+     * Errors:
+     *
+     * - NOT_FOUND (UNKNOWN_FILE): No download is in progress for this metahash.
+     */
     cancelDownload: {
       name: "CancelDownload",
       requestType: CancelDownloadRequest as typeof CancelDownloadRequest,
@@ -7822,7 +8072,10 @@ export const NodeServiceDefinition = {
       responseStream: false,
       options: {},
     },
-    /** The vector: for each origin the last id up to which all its rumors are held. */
+    /**
+     * Returns the node's version vector. For each origin, the vector contains the highest ID up to which the node has
+     * every rumor.
+     */
     getVersionVector: {
       name: "GetVersionVector",
       requestType: GetVersionVectorRequest as typeof GetVersionVectorRequest,
@@ -7832,8 +8085,15 @@ export const NodeServiceDefinition = {
       options: {},
     },
     /**
-     * Returns once the node holds at least the vector asked for. DEADLINE_EXCEEDED says in words and as ErrorInfo which origins
-     * and ids are missing.
+     * Waits until the node has received all rumors up to the given version vector.
+     *
+     * To wait for a specific message, pass the origin and the ID that SendMessage returned.
+     *
+     * Errors:
+     *
+     * - INVALID_ARGUMENT (INVALID_REQUEST): An entry has an empty or overlong origin, or its `last_id` is 0.
+     * - DEADLINE_EXCEEDED (TIMED_OUT): The rumors did not arrive in time. The error message lists the missing origins and
+     *   IDs. Metadata: `missing`, `missingOriginCount`.
      */
     awaitRumors: {
       name: "AwaitRumors",
@@ -7843,7 +8103,17 @@ export const NodeServiceDefinition = {
       responseStream: false,
       options: {},
     },
-    /** The node's trace as it happens. The first response is `subscribed`. A watcher that falls behind gets the number of events that it missed. */
+    /**
+     * Streams the node's protocol events, for debugging and tracing.
+     *
+     * The first response is always `subscribed`. The node queues up to 1,024 events for a slow client. If the queue is
+     * full, the node drops further events and reports their number in `missed_event_count`.
+     *
+     * Errors:
+     *
+     * - INVALID_ARGUMENT (INVALID_REQUEST): The request contains an unknown event kind.
+     * - UNAVAILABLE (CLOSED): The node shut down.
+     */
     watchEvents: {
       name: "WatchEvents",
       requestType: WatchEventsRequest as typeof WatchEventsRequest,
@@ -7852,7 +8122,12 @@ export const NodeServiceDefinition = {
       responseStream: true,
       options: {},
     },
-    /** Closes the node as SIGTERM does. Open watches end with UNAVAILABLE. */
+    /**
+     * Shuts down the node gracefully, as if it had received SIGTERM.
+     *
+     * The call returns before the shutdown begins. Open streams then end with UNAVAILABLE. This method requires the
+     * `admin` scope.
+     */
     shutdown: {
       name: "Shutdown",
       requestType: ShutdownRequest as typeof ShutdownRequest,
@@ -7865,246 +8140,514 @@ export const NodeServiceDefinition = {
 } as const;
 
 export interface NodeServiceImplementation<CallContextExt = {}> {
-  /** The node's identity, settings and counters. */
+  /** Returns the node's identity, settings and packet counters. */
   getNode(request: GetNodeRequest, context: CallContext & CallContextExt): Promise<DeepPartial<GetNodeResponse>>;
   /**
-   * Publishes a text as a rumor (or, in simple mode, as a SimpleMessage), or sends it to one node. Returns once the node has accepted
-   * it, and saved it where it has a log on disk (Node.storage): synced, or with SYNC_MODE_INTERVAL only written, so that a
-   * crash of the machine may take the texts of the last 100 ms. INVALID_ARGUMENT: empty or too long (bytes over 8,192). NOT_FOUND: no route to the destination, nothing was sent; between
-   * nodes of one network it waits for a route until the call's deadline. A private message that was sent may still be lost on its way: nothing acknowledges it.
-   * With `min_replicas` it returns once so many nodes hold the text. FAILED_PRECONDITION: there are not so many. DEADLINE_EXCEEDED: there was no time for it; the
-   * error says how many hold the text, and a repeat with the same request_id goes on waiting.
+   * Publishes a message to all nodes, or sends a private message to one node.
+   *
+   * The call returns when this node has accepted the message. If the node has a data directory, the call also waits
+   * until the message is stored as `NodeStorage.sync_mode` specifies. If `min_replicas` is greater than 1, the call
+   * waits until that many nodes have the message.
+   *
+   * Private messages are not acknowledged and can be lost in transit. If both nodes belong to a NetworkService network
+   * and no route exists yet, the call waits for a route until its deadline.
+   *
+   * Errors:
+   *
+   * - INVALID_ARGUMENT (INVALID_TEXT): The text is empty or is not valid Unicode.
+   * - INVALID_ARGUMENT (TEXT_TOO_LONG): The text exceeds 8,192 bytes.
+   * - INVALID_ARGUMENT (REQUEST_ID_REUSED): The request ID was already used for a different message.
+   * - INVALID_ARGUMENT (INVALID_REQUEST): The request ID is too long, or `min_replicas` is greater than 1 for a private
+   *   or simple message.
+   * - NOT_FOUND (NO_ROUTE): The node has no route to the destination. Metadata: `destination`.
+   * - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. Metadata: `peerCount`.
+   * - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has used all available rumor IDs.
+   * - DEADLINE_EXCEEDED (TIMED_OUT): Fewer than `min_replicas` nodes received the message in time. The message was
+   *   still published unless `replicaCount` is 0. Retry with the same `request_id` to keep waiting. Metadata:
+   *   `replicaCount`, `id`.
    */
   sendMessage(
     request: SendMessageRequest,
     context: CallContext & CallContextExt,
   ): Promise<DeepPartial<SendMessageResponse>>;
-  /** A page of the log, from its beginning or its end. OUT_OF_RANGE: what follows the page token is no longer kept, or it is of another log. */
+  /**
+   * Lists the messages in the node's log, oldest first by default.
+   *
+   * Errors:
+   *
+   * - INVALID_ARGUMENT (INVALID_REQUEST): The page token or the filter is invalid, or both `wait_timeout` and
+   *   `newest_first` are set.
+   * - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): The next message has been evicted from the log, or the page token belongs to
+   *   a different log. Metadata: `oldestOffset`.
+   */
   listMessages(
     request: ListMessagesRequest,
     context: CallContext & CallContextExt,
   ): Promise<DeepPartial<ListMessagesResponse>>;
   /**
-   * Every message of the log exactly once, in log order, from now on or after a message. The first response is `subscribed`.
-   * Ends with UNAVAILABLE when the node shuts down. OUT_OF_RANGE as for ListMessages.
-   * A server of networks takes `peerster-node: *`, too: what all nodes accept, in one stream, across their crashes and restarts.
+   * Streams messages as the node accepts them, including simple and private messages.
+   *
+   * The first response is always `subscribed`. After that, the stream delivers each matching message exactly once, in
+   * log order. By default, only new messages are delivered. Set `from_beginning` or `resume_token` to start earlier.
+   *
+   * To watch all nodes of a NetworkService network in one stream, send the metadata `peerster-node: *`. That stream
+   * continues across node crashes and restarts.
+   *
+   * Errors:
+   *
+   * - INVALID_ARGUMENT (INVALID_REQUEST): The resume token, the filter or the progress interval is invalid.
+   * - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): The next message has been evicted from the log. Metadata: `oldestOffset`.
+   * - UNAVAILABLE (CLOSED): The node shut down. Reconnect with the last resume token.
    */
   watchRumors(
     request: WatchRumorsRequest,
     context: CallContext & CallContextExt,
   ): ServerStreamingMethodResult<DeepPartial<WatchRumorsResponse>>;
-  /** Adds a peer by address, or makes a learned one a configured one. INVALID_ARGUMENT: not an address, or the node's own. */
+  /**
+   * Adds a configured peer to the node.
+   *
+   * If the address belongs to a discovered peer, that peer becomes a configured peer. Adding the same peer again has no
+   * effect. A node with a data directory keeps the peer across restarts.
+   *
+   * Errors:
+   *
+   * - INVALID_ARGUMENT (INVALID_ADDRESS): The address is malformed, cannot be resolved, or is the node's own address.
+   * - RESOURCE_EXHAUSTED (TOO_MANY_PEERS): The node already has 65,536 configured peers.
+   */
   addPeer(request: AddPeerRequest, context: CallContext & CallContextExt): Promise<DeepPartial<AddPeerResponse>>;
-  /** Forgets a peer, if it is one; it is learned again if it is heard from. */
+  /**
+   * Removes a peer from the node.
+   *
+   * The call succeeds even if the address is not a peer. If the removed peer sends another packet, the node adds it
+   * again as a discovered peer.
+   *
+   * Errors:
+   *
+   * - INVALID_ARGUMENT (INVALID_ADDRESS): The address is malformed or cannot be resolved.
+   */
   removePeer(
     request: RemovePeerRequest,
     context: CallContext & CallContextExt,
   ): Promise<DeepPartial<RemovePeerResponse>>;
-  /**
-   * A page of the peers, configured ones first. INVALID_ARGUMENT here and in other lists: the page token is of another list or filter
-   * (ListMessages takes any `resume_token`).
-   */
+  /** Lists the node's configured peers, followed by its discovered peers. */
   listPeers(request: ListPeersRequest, context: CallContext & CallContextExt): Promise<DeepPartial<ListPeersResponse>>;
   /**
-   * Searches for files of other nodes by keywords in their names. The first response is `started`; then every match, and again where its
-   * chunks have changed; `ended` with the reason at last. The search is the node's: it goes on when this call ends, and a call with its
-   * id follows it from its beginning. INVALID_ARGUMENT: no keyword, keywords over 8,192 bytes. NOT_FOUND: no such search.
-   * RESOURCE_EXHAUSTED: 64 searches are going on. FAILED_PRECONDITION: the node is in simple mode.
+   * Searches other nodes for files whose names match the given keywords.
+   *
+   * The stream returns `started`, then a `found` response for each new or updated match, and finally `ended`. Canceling
+   * the call does not stop the search. Use CancelSearch to stop the search, or call SearchFiles with `search_id` to
+   * receive its results again.
+   *
+   * Errors:
+   *
+   * - INVALID_ARGUMENT (INVALID_REQUEST): The request has no keywords, the keywords exceed 8,192 bytes in total, or the
+   *   budget is too large.
+   * - NOT_FOUND (UNKNOWN_SEARCH): The search ID does not exist or has expired.
+   * - RESOURCE_EXHAUSTED (TOO_MANY_SEARCHES): The node is already running 64 searches.
+   * - FAILED_PRECONDITION (INVALID_STATE): The node is in simple mode.
    */
   searchFiles(
     request: SearchFilesRequest,
     context: CallContext & CallContextExt,
   ): ServerStreamingMethodResult<DeepPartial<SearchFilesResponse>>;
-  /** Ends a search, if it is not over. NOT_FOUND: there was no such search. */
+  /**
+   * Cancels a file search. The call has no effect if the search has already ended.
+   *
+   * Errors:
+   *
+   * - NOT_FOUND (UNKNOWN_SEARCH): The search ID does not exist or has expired.
+   */
   cancelSearch(
     request: CancelSearchRequest,
     context: CallContext & CallContextExt,
   ): Promise<DeepPartial<CancelSearchResponse>>;
-  /** A page of the routing table: for each node of which something came the neighbor that packets for it go to. */
+  /** Lists the node's routing table, which maps each known destination to its next hop. */
   listRoutes(
     request: ListRoutesRequest,
     context: CallContext & CallContextExt,
   ): Promise<DeepPartial<ListRoutesResponse>>;
   /**
-   * Issues a rumor without a text, by which all nodes learn a route to this one: for private messages to a node that has published nothing. A node can do
-   * so by itself from time to time (`-rtimer`). FAILED_PRECONDITION: the node is in simple mode.
+   * Publishes a route rumor (a rumor without a payload) so that other nodes learn a route to this node.
+   *
+   * Use this method to let a node receive private messages before it has published anything. To announce routes
+   * periodically, start the node with `-rtimer`.
+   *
+   * Errors:
+   *
+   * - FAILED_PRECONDITION (INVALID_STATE): The node is in simple mode.
    */
   announceRoute(
     request: AnnounceRouteRequest,
     context: CallContext & CallContextExt,
   ): Promise<DeepPartial<AnnounceRouteResponse>>;
   /**
-   * Shares a file with other nodes: one under the node's shared directory by its path, or bytes that the client streams under a name. The
-   * content is copied into the node's store first: what happens to the file afterward changes nothing. INVALID_ARGUMENT: no such name,
-   * an empty file or one above 1 GiB. NOT_FOUND: no such file. FAILED_PRECONDITION: it cannot be read. ABORTED: it changed meanwhile.
+   * Makes a file available for other nodes to search for and download.
+   *
+   * Send either one request with `path`, or one request with `name` followed by requests with `data`. The node copies
+   * the content into its chunk store, so later changes to the original file have no effect.
+   *
+   * Errors:
+   *
+   * - INVALID_ARGUMENT (INVALID_REQUEST): The requests are not in the order described above.
+   * - INVALID_ARGUMENT (INVALID_FILE): The name is invalid, the path is not a regular file in the shared directory, or
+   *   the file is empty or larger than 1 GiB.
+   * - NOT_FOUND (UNKNOWN_FILE): The path does not exist.
+   * - FAILED_PRECONDITION (UNREADABLE_FILE): The node cannot read the file.
+   * - ABORTED (FILE_CHANGED): The file changed while the node was reading it.
+   * - RESOURCE_EXHAUSTED (TOO_MANY_FILES): The node already shares 65,536 files.
+   * - PERMISSION_DENIED (MISSING_SCOPE): The request uses `path`, and the caller lacks the `admin` scope.
    */
   shareFile(
     request: AsyncIterable<ShareFileRequest>,
     context: CallContext & CallContextExt,
   ): Promise<DeepPartial<ShareFileResponse>>;
-  /** A page of what the node has: files that it shares, and those that it downloads or has downloaded, unfinished ones included. */
+  /** Lists the files that the node has shared or downloaded, including incomplete downloads. */
   listFiles(request: ListFilesRequest, context: CallContext & CallContextExt): Promise<DeepPartial<ListFilesResponse>>;
   /**
-   * Gets a file and saves it in the node's downloads directory. The first response is `started`; then progress, some four times a second,
-   * and `file` at the end. The download is the node's: it goes on when this call ends, and the same call again follows it. NOT_FOUND:
-   * nobody is known to have it. DEADLINE_EXCEEDED: the sources do not answer; the chunks that came are kept, and another call goes on from them.
-   * ABORTED: CancelDownload ended it. DATA_LOSS: what the metahash names is no file. FAILED_PRECONDITION: it runs under another name.
+   * Downloads a file from other nodes and saves it in the node's downloads directory.
+   *
+   * The stream returns `started`, then `progress` about four times per second, and finally `file`. Canceling the call
+   * does not stop the download. Use CancelDownload to stop the download, or repeat the request to follow its progress
+   * again. The node keeps the chunks of a failed download, so a retry resumes the download.
+   *
+   * Errors:
+   *
+   * - INVALID_ARGUMENT (INVALID_REQUEST): The metahash is not 64 hexadecimal digits.
+   * - INVALID_ARGUMENT (INVALID_FILE): The file name is invalid.
+   * - NOT_FOUND (NO_SOURCE): No node is known to have the file. Search for the file first, or set `sources`.
+   * - FAILED_PRECONDITION (INVALID_STATE): The file is already being downloaded under a different name.
+   * - RESOURCE_EXHAUSTED (TOO_MANY_FILES): The node is already running 64 downloads.
+   * - DEADLINE_EXCEEDED (SOURCES_UNRESPONSIVE): No data arrived within the `downloadIdleTimeout` setting.
+   * - ABORTED (DOWNLOAD_CANCELED): The download was canceled with CancelDownload.
+   * - DATA_LOSS (CORRUPT_FILE): The metahash does not identify a valid file.
    */
   downloadFile(
     request: DownloadFileRequest,
     context: CallContext & CallContextExt,
   ): ServerStreamingMethodResult<DeepPartial<DownloadFileResponse>>;
-  /** The bytes of a file that the node has, in order. NOT_FOUND: it does not have it. FAILED_PRECONDITION: chunks of it are missing. */
+  /**
+   * Streams the content of a file that the node has shared or downloaded.
+   *
+   * Errors:
+   *
+   * - NOT_FOUND (UNKNOWN_FILE): The node has no file with this metahash.
+   * - FAILED_PRECONDITION (INVALID_STATE): The file has not been downloaded completely.
+   */
   readFile(
     request: ReadFileRequest,
     context: CallContext & CallContextExt,
   ): ServerStreamingMethodResult<DeepPartial<ReadFileResponse>>;
-  /** Ends a download; chunks that came are kept. NOT_FOUND: there is none. */
+  /**
+   * Cancels a download. The node keeps the chunks that it has already received.
+   *
+   * Errors:
+   *
+   * - NOT_FOUND (UNKNOWN_FILE): No download is in progress for this metahash.
+   */
   cancelDownload(
     request: CancelDownloadRequest,
     context: CallContext & CallContextExt,
   ): Promise<DeepPartial<CancelDownloadResponse>>;
-  /** The vector: for each origin the last id up to which all its rumors are held. */
+  /**
+   * Returns the node's version vector. For each origin, the vector contains the highest ID up to which the node has
+   * every rumor.
+   */
   getVersionVector(
     request: GetVersionVectorRequest,
     context: CallContext & CallContextExt,
   ): Promise<DeepPartial<GetVersionVectorResponse>>;
   /**
-   * Returns once the node holds at least the vector asked for. DEADLINE_EXCEEDED says in words and as ErrorInfo which origins
-   * and ids are missing.
+   * Waits until the node has received all rumors up to the given version vector.
+   *
+   * To wait for a specific message, pass the origin and the ID that SendMessage returned.
+   *
+   * Errors:
+   *
+   * - INVALID_ARGUMENT (INVALID_REQUEST): An entry has an empty or overlong origin, or its `last_id` is 0.
+   * - DEADLINE_EXCEEDED (TIMED_OUT): The rumors did not arrive in time. The error message lists the missing origins and
+   *   IDs. Metadata: `missing`, `missingOriginCount`.
    */
   awaitRumors(
     request: AwaitRumorsRequest,
     context: CallContext & CallContextExt,
   ): Promise<DeepPartial<AwaitRumorsResponse>>;
-  /** The node's trace as it happens. The first response is `subscribed`. A watcher that falls behind gets the number of events that it missed. */
+  /**
+   * Streams the node's protocol events, for debugging and tracing.
+   *
+   * The first response is always `subscribed`. The node queues up to 1,024 events for a slow client. If the queue is
+   * full, the node drops further events and reports their number in `missed_event_count`.
+   *
+   * Errors:
+   *
+   * - INVALID_ARGUMENT (INVALID_REQUEST): The request contains an unknown event kind.
+   * - UNAVAILABLE (CLOSED): The node shut down.
+   */
   watchEvents(
     request: WatchEventsRequest,
     context: CallContext & CallContextExt,
   ): ServerStreamingMethodResult<DeepPartial<WatchEventsResponse>>;
-  /** Closes the node as SIGTERM does. Open watches end with UNAVAILABLE. */
+  /**
+   * Shuts down the node gracefully, as if it had received SIGTERM.
+   *
+   * The call returns before the shutdown begins. Open streams then end with UNAVAILABLE. This method requires the
+   * `admin` scope.
+   */
   shutdown(request: ShutdownRequest, context: CallContext & CallContextExt): Promise<DeepPartial<ShutdownResponse>>;
 }
 
 export interface NodeServiceClient<CallOptionsExt = {}> {
-  /** The node's identity, settings and counters. */
+  /** Returns the node's identity, settings and packet counters. */
   getNode(request: DeepPartial<GetNodeRequest>, options?: CallOptions & CallOptionsExt): Promise<GetNodeResponse>;
   /**
-   * Publishes a text as a rumor (or, in simple mode, as a SimpleMessage), or sends it to one node. Returns once the node has accepted
-   * it, and saved it where it has a log on disk (Node.storage): synced, or with SYNC_MODE_INTERVAL only written, so that a
-   * crash of the machine may take the texts of the last 100 ms. INVALID_ARGUMENT: empty or too long (bytes over 8,192). NOT_FOUND: no route to the destination, nothing was sent; between
-   * nodes of one network it waits for a route until the call's deadline. A private message that was sent may still be lost on its way: nothing acknowledges it.
-   * With `min_replicas` it returns once so many nodes hold the text. FAILED_PRECONDITION: there are not so many. DEADLINE_EXCEEDED: there was no time for it; the
-   * error says how many hold the text, and a repeat with the same request_id goes on waiting.
+   * Publishes a message to all nodes, or sends a private message to one node.
+   *
+   * The call returns when this node has accepted the message. If the node has a data directory, the call also waits
+   * until the message is stored as `NodeStorage.sync_mode` specifies. If `min_replicas` is greater than 1, the call
+   * waits until that many nodes have the message.
+   *
+   * Private messages are not acknowledged and can be lost in transit. If both nodes belong to a NetworkService network
+   * and no route exists yet, the call waits for a route until its deadline.
+   *
+   * Errors:
+   *
+   * - INVALID_ARGUMENT (INVALID_TEXT): The text is empty or is not valid Unicode.
+   * - INVALID_ARGUMENT (TEXT_TOO_LONG): The text exceeds 8,192 bytes.
+   * - INVALID_ARGUMENT (REQUEST_ID_REUSED): The request ID was already used for a different message.
+   * - INVALID_ARGUMENT (INVALID_REQUEST): The request ID is too long, or `min_replicas` is greater than 1 for a private
+   *   or simple message.
+   * - NOT_FOUND (NO_ROUTE): The node has no route to the destination. Metadata: `destination`.
+   * - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. Metadata: `peerCount`.
+   * - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has used all available rumor IDs.
+   * - DEADLINE_EXCEEDED (TIMED_OUT): Fewer than `min_replicas` nodes received the message in time. The message was
+   *   still published unless `replicaCount` is 0. Retry with the same `request_id` to keep waiting. Metadata:
+   *   `replicaCount`, `id`.
    */
   sendMessage(
     request: DeepPartial<SendMessageRequest>,
     options?: CallOptions & CallOptionsExt,
   ): Promise<SendMessageResponse>;
-  /** A page of the log, from its beginning or its end. OUT_OF_RANGE: what follows the page token is no longer kept, or it is of another log. */
+  /**
+   * Lists the messages in the node's log, oldest first by default.
+   *
+   * Errors:
+   *
+   * - INVALID_ARGUMENT (INVALID_REQUEST): The page token or the filter is invalid, or both `wait_timeout` and
+   *   `newest_first` are set.
+   * - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): The next message has been evicted from the log, or the page token belongs to
+   *   a different log. Metadata: `oldestOffset`.
+   */
   listMessages(
     request: DeepPartial<ListMessagesRequest>,
     options?: CallOptions & CallOptionsExt,
   ): Promise<ListMessagesResponse>;
   /**
-   * Every message of the log exactly once, in log order, from now on or after a message. The first response is `subscribed`.
-   * Ends with UNAVAILABLE when the node shuts down. OUT_OF_RANGE as for ListMessages.
-   * A server of networks takes `peerster-node: *`, too: what all nodes accept, in one stream, across their crashes and restarts.
+   * Streams messages as the node accepts them, including simple and private messages.
+   *
+   * The first response is always `subscribed`. After that, the stream delivers each matching message exactly once, in
+   * log order. By default, only new messages are delivered. Set `from_beginning` or `resume_token` to start earlier.
+   *
+   * To watch all nodes of a NetworkService network in one stream, send the metadata `peerster-node: *`. That stream
+   * continues across node crashes and restarts.
+   *
+   * Errors:
+   *
+   * - INVALID_ARGUMENT (INVALID_REQUEST): The resume token, the filter or the progress interval is invalid.
+   * - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): The next message has been evicted from the log. Metadata: `oldestOffset`.
+   * - UNAVAILABLE (CLOSED): The node shut down. Reconnect with the last resume token.
    */
   watchRumors(
     request: DeepPartial<WatchRumorsRequest>,
     options?: CallOptions & CallOptionsExt,
   ): AsyncIterable<WatchRumorsResponse>;
-  /** Adds a peer by address, or makes a learned one a configured one. INVALID_ARGUMENT: not an address, or the node's own. */
+  /**
+   * Adds a configured peer to the node.
+   *
+   * If the address belongs to a discovered peer, that peer becomes a configured peer. Adding the same peer again has no
+   * effect. A node with a data directory keeps the peer across restarts.
+   *
+   * Errors:
+   *
+   * - INVALID_ARGUMENT (INVALID_ADDRESS): The address is malformed, cannot be resolved, or is the node's own address.
+   * - RESOURCE_EXHAUSTED (TOO_MANY_PEERS): The node already has 65,536 configured peers.
+   */
   addPeer(request: DeepPartial<AddPeerRequest>, options?: CallOptions & CallOptionsExt): Promise<AddPeerResponse>;
-  /** Forgets a peer, if it is one; it is learned again if it is heard from. */
+  /**
+   * Removes a peer from the node.
+   *
+   * The call succeeds even if the address is not a peer. If the removed peer sends another packet, the node adds it
+   * again as a discovered peer.
+   *
+   * Errors:
+   *
+   * - INVALID_ARGUMENT (INVALID_ADDRESS): The address is malformed or cannot be resolved.
+   */
   removePeer(
     request: DeepPartial<RemovePeerRequest>,
     options?: CallOptions & CallOptionsExt,
   ): Promise<RemovePeerResponse>;
-  /**
-   * A page of the peers, configured ones first. INVALID_ARGUMENT here and in other lists: the page token is of another list or filter
-   * (ListMessages takes any `resume_token`).
-   */
+  /** Lists the node's configured peers, followed by its discovered peers. */
   listPeers(request: DeepPartial<ListPeersRequest>, options?: CallOptions & CallOptionsExt): Promise<ListPeersResponse>;
   /**
-   * Searches for files of other nodes by keywords in their names. The first response is `started`; then every match, and again where its
-   * chunks have changed; `ended` with the reason at last. The search is the node's: it goes on when this call ends, and a call with its
-   * id follows it from its beginning. INVALID_ARGUMENT: no keyword, keywords over 8,192 bytes. NOT_FOUND: no such search.
-   * RESOURCE_EXHAUSTED: 64 searches are going on. FAILED_PRECONDITION: the node is in simple mode.
+   * Searches other nodes for files whose names match the given keywords.
+   *
+   * The stream returns `started`, then a `found` response for each new or updated match, and finally `ended`. Canceling
+   * the call does not stop the search. Use CancelSearch to stop the search, or call SearchFiles with `search_id` to
+   * receive its results again.
+   *
+   * Errors:
+   *
+   * - INVALID_ARGUMENT (INVALID_REQUEST): The request has no keywords, the keywords exceed 8,192 bytes in total, or the
+   *   budget is too large.
+   * - NOT_FOUND (UNKNOWN_SEARCH): The search ID does not exist or has expired.
+   * - RESOURCE_EXHAUSTED (TOO_MANY_SEARCHES): The node is already running 64 searches.
+   * - FAILED_PRECONDITION (INVALID_STATE): The node is in simple mode.
    */
   searchFiles(
     request: DeepPartial<SearchFilesRequest>,
     options?: CallOptions & CallOptionsExt,
   ): AsyncIterable<SearchFilesResponse>;
-  /** Ends a search, if it is not over. NOT_FOUND: there was no such search. */
+  /**
+   * Cancels a file search. The call has no effect if the search has already ended.
+   *
+   * Errors:
+   *
+   * - NOT_FOUND (UNKNOWN_SEARCH): The search ID does not exist or has expired.
+   */
   cancelSearch(
     request: DeepPartial<CancelSearchRequest>,
     options?: CallOptions & CallOptionsExt,
   ): Promise<CancelSearchResponse>;
-  /** A page of the routing table: for each node of which something came the neighbor that packets for it go to. */
+  /** Lists the node's routing table, which maps each known destination to its next hop. */
   listRoutes(
     request: DeepPartial<ListRoutesRequest>,
     options?: CallOptions & CallOptionsExt,
   ): Promise<ListRoutesResponse>;
   /**
-   * Issues a rumor without a text, by which all nodes learn a route to this one: for private messages to a node that has published nothing. A node can do
-   * so by itself from time to time (`-rtimer`). FAILED_PRECONDITION: the node is in simple mode.
+   * Publishes a route rumor (a rumor without a payload) so that other nodes learn a route to this node.
+   *
+   * Use this method to let a node receive private messages before it has published anything. To announce routes
+   * periodically, start the node with `-rtimer`.
+   *
+   * Errors:
+   *
+   * - FAILED_PRECONDITION (INVALID_STATE): The node is in simple mode.
    */
   announceRoute(
     request: DeepPartial<AnnounceRouteRequest>,
     options?: CallOptions & CallOptionsExt,
   ): Promise<AnnounceRouteResponse>;
   /**
-   * Shares a file with other nodes: one under the node's shared directory by its path, or bytes that the client streams under a name. The
-   * content is copied into the node's store first: what happens to the file afterward changes nothing. INVALID_ARGUMENT: no such name,
-   * an empty file or one above 1 GiB. NOT_FOUND: no such file. FAILED_PRECONDITION: it cannot be read. ABORTED: it changed meanwhile.
+   * Makes a file available for other nodes to search for and download.
+   *
+   * Send either one request with `path`, or one request with `name` followed by requests with `data`. The node copies
+   * the content into its chunk store, so later changes to the original file have no effect.
+   *
+   * Errors:
+   *
+   * - INVALID_ARGUMENT (INVALID_REQUEST): The requests are not in the order described above.
+   * - INVALID_ARGUMENT (INVALID_FILE): The name is invalid, the path is not a regular file in the shared directory, or
+   *   the file is empty or larger than 1 GiB.
+   * - NOT_FOUND (UNKNOWN_FILE): The path does not exist.
+   * - FAILED_PRECONDITION (UNREADABLE_FILE): The node cannot read the file.
+   * - ABORTED (FILE_CHANGED): The file changed while the node was reading it.
+   * - RESOURCE_EXHAUSTED (TOO_MANY_FILES): The node already shares 65,536 files.
+   * - PERMISSION_DENIED (MISSING_SCOPE): The request uses `path`, and the caller lacks the `admin` scope.
    */
   shareFile(
     request: AsyncIterable<DeepPartial<ShareFileRequest>>,
     options?: CallOptions & CallOptionsExt,
   ): Promise<ShareFileResponse>;
-  /** A page of what the node has: files that it shares, and those that it downloads or has downloaded, unfinished ones included. */
+  /** Lists the files that the node has shared or downloaded, including incomplete downloads. */
   listFiles(request: DeepPartial<ListFilesRequest>, options?: CallOptions & CallOptionsExt): Promise<ListFilesResponse>;
   /**
-   * Gets a file and saves it in the node's downloads directory. The first response is `started`; then progress, some four times a second,
-   * and `file` at the end. The download is the node's: it goes on when this call ends, and the same call again follows it. NOT_FOUND:
-   * nobody is known to have it. DEADLINE_EXCEEDED: the sources do not answer; the chunks that came are kept, and another call goes on from them.
-   * ABORTED: CancelDownload ended it. DATA_LOSS: what the metahash names is no file. FAILED_PRECONDITION: it runs under another name.
+   * Downloads a file from other nodes and saves it in the node's downloads directory.
+   *
+   * The stream returns `started`, then `progress` about four times per second, and finally `file`. Canceling the call
+   * does not stop the download. Use CancelDownload to stop the download, or repeat the request to follow its progress
+   * again. The node keeps the chunks of a failed download, so a retry resumes the download.
+   *
+   * Errors:
+   *
+   * - INVALID_ARGUMENT (INVALID_REQUEST): The metahash is not 64 hexadecimal digits.
+   * - INVALID_ARGUMENT (INVALID_FILE): The file name is invalid.
+   * - NOT_FOUND (NO_SOURCE): No node is known to have the file. Search for the file first, or set `sources`.
+   * - FAILED_PRECONDITION (INVALID_STATE): The file is already being downloaded under a different name.
+   * - RESOURCE_EXHAUSTED (TOO_MANY_FILES): The node is already running 64 downloads.
+   * - DEADLINE_EXCEEDED (SOURCES_UNRESPONSIVE): No data arrived within the `downloadIdleTimeout` setting.
+   * - ABORTED (DOWNLOAD_CANCELED): The download was canceled with CancelDownload.
+   * - DATA_LOSS (CORRUPT_FILE): The metahash does not identify a valid file.
    */
   downloadFile(
     request: DeepPartial<DownloadFileRequest>,
     options?: CallOptions & CallOptionsExt,
   ): AsyncIterable<DownloadFileResponse>;
-  /** The bytes of a file that the node has, in order. NOT_FOUND: it does not have it. FAILED_PRECONDITION: chunks of it are missing. */
+  /**
+   * Streams the content of a file that the node has shared or downloaded.
+   *
+   * Errors:
+   *
+   * - NOT_FOUND (UNKNOWN_FILE): The node has no file with this metahash.
+   * - FAILED_PRECONDITION (INVALID_STATE): The file has not been downloaded completely.
+   */
   readFile(
     request: DeepPartial<ReadFileRequest>,
     options?: CallOptions & CallOptionsExt,
   ): AsyncIterable<ReadFileResponse>;
-  /** Ends a download; chunks that came are kept. NOT_FOUND: there is none. */
+  /**
+   * Cancels a download. The node keeps the chunks that it has already received.
+   *
+   * Errors:
+   *
+   * - NOT_FOUND (UNKNOWN_FILE): No download is in progress for this metahash.
+   */
   cancelDownload(
     request: DeepPartial<CancelDownloadRequest>,
     options?: CallOptions & CallOptionsExt,
   ): Promise<CancelDownloadResponse>;
-  /** The vector: for each origin the last id up to which all its rumors are held. */
+  /**
+   * Returns the node's version vector. For each origin, the vector contains the highest ID up to which the node has
+   * every rumor.
+   */
   getVersionVector(
     request: DeepPartial<GetVersionVectorRequest>,
     options?: CallOptions & CallOptionsExt,
   ): Promise<GetVersionVectorResponse>;
   /**
-   * Returns once the node holds at least the vector asked for. DEADLINE_EXCEEDED says in words and as ErrorInfo which origins
-   * and ids are missing.
+   * Waits until the node has received all rumors up to the given version vector.
+   *
+   * To wait for a specific message, pass the origin and the ID that SendMessage returned.
+   *
+   * Errors:
+   *
+   * - INVALID_ARGUMENT (INVALID_REQUEST): An entry has an empty or overlong origin, or its `last_id` is 0.
+   * - DEADLINE_EXCEEDED (TIMED_OUT): The rumors did not arrive in time. The error message lists the missing origins and
+   *   IDs. Metadata: `missing`, `missingOriginCount`.
    */
   awaitRumors(
     request: DeepPartial<AwaitRumorsRequest>,
     options?: CallOptions & CallOptionsExt,
   ): Promise<AwaitRumorsResponse>;
-  /** The node's trace as it happens. The first response is `subscribed`. A watcher that falls behind gets the number of events that it missed. */
+  /**
+   * Streams the node's protocol events, for debugging and tracing.
+   *
+   * The first response is always `subscribed`. The node queues up to 1,024 events for a slow client. If the queue is
+   * full, the node drops further events and reports their number in `missed_event_count`.
+   *
+   * Errors:
+   *
+   * - INVALID_ARGUMENT (INVALID_REQUEST): The request contains an unknown event kind.
+   * - UNAVAILABLE (CLOSED): The node shut down.
+   */
   watchEvents(
     request: DeepPartial<WatchEventsRequest>,
     options?: CallOptions & CallOptionsExt,
   ): AsyncIterable<WatchEventsResponse>;
-  /** Closes the node as SIGTERM does. Open watches end with UNAVAILABLE. */
+  /**
+   * Shuts down the node gracefully, as if it had received SIGTERM.
+   *
+   * The call returns before the shutdown begins. Open streams then end with UNAVAILABLE. This method requires the
+   * `admin` scope.
+   */
   shutdown(request: DeepPartial<ShutdownRequest>, options?: CallOptions & CallOptionsExt): Promise<ShutdownResponse>;
 }
 

@@ -25,42 +25,55 @@ export const protobufPackage = "peerster.v1alpha";
 export const protobufFileName = "peerster/v1alpha/attachment.proto";
 
 /**
- * Takes a node that runs already into a run of a network, and gives it back as it was: the API behind the engine `attached` (docs/attached.md).
- * A node has it if it was started with `-allow-attach`. Without that flag every method is answered with UNIMPLEMENTED, and the flag to type.
+ * The API that the `attached` engine uses to borrow a running node for a test run (see docs/attached.md). A node serves
+ * this API only if it was started with `-allow-attach`.
  *
- * During a run the node plays its part from a clean start: without messages and peers, with the settings and the dissemination strategy of the run. It
- * exchanges datagrams with its neighbors only, and does to them what the faults say. When the run ends, or has not been heard of for
- * the time of its lease, the node begins again as it was started, with the log of its own data directory if it has one.
+ * An attached node restarts with no messages or peers, and uses the settings and the dissemination strategy of the run.
+ * It exchanges datagrams only with its assigned neighbors and applies the run's faults to that traffic. When the run
+ * ends or its lease expires, the node restarts with its original configuration and, if it has a data directory, its
+ * original log.
  *
- * Errors are canonical gRPC codes, each with one google.rpc.ErrorInfo (domain "peerster"). The codes and their reasons:
+ * Errors have the same format as in NodeService. The following errors are common to all methods and are not repeated:
  *
- * - INVALID_ARGUMENT: INVALID_REQUEST, INVALID_SETTING, INVALID_ADDRESS
- * - FAILED_PRECONDITION: INVALID_STATE (metadata: retryAfterSeconds, after which another run lets the node go unless it renews its lease)
- * - UNIMPLEMENTED: UNSUPPORTED, the node was started without `-allow-attach`
- * - UNAVAILABLE: CLOSED, the node is beginning again, or is closing
- * - UNAUTHENTICATED: UNAUTHENTICATED, and PERMISSION_DENIED: MISSING_SCOPE, as for NodeService; everything here needs the scope `admin`
+ * - UNIMPLEMENTED (UNSUPPORTED): The node was started without `-allow-attach`.
+ * - UNAVAILABLE (CLOSED): The node is restarting or shutting down.
+ * - UNAUTHENTICATED (UNAUTHENTICATED): The node requires a client certificate or a bearer token, and the call has no
+ *   valid credentials.
+ * - PERMISSION_DENIED (MISSING_SCOPE): The caller lacks the `admin` scope, which every method requires.
  */
 
-/** A run, and what the node is to be in it. */
+/** Request message for AttachmentService.Attach. */
 export interface AttachRequest {
-  /** Unique: whoever knows it may control the node until the run ends. */
+  /** Required. A unique ID for the run. Any authorized caller with this ID can control the node until the run ends. */
   runId: string;
-  /** Who runs it, for the error that others get meanwhile. */
+  /**
+   * Optional. A description of the user or program that owns the run. Other callers see this value in the error if they
+   * try to attach the node.
+   */
   holder: string;
-  /** The node leaves the run if no call names the run for so long; 1 s to 10 min. */
+  /**
+   * Required. The duration of the lease, from 1 second to 10 minutes. The node detaches itself if no call renews the
+   * lease within this time.
+   */
   leaseDuration:
     | Duration
     | undefined;
-  /** Protocol constants by the names of docs/settings.md; the others have their defaults. */
+  /**
+   * Optional. The protocol settings for the run, keyed by the names in docs/settings.md. Omitted settings use their
+   * default values.
+   */
   settings: { [key: string]: number };
   /**
-   * How it spreads rumors: `tree`, `mongering` or `simple`. For a strategy of your own its path; the node must have been started with a strategy whose
-   * file has the same name.
+   * Required. The dissemination strategy for the run: `tree`, `mongering`, `simple`, or the path of a custom strategy.
+   * To use a custom strategy, the node must have been started with a strategy file of the same name.
    */
   strategy: string;
-  /** Whether it has a log on disk during the run: an empty one, apart from that of its own data directory. */
+  /**
+   * Optional. If true, the node persists its log during the run. It uses a temporary directory and does not modify its
+   * own data directory.
+   */
   storage: boolean;
-  /** Of its random choices, and of those of its links. At most 2^53 − 1. */
+  /** Optional. The seed for the random choices of the node and its links. Must not exceed 2^53 - 1. */
   seed: bigint;
 }
 
@@ -69,117 +82,129 @@ export interface AttachRequest_SettingsEntry {
   value: number;
 }
 
-/** The node takes part. */
+/** Response message for AttachmentService.Attach. */
 export interface AttachResponse {
-  /** As it was started. */
+  /** The state of the node just before it was attached. */
   node: Node | undefined;
 }
 
-/** A neighbor of a node. */
+/** A neighbor that a run assigns to an attached node. */
 export interface AttachedNeighbor {
-  /** Its name. */
+  /** Required. The name of the neighbor. */
   name: string;
-  /** Where this node reaches it, host:port. */
+  /** Required. The gossip address (`host:port`) at which the attached node can reach the neighbor. */
   address: string;
 }
 
-/** The part of a network that a node sees. */
+/** An attached node's view of the network. */
 export interface AttachedLinks {
-  /** The names of all nodes, also of those that are gone, in the order in which they joined: patterns in faults mean them. */
+  /**
+   * The names of all nodes in the order in which they joined, including removed nodes. Name patterns in faults are
+   * resolved against this list.
+   */
   names: string[];
-  /** Who may exchange datagrams with the node. */
+  /** The nodes with which the attached node may exchange datagrams. */
   neighbors: AttachedNeighbor[];
-  /** All faults in force in the network, each with an id. The node plays them on what it sends. */
+  /**
+   * All active faults in the network. Each fault must have an ID. The node applies the faults to the datagrams that it
+   * sends.
+   */
   faults: Fault[];
 }
 
-/** A call that at least renews the lease. */
+/** Request message for AttachmentService.UpdateAttachment. */
 export interface UpdateAttachmentRequest {
-  /** As in AttachRequest. */
+  /** Required. The run ID that was passed to Attach. */
   runId: string;
-  /** Unset: as before. */
+  /** Optional. The new neighbors and faults. If unset, the current neighbors and faults are unchanged. */
   links: AttachedLinks | undefined;
 }
 
-/** How the node is. */
+/** Response message for AttachmentService.UpdateAttachment. */
 export interface UpdateAttachmentResponse {
-  /** Its clock, to compare it with others. */
+  /** The current time on the node's clock, which the caller can use to estimate clock skew. */
   time:
     | Timestamp
     | undefined;
-  /** Which instance of it this is in the run, from 1: each begins without a memory. 0: none has begun yet. */
+  /**
+   * The number of times that the node has started during this run, or 0 if it has not started yet. The number increases
+   * each time the node restarts without its in-memory state.
+   */
   instance: number;
-  /** What it does. */
+  /** The current state of the node. */
   state: NodeState;
-  /** In the order of the request. */
+  /** The status of each neighbor, in the same order as `AttachedLinks.neighbors`. */
   neighbors: AttachedNeighborState[];
-  /** Where datagrams came from that are of no neighbor, ip:port; the last few. */
+  /** The addresses (`ip:port`) of the most recent senders that are not neighbors of the node. */
   unknownSenders: string[];
-  /** Its gossip address, as it writes it itself. */
+  /** The gossip address that the node advertises. */
   gossipAddress: string;
 }
 
-/** What a node knows of a neighbor. */
+/** The status of a neighbor, as seen by an attached node. */
 export interface AttachedNeighborState {
-  /** The address at which it is reached, ip:port: names are resolved. */
+  /** The resolved gossip address of the neighbor, as `ip:port`. */
   address: string;
-  /** The name by which it has answered there; empty: it has not answered yet. */
+  /** The name that the node at this address reported. Empty if that node has not responded yet. */
   reportedName: string;
 }
 
-/** What the node is to do. */
+/** Request message for AttachmentService.SetNodeState. */
 export interface SetNodeStateRequest {
-  /** As in AttachRequest. */
+  /** Required. The run ID that was passed to Attach. */
   runId: string;
-  /** UP, PAUSED or DOWN. */
+  /** Required. The target state: NODE_STATE_UP, NODE_STATE_PAUSED or NODE_STATE_DOWN. */
   state: NodeState;
-  /** With UP, of a node that is down: what it remembers; unset: all that it held. One that has lost its memory goes on with its log on disk, if it has one. */
+  /**
+   * Optional. Whether the node keeps its in-memory state when it changes from DOWN to UP. The default is
+   * NODE_MEMORY_KEPT. With NODE_MEMORY_LOST, the node still restores its log from disk if the run uses storage.
+   */
   memory: NodeMemory;
 }
 
-/** It does that. */
+/** Response message for AttachmentService.SetNodeState. */
 export interface SetNodeStateResponse {
 }
 
-/** A subscription to the datagrams of a node. */
+/** Request message for AttachmentService.WatchDatagrams. */
 export interface WatchDatagramsRequest {
-  /** As in AttachRequest. */
+  /** Required. The run ID that was passed to Attach. */
   runId: string;
 }
 
-/** Some datagrams. */
+/** Response message for AttachmentService.WatchDatagrams. */
 export interface WatchDatagramsResponse {
-  /** In the order in which they were sent. */
+  /** The next batch of datagram records, in the order in which the datagrams were sent. */
   datagrams: SentDatagram[];
 }
 
-/** A datagram that the node has put on a link. */
+/** A record of a datagram that an attached node sent. */
 export interface SentDatagram {
-  /** When, on the clock of the node. */
+  /** The time at which the datagram was sent, according to the sender's clock. */
   time:
     | Timestamp
     | undefined;
-  /** The number of the receiver: its place in AttachedLinks.names. */
+  /** The zero-based index of the receiving node in `AttachedLinks.names`. */
   receiverIndex: number;
-  /** Its kind, as counters name it. */
+  /** The packet type, for example `rumor` or `status`. The values are the same as in `PacketCount.kind`. */
   kind: string;
-  /** Without headers. */
+  /** The size of the datagram in bytes, excluding IP and UDP headers. */
   sizeBytes: number;
-  /** What the faults add to its way; unset: it is lost. */
+  /** The delay that active faults added to the datagram. Unset if a fault dropped the datagram. */
   delay:
     | Duration
     | undefined;
-  /** How many rumors it holds. */
+  /** The number of rumors in the datagram. */
   rumorCount: number;
 }
 
-/** The end of a run for a node. */
+/** Request message for AttachmentService.Detach. */
 export interface DetachRequest {
-  /** As in AttachRequest. */
+  /** Required. The run ID that was passed to Attach. */
   runId: string;
 }
 
-/** It has ended. */
+/** Response message for AttachmentService.Detach. */
 export interface DetachResponse {
 }
 
@@ -1659,15 +1684,27 @@ export const DetachResponse: MessageFns<DetachResponse> = {
   },
 };
 
-/** A node as a part of somebody's run. */
+/** Lets a test run take temporary control of a node that is already running. */
 export type AttachmentServiceDefinition = typeof AttachmentServiceDefinition;
 export const AttachmentServiceDefinition = {
   name: "AttachmentService",
   fullName: "peerster.v1alpha.AttachmentService",
   methods: {
     /**
-     * Takes the node into a run. It begins again at once, so that the connection may be lost for a moment. FAILED_PRECONDITION: it takes part in
-     * another run, or holds messages that would be lost.
+     * Attaches the node to a run.
+     *
+     * The node restarts immediately, so other calls can fail briefly. Repeating the call with the same run ID has no
+     * effect.
+     *
+     * Errors:
+     *
+     * - INVALID_ARGUMENT (INVALID_REQUEST): The run ID is empty, or the lease duration is out of range.
+     * - INVALID_ARGUMENT (INVALID_SETTING): A setting is invalid, or the node was not started with the requested custom
+     *   strategy.
+     * - FAILED_PRECONDITION (INVALID_STATE): The node is attached to another run. The metadata key `retryAfterSeconds`
+     *   contains the time remaining on that run's lease.
+     * - FAILED_PRECONDITION (INVALID_STATE): The node has messages or files that would be lost because it has no data
+     *   directory.
      */
     attach: {
       name: "Attach",
@@ -1678,8 +1715,13 @@ export const AttachmentServiceDefinition = {
       options: {},
     },
     /**
-     * Sets the neighbors of the node and the faults on its links, renews the lease, and returns how the node is. FAILED_PRECONDITION: the node
-     * takes no part in this run, or not any more.
+     * Renews the lease, optionally replaces the node's neighbors and faults, and returns the node's status.
+     *
+     * Errors:
+     *
+     * - INVALID_ARGUMENT (INVALID_REQUEST): A fault is invalid or has no ID.
+     * - INVALID_ARGUMENT (INVALID_ADDRESS): A neighbor's address is malformed or cannot be resolved.
+     * - FAILED_PRECONDITION (INVALID_STATE): The node is not attached to this run.
      */
     updateAttachment: {
       name: "UpdateAttachment",
@@ -1689,7 +1731,16 @@ export const AttachmentServiceDefinition = {
       responseStream: false,
       options: {},
     },
-    /** Pauses the node, lets it crash, or brings it back. FAILED_PRECONDITION: as above. */
+    /**
+     * Pauses, resumes, crashes or restarts the attached node.
+     *
+     * Errors:
+     *
+     * - INVALID_ARGUMENT (INVALID_REQUEST): The requested state is not UP, PAUSED or DOWN.
+     * - INVALID_ARGUMENT (INVALID_ADDRESS): The node cannot restart because another process has taken its gossip port.
+     * - FAILED_PRECONDITION (INVALID_STATE): The node is not attached to this run, or the request tries to pause a node
+     *   that is down.
+     */
     setNodeState: {
       name: "SetNodeState",
       requestType: SetNodeStateRequest as typeof SetNodeStateRequest,
@@ -1698,7 +1749,13 @@ export const AttachmentServiceDefinition = {
       responseStream: false,
       options: {},
     },
-    /** Every datagram that the node puts on its links, until the run ends. FAILED_PRECONDITION: as above. */
+    /**
+     * Streams a record of every datagram that the node sends, until the run ends.
+     *
+     * Errors:
+     *
+     * - FAILED_PRECONDITION (INVALID_STATE): The node is not attached to this run.
+     */
     watchDatagrams: {
       name: "WatchDatagrams",
       requestType: WatchDatagramsRequest as typeof WatchDatagramsRequest,
@@ -1707,7 +1764,10 @@ export const AttachmentServiceDefinition = {
       responseStream: true,
       options: {},
     },
-    /** Ends the part of the node in the run. Nothing happens where it has ended already. */
+    /**
+     * Detaches the node from a run and restores its original configuration. The call has no effect if the node is not
+     * attached to the run.
+     */
     detach: {
       name: "Detach",
       requestType: DetachRequest as typeof DetachRequest,
@@ -1721,57 +1781,127 @@ export const AttachmentServiceDefinition = {
 
 export interface AttachmentServiceImplementation<CallContextExt = {}> {
   /**
-   * Takes the node into a run. It begins again at once, so that the connection may be lost for a moment. FAILED_PRECONDITION: it takes part in
-   * another run, or holds messages that would be lost.
+   * Attaches the node to a run.
+   *
+   * The node restarts immediately, so other calls can fail briefly. Repeating the call with the same run ID has no
+   * effect.
+   *
+   * Errors:
+   *
+   * - INVALID_ARGUMENT (INVALID_REQUEST): The run ID is empty, or the lease duration is out of range.
+   * - INVALID_ARGUMENT (INVALID_SETTING): A setting is invalid, or the node was not started with the requested custom
+   *   strategy.
+   * - FAILED_PRECONDITION (INVALID_STATE): The node is attached to another run. The metadata key `retryAfterSeconds`
+   *   contains the time remaining on that run's lease.
+   * - FAILED_PRECONDITION (INVALID_STATE): The node has messages or files that would be lost because it has no data
+   *   directory.
    */
   attach(request: AttachRequest, context: CallContext & CallContextExt): Promise<DeepPartial<AttachResponse>>;
   /**
-   * Sets the neighbors of the node and the faults on its links, renews the lease, and returns how the node is. FAILED_PRECONDITION: the node
-   * takes no part in this run, or not any more.
+   * Renews the lease, optionally replaces the node's neighbors and faults, and returns the node's status.
+   *
+   * Errors:
+   *
+   * - INVALID_ARGUMENT (INVALID_REQUEST): A fault is invalid or has no ID.
+   * - INVALID_ARGUMENT (INVALID_ADDRESS): A neighbor's address is malformed or cannot be resolved.
+   * - FAILED_PRECONDITION (INVALID_STATE): The node is not attached to this run.
    */
   updateAttachment(
     request: UpdateAttachmentRequest,
     context: CallContext & CallContextExt,
   ): Promise<DeepPartial<UpdateAttachmentResponse>>;
-  /** Pauses the node, lets it crash, or brings it back. FAILED_PRECONDITION: as above. */
+  /**
+   * Pauses, resumes, crashes or restarts the attached node.
+   *
+   * Errors:
+   *
+   * - INVALID_ARGUMENT (INVALID_REQUEST): The requested state is not UP, PAUSED or DOWN.
+   * - INVALID_ARGUMENT (INVALID_ADDRESS): The node cannot restart because another process has taken its gossip port.
+   * - FAILED_PRECONDITION (INVALID_STATE): The node is not attached to this run, or the request tries to pause a node
+   *   that is down.
+   */
   setNodeState(
     request: SetNodeStateRequest,
     context: CallContext & CallContextExt,
   ): Promise<DeepPartial<SetNodeStateResponse>>;
-  /** Every datagram that the node puts on its links, until the run ends. FAILED_PRECONDITION: as above. */
+  /**
+   * Streams a record of every datagram that the node sends, until the run ends.
+   *
+   * Errors:
+   *
+   * - FAILED_PRECONDITION (INVALID_STATE): The node is not attached to this run.
+   */
   watchDatagrams(
     request: WatchDatagramsRequest,
     context: CallContext & CallContextExt,
   ): ServerStreamingMethodResult<DeepPartial<WatchDatagramsResponse>>;
-  /** Ends the part of the node in the run. Nothing happens where it has ended already. */
+  /**
+   * Detaches the node from a run and restores its original configuration. The call has no effect if the node is not
+   * attached to the run.
+   */
   detach(request: DetachRequest, context: CallContext & CallContextExt): Promise<DeepPartial<DetachResponse>>;
 }
 
 export interface AttachmentServiceClient<CallOptionsExt = {}> {
   /**
-   * Takes the node into a run. It begins again at once, so that the connection may be lost for a moment. FAILED_PRECONDITION: it takes part in
-   * another run, or holds messages that would be lost.
+   * Attaches the node to a run.
+   *
+   * The node restarts immediately, so other calls can fail briefly. Repeating the call with the same run ID has no
+   * effect.
+   *
+   * Errors:
+   *
+   * - INVALID_ARGUMENT (INVALID_REQUEST): The run ID is empty, or the lease duration is out of range.
+   * - INVALID_ARGUMENT (INVALID_SETTING): A setting is invalid, or the node was not started with the requested custom
+   *   strategy.
+   * - FAILED_PRECONDITION (INVALID_STATE): The node is attached to another run. The metadata key `retryAfterSeconds`
+   *   contains the time remaining on that run's lease.
+   * - FAILED_PRECONDITION (INVALID_STATE): The node has messages or files that would be lost because it has no data
+   *   directory.
    */
   attach(request: DeepPartial<AttachRequest>, options?: CallOptions & CallOptionsExt): Promise<AttachResponse>;
   /**
-   * Sets the neighbors of the node and the faults on its links, renews the lease, and returns how the node is. FAILED_PRECONDITION: the node
-   * takes no part in this run, or not any more.
+   * Renews the lease, optionally replaces the node's neighbors and faults, and returns the node's status.
+   *
+   * Errors:
+   *
+   * - INVALID_ARGUMENT (INVALID_REQUEST): A fault is invalid or has no ID.
+   * - INVALID_ARGUMENT (INVALID_ADDRESS): A neighbor's address is malformed or cannot be resolved.
+   * - FAILED_PRECONDITION (INVALID_STATE): The node is not attached to this run.
    */
   updateAttachment(
     request: DeepPartial<UpdateAttachmentRequest>,
     options?: CallOptions & CallOptionsExt,
   ): Promise<UpdateAttachmentResponse>;
-  /** Pauses the node, lets it crash, or brings it back. FAILED_PRECONDITION: as above. */
+  /**
+   * Pauses, resumes, crashes or restarts the attached node.
+   *
+   * Errors:
+   *
+   * - INVALID_ARGUMENT (INVALID_REQUEST): The requested state is not UP, PAUSED or DOWN.
+   * - INVALID_ARGUMENT (INVALID_ADDRESS): The node cannot restart because another process has taken its gossip port.
+   * - FAILED_PRECONDITION (INVALID_STATE): The node is not attached to this run, or the request tries to pause a node
+   *   that is down.
+   */
   setNodeState(
     request: DeepPartial<SetNodeStateRequest>,
     options?: CallOptions & CallOptionsExt,
   ): Promise<SetNodeStateResponse>;
-  /** Every datagram that the node puts on its links, until the run ends. FAILED_PRECONDITION: as above. */
+  /**
+   * Streams a record of every datagram that the node sends, until the run ends.
+   *
+   * Errors:
+   *
+   * - FAILED_PRECONDITION (INVALID_STATE): The node is not attached to this run.
+   */
   watchDatagrams(
     request: DeepPartial<WatchDatagramsRequest>,
     options?: CallOptions & CallOptionsExt,
   ): AsyncIterable<WatchDatagramsResponse>;
-  /** Ends the part of the node in the run. Nothing happens where it has ended already. */
+  /**
+   * Detaches the node from a run and restores its original configuration. The call has no effect if the node is not
+   * attached to the run.
+   */
   detach(request: DeepPartial<DetachRequest>, options?: CallOptions & CallOptionsExt): Promise<DetachResponse>;
 }
 

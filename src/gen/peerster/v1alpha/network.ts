@@ -24,47 +24,55 @@ export const protobufPackage = "peerster.v1alpha";
 export const protobufFileName = "peerster/v1alpha/network.proto";
 
 /**
- * Whole networks of nodes: in virtual time, on real sockets, or as processes, driven by the same calls. `peerster network serve` serves
- * many, `peerster network up` one.
+ * The API for creating and controlling networks of nodes. The same methods work for emulated nodes, nodes on real
+ * sockets and separate processes. `peerster network serve` hosts any number of networks, and `peerster network up`
+ * hosts one.
  *
- * Every node's own NodeService, health and reflection are served on the same port: send the metadata `peerster-node: NAME` with the
- * call, and `peerster-network: NETWORK` too where there are several networks. So whatever drives one node drives every node of every
- * network. Metadata is ASCII: other names are percent-encoded, as Z%C3%BCrich.
+ * The server also exposes each node's NodeService and health service on the same port. To select a node, send the
+ * metadata `peerster-node: NAME`. If the server has several networks, also send `peerster-network: NETWORK`.
+ * Percent-encode names that are not ASCII, for example `Z%C3%BCrich`.
  *
- * Time is that of the network, from 0 at its creation, always a google.protobuf.Duration. On an emulated network it is virtual: it
- * passes while a call waits for something (Advance, RunUntil, AwaitConverged, and AwaitRumors or a SendMessage that must wait at a
- * node), or steadily once SetSpeed has been called, and stands still otherwise. Deadlines of calls are always real.
+ * Network time is the time since a network was created, expressed as a google.protobuf.Duration. On an emulated
+ * network, this time is virtual. Virtual time advances only while a call is waiting (for example Advance, RunUntil,
+ * AwaitConverged or AwaitRumors), unless SetSpeed has set a constant rate. gRPC deadlines always use real time.
  *
- * `network` may be left empty in every request while there is exactly one network.
+ * The server validates a whole request before it applies any part of it. Errors have the same format as in NodeService.
+ * If an error message mentions methods or fields, the metadata key `commandLine` contains the equivalent message for
+ * command-line users. The following errors are common to many methods and are not repeated:
  *
- * Errors are canonical gRPC codes, each with one google.rpc.ErrorInfo (domain "peerster"); where a message names methods or fields, its metadata
- * `commandLine` says the same for somebody who types commands. The codes and their reasons:
- *
- * - INVALID_ARGUMENT: INVALID_REQUEST, INVALID_SETTING, INVALID_NAME, INVALID_TEXT, TEXT_TOO_LONG
- * - NOT_FOUND: UNKNOWN_NETWORK, UNKNOWN_NODE, UNKNOWN_FAULT
- * - ALREADY_EXISTS: NAME_IN_USE
- * - FAILED_PRECONDITION: INVALID_STATE, PROGRAM_FAILED (an external program did not build, start or do what it was told)
- * - OUT_OF_RANGE: RESUME_TOKEN_EXPIRED (metadata: oldestOffset)
- * - DEADLINE_EXCEEDED: TIMED_OUT
- * - UNIMPLEMENTED: UNSUPPORTED, what this engine or version cannot do
- * - UNAVAILABLE: CLOSED, the network or its server is closing, or a node is down
- * - UNAUTHENTICATED: UNAUTHENTICATED, and PERMISSION_DENIED: MISSING_SCOPE, as for a node
- * - INTERNAL: INTERNAL, a fault of the server
- *
- * A request is checked as a whole before anything of it is done.
+ * - INVALID_ARGUMENT (INVALID_REQUEST): A field has an invalid value, or `network` is empty and the server has several
+ *   networks.
+ * - NOT_FOUND (UNKNOWN_NETWORK): The network does not exist.
+ * - NOT_FOUND (UNKNOWN_NODE): A node does not exist or has been removed, or a pattern matches no nodes.
+ * - FAILED_PRECONDITION (INVALID_STATE): The network is still being created.
+ * - FAILED_PRECONDITION (PROGRAM_FAILED): An external program failed to build, start or execute a command.
+ * - FAILED_PRECONDITION (DISK_FAILED): The change was applied, but the server could not save it to its data directory.
+ * - UNIMPLEMENTED (UNSUPPORTED): The network's engine does not support the operation.
+ * - UNAVAILABLE (CLOSED): The network is being deleted, or the server is shutting down.
+ * - UNAUTHENTICATED (UNAUTHENTICATED): The server requires a client certificate or a bearer token, and the call has no
+ *   valid credentials.
+ * - PERMISSION_DENIED (MISSING_SCOPE): The caller's credentials lack the required scope.
+ * - INTERNAL (INTERNAL): The server encountered an unexpected error. See the server's standard error for details.
  */
 
-/** Where the nodes of a network live. */
+/** The engine that runs the nodes of a network. */
 export enum NetworkEngine {
-  /** NETWORK_ENGINE_UNSPECIFIED - Unset. */
+  /** NETWORK_ENGINE_UNSPECIFIED - Default value. Indicates that the field is not set. */
   NETWORK_ENGINE_UNSPECIFIED = 0,
-  /** NETWORK_ENGINE_EMULATED - In virtual time, in the memory of the server: up to a million nodes, and the same run again from the same seed. */
+  /**
+   * NETWORK_ENGINE_EMULATED - Nodes run in the server's memory, in virtual time. Runs are deterministic, so the same seed reproduces the same
+   * run. Supports up to 10 million nodes if the server has enough memory.
+   */
   NETWORK_ENGINE_EMULATED = 1,
-  /** NETWORK_ENGINE_LOCAL - On real sockets in the process of the server, each with its own UIPort. */
+  /** NETWORK_ENGINE_LOCAL - Nodes run in the server process and use real UDP sockets. Each node has its own UIPort. Supports up to 300 nodes. */
   NETWORK_ENGINE_LOCAL = 2,
-  /** NETWORK_ENGINE_PROCESSES - Each a process of its own. */
+  /** NETWORK_ENGINE_PROCESSES - Each node runs in a separate operating system process. Supports up to 100 nodes. */
   NETWORK_ENGINE_PROCESSES = 3,
-  /** NETWORK_ENGINE_ATTACHED - Nodes that run already, anywhere (docs/attached.md): those of `attached`, or of the server's own list (`--attach`). */
+  /**
+   * NETWORK_ENGINE_ATTACHED - The network uses nodes that are already running, possibly on other machines. Specify the nodes in
+   * `CreateNetworkRequest.attached` or with the server's `--attach` flag. Supports up to 1,000 nodes. See
+   * docs/attached.md.
+   */
   NETWORK_ENGINE_ATTACHED = 4,
   UNRECOGNIZED = -1,
 }
@@ -111,17 +119,17 @@ export function networkEngineToJSON(object: NetworkEngine): string {
   }
 }
 
-/** What a node does. */
+/** The lifecycle state of a node in a network. */
 export enum NodeState {
-  /** NODE_STATE_UNSPECIFIED - Unset. */
+  /** NODE_STATE_UNSPECIFIED - Default value. Indicates that the field is not set. */
   NODE_STATE_UNSPECIFIED = 0,
-  /** NODE_STATE_UP - It gossips. */
+  /** NODE_STATE_UP - The node is running. */
   NODE_STATE_UP = 1,
-  /** NODE_STATE_PAUSED - It does nothing until it is resumed. */
+  /** NODE_STATE_PAUSED - The node is suspended and does not process packets or timers until it is resumed. */
   NODE_STATE_PAUSED = 2,
-  /** NODE_STATE_DOWN - It has crashed and may be restarted. */
+  /** NODE_STATE_DOWN - The node has crashed and can be restarted. */
   NODE_STATE_DOWN = 3,
-  /** NODE_STATE_REMOVED - It has been removed. */
+  /** NODE_STATE_REMOVED - The node has been permanently removed from the network. */
   NODE_STATE_REMOVED = 4,
   UNRECOGNIZED = -1,
 }
@@ -168,13 +176,19 @@ export function nodeStateToJSON(object: NodeState): string {
   }
 }
 
-/** What a node remembers when it comes back. */
+/** Specifies whether a crashed node keeps its in-memory state when it restarts. */
 export enum NodeMemory {
-  /** NODE_MEMORY_UNSPECIFIED - Unset. */
+  /** NODE_MEMORY_UNSPECIFIED - Default value. Indicates that the field is not set. */
   NODE_MEMORY_UNSPECIFIED = 0,
-  /** NODE_MEMORY_KEPT - All that it held. */
+  /**
+   * NODE_MEMORY_KEPT - The node restarts with the state that it had when it crashed. Not supported for external programs or on the
+   * `processes` engine.
+   */
   NODE_MEMORY_KEPT = 1,
-  /** NODE_MEMORY_LOST - Nothing: a new node under the old name. */
+  /**
+   * NODE_MEMORY_LOST - The node restarts under the same name without its in-memory state. If the network has storage enabled, the node
+   * restores its log from disk.
+   */
   NODE_MEMORY_LOST = 2,
   UNRECOGNIZED = -1,
 }
@@ -211,23 +225,23 @@ export function nodeMemoryToJSON(object: NodeMemory): string {
   }
 }
 
-/** What became of a node. */
+/** A transition in the lifecycle of a node. */
 export enum NodeChange {
-  /** NODE_CHANGE_UNSPECIFIED - Unset. */
+  /** NODE_CHANGE_UNSPECIFIED - Default value. Indicates that the field is not set. */
   NODE_CHANGE_UNSPECIFIED = 0,
-  /** NODE_CHANGE_ADDED - It is new. */
+  /** NODE_CHANGE_ADDED - The node was added to the network. */
   NODE_CHANGE_ADDED = 1,
-  /** NODE_CHANGE_CRASHED - It stopped. */
+  /** NODE_CHANGE_CRASHED - The node crashed. */
   NODE_CHANGE_CRASHED = 2,
-  /** NODE_CHANGE_RESTARTED - It is there again, with all that it held. */
+  /** NODE_CHANGE_RESTARTED - The node restarted with its in-memory state intact. */
   NODE_CHANGE_RESTARTED = 3,
-  /** NODE_CHANGE_PAUSED - It does nothing. */
+  /** NODE_CHANGE_PAUSED - The node was paused. */
   NODE_CHANGE_PAUSED = 4,
-  /** NODE_CHANGE_RESUMED - It goes on. */
+  /** NODE_CHANGE_RESUMED - The node resumed after a pause. */
   NODE_CHANGE_RESUMED = 5,
-  /** NODE_CHANGE_REMOVED - It is gone. */
+  /** NODE_CHANGE_REMOVED - The node was permanently removed from the network. */
   NODE_CHANGE_REMOVED = 6,
-  /** NODE_CHANGE_RESTARTED_WITHOUT_STATE - It is there again, as a new node under its old name. */
+  /** NODE_CHANGE_RESTARTED_WITHOUT_STATE - The node restarted without its in-memory state. */
   NODE_CHANGE_RESTARTED_WITHOUT_STATE = 7,
   UNRECOGNIZED = -1,
 }
@@ -289,21 +303,21 @@ export function nodeChangeToJSON(object: NodeChange): string {
   }
 }
 
-/** Kinds of what happens in a network. */
+/** The type of an event in a network. */
 export enum NetworkEventKind {
-  /** NETWORK_EVENT_KIND_UNSPECIFIED - Unset. */
+  /** NETWORK_EVENT_KIND_UNSPECIFIED - Default value. Indicates that the field is not set. */
   NETWORK_EVENT_KIND_UNSPECIFIED = 0,
-  /** NETWORK_EVENT_KIND_PACKET - A datagram left a node. */
+  /** NETWORK_EVENT_KIND_PACKET - A node sent a datagram. */
   NETWORK_EVENT_KIND_PACKET = 1,
-  /** NETWORK_EVENT_KIND_ACCEPTED - A node holds a rumor that it did not hold before. */
+  /** NETWORK_EVENT_KIND_ACCEPTED - A node accepted a new rumor. */
   NETWORK_EVENT_KIND_ACCEPTED = 2,
-  /** NETWORK_EVENT_KIND_NODE - A node was added, crashed, came back, was paused, resumed or removed. */
+  /** NETWORK_EVENT_KIND_NODE - A node was added, crashed, restarted, paused, resumed or removed. */
   NETWORK_EVENT_KIND_NODE = 3,
-  /** NETWORK_EVENT_KIND_LINK - A link came or went. */
+  /** NETWORK_EVENT_KIND_LINK - A link was added or removed. */
   NETWORK_EVENT_KIND_LINK = 4,
-  /** NETWORK_EVENT_KIND_FAULT - A fault began or was healed. */
+  /** NETWORK_EVENT_KIND_FAULT - A fault was injected or healed. */
   NETWORK_EVENT_KIND_FAULT = 5,
-  /** NETWORK_EVENT_KIND_TRACE - An event of a node's own trace, of the kinds asked for as `trace_kinds`. */
+  /** NETWORK_EVENT_KIND_TRACE - A node emitted a protocol event. Select the event types with `NetworkEventFilter.trace_kinds`. */
   NETWORK_EVENT_KIND_TRACE = 6,
   UNRECOGNIZED = -1,
 }
@@ -360,15 +374,24 @@ export function networkEventKindToJSON(object: NetworkEventKind): string {
   }
 }
 
-/** How the nodes of an external program are connected with their network. Each way has its engine: UNIMPLEMENTED names it where another one was asked for. */
+/**
+ * The mechanism by which an external program communicates with the network. Each interface requires a specific engine,
+ * and requests for any other engine fail with UNIMPLEMENTED.
+ */
 export enum ProgramInterface {
-  /** PROGRAM_INTERFACE_UNSPECIFIED - Unset. */
+  /** PROGRAM_INTERFACE_UNSPECIFIED - Default value. Indicates that the field is not set. */
   PROGRAM_INTERFACE_UNSPECIFIED = 0,
-  /** PROGRAM_INTERFACE_SOCKETS - They gossip over UDP, on the engine PROCESSES. */
+  /** PROGRAM_INTERFACE_SOCKETS - The program gossips over UDP sockets. Requires the `processes` engine. */
   PROGRAM_INTERFACE_SOCKETS = 1,
-  /** PROGRAM_INTERFACE_STDIO - They answer events over stdio (docs/stdio-nodes.md), in virtual time, on the engine EMULATED. */
+  /**
+   * PROGRAM_INTERFACE_STDIO - The program reads events from standard input and writes actions to standard output, in virtual time. Requires the
+   * `emulated` engine. See docs/stdio-nodes.md.
+   */
   PROGRAM_INTERFACE_STDIO = 2,
-  /** PROGRAM_INTERFACE_MAELSTROM - They speak Maelstrom's protocol (docs/maelstrom.md), on the engine PROCESSES. All nodes of the network do, or none. */
+  /**
+   * PROGRAM_INTERFACE_MAELSTROM - The program uses the Maelstrom protocol. Requires the `processes` engine, and all nodes in the network must use
+   * this interface. See docs/maelstrom.md.
+   */
   PROGRAM_INTERFACE_MAELSTROM = 3,
   UNRECOGNIZED = -1,
 }
@@ -410,25 +433,25 @@ export function programInterfaceToJSON(object: ProgramInterface): string {
   }
 }
 
-/** Why a node does not hold a rumor yet. */
+/** The reason why a node has not received a rumor yet. */
 export enum ObstacleKind {
-  /** OBSTACLE_KIND_UNSPECIFIED - Unset. */
+  /** OBSTACLE_KIND_UNSPECIFIED - Default value. Indicates that the field is not set. */
   OBSTACLE_KIND_UNSPECIFIED = 0,
-  /** OBSTACLE_KIND_NODE_DOWN - The node that does not hold it is down. */
+  /** OBSTACLE_KIND_NODE_DOWN - The node that is missing the rumor is down. */
   OBSTACLE_KIND_NODE_DOWN = 1,
-  /** OBSTACLE_KIND_NODE_PAUSED - The node that does not hold it is paused. */
+  /** OBSTACLE_KIND_NODE_PAUSED - The node that is missing the rumor is paused. */
   OBSTACLE_KIND_NODE_PAUSED = 2,
-  /** OBSTACLE_KIND_NO_REPLICA - No node that is up holds it. */
+  /** OBSTACLE_KIND_NO_REPLICA - No running node has the rumor. */
   OBSTACLE_KIND_NO_REPLICA = 3,
-  /** OBSTACLE_KIND_NO_PATH - No path of links and running nodes leads from a holder to the node. */
+  /** OBSTACLE_KIND_NO_PATH - No path through running nodes connects the node to a replica of the rumor. */
   OBSTACLE_KIND_NO_PATH = 4,
-  /** OBSTACLE_KIND_LINK_FAILURE - A fault drops everything on a link over which it could come. */
+  /** OBSTACLE_KIND_LINK_FAILURE - A fault drops all packets on a link that the rumor could travel over. */
   OBSTACLE_KIND_LINK_FAILURE = 5,
-  /** OBSTACLE_KIND_PACKET_LOSS - A fault drops a part of what travels on a link over which it could come. */
+  /** OBSTACLE_KIND_PACKET_LOSS - A fault drops some of the packets on a link that the rumor could travel over. */
   OBSTACLE_KIND_PACKET_LOSS = 6,
-  /** OBSTACLE_KIND_WAITING - A neighbor holds it: it comes with that one's next anti-entropy at the latest. */
+  /** OBSTACLE_KIND_WAITING - A neighbor has the rumor but has not delivered it yet. If anti-entropy is enabled, it will repair the gap. */
   OBSTACLE_KIND_WAITING = 7,
-  /** OBSTACLE_KIND_IN_FLIGHT - It is on its way: nodes between the node and the holders are still to get it. */
+  /** OBSTACLE_KIND_IN_FLIGHT - The rumor is still propagating and has not reached any of the node's neighbors. */
   OBSTACLE_KIND_IN_FLIGHT = 8,
   UNRECOGNIZED = -1,
 }
@@ -495,15 +518,18 @@ export function obstacleKindToJSON(object: ObstacleKind): string {
   }
 }
 
-/** Whether everything was kept. */
+/** The overall verdict of a run. */
 export enum Outcome {
-  /** OUTCOME_UNSPECIFIED - Unset. */
+  /** OUTCOME_UNSPECIFIED - Default value. Indicates that the field is not set. */
   OUTCOME_UNSPECIFIED = 0,
-  /** OUTCOME_PASS - Everything was kept. */
+  /** OUTCOME_PASS - All assertions held, and no protocol requirement was violated. */
   OUTCOME_PASS = 1,
-  /** OUTCOME_FAIL - Something was not. */
+  /** OUTCOME_FAIL - An assertion failed, or a node violated a protocol requirement. */
   OUTCOME_FAIL = 2,
-  /** OUTCOME_INVALID - Something was not, but the machine was not fit to decide whether a node is the cause; or nothing shows whether an assertion was kept. */
+  /**
+   * OUTCOME_INVALID - The run is inconclusive. Either a check failed while the machine was overloaded, or there was not enough data to
+   * evaluate an assertion.
+   */
   OUTCOME_INVALID = 3,
   UNRECOGNIZED = -1,
 }
@@ -545,297 +571,388 @@ export function outcomeToJSON(object: Outcome): string {
   }
 }
 
-/** A network as a whole. */
+/** A summary of a network's configuration and current state. */
 export interface Network {
-  /** Unique on its server. */
+  /** The name of the network, which is unique on its server. */
   name: string;
-  /** Where its nodes live. */
+  /** The engine that runs the network's nodes. */
   engine: NetworkEngine;
-  /** Of everything that is left to chance. */
+  /** The seed for all random choices in the network. */
   seed: bigint;
-  /** Since its creation. */
+  /** The current network time, measured from the creation of the network. */
   time:
     | Duration
     | undefined;
-  /** When it was created, on the machine's clock. */
+  /** The wall-clock time at which the network was created. */
   createTime:
     | Timestamp
     | undefined;
-  /** Nodes that are not gone. */
+  /** The number of nodes, including nodes that are paused or down but excluding removed nodes. */
   nodeCount: number;
-  /** Nodes that are up. */
+  /** The number of nodes that are running. */
   upNodeCount: number;
-  /** Links. */
+  /** The number of links in the network. */
   linkCount: bigint;
-  /** Faults in force. */
+  /** The number of faults that are currently active. */
   activeFaultCount: number;
-  /** Commands of timelines that are still to come. */
+  /** The number of timeline actions that have not run yet. */
   scheduledActionCount: number;
-  /** How many times as fast as real time its virtual time passes; 0: as fast as it can, while a call waits. 1 for real time. */
+  /**
+   * The rate of network time as a multiple of real time. A value of 0 means that virtual time advances as fast as
+   * possible, but only while a call is waiting. Always 1 on engines that run in real time.
+   */
   speed: number;
-  /** In words: the first thing planned, by a timeline or a file, that could not be done; empty: all could. */
+  /** The error message of the first scheduled action that failed. Empty if no action has failed. */
   failure: string;
-  /** How nodes spread rumors that have no strategy of their own: `tree`, `mongering`, `simple`, or the path of a user's strategy. */
+  /**
+   * The default dissemination strategy of the network's nodes: `tree`, `mongering`, `simple`, or the path of a custom
+   * strategy.
+   */
   strategy: string;
 }
 
-/** A node of a network. */
+/** A node in a network. */
 export interface NetworkNode {
-  /** Its name, the origin of its messages, and what `peerster-node` names. */
+  /** The name of the node. Send this name in the `peerster-node` metadata to call the node's NodeService. */
   name: string;
-  /** What it does. */
+  /** The current lifecycle state of the node. */
   state: NodeState;
-  /** Where it gossips, ip:port; empty for a node in virtual time. */
+  /** The UDP address (`ip:port`) on which the node gossips. Empty for emulated nodes. */
   gossipAddress: string;
-  /** ip:port of its own UIPort; empty where it has none. */
+  /** The address (`ip:port`) on which the node serves its own API. Empty if the node has no UIPort. */
   uiAddress: string;
-  /** How many links it has. */
+  /** The number of links that connect the node to other nodes. */
   linkCount: number;
 }
 
 /** An undirected link between two nodes. */
 export interface NetworkLink {
-  /** Name of one end. */
+  /** The name of the node at one end of the link. */
   a: string;
-  /** Name of the other end. */
+  /** The name of the node at the other end of the link. */
   b: string;
 }
 
-/** Some nodes. Say which with `names`, or with `all`; neither: nothing is selected, and a command refuses that. */
+/**
+ * A set of nodes in a network. Either `names` or `all` must be set.
+ *
+ * If nodes are selected with `all`, a range or a pattern, a command skips the nodes to which it does not apply. For
+ * example, PauseNodes skips nodes that are down.
+ */
 export interface NodeSelection {
-  /** Names. `n3..n7` stands for these two and all nodes added between them; in a pattern `*` stands for any characters and `?` for one. */
+  /**
+   * Node names, ranges or glob patterns. The range `n3..n7` selects n3, n7 and all nodes that were added between them.
+   * In a pattern, `*` matches any sequence of characters and `?` matches one character.
+   */
   names: string[];
-  /** All nodes that are not gone. With it or a pattern, a command leaves out those that cannot follow: one that is down cannot pause. */
+  /** If true, selects every node that has not been removed. */
   all: boolean;
-  /** Only so many of these, drawn by the network's seed; 0: all of them. */
+  /**
+   * Optional. The number of nodes to choose at random from the selection, using the network's seed. If 0, the entire
+   * selection is used. Not allowed for node actions in a timeline.
+   */
   count: number;
 }
 
-/** Selects directed links. Nothing set: all of them. */
+/** A set of directed links. If no field is set, all links are selected. */
 export interface LinkSelection {
-  /** What leaves these nodes; without `receivers` and `one_way` also what is sent to them. */
+  /**
+   * Optional. Selects the traffic that these nodes send. If `receivers` is also set, only the traffic between the two
+   * sets is selected. The reverse direction is included unless `one_way` is true.
+   */
   senders:
     | NodeSelection
     | undefined;
-  /** What is sent to these nodes; without `senders` and `one_way` also what leaves them. */
+  /**
+   * Optional. Selects the traffic that these nodes receive. If `senders` is also set, only the traffic between the two
+   * sets is selected. The reverse direction is included unless `one_way` is true.
+   */
   receivers:
     | NodeSelection
     | undefined;
-  /** Only from `senders`, only to `receivers`, from an earlier group to a later one; else both ways. */
+  /**
+   * Optional. If true, selects only the direction from `senders` to `receivers`, or from earlier groups to later
+   * groups. If false, both directions are selected.
+   */
   oneWay: boolean;
-  /** From one group to another, in place of the rest. A node is in the first group that names it; one in none is left alone. */
+  /**
+   * Optional. Selects the links between different groups of nodes, for example to create a partition. A node belongs to
+   * the first group that matches it, and nodes outside all groups are unaffected. Cannot be combined with `senders` or
+   * `receivers`.
+   */
   groups: NodeSelection[];
 }
 
-/** How long datagrams take. */
+/** A fault that adds latency to datagrams. */
 export interface DelayFault {
-  /** Each draws from one of these. Datagrams overtake one another where they differ. */
+  /** Required. The distribution from which each datagram's delay is drawn. Variable delays can reorder datagrams. */
   distribution:
     | //
-    /** All the same. */
+    /** The same fixed delay for every datagram. */
     { $case: "constant"; value: Duration }
     | //
-    /** Anything between two bounds. */
+    /** A delay that is uniformly distributed between a minimum and a maximum. */
     { $case: "uniform"; value: UniformDelay }
     | //
-    /** Around a mean. */
+    /** A delay that is normally distributed around a mean. */
     { $case: "normal"; value: NormalDelay }
     | //
-    /** Mostly short, sometimes long. */
+    /** A minimum delay plus an exponentially distributed additional delay. */
     { $case: "exponential"; value: ExponentialDelay }
     | undefined;
 }
 
-/** Each value between the bounds is equally likely. */
+/** A uniform distribution of delays. */
 export interface UniformDelay {
-  /** The shortest. Needed. */
+  /** Required. The minimum delay. */
   min:
     | Duration
     | undefined;
-  /** The longest. Needed. */
+  /** Required. The maximum delay. */
   max: Duration | undefined;
 }
 
-/** Normally distributed; what would be below 0 is 0. */
+/** A normal distribution of delays. Negative samples are clamped to 0. */
 export interface NormalDelay {
-  /** The mean. Needed. */
+  /** Required. The mean delay. */
   mean:
     | Duration
     | undefined;
-  /** The standard deviation. Needed. */
+  /** Required. The standard deviation of the delay. */
   jitter: Duration | undefined;
 }
 
-/** A least delay, and more with an exponential distribution. */
+/** A shifted exponential distribution of delays. */
 export interface ExponentialDelay {
-  /** The shortest. Needed. */
+  /** Required. The minimum delay, which applies to every datagram. */
   min:
     | Duration
     | undefined;
-  /** The mean of what is added to it. Needed. */
+  /** Required. The mean of the exponentially distributed delay that is added to `min`. */
   scale: Duration | undefined;
 }
 
-/** Loss in bursts (Gilbert and Elliott): each directed link is good or bad, and may change with each datagram. */
+/**
+ * A fault that drops datagrams in bursts, using the Gilbert-Elliott model. Each directed link is in either a good or a
+ * bad state, and the state can change with every datagram.
+ */
 export interface BurstLossFault {
-  /** Probability that a good link turns bad, per datagram. Needed. */
+  /** Required. The probability per datagram that a link changes from the good state to the bad state, from 0 to 1. */
   goodToBad?:
     | number
     | undefined;
-  /** Probability that a bad link turns good, per datagram. Needed. */
+  /** Required. The probability per datagram that a link changes from the bad state to the good state, from 0 to 1. */
   badToGood?:
     | number
     | undefined;
-  /** Share of the datagrams lost while good. */
+  /** Optional. The probability that a datagram is lost in the good state, from 0 to 1. The default is 0. */
   lossWhenGood: number;
-  /** Share of the datagrams lost while bad; unset: all. */
+  /** Optional. The probability that a datagram is lost in the bad state, from 0 to 1. The default is 1. */
   lossWhenBad?: number | undefined;
 }
 
-/** A limited bandwidth of each directed link. What exceeds it waits in a queue, and is lost when the queue is full. */
+/**
+ * A fault that limits the bandwidth of each directed link. Excess datagrams are queued, and are dropped if the queue is
+ * full.
+ */
 export interface BandwidthFault {
-  /** Of UDP payloads. Needed. */
+  /** Required. The bandwidth limit, in bytes of UDP payload per second. */
   bytesPerSecond?:
     | bigint
     | undefined;
-  /** How much may wait; unset: 64 KiB. */
+  /** Optional. The capacity of the queue, in bytes. The default is 65,536 (64 KiB). */
   queueBytes?: bigint | undefined;
 }
 
-/** Everything is dropped. */
+/** A fault that drops every datagram on the selected links. */
 export interface LinkFailureFault {
 }
 
-/** A node that is slow to handle what it sends and receives. */
+/** A fault that simulates a slow or overloaded node. */
 export interface SlowFault {
-  /** Additional delay of each datagram, in each direction. */
+  /** Optional. The delay that is added to every datagram that the node sends or receives. The default is 0. */
   delay:
     | Duration
     | undefined;
-  /** It handles so many of the datagrams that it receives; 0: all. */
+  /** Optional. The maximum number of incoming datagrams that the node processes per second. If 0, the rate is unlimited. */
   packetsPerSecond: number;
-  /** How many may wait for that; unset: 1,000. */
+  /** Optional. The maximum number of incoming datagrams that can wait to be processed. The default is 1,000. */
   queuePackets?: number | undefined;
 }
 
-/** Something that is wrong with links or nodes. docs/network-file.md has the same kinds, with the same names and defaults. */
+/**
+ * A network problem that is injected into links or nodes. Network files support the same fault types and defaults (see
+ * docs/network-file.md).
+ */
 export interface Fault {
-  /** Unique among the faults in force. Empty in a request: one is given. */
+  /** Optional. The ID of the fault, which must be unique among the active faults. If empty, the server assigns an ID. */
   id: string;
-  /** The directed links that it affects. For `slow` a selection with `senders`: the nodes. */
+  /**
+   * Optional. The directed links that the fault affects. If unset, the fault affects all links. For a `slow` fault,
+   * specify the slow nodes in `senders`.
+   */
   selection:
     | LinkSelection
     | undefined;
-  /** What happens to each datagram on these links. */
+  /** Required. The type of the fault and its parameters. */
   kind:
     | //
-    /** A share from 0 to 1 is lost, each datagram for itself. */
+    /** Drops each datagram independently with this probability, from 0 to 1. */
     { $case: "loss"; value: number }
     | //
-    /** Losses come in bursts. */
+    /** Drops datagrams in bursts. */
     { $case: "burstLoss"; value: BurstLossFault }
     | //
-    /** It takes longer. */
+    /** Adds latency to each datagram. */
     { $case: "delay"; value: DelayFault }
     | //
-    /** A share from 0 to 1 arrives twice. */
+    /** Delivers each datagram twice with this probability, from 0 to 1. */
     { $case: "duplication"; value: number }
     | //
-    /** A share from 0 to 1 arrives with a flipped bit. */
+    /** Flips one bit in each datagram with this probability, from 0 to 1. */
     { $case: "corruption"; value: number }
     | //
-    /** Only so much gets through. */
+    /** Limits the bandwidth of each selected link. */
     { $case: "bandwidth"; value: BandwidthFault }
     | //
-    /** Nothing gets through. */
+    /** Drops all datagrams. Combine this fault with `selection.groups` to partition the network. */
     { $case: "linkFailure"; value: LinkFailureFault }
     | //
-    /** Nodes are slow. */
+    /** Slows down packet processing on the selected nodes. */
     { $case: "slow"; value: SlowFault }
     | undefined;
-  /** Heals by itself after this time; unset: only when healed. */
+  /**
+   * Optional. The time after which the fault heals automatically. If unset, the fault stays active until it is healed
+   * explicitly. In responses, this field contains the remaining time.
+   */
   duration:
     | Duration
     | undefined;
-  /** In an answer: what it does and where, in words, as "loss of 20% on all links". */
+  /** Output only. A human-readable summary of the fault, for example "loss of 20% on all links". */
   description: string;
 }
 
-/** Limits of one external node. Unset or 0: the default. */
+/** Timeouts and resource limits for each node that runs an external program. */
 export interface ProgramLimits {
-  /** For each build command; 2 min. */
+  /** Optional. The timeout for each build command. The default is 2 minutes. */
   build:
     | Duration
     | undefined;
-  /** Until a node is ready; 15 s. */
+  /** Optional. The maximum time for a node to become ready after it starts. The default is 15 seconds. */
   start:
     | Duration
     | undefined;
-  /** For each call of its client; 10 s. */
+  /** Optional. The timeout for each invocation of the client command. The default is 10 seconds. */
   client:
     | Duration
     | undefined;
-  /** Of a node and all that it has started; 1 GiB. A node that takes more is killed. */
+  /**
+   * Optional. The maximum memory use of a node and its child processes, in bytes. A node that exceeds the limit is
+   * killed. If 0, the limit is 1 GiB.
+   */
   memoryBytes: bigint;
-  /** That a process may write to standard output and error; 256 MiB. A node that writes more is killed. */
+  /**
+   * Optional. The maximum number of bytes that a node can write to standard output and standard error. A node that
+   * exceeds the limit is killed. If 0, the limit is 256 MiB.
+   */
   outputBytes: bigint;
-  /** Files and sockets that a node may have open; as many as the system allows. */
+  /**
+   * Optional. The maximum number of files and sockets that a node can have open. If 0, the operating system's limit
+   * applies.
+   */
   openFiles: number;
-  /** Processes and threads of a node and all that it has started; 128. A node that has more is killed. */
+  /**
+   * Optional. The maximum number of processes and threads for a node, including its child processes. A node that
+   * exceeds the limit is killed. If 0, the limit is 128.
+   */
   processes: number;
-  /** That the directory of a node may take on the disk; 1 GiB. A node that fills more is killed. */
+  /**
+   * Optional. The maximum disk usage of a node's directory, in bytes. A node that exceeds the limit is killed. If 0,
+   * the limit is 1 GiB.
+   */
   diskBytes: bigint;
 }
 
 /**
- * An external program, for example a student's node: the commands that build, start and drive it. With only a directory they are
- * found by its files. Commands other than `build` are split into words as by a shell, but no shell runs them; a placeholder such as {name} is replaced
- * within its word. docs/external-nodes.md lists the placeholders.
+ * The commands that build, start and control a third-party node implementation, such as a student's submission.
+ *
+ * If only `directory` is set, the commands are detected from the files in that directory. The `node` and `client`
+ * commands are split into arguments using shell quoting rules, but do not run in a shell. Placeholders such as `{name}`
+ * are expanded within each argument. See docs/external-nodes.md for all placeholders.
  */
 export interface ExternalProgram {
-  /** Starts a node, e.g. `./Peerster -UIPort={ui} -gossipAddr={gossip} -name={name} -peers={peers}`. */
+  /**
+   * The command that starts a node, for example `./Peerster -UIPort={ui} -gossipAddr={gossip} -name={name}
+   * -peers={peers}`. Required unless the command can be detected from `directory`.
+   */
   node: string;
-  /** Sends a command to a node, e.g. `./client/client -UIPort={ui} -msg={text} -dest={dest}`. Empty: nodes take no commands. */
+  /**
+   * Optional. The command that sends a request to a node, for example `./client/client -UIPort={ui} -msg={text}
+   * -dest={dest}`. Without a client command, the nodes cannot be instructed to send messages.
+   */
   client: string;
-  /** Shell commands that build the program, run once before any node starts. */
+  /** Optional. The shell commands that build the program. They run once, before any node starts. */
   build: string[];
-  /** The directory with the program, absolute. The build has a copy of it, and each node a copy of that. Empty: nodes begin in empty directories. */
+  /**
+   * Optional. The absolute path of the program's directory on the server. The build runs in a copy of the directory,
+   * and each node gets its own copy of the result. If empty, nodes start in empty directories.
+   */
   directory: string;
-  /** Builds and nodes run in the directory itself, without copies. */
+  /**
+   * Optional. If true, the build and the nodes run directly in `directory` instead of in copies. Cannot be combined
+   * with `sandboxed`.
+   */
   inPlace: boolean;
-  /** A regular expression: a node is ready once it has printed a matching line. Empty: once its ports are open. */
+  /**
+   * Optional. A regular expression that matches the line that a node prints when it is ready. If empty, a node is
+   * considered ready when its ports are open.
+   */
   readyPattern: string;
-  /** What a node may use. */
+  /** Optional. The timeouts and resource limits for each node. If unset, the default limits apply. */
   limits:
     | ProgramLimits
     | undefined;
-  /** How its nodes are connected with the network; unset: by sockets. */
+  /**
+   * Optional. The mechanism by which the program communicates with the network. The default is
+   * PROGRAM_INTERFACE_SOCKETS.
+   */
   programInterface: ProgramInterface;
   /**
-   * Its build and its nodes run in a sandbox: they see their own copy of the directory, the programs of the system, and no network. UNIMPLEMENTED: they
-   * have sockets, which need the network of the server, or the server's system has no sandbox (docs/external-nodes.md).
+   * Optional. If true, the build and the nodes run in a sandbox that exposes only their copy of `directory` and the
+   * system's programs, without network access. The request fails with UNIMPLEMENTED if the program uses sockets or if
+   * the server has no sandbox support. See docs/external-nodes.md.
    */
   sandboxed: boolean;
   /**
-   * For nodes by a protocol of their own (docs/any-protocol.md): a regular expression for the line by which a node says that it has a message. Its first
-   * group, or all that fits, is the text.
+   * Optional. For programs with a custom wire protocol, a regular expression that matches the line that a node prints
+   * when it receives a message. The first capture group, or the whole match if there is no group, is the message
+   * payload. See docs/any-protocol.md.
    */
   deliveryPattern: string;
 }
 
-/** A node to be. */
+/** The configuration of a node to add to a network. */
 export interface NewNode {
-  /** Unique in the network for ever; empty: n and its number from 1. */
+  /**
+   * Optional. The name of the node, up to 255 bytes. The name must differ from those of all current and removed nodes.
+   * If empty, the server assigns a name such as `n1` or `n2`. Required in timeline entries.
+   */
   name: string;
-  /** Protocol constants over the network's, by the names of docs/settings.md. */
+  /**
+   * Optional. Protocol settings that override the network's settings for this node, keyed by the names in
+   * docs/settings.md.
+   */
   settings: { [key: string]: number };
-  /** How it spreads rumors, as CreateNetworkRequest.strategy. Empty: as its network. */
+  /**
+   * Optional. The node's dissemination strategy: `tree`, `mongering` or `simple`. If empty, the node uses the network's
+   * strategy.
+   */
   strategy: string;
-  /** Names of its neighbors, of the same request also. */
+  /** Optional. The names of the nodes to link this node to. The list can include other nodes in the same request. */
   neighbors: string[];
   /**
-   * An external program in place of Peerster's own, on the engine of its interface. UNIMPLEMENTED unless the server was told to start such programs
-   * (`--allow-programs`): it runs whatever these commands say.
+   * Optional. An external program to run instead of the built-in node. Because this field executes arbitrary commands,
+   * it requires the `admin` scope and a server that was started with `--allow-programs`.
    */
   program: ExternalProgram | undefined;
 }
@@ -845,108 +962,137 @@ export interface NewNode_SettingsEntry {
   value: number;
 }
 
-/** A topology by name. */
+/** A generated network topology. */
 export interface Topology {
-  /** E.g. `ring`, `regular:4`, `complete`; `peerster network up --help` lists them. */
+  /**
+   * Required. The name of the topology and its parameters, for example `ring`, `regular:4` or `complete`. Run
+   * `peerster network up --help` to list all topologies.
+   */
   name: string;
-  /** How many nodes. */
+  /** Required. The number of nodes to create. */
   nodes: number;
 }
 
-/** A graph as its links. Its nodes are those named in the links, in the order in which they appear. */
+/** A topology that is defined by an explicit list of links. */
 export interface EdgeList {
-  /** The links. */
+  /** The links of the network. A node is created for each distinct name, in order of first appearance. */
   links: NetworkLink[];
 }
 
-/** What all links do from the beginning on. Not a fault: HealFaults leaves it. */
+/** The baseline characteristics of all links. Unlike faults, these settings are not affected by HealFaults. */
 export interface LinkSettings {
-  /** How long datagrams take; unset: none on the emulated engine, what the machine takes on the others. */
+  /** Optional. The latency of each link. If unset, no latency is added. */
   delay:
     | DelayFault
     | undefined;
-  /** The share lost, 0 to 1. */
+  /** Optional. The probability that a datagram is lost, from 0 to 1. The default is 0. */
   loss: number;
 }
 
-/** A network to be. */
+/** Request message for NetworkService.CreateNetwork. */
 export interface CreateNetworkRequest {
-  /** Empty: net and a number. */
+  /** Optional. The name of the network, up to 255 bytes. If empty, the server assigns a name such as `net1` or `net2`. */
   name: string;
-  /** Where its nodes live. Unset: as the file says, where `program` can run, and else EMULATED. */
+  /**
+   * Optional. The engine that runs the nodes. If unspecified, the engine is inferred from `network_file`, `program` or
+   * `attached`, and otherwise defaults to NETWORK_ENGINE_EMULATED.
+   */
   engine: NetworkEngine;
-  /** Of everything left to chance; unset: a random one. At most 2^53 − 1. */
+  /**
+   * Optional. The seed for all random choices, at most 2^53 - 1. If unset, the server uses the seed in the network file
+   * or chooses a seed.
+   */
   seed?:
     | bigint
     | undefined;
-  /** Who is linked with whom. None: no nodes but `nodes`. */
+  /** Optional. The topology of the network. If unset, the network contains only the nodes in `nodes`. */
   shape:
     | //
-    /** A named graph. */
+    /** A generated topology, such as a ring or a complete graph. */
     { $case: "topology"; value: Topology }
     | //
-    /** Link by link. */
+    /** An explicit list of links. */
     { $case: "edges"; value: EdgeList }
     | //
-    /** A graph in GraphML. Its nodes are called by their labels, or by their ids; its links have the delays and bandwidths that it says. */
+    /**
+     * A graph in GraphML format. Nodes are named after their labels, or after their IDs if they have no labels. Delay
+     * and bandwidth attributes on edges are applied to the links.
+     */
     { $case: "graphml"; value: string }
     | //
     /**
-     * The text of a network file, in place of everything but name, engine, seed and strategy, which outrank it. What it plans begins after
-     * its warm-up, as time passes. UNIMPLEMENTED: it has a strategy of its own, and the server was not told to run such code (`--allow-strategies`).
+     * The content of a YAML network file (see docs/network-file.md). The request's `name`, `engine`, `seed` and
+     * `strategy` override the values in the file. The `names`, `nodes`, `settings`, `links` and `program` fields must
+     * be unset. The file's timeline and workload start after its warm-up period.
      */
     { $case: "networkFile"; value: string }
     | undefined;
-  /** Names for the nodes of `topology`, in order; n1, n2, … for the rest. */
+  /**
+   * Optional. The names of the nodes in `topology`, in order. Any remaining nodes are named by position, for example
+   * `n4` for the fourth node.
+   */
   names: string[];
-  /** Nodes in addition, or settings of their own for nodes of the graph that have these names. */
+  /**
+   * Optional. Additional nodes to create. If an entry has the name of a node in the topology, the entry configures that
+   * node instead.
+   */
   nodes: NewNode[];
   /**
-   * Protocol constants of all nodes, by the names of docs/settings.md. INVALID_SETTING: one that only another dissemination strategy has, such as
-   * `coin`, where `strategy` is empty: it would do nothing.
+   * Optional. The protocol settings for all nodes, keyed by the names in docs/settings.md. If `strategy` is empty,
+   * settings that do not apply to the default strategy, such as `coin`, are rejected with INVALID_SETTING.
    */
   settings: { [key: string]: number };
   /**
-   * How nodes spread rumors (docs/strategies.md): `tree`, `mongering` or `simple`. Empty: `tree`, by which messages arrive soonest; `mongering` beside
-   * external programs, as in the course; with a file, as that says, and else it outranks the file. INVALID_REQUEST: there is no such strategy.
-   * UNIMPLEMENTED: the path of a strategy of your own, which is code, and the server was not told to run such code (`--allow-strategies`).
+   * Optional. The dissemination strategy: `tree`, `mongering`, `simple`, or the path of a custom strategy (see
+   * docs/strategies.md). If neither this field nor the network file specifies a strategy, the default is `tree`, or
+   * `mongering` if the network includes external programs. Custom strategies require a server that was started with
+   * `--allow-strategies`.
    */
   strategy: string;
-  /** What the links do. */
+  /** Optional. The baseline latency and packet loss of all links. */
   links:
     | LinkSettings
     | undefined;
   /**
-   * So many of the last lines of each node are kept for ListOutputLines, from the beginning on; fewer where that would be more than 100,000 over
-   * all nodes. Processes keep the last 16 KiB of what they print whether asked to or not. Goes with a file too.
+   * Optional. The number of recent output lines to retain per node for ListOutputLines, limited to 100,000 lines across
+   * all nodes. If 0, no lines are retained. Nodes that run as separate processes always retain their last 16 KiB of
+   * output.
    */
   maxOutputLines: number;
-  /** An external program for all nodes that have none of their own; see NewNode.program. */
+  /**
+   * Optional. The external program for all nodes that do not specify their own. See `NewNode.program` for the
+   * requirements.
+   */
   program:
     | ExternalProgram
     | undefined;
-  /** With `network_file`: the content of the files that it names, by their paths there. */
+  /** Optional. The contents of the files that `network_file` references, keyed by the paths used in the network file. */
   files: { [key: string]: Uint8Array };
-  /** Whether GetReport shows a digest of the run. It costs speed. Outside virtual time there is none. */
+  /**
+   * Optional. If true, the server computes a digest of the run and returns it from GetReport. Computing the digest
+   * slows down the run. Applies only to emulated networks.
+   */
   digest: boolean;
   /**
-   * Whether each node has its log on disk while the network is there, so that one that restarts with its memory lost goes on with it. What
-   * a file says of it comes first.
+   * Optional. If true, each node persists its log for the lifetime of the network and restores the log when it
+   * restarts. A storage configuration in the network file takes precedence.
    */
   storage: boolean;
   /**
-   * With the engine ATTACHED: where its nodes are. Those that the network does not have are left alone, and may join later. Empty: the
-   * server's own list (`--attach`). PERMISSION_DENIED: it needs the scope `admin`, because the server connects to these addresses.
+   * Optional. The running nodes that the `attached` engine can use. Listed nodes that are not part of the topology can
+   * be added later. If empty, the server uses the nodes from its `--attach` flag. Setting this field requires the
+   * `admin` scope because the server connects to the given addresses.
    */
   attached: AttachedNode[];
   /**
-   * Whether a network of this name that is there already is the answer, as it stands. ALREADY_EXISTS: it was made with other values than those that are set
-   * here.
+   * Optional. If true and a network with this name already exists, the call returns that network. The call fails with
+   * ALREADY_EXISTS if a field in this request differs from the value with which the network was created. Requires
+   * `name`.
    */
   openExisting: boolean;
   /**
-   * Whether it ends by itself once no call has named it for two minutes. Only its name leads to it: it is in no list, and a call without a name does not
-   * mean it.
+   * Optional. If true, the network is deleted automatically after two minutes without any call that refers to it. A
+   * temporary network is not listed by ListNetworks and must always be addressed by name.
    */
   temporary: boolean;
 }
@@ -961,830 +1107,909 @@ export interface CreateNetworkRequest_FilesEntry {
   value: Uint8Array;
 }
 
-/** Where a node is that runs already. */
+/** The connection details of a running node that the `attached` engine can use. */
 export interface AttachedNode {
-  /** The name with which it was started. */
+  /** Required. The name with which the node was started. */
   name: string;
-  /** Where the server reaches its API, host:port. */
+  /** Required. The address (`host:port`) at which the server can reach the node's API. */
   apiAddress: string;
-  /** Where the other nodes reach it, host:port. */
+  /** Required. The address (`host:port`) at which other nodes can reach the node's gossip port. */
   gossipAddress: string;
-  /** For an API that speaks TLS: the directory of certificates, absolute, on the server's machine. Empty: plain text. */
+  /**
+   * Optional. The absolute path, on the server, of the directory with the TLS certificates for the node's API. If
+   * empty, the server connects without TLS.
+   */
   tls: string;
-  /** The file with a token for the API, absolute, on the server's machine. Empty: none. */
+  /**
+   * Optional. The absolute path, on the server, of a file that contains a bearer token for the node's API. If empty, no
+   * token is sent.
+   */
   tokenFile: string;
 }
 
-/** The network made. */
+/** Response message for NetworkService.CreateNetwork. */
 export interface CreateNetworkResponse {
-  /** As it stands. */
+  /** The network that was created or opened. */
   network:
     | Network
     | undefined;
-  /** What was left out of the graph or the file, or taken for granted: a line each. */
+  /** Human-readable warnings, for example about parts of the input that were ignored or defaults that were assumed. */
   notes: string[];
-  /** Whether it was there already. */
+  /** True if `open_existing` was set and the network already existed. */
   existed: boolean;
 }
 
-/** Asks for networks. */
+/** Request message for NetworkService.ListNetworks. */
 export interface ListNetworksRequest {
-  /** Networks at the most: 1 to 10,000; 0 means 1,000. */
+  /**
+   * Optional. The maximum number of networks to return. The default is 1,000, and values above 10,000 are reduced to
+   * 10,000.
+   */
   pageSize: number;
-  /** `next_page_token` of the last response. Empty for the first page. */
+  /** Optional. The `next_page_token` from a previous ListNetworks response. If empty, the first page is returned. */
   pageToken: string;
-  /** Only the network of this name, also a temporary one. NOT_FOUND: there is none. Empty: all that are listed. */
+  /**
+   * Optional. If set, only the network with this name is returned, even if it is temporary. The call fails with
+   * NOT_FOUND if the network does not exist.
+   */
   network: string;
 }
 
-/** A page of networks. */
+/** Response message for NetworkService.ListNetworks. */
 export interface ListNetworksResponse {
-  /** In the order of their creation. */
+  /** The networks, in the order in which they were created. */
   networks: Network[];
-  /** For the next page; empty after the last. */
+  /** The token to pass as `page_token` to retrieve the next page. Empty if there are no more pages. */
   nextPageToken: string;
 }
 
-/** Asks for a network. */
+/** Request message for NetworkService.GetNetwork. */
 export interface GetNetworkRequest {
-  /** Which. */
+  /** The name of the network. Can be empty if the server has exactly one network. */
   network: string;
 }
 
-/** A network. */
+/** Response message for NetworkService.GetNetwork. */
 export interface GetNetworkResponse {
-  /** As a whole. */
+  /** A summary of the network's configuration and current state. */
   network:
     | Network
     | undefined;
-  /** The first 1,000 nodes; ListNodes has all. */
+  /** The first 1,000 nodes of the network. Use ListNodes to retrieve all nodes. */
   nodes: NetworkNode[];
-  /** The first 10,000 links; ListLinks has all. */
+  /** The first 10,000 links of the network. Use ListLinks to retrieve all links. */
   links: NetworkLink[];
-  /** The faults in force. */
+  /** The faults that are currently active. */
   faults: Fault[];
-  /** Protocol constants of its nodes. */
+  /** The network-wide protocol settings. Individual nodes can override these values. */
   settings: Setting[];
 }
 
-/** A network to end. */
+/** Request message for NetworkService.DeleteNetwork. */
 export interface DeleteNetworkRequest {
-  /** Which. */
+  /** The name of the network. Can be empty if the server has exactly one network. */
   network: string;
 }
 
-/** It is gone. */
+/** Response message for NetworkService.DeleteNetwork. */
 export interface DeleteNetworkResponse {
 }
 
-/** Asks for nodes. */
+/** Request message for NetworkService.ListNodes. */
 export interface ListNodesRequest {
-  /** Of which network. */
+  /** The name of the network. Can be empty if the server has exactly one network. */
   network: string;
-  /** Nodes at the most: 1 to 10,000; 0 means 1,000. */
+  /**
+   * Optional. The maximum number of nodes to return. The default is 1,000, and values above 10,000 are reduced to
+   * 10,000.
+   */
   pageSize: number;
-  /** From the last response; empty for the beginning. */
+  /** Optional. The `next_page_token` from a previous ListNodes response. If empty, the first page is returned. */
   pageToken: string;
 }
 
-/** A page of nodes. */
+/** Response message for NetworkService.ListNodes. */
 export interface ListNodesResponse {
-  /** In the order in which they were added. */
+  /** The nodes, in the order in which they were added. */
   nodes: NetworkNode[];
-  /** For the next page; empty after the last. */
+  /** The token to pass as `page_token` to retrieve the next page. Empty if there are no more pages. */
   nextPageToken: string;
 }
 
-/** Asks for links. */
+/** Request message for NetworkService.ListLinks. */
 export interface ListLinksRequest {
-  /** Of which network. */
+  /** The name of the network. Can be empty if the server has exactly one network. */
   network: string;
-  /** Links at the most: 1 to 10,000; 0 means 1,000. */
+  /**
+   * Optional. The maximum number of links to return. The default is 1,000, and values above 10,000 are reduced to
+   * 10,000.
+   */
   pageSize: number;
-  /** From the last response; empty for the beginning. */
+  /** Optional. The `next_page_token` from a previous ListLinks response. If empty, the first page is returned. */
   pageToken: string;
 }
 
-/** A page of links. */
+/** Response message for NetworkService.ListLinks. */
 export interface ListLinksResponse {
-  /** Each once. */
+  /** The links on this page. Each undirected link is listed once. */
   links: NetworkLink[];
-  /** For the next page; empty after the last. */
+  /** The token to pass as `page_token` to retrieve the next page. Empty if there are no more pages. */
   nextPageToken: string;
 }
 
-/** Nodes to add. */
+/** Request message for NetworkService.AddNodes. */
 export interface AddNodesRequest {
-  /** To which network. */
+  /** The name of the network. Can be empty if the server has exactly one network. */
   network: string;
-  /** Added in this order. */
+  /** Required. The nodes to add, in order. */
   nodes: NewNode[];
 }
 
-/** The nodes added. */
+/** Response message for NetworkService.AddNodes. */
 export interface AddNodesResponse {
-  /** In the order of the request. */
+  /** The nodes that were added, in the same order as in the request. */
   nodes: NetworkNode[];
 }
 
-/** Nodes to remove. */
+/** Request message for NetworkService.RemoveNodes. */
 export interface RemoveNodesRequest {
-  /** Of which network. */
+  /** The name of the network. Can be empty if the server has exactly one network. */
   network: string;
-  /** Which nodes. */
+  /** Required. The nodes to remove. */
   nodes: NodeSelection | undefined;
 }
 
-/** The nodes removed. */
+/** Response message for NetworkService.RemoveNodes. */
 export interface RemoveNodesResponse {
-  /** Their names. */
+  /** The names of the nodes that this call removed. */
   names: string[];
 }
 
-/** Nodes to crash. */
+/** Request message for NetworkService.CrashNodes. */
 export interface CrashNodesRequest {
-  /** Of which network. */
+  /** The name of the network. Can be empty if the server has exactly one network. */
   network: string;
-  /** Which nodes. */
+  /** Required. The nodes to crash. */
   nodes: NodeSelection | undefined;
 }
 
-/** The nodes crashed. */
+/** Response message for NetworkService.CrashNodes. */
 export interface CrashNodesResponse {
-  /** Their names. */
+  /** The names of the selected nodes, including any that were already down. */
   names: string[];
 }
 
-/** Nodes to restart. */
+/** Request message for NetworkService.RestartNodes. */
 export interface RestartNodesRequest {
-  /** Of which network. */
+  /** The name of the network. Can be empty if the server has exactly one network. */
   network: string;
-  /** Which nodes. */
+  /** Required. The nodes to restart. */
   nodes:
     | NodeSelection
     | undefined;
-  /** What they remember; unset: all that they held. */
+  /** Optional. Whether the nodes keep their in-memory state. The default is NODE_MEMORY_LOST on every engine. */
   memory: NodeMemory;
 }
 
-/** The nodes restarted. */
+/** Response message for NetworkService.RestartNodes. */
 export interface RestartNodesResponse {
-  /** As they stand; a node of its own may have another UIPort now. */
+  /** The selected nodes after the restart. A node's `ui_address` can change when the node restarts. */
   nodes: NetworkNode[];
 }
 
-/** Nodes to pause. */
+/** Request message for NetworkService.PauseNodes. */
 export interface PauseNodesRequest {
-  /** Of which network. */
+  /** The name of the network. Can be empty if the server has exactly one network. */
   network: string;
-  /** Which nodes. */
+  /** Required. The nodes to pause. */
   nodes: NodeSelection | undefined;
 }
 
-/** The nodes paused. */
+/** Response message for NetworkService.PauseNodes. */
 export interface PauseNodesResponse {
-  /** Their names. */
+  /** The names of the selected nodes, including any that were already paused. */
   names: string[];
 }
 
-/** Nodes to resume. */
+/** Request message for NetworkService.ResumeNodes. */
 export interface ResumeNodesRequest {
-  /** Of which network. */
+  /** The name of the network. Can be empty if the server has exactly one network. */
   network: string;
-  /** Which nodes. */
+  /** Required. The nodes to resume. */
   nodes: NodeSelection | undefined;
 }
 
-/** The nodes that go on. */
+/** Response message for NetworkService.ResumeNodes. */
 export interface ResumeNodesResponse {
-  /** Their names. */
+  /** The names of the selected nodes, including any that were already running. */
   names: string[];
 }
 
-/** Links to add. */
+/** Request message for NetworkService.AddLinks. */
 export interface AddLinksRequest {
-  /** To which network. */
+  /** The name of the network. Can be empty if the server has exactly one network. */
   network: string;
-  /** Those that are there already stay as they are. */
+  /** Required. The links to add. Links that already exist are ignored. */
   links: NetworkLink[];
 }
 
-/** The links are there. */
+/** Response message for NetworkService.AddLinks. */
 export interface AddLinksResponse {
 }
 
-/** Links to remove. */
+/** Request message for NetworkService.RemoveLinks. */
 export interface RemoveLinksRequest {
-  /** Of which network. */
+  /** The name of the network. Can be empty if the server has exactly one network. */
   network: string;
-  /** Which links. */
+  /** Required. The links to remove. Links that do not exist are ignored. */
   links: NetworkLink[];
 }
 
-/** The links are gone. */
+/** Response message for NetworkService.RemoveLinks. */
 export interface RemoveLinksResponse {
 }
 
-/** Faults to put in force. */
+/** Request message for NetworkService.AddFaults. */
 export interface AddFaultsRequest {
-  /** In which network. */
+  /** The name of the network. Can be empty if the server has exactly one network. */
   network: string;
-  /** What goes wrong. */
+  /** Required. The faults to inject. If any fault is invalid, no faults are injected. */
   faults: Fault[];
 }
 
-/** The faults in force now. */
+/** Response message for NetworkService.AddFaults. */
 export interface AddFaultsResponse {
-  /** Of the faults of the request, in its order. */
+  /**
+   * The IDs of the injected faults, in the same order as in the request. Pass these IDs to HealFaults to heal the
+   * faults.
+   */
   ids: string[];
 }
 
-/** Faults to end. */
+/** Request message for NetworkService.HealFaults. */
 export interface HealFaultsRequest {
-  /** In which network. */
+  /** The name of the network. Can be empty if the server has exactly one network. */
   network: string;
-  /** Which faults; empty: all. */
+  /** Optional. The IDs of the faults to heal. If empty, all active faults are healed. */
   ids: string[];
 }
 
-/** The faults that have ended. */
+/** Response message for NetworkService.HealFaults. */
 export interface HealFaultsResponse {
-  /** Their ids. */
+  /** The IDs of the faults that this call healed. */
   ids: string[];
 }
 
-/** Asks for faults. */
+/** Request message for NetworkService.ListFaults. */
 export interface ListFaultsRequest {
-  /** Of which network. */
+  /** The name of the network. Can be empty if the server has exactly one network. */
   network: string;
-  /** Faults at the most: 1 to 10,000; 0 means 1,000. */
+  /**
+   * Optional. The maximum number of faults to return. The default is 1,000, and values above 10,000 are reduced to
+   * 10,000.
+   */
   pageSize: number;
-  /** `next_page_token` of the last response. Empty for the first page. */
+  /** Optional. The `next_page_token` from a previous ListFaults response. If empty, the first page is returned. */
   pageToken: string;
 }
 
-/** A page of faults. */
+/** Response message for NetworkService.ListFaults. */
 export interface ListFaultsResponse {
-  /** Those in force, in the order in which they came. */
+  /** The active faults, in the order in which they were injected. */
   faults: Fault[];
-  /** For the next page; empty after the last. */
+  /** The token to pass as `page_token` to retrieve the next page. Empty if there are no more pages. */
   nextPageToken: string;
 }
 
-/** A text to publish at a node. */
+/** A timeline action that publishes a message from a node. */
 export interface PublishAction {
-  /** Name of the node. */
+  /** Required. The name of the node that publishes the message. */
   node: string;
-  /** As in SendMessage. */
+  /** Required. The message payload, 1 to 8,192 bytes of UTF-8. */
   text: string;
 }
 
-/** Faults to end. */
+/** A timeline action that heals faults. */
 export interface HealAction {
-  /** Their ids; empty: all. */
+  /** Optional. The IDs of the faults to heal. If empty, all active faults are healed. */
   ids: string[];
 }
 
-/** Nodes to restart. */
+/** A timeline action that restarts crashed nodes. */
 export interface RestartAction {
-  /** Which. */
+  /** Required. The nodes to restart. */
   nodes:
     | NodeSelection
     | undefined;
-  /** What they remember; unset: all that they held. */
+  /** Optional. Whether the nodes keep their in-memory state. Unlike in RestartNodes, the default is NODE_MEMORY_KEPT. */
   memory: NodeMemory;
 }
 
-/** A command and its time. */
+/** An action and the time at which it is scheduled to run. */
 export interface TimelineEntry {
-  /** From the call on. */
+  /** Optional. The time at which the action runs, relative to the RunTimeline call. The default is 0. */
   at:
     | Duration
     | undefined;
-  /** What is done then. */
+  /** Required. The action to run. */
   action:
     | //
-    /** A fault begins. */
+    /** Injects a fault. */
     { $case: "fault"; value: Fault }
     | //
-    /** Faults end. */
+    /** Heals active faults. */
     { $case: "heal"; value: HealAction }
     | //
-    /** Nodes crash. */
+    /** Crashes the selected nodes. */
     { $case: "crash"; value: NodeSelection }
     | //
-    /** Nodes come back. */
+    /** Restarts crashed nodes. */
     { $case: "restart"; value: RestartAction }
     | //
-    /** Nodes do nothing. */
+    /** Pauses the selected nodes. */
     { $case: "pause"; value: NodeSelection }
     | //
-    /** Nodes go on. */
+    /** Resumes the selected nodes after a pause. */
     { $case: "resume"; value: NodeSelection }
     | //
-    /** A node is added. */
+    /** Adds a node to the network. The node must have a name and cannot specify an external program. */
     { $case: "add"; value: NewNode }
     | //
-    /** Nodes are removed. */
+    /** Permanently removes the selected nodes. */
     { $case: "remove"; value: NodeSelection }
     | //
-    /** Two nodes become neighbors. */
+    /** Adds a link between two nodes. */
     { $case: "link"; value: NetworkLink }
     | //
-    /** Two nodes forget one another. */
+    /** Removes the link between two nodes. */
     { $case: "unlink"; value: NetworkLink }
     | //
-    /** A node publishes a text. */
+    /** Publishes a message from a node. */
     { $case: "publish"; value: PublishAction }
     | //
     /**
-     * Nothing more: the entries after it wait until all that was caused at this very time has happened. In a replay it stands between commands of one
-     * time, and only RunTimeline with `defer_validation` takes it.
+     * Processes all events that are due at the current instant before the next entry runs. Replays use this action to
+     * preserve the order of commands that have the same timestamp. Requires `defer_validation`.
      */
     { $case: "settle"; value: boolean }
     | undefined;
 }
 
-/** Commands for later. */
+/** Request message for NetworkService.RunTimeline. */
 export interface RunTimelineRequest {
-  /** For which network. */
+  /** The name of the network. Can be empty if the server has exactly one network. */
   network: string;
-  /** In any order; with `defer_validation` those of one time are done in this one. */
+  /**
+   * Required. The actions to schedule, in any order. If `defer_validation` is set, entries with the same time run in
+   * the order given.
+   */
   entries: TimelineEntry[];
   /**
-   * Entries are not checked now, but only when they are due: other plans may have changed the network by then. That is what a replay needs. `failure`
-   * of the network has the first one that could not be done.
+   * Optional. If true, each entry is validated when it is due instead of when it is scheduled. The first failure is
+   * reported in `Network.failure`. Set this field when running a replay.
    */
   deferValidation: boolean;
 }
 
-/** They are planned. */
+/** Response message for NetworkService.RunTimeline. */
 export interface RunTimelineResponse {
-  /** When the last one is due, in the network's time. */
+  /** The network time at which the last action is due. */
   endTime: Duration | undefined;
 }
 
-/** Time to pass. */
+/** Request message for NetworkService.Advance. */
 export interface AdvanceRequest {
-  /** In which network. */
+  /** The name of the network. Can be empty if the server has exactly one network. */
   network: string;
-  /** How much; not negative. */
+  /** Required. The amount of time by which to advance the network. Must not be negative. */
   duration: Duration | undefined;
 }
 
-/** It has passed. */
+/** Response message for NetworkService.Advance. */
 export interface AdvanceResponse {
-  /** The network's time now. */
+  /** The network time when the call returned. */
   time: Duration | undefined;
 }
 
-/** All nodes hold the same. */
+/** A condition that is met when all nodes that are up or paused have the same rumors, ignoring route rumors. */
 export interface ConvergedCondition {
 }
 
-/** Nodes that hold something. */
+/** A condition that is met when specific rumors have been delivered to a set of nodes. */
 export interface DeliveredCondition {
-  /** Which; unset: all that are up. */
+  /** Optional. The nodes that must receive the rumors. If unset, all running nodes must receive them. */
   nodes:
     | NodeSelection
     | undefined;
-  /** What each of them must hold at least. */
+  /**
+   * Required. The rumors to wait for. For each entry, the nodes must have every rumor from `origin` up to `last_id`,
+   * which must be at least 1.
+   */
   versionVector: VersionVectorEntry[];
 }
 
-/** Something that happens. */
+/** A condition that is met when a given number of matching events have occurred. */
 export interface EventCondition {
-  /** What. */
+  /** Optional. The events to count. If unset, all events except trace events are counted. */
   filter:
     | NetworkEventFilter
     | undefined;
-  /** How many times; 0 means once. */
+  /** Optional. The number of matching events to wait for. The default is 1. */
   count: number;
 }
 
-/** Something to run to. */
+/** Request message for NetworkService.RunUntil. */
 export interface RunUntilRequest {
-  /** In which network. */
+  /** The name of the network. Can be empty if the server has exactly one network. */
   network: string;
-  /** What must hold; unset: nothing, so time passes to the limit. */
+  /** Optional. The condition to wait for. If unset, the network runs until the timeout expires. */
   condition:
     | //
-    /** Every node that is up or paused holds every rumor with a text that any of them holds. */
+    /** Waits until all nodes that are up or paused have the same rumors. */
     { $case: "converged"; value: ConvergedCondition }
     | //
-    /** Nodes hold a vector. */
+    /** Waits until specific rumors have been delivered to a set of nodes. */
     { $case: "delivered"; value: DeliveredCondition }
     | //
-    /** Something has happened since the call began. */
+    /** Waits for matching events. Only events that occur after the call starts are counted. */
     { $case: "event"; value: EventCondition }
     | undefined;
-  /** How much time may pass; unset: an hour. */
+  /** Optional. The maximum time to run, in network time. The default is 1 hour. */
   timeout: Duration | undefined;
 }
 
-/** Whether the condition was met. */
+/** Response message for NetworkService.RunUntil. */
 export interface RunUntilResponse {
-  /** False: the limit was over first. */
+  /** True if the condition was met, or false if the timeout expired first. */
   conditionMet: boolean;
-  /** The network's time now. */
+  /** The network time when the call returned. */
   time: Duration | undefined;
 }
 
-/** How fast time is to pass. */
+/** Request message for NetworkService.SetSpeed. */
 export interface SetSpeedRequest {
-  /** In which network. */
+  /** The name of the network. Can be empty if the server has exactly one network. */
   network: string;
-  /** Times real time; 0: as fast as it can, and only while a call waits. */
+  /**
+   * The rate of virtual time as a multiple of real time, up to 1,000,000. If 0, virtual time advances as fast as
+   * possible, but only while a call is waiting.
+   */
   speed: number;
 }
 
-/** It is set. */
+/** Response message for NetworkService.SetSpeed. */
 export interface SetSpeedResponse {
 }
 
-/** Convergence to wait for. */
+/** Request message for NetworkService.AwaitConverged. */
 export interface AwaitConvergedRequest {
-  /** Of which network. */
+  /** The name of the network. Can be empty if the server has exactly one network. */
   network: string;
-  /** In the network's time; unset: an hour on an emulated network, the call's own deadline on the others. */
+  /**
+   * Optional. The maximum time to wait, in network time. The default is 1 hour on an emulated network. On other
+   * engines, the call waits until its deadline by default.
+   */
   timeout: Duration | undefined;
 }
 
-/** The network has converged. */
+/** Response message for NetworkService.AwaitConverged. */
 export interface AwaitConvergedResponse {
-  /** The network's time now. */
+  /** The network time when the call returned. */
   time:
     | Duration
     | undefined;
-  /** What every such node holds, up to the last rumor with a text of each origin. */
+  /** The version vector on which the nodes converged. Each entry ends at the origin's last rumor with a payload. */
   versionVector: VersionVectorEntry[];
 }
 
-/** Which events are meant. Empty fields do not restrict. */
+/** Criteria for selecting network events. An event must match every field that is set. */
 export interface NetworkEventFilter {
-  /** Only at these nodes, by name; a datagram is at both its ends. */
+  /**
+   * Optional. Matches only events that involve one of the named nodes. A packet event involves both its sender and its
+   * receiver.
+   */
   nodes: string[];
-  /** Only of these kinds. Empty: all but traces. */
+  /**
+   * Optional. Matches only events of these types. If empty, all types match, but trace events are included only if
+   * `trace_kinds` is set.
+   */
   kinds: NetworkEventKind[];
-  /** The kinds of traces, if any are wanted. */
+  /**
+   * Optional. The types of trace events to include. If this field is set, `kinds` must be empty or contain
+   * NETWORK_EVENT_KIND_TRACE.
+   */
   traceKinds: EventKind[];
-  /** Only about this origin. */
+  /** Optional. Matches only events about messages from this origin. */
   origin: string;
 }
 
-/** A subscription. */
+/** Request message for NetworkService.WatchNetwork. */
 export interface WatchNetworkRequest {
-  /** To which network. */
+  /** The name of the network. Can be empty if the server has exactly one network. */
   network: string;
-  /** Begins after this event: `resume_token` of an earlier response. Empty: with what happens after the subscription. */
+  /**
+   * Optional. The resume token from an earlier response. The stream starts after that position. If empty,
+   * `from_beginning` determines where the stream starts.
+   */
   resumeToken: string;
-  /** Without `resume_token`: begins with the oldest event kept. After those of the past comes a response without events. */
+  /**
+   * Optional. If true and `resume_token` is empty, the stream starts at the oldest retained event. An empty batch marks
+   * the end of the past events. If false, the stream delivers only new events.
+   */
   fromBeginning: boolean;
-  /** Which events. */
+  /** Optional. The criteria that events must match. If unset, all events except trace events are delivered. */
   filter:
     | NetworkEventFilter
     | undefined;
-  /** Sums in place of events, one per interval of the network's time; at least 1 ms. They begin now. */
+  /**
+   * Optional. If set, the stream delivers totals for each interval of network time instead of individual events.
+   * Intervals without activity are skipped. The minimum is 1 ms. Cannot be combined with `resume_token` or
+   * `from_beginning`.
+   */
   aggregateInterval: Duration | undefined;
 }
 
-/** First `subscribed`, then what happens. */
+/** Response message for NetworkService.WatchNetwork. */
 export interface WatchNetworkResponse {
-  /** What this response is. */
+  /** The content of this response. */
   event:
     | //
-    /** The subscription stands. */
+    /** Confirms that the watch is established. This is always the first response. */
     { $case: "subscribed"; value: Subscribed }
     | //
-    /** Some events, in order. */
+    /** The next events, in order. */
     { $case: "batch"; value: NetworkEventBatch }
     | //
-    /** So many events came too fast for this watcher; it goes on after them. */
+    /**
+     * The number of events or aggregates that were skipped because the client was reading too slowly. The stream
+     * continues after the gap.
+     */
     { $case: "missedEventCount"; value: bigint }
     | //
-    /** Sums of an interval. */
+    /** The totals for one interval. Sent only if `aggregate_interval` is set. */
     { $case: "aggregate"; value: NetworkAggregate }
     | undefined;
-  /** Give it back to go on after this response. */
+  /** An opaque token for the position after this response. Pass it to WatchNetwork to resume after a disconnect. */
   resumeToken: string;
 }
 
-/** Some events. */
+/** A group of events that is delivered in one WatchNetwork response. */
 export interface NetworkEventBatch {
-  /** In order. */
+  /** Up to 128 events, in the order in which they occurred. */
   events: NetworkEvent[];
 }
 
-/** Something that happened. */
+/** An event that occurred in a network. */
 export interface NetworkEvent {
-  /** Its place among the network's events, from 1. */
+  /** The position of the event in the network's event history, starting at 1. */
   offset: bigint;
-  /** When, in the network's time. */
+  /** The network time at which the event occurred. */
   time:
     | Duration
     | undefined;
-  /** Name of the node where: the sender of a datagram, one end of a link; empty for a fault. */
+  /**
+   * The name of the node at which the event occurred. This is the sender for a packet event and one endpoint for a link
+   * event. Empty for fault events.
+   */
   node: string;
-  /** What. */
+  /** The details of the event. */
   payload:
     | //
-    /** A datagram left. */
+    /** The node sent a datagram. */
     { $case: "packet"; value: PacketEvent }
     | //
-    /** A rumor was accepted. */
+    /** The node accepted a new rumor. */
     { $case: "accepted"; value: AcceptedEvent }
     | //
-    /** The node changed. */
+    /** The node's lifecycle state changed. */
     { $case: "change"; value: NodeChange }
     | //
-    /** A link changed. */
+    /** A link to another node was added or removed. */
     { $case: "link"; value: LinkEvent }
     | //
-    /** A fault changed. */
+    /** A fault was injected or healed. */
     { $case: "fault"; value: FaultEvent }
     | //
-    /** The node's own trace. */
+    /** The node emitted a protocol event. */
     { $case: "trace"; value: TraceEvent }
     | undefined;
 }
 
-/** A datagram that left a node. */
+/** The details of a datagram that a node sent. */
 export interface PacketEvent {
-  /** Name of the node to which it was sent. */
+  /** The name of the node to which the datagram was sent. */
   receiver: string;
-  /** As in PacketCount. */
+  /** The packet type, for example `rumor` or `status`. The values are the same as in `PacketCount.kind`. */
   kind: string;
-  /** Without headers. */
+  /** The size of the datagram in bytes, excluding IP and UDP headers. */
   sizeBytes: number;
-  /** The link drops it. */
+  /** True if the link dropped the datagram. */
   lost: boolean;
-  /** How long it takes, where it is not lost; 0 where that is not known. */
+  /** The transit time of the datagram, or 0 if the transit time is unknown. Meaningful only if `lost` is false. */
   delay: Duration | undefined;
 }
 
-/** A rumor that a node holds now. */
+/** The details of a rumor that a node accepted. */
 export interface AcceptedEvent {
-  /** Who published it. */
+  /** The name of the node that published the rumor. */
   origin: string;
-  /** From 1. */
+  /** The sequence number that the origin assigned to the rumor, starting at 1. */
   id: number;
-  /** Name of the node that delivered it; empty where it was published. */
+  /** The name of the neighbor that delivered the rumor. Empty if the accepting node published the rumor itself. */
   sender: string;
 }
 
-/** A link that came or went. */
+/** The details of a link that was added or removed. */
 export interface LinkEvent {
-  /** Name of the other end. */
+  /** The name of the node at the other end of the link. */
   peer: string;
-  /** Whether it is there now. */
+  /** True if the link was added, or false if it was removed. */
   up: boolean;
 }
 
-/** A fault that began or ended. */
+/** The details of a fault that was injected or healed. */
 export interface FaultEvent {
-  /** Its id. */
+  /** The ID of the fault. */
   id: string;
-  /** Whether it is in force now. */
+  /** True if the fault was injected, or false if it was healed. */
   active: boolean;
 }
 
-/** Datagrams of a kind. */
+/** The total traffic for one packet type. */
 export interface PacketTotal {
-  /** As in PacketCount. */
+  /** The packet type, for example `rumor` or `status`. The values are the same as in `PacketCount.kind`. */
   kind: string;
-  /** Datagrams sent. */
+  /** The number of datagrams that were sent. */
   packetCount: bigint;
-  /** Their bytes, without headers. */
+  /** The total size of the datagrams in bytes, excluding IP and UDP headers. */
   totalBytes: bigint;
 }
 
-/** Sums of what happened in an interval, over the nodes of the filter. */
+/** The totals for one interval of network time. If the filter specifies nodes, only activity at those nodes is counted. */
 export interface NetworkAggregate {
-  /** The interval's beginning, in the network's time. */
+  /** The start of the interval, in network time. */
   startTime:
     | Duration
     | undefined;
-  /** Its end. */
+  /** The end of the interval, in network time. */
   endTime:
     | Duration
     | undefined;
-  /** By kind, only kinds that were seen. */
+  /** The traffic for each packet type. Types without any traffic are omitted. */
   packets: PacketTotal[];
-  /** Rumors published. */
+  /** The number of rumors that were published during the interval. */
   publishedCount: bigint;
-  /** Rumors that nodes accepted from others. */
+  /** The number of times that a node accepted a new rumor from a peer during the interval. */
   deliveryCount: bigint;
-  /** Changes of nodes, of links and of faults. */
+  /** The number of node state changes and link changes during the interval. */
   changeCount: bigint;
-  /** Nodes up at its end. */
+  /** The number of running nodes in the whole network at the end of the interval. */
   upNodeCount: number;
-  /** Datagrams that the links dropped. */
+  /** The number of datagrams that links dropped during the interval. */
   lostPacketCount: bigint;
 }
 
-/** A rumor at a node. */
+/** Identifies a rumor and a node that is expected to receive it. */
 export interface RumorAtNode {
-  /** Who published it. */
+  /** Required. The name of the node that published the rumor. */
   origin: string;
-  /** From 1. */
+  /** Required. The ID of the rumor, starting at 1. */
   id: number;
-  /** Name of the node that may not hold it. */
+  /** Required. The name of the node that is expected to receive the rumor. */
   node: string;
 }
 
-/** A request for an explanation. */
+/** Request message for NetworkService.Explain. */
 export interface ExplainRequest {
-  /** About which network. */
+  /** The name of the network. Can be empty if the server has exactly one network. */
   network: string;
-  /** About this rumor at this node; unset: why the network has not converged. */
+  /**
+   * Optional. The rumor and the node to investigate. If unset, the response explains why the network as a whole has not
+   * converged.
+   */
   rumor: RumorAtNode | undefined;
 }
 
-/** Why rumors are missing. */
+/** Response message for NetworkService.Explain. */
 export interface ExplainResponse {
-  /** No rumor is missing. */
+  /** True if the network has converged or, if the request specified a rumor, if the node has that rumor. */
   converged: boolean;
-  /** In words: a line for each range of missing rumors and its obstacles. */
+  /** A human-readable explanation of which rumors are missing and why. */
   description: string;
-  /** As data; of many the first 100. */
+  /** The first 100 ranges of missing rumors. */
   missing: MissingRumors[];
-  /** How many there are. */
+  /** The total number of ranges of missing rumors, including ranges that are omitted from `missing`. */
   missingCount: bigint;
 }
 
-/** Rumors of one origin that a node does not hold. */
+/** A range of rumors from one origin that a node has not received. */
 export interface MissingRumors {
-  /** Name of the node. */
+  /** The name of the node that is missing the rumors. */
   node: string;
-  /** Name of the origin. */
+  /** The name of the node that published the rumors. */
   origin: string;
-  /** The first missing id. */
+  /** The ID of the first missing rumor. */
   firstId: number;
-  /** The last missing id. */
+  /** The ID of the last missing rumor. */
   lastId: number;
-  /** Names of nodes that are up and hold the first one; of many the first 10. */
+  /** The names of up to 10 running nodes that have the first missing rumor. */
   replicas: string[];
-  /** How many nodes that are up hold it. */
+  /** The total number of running nodes that have the first missing rumor. */
   replicaCount: number;
-  /** Why they are missing; of many the first 10. */
+  /** Up to 10 reasons why the rumors have not arrived. */
   obstacles: Obstacle[];
 }
 
-/** One reason why a node does not hold a rumor yet. */
+/** A reason why a node has not received a rumor yet. */
 export interface Obstacle {
-  /** Which reason. */
+  /** The type of the obstacle. */
   kind: ObstacleKind;
-  /** In words. */
+  /** A human-readable description of the obstacle. */
   description: string;
-  /** The link that it is about, from the holder's side to the other. */
+  /** The affected link, in the direction from `a` to `b`. Unset if the obstacle does not involve a link. */
   link:
     | NetworkLink
     | undefined;
-  /** The fault that it comes from. */
+  /** The ID of the fault that causes the obstacle. Empty if no fault is involved. */
   faultId: string;
-  /** OBSTACLE_KIND_PACKET_LOSS: the share that is lost. */
+  /** The fraction of datagrams that the link drops, from 0 to 1. Set for OBSTACLE_KIND_PACKET_LOSS. */
   loss: number;
-  /** When anti-entropy is due at the end of the link that holds it, from now on; unset where it is not known. */
+  /**
+   * The time until the next anti-entropy round at either end of `link`. Set for OBSTACLE_KIND_WAITING if the time is
+   * known.
+   */
   nextAntiEntropy: Duration | undefined;
 }
 
 /** A rumor that was published in a network. */
 export interface NetworkRumor {
-  /** Its origin. */
+  /** The origin name that the rumor carries. */
   origin: string;
-  /** From 1. */
+  /** The sequence number that the origin assigned to the rumor, starting at 1. */
   id: number;
-  /** Name of the node that published it. */
+  /** The name of the node that published the rumor. Empty if the publication was not observed. */
   node: string;
-  /** Empty where the server does not know it: ListMessages of a node that holds it does. */
+  /**
+   * The message payload. Empty if the server cannot read the payload, for example because the publisher is down or is a
+   * separate process. In that case, call ListMessages on a node that has the rumor.
+   */
   text: string;
-  /** When, in the network's time; unset: that was not seen. */
+  /** The network time at which the rumor was published. Unset if the publication was not observed. */
   publishTime:
     | Duration
     | undefined;
-  /** Nodes that are up and hold it. */
+  /** The number of running nodes that have the rumor. */
   replicaCount: number;
 }
 
-/** Asks for rumors. */
+/** Request message for NetworkService.ListRumors. */
 export interface ListRumorsRequest {
-  /** Of which network. */
+  /** The name of the network. Can be empty if the server has exactly one network. */
   network: string;
-  /** At most so many, up to 1000; 0: 100. */
+  /** Optional. The maximum number of rumors to return. The default is 100, and values above 1,000 are reduced to 1,000. */
   pageSize: number;
-  /** Of the response before; empty: the newest. */
+  /** Optional. The `next_page_token` from a previous ListRumors response. If empty, the first page is returned. */
   pageToken: string;
 }
 
-/** Rumors. */
+/** Response message for NetworkService.ListRumors. */
 export interface ListRumorsResponse {
-  /** Newest first. */
+  /** The rumors, newest first. */
   rumors: NetworkRumor[];
-  /** Empty on the last page. */
+  /** The token to pass as `page_token` to retrieve the next page. Empty if there are no more pages. */
   nextPageToken: string;
 }
 
-/** Asks how a rumor spread. */
+/** Request message for NetworkService.GetRumor. */
 export interface GetRumorRequest {
-  /** In which network. */
+  /** The name of the network. Can be empty if the server has exactly one network. */
   network: string;
-  /** Who published it. */
+  /** Required. The name of the node that published the rumor. */
   origin: string;
-  /** From 1. */
+  /** Required. The ID of the rumor, starting at 1. */
   id: number;
-  /** Nodes in the response: at most so many, up to 10,000; 0: 10,000. */
+  /** Optional. The maximum number of arrivals to return. The default and the maximum are both 10,000. */
   pageSize: number;
-  /** Of the response before; empty: from the first node. */
+  /** Optional. The `next_page_token` from a previous GetRumor response. If empty, the first page is returned. */
   pageToken: string;
 }
 
-/** How a rumor spread. */
+/** Response message for NetworkService.GetRumor. */
 export interface GetRumorResponse {
-  /** Which one. */
+  /** The requested rumor. */
   rumor:
     | NetworkRumor
     | undefined;
-  /** One for each node that is not gone, in the order of ListNodes. */
+  /** The delivery status of the rumor at each node, in the same order as in ListNodes. */
   arrivals: RumorArrival[];
-  /** Empty on the last page. */
+  /** The token to pass as `page_token` to retrieve the next page. Empty if there are no more pages. */
   nextPageToken: string;
 }
 
-/** The arrival of a rumor at a node. */
+/** The delivery status of a rumor at one node. */
 export interface RumorArrival {
-  /** Name of the node. */
+  /** The name of the receiving node. */
   node: string;
-  /** Name of the node that delivered it; empty at its source, and where it has not arrived. */
+  /** The name of the neighbor that delivered the rumor. Empty if the node published the rumor or has not received it. */
   sender: string;
-  /** When, in the network's time; unset: it has not arrived. */
+  /** The network time at which the rumor arrived. Unset if the rumor has not arrived. */
   time:
     | Duration
     | undefined;
-  /** Links on its way from the source; 0 also where that is not known. */
+  /** The number of hops that the rumor traveled from its publisher, or 0 if the number is unknown. */
   hopCount: number;
-  /** Lower bound of the time of arrival, by the links as they came and went; unset: there is no way. */
+  /**
+   * The earliest network time at which the rumor could have arrived, given the links that existed and their minimum
+   * delay. Unset if the node was unreachable.
+   */
   earliestTime: Duration | undefined;
 }
 
-/** Whose lines, and how many. */
+/** Request message for NetworkService.ListOutputLines. */
 export interface ListOutputLinesRequest {
-  /** In which network. */
+  /** The name of the network. Can be empty if the server has exactly one network. */
   network: string;
-  /** Its name. It may be down. */
+  /** Required. The name of the node whose output to return. The node does not have to be running. */
   node: string;
-  /** The last so many; 0: all that are kept. */
+  /** Optional. The maximum number of recent lines to return. If 0, all retained lines are returned. */
   limit: number;
   /**
-   * Only the lines of rumors, messages, files and errors, so that a person sees what happened. Those of Statuses, peers, coins and routes are
-   * left out, and a neighbor has its name in place of its address. As many of them are kept as of all lines together.
+   * Optional. If true, only lines about messages, files and errors are returned, and peer addresses are replaced with
+   * node names. Routine lines about Status packets, peers, coin flips and routes are omitted.
    */
   notable: boolean;
 }
 
-/** What a node has printed. */
+/** Response message for NetworkService.ListOutputLines. */
 export interface ListOutputLinesResponse {
-  /** Oldest first, without line breaks. Of a process that was restarted: those since the restart. */
+  /**
+   * The output lines, oldest first and without line terminators. For a process that has restarted, only the lines since
+   * the restart are included.
+   */
   lines: string[];
 }
 
-/** Asks for a report. */
+/** Request message for NetworkService.GetReport. */
 export interface GetReportRequest {
-  /** Of which network. */
+  /** The name of the network. Can be empty if the server has exactly one network. */
   network: string;
-  /** Failures that the caller has found, a line each. They count like broken assertions. */
+  /** Optional. Descriptions of failures that the caller detected. Each entry counts as a failed assertion in the result. */
   failures: string[];
 }
 
-/** A report. */
+/** Response message for NetworkService.GetReport. */
 export interface GetReportResponse {
-  /** As data. */
+  /** The delivery and traffic statistics of the run. */
   report:
     | NetworkReport
     | undefined;
-  /** The same and more as JSON: curve, load of nodes, graph, what was done, the result. */
+  /**
+   * The full report as a JSON document. In addition to the statistics, the document includes the coverage curve,
+   * per-node load, graph metrics, the executed actions and the result.
+   */
   json: string;
-  /** PASS, FAIL or INVALID so far, with reasons; docs/outcomes.md has the rules. */
+  /** The outcome of the run so far and the reasons for it. See docs/outcomes.md for the rules. */
   result:
     | RunResult
     | undefined;
-  /** SHA-256 in hex over all packets and events so far, for a network that was created with `digest`: the same run has the same digest. */
+  /**
+   * The SHA-256 hash of all packets and events so far, in hexadecimal. Identical runs have identical digests. Empty
+   * unless the network is emulated and was created with `digest`.
+   */
   digest: string;
 }
 
-/**
- * An outcome with its reasons: by the requirements of docs/protocol.md that traffic can show to be broken, and by the assertions of the network
- * file.
- */
+/** The result of checking a run against the assertions in its network file and the requirements in docs/protocol.md. */
 export interface RunResult {
-  /** PASS, FAIL or INVALID. */
+  /** The overall verdict of the run. */
   outcome: Outcome;
-  /** Why it is not OUTCOME_PASS, in words: a line each, those of the caller first. */
+  /** Human-readable reasons why the run did not pass. Failures that the caller reported come first. */
   reasons: string[];
-  /** Requirements that nodes broke. Empty in virtual time, where no traffic is checked. */
+  /** The protocol violations that were detected. Always empty for emulated networks, whose traffic is not checked. */
   violations: Violation[];
-  /** For each requirement, how often it could have been broken and was not. */
+  /** The number of successful checks of each protocol requirement, keyed by requirement ID. */
   checkCounts: { [key: string]: bigint };
-  /** Why the machine was not fit to decide, in words. Empty: it was fit; it always is in virtual time. */
+  /** Human-readable signs that the machine was too overloaded for a reliable result. Always empty for emulated networks. */
   machineProblems: string[];
 }
 
@@ -1793,147 +2018,169 @@ export interface RunResult_CheckCountsEntry {
   value: bigint;
 }
 
-/** A requirement of docs/protocol.md that a node broke. */
+/** A node's violation of a requirement in docs/protocol.md. */
 export interface Violation {
-  /** E.g. "G5". */
+  /** The ID of the violated requirement, for example `G5`. */
   requirement: string;
-  /** The requirement in short. */
+  /** A short summary of the requirement. */
   statement: string;
-  /** Name of the node. */
+  /** The name of the node that violated the requirement. */
   node: string;
-  /** When, in the network's time. */
+  /** The network time at which the violation occurred. */
   time:
     | Duration
     | undefined;
-  /** What the node did, in words. */
+  /** A human-readable description of the node's incorrect behavior. */
   description: string;
-  /** How often. */
+  /** The number of times that the node violated the requirement. */
   count: number;
-  /** Datagrams that show it, oldest first. */
+  /** The datagrams that demonstrate the violation, oldest first. */
   evidence: Evidence[];
   /**
-   * A few lines that the node printed around the last of these, oldest first; of a node in the server's process those that it would have
-   * printed.
+   * The lines that the node printed around the time of the last datagram in `evidence`, oldest first. For a node that
+   * is not a separate process, these are the lines that it would have printed.
    */
   outputLines: OutputLine[];
 }
 
-/** A line that a node has printed. */
+/** A line of a node's output. */
 export interface OutputLine {
-  /** When, in the network's time. */
+  /** The network time at which the line was printed. */
   time:
     | Duration
     | undefined;
-  /** The first characters of a long one. */
+  /** The content of the line. Long lines are truncated. */
   text: string;
 }
 
-/** A datagram that shows the violation. */
+/** A datagram that demonstrates a protocol violation. */
 export interface Evidence {
-  /** When, in the network's time. */
+  /** The network time at which the datagram was observed. */
   time:
     | Duration
     | undefined;
-  /** Name of the node that sent it. */
+  /** The name of the node that sent the datagram. */
   sender: string;
-  /** Name of the node that it was for. */
+  /** The name of the node to which the datagram was sent. */
   receiver: string;
-  /** Its content in words. */
+  /** A human-readable summary of the datagram's content. */
   summary: string;
-  /** In hex, the first bytes of a long one. */
+  /** The bytes of the datagram, in hexadecimal. Long datagrams are truncated. */
   payloadHex: string;
 }
 
-/** The numbers of a network since its creation, or since the end of its file's warm-up. */
+/**
+ * Delivery and traffic statistics for a network, measured from its creation or from the end of its warm-up period.
+ *
+ * A delivery occurs when a node accepts a new rumor from a peer. If there were no deliveries, the per-delivery ratios
+ * are infinite.
+ */
 export interface NetworkReport {
-  /** Of the program. */
+  /** The version of Peerster that produced the report. */
   version: string;
-  /** Of the network. */
+  /** The seed for all random choices in the network. */
   seed: bigint;
-  /** Of the network. */
+  /** The engine that ran the nodes. */
   engine: NetworkEngine;
-  /** Since then. */
+  /** The length of the measurement period, in network time. */
   time:
     | Duration
     | undefined;
-  /** Nodes that are up. */
+  /** The number of nodes that are running. */
   upNodeCount: number;
-  /** Rumors published. */
+  /** The number of rumors that were published. */
   rumorCount: bigint;
-  /** Rumors that nodes accepted from others. */
+  /** The number of times that a node accepted a new rumor from a peer. */
   deliveryCount: bigint;
-  /** When shares of all pairs of a rumor and a running node were delivered, each measured from its rumor's publication. */
+  /** Percentiles of the delivery latency, computed over all pairs of a rumor and a running node. */
   coverage: CoverageTime[];
-  /** The share of these pairs that is missing. */
+  /** The fraction of expected deliveries to running nodes that have not happened, from 0 to 1. */
   residue: number;
-  /** Datagrams sent, by kind. */
+  /** The total traffic for each packet type. */
   packets: PacketTotal[];
-  /** Datagrams that the links dropped. */
+  /** The number of datagrams that links dropped. */
   lostPacketCount: bigint;
-  /** Datagrams per delivery. Without a delivery, this and whatever else is per delivery is infinite. */
+  /** The average number of datagrams sent per delivery. */
   packetsPerDelivery: number;
-  /** Bytes per delivery, without headers. */
+  /** The average number of bytes sent per delivery, excluding IP and UDP headers. */
   bytesPerDelivery: number;
-  /** The same with IP and UDP headers. */
+  /** The average number of bytes sent per delivery, including IP and UDP headers. */
   bytesWithHeadersPerDelivery: number;
-  /** Arrived datagrams with rumors that brought nothing new, per delivery. */
+  /**
+   * The average number of redundant datagrams received per delivery. A datagram is redundant if it contains only rumors
+   * that the receiver already has.
+   */
   redundancy: number;
-  /** The most links that a rumor took to reach a node; 0 also where that is not known. */
+  /** The largest number of hops that any rumor traveled to reach a node, or 0 if the number is unknown. */
   maxHops: number;
-  /** Lower bound of the rumors to send: each once to every other node. */
+  /**
+   * The minimum number of rumor transmissions that any protocol would need, which is one per rumor for each running
+   * node other than the publisher.
+   */
   lowerBoundPayloads: bigint;
-  /** Lower bound of the hops: from the sources to the farthest nodes, over all links that were ever there. */
+  /**
+   * The minimum number of hops from the publishers to the farthest nodes, considering every link that existed during
+   * the run.
+   */
   lowerBoundHops: number;
-  /** Lower bound of the time from publication to the last node: over the links as they came and went, at the least delay. */
+  /** The minimum possible time for a rumor to reach the last node, given the links that existed and their minimum delay. */
   lowerBoundTime:
     | Duration
     | undefined;
-  /** Rumors sent per delivery. One datagram may have several. */
+  /** The average number of rumor copies sent per delivery. One datagram can carry several rumors. */
   rumorsPerDelivery: number;
-  /** Datagrams sent by the node that sent the most. */
+  /** The number of datagrams that the busiest node sent. */
   maxPacketsPerNode: bigint;
 }
 
-/** When a share of the deliveries was made. */
+/** A percentile of the delivery latency. */
 export interface CoverageTime {
-  /** 0 to 1. */
+  /** The fraction of all expected deliveries, from 0 to 1. */
   fraction: number;
-  /** Unset: not yet. */
+  /**
+   * The time after publication within which this fraction of the deliveries completed. Unset if the fraction has not
+   * been reached yet.
+   */
   time: Duration | undefined;
 }
 
-/** Asks for a replay. */
+/** Request message for NetworkService.GetReplay. */
 export interface GetReplayRequest {
-  /** Of which network. */
+  /** The name of the network. Can be empty if the server has exactly one network. */
   network: string;
 }
 
-/** The replay of a network. */
+/** Response message for NetworkService.GetReplay. */
 export interface GetReplayResponse {
-  /** The run so far. */
+  /** The data that is needed to reproduce the run so far. */
   replay:
     | Replay
     | undefined;
-  /** What was done to its nodes that a replay does not do again, such as searches: a line each. Empty: the replay is the same run. */
+  /**
+   * Descriptions of the operations that the replay cannot reproduce, such as file searches. If empty, the replay
+   * reproduces the run exactly.
+   */
   omitted: string[];
 }
 
 /**
- * What makes a run in virtual time: CreateNetwork with `network`, then RunTimeline with `actions` and `defer_validation`, and Advance to `end_time` give the
- * same run.
+ * A recording of an emulated run.
+ *
+ * To reproduce the run, call CreateNetwork with `network`, call RunTimeline with `actions` and `defer_validation`, and
+ * then call Advance with `end_time`.
  */
 export interface Replay {
-  /** The network as it was asked for, with its seed. */
+  /** The request that created the network, including the seed that was used. */
   network:
     | CreateNetworkRequest
     | undefined;
-  /** What was done to it since, by time from its creation. */
+  /** The commands that were applied to the network, with times relative to its creation. */
   actions: TimelineEntry[];
-  /** How far it went, in the network's time. */
+  /** The network time at which the recording ends. */
   endTime:
     | Duration
     | undefined;
-  /** Of the run up to then; empty: none was made. */
+  /** The digest of the run up to `end_time`. Empty if the network was created without `digest`. */
   digest: string;
 }
 
@@ -14885,16 +15132,29 @@ export const Replay: MessageFns<Replay> = {
   },
 };
 
-/** Networks of gossip nodes and what happens to them. */
+/** Creates networks of gossip nodes, injects faults into them, and reports how messages spread. */
 export type NetworkServiceDefinition = typeof NetworkServiceDefinition;
 export const NetworkServiceDefinition = {
   name: "NetworkService",
   fullName: "peerster.v1alpha.NetworkService",
   methods: {
     /**
-     * Makes a network and starts its nodes. INVALID_ARGUMENT: an impossible topology, a bad setting, more nodes than the engine can hold.
-     * ALREADY_EXISTS: another network or another node has the name. UNAVAILABLE: it was deleted while it was being set up; that is called off
-     * too where the caller leaves, and nothing is left of it.
+     * Creates a network and starts its nodes.
+     *
+     * If the call fails or is canceled, the server removes the partially created network.
+     *
+     * Errors:
+     *
+     * - INVALID_ARGUMENT (INVALID_REQUEST): The request is malformed or combines fields that are mutually exclusive.
+     * - INVALID_ARGUMENT (INVALID_SETTING): A setting or the topology is invalid, or the network has too many nodes for
+     *   the engine.
+     * - INVALID_ARGUMENT (INVALID_NAME): The name of the network or of a node is invalid.
+     * - ALREADY_EXISTS (NAME_IN_USE): A network with this name already exists, or two nodes have the same name.
+     * - UNIMPLEMENTED (UNSUPPORTED): The request includes an external program or a custom strategy that the server or the
+     *   engine does not allow.
+     * - PERMISSION_DENIED (MISSING_SCOPE): The request includes an external program, a custom strategy or attached nodes,
+     *   and the caller lacks the `admin` scope.
+     * - UNAVAILABLE (CLOSED): The network was deleted while it was being created.
      */
     createNetwork: {
       name: "CreateNetwork",
@@ -14904,7 +15164,7 @@ export const NetworkServiceDefinition = {
       responseStream: false,
       options: {},
     },
-    /** A page of the networks of this server, without the temporary ones. */
+    /** Lists the networks on the server. Temporary networks are omitted unless they are requested by name. */
     listNetworks: {
       name: "ListNetworks",
       requestType: ListNetworksRequest as typeof ListNetworksRequest,
@@ -14913,7 +15173,7 @@ export const NetworkServiceDefinition = {
       responseStream: false,
       options: {},
     },
-    /** A network with its faults, its nodes and its links; of a large one the first 1,000 nodes and 10,000 links. */
+    /** Returns a network with its settings, its active faults, its first 1,000 nodes and its first 10,000 links. */
     getNetwork: {
       name: "GetNetwork",
       requestType: GetNetworkRequest as typeof GetNetworkRequest,
@@ -14922,7 +15182,10 @@ export const NetworkServiceDefinition = {
       responseStream: false,
       options: {},
     },
-    /** Ends a network and everything in it, or calls off one that is being set up. It leaves nothing behind. */
+    /**
+     * Stops all nodes of a network and deletes the network and its data. If the network is still being created, the
+     * creation is canceled.
+     */
     deleteNetwork: {
       name: "DeleteNetwork",
       requestType: DeleteNetworkRequest as typeof DeleteNetworkRequest,
@@ -14931,7 +15194,7 @@ export const NetworkServiceDefinition = {
       responseStream: false,
       options: {},
     },
-    /** A page of the nodes, in the order in which they were added; removed ones are not among them. */
+    /** Lists the nodes of a network in the order in which they were added. Removed nodes are omitted. */
     listNodes: {
       name: "ListNodes",
       requestType: ListNodesRequest as typeof ListNodesRequest,
@@ -14940,7 +15203,7 @@ export const NetworkServiceDefinition = {
       responseStream: false,
       options: {},
     },
-    /** A page of the links, by their first node. */
+    /** Lists the links of a network. Each link appears once. */
     listLinks: {
       name: "ListLinks",
       requestType: ListLinksRequest as typeof ListLinksRequest,
@@ -14949,7 +15212,17 @@ export const NetworkServiceDefinition = {
       responseStream: false,
       options: {},
     },
-    /** Adds nodes, linked as asked. ALREADY_EXISTS: the name is or was that of a node. */
+    /**
+     * Adds nodes to a network and links them to the specified neighbors.
+     *
+     * Errors:
+     *
+     * - INVALID_ARGUMENT (INVALID_NAME): A node name is invalid.
+     * - INVALID_ARGUMENT (INVALID_SETTING): A node's settings are invalid.
+     * - ALREADY_EXISTS (NAME_IN_USE): A current or removed node already has the name.
+     * - UNIMPLEMENTED (UNSUPPORTED): A node uses an external program that the server or the engine does not allow, or a
+     *   custom strategy.
+     */
     addNodes: {
       name: "AddNodes",
       requestType: AddNodesRequest as typeof AddNodesRequest,
@@ -14958,7 +15231,11 @@ export const NetworkServiceDefinition = {
       responseStream: false,
       options: {},
     },
-    /** Ends nodes for good. Their names are not used again. Nodes that are gone already are left out of the answer. */
+    /**
+     * Stops nodes and permanently removes them from the network.
+     *
+     * The names of removed nodes cannot be reused. Nodes that were already removed are ignored.
+     */
     removeNodes: {
       name: "RemoveNodes",
       requestType: RemoveNodesRequest as typeof RemoveNodesRequest,
@@ -14968,8 +15245,10 @@ export const NetworkServiceDefinition = {
       options: {},
     },
     /**
-     * Nodes stop in the middle of whatever they do. Here and below, a node that is so already stays as it is, so a command may be repeated; with `count`
-     * it draws again, among the nodes that can change.
+     * Stops nodes abruptly, without a graceful shutdown. Use RestartNodes to start them again.
+     *
+     * Nodes that are already down are unaffected, so the call is safe to retry. However, a selection with `count` chooses
+     * new nodes on every call.
      */
     crashNodes: {
       name: "CrashNodes",
@@ -14979,7 +15258,16 @@ export const NetworkServiceDefinition = {
       responseStream: false,
       options: {},
     },
-    /** Crashed nodes come back, with all that they held or as new nodes under their old names. FAILED_PRECONDITION: one is paused. */
+    /**
+     * Restarts nodes that have crashed.
+     *
+     * By default, the nodes lose their in-memory state. Nodes that are already up are unaffected.
+     *
+     * Errors:
+     *
+     * - FAILED_PRECONDITION (INVALID_STATE): A selected node is paused. Use ResumeNodes instead.
+     * - UNIMPLEMENTED (UNSUPPORTED): The request specifies NODE_MEMORY_KEPT for a node whose process was killed.
+     */
     restartNodes: {
       name: "RestartNodes",
       requestType: RestartNodesRequest as typeof RestartNodesRequest,
@@ -14988,7 +15276,16 @@ export const NetworkServiceDefinition = {
       responseStream: false,
       options: {},
     },
-    /** Nodes do nothing until they are resumed; what is sent to them waits or is lost, as in the buffer of a socket. FAILED_PRECONDITION: one is down. */
+    /**
+     * Suspends nodes until ResumeNodes is called.
+     *
+     * Datagrams that are sent to a paused node are queued, and are dropped if the queue is full. Nodes that are already
+     * paused are unaffected.
+     *
+     * Errors:
+     *
+     * - FAILED_PRECONDITION (INVALID_STATE): A selected node is down.
+     */
     pauseNodes: {
       name: "PauseNodes",
       requestType: PauseNodesRequest as typeof PauseNodesRequest,
@@ -14997,7 +15294,13 @@ export const NetworkServiceDefinition = {
       responseStream: false,
       options: {},
     },
-    /** Paused nodes go on. FAILED_PRECONDITION: one is down. */
+    /**
+     * Resumes paused nodes. Nodes that are already up are unaffected.
+     *
+     * Errors:
+     *
+     * - FAILED_PRECONDITION (INVALID_STATE): A selected node is down. Use RestartNodes instead.
+     */
     resumeNodes: {
       name: "ResumeNodes",
       requestType: ResumeNodesRequest as typeof ResumeNodesRequest,
@@ -15006,7 +15309,13 @@ export const NetworkServiceDefinition = {
       responseStream: false,
       options: {},
     },
-    /** Makes nodes neighbors of one another. */
+    /**
+     * Adds links between nodes. The two nodes of each link become peers of each other.
+     *
+     * Errors:
+     *
+     * - INVALID_ARGUMENT (INVALID_REQUEST): A link connects a node to itself.
+     */
     addLinks: {
       name: "AddLinks",
       requestType: AddLinksRequest as typeof AddLinksRequest,
@@ -15015,7 +15324,15 @@ export const NetworkServiceDefinition = {
       responseStream: false,
       options: {},
     },
-    /** Cuts links, and makes their nodes forget one another. */
+    /**
+     * Removes links between nodes. The two nodes of each link remove each other from their peer lists.
+     *
+     * To block traffic without changing the peer lists, inject a link failure with AddFaults instead.
+     *
+     * Errors:
+     *
+     * - INVALID_ARGUMENT (INVALID_REQUEST): A link connects a node to itself.
+     */
     removeLinks: {
       name: "RemoveLinks",
       requestType: RemoveLinksRequest as typeof RemoveLinksRequest,
@@ -15024,7 +15341,16 @@ export const NetworkServiceDefinition = {
       responseStream: false,
       options: {},
     },
-    /** Puts faults in force, at once. ALREADY_EXISTS: a fault in force has the id. */
+    /**
+     * Injects faults such as packet loss, delay or a partition. The faults take effect immediately.
+     *
+     * Errors:
+     *
+     * - INVALID_ARGUMENT (INVALID_REQUEST): A fault has no type, lacks a required parameter, or has an invalid link
+     *   selection.
+     * - INVALID_ARGUMENT (INVALID_SETTING): A fault parameter is out of range.
+     * - ALREADY_EXISTS (NAME_IN_USE): An active fault already has the same ID.
+     */
     addFaults: {
       name: "AddFaults",
       requestType: AddFaultsRequest as typeof AddFaultsRequest,
@@ -15033,7 +15359,13 @@ export const NetworkServiceDefinition = {
       responseStream: false,
       options: {},
     },
-    /** Ends some faults, or all. One that has ended already is left out of the answer. NOT_FOUND: no such fault was ever added. */
+    /**
+     * Heals the specified faults, or all active faults. Faults that have already ended are ignored.
+     *
+     * Errors:
+     *
+     * - NOT_FOUND (UNKNOWN_FAULT): No fault with one of the given IDs was ever added.
+     */
     healFaults: {
       name: "HealFaults",
       requestType: HealFaultsRequest as typeof HealFaultsRequest,
@@ -15042,7 +15374,7 @@ export const NetworkServiceDefinition = {
       responseStream: false,
       options: {},
     },
-    /** A page of the faults in force. */
+    /** Lists the active faults of a network. */
     listFaults: {
       name: "ListFaults",
       requestType: ListFaultsRequest as typeof ListFaultsRequest,
@@ -15052,8 +15384,15 @@ export const NetworkServiceDefinition = {
       options: {},
     },
     /**
-     * Plans commands for later. They are checked now: INVALID_ARGUMENT says which entry contradicts which, e.g. a restart of a node that
-     * is not down by then. One that other commands contradict later is the `failure` of the network.
+     * Schedules actions to run at future times, and returns without waiting for them.
+     *
+     * The timeline is validated immediately unless `defer_validation` is set. If an action fails when it is due, the
+     * error is reported in `Network.failure`.
+     *
+     * Errors:
+     *
+     * - INVALID_ARGUMENT (INVALID_REQUEST): The timeline is empty or inconsistent, for example because it restarts a node
+     *   that is not down at that time. The error message identifies the entry.
      */
     runTimeline: {
       name: "RunTimeline",
@@ -15063,7 +15402,13 @@ export const NetworkServiceDefinition = {
       responseStream: false,
       options: {},
     },
-    /** Lets time pass for a duration. On engines with real time the call waits. */
+    /**
+     * Advances network time by the given duration. On engines that run in real time, the call waits for that duration.
+     *
+     * Errors:
+     *
+     * - INVALID_ARGUMENT (INVALID_REQUEST): The duration is missing or negative.
+     */
     advance: {
       name: "Advance",
       requestType: AdvanceRequest as typeof AdvanceRequest,
@@ -15072,7 +15417,11 @@ export const NetworkServiceDefinition = {
       responseStream: false,
       options: {},
     },
-    /** Lets time pass until a condition is met or the limit is over: `condition_met` shows which. */
+    /**
+     * Runs the network until a condition is met or the timeout expires.
+     *
+     * A timeout is not an error. Check `condition_met` in the response to distinguish the two cases.
+     */
     runUntil: {
       name: "RunUntil",
       requestType: RunUntilRequest as typeof RunUntilRequest,
@@ -15082,8 +15431,12 @@ export const NetworkServiceDefinition = {
       options: {},
     },
     /**
-     * How fast virtual time passes: steadily at so many times real time, or as fast as it can while a call waits. UNIMPLEMENTED: the
-     * network has real time.
+     * Sets the rate at which the virtual time of an emulated network advances.
+     *
+     * Errors:
+     *
+     * - INVALID_ARGUMENT (INVALID_SETTING): The speed is negative or greater than 1,000,000.
+     * - UNIMPLEMENTED (UNSUPPORTED): The network runs in real time.
      */
     setSpeed: {
       name: "SetSpeed",
@@ -15094,8 +15447,15 @@ export const NetworkServiceDefinition = {
       options: {},
     },
     /**
-     * Returns once every node that is up or paused holds every rumor with a text that any of them holds; of route rumors there is always a
-     * newest one that is not everywhere. DEADLINE_EXCEEDED names the missing rumors and the obstacles.
+     * Waits until the network has converged.
+     *
+     * A network has converged when all nodes that are up or paused have the same rumors. Route rumors are ignored because
+     * nodes can publish them continuously.
+     *
+     * Errors:
+     *
+     * - DEADLINE_EXCEEDED (TIMED_OUT): The network did not converge in time. The error message lists the missing rumors
+     *   and explains why they have not arrived.
      */
     awaitConverged: {
       name: "AwaitConverged",
@@ -15106,9 +15466,16 @@ export const NetworkServiceDefinition = {
       options: {},
     },
     /**
-     * What happens at every node and on every link, in order, or sums of it. The first response is `subscribed`. A network keeps its last
-     * 65,536 events from the first watch on; a watcher that falls behind gets the number of events that it missed. OUT_OF_RANGE: what follows `resume_token`
-     * is no longer kept. Ends with UNAVAILABLE when the network is deleted.
+     * Streams the events of a network in order, or periodic totals if `aggregate_interval` is set.
+     *
+     * The first response is always `subscribed`. The network starts recording events when it is first watched and retains
+     * the last 65,536. If a client falls further behind, the stream reports the gap in `missed_event_count`.
+     *
+     * Errors:
+     *
+     * - INVALID_ARGUMENT (INVALID_REQUEST): The resume token, the filter or the aggregate interval is invalid.
+     * - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): The next event is no longer retained. Metadata: `oldestOffset`.
+     * - UNAVAILABLE (CLOSED): The network was deleted.
      */
     watchNetwork: {
       name: "WatchNetwork",
@@ -15118,7 +15485,11 @@ export const NetworkServiceDefinition = {
       responseStream: true,
       options: {},
     },
-    /** Explains why a node does not hold a rumor, or why the network has not converged: in words and as data. */
+    /**
+     * Explains why a node is missing a rumor, or why the network has not converged.
+     *
+     * The response contains both a human-readable description and structured data.
+     */
     explain: {
       name: "Explain",
       requestType: ExplainRequest as typeof ExplainRequest,
@@ -15127,7 +15498,10 @@ export const NetworkServiceDefinition = {
       responseStream: false,
       options: {},
     },
-    /** A page of the rumors that were published since the network's creation, newest first, and how far each has come. */
+    /**
+     * Lists the rumors that have been published in a network, newest first, with the number of nodes that have each
+     * rumor.
+     */
     listRumors: {
       name: "ListRumors",
       requestType: ListRumorsRequest as typeof ListRumorsRequest,
@@ -15137,8 +15511,11 @@ export const NetworkServiceDefinition = {
       options: {},
     },
     /**
-     * How a rumor spread: which node has it, from whom and since when, beside the earliest time that the links allow. INVALID_ARGUMENT: no such
-     * rumor was seen.
+     * Returns the propagation history of a rumor, including when each node received it and from which neighbor.
+     *
+     * Errors:
+     *
+     * - INVALID_ARGUMENT (INVALID_REQUEST): No rumor with this origin and ID has been observed.
      */
     getRumor: {
       name: "GetRumor",
@@ -15149,8 +15526,15 @@ export const NetworkServiceDefinition = {
       options: {},
     },
     /**
-     * The last lines that a node has printed, or would print if it were a process: those that harnesses grep. FAILED_PRECONDITION: the
-     * network was created without `max_output_lines`, and its nodes are no processes.
+     * Returns the most recent lines of a node's output.
+     *
+     * For a node that is not a separate process, the call returns the lines that the node would have printed as a
+     * process.
+     *
+     * Errors:
+     *
+     * - FAILED_PRECONDITION (INVALID_STATE): The node is not a separate process, and the network was created without
+     *   `max_output_lines`.
      */
     listOutputLines: {
       name: "ListOutputLines",
@@ -15160,7 +15544,7 @@ export const NetworkServiceDefinition = {
       responseStream: false,
       options: {},
     },
-    /** The numbers of the network since its creation, and its result. */
+    /** Returns delivery and traffic statistics for a network, and the outcome of the run so far. */
     getReport: {
       name: "GetReport",
       requestType: GetReportRequest as typeof GetReportRequest,
@@ -15170,8 +15554,13 @@ export const NetworkServiceDefinition = {
       options: {},
     },
     /**
-     * What makes this run: the same again comes of it on any server. UNIMPLEMENTED: the network has real time. FAILED_PRECONDITION: it was not made by
-     * CreateNetwork, or has been given too many commands to keep them.
+     * Returns the configuration and the commands that are needed to reproduce an emulated run on any server.
+     *
+     * Errors:
+     *
+     * - UNIMPLEMENTED (UNSUPPORTED): The network runs in real time.
+     * - FAILED_PRECONDITION (INVALID_STATE): The network was not created with CreateNetwork, or it has received more than
+     *   10,000 commands.
      */
     getReplay: {
       name: "GetReplay",
@@ -15186,282 +15575,566 @@ export const NetworkServiceDefinition = {
 
 export interface NetworkServiceImplementation<CallContextExt = {}> {
   /**
-   * Makes a network and starts its nodes. INVALID_ARGUMENT: an impossible topology, a bad setting, more nodes than the engine can hold.
-   * ALREADY_EXISTS: another network or another node has the name. UNAVAILABLE: it was deleted while it was being set up; that is called off
-   * too where the caller leaves, and nothing is left of it.
+   * Creates a network and starts its nodes.
+   *
+   * If the call fails or is canceled, the server removes the partially created network.
+   *
+   * Errors:
+   *
+   * - INVALID_ARGUMENT (INVALID_REQUEST): The request is malformed or combines fields that are mutually exclusive.
+   * - INVALID_ARGUMENT (INVALID_SETTING): A setting or the topology is invalid, or the network has too many nodes for
+   *   the engine.
+   * - INVALID_ARGUMENT (INVALID_NAME): The name of the network or of a node is invalid.
+   * - ALREADY_EXISTS (NAME_IN_USE): A network with this name already exists, or two nodes have the same name.
+   * - UNIMPLEMENTED (UNSUPPORTED): The request includes an external program or a custom strategy that the server or the
+   *   engine does not allow.
+   * - PERMISSION_DENIED (MISSING_SCOPE): The request includes an external program, a custom strategy or attached nodes,
+   *   and the caller lacks the `admin` scope.
+   * - UNAVAILABLE (CLOSED): The network was deleted while it was being created.
    */
   createNetwork(
     request: CreateNetworkRequest,
     context: CallContext & CallContextExt,
   ): Promise<DeepPartial<CreateNetworkResponse>>;
-  /** A page of the networks of this server, without the temporary ones. */
+  /** Lists the networks on the server. Temporary networks are omitted unless they are requested by name. */
   listNetworks(
     request: ListNetworksRequest,
     context: CallContext & CallContextExt,
   ): Promise<DeepPartial<ListNetworksResponse>>;
-  /** A network with its faults, its nodes and its links; of a large one the first 1,000 nodes and 10,000 links. */
+  /** Returns a network with its settings, its active faults, its first 1,000 nodes and its first 10,000 links. */
   getNetwork(
     request: GetNetworkRequest,
     context: CallContext & CallContextExt,
   ): Promise<DeepPartial<GetNetworkResponse>>;
-  /** Ends a network and everything in it, or calls off one that is being set up. It leaves nothing behind. */
+  /**
+   * Stops all nodes of a network and deletes the network and its data. If the network is still being created, the
+   * creation is canceled.
+   */
   deleteNetwork(
     request: DeleteNetworkRequest,
     context: CallContext & CallContextExt,
   ): Promise<DeepPartial<DeleteNetworkResponse>>;
-  /** A page of the nodes, in the order in which they were added; removed ones are not among them. */
+  /** Lists the nodes of a network in the order in which they were added. Removed nodes are omitted. */
   listNodes(request: ListNodesRequest, context: CallContext & CallContextExt): Promise<DeepPartial<ListNodesResponse>>;
-  /** A page of the links, by their first node. */
+  /** Lists the links of a network. Each link appears once. */
   listLinks(request: ListLinksRequest, context: CallContext & CallContextExt): Promise<DeepPartial<ListLinksResponse>>;
-  /** Adds nodes, linked as asked. ALREADY_EXISTS: the name is or was that of a node. */
+  /**
+   * Adds nodes to a network and links them to the specified neighbors.
+   *
+   * Errors:
+   *
+   * - INVALID_ARGUMENT (INVALID_NAME): A node name is invalid.
+   * - INVALID_ARGUMENT (INVALID_SETTING): A node's settings are invalid.
+   * - ALREADY_EXISTS (NAME_IN_USE): A current or removed node already has the name.
+   * - UNIMPLEMENTED (UNSUPPORTED): A node uses an external program that the server or the engine does not allow, or a
+   *   custom strategy.
+   */
   addNodes(request: AddNodesRequest, context: CallContext & CallContextExt): Promise<DeepPartial<AddNodesResponse>>;
-  /** Ends nodes for good. Their names are not used again. Nodes that are gone already are left out of the answer. */
+  /**
+   * Stops nodes and permanently removes them from the network.
+   *
+   * The names of removed nodes cannot be reused. Nodes that were already removed are ignored.
+   */
   removeNodes(
     request: RemoveNodesRequest,
     context: CallContext & CallContextExt,
   ): Promise<DeepPartial<RemoveNodesResponse>>;
   /**
-   * Nodes stop in the middle of whatever they do. Here and below, a node that is so already stays as it is, so a command may be repeated; with `count`
-   * it draws again, among the nodes that can change.
+   * Stops nodes abruptly, without a graceful shutdown. Use RestartNodes to start them again.
+   *
+   * Nodes that are already down are unaffected, so the call is safe to retry. However, a selection with `count` chooses
+   * new nodes on every call.
    */
   crashNodes(
     request: CrashNodesRequest,
     context: CallContext & CallContextExt,
   ): Promise<DeepPartial<CrashNodesResponse>>;
-  /** Crashed nodes come back, with all that they held or as new nodes under their old names. FAILED_PRECONDITION: one is paused. */
+  /**
+   * Restarts nodes that have crashed.
+   *
+   * By default, the nodes lose their in-memory state. Nodes that are already up are unaffected.
+   *
+   * Errors:
+   *
+   * - FAILED_PRECONDITION (INVALID_STATE): A selected node is paused. Use ResumeNodes instead.
+   * - UNIMPLEMENTED (UNSUPPORTED): The request specifies NODE_MEMORY_KEPT for a node whose process was killed.
+   */
   restartNodes(
     request: RestartNodesRequest,
     context: CallContext & CallContextExt,
   ): Promise<DeepPartial<RestartNodesResponse>>;
-  /** Nodes do nothing until they are resumed; what is sent to them waits or is lost, as in the buffer of a socket. FAILED_PRECONDITION: one is down. */
+  /**
+   * Suspends nodes until ResumeNodes is called.
+   *
+   * Datagrams that are sent to a paused node are queued, and are dropped if the queue is full. Nodes that are already
+   * paused are unaffected.
+   *
+   * Errors:
+   *
+   * - FAILED_PRECONDITION (INVALID_STATE): A selected node is down.
+   */
   pauseNodes(
     request: PauseNodesRequest,
     context: CallContext & CallContextExt,
   ): Promise<DeepPartial<PauseNodesResponse>>;
-  /** Paused nodes go on. FAILED_PRECONDITION: one is down. */
+  /**
+   * Resumes paused nodes. Nodes that are already up are unaffected.
+   *
+   * Errors:
+   *
+   * - FAILED_PRECONDITION (INVALID_STATE): A selected node is down. Use RestartNodes instead.
+   */
   resumeNodes(
     request: ResumeNodesRequest,
     context: CallContext & CallContextExt,
   ): Promise<DeepPartial<ResumeNodesResponse>>;
-  /** Makes nodes neighbors of one another. */
+  /**
+   * Adds links between nodes. The two nodes of each link become peers of each other.
+   *
+   * Errors:
+   *
+   * - INVALID_ARGUMENT (INVALID_REQUEST): A link connects a node to itself.
+   */
   addLinks(request: AddLinksRequest, context: CallContext & CallContextExt): Promise<DeepPartial<AddLinksResponse>>;
-  /** Cuts links, and makes their nodes forget one another. */
+  /**
+   * Removes links between nodes. The two nodes of each link remove each other from their peer lists.
+   *
+   * To block traffic without changing the peer lists, inject a link failure with AddFaults instead.
+   *
+   * Errors:
+   *
+   * - INVALID_ARGUMENT (INVALID_REQUEST): A link connects a node to itself.
+   */
   removeLinks(
     request: RemoveLinksRequest,
     context: CallContext & CallContextExt,
   ): Promise<DeepPartial<RemoveLinksResponse>>;
-  /** Puts faults in force, at once. ALREADY_EXISTS: a fault in force has the id. */
+  /**
+   * Injects faults such as packet loss, delay or a partition. The faults take effect immediately.
+   *
+   * Errors:
+   *
+   * - INVALID_ARGUMENT (INVALID_REQUEST): A fault has no type, lacks a required parameter, or has an invalid link
+   *   selection.
+   * - INVALID_ARGUMENT (INVALID_SETTING): A fault parameter is out of range.
+   * - ALREADY_EXISTS (NAME_IN_USE): An active fault already has the same ID.
+   */
   addFaults(request: AddFaultsRequest, context: CallContext & CallContextExt): Promise<DeepPartial<AddFaultsResponse>>;
-  /** Ends some faults, or all. One that has ended already is left out of the answer. NOT_FOUND: no such fault was ever added. */
+  /**
+   * Heals the specified faults, or all active faults. Faults that have already ended are ignored.
+   *
+   * Errors:
+   *
+   * - NOT_FOUND (UNKNOWN_FAULT): No fault with one of the given IDs was ever added.
+   */
   healFaults(
     request: HealFaultsRequest,
     context: CallContext & CallContextExt,
   ): Promise<DeepPartial<HealFaultsResponse>>;
-  /** A page of the faults in force. */
+  /** Lists the active faults of a network. */
   listFaults(
     request: ListFaultsRequest,
     context: CallContext & CallContextExt,
   ): Promise<DeepPartial<ListFaultsResponse>>;
   /**
-   * Plans commands for later. They are checked now: INVALID_ARGUMENT says which entry contradicts which, e.g. a restart of a node that
-   * is not down by then. One that other commands contradict later is the `failure` of the network.
+   * Schedules actions to run at future times, and returns without waiting for them.
+   *
+   * The timeline is validated immediately unless `defer_validation` is set. If an action fails when it is due, the
+   * error is reported in `Network.failure`.
+   *
+   * Errors:
+   *
+   * - INVALID_ARGUMENT (INVALID_REQUEST): The timeline is empty or inconsistent, for example because it restarts a node
+   *   that is not down at that time. The error message identifies the entry.
    */
   runTimeline(
     request: RunTimelineRequest,
     context: CallContext & CallContextExt,
   ): Promise<DeepPartial<RunTimelineResponse>>;
-  /** Lets time pass for a duration. On engines with real time the call waits. */
+  /**
+   * Advances network time by the given duration. On engines that run in real time, the call waits for that duration.
+   *
+   * Errors:
+   *
+   * - INVALID_ARGUMENT (INVALID_REQUEST): The duration is missing or negative.
+   */
   advance(request: AdvanceRequest, context: CallContext & CallContextExt): Promise<DeepPartial<AdvanceResponse>>;
-  /** Lets time pass until a condition is met or the limit is over: `condition_met` shows which. */
+  /**
+   * Runs the network until a condition is met or the timeout expires.
+   *
+   * A timeout is not an error. Check `condition_met` in the response to distinguish the two cases.
+   */
   runUntil(request: RunUntilRequest, context: CallContext & CallContextExt): Promise<DeepPartial<RunUntilResponse>>;
   /**
-   * How fast virtual time passes: steadily at so many times real time, or as fast as it can while a call waits. UNIMPLEMENTED: the
-   * network has real time.
+   * Sets the rate at which the virtual time of an emulated network advances.
+   *
+   * Errors:
+   *
+   * - INVALID_ARGUMENT (INVALID_SETTING): The speed is negative or greater than 1,000,000.
+   * - UNIMPLEMENTED (UNSUPPORTED): The network runs in real time.
    */
   setSpeed(request: SetSpeedRequest, context: CallContext & CallContextExt): Promise<DeepPartial<SetSpeedResponse>>;
   /**
-   * Returns once every node that is up or paused holds every rumor with a text that any of them holds; of route rumors there is always a
-   * newest one that is not everywhere. DEADLINE_EXCEEDED names the missing rumors and the obstacles.
+   * Waits until the network has converged.
+   *
+   * A network has converged when all nodes that are up or paused have the same rumors. Route rumors are ignored because
+   * nodes can publish them continuously.
+   *
+   * Errors:
+   *
+   * - DEADLINE_EXCEEDED (TIMED_OUT): The network did not converge in time. The error message lists the missing rumors
+   *   and explains why they have not arrived.
    */
   awaitConverged(
     request: AwaitConvergedRequest,
     context: CallContext & CallContextExt,
   ): Promise<DeepPartial<AwaitConvergedResponse>>;
   /**
-   * What happens at every node and on every link, in order, or sums of it. The first response is `subscribed`. A network keeps its last
-   * 65,536 events from the first watch on; a watcher that falls behind gets the number of events that it missed. OUT_OF_RANGE: what follows `resume_token`
-   * is no longer kept. Ends with UNAVAILABLE when the network is deleted.
+   * Streams the events of a network in order, or periodic totals if `aggregate_interval` is set.
+   *
+   * The first response is always `subscribed`. The network starts recording events when it is first watched and retains
+   * the last 65,536. If a client falls further behind, the stream reports the gap in `missed_event_count`.
+   *
+   * Errors:
+   *
+   * - INVALID_ARGUMENT (INVALID_REQUEST): The resume token, the filter or the aggregate interval is invalid.
+   * - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): The next event is no longer retained. Metadata: `oldestOffset`.
+   * - UNAVAILABLE (CLOSED): The network was deleted.
    */
   watchNetwork(
     request: WatchNetworkRequest,
     context: CallContext & CallContextExt,
   ): ServerStreamingMethodResult<DeepPartial<WatchNetworkResponse>>;
-  /** Explains why a node does not hold a rumor, or why the network has not converged: in words and as data. */
+  /**
+   * Explains why a node is missing a rumor, or why the network has not converged.
+   *
+   * The response contains both a human-readable description and structured data.
+   */
   explain(request: ExplainRequest, context: CallContext & CallContextExt): Promise<DeepPartial<ExplainResponse>>;
-  /** A page of the rumors that were published since the network's creation, newest first, and how far each has come. */
+  /**
+   * Lists the rumors that have been published in a network, newest first, with the number of nodes that have each
+   * rumor.
+   */
   listRumors(
     request: ListRumorsRequest,
     context: CallContext & CallContextExt,
   ): Promise<DeepPartial<ListRumorsResponse>>;
   /**
-   * How a rumor spread: which node has it, from whom and since when, beside the earliest time that the links allow. INVALID_ARGUMENT: no such
-   * rumor was seen.
+   * Returns the propagation history of a rumor, including when each node received it and from which neighbor.
+   *
+   * Errors:
+   *
+   * - INVALID_ARGUMENT (INVALID_REQUEST): No rumor with this origin and ID has been observed.
    */
   getRumor(request: GetRumorRequest, context: CallContext & CallContextExt): Promise<DeepPartial<GetRumorResponse>>;
   /**
-   * The last lines that a node has printed, or would print if it were a process: those that harnesses grep. FAILED_PRECONDITION: the
-   * network was created without `max_output_lines`, and its nodes are no processes.
+   * Returns the most recent lines of a node's output.
+   *
+   * For a node that is not a separate process, the call returns the lines that the node would have printed as a
+   * process.
+   *
+   * Errors:
+   *
+   * - FAILED_PRECONDITION (INVALID_STATE): The node is not a separate process, and the network was created without
+   *   `max_output_lines`.
    */
   listOutputLines(
     request: ListOutputLinesRequest,
     context: CallContext & CallContextExt,
   ): Promise<DeepPartial<ListOutputLinesResponse>>;
-  /** The numbers of the network since its creation, and its result. */
+  /** Returns delivery and traffic statistics for a network, and the outcome of the run so far. */
   getReport(request: GetReportRequest, context: CallContext & CallContextExt): Promise<DeepPartial<GetReportResponse>>;
   /**
-   * What makes this run: the same again comes of it on any server. UNIMPLEMENTED: the network has real time. FAILED_PRECONDITION: it was not made by
-   * CreateNetwork, or has been given too many commands to keep them.
+   * Returns the configuration and the commands that are needed to reproduce an emulated run on any server.
+   *
+   * Errors:
+   *
+   * - UNIMPLEMENTED (UNSUPPORTED): The network runs in real time.
+   * - FAILED_PRECONDITION (INVALID_STATE): The network was not created with CreateNetwork, or it has received more than
+   *   10,000 commands.
    */
   getReplay(request: GetReplayRequest, context: CallContext & CallContextExt): Promise<DeepPartial<GetReplayResponse>>;
 }
 
 export interface NetworkServiceClient<CallOptionsExt = {}> {
   /**
-   * Makes a network and starts its nodes. INVALID_ARGUMENT: an impossible topology, a bad setting, more nodes than the engine can hold.
-   * ALREADY_EXISTS: another network or another node has the name. UNAVAILABLE: it was deleted while it was being set up; that is called off
-   * too where the caller leaves, and nothing is left of it.
+   * Creates a network and starts its nodes.
+   *
+   * If the call fails or is canceled, the server removes the partially created network.
+   *
+   * Errors:
+   *
+   * - INVALID_ARGUMENT (INVALID_REQUEST): The request is malformed or combines fields that are mutually exclusive.
+   * - INVALID_ARGUMENT (INVALID_SETTING): A setting or the topology is invalid, or the network has too many nodes for
+   *   the engine.
+   * - INVALID_ARGUMENT (INVALID_NAME): The name of the network or of a node is invalid.
+   * - ALREADY_EXISTS (NAME_IN_USE): A network with this name already exists, or two nodes have the same name.
+   * - UNIMPLEMENTED (UNSUPPORTED): The request includes an external program or a custom strategy that the server or the
+   *   engine does not allow.
+   * - PERMISSION_DENIED (MISSING_SCOPE): The request includes an external program, a custom strategy or attached nodes,
+   *   and the caller lacks the `admin` scope.
+   * - UNAVAILABLE (CLOSED): The network was deleted while it was being created.
    */
   createNetwork(
     request: DeepPartial<CreateNetworkRequest>,
     options?: CallOptions & CallOptionsExt,
   ): Promise<CreateNetworkResponse>;
-  /** A page of the networks of this server, without the temporary ones. */
+  /** Lists the networks on the server. Temporary networks are omitted unless they are requested by name. */
   listNetworks(
     request: DeepPartial<ListNetworksRequest>,
     options?: CallOptions & CallOptionsExt,
   ): Promise<ListNetworksResponse>;
-  /** A network with its faults, its nodes and its links; of a large one the first 1,000 nodes and 10,000 links. */
+  /** Returns a network with its settings, its active faults, its first 1,000 nodes and its first 10,000 links. */
   getNetwork(
     request: DeepPartial<GetNetworkRequest>,
     options?: CallOptions & CallOptionsExt,
   ): Promise<GetNetworkResponse>;
-  /** Ends a network and everything in it, or calls off one that is being set up. It leaves nothing behind. */
+  /**
+   * Stops all nodes of a network and deletes the network and its data. If the network is still being created, the
+   * creation is canceled.
+   */
   deleteNetwork(
     request: DeepPartial<DeleteNetworkRequest>,
     options?: CallOptions & CallOptionsExt,
   ): Promise<DeleteNetworkResponse>;
-  /** A page of the nodes, in the order in which they were added; removed ones are not among them. */
+  /** Lists the nodes of a network in the order in which they were added. Removed nodes are omitted. */
   listNodes(request: DeepPartial<ListNodesRequest>, options?: CallOptions & CallOptionsExt): Promise<ListNodesResponse>;
-  /** A page of the links, by their first node. */
+  /** Lists the links of a network. Each link appears once. */
   listLinks(request: DeepPartial<ListLinksRequest>, options?: CallOptions & CallOptionsExt): Promise<ListLinksResponse>;
-  /** Adds nodes, linked as asked. ALREADY_EXISTS: the name is or was that of a node. */
+  /**
+   * Adds nodes to a network and links them to the specified neighbors.
+   *
+   * Errors:
+   *
+   * - INVALID_ARGUMENT (INVALID_NAME): A node name is invalid.
+   * - INVALID_ARGUMENT (INVALID_SETTING): A node's settings are invalid.
+   * - ALREADY_EXISTS (NAME_IN_USE): A current or removed node already has the name.
+   * - UNIMPLEMENTED (UNSUPPORTED): A node uses an external program that the server or the engine does not allow, or a
+   *   custom strategy.
+   */
   addNodes(request: DeepPartial<AddNodesRequest>, options?: CallOptions & CallOptionsExt): Promise<AddNodesResponse>;
-  /** Ends nodes for good. Their names are not used again. Nodes that are gone already are left out of the answer. */
+  /**
+   * Stops nodes and permanently removes them from the network.
+   *
+   * The names of removed nodes cannot be reused. Nodes that were already removed are ignored.
+   */
   removeNodes(
     request: DeepPartial<RemoveNodesRequest>,
     options?: CallOptions & CallOptionsExt,
   ): Promise<RemoveNodesResponse>;
   /**
-   * Nodes stop in the middle of whatever they do. Here and below, a node that is so already stays as it is, so a command may be repeated; with `count`
-   * it draws again, among the nodes that can change.
+   * Stops nodes abruptly, without a graceful shutdown. Use RestartNodes to start them again.
+   *
+   * Nodes that are already down are unaffected, so the call is safe to retry. However, a selection with `count` chooses
+   * new nodes on every call.
    */
   crashNodes(
     request: DeepPartial<CrashNodesRequest>,
     options?: CallOptions & CallOptionsExt,
   ): Promise<CrashNodesResponse>;
-  /** Crashed nodes come back, with all that they held or as new nodes under their old names. FAILED_PRECONDITION: one is paused. */
+  /**
+   * Restarts nodes that have crashed.
+   *
+   * By default, the nodes lose their in-memory state. Nodes that are already up are unaffected.
+   *
+   * Errors:
+   *
+   * - FAILED_PRECONDITION (INVALID_STATE): A selected node is paused. Use ResumeNodes instead.
+   * - UNIMPLEMENTED (UNSUPPORTED): The request specifies NODE_MEMORY_KEPT for a node whose process was killed.
+   */
   restartNodes(
     request: DeepPartial<RestartNodesRequest>,
     options?: CallOptions & CallOptionsExt,
   ): Promise<RestartNodesResponse>;
-  /** Nodes do nothing until they are resumed; what is sent to them waits or is lost, as in the buffer of a socket. FAILED_PRECONDITION: one is down. */
+  /**
+   * Suspends nodes until ResumeNodes is called.
+   *
+   * Datagrams that are sent to a paused node are queued, and are dropped if the queue is full. Nodes that are already
+   * paused are unaffected.
+   *
+   * Errors:
+   *
+   * - FAILED_PRECONDITION (INVALID_STATE): A selected node is down.
+   */
   pauseNodes(
     request: DeepPartial<PauseNodesRequest>,
     options?: CallOptions & CallOptionsExt,
   ): Promise<PauseNodesResponse>;
-  /** Paused nodes go on. FAILED_PRECONDITION: one is down. */
+  /**
+   * Resumes paused nodes. Nodes that are already up are unaffected.
+   *
+   * Errors:
+   *
+   * - FAILED_PRECONDITION (INVALID_STATE): A selected node is down. Use RestartNodes instead.
+   */
   resumeNodes(
     request: DeepPartial<ResumeNodesRequest>,
     options?: CallOptions & CallOptionsExt,
   ): Promise<ResumeNodesResponse>;
-  /** Makes nodes neighbors of one another. */
+  /**
+   * Adds links between nodes. The two nodes of each link become peers of each other.
+   *
+   * Errors:
+   *
+   * - INVALID_ARGUMENT (INVALID_REQUEST): A link connects a node to itself.
+   */
   addLinks(request: DeepPartial<AddLinksRequest>, options?: CallOptions & CallOptionsExt): Promise<AddLinksResponse>;
-  /** Cuts links, and makes their nodes forget one another. */
+  /**
+   * Removes links between nodes. The two nodes of each link remove each other from their peer lists.
+   *
+   * To block traffic without changing the peer lists, inject a link failure with AddFaults instead.
+   *
+   * Errors:
+   *
+   * - INVALID_ARGUMENT (INVALID_REQUEST): A link connects a node to itself.
+   */
   removeLinks(
     request: DeepPartial<RemoveLinksRequest>,
     options?: CallOptions & CallOptionsExt,
   ): Promise<RemoveLinksResponse>;
-  /** Puts faults in force, at once. ALREADY_EXISTS: a fault in force has the id. */
+  /**
+   * Injects faults such as packet loss, delay or a partition. The faults take effect immediately.
+   *
+   * Errors:
+   *
+   * - INVALID_ARGUMENT (INVALID_REQUEST): A fault has no type, lacks a required parameter, or has an invalid link
+   *   selection.
+   * - INVALID_ARGUMENT (INVALID_SETTING): A fault parameter is out of range.
+   * - ALREADY_EXISTS (NAME_IN_USE): An active fault already has the same ID.
+   */
   addFaults(request: DeepPartial<AddFaultsRequest>, options?: CallOptions & CallOptionsExt): Promise<AddFaultsResponse>;
-  /** Ends some faults, or all. One that has ended already is left out of the answer. NOT_FOUND: no such fault was ever added. */
+  /**
+   * Heals the specified faults, or all active faults. Faults that have already ended are ignored.
+   *
+   * Errors:
+   *
+   * - NOT_FOUND (UNKNOWN_FAULT): No fault with one of the given IDs was ever added.
+   */
   healFaults(
     request: DeepPartial<HealFaultsRequest>,
     options?: CallOptions & CallOptionsExt,
   ): Promise<HealFaultsResponse>;
-  /** A page of the faults in force. */
+  /** Lists the active faults of a network. */
   listFaults(
     request: DeepPartial<ListFaultsRequest>,
     options?: CallOptions & CallOptionsExt,
   ): Promise<ListFaultsResponse>;
   /**
-   * Plans commands for later. They are checked now: INVALID_ARGUMENT says which entry contradicts which, e.g. a restart of a node that
-   * is not down by then. One that other commands contradict later is the `failure` of the network.
+   * Schedules actions to run at future times, and returns without waiting for them.
+   *
+   * The timeline is validated immediately unless `defer_validation` is set. If an action fails when it is due, the
+   * error is reported in `Network.failure`.
+   *
+   * Errors:
+   *
+   * - INVALID_ARGUMENT (INVALID_REQUEST): The timeline is empty or inconsistent, for example because it restarts a node
+   *   that is not down at that time. The error message identifies the entry.
    */
   runTimeline(
     request: DeepPartial<RunTimelineRequest>,
     options?: CallOptions & CallOptionsExt,
   ): Promise<RunTimelineResponse>;
-  /** Lets time pass for a duration. On engines with real time the call waits. */
+  /**
+   * Advances network time by the given duration. On engines that run in real time, the call waits for that duration.
+   *
+   * Errors:
+   *
+   * - INVALID_ARGUMENT (INVALID_REQUEST): The duration is missing or negative.
+   */
   advance(request: DeepPartial<AdvanceRequest>, options?: CallOptions & CallOptionsExt): Promise<AdvanceResponse>;
-  /** Lets time pass until a condition is met or the limit is over: `condition_met` shows which. */
+  /**
+   * Runs the network until a condition is met or the timeout expires.
+   *
+   * A timeout is not an error. Check `condition_met` in the response to distinguish the two cases.
+   */
   runUntil(request: DeepPartial<RunUntilRequest>, options?: CallOptions & CallOptionsExt): Promise<RunUntilResponse>;
   /**
-   * How fast virtual time passes: steadily at so many times real time, or as fast as it can while a call waits. UNIMPLEMENTED: the
-   * network has real time.
+   * Sets the rate at which the virtual time of an emulated network advances.
+   *
+   * Errors:
+   *
+   * - INVALID_ARGUMENT (INVALID_SETTING): The speed is negative or greater than 1,000,000.
+   * - UNIMPLEMENTED (UNSUPPORTED): The network runs in real time.
    */
   setSpeed(request: DeepPartial<SetSpeedRequest>, options?: CallOptions & CallOptionsExt): Promise<SetSpeedResponse>;
   /**
-   * Returns once every node that is up or paused holds every rumor with a text that any of them holds; of route rumors there is always a
-   * newest one that is not everywhere. DEADLINE_EXCEEDED names the missing rumors and the obstacles.
+   * Waits until the network has converged.
+   *
+   * A network has converged when all nodes that are up or paused have the same rumors. Route rumors are ignored because
+   * nodes can publish them continuously.
+   *
+   * Errors:
+   *
+   * - DEADLINE_EXCEEDED (TIMED_OUT): The network did not converge in time. The error message lists the missing rumors
+   *   and explains why they have not arrived.
    */
   awaitConverged(
     request: DeepPartial<AwaitConvergedRequest>,
     options?: CallOptions & CallOptionsExt,
   ): Promise<AwaitConvergedResponse>;
   /**
-   * What happens at every node and on every link, in order, or sums of it. The first response is `subscribed`. A network keeps its last
-   * 65,536 events from the first watch on; a watcher that falls behind gets the number of events that it missed. OUT_OF_RANGE: what follows `resume_token`
-   * is no longer kept. Ends with UNAVAILABLE when the network is deleted.
+   * Streams the events of a network in order, or periodic totals if `aggregate_interval` is set.
+   *
+   * The first response is always `subscribed`. The network starts recording events when it is first watched and retains
+   * the last 65,536. If a client falls further behind, the stream reports the gap in `missed_event_count`.
+   *
+   * Errors:
+   *
+   * - INVALID_ARGUMENT (INVALID_REQUEST): The resume token, the filter or the aggregate interval is invalid.
+   * - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): The next event is no longer retained. Metadata: `oldestOffset`.
+   * - UNAVAILABLE (CLOSED): The network was deleted.
    */
   watchNetwork(
     request: DeepPartial<WatchNetworkRequest>,
     options?: CallOptions & CallOptionsExt,
   ): AsyncIterable<WatchNetworkResponse>;
-  /** Explains why a node does not hold a rumor, or why the network has not converged: in words and as data. */
+  /**
+   * Explains why a node is missing a rumor, or why the network has not converged.
+   *
+   * The response contains both a human-readable description and structured data.
+   */
   explain(request: DeepPartial<ExplainRequest>, options?: CallOptions & CallOptionsExt): Promise<ExplainResponse>;
-  /** A page of the rumors that were published since the network's creation, newest first, and how far each has come. */
+  /**
+   * Lists the rumors that have been published in a network, newest first, with the number of nodes that have each
+   * rumor.
+   */
   listRumors(
     request: DeepPartial<ListRumorsRequest>,
     options?: CallOptions & CallOptionsExt,
   ): Promise<ListRumorsResponse>;
   /**
-   * How a rumor spread: which node has it, from whom and since when, beside the earliest time that the links allow. INVALID_ARGUMENT: no such
-   * rumor was seen.
+   * Returns the propagation history of a rumor, including when each node received it and from which neighbor.
+   *
+   * Errors:
+   *
+   * - INVALID_ARGUMENT (INVALID_REQUEST): No rumor with this origin and ID has been observed.
    */
   getRumor(request: DeepPartial<GetRumorRequest>, options?: CallOptions & CallOptionsExt): Promise<GetRumorResponse>;
   /**
-   * The last lines that a node has printed, or would print if it were a process: those that harnesses grep. FAILED_PRECONDITION: the
-   * network was created without `max_output_lines`, and its nodes are no processes.
+   * Returns the most recent lines of a node's output.
+   *
+   * For a node that is not a separate process, the call returns the lines that the node would have printed as a
+   * process.
+   *
+   * Errors:
+   *
+   * - FAILED_PRECONDITION (INVALID_STATE): The node is not a separate process, and the network was created without
+   *   `max_output_lines`.
    */
   listOutputLines(
     request: DeepPartial<ListOutputLinesRequest>,
     options?: CallOptions & CallOptionsExt,
   ): Promise<ListOutputLinesResponse>;
-  /** The numbers of the network since its creation, and its result. */
+  /** Returns delivery and traffic statistics for a network, and the outcome of the run so far. */
   getReport(request: DeepPartial<GetReportRequest>, options?: CallOptions & CallOptionsExt): Promise<GetReportResponse>;
   /**
-   * What makes this run: the same again comes of it on any server. UNIMPLEMENTED: the network has real time. FAILED_PRECONDITION: it was not made by
-   * CreateNetwork, or has been given too many commands to keep them.
+   * Returns the configuration and the commands that are needed to reproduce an emulated run on any server.
+   *
+   * Errors:
+   *
+   * - UNIMPLEMENTED (UNSUPPORTED): The network runs in real time.
+   * - FAILED_PRECONDITION (INVALID_STATE): The network was not created with CreateNetwork, or it has received more than
+   *   10,000 commands.
    */
   getReplay(request: DeepPartial<GetReplayRequest>, options?: CallOptions & CallOptionsExt): Promise<GetReplayResponse>;
 }

@@ -26,7 +26,8 @@ if _version_not_supported:
 
 
 class NodeServiceStub(object):
-    """One gossip node, as its user sees it.
+    """Controls a single gossip node. Clients use this service to send and receive messages, manage peers, share files and
+    inspect the node's state.
     """
 
     def __init__(self, channel):
@@ -138,162 +139,281 @@ class NodeServiceStub(object):
 
 
 class NodeServiceServicer(object):
-    """One gossip node, as its user sees it.
+    """Controls a single gossip node. Clients use this service to send and receive messages, manage peers, share files and
+    inspect the node's state.
     """
 
     def GetNode(self, request, context):
-        """The node's identity, settings and counters.
+        """Returns the node's identity, settings and packet counters.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def SendMessage(self, request, context):
-        """Publishes a text as a rumor (or, in simple mode, as a SimpleMessage), or sends it to one node. Returns once the node has accepted
-        it, and saved it where it has a log on disk (Node.storage): synced, or with SYNC_MODE_INTERVAL only written, so that a
-        crash of the machine may take the texts of the last 100 ms. INVALID_ARGUMENT: empty or too long (bytes over 8,192). NOT_FOUND: no route to the destination, nothing was sent; between
-        nodes of one network it waits for a route until the call's deadline. A private message that was sent may still be lost on its way: nothing acknowledges it.
-        With `min_replicas` it returns once so many nodes hold the text. FAILED_PRECONDITION: there are not so many. DEADLINE_EXCEEDED: there was no time for it; the
-        error says how many hold the text, and a repeat with the same request_id goes on waiting.
+        """Publishes a message to all nodes, or sends a private message to one node.
+
+        The call returns when this node has accepted the message. If the node has a data directory, the call also waits
+        until the message is stored as `NodeStorage.sync_mode` specifies. If `min_replicas` is greater than 1, the call
+        waits until that many nodes have the message.
+
+        Private messages are not acknowledged and can be lost in transit. If both nodes belong to a NetworkService network
+        and no route exists yet, the call waits for a route until its deadline.
+
+        Errors:
+
+        - INVALID_ARGUMENT (INVALID_TEXT): The text is empty or is not valid Unicode.
+        - INVALID_ARGUMENT (TEXT_TOO_LONG): The text exceeds 8,192 bytes.
+        - INVALID_ARGUMENT (REQUEST_ID_REUSED): The request ID was already used for a different message.
+        - INVALID_ARGUMENT (INVALID_REQUEST): The request ID is too long, or `min_replicas` is greater than 1 for a private
+        or simple message.
+        - NOT_FOUND (NO_ROUTE): The node has no route to the destination. Metadata: `destination`.
+        - FAILED_PRECONDITION (TOO_FEW_PEERS): The node has too few peers to satisfy `min_replicas`. Metadata: `peerCount`.
+        - RESOURCE_EXHAUSTED (IDS_EXHAUSTED): The node has used all available rumor IDs.
+        - DEADLINE_EXCEEDED (TIMED_OUT): Fewer than `min_replicas` nodes received the message in time. The message was
+        still published unless `replicaCount` is 0. Retry with the same `request_id` to keep waiting. Metadata:
+        `replicaCount`, `id`.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def ListMessages(self, request, context):
-        """A page of the log, from its beginning or its end. OUT_OF_RANGE: what follows the page token is no longer kept, or it is of another log.
+        """Lists the messages in the node's log, oldest first by default.
+
+        Errors:
+
+        - INVALID_ARGUMENT (INVALID_REQUEST): The page token or the filter is invalid, or both `wait_timeout` and
+        `newest_first` are set.
+        - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): The next message has been evicted from the log, or the page token belongs to
+        a different log. Metadata: `oldestOffset`.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def WatchRumors(self, request, context):
-        """Every message of the log exactly once, in log order, from now on or after a message. The first response is `subscribed`.
-        Ends with UNAVAILABLE when the node shuts down. OUT_OF_RANGE as for ListMessages.
-        A server of networks takes `peerster-node: *`, too: what all nodes accept, in one stream, across their crashes and restarts.
+        """Streams messages as the node accepts them, including simple and private messages.
+
+        The first response is always `subscribed`. After that, the stream delivers each matching message exactly once, in
+        log order. By default, only new messages are delivered. Set `from_beginning` or `resume_token` to start earlier.
+
+        To watch all nodes of a NetworkService network in one stream, send the metadata `peerster-node: *`. That stream
+        continues across node crashes and restarts.
+
+        Errors:
+
+        - INVALID_ARGUMENT (INVALID_REQUEST): The resume token, the filter or the progress interval is invalid.
+        - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): The next message has been evicted from the log. Metadata: `oldestOffset`.
+        - UNAVAILABLE (CLOSED): The node shut down. Reconnect with the last resume token.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def AddPeer(self, request, context):
-        """Adds a peer by address, or makes a learned one a configured one. INVALID_ARGUMENT: not an address, or the node's own.
+        """Adds a configured peer to the node.
+
+        If the address belongs to a discovered peer, that peer becomes a configured peer. Adding the same peer again has no
+        effect. A node with a data directory keeps the peer across restarts.
+
+        Errors:
+
+        - INVALID_ARGUMENT (INVALID_ADDRESS): The address is malformed, cannot be resolved, or is the node's own address.
+        - RESOURCE_EXHAUSTED (TOO_MANY_PEERS): The node already has 65,536 configured peers.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def RemovePeer(self, request, context):
-        """Forgets a peer, if it is one; it is learned again if it is heard from.
+        """Removes a peer from the node.
+
+        The call succeeds even if the address is not a peer. If the removed peer sends another packet, the node adds it
+        again as a discovered peer.
+
+        Errors:
+
+        - INVALID_ARGUMENT (INVALID_ADDRESS): The address is malformed or cannot be resolved.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def ListPeers(self, request, context):
-        """A page of the peers, configured ones first. INVALID_ARGUMENT here and in other lists: the page token is of another list or filter
-        (ListMessages takes any `resume_token`).
+        """Lists the node's configured peers, followed by its discovered peers.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def SearchFiles(self, request, context):
-        """Searches for files of other nodes by keywords in their names. The first response is `started`; then every match, and again where its
-        chunks have changed; `ended` with the reason at last. The search is the node's: it goes on when this call ends, and a call with its
-        id follows it from its beginning. INVALID_ARGUMENT: no keyword, keywords over 8,192 bytes. NOT_FOUND: no such search.
-        RESOURCE_EXHAUSTED: 64 searches are going on. FAILED_PRECONDITION: the node is in simple mode.
+        """Searches other nodes for files whose names match the given keywords.
+
+        The stream returns `started`, then a `found` response for each new or updated match, and finally `ended`. Canceling
+        the call does not stop the search. Use CancelSearch to stop the search, or call SearchFiles with `search_id` to
+        receive its results again.
+
+        Errors:
+
+        - INVALID_ARGUMENT (INVALID_REQUEST): The request has no keywords, the keywords exceed 8,192 bytes in total, or the
+        budget is too large.
+        - NOT_FOUND (UNKNOWN_SEARCH): The search ID does not exist or has expired.
+        - RESOURCE_EXHAUSTED (TOO_MANY_SEARCHES): The node is already running 64 searches.
+        - FAILED_PRECONDITION (INVALID_STATE): The node is in simple mode.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def CancelSearch(self, request, context):
-        """Ends a search, if it is not over. NOT_FOUND: there was no such search.
+        """Cancels a file search. The call has no effect if the search has already ended.
+
+        Errors:
+
+        - NOT_FOUND (UNKNOWN_SEARCH): The search ID does not exist or has expired.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def ListRoutes(self, request, context):
-        """A page of the routing table: for each node of which something came the neighbor that packets for it go to.
+        """Lists the node's routing table, which maps each known destination to its next hop.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def AnnounceRoute(self, request, context):
-        """Issues a rumor without a text, by which all nodes learn a route to this one: for private messages to a node that has published nothing. A node can do
-        so by itself from time to time (`-rtimer`). FAILED_PRECONDITION: the node is in simple mode.
+        """Publishes a route rumor (a rumor without a payload) so that other nodes learn a route to this node.
+
+        Use this method to let a node receive private messages before it has published anything. To announce routes
+        periodically, start the node with `-rtimer`.
+
+        Errors:
+
+        - FAILED_PRECONDITION (INVALID_STATE): The node is in simple mode.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def ShareFile(self, request_iterator, context):
-        """Shares a file with other nodes: one under the node's shared directory by its path, or bytes that the client streams under a name. The
-        content is copied into the node's store first: what happens to the file afterward changes nothing. INVALID_ARGUMENT: no such name,
-        an empty file or one above 1 GiB. NOT_FOUND: no such file. FAILED_PRECONDITION: it cannot be read. ABORTED: it changed meanwhile.
+        """Makes a file available for other nodes to search for and download.
+
+        Send either one request with `path`, or one request with `name` followed by requests with `data`. The node copies
+        the content into its chunk store, so later changes to the original file have no effect.
+
+        Errors:
+
+        - INVALID_ARGUMENT (INVALID_REQUEST): The requests are not in the order described above.
+        - INVALID_ARGUMENT (INVALID_FILE): The name is invalid, the path is not a regular file in the shared directory, or
+        the file is empty or larger than 1 GiB.
+        - NOT_FOUND (UNKNOWN_FILE): The path does not exist.
+        - FAILED_PRECONDITION (UNREADABLE_FILE): The node cannot read the file.
+        - ABORTED (FILE_CHANGED): The file changed while the node was reading it.
+        - RESOURCE_EXHAUSTED (TOO_MANY_FILES): The node already shares 65,536 files.
+        - PERMISSION_DENIED (MISSING_SCOPE): The request uses `path`, and the caller lacks the `admin` scope.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def ListFiles(self, request, context):
-        """A page of what the node has: files that it shares, and those that it downloads or has downloaded, unfinished ones included.
+        """Lists the files that the node has shared or downloaded, including incomplete downloads.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def DownloadFile(self, request, context):
-        """Gets a file and saves it in the node's downloads directory. The first response is `started`; then progress, some four times a second,
-        and `file` at the end. The download is the node's: it goes on when this call ends, and the same call again follows it. NOT_FOUND:
-        nobody is known to have it. DEADLINE_EXCEEDED: the sources do not answer; the chunks that came are kept, and another call goes on from them.
-        ABORTED: CancelDownload ended it. DATA_LOSS: what the metahash names is no file. FAILED_PRECONDITION: it runs under another name.
+        """Downloads a file from other nodes and saves it in the node's downloads directory.
+
+        The stream returns `started`, then `progress` about four times per second, and finally `file`. Canceling the call
+        does not stop the download. Use CancelDownload to stop the download, or repeat the request to follow its progress
+        again. The node keeps the chunks of a failed download, so a retry resumes the download.
+
+        Errors:
+
+        - INVALID_ARGUMENT (INVALID_REQUEST): The metahash is not 64 hexadecimal digits.
+        - INVALID_ARGUMENT (INVALID_FILE): The file name is invalid.
+        - NOT_FOUND (NO_SOURCE): No node is known to have the file. Search for the file first, or set `sources`.
+        - FAILED_PRECONDITION (INVALID_STATE): The file is already being downloaded under a different name.
+        - RESOURCE_EXHAUSTED (TOO_MANY_FILES): The node is already running 64 downloads.
+        - DEADLINE_EXCEEDED (SOURCES_UNRESPONSIVE): No data arrived within the `downloadIdleTimeout` setting.
+        - ABORTED (DOWNLOAD_CANCELED): The download was canceled with CancelDownload.
+        - DATA_LOSS (CORRUPT_FILE): The metahash does not identify a valid file.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def ReadFile(self, request, context):
-        """The bytes of a file that the node has, in order. NOT_FOUND: it does not have it. FAILED_PRECONDITION: chunks of it are missing.
+        """Streams the content of a file that the node has shared or downloaded.
+
+        Errors:
+
+        - NOT_FOUND (UNKNOWN_FILE): The node has no file with this metahash.
+        - FAILED_PRECONDITION (INVALID_STATE): The file has not been downloaded completely.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def CancelDownload(self, request, context):
-        """Ends a download; chunks that came are kept. NOT_FOUND: there is none.
+        """Cancels a download. The node keeps the chunks that it has already received.
+
+        Errors:
+
+        - NOT_FOUND (UNKNOWN_FILE): No download is in progress for this metahash.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def GetVersionVector(self, request, context):
-        """The vector: for each origin the last id up to which all its rumors are held.
+        """Returns the node's version vector. For each origin, the vector contains the highest ID up to which the node has
+        every rumor.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def AwaitRumors(self, request, context):
-        """Returns once the node holds at least the vector asked for. DEADLINE_EXCEEDED says in words and as ErrorInfo which origins
-        and ids are missing.
+        """Waits until the node has received all rumors up to the given version vector.
+
+        To wait for a specific message, pass the origin and the ID that SendMessage returned.
+
+        Errors:
+
+        - INVALID_ARGUMENT (INVALID_REQUEST): An entry has an empty or overlong origin, or its `last_id` is 0.
+        - DEADLINE_EXCEEDED (TIMED_OUT): The rumors did not arrive in time. The error message lists the missing origins and
+        IDs. Metadata: `missing`, `missingOriginCount`.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def WatchEvents(self, request, context):
-        """The node's trace as it happens. The first response is `subscribed`. A watcher that falls behind gets the number of events that it missed.
+        """Streams the node's protocol events, for debugging and tracing.
+
+        The first response is always `subscribed`. The node queues up to 1,024 events for a slow client. If the queue is
+        full, the node drops further events and reports their number in `missed_event_count`.
+
+        Errors:
+
+        - INVALID_ARGUMENT (INVALID_REQUEST): The request contains an unknown event kind.
+        - UNAVAILABLE (CLOSED): The node shut down.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def Shutdown(self, request, context):
-        """Closes the node as SIGTERM does. Open watches end with UNAVAILABLE.
+        """Shuts down the node gracefully, as if it had received SIGTERM.
+
+        The call returns before the shutdown begins. Open streams then end with UNAVAILABLE. This method requires the
+        `admin` scope.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -411,7 +531,8 @@ def add_NodeServiceServicer_to_server(servicer, server):
 
  # This class is part of an EXPERIMENTAL API.
 class NodeService(object):
-    """One gossip node, as its user sees it.
+    """Controls a single gossip node. Clients use this service to send and receive messages, manage peers, share files and
+    inspect the node's state.
     """
 
     @staticmethod

@@ -26,7 +26,7 @@ if _version_not_supported:
 
 
 class NetworkServiceStub(object):
-    """Networks of gossip nodes and what happens to them.
+    """Creates networks of gossip nodes, injects faults into them, and reports how messages spread.
     """
 
     def __init__(self, channel):
@@ -183,218 +183,332 @@ class NetworkServiceStub(object):
 
 
 class NetworkServiceServicer(object):
-    """Networks of gossip nodes and what happens to them.
+    """Creates networks of gossip nodes, injects faults into them, and reports how messages spread.
     """
 
     def CreateNetwork(self, request, context):
-        """Makes a network and starts its nodes. INVALID_ARGUMENT: an impossible topology, a bad setting, more nodes than the engine can hold.
-        ALREADY_EXISTS: another network or another node has the name. UNAVAILABLE: it was deleted while it was being set up; that is called off
-        too where the caller leaves, and nothing is left of it.
+        """Creates a network and starts its nodes.
+
+        If the call fails or is canceled, the server removes the partially created network.
+
+        Errors:
+
+        - INVALID_ARGUMENT (INVALID_REQUEST): The request is malformed or combines fields that are mutually exclusive.
+        - INVALID_ARGUMENT (INVALID_SETTING): A setting or the topology is invalid, or the network has too many nodes for
+        the engine.
+        - INVALID_ARGUMENT (INVALID_NAME): The name of the network or of a node is invalid.
+        - ALREADY_EXISTS (NAME_IN_USE): A network with this name already exists, or two nodes have the same name.
+        - UNIMPLEMENTED (UNSUPPORTED): The request includes an external program or a custom strategy that the server or the
+        engine does not allow.
+        - PERMISSION_DENIED (MISSING_SCOPE): The request includes an external program, a custom strategy or attached nodes,
+        and the caller lacks the `admin` scope.
+        - UNAVAILABLE (CLOSED): The network was deleted while it was being created.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def ListNetworks(self, request, context):
-        """A page of the networks of this server, without the temporary ones.
+        """Lists the networks on the server. Temporary networks are omitted unless they are requested by name.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def GetNetwork(self, request, context):
-        """A network with its faults, its nodes and its links; of a large one the first 1,000 nodes and 10,000 links.
+        """Returns a network with its settings, its active faults, its first 1,000 nodes and its first 10,000 links.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def DeleteNetwork(self, request, context):
-        """Ends a network and everything in it, or calls off one that is being set up. It leaves nothing behind.
+        """Stops all nodes of a network and deletes the network and its data. If the network is still being created, the
+        creation is canceled.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def ListNodes(self, request, context):
-        """A page of the nodes, in the order in which they were added; removed ones are not among them.
+        """Lists the nodes of a network in the order in which they were added. Removed nodes are omitted.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def ListLinks(self, request, context):
-        """A page of the links, by their first node.
+        """Lists the links of a network. Each link appears once.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def AddNodes(self, request, context):
-        """Adds nodes, linked as asked. ALREADY_EXISTS: the name is or was that of a node.
+        """Adds nodes to a network and links them to the specified neighbors.
+
+        Errors:
+
+        - INVALID_ARGUMENT (INVALID_NAME): A node name is invalid.
+        - INVALID_ARGUMENT (INVALID_SETTING): A node's settings are invalid.
+        - ALREADY_EXISTS (NAME_IN_USE): A current or removed node already has the name.
+        - UNIMPLEMENTED (UNSUPPORTED): A node uses an external program that the server or the engine does not allow, or a
+        custom strategy.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def RemoveNodes(self, request, context):
-        """Ends nodes for good. Their names are not used again. Nodes that are gone already are left out of the answer.
+        """Stops nodes and permanently removes them from the network.
+
+        The names of removed nodes cannot be reused. Nodes that were already removed are ignored.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def CrashNodes(self, request, context):
-        """Nodes stop in the middle of whatever they do. Here and below, a node that is so already stays as it is, so a command may be repeated; with `count`
-        it draws again, among the nodes that can change.
+        """Stops nodes abruptly, without a graceful shutdown. Use RestartNodes to start them again.
+
+        Nodes that are already down are unaffected, so the call is safe to retry. However, a selection with `count` chooses
+        new nodes on every call.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def RestartNodes(self, request, context):
-        """Crashed nodes come back, with all that they held or as new nodes under their old names. FAILED_PRECONDITION: one is paused.
+        """Restarts nodes that have crashed.
+
+        By default, the nodes lose their in-memory state. Nodes that are already up are unaffected.
+
+        Errors:
+
+        - FAILED_PRECONDITION (INVALID_STATE): A selected node is paused. Use ResumeNodes instead.
+        - UNIMPLEMENTED (UNSUPPORTED): The request specifies NODE_MEMORY_KEPT for a node whose process was killed.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def PauseNodes(self, request, context):
-        """Nodes do nothing until they are resumed; what is sent to them waits or is lost, as in the buffer of a socket. FAILED_PRECONDITION: one is down.
+        """Suspends nodes until ResumeNodes is called.
+
+        Datagrams that are sent to a paused node are queued, and are dropped if the queue is full. Nodes that are already
+        paused are unaffected.
+
+        Errors:
+
+        - FAILED_PRECONDITION (INVALID_STATE): A selected node is down.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def ResumeNodes(self, request, context):
-        """Paused nodes go on. FAILED_PRECONDITION: one is down.
+        """Resumes paused nodes. Nodes that are already up are unaffected.
+
+        Errors:
+
+        - FAILED_PRECONDITION (INVALID_STATE): A selected node is down. Use RestartNodes instead.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def AddLinks(self, request, context):
-        """Makes nodes neighbors of one another.
+        """Adds links between nodes. The two nodes of each link become peers of each other.
+
+        Errors:
+
+        - INVALID_ARGUMENT (INVALID_REQUEST): A link connects a node to itself.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def RemoveLinks(self, request, context):
-        """Cuts links, and makes their nodes forget one another.
+        """Removes links between nodes. The two nodes of each link remove each other from their peer lists.
+
+        To block traffic without changing the peer lists, inject a link failure with AddFaults instead.
+
+        Errors:
+
+        - INVALID_ARGUMENT (INVALID_REQUEST): A link connects a node to itself.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def AddFaults(self, request, context):
-        """Puts faults in force, at once. ALREADY_EXISTS: a fault in force has the id.
+        """Injects faults such as packet loss, delay or a partition. The faults take effect immediately.
+
+        Errors:
+
+        - INVALID_ARGUMENT (INVALID_REQUEST): A fault has no type, lacks a required parameter, or has an invalid link
+        selection.
+        - INVALID_ARGUMENT (INVALID_SETTING): A fault parameter is out of range.
+        - ALREADY_EXISTS (NAME_IN_USE): An active fault already has the same ID.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def HealFaults(self, request, context):
-        """Ends some faults, or all. One that has ended already is left out of the answer. NOT_FOUND: no such fault was ever added.
+        """Heals the specified faults, or all active faults. Faults that have already ended are ignored.
+
+        Errors:
+
+        - NOT_FOUND (UNKNOWN_FAULT): No fault with one of the given IDs was ever added.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def ListFaults(self, request, context):
-        """A page of the faults in force.
+        """Lists the active faults of a network.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def RunTimeline(self, request, context):
-        """Plans commands for later. They are checked now: INVALID_ARGUMENT says which entry contradicts which, e.g. a restart of a node that
-        is not down by then. One that other commands contradict later is the `failure` of the network.
+        """Schedules actions to run at future times, and returns without waiting for them.
+
+        The timeline is validated immediately unless `defer_validation` is set. If an action fails when it is due, the
+        error is reported in `Network.failure`.
+
+        Errors:
+
+        - INVALID_ARGUMENT (INVALID_REQUEST): The timeline is empty or inconsistent, for example because it restarts a node
+        that is not down at that time. The error message identifies the entry.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def Advance(self, request, context):
-        """Lets time pass for a duration. On engines with real time the call waits.
+        """Advances network time by the given duration. On engines that run in real time, the call waits for that duration.
+
+        Errors:
+
+        - INVALID_ARGUMENT (INVALID_REQUEST): The duration is missing or negative.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def RunUntil(self, request, context):
-        """Lets time pass until a condition is met or the limit is over: `condition_met` shows which.
+        """Runs the network until a condition is met or the timeout expires.
+
+        A timeout is not an error. Check `condition_met` in the response to distinguish the two cases.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def SetSpeed(self, request, context):
-        """How fast virtual time passes: steadily at so many times real time, or as fast as it can while a call waits. UNIMPLEMENTED: the
-        network has real time.
+        """Sets the rate at which the virtual time of an emulated network advances.
+
+        Errors:
+
+        - INVALID_ARGUMENT (INVALID_SETTING): The speed is negative or greater than 1,000,000.
+        - UNIMPLEMENTED (UNSUPPORTED): The network runs in real time.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def AwaitConverged(self, request, context):
-        """Returns once every node that is up or paused holds every rumor with a text that any of them holds; of route rumors there is always a
-        newest one that is not everywhere. DEADLINE_EXCEEDED names the missing rumors and the obstacles.
+        """Waits until the network has converged.
+
+        A network has converged when all nodes that are up or paused have the same rumors. Route rumors are ignored because
+        nodes can publish them continuously.
+
+        Errors:
+
+        - DEADLINE_EXCEEDED (TIMED_OUT): The network did not converge in time. The error message lists the missing rumors
+        and explains why they have not arrived.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def WatchNetwork(self, request, context):
-        """What happens at every node and on every link, in order, or sums of it. The first response is `subscribed`. A network keeps its last
-        65,536 events from the first watch on; a watcher that falls behind gets the number of events that it missed. OUT_OF_RANGE: what follows `resume_token`
-        is no longer kept. Ends with UNAVAILABLE when the network is deleted.
+        """Streams the events of a network in order, or periodic totals if `aggregate_interval` is set.
+
+        The first response is always `subscribed`. The network starts recording events when it is first watched and retains
+        the last 65,536. If a client falls further behind, the stream reports the gap in `missed_event_count`.
+
+        Errors:
+
+        - INVALID_ARGUMENT (INVALID_REQUEST): The resume token, the filter or the aggregate interval is invalid.
+        - OUT_OF_RANGE (RESUME_TOKEN_EXPIRED): The next event is no longer retained. Metadata: `oldestOffset`.
+        - UNAVAILABLE (CLOSED): The network was deleted.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def Explain(self, request, context):
-        """Explains why a node does not hold a rumor, or why the network has not converged: in words and as data.
+        """Explains why a node is missing a rumor, or why the network has not converged.
+
+        The response contains both a human-readable description and structured data.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def ListRumors(self, request, context):
-        """A page of the rumors that were published since the network's creation, newest first, and how far each has come.
+        """Lists the rumors that have been published in a network, newest first, with the number of nodes that have each
+        rumor.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def GetRumor(self, request, context):
-        """How a rumor spread: which node has it, from whom and since when, beside the earliest time that the links allow. INVALID_ARGUMENT: no such
-        rumor was seen.
+        """Returns the propagation history of a rumor, including when each node received it and from which neighbor.
+
+        Errors:
+
+        - INVALID_ARGUMENT (INVALID_REQUEST): No rumor with this origin and ID has been observed.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def ListOutputLines(self, request, context):
-        """The last lines that a node has printed, or would print if it were a process: those that harnesses grep. FAILED_PRECONDITION: the
-        network was created without `max_output_lines`, and its nodes are no processes.
+        """Returns the most recent lines of a node's output.
+
+        For a node that is not a separate process, the call returns the lines that the node would have printed as a
+        process.
+
+        Errors:
+
+        - FAILED_PRECONDITION (INVALID_STATE): The node is not a separate process, and the network was created without
+        `max_output_lines`.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def GetReport(self, request, context):
-        """The numbers of the network since its creation, and its result.
+        """Returns delivery and traffic statistics for a network, and the outcome of the run so far.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
         raise NotImplementedError('Method not implemented!')
 
     def GetReplay(self, request, context):
-        """What makes this run: the same again comes of it on any server. UNIMPLEMENTED: the network has real time. FAILED_PRECONDITION: it was not made by
-        CreateNetwork, or has been given too many commands to keep them.
+        """Returns the configuration and the commands that are needed to reproduce an emulated run on any server.
+
+        Errors:
+
+        - UNIMPLEMENTED (UNSUPPORTED): The network runs in real time.
+        - FAILED_PRECONDITION (INVALID_STATE): The network was not created with CreateNetwork, or it has received more than
+        10,000 commands.
         """
         context.set_code(grpc.StatusCode.UNIMPLEMENTED)
         context.set_details('Method not implemented!')
@@ -557,7 +671,7 @@ def add_NetworkServiceServicer_to_server(servicer, server):
 
  # This class is part of an EXPERIMENTAL API.
 class NetworkService(object):
-    """Networks of gossip nodes and what happens to them.
+    """Creates networks of gossip nodes, injects faults into them, and reports how messages spread.
     """
 
     @staticmethod
