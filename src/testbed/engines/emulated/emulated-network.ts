@@ -401,8 +401,8 @@ export class EmulatedNetwork extends Simulator implements Engine, VirtualNodeHos
     return undefined;
   }
 
-  gossipAddress(index: number): string | undefined {
-    return this.externalNode(index)?.gossipAddress;
+  gossipAddress(index: number): string {
+    return this.externalNode(index)?.gossipAddress ?? `virtual:${index}`;
   }
 
   nodeOf(peer: Peer): number | undefined {
