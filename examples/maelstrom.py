@@ -1,11 +1,11 @@
-"""A broadcast node by Maelstrom's protocol. It repeats what a neighbor has not acknowledged; with `--once` it does not."""
+"""A broadcast node for Maelstrom's protocol. It retransmits unacknowledged messages unless `--once` is given."""
 
 import json
 import sys
 import threading
 import time
 
-# Seconds until a message is sent again: longer than the way to a neighbor and back.
+# Retransmission timeout in seconds. It must exceed the round-trip time to a neighbor.
 RETRY_AFTER = 1
 
 
@@ -15,14 +15,14 @@ class Node:
         self.name = ""
         self.topology = {}
         self.messages = set()
-        # By neighbor: what it has not acknowledged, each with the time when it was sent last.
+        # For each neighbor, the unacknowledged messages and the time at which each was last sent.
         self.unacknowledged = {}
 
     def send(self, dest, **body):
         print(json.dumps({"src": self.name, "dest": dest, "body": body}), flush=True)
 
     def receive(self, source, body):
-        answer = {}
+        reply = {}
         kind = body["type"]
         if kind == "gossip_ok":
             for message in body["messages"]:
@@ -36,13 +36,13 @@ class Node:
             self.spread([body["message"]], self.name)
         elif kind == "gossip":
             self.spread(body["messages"], source)
-            answer = {"messages": body["messages"]}
+            reply = {"messages": body["messages"]}
         elif kind == "read":
-            answer = {"messages": sorted(self.messages)}
-        self.send(source, type=f"{kind}_ok", in_reply_to=body.get("msg_id"), **answer)
+            reply = {"messages": sorted(self.messages)}
+        self.send(source, type=f"{kind}_ok", in_reply_to=body.get("msg_id"), **reply)
 
     def spread(self, messages, source):
-        """Sends on what is new, but not to those that the source reaches itself."""
+        """Forwards new messages to the neighbors that are not also neighbors of the source."""
         new = [message for message in messages if message not in self.messages]
         self.messages.update(new)
         reached = {source, *self.topology.get(source, [])} if source != self.name else set()
@@ -54,7 +54,7 @@ class Node:
         self.unacknowledged.setdefault(neighbor, {}).update(dict.fromkeys(messages, time.monotonic()))
         self.send(neighbor, type="gossip", messages=messages)
 
-    def repeat(self):
+    def retransmit(self):
         while True:
             time.sleep(RETRY_AFTER / 4)
             with self.lock:
@@ -67,7 +67,7 @@ class Node:
 
 node = Node()
 if "--once" not in sys.argv:
-    threading.Thread(target=node.repeat, daemon=True).start()
+    threading.Thread(target=node.retransmit, daemon=True).start()
 for line in sys.stdin:
     request = json.loads(line)
     with node.lock:

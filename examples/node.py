@@ -1,4 +1,6 @@
-"""A gossip node: rumors with a coin, Statuses, anti-entropy and private messages. docs/writing-nodes.md shows how it is run."""
+"""A gossip node with rumor mongering, anti-entropy and private messages. See docs/writing-nodes.md for how to run
+it.
+"""
 
 import random
 
@@ -7,9 +9,9 @@ from gossipnode import Node, PeerStatus, PrivateMessage, RefusedError, RumorMess
 
 class Gossiper(Node):
     def on_start(self):
-        self.rumors = {}  # origin: its rumors; the first one has id 1
-        self.in_flight = {}  # (peer, origin, id) of each rumor that a peer has not acknowledged yet: timer
-        self.next_hops = {}  # origin: the peer that brought its newest rumor
+        self.rumors = {}  # origin -> its rumors in order, starting at ID 1
+        self.in_flight = {}  # (peer, origin, id) of an unacknowledged rumor -> timer
+        self.next_hops = {}  # origin -> peer that delivered its latest rumor
         self.every(self.anti_entropy, lambda: self.send_status(self.random_peer()))
         self.every(self.route_rumors, lambda: self.publish(""))
 
@@ -21,7 +23,7 @@ class Gossiper(Node):
         elif destination in self.next_hops:
             self.on_private(PrivateMessage(self.name, 0, text, destination, hop_limit=10))
         else:
-            raise RefusedError(f"nothing has come from {destination} yet, so there is no way to it")
+            raise RefusedError(f"no route to {destination}: no rumor from that node has been received yet")
 
     def on_simple(self, message, sender):
         if message.original_name != self.name:
@@ -29,7 +31,7 @@ class Gossiper(Node):
             self.send_to_all(message, sender)
 
     def on_private(self, message, sender=None):
-        """Sends it back the way that the newest rumor of its destination has come. There is no way to the node itself."""
+        """Forwards a message to the next hop. A node has no route to itself, so forwarding stops at the destination."""
         if message.hop_limit > 0:
             message.hop_limit -= 1
             self.send(self.next_hops.get(message.destination), message)
@@ -62,14 +64,14 @@ class Gossiper(Node):
             self.in_flight[key] = self.set_timer(1, self.flip_coin, key)
 
     def flip_coin(self, key):
-        """Called once for each rumor and peer: at the acknowledgment, or when none has come. With heads the rumor goes on to another peer."""
+        """Called once per rumor and peer, on acknowledgment or timeout. On heads, sends the rumor to another peer."""
         self.in_flight.pop(key).cancel()
         peer, origin, number = key
         if random.random() < 0.5:
             self.send_rumor("FLIPPED COIN sending rumor to", self.random_peer(peer), self.rumors[origin][number - 1])
 
     def on_status(self, status, sender):
-        """Compares what a peer holds with what this node holds: whoever has more sends the first rumor that the other one lacks."""
+        """Compares version vectors. The node that is ahead sends the first rumor that the other node is missing."""
         theirs = {entry.identifier: entry.next_id for entry in status.want}
         missing = self.first_missing(theirs)
         if missing:
@@ -91,7 +93,7 @@ class Gossiper(Node):
         return None
 
     def send_status(self, peer):
-        """Sends the next id that this node expects of each origin."""
+        """Sends this node's version vector: the next expected ID for each origin."""
         self.send(peer, StatusPacket([PeerStatus(origin, self.next_id(origin)) for origin in self.rumors]))
 
     def next_id(self, origin):

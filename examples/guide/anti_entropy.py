@@ -1,4 +1,4 @@
-"""Chapter 5: once a second a node compares with somebody, so that nothing stays lost."""
+"""Chapter 5: anti-entropy, a periodic Status exchange that repairs packet loss."""
 
 from coin import CoinNode
 from gossipnode import run

@@ -1,4 +1,4 @@
-"""Chapter 4: a coin decides whether a rumor goes on to another peer."""
+"""Chapter 4: a coin flip decides whether to send a rumor to another peer."""
 
 import random
 
@@ -13,7 +13,7 @@ class CoinNode(StatusNode):
 
     def on_start(self):
         super().on_start()
-        self.in_flight = {}  # (peer, origin, id): timer
+        self.in_flight = {}  # (peer, origin, id) -> timer
 
     def send_rumor(self, peer, rumor):
         super().send_rumor(peer, rumor)
@@ -30,7 +30,7 @@ class CoinNode(StatusNode):
                 self.flip_coin(key)
 
     def flip_coin(self, key):
-        """Called once for each rumor and peer: at the acknowledgment, or when none has come."""
+        """Called once per rumor and peer, on acknowledgment or timeout."""
         self.in_flight.pop(key).cancel()
         peer, origin, number = key
         other = self.random_peer(peer)

@@ -1,10 +1,10 @@
-"""Chapter 1: a node that prints the messages that come, and sends them on to all its peers."""
+"""Chapter 1: a node that prints each received message and forwards it to all of its peers."""
 
 from gossipnode import Node, SimpleMessage, run
 
 
 class SimpleNode(Node):
-    """A node that sends every message to everybody."""
+    """A node that broadcasts every message to its peers."""
 
     def on_send(self, text, destination):
         self.send_to_all(SimpleMessage(self.name, self.address, text))

@@ -1,4 +1,4 @@
-"""Chapter 7: files in chunks, each asked for by its hash."""
+"""Chapter 7: file sharing, with chunks that are requested by hash."""
 
 from hashlib import sha256
 from pathlib import Path
@@ -17,9 +17,9 @@ class FileNode(RoutingNode):
 
     def on_start(self):
         super().on_start()
-        self.blocks = {}  # hash: chunk or metafile
-        self.files = {}  # metahash: name
-        self.requests = {}  # hash that was asked for: what to do when its block is here, and the timer that asks again
+        self.blocks = {}  # hash -> chunk or metafile
+        self.files = {}  # metahash -> file name
+        self.requests = {}  # requested hash -> (callback, retry timer)
 
     def on_command(self, command):
         if command.request:
@@ -37,7 +37,7 @@ class FileNode(RoutingNode):
         self.files[self.store(metafile)] = name
 
     def store(self, block):
-        """Keeps a block and returns its hash."""
+        """Stores a block and returns its hash."""
         key = sha256(block).digest()
         self.blocks[key] = block
         return key
@@ -50,42 +50,42 @@ class FileNode(RoutingNode):
             self.forward(DataReply(hash_value=request.hash_value, data=block, **self.envelope(request.origin)))
 
     def download(self, name, metahash, source):
-        """Asks for what is missing: first the metafile, then one chunk after the other."""
+        """Requests the next missing block: first the metafile, then each chunk in order."""
 
-        def go_on():
+        def resume():
             self.download(name, metahash, source)
 
         if metahash not in self.blocks:
             print(f"DOWNLOADING metafile of {name} from {source}")
-            return self.fetch(metahash, source, go_on)
+            return self.fetch(metahash, source, resume)
         self.files[metahash] = name
         hashes = self.hashes_of(metahash)
         for number, key in enumerate(hashes, 1):
             if key not in self.blocks:
                 print(f"DOWNLOADING {name} chunk {number} from {source}")
-                return self.fetch(key, source, go_on)
+                return self.fetch(key, source, resume)
         self.save(name, b"".join(self.blocks[key] for key in hashes))
 
     def hashes_of(self, metahash):
-        """The hashes of the chunks of a file."""
+        """Returns the hashes of a file's chunks."""
         metafile = self.blocks[metahash]
         return [metafile[start : start + HASH] for start in range(0, len(metafile), HASH)]
 
-    def fetch(self, key, source, go_on, attempts=ATTEMPTS):
-        """Asks for a block until it comes."""
+    def fetch(self, key, source, resume, attempts=ATTEMPTS):
+        """Requests a block, and retries until it arrives or the attempts run out."""
         if attempts == 0:
-            return print(source, "does not answer")
+            return print(source, "is not responding")
         self.forward(DataRequest(hash_value=key, **self.envelope(source)))
-        self.requests[key] = go_on, self.set_timer(RETRY_TIME, self.fetch, key, source, go_on, attempts - 1)
+        self.requests[key] = resume, self.set_timer(RETRY_TIME, self.fetch, key, source, resume, attempts - 1)
 
     def on_data_reply(self, reply, _):
         if reply.destination != self.name:
             return self.forward(reply)
         if reply.hash_value in self.requests and sha256(reply.data).digest() == reply.hash_value:
             self.store(reply.data)
-            go_on, timer = self.requests.pop(reply.hash_value)
+            resume, timer = self.requests.pop(reply.hash_value)
             timer.cancel()
-            go_on()
+            resume()
 
     def save(self, name, content):
         directory = Path("_Downloads")

@@ -1,4 +1,4 @@
-"""Chapter 6: rumors show the way to their origins, and private messages take it."""
+"""Chapter 6: routing tables and private messages."""
 
 from anti_entropy import AntiEntropyNode
 from gossipnode import PrivateMessage, RefusedError, run
@@ -7,15 +7,15 @@ HOP_LIMIT = 10
 
 
 class RoutingNode(AntiEntropyNode):
-    """Knows for each origin the peer that brought its newest rumor: the next hop to it."""
+    """Uses the peer that delivered an origin's latest rumor as the next hop to that origin."""
 
     def on_start(self):
         super().on_start()
-        self.next_hops = {}  # origin: peer
+        self.next_hops = {}  # origin -> peer
         self.every(self.route_rumors, self.publish_route)
 
     def publish_route(self):
-        """Publishes a rumor without a text, so that others know the way to this node."""
+        """Publishes a rumor without a text, so that other nodes learn a route to this node."""
         self.publish("")
 
     def accept(self, rumor, sender=None):
@@ -31,14 +31,14 @@ class RoutingNode(AntiEntropyNode):
         elif destination in self.next_hops:
             self.forward(PrivateMessage(text=text, **self.envelope(destination)))
         else:
-            raise RefusedError(f"No rumor of {destination} has come yet, so there is no way to it.")
+            raise RefusedError(f"No route to {destination}: no rumor from that node has been received yet.")
 
     def envelope(self, destination):
-        """The fields of every message that is for one node."""
+        """Returns the header fields of a routed message."""
         return {"origin": self.name, "destination": destination, "hop_limit": HOP_LIMIT}
 
     def forward(self, message):
-        """Sends a message one hop further on its way; drops it where there is no way, or no hop left."""
+        """Sends a message to its next hop. Drops the message if there is no route or the hop limit is 0."""
         if message.hop_limit > 0:
             message.hop_limit -= 1
             self.send(self.next_hops.get(message.destination), message)

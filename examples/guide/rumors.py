@@ -1,14 +1,14 @@
-"""Chapter 2: rumors with numbers, each sent to one random peer and acknowledged."""
+"""Chapter 2: numbered rumors that are sent to one random peer and acknowledged."""
 
 from datagrams import SimpleNode
 from gossipnode import PeerStatus, RumorMessage, StatusPacket, run
 
 
 class RumorNode(SimpleNode):
-    """Holds of each origin the rumors 1, 2, 3 … without a gap."""
+    """Stores each origin's rumors in order, without gaps."""
 
     def on_start(self):
-        self.rumors = {}  # origin: list of its rumors; the first one has id 1
+        self.rumors = {}  # origin -> its rumors in order, starting at ID 1
 
     def next_id(self, origin):
         return len(self.rumors.get(origin, [])) + 1
@@ -28,7 +28,7 @@ class RumorNode(SimpleNode):
         self.send_status(sender)
 
     def accept(self, rumor, sender=None):
-        """Stores a new rumor and sends it on."""
+        """Stores a new rumor and forwards it to a random peer."""
         self.rumors.setdefault(rumor.origin, []).append(rumor)
         peer = self.random_peer(sender)
         if peer is not None:

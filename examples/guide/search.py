@@ -1,4 +1,4 @@
-"""Chapter 8: a search asks as many nodes as its budget allows."""
+"""Chapter 8: file search, with a budget that limits the number of nodes queried."""
 
 import random
 from fnmatch import fnmatchcase
@@ -12,13 +12,13 @@ DUPLICATE_TIME = 0.5  # seconds
 
 
 class SearchNode(FileNode):
-    """Finds files by words in their names."""
+    """Finds files by keywords in their names."""
 
     def on_start(self):
         super().on_start()
-        self.recent = set()  # (origin, keywords) of the last half second
-        self.found = {}  # (metahash, node): the chunks that it has
-        self.full = None  # the full matches of the search that goes on
+        self.recent = set()  # (origin, keywords) of requests from the last half second
+        self.found = {}  # (metahash, node) -> chunks that the node has
+        self.full = None  # full matches of the active search
 
     def on_command(self, command):
         if not command.keywords:
@@ -27,14 +27,14 @@ class SearchNode(FileNode):
         self.search(command.keywords.split(","), command.budget)
 
     def download(self, name, metahash, source):
-        """Where the client names no source, it is a node that a search has found."""
+        """If the client gives no source, downloads from a node that a search has found."""
         found = [node for key, node in self.found if key == metahash]
         if not source and not found:
-            raise RefusedError(f"Search first: no node is known that has {name}.")
+            raise RefusedError(f"No node is known to have {name}. Search for the file first.")
         super().download(name, metahash, source or random.choice(found))
 
     def search(self, keywords, budget, following=FIRST_BUDGET):
-        """Without a budget a search is repeated with a larger one until it has found enough."""
+        """If no budget is given, repeats the search with a doubled budget until there are enough matches."""
         self.spread_request(SearchRequest(self.name, budget or following, keywords))
         if not budget and following < LAST_BUDGET:
             self.set_timer(1, self.search_again, keywords, 2 * following)
@@ -60,7 +60,7 @@ class SearchNode(FileNode):
         return SearchResult(self.files[metahash], metahash, held, len(hashes))
 
     def spread_request(self, request, sender=None):
-        """Takes 1 off the budget and splits the rest over the other peers."""
+        """Subtracts 1 from the budget and divides the remainder among the other peers."""
         others = [peer for peer in self.peers if peer != sender]
         random.shuffle(others)
         for place, peer in enumerate(others):

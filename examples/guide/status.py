@@ -1,11 +1,11 @@
-"""Chapter 3: what a Status of a peer is good for: each learns what it has missed."""
+"""Chapter 3: nodes compare Status packets to find the rumors that they are missing."""
 
 from gossipnode import run
 from rumors import RumorNode
 
 
 class StatusNode(RumorNode):
-    """Compares what it holds with what its peers hold."""
+    """Compares its version vector with each peer's version vector."""
 
     def on_status(self, status, sender):
         theirs = {entry.identifier: entry.next_id for entry in status.want}
@@ -18,7 +18,7 @@ class StatusNode(RumorNode):
             print("IN SYNC WITH", sender)
 
     def first_missing(self, theirs):
-        """The first rumor that a peer with these next ids lacks."""
+        """Returns the first rumor that a peer with this version vector is missing, or None."""
         for origin, rumors in self.rumors.items():
             held = max(theirs.get(origin, 1), 1) - 1
             if held < len(rumors):

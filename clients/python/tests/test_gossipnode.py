@@ -1,4 +1,4 @@
-"""The library for nodes: its packets, and a node that is played over stdio and on sockets."""
+"""Tests for gossipnode: packet encoding, and nodes that run over stdio and on sockets."""
 
 from __future__ import annotations
 
@@ -42,34 +42,34 @@ run(Counter)
 
 
 @pytest.mark.parametrize("datagram", COURSE)
-def test_packets_are_written_as_by_the_go_codec(datagram: str) -> None:
+def test_encoding_matches_the_go_codec(datagram: str) -> None:
     message = decode_packet(bytes.fromhex(datagram))
     assert message is not None
     assert encode_packet(message).hex() == datagram
 
 
-def test_fields_are_those_of_the_protocol() -> None:
+def test_fields_are_decoded_in_protocol_order() -> None:
     private = decode_packet(bytes.fromhex("220e0a014110011a024869220142280a"))
     assert private == PrivateMessage("A", 1, "Hi", "B", 10)
 
 
 @pytest.mark.parametrize(
-    ("datagram", "fault"),
+    ("datagram", "problem"),
     [
         ("", "no message"),
-        ("0a", "cut off"),
+        ("0a", "truncated"),
         ("12080a014110011a01781a00", "two messages"),
         ("12070a014110001a00", "id 0"),
         ("12060a0010011a00", "an empty name"),
         ("120d0a0141108080808080011a0178", "an id of 36 bits"),
-        ("12060a0141120178", "a number that is a text"),
+        ("12060a0141120178", "wrong wire type"),
     ],
 )
-def test_what_is_no_packet_is_dropped(datagram: str, fault: str) -> None:
-    assert decode_packet(bytes.fromhex(datagram)) is None, fault
+def test_invalid_packet_is_dropped(datagram: str, problem: str) -> None:
+    assert decode_packet(bytes.fromhex(datagram)) is None, problem
 
 
-def test_a_text_that_is_not_utf_8_goes_on_as_it_came() -> None:
+def test_invalid_utf_8_survives_a_round_trip() -> None:
     datagram = bytes.fromhex("12080a014110011a01ff")
     message = decode_packet(datagram)
     assert message is not None
@@ -83,7 +83,7 @@ def program(tmp_path: Path) -> Path:
     return path
 
 
-def play(program: Path, events: list[dict[str, Any]]) -> list[dict[str, Any]]:
+def run_stdio(program: Path, events: list[dict[str, Any]]) -> list[dict[str, Any]]:
     lines = "".join(json.dumps(event) + "\n" for event in events)
     run = subprocess.run([sys.executable, program, "--stdio"], input=lines, capture_output=True, text=True, timeout=60)
     assert (run.returncode, run.stderr) == (0, "")
@@ -94,9 +94,11 @@ START = {"event": "start", "now": 0, "name": "n1", "address": "10.0.0.1:5000", "
 RUMOR = {"event": "datagram", "now": 12, "from": "10.0.0.2:5000", "data": "EgwKAUEQARoFSGVsbG8="}
 
 
-def test_each_event_is_answered_by_actions_and_done(program: Path) -> None:
-    answers = play(program, [START, RUMOR, {"event": "send", "now": 20, "text": "now"}, {"event": "news of another year", "now": 30}])
-    assert answers == [
+def test_each_event_produces_actions_followed_by_done(program: Path) -> None:
+    actions = run_stdio(
+        program, [START, RUMOR, {"event": "send", "now": 20, "text": "now"}, {"event": "unknown", "now": 30}]
+    )
+    assert actions == [
         {"reusable": True},
         {"timer": "print 1", "after": 1500},
         {"done": True},
@@ -113,12 +115,12 @@ def test_each_event_is_answered_by_actions_and_done(program: Path) -> None:
     ]
 
 
-def test_no_incarnation_finds_the_variables_of_another_one(program: Path) -> None:
-    once = play(program, [START, RUMOR])
-    assert play(program, [START, RUMOR, START, RUMOR]) == once + once
+def test_incarnations_do_not_share_global_state(program: Path) -> None:
+    once = run_stdio(program, [START, RUMOR])
+    assert run_stdio(program, [START, RUMOR, START, RUMOR]) == once + once
 
 
-def test_files_that_a_node_writes_are_complete(tmp_path: Path) -> None:
+def test_open_files_are_flushed_when_an_incarnation_ends(tmp_path: Path) -> None:
     program = tmp_path / "node.py"
     program.write_text(
         "from gossipnode import Node, run\n"
@@ -126,14 +128,18 @@ def test_files_that_a_node_writes_are_complete(tmp_path: Path) -> None:
         "class Logger(Node):\n    def on_start(self): log.write(self.name)\n"
         "run(Logger)\n"
     )
-    play(program, [START, {**START, "name": "n2"}])
+    run_stdio(program, [START, {**START, "name": "n2"}])
     assert (tmp_path / "log").read_text() == "n1n2"
 
 
-def test_a_fault_in_a_node_ends_it_and_is_shown(tmp_path: Path) -> None:
+def test_exception_in_a_handler_stops_the_node_with_a_traceback(tmp_path: Path) -> None:
     program = tmp_path / "node.py"
-    program.write_text("from gossipnode import Node, run\nclass Bad(Node):\n    def on_start(self): self.oops()\nrun(Bad)\n")
-    run = subprocess.run([sys.executable, program, "--stdio"], input=json.dumps(START), capture_output=True, text=True, timeout=60)
+    program.write_text(
+        "from gossipnode import Node, run\nclass Bad(Node):\n    def on_start(self): self.oops()\nrun(Bad)\n"
+    )
+    run = subprocess.run(
+        [sys.executable, program, "--stdio"], input=json.dumps(START), capture_output=True, text=True, timeout=60
+    )
     assert run.returncode == 1
     assert "'Bad' object has no attribute 'oops'" in run.stderr
 
@@ -157,16 +163,18 @@ def node(program: Path, ports: list[int]) -> Iterator[subprocess.Popen[str]]:
         process.kill()
 
 
-def test_the_same_node_answers_on_a_socket(node: subprocess.Popen[str], ports: list[int]) -> None:
+def test_node_replies_on_a_udp_socket(node: subprocess.Popen[str], ports: list[int]) -> None:
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as peer:
         peer.settimeout(0.1)
-        assert decode_packet(ask(peer, encode_packet(RumorMessage("A", 1, "Hello")), ports[1])) == RumorMessage("n1", 1, "Hello")
+        assert decode_packet(
+            send_until_reply(peer, encode_packet(RumorMessage("A", 1, "Hello")), ports[1])
+        ) == RumorMessage("n1", 1, "Hello")
         assert node.stdout is not None
         assert node.stdout.readline() == f"RUMOR origin A from 127.0.0.1:{peer.getsockname()[1]} ID 1 contents Hello\n"
 
 
-def ask(peer: socket.socket, datagram: bytes, port: int) -> bytes:
-    """Sends until the node is up and answers."""
+def send_until_reply(peer: socket.socket, datagram: bytes, port: int) -> bytes:
+    """Resends a datagram until the node has started and replies."""
     while True:
         peer.sendto(datagram, ("127.0.0.1", port))
         try:
@@ -175,14 +183,14 @@ def ask(peer: socket.socket, datagram: bytes, port: int) -> bytes:
             continue
 
 
-def test_a_client_is_told_why_a_node_refuses(node: subprocess.Popen[str], program: Path, ports: list[int]) -> None:
+def test_client_prints_why_a_command_failed(node: subprocess.Popen[str], program: Path, ports: list[int]) -> None:
     client = [sys.executable, str(program), f"-UIPort={ports[0]}", "-msg=now"]
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as peer:
         peer.settimeout(0.1)
-        ask(peer, encode_packet(RumorMessage("A", 1, "")), ports[1])
+        send_until_reply(peer, encode_packet(RumorMessage("A", 1, "")), ports[1])
     refused = subprocess.run(client, capture_output=True, text=True, timeout=60)
     assert (refused.returncode, refused.stderr) == (1, "not now\n")
     node.kill()
     node.wait()
     alone = subprocess.run(client, capture_output=True, text=True, timeout=60)
-    assert (alone.returncode, alone.stderr) == (1, f"There is no node with -UIPort={ports[0]}.\n")
+    assert (alone.returncode, alone.stderr) == (1, f"No node is listening on -UIPort={ports[0]}.\n")

@@ -1,14 +1,16 @@
-"""The easiest way to write a gossip node: handlers in, packets out, and the same program on a UDP socket or in virtual time.
+"""A library for writing gossip nodes that run unchanged on a UDP socket or in virtual time.
 
-    from gossipnode import Node, RumorMessage, run
+Example:
+    from gossipnode import Node, run
 
     class Gossiper(Node):
         def on_rumor(self, rumor, sender):
-            ...
+            self.send(self.random_peer(sender), rumor)
 
     run(Gossiper)
 
-It needs nothing but Python: copy this directory next to your program to hand both in.
+The library depends only on the standard library, so you can copy this directory next to your program and submit both.
+See docs/writing-nodes.md.
 """
 
 from ._host import Timer

@@ -1,4 +1,4 @@
-"""The client of a node on this machine."""
+"""Command-line client for a node on the local machine."""
 
 from __future__ import annotations
 
@@ -8,22 +8,22 @@ import sys
 from ._codec import encode
 from .command import Command
 
-PATIENCE = 3
-"""Seconds to wait for the node's answer. Nodes of other programs have none."""
+REPLY_TIMEOUT_SECONDS = 3
+"""Maximum wait for the node's reply. Nodes that do not use this library never reply."""
 
 
 def send_command(command: Command, ui_port: int) -> None:
-    """Hands a command to the node with this port. Ends the program with the node's reason where it refuses."""
+    """Sends a command to the node on ``ui_port``. Exits with an error message if the node rejects the command."""
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as connection:
-        connection.settimeout(PATIENCE)
+        connection.settimeout(REPLY_TIMEOUT_SECONDS)
         connection.connect(("127.0.0.1", ui_port))
         try:
             connection.send(encode(command))
             reason = connection.recv(65536).decode()
         except ConnectionRefusedError:
-            reason = f"There is no node with -UIPort={ui_port}."
+            reason = f"No node is listening on -UIPort={ui_port}."
         except TimeoutError:
-            print(f"The node with -UIPort={ui_port} has not answered in {PATIENCE} s.", file=sys.stderr)
+            print(f"The node on -UIPort={ui_port} did not reply within {REPLY_TIMEOUT_SECONDS} s.", file=sys.stderr)
             return
     if reason:
         sys.exit(reason)

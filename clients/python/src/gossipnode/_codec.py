@@ -1,6 +1,7 @@
-"""The encoding of packets: protobuf as the course's Go codec writes it.
+"""Protobuf encoding that is compatible with the Go codec of the EPFL course (CS-438).
 
-A field's number is its place in its class. Every text and number is written, also an empty one (docs/protocol.md, W5 to W14).
+A field's number is its position in its dataclass. Strings and integers are always written, even if they are empty or
+zero (docs/protocol.md, W5 to W14).
 """
 
 from __future__ import annotations
@@ -11,51 +12,51 @@ Message = TypeVar("Message")
 
 VARINT, BYTES = 0, 2
 FIXED_SIZES = {1: 8, 5: 4}
-"""Wire types that no packet has: a reader skips them."""
-NARROW = {"id", "next_id", "hop_limit"}
-"""Fields of 32 bits; other numbers have 64."""
+"""Sizes of the fixed-width wire types, in bytes. No packet uses these types, so the decoder skips them."""
+UINT32_FIELDS = {"id", "next_id", "hop_limit"}
+"""Names of the 32-bit integer fields. All other integers are 64-bit."""
 
-FIELDS: dict[type, dict[int, tuple[str, Any]]] = {}
-"""What `fields_of` has returned: it takes a while to find out."""
+FIELD_CACHE: dict[type, dict[int, tuple[str, Any]]] = {}
+"""Results of `get_fields`, cached because resolving type hints is slow."""
 
 
 class MalformedError(Exception):
-    """Bytes that are no message."""
+    """The input is not a valid encoding of the message."""
 
 
 def encode(message: Any) -> bytes:
-    """The bytes of a message."""
-    fields = fields_of(type(message)).items()
+    """Encodes a dataclass instance."""
+    fields = get_fields(type(message)).items()
     return b"".join(encode_field(number, kind, getattr(message, name)) for number, (name, kind) in fields)
 
 
-def fields_of(message_type: type) -> dict[int, tuple[str, Any]]:
-    """Name and type of each field, by its number."""
-    if message_type not in FIELDS:
-        FIELDS[message_type] = dict(enumerate(get_type_hints(message_type).items(), 1))
-    return FIELDS[message_type]
+def get_fields(message_type: type) -> dict[int, tuple[str, Any]]:
+    """Returns the name and type of each field, keyed by field number."""
+    if message_type not in FIELD_CACHE:
+        FIELD_CACHE[message_type] = dict(enumerate(get_type_hints(message_type).items(), 1))
+    return FIELD_CACHE[message_type]
 
 
 def encode_field(number: int, kind: Any, value: Any) -> bytes:
-    """One field with its number."""
+    """Encodes a field, including its tag."""
     if kind is int:
-        return encode_number(number << 3 | VARINT) + encode_number(value)
+        return encode_varint(number << 3 | VARINT) + encode_varint(value)
     if kind == list[int]:
-        return encode_block(number, b"".join(map(encode_number, value)))
+        return encode_length_delimited(number, b"".join(map(encode_varint, value)))
     if get_origin(kind) is list:
         return b"".join(encode_field(number, get_args(kind)[0], item) for item in value)
     if kind is str:
-        return encode_block(number, value.encode("utf-8", "surrogateescape"))
-    return encode_block(number, value if kind is bytes else encode(value))
+        return encode_length_delimited(number, value.encode("utf-8", "surrogateescape"))
+    return encode_length_delimited(number, value if kind is bytes else encode(value))
 
 
-def encode_block(number: int, content: bytes) -> bytes:
-    """A field that is a piece of bytes."""
-    return encode_number(number << 3 | BYTES) + encode_number(len(content)) + content
+def encode_length_delimited(number: int, content: bytes) -> bytes:
+    """Encodes a length-delimited field, including its tag."""
+    return encode_varint(number << 3 | BYTES) + encode_varint(len(content)) + content
 
 
-def encode_number(value: int) -> bytes:
-    """A varint: seven bits a byte, the lowest first."""
+def encode_varint(value: int) -> bytes:
+    """Encodes an integer as a varint: seven bits per byte, least significant group first."""
     encoded = bytearray()
     while value > 0x7F:
         encoded.append(value & 0x7F | 0x80)
@@ -65,9 +66,9 @@ def encode_number(value: int) -> bytes:
 
 
 def decode(message_type: type[Message], content: bytes) -> Message:
-    """The message that these bytes are. Unknown fields are skipped. Raises MalformedError."""
+    """Decodes a message and skips unknown fields. Raises MalformedError."""
     message = message_type()
-    fields = fields_of(message_type)
+    fields = get_fields(message_type)
     for number, value in read_fields(content):
         if number in fields:
             name, kind = fields[number]
@@ -76,71 +77,71 @@ def decode(message_type: type[Message], content: bytes) -> Message:
 
 
 def set_field(message: Any, name: str, kind: Any, value: Any) -> None:
-    """Puts a field as it came into a message; a repeated one is added to its list."""
+    """Decodes a raw value into a field of a message. Appends the value if the field is repeated."""
     if kind == list[int]:
-        getattr(message, name).extend([value] if isinstance(value, int) else read_numbers(value))
+        getattr(message, name).extend([value] if isinstance(value, int) else read_packed_varints(value))
     elif get_origin(kind) is list:
         getattr(message, name).append(decode_value(get_args(kind)[0], value))
     else:
         setattr(message, name, decode_value(kind, value))
-        if name in NARROW and getattr(message, name) >= 1 << 32:
-            raise MalformedError(f"{name} has more than 32 bits")
+        if name in UINT32_FIELDS and getattr(message, name) >= 1 << 32:
+            raise MalformedError(f"{name} exceeds 32 bits")
 
 
 def decode_value(kind: Any, value: int | bytes | None) -> Any:
-    """A field as its type wants it."""
+    """Converts a raw value to the field's type."""
     if not isinstance(value, int if kind is int else bytes):
-        raise MalformedError("a field of another type")
+        raise MalformedError("field has the wrong wire type")
     if isinstance(value, int) or kind is bytes:
         return value
     return value.decode("utf-8", "surrogateescape") if kind is str else decode(kind, value)
 
 
 def read_fields(content: bytes) -> list[tuple[int, int | bytes | None]]:
-    """Number and value of each field: a number, bytes, or None for a wire type that no packet has."""
+    """Returns the number and raw value of each field. The value is None for fixed-width wire types."""
     fields: list[tuple[int, int | bytes | None]] = []
-    place = 0
-    while place < len(content):
-        tag, place = read_number(content, place)
+    offset = 0
+    while offset < len(content):
+        tag, offset = read_varint(content, offset)
         value: int | bytes | None = None
         wire_type = tag & 7
         if wire_type == VARINT:
-            value, place = read_number(content, place)
+            value, offset = read_varint(content, offset)
         elif wire_type == BYTES:
-            length, place = read_number(content, place)
-            value = content[place : place + length]
-            place += length
+            length, offset = read_varint(content, offset)
+            value = content[offset : offset + length]
+            offset += length
         elif wire_type in FIXED_SIZES:
-            place += FIXED_SIZES[wire_type]
+            offset += FIXED_SIZES[wire_type]
         else:
-            raise MalformedError(f"wire type {wire_type}")
-        if place > len(content) or tag >> 3 == 0:
-            raise MalformedError("a field that does not end, or has no number")
+            raise MalformedError(f"unsupported wire type {wire_type}")
+        if offset > len(content) or tag >> 3 == 0:
+            raise MalformedError("field is truncated or has field number 0")
         fields.append((tag >> 3, value))
     return fields
 
 
-def read_numbers(content: bytes) -> list[int]:
-    """A packed list."""
+def read_packed_varints(content: bytes) -> list[int]:
+    """Decodes a packed repeated field."""
     numbers = []
-    place = 0
-    while place < len(content):
-        number, place = read_number(content, place)
+    offset = 0
+    while offset < len(content):
+        number, offset = read_varint(content, offset)
         numbers.append(number)
     return numbers
 
 
-def read_number(content: bytes, place: int) -> tuple[int, int]:
-    """A varint, and the place after it."""
+def read_varint(content: bytes, offset: int) -> tuple[int, int]:
+    """Returns the varint at ``offset`` and the offset that follows it."""
     value = 0
     for shift in range(0, 70, 7):
-        if place == len(content):
+        if offset == len(content):
             break
-        byte = content[place]
-        place += 1
+        byte = content[offset]
+        offset += 1
         value |= (byte & 0x7F) << shift
         if byte < 0x80:
             if value >= 1 << 64:
                 break
-            return value, place
-    raise MalformedError("a number that does not end, or has more than 64 bits")
+            return value, offset
+    raise MalformedError("varint is truncated or exceeds 64 bits")

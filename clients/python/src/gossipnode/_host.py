@@ -1,4 +1,4 @@
-"""What runs a node: its clock, its timers, and its way to other nodes. There is one for sockets and one for virtual time."""
+"""The runtime interface of a node: clock, timers and transport. It is implemented for sockets and for virtual time."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from typing import Callable
 
 
 class Host(ABC):
-    """Keeps the calls that timers wait for. Times are seconds."""
+    """Base class for runtimes. It stores the callbacks of pending timers. Times are in seconds."""
 
     def __init__(self) -> None:
         self._calls: dict[str, Callable[[], None]] = {}
@@ -16,18 +16,18 @@ class Host(ABC):
     @property
     @abstractmethod
     def now(self) -> float:
-        """Seconds since some time before the node started."""
+        """The current time, in seconds since an arbitrary starting point."""
 
     @abstractmethod
     def send(self, datagram: bytes, to: str) -> None:
-        """Sends a datagram to an address, `ip:port`."""
+        """Sends a datagram to an `ip:port` address."""
 
     @abstractmethod
     def schedule(self, timer: str, seconds: float | None) -> None:
-        """Calls `fire` with that name after so many seconds; None: not any more."""
+        """Arranges for `fire(timer)` to be called after a delay. A delay of None cancels the timer."""
 
     def set_timer(self, seconds: float, call: Callable[[], None], name: str) -> Timer:
-        """Calls a function later. The name is for those who read the lines of JSON."""
+        """Schedules a callback. ``name`` labels the timer in the JSON Lines output."""
         self._timer_count += 1
         timer = f"{name} {self._timer_count}"
         self._calls[timer] = call
@@ -35,24 +35,24 @@ class Host(ABC):
         return Timer(self, timer)
 
     def cancel_timer(self, timer: str) -> None:
-        """Forgets a call, if it has not happened yet."""
+        """Cancels a timer if it is still pending."""
         if self._calls.pop(timer, None) is not None:
             self.schedule(timer, None)
 
     def fire(self, timer: str) -> None:
-        """Calls what a timer waits for."""
+        """Runs a timer's callback unless the timer was canceled."""
         call = self._calls.pop(timer, None)
         if call is not None:
             call()
 
 
 class Timer:
-    """A call that happens later, unless it is canceled."""
+    """A scheduled call, returned by `Node.set_timer`."""
 
     def __init__(self, host: Host, name: str) -> None:
         self._host = host
         self._name = name
 
     def cancel(self) -> None:
-        """Keeps the call from happening. Does nothing if it has happened."""
+        """Cancels the call. Has no effect if the timer has already fired."""
         self._host.cancel_timer(self._name)

@@ -1,4 +1,4 @@
-"""The command line of a node: the flags of the course, those of its clients, and `--stdio`."""
+"""Command-line entry point. It accepts the node and client flags of the EPFL course, and `--stdio`."""
 
 from __future__ import annotations
 
@@ -11,19 +11,30 @@ from typing import Any
 from ._client import send_command
 from ._stdio import run_in_virtual_time
 from ._sockets import SocketHost
-from ._start import Start
+from ._config import NodeConfig
 from .command import Command
 from .node import Node
 
 
 def run(node_type: type[Node]) -> None:
-    """Runs a program that is a node.
+    """Parses the command line and runs the program in one of three modes.
 
-    With the flags of the course (`-name Ann -UIPort 10001 …`) the node is on a UDP socket. With those of the course's clients (`-UIPort
-    10001 -msg hello`) the program hands a command to the node with that port, and ends. With `--stdio` it plays nodes in virtual time.
+    - With node flags (`-name Ann -UIPort 10001`), it runs a node on a UDP socket until the process is stopped.
+    - With client flags (`-UIPort 10001 -msg hello`), it sends a command to the node on that port and returns.
+    - With `--stdio`, it runs a node in virtual time until standard input closes.
+
+    Args:
+        node_type: The subclass of `Node` to run.
+
+    Raises:
+        SystemExit: A flag is invalid, a port is unavailable, or the node rejects the command.
+
+    Example:
+        if __name__ == "__main__":
+            run(Gossiper)
     """
     options = read_flags()
-    command = command_of(options)
+    command = command_from_flags(options)
     if options.stdio:
         run_in_virtual_time(node_type)
     elif command is not None:
@@ -32,56 +43,80 @@ def run(node_type: type[Node]) -> None:
         sys.stdout.reconfigure(line_buffering=True, errors="surrogateescape")  # type: ignore[union-attr]
         random.seed(options.seed)
         host = SocketHost(options.gossipAddr, options.UIPort)
-        host.serve(node_type(start_of(options, host.address), host))
+        host.serve(node_type(config_from_flags(options, host.address), host))
 
 
 def read_flags() -> argparse.Namespace:
-    """The command line. Flags may have one dash or two, and `=` or a blank."""
-    parser = argparse.ArgumentParser(description="A gossip node, and its client.", allow_abbrev=False)
-    node = parser.add_argument_group("a node")
-    client = parser.add_argument_group("a client of the node with this -UIPort")
+    """Parses the command line. A flag takes one or two dashes, and `=` or a space before its value."""
+    parser = argparse.ArgumentParser(
+        description="Run a gossip node, or send a command to a running node.", allow_abbrev=False
+    )
+    node = parser.add_argument_group("node options")
+    client = parser.add_argument_group("client options (sent to the node on -UIPort)")
 
     def add(group: Any, name: str, **options: Any) -> None:
         group.add_argument(f"-{name}", f"--{name}", **options)
 
-    add(node, "UIPort", type=int, default=10000, help="port for clients (%(default)s)")
-    add(node, "gossipAddr", type=parse_address, default="127.0.0.1:5000", help="ip:port for other nodes (%(default)s)")
-    add(node, "name", default="", help="its name; without one, its address")
-    add(node, "peers", type=parse_addresses, default=[], help="the nodes that it knows: ip:port,ip:port")
-    add(node, "antiEntropy", type=float, default=1, help="seconds between two Statuses (%(default)s); 0: none")
-    add(node, "rtimer", type=float, default=0, help="seconds between two route rumors (%(default)s); 0: none")
-    add(node, "simple", action="store_true", help="send every text to everybody")
-    add(node, "seed", type=int, help="a number for its random choices")
-    add(node, "stdio", action="store_true", help="play nodes in virtual time, over stdio")
-    add(client, "msg", default="", help="a text to send")
-    add(client, "dest", default="", help="the node that a text is for, or that has a file")
-    add(client, "file", default="", help="a file to share, or the name for one to download")
-    add(client, "request", type=bytes.fromhex, default=b"", help="the metahash of a file to download")
-    add(client, "keywords", default="", help="words to search files for, with commas")
-    add(client, "budget", type=int, default=0, help="how many nodes a search may ask")
+    add(node, "UIPort", type=int, default=10000, help="port for client commands (default: %(default)s)")
+    add(
+        node,
+        "gossipAddr",
+        type=parse_address,
+        default="127.0.0.1:5000",
+        help="ip:port for gossip traffic (default: %(default)s)",
+    )
+    add(node, "name", default="", help="node name (default: the gossip address)")
+    add(node, "peers", type=parse_addresses, default=[], help="comma-separated ip:port addresses of the initial peers")
+    add(
+        node,
+        "antiEntropy",
+        type=float,
+        default=1,
+        help="anti-entropy interval in seconds, or 0 to disable (default: %(default)s)",
+    )
+    add(
+        node,
+        "rtimer",
+        type=float,
+        default=0,
+        help="route rumor interval in seconds, or 0 to disable (default: %(default)s)",
+    )
+    add(node, "simple", action="store_true", help="use simple mode, which broadcasts each message to all peers")
+    add(node, "seed", type=int, help="seed for the random number generator")
+    add(node, "stdio", action="store_true", help="run in virtual time over standard input and output")
+    add(client, "msg", default="", help="message to send")
+    add(client, "dest", default="", help="recipient of a private message, or node to download from")
+    add(client, "file", default="", help="file to share, or name under which to save a download")
+    add(client, "request", type=bytes.fromhex, default=b"", help="metahash of the file to download")
+    add(client, "keywords", default="", help="comma-separated keywords for a file search")
+    add(client, "budget", type=int, default=0, help="maximum number of nodes that a search queries")
     return parser.parse_args()
 
 
-def start_of(options: argparse.Namespace, address: str) -> Start:
-    """What the flags say about a node."""
-    return Start(options.name or address, address, options.peers, options.antiEntropy, options.rtimer, options.simple)
+def config_from_flags(options: argparse.Namespace, address: str) -> NodeConfig:
+    """Builds the node configuration from the flags."""
+    return NodeConfig(
+        options.name or address, address, options.peers, options.antiEntropy, options.rtimer, options.simple
+    )
 
 
-def command_of(options: argparse.Namespace) -> Command | None:
-    """What the flags ask a node for; None: they start one."""
+def command_from_flags(options: argparse.Namespace) -> Command | None:
+    """Returns the client command in the flags, or None if the flags start a node."""
     command = Command(options.msg, options.dest, options.file, options.request, options.keywords, options.budget)
     return None if command == Command() else command
 
 
 def parse_address(text: str) -> str:
-    """`ip:port`, also of a host with a name."""
+    """Resolves `host:port` to `ip:port`."""
     host, _, port = text.rpartition(":")
     try:
         return f"{socket.gethostbyname(host)}:{int(port)}"
     except (OSError, ValueError):
-        raise argparse.ArgumentTypeError(f"{text!r} is no address: write ip:port, as 127.0.0.1:5000") from None
+        raise argparse.ArgumentTypeError(
+            f"invalid address {text!r}: expected ip:port, for example 127.0.0.1:5000"
+        ) from None
 
 
 def parse_addresses(text: str) -> list[str]:
-    """Addresses with commas between them."""
+    """Parses a comma-separated list of addresses."""
     return [parse_address(address) for address in text.split(",") if address]

@@ -1,4 +1,4 @@
-"""A node on a UDP socket, with a second one for its client."""
+"""Runs a node in real time, with one UDP socket for gossip and another for client commands."""
 
 from __future__ import annotations
 
@@ -12,12 +12,12 @@ from ._host import Host
 from .command import Command
 from .node import Node, RefusedError
 
-BUFFER = 1 << 22
-"""Bytes that the system is asked to keep while the node is busy; it may give less."""
+RECEIVE_BUFFER_BYTES = 1 << 22
+"""Requested size of the socket receive buffer. The operating system may grant less."""
 
 
 class SocketHost(Host):
-    """Sends datagrams, and calls the node with what comes and when its timers end: one after the other."""
+    """A single-threaded event loop that dispatches datagrams and timers to a node."""
 
     def __init__(self, address: str, ui_port: int) -> None:
         super().__init__()
@@ -34,56 +34,56 @@ class SocketHost(Host):
         try:
             self._gossip.sendto(datagram, parse_address(to))
         except OSError:
-            pass  # as good as lost on its way
+            pass  # A failed send is equivalent to packet loss.
 
     def schedule(self, timer: str, seconds: float | None) -> None:
-        if seconds is not None:  # a canceled timer fires and calls nothing
+        if seconds is not None:  # A canceled timer stays in the heap, and `fire` ignores it.
             heapq.heappush(self._deadlines, (self.now + seconds, timer))
 
     def serve(self, node: Node) -> None:
-        """Starts the node and runs it for ever."""
+        """Starts the node and runs the event loop forever."""
         node.on_start()
         with selectors.DefaultSelector() as selector:
-            selector.register(self._gossip, selectors.EVENT_READ, self._take_datagram)
-            selector.register(self._ui, selectors.EVENT_READ, self._take_command)
+            selector.register(self._gossip, selectors.EVENT_READ, self._receive_datagram)
+            selector.register(self._ui, selectors.EVENT_READ, self._receive_command)
             while True:
-                for key, _ in selector.select(self._wait()):
+                for key, _ in selector.select(self._time_until_next_timer()):
                     key.data(node)
                 while self._deadlines and self._deadlines[0][0] <= self.now:
                     self.fire(heapq.heappop(self._deadlines)[1])
 
-    def _wait(self) -> float | None:
+    def _time_until_next_timer(self) -> float | None:
         return max(0, self._deadlines[0][0] - self.now) if self._deadlines else None
 
-    def _take_datagram(self, node: Node) -> None:
+    def _receive_datagram(self, node: Node) -> None:
         datagram, (ip, port) = self._gossip.recvfrom(65536)
         node.receive(datagram, f"{ip}:{port}")
 
-    def _take_command(self, node: Node) -> None:
-        """Answers a client with nothing, or with the reason why the node refuses."""
+    def _receive_command(self, node: Node) -> None:
+        """Handles a client command. The reply is empty on success and contains the error message otherwise."""
         content, client = self._ui.recvfrom(65536)
         reason = ""
         try:
-            node.obey(decode(Command, content))
+            node.handle_command(decode(Command, content))
         except MalformedError:
-            reason = "this is no command of a client"
+            reason = "malformed client command"
         except RefusedError as error:
             reason = str(error)
         self._ui.sendto(reason.encode(), client)
 
 
 def open_socket(address: str, flag: str) -> socket.socket:
-    """A UDP socket at this address. Ends the program where there is none to have."""
+    """Binds a UDP socket. Exits the program if the address is unavailable."""
     opened = socket.socket(socket.AF_INET, socket.SOCK_DGRAM)
-    opened.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, BUFFER)
+    opened.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, RECEIVE_BUFFER_BYTES)
     try:
         opened.bind(parse_address(address))
     except OSError as error:
-        raise SystemExit(f"{address} cannot be opened: {error.strerror}. Choose another one with {flag}.") from None
+        raise SystemExit(f"Cannot listen on {address}: {error.strerror}. Choose another address with {flag}.") from None
     return opened
 
 
 def parse_address(text: str) -> tuple[str, int]:
-    """IP and port of `ip:port`."""
+    """Splits `ip:port` into the IP address and the port."""
     ip, port = text.rsplit(":", 1)
     return ip, int(port)

@@ -1,4 +1,8 @@
-"""A node in virtual time: events are lines of JSON on standard input, and what the node does are lines on standard output (docs/stdio-nodes.md)."""
+"""Runs a node in virtual time, using the JSON Lines protocol in docs/stdio-nodes.md.
+
+Each line on standard input is an event. The node handles the event in one step and writes its actions to standard
+output.
+"""
 
 from __future__ import annotations
 
@@ -14,7 +18,7 @@ from functools import partial
 from typing import Any, Callable, TextIO
 
 from ._host import Host
-from ._start import Start
+from ._config import NodeConfig
 from .command import Command
 from .node import Node, RefusedError
 
@@ -22,7 +26,7 @@ CAN_FORK = hasattr(os, "fork")
 
 
 class StdioHost(Host):
-    """Collects what a node does in a turn. Time stands still until the turn has ended."""
+    """Buffers a node's actions during a step. Virtual time does not advance within a step."""
 
     def __init__(self, output: TextIO) -> None:
         super().__init__()
@@ -41,15 +45,15 @@ class StdioHost(Host):
         self.act(timer=timer, after=None if seconds is None else max(0, round(seconds * 1000)))
 
     def act(self, **action: Any) -> None:
-        """Adds an action to this turn."""
+        """Adds an action to the current step."""
         self._actions.append(json.dumps(action) + "\n")
 
-    def begin_turn(self, milliseconds: int) -> None:
-        """Sets the time."""
+    def begin_step(self, milliseconds: int) -> None:
+        """Starts a step at the given virtual time."""
         self._milliseconds = milliseconds
 
-    def end_turn(self) -> None:
-        """Writes the actions, and that these were all."""
+    def end_step(self) -> None:
+        """Writes the buffered actions, followed by `done`."""
         self.act(done=True)
         self._output.write("".join(self._actions))
         self._output.flush()
@@ -57,7 +61,7 @@ class StdioHost(Host):
 
 
 class PrintedLines(io.TextIOBase):
-    """Standard output of a node: each line that it prints is an action."""
+    """A replacement for standard output that turns each printed line into a `print` action."""
 
     def __init__(self, host: StdioHost) -> None:
         self._host = host
@@ -71,13 +75,13 @@ class PrintedLines(io.TextIOBase):
 
 
 class EventLines:
-    """The lines of standard input, one by one. `unread` is what has been read of those after the last one."""
+    """Reads lines from standard input. `unread` contains the bytes buffered after the last returned line."""
 
     def __init__(self) -> None:
         self.unread = b""
 
     def read(self) -> bytes:
-        """The next line; nothing at the end."""
+        """Returns the next line, or empty bytes at the end of the input."""
         while b"\n" not in self.unread:
             more = os.read(sys.stdin.fileno(), 65536)
             if not more:
@@ -88,30 +92,30 @@ class EventLines:
 
 
 def run_in_virtual_time(node_type: type[Node]) -> None:
-    """Plays one incarnation of a node after the other, until the events end.
+    """Runs successive incarnations of a node until the input ends.
 
-    Each has a process of its own, made from this one before anything has happened in it. So the program is read once, and still no
-    incarnation finds variables as another one has left them.
+    Each incarnation runs in a forked process, so the program is loaded only once and incarnations share no global
+    state.
     """
     events = EventLines()
     while start := events.read():
-        incarnation = partial(play, node_type, start, events)
-        events.unread = in_new_process(incarnation) if CAN_FORK else incarnation()
+        incarnation = partial(run_incarnation, node_type, start, events)
+        events.unread = call_in_child(incarnation) if CAN_FORK else incarnation()
 
 
-def in_new_process(function: Callable[[], bytes]) -> bytes:
-    """Calls a function in a copy of this process. Returns what it returns, or ends as the copy has."""
+def call_in_child(function: Callable[[], bytes]) -> bytes:
+    """Calls a function in a forked process and returns the result. Exits with the child's status if the child fails."""
     reader, writer = os.pipe()
     child = os.fork()
     if child == 0:
         os.close(reader)
-        with open(writer, "wb") as answer:
-            answer.write(function())
+        with open(writer, "wb") as pipe:
+            pipe.write(function())
         flush_files()
         os._exit(0)
     os.close(writer)
-    with open(reader, "rb") as answer:
-        returned = answer.read()
+    with open(reader, "rb") as pipe:
+        returned = pipe.read()
     status = os.waitstatus_to_exitcode(os.waitpid(child, 0)[1])
     if status != 0:
         sys.exit(status)
@@ -119,41 +123,42 @@ def in_new_process(function: Callable[[], bytes]) -> bytes:
 
 
 def flush_files() -> None:
-    """Writes what the program has not written of its own files yet.
+    """Flushes the program's open files.
 
-    A process that ends by `os._exit` does not, but it takes a fifth of the time: it does not free each object before.
+    `os._exit` skips this step. The child uses `os._exit` anyway because it is about five times faster than a normal
+    exit, which frees every object.
     """
     for each in gc.get_objects():
         if isinstance(each, (io.TextIOWrapper, io.BufferedWriter)) and not each.closed:
             each.flush()
 
 
-def play(node_type: type[Node], start: bytes, events: EventLines) -> bytes:
-    """Plays the incarnation that begins with this line. Returns what has been read of the next one."""
+def run_incarnation(node_type: type[Node], start: bytes, events: EventLines) -> bytes:
+    """Runs one incarnation from its `start` event. Returns the buffered input that belongs to the next incarnation."""
     host = StdioHost(sys.stdout)
     with redirect_stdout(PrintedLines(host)):
         event = json.loads(start)
-        host.begin_turn(event["now"])
+        host.begin_step(event["now"])
         if CAN_FORK:
             host.act(reusable=True)
-        node = node_type(read_start(event), host)
+        node = node_type(read_config(event), host)
         node.on_start()
-        host.end_turn()
+        host.end_step()
         while line := events.read():
             event = json.loads(line)
             if event["event"] == "start":
                 return line + b"\n" + events.unread
-            host.begin_turn(event["now"])
-            react(node, event, host)
-            host.end_turn()
+            host.begin_step(event["now"])
+            dispatch_event(node, event, host)
+            host.end_step()
     return b""
 
 
-def read_start(event: Any) -> Start:
-    """What the event `start` says. All chance comes from its seed."""
+def read_config(event: Any) -> NodeConfig:
+    """Builds the node configuration from a `start` event, and seeds the `random` module."""
     random.seed(event["seed"])
     settings = event.get("settings", {})
-    return Start(
+    return NodeConfig(
         name=event["name"],
         address=event["address"],
         peers=event["peers"],
@@ -163,8 +168,8 @@ def read_start(event: Any) -> Start:
     )
 
 
-def react(node: Node, event: Any, host: StdioHost) -> None:
-    """Hands any other event to the node. Unknown ones are ignored."""
+def dispatch_event(node: Node, event: Any, host: StdioHost) -> None:
+    """Passes an event other than `start` to the node. Ignores unknown events."""
     kind = event["event"]
     if kind == "datagram":
         node.receive(b64decode(event["data"]), event["from"])
@@ -175,12 +180,12 @@ def react(node: Node, event: Any, host: StdioHost) -> None:
     elif kind == "peer" and "remove" in event:
         node.remove_peer(event["remove"])
     elif kind == "send":
-        obey(node, Command(text=event["text"], destination=event.get("dest", "")), host)
+        handle_command(node, Command(text=event["text"], destination=event.get("dest", "")), host)
 
 
-def obey(node: Node, command: Command, host: StdioHost) -> None:
-    """Does what a user asks for, or says why not."""
+def handle_command(node: Node, command: Command, host: StdioHost) -> None:
+    """Passes a client command to the node and reports a rejection as an `error` action."""
     try:
-        node.obey(command)
+        node.handle_command(command)
     except RefusedError as reason:
         host.act(error=str(reason))

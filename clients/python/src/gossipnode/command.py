@@ -1,4 +1,4 @@
-"""What a client asks its node for, in the form of the course's clients."""
+"""Client commands, in the format of the EPFL course's clients."""
 
 from __future__ import annotations
 
@@ -7,18 +7,25 @@ from dataclasses import dataclass
 
 @dataclass
 class Command:
-    """A text to send (`text`, `destination`), a file to share (`file`) or to download (`file`, `request`, `destination`), or a search."""
+    """A request from a client to send a message, share a file, download a file or search for files.
+
+    Attributes:
+        text: Message to send.
+        destination: Recipient of a private message, or the node to download from.
+        file: File to share, or the name under which to save a download.
+        request: Metahash of the file to download.
+        keywords: Comma-separated search keywords.
+        budget: Maximum number of nodes that the search queries. 0 if the client did not set a budget.
+    """
 
     text: str = ""
     destination: str = ""
     file: str = ""
     request: bytes = b""
-    """The metahash of the file."""
     keywords: str = ""
-    """With commas."""
     budget: int = 0
 
     @property
     def is_text(self) -> bool:
-        """Whether it is a text, for everybody or for one node."""
+        """Whether the command sends a message, as opposed to a file operation."""
         return not (self.file or self.request or self.keywords)

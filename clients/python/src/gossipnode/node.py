@@ -1,4 +1,4 @@
-"""A node of a gossip network, as far as all nodes are alike."""
+"""The base class for gossip nodes."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from typing import Any, Callable
 
 from ._host import Host, Timer
 from ._printed_lines import print_command, print_message
-from ._start import Start
+from ._config import NodeConfig
 from .command import Command
 from .packets import (
     DataReply,
@@ -24,7 +24,7 @@ from .packets import (
 )
 
 
-HANDLERS = {
+_HANDLER_NAMES = {
     SimpleMessage: "on_simple",
     RumorMessage: "on_rumor",
     StatusPacket: "on_status",
@@ -34,109 +34,160 @@ HANDLERS = {
     SearchRequest: "on_search_request",
     SearchReply: "on_search_reply",
 }
-"""The methods for messages."""
+"""Name of the handler method for each message type."""
 
 
 class RefusedError(Exception):
-    """Why a node does not do what its user asks for. The user sees the text."""
+    """Raised by `on_send` or `on_command` to reject a client's command. The client displays the message."""
 
 
 class Node:
-    """A node. Subclasses say what it does.
+    """Base class for gossip nodes. Subclass it, define handlers, and pass the subclass to `run`.
 
-    `on_start()` is called first. Then a method is called for each message that comes, by its kind: `on_rumor(rumor, sender)`,
-    `on_status(…)`, `on_private(…)`, `on_simple(…)`, `on_data_request(…)`, and so on. Messages without a method are ignored.
-    One call ends before the next one begins, on sockets and in virtual time: a node needs no locks, and must not wait.
+    The library calls `on_start` first. For each received message, it then calls the handler for the message's type with
+    the message and the sender's address: `on_rumor`, `on_status`, `on_private`, `on_simple`, `on_data_request`,
+    `on_data_reply`, `on_search_request` or `on_search_reply`. Messages without a handler are ignored. Handlers run one
+    at a time, so they need no locks and must not block.
 
-    In virtual time the same seed gives the same run if the node takes time only from `now` and `set_timer`, and chance only from the
-    module `random`, which is seeded.
+    Runs in virtual time are deterministic if the node uses only `now` and `set_timer` for time and only the `random`
+    module for randomness.
+
+    Attributes:
+        name: Name of the node.
+        address: Gossip address, as `ip:port`.
+        is_simple: Whether the node is in simple mode. A node in simple mode receives only SimpleMessages, and other
+            nodes never receive them.
+        anti_entropy: Anti-entropy interval in seconds, or 0 if anti-entropy is disabled.
+        route_rumors: Route rumor interval in seconds, or 0 if route rumors are disabled.
+        peers: Addresses of the peers, in the order in which they were configured or discovered.
+
+    Example:
+        class Echo(Node):
+            def on_rumor(self, rumor, sender):
+                self.send(sender, rumor)
     """
 
-    def __init__(self, start: Start, host: Host) -> None:
+    def __init__(self, config: NodeConfig, host: Host) -> None:
         self._host = host
-        self.name = start.name
-        self.address = start.address
-        """`ip:port`, as all addresses."""
-        self.is_simple = start.is_simple
-        """Whether the node is in simple mode: it then gets no messages but SimpleMessages, and otherwise none of these."""
-        self.anti_entropy = 0 if start.is_simple else start.anti_entropy
-        """Seconds between two Statuses of anti-entropy; 0: none."""
-        self.route_rumors = 0 if start.is_simple else start.route_rumors
-        """Seconds between two route rumors; 0: none."""
+        self.name = config.name
+        self.address = config.address
+        self.is_simple = config.is_simple
+        self.anti_entropy = 0 if config.is_simple else config.anti_entropy
+        self.route_rumors = 0 if config.is_simple else config.route_rumors
         self.peers: list[str] = []
-        """Configured peers first, then those that have sent something."""
-        for peer in start.peers:
+        for peer in config.peers:
             self.add_peer(peer)
 
     def on_start(self) -> None:
-        """Called before everything else."""
+        """Called once, before any other handler. Override it to initialize state and start timers."""
 
     def on_send(self, text: str, destination: str) -> None:
-        """Called with a text of the node's user: for everybody, or for the node `destination` if that is not empty."""
-        raise RefusedError("this node sends no texts")
+        """Called when a client sends a message.
+
+        Args:
+            text: Payload of the message.
+            destination: Name of the recipient of a private message. Empty for a message to all nodes.
+
+        Raises:
+            RefusedError: The node rejects the message. The default implementation always does.
+        """
+        raise RefusedError("this node does not implement on_send, so it cannot send messages")
 
     def on_command(self, command: Command) -> None:
-        """Called with what else the client asks for: to share a file, to download or to search one."""
-        raise RefusedError("this node only sends texts")
+        """Called when a client asks to share, download or search for a file.
+
+        Args:
+            command: The request.
+
+        Raises:
+            RefusedError: The node rejects the command. The default implementation always does.
+        """
+        raise RefusedError("this node does not implement on_command, so it cannot share, download or search for files")
 
     @property
     def now(self) -> float:
-        """The time in seconds. Only differences have a meaning."""
+        """The current time in seconds. Only differences between two values are meaningful."""
         return self._host.now
 
     def send(self, peer: str | None, message: Message) -> None:
-        """Sends a message to an address; to None, as where there is no peer, nothing. It may get lost."""
+        """Sends a message to a peer. Delivery is not guaranteed.
+
+        Args:
+            peer: Address of the peer. If None, nothing is sent, so the result of `random_peer` can be passed directly.
+            message: The message to send.
+        """
         if peer is not None:
             self._host.send(encode_packet(message), peer)
 
     def send_to_all(self, message: Message, excluded: str | None = None) -> None:
-        """Sends a message to all peers but one."""
+        """Sends a message to every peer.
+
+        Args:
+            message: The message to send.
+            excluded: Address of a peer to skip, usually the sender of the message.
+        """
         for peer in self.peers:
             if peer != excluded:
                 self.send(peer, message)
 
     def set_timer(self, seconds: float, function: Callable[..., None], *arguments: Any) -> Timer:
-        """Calls a function once, after so many seconds."""
+        """Schedules a single call.
+
+        Args:
+            seconds: Delay before the call.
+            function: The function to call.
+            *arguments: Arguments for the function.
+
+        Returns:
+            A timer that can cancel the call.
+        """
         return self._host.set_timer(seconds, lambda: function(*arguments), getattr(function, "__name__", "timer"))
 
     def every(self, seconds: float, function: Callable[[], None]) -> None:
-        """Calls a function now, and again and again after so many seconds, a tenth more or less. With 0 seconds never.
+        """Calls a function immediately and then periodically.
 
-        Periods vary so that nodes that start together do not stay in step.
+        Each interval has up to 10% of random jitter, so that nodes that start together do not stay synchronized.
+
+        Args:
+            seconds: Interval between calls. If 0, the function is never called.
+            function: The function to call.
         """
         if seconds > 0:
             self.set_timer(seconds * random.uniform(0.9, 1.1), self.every, seconds, function)
             function()
 
     def random_peer(self, excluded: str | None = None) -> str | None:
-        """Any peer but one; None if there is no other."""
+        """Returns the address of a random peer other than `excluded`, or None if there is no such peer."""
         others = [peer for peer in self.peers if peer != excluded]
         return random.choice(others) if others else None
 
     def add_peer(self, peer: str) -> None:
-        """Adds an address to the peers, unless it is there already or the node's own."""
+        """Adds an `ip:port` address to `peers`, unless it is already present or is the node's own address."""
         if peer != self.address and peer not in self.peers:
             self.peers.append(peer)
 
     def remove_peer(self, peer: str) -> None:
-        """Removes an address from the peers."""
+        """Removes an address from `peers`, if present."""
         if peer in self.peers:
             self.peers.remove(peer)
 
     def receive(self, datagram: bytes, sender: str) -> None:
-        """Hands a datagram to the method for its message, after the lines that the course's nodes print for it."""
+        """Decodes a datagram, adds the sender to `peers`, prints the course's output lines and calls the handler.
+
+        The library calls this method. Invalid datagrams and messages without a handler are ignored.
+        """
         message = decode_packet(datagram)
         if message is None or sender == self.address or isinstance(message, SimpleMessage) != self.is_simple:
             return
-        handle = getattr(self, HANDLERS[type(message)], None)
+        handle = getattr(self, _HANDLER_NAMES[type(message)], None)
         if handle is None:
             return
         self.add_peer(sender)
         print_message(message, sender, self)
         handle(message, sender)
 
-    def obey(self, command: Command) -> None:
-        """Does what the node's user asks for. Raises RefusedError."""
+    def handle_command(self, command: Command) -> None:
+        """Passes a client command to `on_send` or `on_command`, which may raise RefusedError. Called by the library."""
         if not command.is_text:
             return self.on_command(command)
         print_command(command, self)

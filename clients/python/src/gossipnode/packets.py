@@ -1,16 +1,22 @@
-"""What nodes send to one another, one message in each datagram. docs/protocol.md says what a node does with it."""
+"""The messages of the gossip protocol (docs/protocol.md). Each datagram carries one message."""
 
 from __future__ import annotations
 
 from dataclasses import dataclass, field
 from typing import Union
 
-from ._codec import MalformedError, decode, encode, encode_block, read_fields
+from ._codec import MalformedError, decode, encode, encode_length_delimited, read_fields
 
 
 @dataclass
 class SimpleMessage:
-    """A text that goes to everybody, in simple mode."""
+    """A message that is broadcast to all peers in simple mode.
+
+    Attributes:
+        original_name: Name of the node that published the message.
+        relay_peer_addr: Address of the node that last relayed the message.
+        contents: Payload.
+    """
 
     original_name: str = ""
     relay_peer_addr: str = ""
@@ -19,7 +25,13 @@ class SimpleMessage:
 
 @dataclass
 class RumorMessage:
-    """A numbered text of an origin. Ids start at 1; an empty text is a route rumor."""
+    """A message that gossip delivers to every node.
+
+    Attributes:
+        origin: Name of the node that published the rumor.
+        id: Sequence number within the origin, starting at 1.
+        text: Payload. Empty for a route rumor.
+    """
 
     origin: str = ""
     id: int = 0
@@ -28,7 +40,12 @@ class RumorMessage:
 
 @dataclass
 class PeerStatus:
-    """The next id that a node expects of an origin."""
+    """One entry of a version vector.
+
+    Attributes:
+        identifier: Name of the origin.
+        next_id: Lowest ID that the node is missing from the origin.
+    """
 
     identifier: str = ""
     next_id: int = 0
@@ -36,14 +53,26 @@ class PeerStatus:
 
 @dataclass
 class StatusPacket:
-    """What a node holds of all origins."""
+    """A node's version vector, which also acknowledges rumors.
+
+    Attributes:
+        want: One entry for each known origin.
+    """
 
     want: list[PeerStatus] = field(default_factory=list)
 
 
 @dataclass
 class PrivateMessage:
-    """A text for one node."""
+    """A message that is routed to one node.
+
+    Attributes:
+        origin: Name of the sending node.
+        destination: Name of the receiving node.
+        hop_limit: Number of remaining hops.
+        id: 0, because private messages are not sequenced.
+        text: Payload.
+    """
 
     origin: str = ""
     id: int = 0
@@ -54,7 +83,14 @@ class PrivateMessage:
 
 @dataclass
 class DataRequest:
-    """Asks a node for the chunk or metafile with this hash."""
+    """A request for a chunk or a metafile.
+
+    Attributes:
+        origin: Name of the sending node.
+        destination: Name of the receiving node.
+        hop_limit: Number of remaining hops.
+        hash_value: SHA-256 hash of the requested data.
+    """
 
     origin: str = ""
     destination: str = ""
@@ -64,7 +100,15 @@ class DataRequest:
 
 @dataclass
 class DataReply:
-    """A chunk or metafile."""
+    """The response to a DataRequest.
+
+    Attributes:
+        origin: Name of the sending node.
+        destination: Name of the receiving node.
+        hop_limit: Number of remaining hops.
+        hash_value: SHA-256 hash of the requested data.
+        data: The chunk or the metafile.
+    """
 
     origin: str = ""
     destination: str = ""
@@ -75,7 +119,13 @@ class DataReply:
 
 @dataclass
 class SearchRequest:
-    """Asks for files with one of these words in their names."""
+    """A request for files whose names contain any of the keywords.
+
+    Attributes:
+        origin: Name of the searching node.
+        budget: Number of nodes that the request may still reach.
+        keywords: Substrings to match against file names.
+    """
 
     origin: str = ""
     budget: int = 0
@@ -84,7 +134,14 @@ class SearchRequest:
 
 @dataclass
 class SearchResult:
-    """What a node has of a file. Chunks count from 1."""
+    """A file that matches a search.
+
+    Attributes:
+        file_name: Name of the file.
+        metafile_hash: Metahash of the file.
+        chunk_map: Indexes of the chunks that the node has, starting at 1.
+        chunk_count: Number of chunks in the whole file.
+    """
 
     file_name: str = ""
     metafile_hash: bytes = b""
@@ -94,7 +151,14 @@ class SearchResult:
 
 @dataclass
 class SearchReply:
-    """The files that a node has found among its own."""
+    """The response to a SearchRequest.
+
+    Attributes:
+        origin: Name of the sending node.
+        destination: Name of the receiving node.
+        hop_limit: Number of remaining hops.
+        results: The matching files on the sending node.
+    """
 
     origin: str = ""
     destination: str = ""
@@ -102,9 +166,12 @@ class SearchReply:
     results: list[SearchResult] = field(default_factory=list)
 
 
-Message = Union[SimpleMessage, RumorMessage, StatusPacket, PrivateMessage, DataRequest, DataReply, SearchRequest, SearchReply]
+Message = Union[
+    SimpleMessage, RumorMessage, StatusPacket, PrivateMessage, DataRequest, DataReply, SearchRequest, SearchReply
+]
+"""Any message that a packet can carry."""
 
-KINDS: dict[int, type[Message]] = {
+_MESSAGE_TYPES: dict[int, type[Message]] = {
     1: SimpleMessage,
     2: RumorMessage,
     3: StatusPacket,
@@ -114,27 +181,27 @@ KINDS: dict[int, type[Message]] = {
     7: SearchRequest,
     8: SearchReply,
 }
-"""The messages by their field of a GossipPacket."""
-NUMBERS = {kind: number for number, kind in KINDS.items()}
+"""Message types by their field number in a GossipPacket."""
+_FIELD_NUMBERS = {kind: number for number, kind in _MESSAGE_TYPES.items()}
 
 
 def encode_packet(message: Message) -> bytes:
-    """The datagram with this message."""
-    return encode_block(NUMBERS[type(message)], encode(message))
+    """Encodes a message as a GossipPacket datagram."""
+    return encode_length_delimited(_FIELD_NUMBERS[type(message)], encode(message))
 
 
 def decode_packet(datagram: bytes) -> Message | None:
-    """The message of a datagram; None where it is no packet of this protocol, or one that no node may accept."""
+    """Decodes a GossipPacket datagram. Returns None if the datagram is malformed or has an invalid name or ID."""
     try:
-        [(number, content)] = [known for known in read_fields(datagram) if known[0] in KINDS]
-        message = decode(KINDS[number], content) if isinstance(content, bytes) else None
-    except (MalformedError, ValueError):  # ValueError: not exactly one message
+        [(number, content)] = [known for known in read_fields(datagram) if known[0] in _MESSAGE_TYPES]
+        message = decode(_MESSAGE_TYPES[number], content) if isinstance(content, bytes) else None
+    except (MalformedError, ValueError):  # ValueError means that the packet does not contain exactly one message.
         return None
-    return message if message is not None and is_valid(message) else None
+    return message if message is not None and _is_valid(message) else None
 
 
-def is_valid(message: Message) -> bool:
-    """Whether its names and ids are some that a node may have (docs/protocol.md, I2 and M7)."""
+def _is_valid(message: Message) -> bool:
+    """Returns whether the message's names and ID are valid (docs/protocol.md, I2 and M7)."""
     names = [getattr(message, name) for name in ("origin", "destination") if hasattr(message, name)]
     has_id = not isinstance(message, RumorMessage) or 0 < message.id < 2**32 - 1
     return has_id and all(0 < len(name.encode("utf-8", "surrogateescape")) <= 255 for name in names)

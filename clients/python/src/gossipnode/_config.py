@@ -1,4 +1,4 @@
-"""What a node is given when it starts."""
+"""Startup configuration of a node."""
 
 from __future__ import annotations
 
@@ -6,8 +6,8 @@ from dataclasses import dataclass, field
 
 
 @dataclass(frozen=True)
-class Start:
-    """Name, address and peers, the periods in seconds (0: never), and whether the node is in simple mode."""
+class NodeConfig:
+    """A node's identity, initial peers and mode. Intervals are in seconds, and 0 disables the periodic task."""
 
     name: str
     address: str
