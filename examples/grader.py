@@ -1,10 +1,10 @@
-"""Grades a node: ten of them must deliver everything, with 20 % of the datagrams lost and across a partition that heals.
+"""Grades a node implementation. Ten nodes must deliver every rumor despite 20% packet loss and a partition.
 
-python examples/grader.py --engine processes
-python examples/grader.py --submission path/to/a/students/node
-python examples/grader.py --submission path/to/a/students/node --interface stdio    # in virtual time: docs/stdio-nodes.md
+    python examples/grader.py --engine processes
+    python examples/grader.py --submission path/to/node
+    python examples/grader.py --submission path/to/node --interface stdio  # Virtual time (docs/stdio-nodes.md).
 
-PASS (exit status 0), FAIL (1) with what was broken by whom, or INVALID (3): something was, but the machine was not fit to decide.
+Exit status: 0 for PASS, 1 for FAIL, and 3 for INVALID (the machine was too overloaded for a reliable result).
 """
 
 import argparse
@@ -14,24 +14,28 @@ import peerster
 from peerster import faults
 
 
-def play(network: peerster.Network, within: float) -> list[str]:
-    """What is wrong with the nodes."""
-    network.add_fault(faults.loss(0.2), faults.lasting(2, faults.partition("n1..n5")))
+def scenario(network: peerster.Network, timeout: float) -> list[str]:
+    """Runs the test and returns a description of each failure."""
+    network.add_fault(faults.loss(0.2), faults.with_duration(2, faults.partition("n1..n5")))
     texts = network.send_from_all()
-    network.await_converged(within)
-    return network.undelivered(texts)
+    network.await_converged(timeout)
+    return network.check_delivery(texts)
 
 
 if __name__ == "__main__":
     parser = argparse.ArgumentParser()
-    parser.add_argument("--engine", choices=["emulated", "local", "processes", "attached"], help="what runs the nodes")
-    parser.add_argument("--submission", metavar="DIR", help="an external node, in place of Peerster's")
-    parser.add_argument("--interface", choices=["sockets", "stdio", "maelstrom"], help="how the nodes of the submission are connected")
+    parser.add_argument(
+        "--engine", choices=["emulated", "local", "processes", "attached"], help="engine that runs the nodes"
+    )
+    parser.add_argument("--submission", metavar="DIR", help="program to grade (default: Peerster's own node)")
+    parser.add_argument(
+        "--interface", choices=["sockets", "stdio", "maelstrom"], help="how the submission's nodes communicate"
+    )
     parser.add_argument("--seed", type=int, default=1)
-    parser.add_argument("--timeout", type=float, default=120.0, help="seconds until everything has arrived")
+    parser.add_argument("--timeout", type=float, default=120.0, help="seconds to wait for convergence")
     options = parser.parse_args()
     result = peerster.grade(
-        lambda network: play(network, options.timeout),
+        lambda network: scenario(network, options.timeout),
         topology="ring",
         nodes=10,
         engine=options.engine,
@@ -40,4 +44,4 @@ if __name__ == "__main__":
         interface=options.interface,
     )
     print(result)
-    sys.exit(result.status)
+    sys.exit(result.exit_code)

@@ -1,8 +1,11 @@
-"""Shows that service.py counts every delivery exactly once: kills it, its server and the nodes again and again, and cuts the network, while texts are published.
+"""Checks that service.py records every delivery exactly once.
 
-    python examples/board/trial.py 600     for ten minutes
+The program publishes messages while it repeatedly kills the service, the server and the nodes, and partitions the
+network.
 
-Ends with the figures, and with status 1 where a delivery is missing, came twice, or something is left in the directory for temporary files.
+    python examples/board/trial.py 600  # Runs for 600 seconds.
+
+It exits with status 1 if a delivery is missing or duplicated, or if temporary files are left behind.
 """
 
 from __future__ import annotations
@@ -19,6 +22,7 @@ import time
 from collections import Counter
 from collections.abc import Callable
 from pathlib import Path
+from typing import TypeVar
 
 import peerster
 from service import open_board
@@ -26,6 +30,8 @@ from service import open_board
 HERE = Path(__file__).parent
 PROGRAM = ["node", os.environ["PEERSTER_PROGRAM"]] if "PEERSTER_PROGRAM" in os.environ else ["peerster"]
 NODES = [f"n{number}" for number in range(1, 21)]
+
+Result = TypeVar("Result")
 
 
 class Trial:
@@ -37,7 +43,17 @@ class Trial:
         with socket.create_server(("127.0.0.1", 0)) as free:
             port = free.getsockname()[1]
         self.address = f"127.0.0.1:{port}"
-        serve = [*PROGRAM, "network", "serve", "--output", "none", "--port", str(port), "--data", str(directory / "networks")]
+        serve = [
+            *PROGRAM,
+            "network",
+            "serve",
+            "--output",
+            "none",
+            "--port",
+            str(port),
+            "--data",
+            str(directory / "networks"),
+        ]
         count = [sys.executable, str(HERE / "service.py"), self.address, str(self.database)]
         self.commands = {"server": serve, "service": count}
         self.processes = {name: self.start(name) for name in self.commands}
@@ -53,41 +69,36 @@ class Trial:
         self.processes[name].wait()
         self.processes[name] = self.start(name)
 
-    def end(self, name: str) -> None:
+    def stop(self, name: str) -> None:
         self.processes[name].terminate()
         self.processes[name].wait()
 
-    def patiently(self, command: Callable[[], object]) -> None:
-        """Repeats a command whose answer was lost: each says what is to be, so that is safe."""
+    def retry(self, command: Callable[[], Result]) -> Result:
+        """Retries an idempotent command until it succeeds."""
         for _ in range(300):
             try:
-                command()
-                return
+                return command()
             except peerster.PeersterError as error:
-                if not error.is_cut and error.reason not in ("TIMED_OUT", "INVALID_STATE"):
+                if not error.is_transient and error.reason not in ("TIMED_OUT", "INVALID_STATE"):
                     raise
                 time.sleep(0.1)
-        raise TimeoutError("the server did not come back")
+        raise TimeoutError("the server did not recover")
 
     def publish(self) -> None:
-        """At a node that is up. With the request id a repeat publishes nothing."""
+        """Publishes a message on a running node. The request ID makes retries safe."""
         self.texts += 1
         text = f"text {self.texts}"
-        up = [each.name for each in self.states() if each.state == 1]
-        node = self.board[self.random.choice(up)]
-        self.patiently(lambda: node.send(text, request_id=text))
+        node = self.random.choice(self.retry(self.board.running_nodes))
+        self.retry(lambda: node.send(text, request_id=text))
 
-    def states(self) -> list[peerster.v1alpha.network_pb2.NetworkNode]:
-        found: list[peerster.v1alpha.network_pb2.NetworkNode] = []
-        self.patiently(lambda: found.extend(self.board.states()))
-        return found
-
-    def disturb(self) -> None:
-        name = self.random.choice(["server", "service", "crash", "crash", "restart", "restart", "restart", "partition", "heal"])
+    def inject_fault(self) -> None:
+        name = self.random.choice(
+            ["server", "service", "crash", "crash", "restart", "restart", "restart", "partition", "heal"]
+        )
         self.done[name] += 1
         some = self.random.sample(NODES, 3)
         commands: dict[str, Callable[[], object]] = {
-            "crash": lambda: self.board.crash(some),
+            "crash": lambda: self.board.kill(some),
             "restart": lambda: self.board.restart("*"),
             "partition": lambda: self.board.partition(self.random.sample(NODES, 8)),
             "heal": lambda: self.board.heal(),
@@ -95,7 +106,7 @@ class Trial:
         if name in self.processes:
             self.kill(name)
         else:
-            self.patiently(commands[name])
+            self.retry(commands[name])
 
     def close(self) -> None:
         for process in self.processes.values():
@@ -107,30 +118,33 @@ class Trial:
         while time.monotonic() < end:
             for _ in range(self.random.randrange(1, 8)):
                 self.publish()
-            self.disturb()
-            print(f"\r{self.texts} texts; {self.describe()}", end="", flush=True)
-        self.patiently(lambda: self.board.heal())
-        self.patiently(lambda: self.board.restart("*"))
-        return self.judge()
+            self.inject_fault()
+            print(f"\r{self.texts} messages; {self.describe()}", end="", flush=True)
+        self.retry(lambda: self.board.heal())
+        self.retry(lambda: self.board.restart("*"))
+        return self.verify()
 
     def describe(self) -> str:
         return ", ".join(f"{count} × {name}" for name, count in sorted(self.done.items()))
 
-    def judge(self) -> int:
-        wanted = Counter((f"text {number}", node) for number in range(1, self.texts + 1) for node in NODES)
-        had: Counter[tuple[str, str]] = Counter()
+    def verify(self) -> int:
+        expected = Counter((f"text {number}", node) for number in range(1, self.texts + 1) for node in NODES)
+        actual: Counter[tuple[str, str]] = Counter()
         for _ in range(600):
-            had = Counter(sqlite3.connect(self.database).execute("SELECT text, node FROM deliveries").fetchall())
-            if had == wanted:
+            actual = Counter(sqlite3.connect(self.database).execute("SELECT text, node FROM deliveries").fetchall())
+            if actual == expected:
                 break
             time.sleep(0.1)
-        missing, repeated = wanted - had, had - wanted
-        self.end("service")
-        self.patiently(self.board.delete)
-        self.end("server")
+        missing, repeated = expected - actual, actual - expected
+        self.stop("service")
+        self.retry(self.board.delete)
+        self.stop("server")
         left = [path.name for path in self.temporary.iterdir()]
-        print(f"\n{had.total()} of {wanted.total()} deliveries, {missing.total()} missing, {repeated.total()} repeated; left behind: {left or 'nothing'}")
-        return 0 if had == wanted and not left else 1
+        print(
+            f"\n{actual.total()} of {expected.total()} deliveries, {missing.total()} missing, "
+            f"{repeated.total()} duplicated; leftover files: {left or 'none'}"
+        )
+        return 0 if actual == expected and not left else 1
 
 
 if __name__ == "__main__":

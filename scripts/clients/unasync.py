@@ -1,4 +1,4 @@
-"""Makes peerster.sync of the Python client from peerster.aio: the same code without async and await."""
+"""Generates peerster.sync from peerster.aio by removing async and await."""
 
 import re
 import sys
@@ -15,12 +15,12 @@ WORDS = {
     "__anext__": "__next__",
     "anext": "next",
 }
-HEAD = "# Made from peerster.aio by scripts/clients/unasync.py. DO NOT EDIT.\n"
+HEADER = "# Generated from peerster.aio by scripts/clients/unasync.py. DO NOT EDIT.\n"
 
 
 def without_async(source: str) -> str:
     source = re.sub(r"\b(async|await) +", "", source)
-    return HEAD + re.sub(r"\b\w+\b", lambda word: WORDS.get(word.group(), word.group()), source)
+    return HEADER + re.sub(r"\b\w+\b", lambda word: WORDS.get(word.group(), word.group()), source)
 
 
 def main(package: Path) -> None:

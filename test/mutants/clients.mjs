@@ -69,14 +69,14 @@ export const CLIENTS = [
     "{ outcome: 'INVALID', status: 1 }",
   ],
   [
-    'python-watch-begins-anew-after-a-cut',
+    'python-watch-loses-its-position-on-reconnect',
     'python/src/peerster/_resume.py',
     'self.request.resume_token = response.resume_token',
     'pass',
   ],
-  ['python-watch-tells-rumors-again', 'python/src/peerster/_resume.py', 'self._earlier = dict(self._highest)', 'pass'],
+  ['python-watch-yields-duplicates', 'python/src/peerster/_resume.py', 'self._earlier = dict(self._highest)', 'pass'],
   [
-    'python-program-is-looked-for-where-the-server-works',
+    'python-program-directory-stays-relative',
     'python/src/peerster/_creation.py',
     'program.directory = os.path.abspath(program.directory)',
     'pass',

@@ -1,4 +1,4 @@
-"""Directories of certificates, as a person makes them with ``peerster tls`` and ``cp``."""
+"""Helpers that create certificate directories with ``peerster tls``, as a user would."""
 
 from __future__ import annotations
 
@@ -6,21 +6,21 @@ import shutil
 import subprocess
 from pathlib import Path
 
-from peerster._program import program
+from peerster._program import find_program
 
-THREE = ("ca.pem", "client.pem", "client-key.pem")
-"""What whoever reaches a server needs of the directory of its ``-tls``."""
+CLIENT_FILES = ("ca.pem", "client.pem", "client-key.pem")
+"""The files that a client needs from the server's ``-tls`` directory."""
 
 
 def copy(directory: Path, to: Path, *names: str) -> Path:
     to.mkdir(exist_ok=True)
-    for name in names or THREE:
+    for name in names or CLIENT_FILES:
         shutil.copy(directory / name, to)
     return to
 
 
 def make_client(directory: Path, to: Path, *options: str) -> Path:
-    """The three files of somebody else."""
+    """Issues a certificate for another client and writes the client files to ``to``."""
     _run("client", directory, "--name", "ann", "--output-dir", str(to), *options)
     return to
 
@@ -30,4 +30,4 @@ def renew(directory: Path, *options: str) -> None:
 
 
 def _run(command: str, directory: Path, *options: str) -> None:
-    subprocess.run([*program(), "tls", command, str(directory), *options], check=True, capture_output=True)
+    subprocess.run([*find_program(), "tls", command, str(directory), *options], check=True, capture_output=True)

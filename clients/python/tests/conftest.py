@@ -4,14 +4,13 @@ import json
 import os
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
-from inspect import signature
 from pathlib import Path
 from typing import Any
 
 import pytest
 
 from peerster import Network, Node
-from peerster._creation import creation
+from peerster._creation import build_create_request
 from peerster.testing import StartNetwork
 
 pytest_plugins = ["pytester"]
@@ -23,7 +22,7 @@ ENGINES = ["emulated", *(["local", "processes"] if IS_THOROUGH else [])]
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    config.addinivalue_line("markers", "thorough: shows the same in one more way, which is left to `make verify CHECK=extended`")
+    config.addinivalue_line("markers", "thorough: additional coverage that runs only in `make verify CHECK=extended`")
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
@@ -32,33 +31,33 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
 
 @pytest.fixture(scope="session")
 def alice(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Node]:
-    """A node for all tests that do not mind one another: to start one takes the processor half a second."""
+    """A node shared by tests that do not interfere with each other. Starting a node costs 0.5 s of CPU time."""
     with Node.start("alice", flags=[f"-downloads={tmp_path_factory.mktemp('alice')}"]) as node:
         yield node
 
 
 @pytest.fixture(scope="session")
 def server() -> Iterator[str]:
-    """Where the networks of all tests are, unless they need a server of their own: to make one there takes milliseconds."""
+    """The address of a shared network server. Creating a network on it takes only milliseconds."""
     with Network.start(nodes=1) as network:
         yield network.address
 
 
 @pytest.fixture
 def create_network(server: str) -> StartNetwork:
-    """Makes networks on that server. Takes what ``Network.start`` does of a network."""
-    parameters = signature(Network.start).parameters
-    defaults = {name: parameters[name].default for name in signature(creation).parameters}
+    """A function that creates a network on the shared server. It takes the network options of ``Network.start``."""
 
     def create(topology: str = "line", **options: Any) -> Network:
-        return Network.create(server, creation(**{**defaults, "topology": topology, **options}))
+        return Network.create(server, build_create_request(topology=topology, **options))
 
     return create
 
 
-@pytest.fixture(params=[*ENGINES, pytest.param("attached", marks=[pytest.mark.xdist_group("attached"), pytest.mark.thorough])])
+@pytest.fixture(
+    params=[*ENGINES, pytest.param("attached", marks=[pytest.mark.xdist_group("attached"), pytest.mark.thorough])]
+)
 def engine(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> str:
-    """`make verify CHECK=extended` takes all. The last one has nodes that run already: the environment names them, so that no test has to."""
+    """Each engine under test. `make verify CHECK=extended` includes all engines."""
     if request.param == "attached":
         monkeypatch.setenv("PEERSTER_NETWORK_SERVE_ATTACH", str(request.getfixturevalue("attached_nodes")))
     return str(request.param)
@@ -66,7 +65,7 @@ def engine(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> s
 
 @pytest.fixture(scope="session")
 def attached_nodes(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
-    """A list of nodes that were started for all tests, which therefore run in one worker."""
+    """A file that lists running nodes for the attached engine. Tests that use the nodes must run in one worker."""
     directory = tmp_path_factory.mktemp("attached")
 
     def start(name: str) -> Node:
@@ -74,9 +73,9 @@ def attached_nodes(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
 
     with ThreadPoolExecutor() as threads:
         nodes = list(threads.map(start, [f"n{number}" for number in range(1, ATTACHED_NODES + 1)]))
-    places = [{"name": node.info().name, "api": node.address, "gossip": node.info().gossip_address} for node in nodes]
+    entries = [{"name": node.name, "api": node.address, "gossip": node.gossip_address} for node in nodes]
     path = directory / "nodes.json"
-    path.write_text(json.dumps({"nodes": places}), encoding="utf-8")
+    path.write_text(json.dumps({"nodes": entries}), encoding="utf-8")
     yield path
     for node in nodes:
         node.close()

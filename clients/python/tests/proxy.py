@@ -1,4 +1,4 @@
-"""A TCP relay in front of a port whose connections can be cut."""
+"""A TCP proxy that can drop or blackhole its connections."""
 
 from __future__ import annotations
 
@@ -8,10 +8,10 @@ import threading
 
 class Proxy:
     def __init__(self, target: str, host: str = "127.0.0.1") -> None:
-        self.lead_to(target)
+        self.set_target(target)
         self._listener = socket.create_server((host, 0))
         self._open: set[socket.socket] = set()
-        self._silent: set[socket.socket] = set()
+        self._blackholed: set[socket.socket] = set()
         self._lock = threading.Lock()
         threading.Thread(target=self._accept, daemon=True).start()
 
@@ -20,26 +20,26 @@ class Proxy:
         host, port = self._listener.getsockname()
         return f"{host}:{port}"
 
-    def lead_to(self, target: str) -> None:
-        """Where new connections go."""
+    def set_target(self, target: str) -> None:
+        """Sets the destination for new connections."""
         host, port = target.rsplit(":", 1)
         self._target = (host, int(port))
 
-    def cut(self) -> None:
-        """Ends every connection that is open now."""
+    def disconnect(self) -> None:
+        """Closes all open connections."""
         with self._lock:
             ended, self._open = self._open, set()
         for each in ended:
-            _shut(each)
+            _close_socket(each)
 
-    def silence(self) -> None:
-        """Loses whatever the connections that are open now carry from here on. Neither end hears of it."""
+    def blackhole(self) -> None:
+        """Discards all further data on the open connections without notifying either end."""
         with self._lock:
-            self._silent |= self._open
+            self._blackholed |= self._open
 
     def close(self) -> None:
         self._listener.close()
-        self.cut()
+        self.disconnect()
 
     def _accept(self) -> None:
         while True:
@@ -50,7 +50,7 @@ class Proxy:
             try:
                 server = socket.create_connection(self._target)
             except OSError:
-                _shut(client)
+                _close_socket(client)
                 continue
             with self._lock:
                 self._open |= {client, server}
@@ -60,15 +60,15 @@ class Proxy:
     def _pump(self, source: socket.socket, sink: socket.socket) -> None:
         try:
             while data := source.recv(65_536):
-                if source not in self._silent:
+                if source not in self._blackholed:
                     sink.sendall(data)
         except OSError:
             pass
-        _shut(source)
-        _shut(sink)
+        _close_socket(source)
+        _close_socket(sink)
 
 
-def _shut(end: socket.socket) -> None:
+def _close_socket(end: socket.socket) -> None:
     try:
         end.shutdown(socket.SHUT_RDWR)
     except OSError:

@@ -1,4 +1,4 @@
-"""The client for asyncio, from which the synchronous one is made."""
+"""Tests for the asyncio client, from which the synchronous client is generated."""
 
 from __future__ import annotations
 
@@ -7,12 +7,11 @@ import asyncio
 import pytest
 
 from peerster import Node as SyncNode
-from peerster import PeersterError
+from peerster import EventKind, PeersterError
 from peerster.aio import Network, Node
-from peerster.v1 import node_pb2 as pb
 
 
-def test_a_network_and_its_nodes_are_driven_with_asyncio() -> None:
+def test_asyncio_client_controls_a_network_and_its_nodes() -> None:
     asyncio.run(drive_a_network())
 
 
@@ -30,12 +29,11 @@ async def drive_a_network() -> None:
         download = await network["n1"].download(file.metahash, "copy.txt")
         assert (await download.result()).stored_chunk_count == 2
         assert b"".join([piece async for piece in network["n1"].read(file.metahash)]) == b"x" * 9_000
-        assert [name async for name in network] == ["n1", "n2", "n3"]
-        with pytest.raises(TypeError, match="by their names"):
-            assert "n1" in network  # type: ignore[operator]
+        assert [node.name for node in network] == ["n1", "n2", "n3"]
+        assert "n1" in network
 
 
-def test_several_waits_run_at_a_time(alice: SyncNode) -> None:
+def test_waits_run_concurrently(alice: SyncNode) -> None:
     asyncio.run(wait_for_several(alice.address))
 
 
@@ -51,23 +49,23 @@ async def wait_for_several(address: str) -> None:
             await node.await_rumors({"nobody": 2}, timeout=0.05)
 
 
-def test_whoever_waits_in_vain_can_wait_on(alice: SyncNode) -> None:
+def test_stream_remains_usable_after_a_timeout(alice: SyncNode) -> None:
     asyncio.run(wait_twice(alice.address))
 
 
 async def wait_twice(address: str) -> None:
     async with Node(address) as node, await node.watch(timeout=0.05) as watch:
-        events = await node.events(pb.EVENT_KIND_CLIENT)
+        events = await node.events(EventKind.CLIENT)
         with pytest.raises(PeersterError, match="TIMED_OUT"):
             await anext(watch)
         with pytest.raises(asyncio.TimeoutError):
             await asyncio.wait_for(anext(events), 0.05)
         await node.send("hello")
-        assert (await anext(events)).event.text == "hello"
+        assert (await anext(events)).text == "hello"
         assert (await anext(watch)).text == "hello"
 
 
-def test_who_waits_while_the_client_is_closed_gets_an_error_and_is_not_canceled(alice: SyncNode) -> None:
+def test_closing_the_client_fails_pending_calls_without_canceling_their_tasks(alice: SyncNode) -> None:
     asyncio.run(close_while_waiting(alice.address))
 
 
@@ -75,13 +73,13 @@ async def close_while_waiting(address: str) -> None:
     node = Node(address)
     watch, events = await node.watch(), await node.events()
     waits = [asyncio.ensure_future(each) for each in (anext(watch), anext(events), node.await_rumors({"nobody": 2}))]
-    await asyncio.sleep(0)  # all have begun
+    await asyncio.sleep(0)  # Let every task start.
     await node.close()
     ends = await asyncio.gather(*waits, node.info(), return_exceptions=True)
     assert [each.reason for each in ends if isinstance(each, PeersterError)] == ["CLIENT_CLOSED"] * 4
 
 
-def test_a_watch_that_is_closed_while_somebody_waits_ends(alice: SyncNode) -> None:
+def test_closing_a_stream_ends_a_pending_read(alice: SyncNode) -> None:
     asyncio.run(close_a_watch(alice.address))
 
 

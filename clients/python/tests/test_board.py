@@ -1,4 +1,4 @@
-"""A network that outlives its server, and a program that follows all its nodes across the kills of both."""
+"""Tests for a persistent network whose server and reader are both killed."""
 
 from __future__ import annotations
 
@@ -10,25 +10,25 @@ from pathlib import Path
 import pytest
 
 from peerster import Network
-from peerster._program import Process, program
+from peerster._program import Process, find_program
 
 
 class Server:
-    """``peerster network serve --data DIR`` on a port of its own."""
+    """Runs ``peerster network serve --data DIR`` on a fixed port."""
 
     def __init__(self, directory: Path) -> None:
         with socket.create_server(("127.0.0.1", 0)) as free:
             port = free.getsockname()[1]
-        self._command = [*program(), "network", "serve", "--ready", "--port", str(port), "--data", str(directory)]
+        self._command = [*find_program(), "network", "serve", "--ready", "--port", str(port), "--data", str(directory)]
         self.address = f"127.0.0.1:{port}"
         self.start()
 
     def start(self) -> None:
         self.process = Process(self._command)
-        self.process.ready()
+        self.process.wait_until_ready()
 
     def restart(self) -> None:
-        """As after a crash."""
+        """Kills the server and starts it again."""
         self.process.kill()
         self.start()
 
@@ -40,24 +40,24 @@ def server(tmp_path: Path) -> Iterator[Server]:
     server.process.stop()
 
 
-def test_every_delivery_comes_once_though_server_and_reader_are_killed(server: Server) -> None:
+def test_watch_yields_every_delivery_once_across_server_and_reader_restarts(server: Server) -> None:
     def open_board() -> Network:
         return Network.open(server.address, "board", topology="ring", nodes=4, engine="local", storage=True)
 
-    with open_board() as board, board.watch("beginning") as inbox:
+    with open_board() as board, board.watch(from_beginning=True) as inbox:
         assert not board.existed
         board["n1"].send("a")
         got = list(itertools.islice(inbox, 4))
-        board.crash("n3")
+        board.kill("n3")
         server.restart()
         with open_board() as again:
             assert again.existed
             again["n2"].send("b")
             again.restart("n3")
-            again.restart("n3")  # whoever got no answer may repeat it
+            again.restart("n3")  # Restart is idempotent, so it can be retried.
             again["n3"].send("c")
             got += itertools.islice(inbox, 8)
-            with again.watch(got[5].resume_token) as rest:  # a reader that was killed and has saved how far it was
+            with again.watch(resume_token=got[5].resume_token) as rest:  # A restarted reader resumes from its token.
                 others = list(itertools.islice(rest, 6))
             again.delete()
     wanted = sorted((text, f"n{node}") for text in "abc" for node in range(1, 5))

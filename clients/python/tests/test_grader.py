@@ -1,4 +1,4 @@
-"""The grader of examples/: the same file in virtual time and on attached nodes, and for an external node."""
+"""Tests for examples/grader.py, on each engine and with external programs."""
 
 from __future__ import annotations
 
@@ -17,33 +17,35 @@ GO_NODE = ROOT / "test/fixtures/go-node"
 needs_go = pytest.mark.skipif(shutil.which("go") is None, reason="requires go")
 
 
-def graded(*options: str, **env: str) -> tuple[int, list[str]]:
-    run = subprocess.run([sys.executable, GRADER, *options], capture_output=True, text=True, timeout=200, env={**os.environ, **env})
+def run_grader(*options: str, **env: str) -> tuple[int, list[str]]:
+    run = subprocess.run(
+        [sys.executable, GRADER, *options], capture_output=True, text=True, timeout=200, env={**os.environ, **env}
+    )
     return run.returncode, (run.stdout + run.stderr).splitlines()
 
 
-def test_our_node_passes(engine: str) -> None:
-    assert graded("--engine", engine) == (0, ["PASS"])
+def test_builtin_node_passes(engine: str) -> None:
+    assert run_grader("--engine", engine) == (0, ["PASS"])
 
 
 @needs_go
 @pytest.mark.thorough
-def test_a_submission_in_go_passes() -> None:
-    assert graded("--submission", str(GO_NODE)) == (0, ["PASS"])
+def test_go_submission_passes() -> None:
+    assert run_grader("--submission", str(GO_NODE)) == (0, ["PASS"])
 
 
 @needs_go
 @pytest.mark.thorough
-def test_a_submission_that_tells_ids_from_0_never_passes_and_is_told_the_sentence_that_it_breaks() -> None:
-    status, said = graded("--submission", str(GO_NODE), "--timeout", "2", GO_NODE_MUTANT="ids-start-at-0")
-    assert (status, said[0]) in {(1, "FAIL"), (3, "INVALID")}, said
-    # On a machine that is too busy its client may not even reach the node, which then sends nothing.
-    assert status == 3 or "client" in said[1] or any(line.startswith("G1: ") for line in said), said
+def test_submission_whose_ids_start_at_0_fails_with_the_violated_requirement() -> None:
+    status, output = run_grader("--submission", str(GO_NODE), "--timeout", "2", GO_NODE_MUTANT="ids-start-at-0")
+    assert (status, output[0]) in {(1, "FAIL"), (3, "INVALID")}, output
+    # On an overloaded machine, the submission's client may fail to reach its node, so the node sends nothing.
+    assert status == 3 or "client" in output[1] or any(line.startswith("G1: ") for line in output), output
 
 
 @needs_go
-def test_a_submission_that_does_not_build_fails_with_what_the_build_said(tmp_path: Path) -> None:
+def test_submission_that_does_not_build_fails_with_the_build_output(tmp_path: Path) -> None:
     (tmp_path / "main.go").write_text('package main\n\nfunc main() { return "gossipAddr" }\n')
-    status, said = graded("--submission", str(tmp_path))
-    assert (status, said[0]) == (1, "FAIL")
-    assert "go build" in said[1]
+    status, output = run_grader("--submission", str(tmp_path))
+    assert (status, output[0]) == (1, "FAIL")
+    assert "go build" in output[1]

@@ -1,4 +1,4 @@
-"""What every grader stands on. That it grades submissions is in test_grader.py."""
+"""Tests for ``grade`` and its helpers. test_grader.py covers grading real submissions."""
 
 from __future__ import annotations
 
@@ -10,91 +10,92 @@ from pathlib import Path
 import pytest
 
 import peerster
-from peerster import Network, ExternalProgram, PeersterError, GradeResult, aio, faults
+from peerster import Engine, ExternalProgram, Network, Outcome, PeersterError, RunResult, aio, faults
 from peerster.testing import StartNetwork
-from peerster.v1alpha import network_pb2 as pb
 
 
-def test_what_nodes_do_not_do_for_the_grader_fails_them_too() -> None:
-    def play(network: Network) -> list[str]:
-        cut = network.partition("n3")
+def test_timeout_in_the_scenario_counts_as_a_failure() -> None:
+    def scenario(network: Network) -> list[str]:
+        fault_id = network.partition("n3")
         network.send_from_all()
         network.await_converged(2)
-        return [f"{cut} did not cut"]
+        return [f"{fault_id} had no effect"]
 
-    result = peerster.grade(play, nodes=3, seed=1)
-    assert result.status == 1
+    result = peerster.grade(scenario, nodes=3, seed=1)
+    assert result.exit_code == 1
     assert "n3" in result.reasons[0]
 
 
-def test_a_mistake_of_the_grader_fails_nobody() -> None:
+def test_error_in_the_scenario_is_raised() -> None:
     with pytest.raises(PeersterError, match="UNKNOWN_NODE"):
         peerster.grade(lambda network: [network["n9"].send("hello").origin], nodes=2)
 
 
-def test_a_program_that_does_not_start_fails(tmp_path: Path) -> None:
+def test_program_that_does_not_start_fails(tmp_path: Path) -> None:
     program = ExternalProgram(node="sh -c 'echo no thanks; exit 3' {gossip} {name} {peers}", directory=str(tmp_path))
     result = peerster.grade(lambda _: [], nodes=2, external=program)
-    assert result.status == 1
+    assert result.exit_code == 1
     assert "no thanks" in str(result)
 
 
 STDIO_NODE = Path(__file__).parents[3] / "test/fixtures/stdio-node"
 
 
-def test_a_stdio_node_is_graded_in_virtual_time() -> None:
-    def play(network: Network) -> list[str]:
+def test_stdio_node_is_graded_in_virtual_time() -> None:
+    def scenario(network: Network) -> list[str]:
         texts = network.send_from_all()
         network.await_converged(600)
-        assert network.describe().network.engine == pb.NETWORK_ENGINE_EMULATED
-        return network.undelivered(texts)
+        assert network.info().engine == Engine.EMULATED
+        return network.check_delivery(texts)
 
     node = ExternalProgram(node="node node.mjs", directory=os.path.relpath(STDIO_NODE))
-    assert str(peerster.grade(play, nodes=3, seed=3, delay=0.01, loss=0.2, external=node, interface="stdio")) == "PASS"
-    assert node.program_interface == pb.PROGRAM_INTERFACE_UNSPECIFIED
+    assert (
+        str(peerster.grade(scenario, nodes=3, seed=3, delay=0.01, loss=0.2, external=node, interface="stdio")) == "PASS"
+    )
+    assert node.interface is None
 
 
-def test_an_interface_that_does_not_exist_is_refused_with_those_that_do() -> None:
+def test_invalid_interface_is_rejected() -> None:
     with pytest.raises(ValueError, match="sockets, stdio, maelstrom"):
-        Network.start(external=ExternalProgram(), interface="pipes")  # type: ignore[arg-type]
+        Network.start(external=ExternalProgram(), interface="pipes")
     with pytest.raises(ValueError, match="sockets, stdio, maelstrom"):
-        ExternalProgram(interface="pipes")  # type: ignore[arg-type]
+        ExternalProgram(interface="pipes")
     with pytest.raises(ValueError, match="external"):
         Network.start(interface="stdio")
 
 
-def test_what_was_found_wrong_fails_the_nodes_with_asyncio_too() -> None:
-    async def play(network: aio.Network) -> AsyncIterator[str]:
-        for failure in await network.undelivered(["what nobody has said"]):
+def test_asyncio_grade_reports_the_failures_of_the_scenario() -> None:
+    async def scenario(network: aio.Network) -> AsyncIterator[str]:
+        for failure in await network.check_delivery(["never sent"]):
             yield failure
 
-    result = asyncio.run(aio.grade(play, nodes=2, seed=1))
-    said = "FAIL\nn1 lacks what nobody has said\nn2 lacks what nobody has said"
-    assert (result.outcome, result.status, str(result)) == ("FAIL", 1, said)
+    result = asyncio.run(aio.grade(scenario, nodes=2, seed=1))
+    expected = "FAIL\nn1 is missing rumors: never sent\nn2 is missing rumors: never sent"
+    assert (result.outcome, result.exit_code, str(result)) == (Outcome.FAIL, 1, expected)
 
 
-def test_an_unfit_machine_makes_it_invalid() -> None:
-    result = GradeResult(pb.RunResult(outcome=pb.OUTCOME_INVALID, reasons=["n1 lacks a text", "the machine was not fit: it stood still"]))
-    assert (result.status, str(result).splitlines()[0]) == (3, "INVALID")
+def test_invalid_outcome_has_exit_code_3() -> None:
+    result = RunResult(Outcome.INVALID, ["n1 is missing a rumor", "the machine was overloaded"])
+    assert (result.exit_code, str(result).splitlines()[0]) == (3, "INVALID")
 
 
-def test_all_send_and_who_lacks_or_has_too_much_is_told(create_network: StartNetwork) -> None:
+def test_check_delivery_reports_missing_and_extra_rumors(create_network: StartNetwork) -> None:
     network = create_network("line", nodes=3)
     texts = network.send_from_all()
     network.await_converged()
-    assert network.undelivered(texts) == []
-    network.crash("n2")
-    assert network.undelivered(texts[1:] + ["more"]) == [
-        "n1 lacks more",
-        "n1 has too much: from n1",
-        "n3 lacks more",
-        "n3 has too much: from n1",
+    assert network.check_delivery(texts) == []
+    network.kill("n2")
+    assert network.check_delivery(texts[1:] + ["more"]) == [
+        "n1 is missing rumors: more",
+        "n1 has extra rumors: from n1",
+        "n3 is missing rumors: more",
+        "n3 has extra rumors: from n1",
     ]
 
 
-def test_a_fault_can_end_by_itself(create_network: StartNetwork) -> None:
+def test_fault_with_a_duration_heals_automatically(create_network: StartNetwork) -> None:
     network = create_network("line", nodes=2)
-    network.add_fault(faults.lasting(2, faults.partition("n1")))
+    network.add_fault(faults.with_duration(2, faults.partition("n1")))
     assert len(network.faults()) == 1
     network.advance(2.1)
     assert network.faults() == []

@@ -1,4 +1,4 @@
-"""What a network does for its user. What it does on more than one engine is in test_transcript.py."""
+"""Tests for ``Network``. test_transcript.py covers behavior on multiple engines."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from peerster import Network, PeersterError, faults
 from peerster.testing import StartNetwork
 
 
-def test_a_wait_in_vain_says_who_lacks_what(create_network: StartNetwork) -> None:
+def test_convergence_timeout_names_the_nodes_that_are_missing_rumors(create_network: StartNetwork) -> None:
     network = create_network("line", nodes=3)
     network.partition("n1")
     network["n1"].send("hello")
@@ -21,25 +21,25 @@ def test_a_wait_in_vain_says_who_lacks_what(create_network: StartNetwork) -> Non
     assert refused.value.reason == "TIMED_OUT"
 
 
-def test_a_crashed_node_comes_back_with_what_it_held(create_network: StartNetwork) -> None:
+def test_restart_with_keep_memory_preserves_rumors(create_network: StartNetwork) -> None:
     network = create_network("ring", nodes=4)
     network["n3"].send("before")
-    network.crash("n3")
+    network.kill("n3")
     network["n1"].send("meanwhile")
     network.await_converged()
-    network.restart("n3")
-    assert network["n3"].status()["n3"] == 1
+    network.restart("n3", keep_memory=True)
+    assert network["n3"].version_vector()["n3"] == 1
     network["n3"].await_rumors({"n1": 1})
 
 
-def test_nodes_spread_along_trees_unless_told_otherwise(create_network: StartNetwork) -> None:
-    assert create_network("ring").describe().network.strategy == "tree"
+def test_default_strategy_is_tree(create_network: StartNetwork) -> None:
+    assert create_network("ring").info().strategy == "tree"
     network = create_network("ring", strategy="mongering", settings={"coin": 0.3})
-    assert network.describe().network.strategy == "mongering"
+    assert network.info().strategy == "mongering"
     assert network.add_node("plain", strategy="simple").info().strategy == "simple"
 
 
-def test_a_paused_node_waits(create_network: StartNetwork) -> None:
+def test_paused_node_rejects_calls_and_catches_up_after_resume(create_network: StartNetwork) -> None:
     network = create_network("line", nodes=2)
     assert network.pause("n2") == ["n2"]
     network["n1"].send("hello")
@@ -50,7 +50,7 @@ def test_a_paused_node_waits(create_network: StartNetwork) -> None:
     network["n2"].await_rumors({"n1": 1})
 
 
-def test_nodes_and_links_come_and_go(create_network: StartNetwork) -> None:
+def test_nodes_and_links_can_be_added_and_removed(create_network: StartNetwork) -> None:
     network = create_network("line", nodes=2)
     added = network.add_node("late", neighbors=["n2"])
     network["n1"].send("hello")
@@ -58,10 +58,10 @@ def test_nodes_and_links_come_and_go(create_network: StartNetwork) -> None:
     network.unlink("n2", "late")
     network.link("n1", "late")
     assert network.remove("n2") == ["n2"]
-    assert [each.name for each in network.states()] == ["n1", "late"]
+    assert [each.name for each in network.node_statuses()] == ["n1", "late"]
 
 
-def test_faults_of_every_kind_are_taken(create_network: StartNetwork) -> None:
+def test_every_kind_of_fault_can_be_added_and_healed(create_network: StartNetwork) -> None:
     network = create_network("ring", nodes=4)
     kinds = [
         faults.loss(0.1),
@@ -77,17 +77,17 @@ def test_faults_of_every_kind_are_taken(create_network: StartNetwork) -> None:
     assert sorted(network.heal()) == sorted(ids)
 
 
-def test_a_network_is_iterated_by_the_names_of_its_nodes(create_network: StartNetwork) -> None:
+def test_network_iterates_over_nodes_and_looks_them_up_by_name(create_network: StartNetwork) -> None:
     network = create_network("line", nodes=3)
-    assert list(network) == ["n1", "n2", "n3"]
+    assert [node.name for node in network] == ["n1", "n2", "n3"]
     assert "n3" in network
     assert "n4" not in network
-    with pytest.raises(TypeError, match="by their names"):
+    with pytest.raises(TypeError, match="invalid node name 0"):
         network[0]  # type: ignore[index]
 
 
-class Notes(grpc.UnaryUnaryClientInterceptor):
-    """Notes which methods are called."""
+class CallRecorder(grpc.UnaryUnaryClientInterceptor):
+    """Records the names of the RPCs that are called."""
 
     def __init__(self) -> None:
         self.called: list[str] = []
@@ -97,18 +97,21 @@ class Notes(grpc.UnaryUnaryClientInterceptor):
         return continuation(client_call_details, request)
 
 
-def test_a_network_and_its_nodes_use_a_channel_of_the_callers(create_network: StartNetwork) -> None:
-    served, notes = create_network("line", nodes=2), Notes()
-    network = Network(served.address, served.name, channel=grpc.intercept_channel(grpc.insecure_channel(served.address), notes))
-    network.describe()
+def test_network_and_its_nodes_use_a_custom_channel(create_network: StartNetwork) -> None:
+    served, recorder = create_network("line", nodes=2), CallRecorder()
+    network = Network(
+        served.address, served.name, channel=grpc.intercept_channel(grpc.insecure_channel(served.address), recorder)
+    )
+    network.info()
     network["n1"].info()
     network.close()
-    assert notes.called == ["GetNetwork", "GetNode"]
+    assert recorder.called == ["GetNetwork", "GetNode"]
 
 
-def test_a_network_file_may_name_others(create_network: StartNetwork, tmp_path: Path) -> None:
+def test_network_file_can_reference_other_files(create_network: StartNetwork, tmp_path: Path) -> None:
     (tmp_path / "edges.txt").write_text("ann bob\n")
     (tmp_path / "pair.yaml").write_text("topology: {file: edges.txt}\n")
     with pytest.raises(PeersterError, match="edges.txt"):
         create_network(file=tmp_path / "pair.yaml")
-    assert list(create_network(file=tmp_path / "pair.yaml", files=["edges.txt"])) == ["ann", "bob"]
+    network = create_network(file=tmp_path / "pair.yaml", files=["edges.txt"])
+    assert [node.name for node in network] == ["ann", "bob"]

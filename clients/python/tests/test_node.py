@@ -1,4 +1,4 @@
-"""What a node does for its user."""
+"""Tests for ``Node``."""
 
 from __future__ import annotations
 
@@ -9,39 +9,45 @@ from pathlib import Path
 import grpc
 import pytest
 
-from peerster import Node, PeersterError, aio
-from peerster.errors import no_answer_from
+from peerster import Node, PeersterError, SearchEndReason, aio
+from peerster.errors import describe_timeout
 from peerster.testing import StartNetwork, StartNode
 from peerster.v1 import node_pb2 as pb
 
 
-def test_a_node_starts_with_others_as_its_peers(alice: Node, peerster_node: StartNode) -> None:
-    address = alice.info().gossip_address
+def test_start_accepts_nodes_and_addresses_as_peers(alice: Node, peerster_node: StartNode) -> None:
+    address = alice.gossip_address
     for peers, addresses in ((alice, [address]), ([alice, "127.0.0.1:9"], [address, "127.0.0.1:9"])):
         assert [each.address for each in peerster_node(peers=peers).peers()] == addresses
 
 
-def test_a_node_spreads_along_trees_unless_told_otherwise_and_one_that_does_not_start_says_why(peerster_node: StartNode) -> None:
+def test_default_strategy_is_tree_and_start_failure_includes_the_output(peerster_node: StartNode) -> None:
     flags = ["-set=coin=0.3"]
-    with pytest.raises(PeersterError, match="setting coin applies only to the mongering strategy, but nodes use tree by default"):
+    with pytest.raises(
+        PeersterError, match="setting coin applies only to the mongering strategy, but nodes use tree by default"
+    ):
         peerster_node(flags=flags)
     node = peerster_node(strategy="mongering", flags=flags)
-    assert {each.name: each.value for each in node.info().settings}["coin"] == 0.3
+    assert node.info().settings["coin"] == 0.3
 
 
-def test_a_call_that_runs_out_of_time_says_whether_it_may_still_be_carried_out() -> None:
+def test_timeout_message_states_whether_a_retry_is_safe() -> None:
     with socket.create_server(("127.0.0.1", 0)) as silent, Node(f"127.0.0.1:{silent.getsockname()[1]}") as node:
         with pytest.raises(PeersterError) as caught:
             node._call(node._rpc.RemovePeer, pb.RemovePeerRequest(), timeout=0.05)
-    open = "it may still be carried out"
+    warning = "the call may still take effect"
     assert caught.value.code == grpc.StatusCode.DEADLINE_EXCEEDED
-    assert caught.value.message == f"RemovePeer had no answer within 0.05 s; {open}: repeating it is safe"
-    assert no_answer_from("GetNode", 30.0) == "GetNode had no answer within 30 s"
-    assert no_answer_from("SendMessage", None).endswith(f"{open}: a repeat publishes the text again, unless both have the same request id")
-    assert no_answer_from("AddFaults", 30.0).endswith(f"{open}: see first whether it was, for a repeat does it again")
+    assert caught.value.message == f"RemovePeer timed out after 0.05 s; {warning}: it is safe to retry"
+    assert describe_timeout("GetNode", 30.0) == "GetNode timed out after 30 s"
+    assert describe_timeout("SendMessage", None).endswith(
+        f"{warning}: a retry publishes a duplicate unless both calls use the same request_id"
+    )
+    assert describe_timeout("AddFaults", 30.0).endswith(
+        f"{warning}: check before retrying, because the call is not idempotent"
+    )
 
 
-def test_peers_are_added_listed_and_removed(create_network: StartNetwork) -> None:
+def test_peers_can_be_added_listed_and_removed(create_network: StartNetwork) -> None:
     node = create_network("line", nodes=3)["n1"]
     [neighbor] = node.peers()
     added = node.add_peer("n3")
@@ -50,15 +56,15 @@ def test_peers_are_added_listed_and_removed(create_network: StartNetwork) -> Non
     assert node.peers() == [neighbor]
 
 
-def test_a_list_of_messages_is_read_over_all_its_pages(create_network: StartNetwork) -> None:
+def test_messages_reads_all_pages(create_network: StartNetwork) -> None:
     node = create_network(nodes=1)["n1"]
-    texts = [f"{number:04}" * 2_000 for number in range(150)]  # a page ends at about 1 MiB
+    texts = [f"{number:04}" * 2_000 for number in range(150)]  # Pages are limited to about 1 MiB.
     for text in texts:
         node.send(text)
     assert [each.text for each in node.messages()] == texts
 
 
-def test_a_file_is_shared_by_its_path_here_and_read_again(alice: Node, tmp_path: Path) -> None:
+def test_shared_local_file_can_be_read_back(alice: Node, tmp_path: Path) -> None:
     path = tmp_path / "notes.txt"
     path.write_bytes(b"x" * 9_000)
     shared = alice.share(path)
@@ -68,30 +74,30 @@ def test_a_file_is_shared_by_its_path_here_and_read_again(alice: Node, tmp_path:
         alice.share(b"bytes")
 
 
-def test_a_search_is_canceled(alice: Node) -> None:
+def test_search_can_be_canceled(alice: Node) -> None:
     search = alice.search("nothing")
     search.cancel()
     assert list(search) == []
     assert search.ended is not None
-    assert search.ended.reason == pb.SEARCH_END_REASON_CANCELED
+    assert search.ended.reason == SearchEndReason.CANCELED
 
 
-def test_a_download_that_nobody_follows_any_more_has_no_result(create_network: StartNetwork) -> None:
+def test_closed_download_has_no_result(create_network: StartNetwork) -> None:
     network = create_network(nodes=2)
     file = network["n1"].share(b"x" * 1_000_000, "long.txt")
     download = network["n2"].download(file.metahash, "copy.txt", sources=["n1"])
     download.close()
-    with pytest.raises(PeersterError, match="the node goes on"):
+    with pytest.raises(PeersterError, match="the download continues"):
         download.result()
 
 
-def test_a_download_that_nobody_has_is_refused(alice: Node) -> None:
+def test_download_without_a_source_is_rejected(alice: Node) -> None:
     with pytest.raises(PeersterError) as refused:
         alice.download("0" * 64, "copy.txt")
     assert refused.value.code == grpc.StatusCode.NOT_FOUND
 
 
-def test_a_proxy_of_the_web_is_not_asked_for_nodes(monkeypatch: pytest.MonkeyPatch, alice: Node) -> None:
+def test_http_proxy_variable_is_ignored(monkeypatch: pytest.MonkeyPatch, alice: Node) -> None:
     monkeypatch.setenv("http_proxy", "http://127.0.0.1:9")
     for exception in ("no_proxy", "NO_PROXY"):
         monkeypatch.delenv(exception, raising=False)
@@ -106,7 +112,7 @@ async def name_of(address: str) -> str:
     return info.name
 
 
-def test_nobody_at_an_address_is_an_error_and_no_hang() -> None:
+def test_unreachable_address_fails_instead_of_hanging() -> None:
     node = Node("127.0.0.1:1")
     with pytest.raises(PeersterError) as refused:
         node.info()
@@ -114,7 +120,7 @@ def test_nobody_at_an_address_is_an_error_and_no_hang() -> None:
     node.close()
 
 
-def test_a_call_of_a_client_that_is_closed_is_an_error_as_any_other(alice: Node) -> None:
+def test_calls_on_a_closed_client_raise_client_closed(alice: Node) -> None:
     node = Node(alice.address)
     node.close()
     calls = (node.info, node.watch, node.events, lambda: node.share(b"text", "name"), lambda: list(node.read("00")))

@@ -1,6 +1,7 @@
-"""Every piece of Python on the pages runs as it is shown: tests under pytest, and the others one after the other, each in a session of its own.
+"""Runs every Python code block in the documentation: tests under pytest, and scripts in separate namespaces.
 
-``<!-- not run: … -->`` before a piece says why it does not. Those of docs/guide are the programs of examples/guide, which are judged.
+A preceding ``<!-- not run: … -->`` comment excludes a block. The blocks in docs/guide are tested as the programs in
+examples/guide.
 """
 
 from __future__ import annotations
@@ -17,31 +18,35 @@ import pytest
 
 ROOT = Path(__file__).parents[3]
 PAGES = [ROOT / "README.md", *sorted(ROOT.glob("docs/*.md")), *sorted(ROOT.glob("clients/*/README.md"))]
-PIECE = re.compile(r"(?<! -->\n)^```python\n(.*?)^```", re.M | re.S)
+CODE_BLOCK = re.compile(r"(?<! -->\n)^```python\n(.*?)^```", re.M | re.S)
 
 
-def pieces_of(page: Path) -> list[str]:
-    """Each with so many empty lines before it that errors name its lines on the page."""
+def code_blocks(page: Path) -> list[str]:
+    """Returns a page's code blocks, padded with blank lines so that tracebacks show line numbers in the page."""
     text = page.read_text(encoding="utf-8")
-    return ["\n" * text.count("\n", 0, piece.start(1)) + piece[1] for piece in PIECE.finditer(text)]
+    return ["\n" * text.count("\n", 0, block.start(1)) + block[1] for block in CODE_BLOCK.finditer(text)]
 
 
-def is_test(piece: str) -> bool:
-    return "\ndef test_" in piece
+def is_test(block: str) -> bool:
+    return "\ndef test_" in block
 
 
-TESTS = [piece for page in PAGES for piece in pieces_of(page) if is_test(piece)]
-SCRIPTS = {str(page.relative_to(ROOT)): [piece for piece in pieces_of(page) if not is_test(piece)] for page in PAGES}
+TESTS = [block for page in PAGES for block in code_blocks(page) if is_test(block)]
+SCRIPTS = {str(page.relative_to(ROOT)): [block for block in code_blocks(page) if not is_test(block)] for page in PAGES}
 
 
-@pytest.mark.parametrize(("engine", "tests"), [("emulated", TESTS), ("local", TESTS[:1])], ids=["emulated", "that of README.md on sockets"])
-def test_the_tests_on_the_pages_pass(pytester: pytest.Pytester, engine: str, tests: list[str]) -> None:
-    pytester.makepyfile(**{f"test_{number}": piece for number, piece in enumerate(tests)})
-    pytester.runpytest_inprocess("--peerster-engine", engine).assert_outcomes(passed="".join(tests).count("\ndef test_"))
+@pytest.mark.parametrize(
+    ("engine", "tests"), [("emulated", TESTS), ("local", TESTS[:1])], ids=["emulated", "README.md on the local engine"]
+)
+def test_documented_tests_pass(pytester: pytest.Pytester, engine: str, tests: list[str]) -> None:
+    pytester.makepyfile(**{f"test_{number}": block for number, block in enumerate(tests)})
+    pytester.runpytest_inprocess("--peerster-engine", engine).assert_outcomes(
+        passed="".join(tests).count("\ndef test_")
+    )
 
 
-STAND_INS = {
-    # A few nodes of a submission, in virtual time and without a sandbox: ten on sockets take ten seconds, and a quiet machine.
+SUBSTITUTIONS = {
+    # Use a few unsandboxed nodes in virtual time. Ten nodes on sockets need ten seconds and an idle machine.
     'nodes=10, external="students/ann"': 'nodes=3, external="students/ann", interface="stdio"',
     "nodes=5, external": "nodes=3, external",
     "sandboxed=True": "sandboxed=False",
@@ -49,31 +54,31 @@ STAND_INS = {
 
 
 @pytest.fixture
-def desk(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """A working directory with the files that the pages name."""
+def working_directory(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Changes to a directory that contains the files that the documentation references."""
     for submission in (tmp_path / "students/ann", tmp_path / "submissions/ann"):
         shutil.copytree(ROOT / "clients/python/src/gossipnode", submission / "gossipnode")
         shutil.copy(ROOT / "examples/node.py", submission)
     monkeypatch.chdir(tmp_path)
 
 
-@pytest.mark.usefixtures("desk")
+@pytest.mark.usefixtures("working_directory")
 @pytest.mark.parametrize("page", [page for page, scripts in SCRIPTS.items() if scripts])
-def test_the_scripts_run_on(page: str, server: str, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(sys, "argv", ["node.py", "--stdio"])  # a node ends when nobody has more events for it
+def test_documented_scripts_run(page: str, server: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(sys, "argv", ["node.py", "--stdio"])  # A stdio node exits at the end of its input.
     for script in SCRIPTS[page]:
-        for shown, stand_in in {**STAND_INS, "127.0.0.1:10100": server}.items():
-            script = script.replace(shown, stand_in)
-        with open(os.devnull) as nothing, monkeypatch.context() as context:
-            context.setattr(sys, "stdin", nothing)
+        for shown, substitute in {**SUBSTITUTIONS, "127.0.0.1:10100": server}.items():
+            script = script.replace(shown, substitute)
+        with open(os.devnull) as empty_input, monkeypatch.context() as context:
+            context.setattr(sys, "stdin", empty_input)
             run(compile(script, page, "exec"))
 
 
 def run(script: CodeType) -> None:
-    def give_up(*_: object) -> None:
-        raise TimeoutError("this piece does not end")
+    def raise_timeout(*_: object) -> None:
+        raise TimeoutError("the code block did not finish within 60 s")
 
-    signal.signal(signal.SIGALRM, give_up)
+    signal.signal(signal.SIGALRM, raise_timeout)
     signal.alarm(60)
     try:
         exec(script, {"__name__": "__main__"})

@@ -1,11 +1,11 @@
-"""What the fixtures promise."""
+"""Tests for the pytest plugin."""
 
 from __future__ import annotations
 
 import pytest
 
 
-def test_a_failing_test_reports_the_last_lines_of_its_nodes_which_end_with_it(pytester: pytest.Pytester) -> None:
+def test_failed_test_reports_node_output_and_stops_its_nodes(pytester: pytest.Pytester) -> None:
     pytester.makepyfile("""
         import os
 
@@ -17,52 +17,58 @@ def test_a_failing_test_reports_the_last_lines_of_its_nodes_which_end_with_it(py
             node.send("hello")
             assert False
 
-        def test_that_finds_none():
+        def test_processes_are_gone():
             assert not os.path.exists(f"/proc/{PIDS[0]}")
     """)
     result = pytester.runpytest_inprocess("--peerster-seed", "7")
-    result.stdout.fnmatch_lines(["*peerster: engine emulated, seed 7", "*peerster node alice, last lines*", "CLIENT MESSAGE hello"])
-    result.stdout.no_fnmatch_line("PEERS*")  # what nodes print of every packet
+    result.stdout.fnmatch_lines(
+        ["*peerster: engine emulated, seed 7", "*peerster node alice, recent output*", "CLIENT MESSAGE hello"]
+    )
+    result.stdout.no_fnmatch_line("PEERS*")  # Routine lines are filtered out.
     result.assert_outcomes(failed=1, passed=1)
 
 
-def test_a_failing_test_reports_of_its_network_lines_what_is_missing_and_how_to_play_it_again(pytester: pytest.Pytester) -> None:
+def test_failed_test_reports_network_output_missing_rumors_and_rerun_command(pytester: pytest.Pytester) -> None:
     pytester.makepyfile("""
         def test_that_fails(peerster_network):
             network = peerster_network("line", nodes=3)
             network.partition("n3")
             network["n1"].send("hello")
             network["n2"].await_rumors({"n1": 1})
-            assert network.run_until_held({"n1": 1}, "n3", timeout=0.1)
+            assert network.run_until_delivered({"n1": 1}, "n3", timeout=0.1)
     """)
     result = pytester.runpytest_inprocess("--peerster-seed", "7", "--peerster-engine", "local")
-    result.stdout.fnmatch_lines([
-        "*peerster network net1 of seed 7, last lines of n1*",
-        "CLIENT MESSAGE hello",
-        "*last lines of n2*",
-        "RUMOR origin n1 from n1 ID 1 contents hello",
-        "*what is missing*",
-        "n3 is missing rumor 1 from n1: the link from n2 to n3 is down (fault linkFailure-1)",
-        "pytest '*::test_that_fails' --peerster-engine local --peerster-seed 7",
-    ])
-    result.stdout.no_fnmatch_line("STATUS from *")  # what nodes print while nothing happens
-    result.stdout.no_fnmatch_line("*last lines of n3*")
+    result.stdout.fnmatch_lines(
+        [
+            "*peerster network net1 (seed 7), recent output of n1*",
+            "CLIENT MESSAGE hello",
+            "*recent output of n2*",
+            "RUMOR origin n1 from n1 ID 1 contents hello",
+            "*missing rumors*",
+            "n3 is missing rumor 1 from n1: the link from n2 to n3 is down (fault linkFailure-1)",
+            "pytest '*::test_that_fails' --peerster-engine local --peerster-seed 7",
+        ]
+    )
+    result.stdout.no_fnmatch_line("STATUS from *")  # Routine lines are filtered out.
+    result.stdout.no_fnmatch_line("*recent output of n3*")
     result.assert_outcomes(failed=1)
 
 
-def test_a_call_that_fails_is_shown_where_the_test_makes_it(pytester: pytest.Pytester) -> None:
+def test_traceback_ends_at_the_call_in_the_test(pytester: pytest.Pytester) -> None:
     pytester.makepyfile("""
         def test_that_fails(peerster_network):
             peerster_network("line", nodes=2)["n7"].send("hello")
     """)
     result = pytester.runpytest_inprocess()
-    result.stdout.fnmatch_lines(['>*"n7"*', 'E *UNKNOWN_NODE: unknown node "n7"; available nodes: n1, n2', "*.py:2: PeersterError"])
+    result.stdout.fnmatch_lines(
+        ['>*"n7"*', 'E *UNKNOWN_NODE: unknown node "n7"; available nodes: n1, n2', "*.py:2: PeersterError"]
+    )
     result.stdout.no_fnmatch_line("*errors.py*")
     pytester.runpytest_inprocess("--full-trace").stdout.fnmatch_lines(["*errors.py*"])
 
 
-def test_a_test_that_reads_one_message_too_many_fails_and_does_not_hang(pytester: pytest.Pytester, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("pytest_peerster._PATIENCE", 0.2)
+def test_watch_times_out_by_default(pytester: pytest.Pytester, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("pytest_peerster._DEFAULT_TIMEOUT_SECONDS", 0.2)
     pytester.makepyfile("""
         def test_that_fails(peerster_network):
             next(peerster_network("line", nodes=2, engine="local")["n2"].watch())
@@ -70,7 +76,7 @@ def test_a_test_that_reads_one_message_too_many_fails_and_does_not_hang(pytester
     pytester.runpytest_inprocess().stdout.fnmatch_lines(["E *TIMED_OUT*"])
 
 
-def test_a_test_whose_network_is_gone_says_so_in_its_report(pytester: pytest.Pytester) -> None:
+def test_report_notes_an_unreachable_network(pytester: pytest.Pytester) -> None:
     pytester.makepyfile("""
         def test_that_fails(peerster_network):
             network = peerster_network("line", nodes=3)
@@ -78,13 +84,13 @@ def test_a_test_whose_network_is_gone_says_so_in_its_report(pytester: pytest.Pyt
             network["n1"].send("hello")
     """)
     result = pytester.runpytest_inprocess()
-    result.stdout.fnmatch_lines(["*nothing more can be told: *"])
+    result.stdout.fnmatch_lines(["*no further diagnostics are available: *"])
     result.assert_outcomes(failed=1)
 
 
-def test_the_workers_of_a_run_share_its_seed(pytester: pytest.Pytester) -> None:
+def test_xdist_workers_share_the_seed(pytester: pytest.Pytester) -> None:
     pytester.makepyfile("""
-        def test_that_tells_the_seed(peerster_seed):
+        def test_that_prints_the_seed(peerster_seed):
             assert peerster_seed == "nothing"
     """)
     result = pytester.runpytest_subprocess("-n", "1")
@@ -92,11 +98,11 @@ def test_the_workers_of_a_run_share_its_seed(pytester: pytest.Pytester) -> None:
     result.stdout.fnmatch_lines([f"*assert {header.split()[-1]} == 'nothing'"])
 
 
-def test_a_project_that_uses_no_fixture_does_not_load_grpc(pytester: pytest.Pytester) -> None:
+def test_plugin_does_not_import_grpc_unless_a_fixture_is_used(pytester: pytest.Pytester) -> None:
     pytester.makepyfile("""
         import sys
 
-        def test_of_something_else():
+        def test_unrelated():
             assert not {"grpc", "google.protobuf", "peerster"} & set(sys.modules)
     """)
     pytester.runpytest_subprocess().assert_outcomes(passed=1)
@@ -110,20 +116,22 @@ FILE = """
 """
 
 
-def test_a_network_file_keeps_its_engine_and_seed_unless_the_command_line_names_others(pytester: pytest.Pytester) -> None:
+def test_options_override_the_engine_and_seed_of_a_network_file(pytester: pytest.Pytester) -> None:
     pytester.makefile(".yaml", net=FILE)
     pytester.makepyfile("""
         def test_that_fails(peerster_network):
-            network = peerster_network(file="net.yaml").describe().network
+            network = peerster_network(file="net.yaml").info()
             assert False, f"{network.engine} {network.seed}"
     """)
     own = pytester.runpytest_inprocess()
-    own.stdout.fnmatch_lines(["*AssertionError: 2 5", "pytest '*::test_that_fails' --peerster-seed 5"])
+    own.stdout.fnmatch_lines(["*AssertionError: local 5", "pytest '*::test_that_fails' --peerster-seed 5"])
     others = pytester.runpytest_inprocess("--peerster-engine", "emulated", "--peerster-seed", "7")
-    others.stdout.fnmatch_lines(["*AssertionError: 1 7", "pytest '*::test_that_fails' --peerster-engine emulated --peerster-seed 7"])
+    others.stdout.fnmatch_lines(
+        ["*AssertionError: emulated 7", "pytest '*::test_that_fails' --peerster-engine emulated --peerster-seed 7"]
+    )
 
 
-def test_downloads_leave_the_project_as_it_is(pytester: pytest.Pytester) -> None:
+def test_downloads_do_not_modify_the_project_directory(pytester: pytest.Pytester) -> None:
     pytester.makepyfile("""
         import os
 
@@ -132,7 +140,7 @@ def test_downloads_leave_the_project_as_it_is(pytester: pytest.Pytester) -> None
             network["n2"].send("here I am")
             network.await_converged()
             alice, bob = peerster_node("alice"), peerster_node("bob")
-            bob.add_peer(alice.info().gossip_address)
+            bob.add_peer(alice.gossip_address)
             alice.send("here I am")
             bob.await_rumors({"alice": 1})
             before = os.listdir()
@@ -144,7 +152,7 @@ def test_downloads_leave_the_project_as_it_is(pytester: pytest.Pytester) -> None
     pytester.runpytest_inprocess().assert_outcomes(passed=1)
 
 
-def test_nodes_and_networks_are_started_for_asyncio_too(pytester: pytest.Pytester) -> None:
+def test_asyncio_fixtures_start_report_and_stop_nodes_and_networks(pytester: pytest.Pytester) -> None:
     pytester.makepyfile("""
         import asyncio, os
 
@@ -160,10 +168,10 @@ def test_nodes_and_networks_are_started_for_asyncio_too(pytester: pytest.Pyteste
             await network["n1"].send("from a network")
             assert await network.await_converged() == {}
 
-        def test_that_finds_none():
+        def test_processes_are_gone():
             assert len(PIDS) == 2 and not any(os.path.exists(f"/proc/{pid}") for pid in PIDS)
     """)
     result = pytester.runpytest_inprocess()
-    for line in ["CLIENT MESSAGE from a node", "*last lines of n1*", "CLIENT MESSAGE from a network"]:
-        result.stdout.fnmatch_lines([line])  # whichever of the two was up first comes last
+    for line in ["CLIENT MESSAGE from a node", "*recent output of n1*", "CLIENT MESSAGE from a network"]:
+        result.stdout.fnmatch_lines([line])  # The order of the sections depends on startup timing.
     result.assert_outcomes(failed=1, passed=1)

@@ -1,4 +1,4 @@
-"""Starting and ending a program, with scripts in place of Peerster's."""
+"""Tests for process management, using shell scripts in place of Peerster."""
 
 from __future__ import annotations
 
@@ -12,19 +12,19 @@ from pathlib import Path
 import pytest
 
 from peerster import Node, PeersterError, aio
-from peerster._program import Process
+from peerster._program import Process, pin_node_flags
 
 READY = """echo '{"ready":true}'; read -r line"""
 
 
-def test_output_of_any_kind_is_read() -> None:
+def test_process_reads_invalid_utf_8_and_long_lines() -> None:
     process = Process(["sh", "-c", f"printf 'no \\377 text\\n'; head -c 1000000 /dev/zero | tr '\\0' x; echo; {READY}"])
-    assert process.ready()["ready"]
+    assert process.wait_until_ready()["ready"]
     process.stop()
-    assert process.lines == ["no \ufffd text", "x" * 1_000_000]
+    assert process.output == ["no \ufffd text", "x" * 1_000_000]
 
 
-def test_a_start_that_is_interrupted_leaves_no_process(tmp_path: Path) -> None:
+def test_interrupted_start_leaves_no_process(tmp_path: Path) -> None:
     program = tmp_path / "peerster"
     program.write_text(f"#!/bin/sh\necho $$ > {tmp_path}/new && mv {tmp_path}/new {tmp_path}/pid\nsleep 60\n")
     program.chmod(0o700)
@@ -33,14 +33,14 @@ def test_a_start_that_is_interrupted_leaves_no_process(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("missing", ["/nowhere/dist/peerster.cjs", "no-such-program"])
-def test_a_program_that_is_missing_is_named_with_what_to_do(missing: str) -> None:
+def test_missing_program_error_explains_the_fix(missing: str) -> None:
     with pytest.raises(PeersterError, match=f"there is no {missing}: set PEERSTER_PROGRAM to .*make build") as raised:
         Node.start(program_path=missing)
     assert raised.value.reason == "NOT_STARTED"
 
 
 async def interrupt(start: Coroutine[object, object, object], pid: Path) -> None:
-    """Cancels a start once its program runs."""
+    """Cancels a start after its program has begun to run."""
     starting = asyncio.create_task(start)
     while not pid.exists():
         await asyncio.sleep(0.01)
@@ -49,7 +49,19 @@ async def interrupt(start: Coroutine[object, object, object], pid: Path) -> None
         await starting
 
 
-def test_a_program_that_has_ended_leaves_no_file_open() -> None:
-    script = f"from peerster._program import Process; one = Process(['sh', '-c', {READY!r}]); one.ready(); one.stop()"
+def test_stopped_process_leaks_no_file_descriptors() -> None:
+    start = f"from peerster._program import Process; process = Process(['sh', '-c', {READY!r}])"
+    script = f"{start}; process.wait_until_ready(); process.stop()"
     run = subprocess.run([sys.executable, "-W", "always", "-c", script], capture_output=True, text=True, timeout=60)
     assert (run.returncode, run.stderr) == (0, "")
+
+
+@pytest.mark.parametrize(
+    ("flags", "bound"),
+    [([], "127.0.0.1:5001"), (["--gossipAddr", "0.0.0.0:0"], "0.0.0.0:5001"), (["-gossipAddr=[::]:7"], "[::]:7")],
+)
+def test_restart_binds_the_original_host_instead_of_the_advertised_host(flags: list[str], bound: str) -> None:
+    ready = {"name": "alice", "uiAddress": "127.0.0.1:10001", "gossipAddress": "10.0.0.7:5001"}
+    command = pin_node_flags(["peerster", "node", "-gossipAddr=127.0.0.1:0", *flags], ready)
+    assert command[-3:] == ["-name=alice", "-UIPort=10001", f"-gossipAddr={bound}"]
+    assert pin_node_flags(command, ready) == command

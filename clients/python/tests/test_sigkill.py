@@ -1,4 +1,4 @@
-"""Whatever ends the process of a harness, nothing that it started outlives it."""
+"""Checks that child processes do not outlive the harness that started them."""
 
 from __future__ import annotations
 
@@ -16,27 +16,27 @@ network["n1"].send("hello")
 print("started", flush=True)
 time.sleep(600)
 """
-PROMISED_SECONDS = 5.0
+EXIT_TIMEOUT_SECONDS = 5.0
 
 
-def test_a_killed_harness_leaves_no_process_behind() -> None:
+def test_killed_harness_leaves_no_processes() -> None:
     mark = str(os.getpid())
     env = {**os.environ, "TEST_MARK": mark}
     with subprocess.Popen([sys.executable, "-c", HARNESS], env=env, stdout=subprocess.PIPE, text=True) as harness:
         assert harness.stdout is not None
-        told = harness.stdout.readline()
+        first_line = harness.stdout.readline()
         running = len(marked(mark))
         harness.send_signal(signal.SIGKILL)
-    assert told == "started\n"
+    assert first_line == "started\n"
     assert running >= 4
-    end = time.monotonic() + PROMISED_SECONDS
+    end = time.monotonic() + EXIT_TIMEOUT_SECONDS
     while marked(mark) and time.monotonic() < end:
         time.sleep(0.02)
     assert marked(mark) == []
 
 
 def marked(mark: str) -> list[str]:
-    """The processes that have inherited the mark."""
+    """Returns the IDs of the processes that inherited the marker variable."""
     return [pid for pid in os.listdir("/proc") if pid.isdigit() and f"TEST_MARK={mark}".encode() in environment(pid)]
 
 

@@ -1,4 +1,4 @@
-"""Sweeps as data frames."""
+"""Tests for ``sweep``."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ import pytest
 import peerster
 from peerster import PeersterError
 
-pytestmark = pytest.mark.xdist_group("sweep")  # one worker loads pandas, which takes it seconds
+pytestmark = pytest.mark.xdist_group("sweep")  # Importing pandas takes seconds, so only one worker does it.
 
 NETWORK = """
 nodes: 5
@@ -27,7 +27,7 @@ def file(tmp_path: Path) -> Path:
     return path
 
 
-def test_a_sweep_is_a_data_frame_with_a_row_for_each_run(file: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_sweep_returns_one_row_per_run(file: Path, capsys: pytest.CaptureFixture[str]) -> None:
     frame = peerster.sweep(file, {"strategy": ["tree", "mongering"], "links.delay": ["10 ms", "40 ms"]}, runs=3)
     assert len(frame) == 2 * 2 * 3
     assert list(frame["strategy"].cat.categories) == ["tree", "mongering"]
@@ -36,14 +36,14 @@ def test_a_sweep_is_a_data_frame_with_a_row_for_each_run(file: Path, capsys: pyt
     assert "12" in capsys.readouterr().err
 
 
-def test_an_error_has_nothing_of_the_progress_that_was_shown_before(file: Path) -> None:
+def test_sweep_error_excludes_progress_output(file: Path) -> None:
     with pytest.raises(PeersterError) as refused:
         peerster.sweep(file, {"nodes": [5, 6, -1]})
     assert str(refused.value).startswith("SWEEP_FAILED: peerster network: ")
     assert str(refused.value).isprintable()
 
 
-def test_without_pandas_the_error_says_what_to_install(file: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_missing_pandas_error_names_the_install_command(file: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(sys.modules, "pandas", None)
     with pytest.raises(ImportError, match=r"pip install 'peerster\[pandas\]'"):
         peerster.sweep(file, {"nodes": [5, 6]})

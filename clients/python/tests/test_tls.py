@@ -1,4 +1,4 @@
-"""The three copied files reach a server, and whoever is refused is told why."""
+"""Tests for TLS, bearer tokens and authentication errors."""
 
 from __future__ import annotations
 
@@ -12,28 +12,28 @@ import grpc
 import pytest
 
 from peerster import Network, Node, PeersterError, aio
-from peerster.channel_options import TLS_OPTIONS
+from peerster._channel_options import TLS_OPTIONS
 from peerster.testing import StartNetwork, StartNode
 from peerster.v1alpha import network_pb2 as pb
 
-from .certificates import THREE, copy, make_client, renew
+from .certificates import CLIENT_FILES, copy, make_client, renew
 from .proxy import Proxy
 
-pytestmark = pytest.mark.xdist_group("tls")  # one worker, and so one set of servers
+pytestmark = pytest.mark.xdist_group("tls")  # Use one worker so that the servers start only once.
 
 
 @dataclass(frozen=True)
 class Servers:
-    """Those of all tests here: nodes take a moment to start."""
+    """Nodes shared by all tests in this module, because starting a node is slow."""
 
     alice: Node
-    """Speaks TLS, and takes tokens."""
+    """Uses TLS and accepts tokens."""
     other: Node
-    """Speaks TLS, with another authority."""
+    """Uses TLS with a different certificate authority."""
     plain: Node
-    """Takes tokens."""
+    """Requires a token and does not use TLS."""
     directory: Path
-    """That of alice."""
+    """alice's certificate directory."""
     tokens: Path
 
 
@@ -43,20 +43,23 @@ def servers(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Servers]:
     directory, tokens = root / "alice", root / "tokens"
     downloads = f"-downloads={root}"
     flags = [f"-token-file={tokens}", downloads]
-    with Node.start("alice", tls=directory, flags=flags) as alice, Node.start("other", tls=root / "other", flags=[downloads]) as other:
+    with (
+        Node.start("alice", tls=directory, flags=flags) as alice,
+        Node.start("other", tls=root / "other", flags=[downloads]) as other,
+    ):
         with Node.start("plain", flags=flags) as plain:
             yield Servers(alice, other, plain, directory, tokens)
 
 
-def refusal_of(address: str, **options: str | Path) -> PeersterError:
-    """Why a client with these options may not send."""
+def send_error(address: str, **options: str | Path) -> PeersterError:
+    """Returns the error that a client with these options gets when it sends a message."""
     with pytest.raises(PeersterError) as refused:
         with Node(address, **options) as node:  # type: ignore[arg-type]
             node.send("hello")
     return refused.value
 
 
-def test_the_three_copied_files_reach_a_node_also_at_an_address_that_its_certificate_lacks(servers: Servers, tmp_path: Path) -> None:
+def test_client_files_work_at_an_address_that_is_not_in_the_certificate(servers: Servers, tmp_path: Path) -> None:
     node, directory = servers.alice, servers.directory
     files = copy(directory, tmp_path / "files")
     tunnel = Proxy(node.address, "127.0.0.2")
@@ -72,7 +75,7 @@ async def name_of(address: str, files: Path) -> str:
         return (await node.info()).name
 
 
-def test_the_environment_names_the_directory_or_a_file_of_tokens_unless_options_do(
+def test_options_override_credentials_from_the_environment(
     servers: Servers, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     node, directory = servers.alice, servers.directory
@@ -84,69 +87,76 @@ def test_the_environment_names_the_directory_or_a_file_of_tokens_unless_options_
     assert Node(servers.plain.address, tls="").info().name == "plain"
 
 
-def test_a_network_and_its_nodes_are_reached_and_made_over_tls(peerster_network: StartNetwork, tmp_path: Path) -> None:
+def test_networks_can_be_created_and_used_over_tls(peerster_network: StartNetwork, tmp_path: Path) -> None:
     started = peerster_network("line", nodes=2, tls=tmp_path / "server")
     started["n1"].send("hello")
     files = copy(tmp_path / "server", tmp_path / "files")
     request = pb.CreateNetworkRequest(topology=pb.Topology(name="line", nodes=2))
-    with Network(started.address, started.name, tls=files) as there, Network.create(started.address, request, tls=files) as made:
+    with (
+        Network(started.address, started.name, tls=files) as there,
+        Network.create(started.address, request, tls=files) as made,
+    ):
         made["n1"].send("hello")
         for network in (there, made):
             network.await_converged()
             assert [message.text for message in network["n2"].messages()] == ["hello"]
 
 
-def test_a_server_of_another_authority_is_not_trusted(servers: Servers) -> None:
-    refused = refusal_of(servers.other.address, tls=servers.directory)
+def test_server_with_a_different_authority_is_untrusted(servers: Servers) -> None:
+    refused = send_error(servers.other.address, tls=servers.directory)
     assert (refused.code, refused.reason) == (grpc.StatusCode.UNAUTHENTICATED, "UNTRUSTED_SERVER")
-    assert "another authority than ca.pem: copy ca.pem, client.pem and client-key.pem" in refused.message
+    assert "not signed by the authority in ca.pem: copy ca.pem, client.pem and client-key.pem" in refused.message
 
 
-def test_a_server_whose_certificate_has_expired_is_not_trusted(servers: Servers, tmp_path: Path, peerster_node: StartNode) -> None:
+def test_server_with_an_expired_certificate_is_untrusted(
+    servers: Servers, tmp_path: Path, peerster_node: StartNode
+) -> None:
     directory = tmp_path / "expired"
     shutil.copytree(servers.directory, directory)
     renew(directory, "--days", "0")
-    (directory / "ca-key.pem").unlink()  # else the node would make a new one
-    refused = refusal_of(peerster_node(tls=directory).address, tls=servers.directory)
+    (directory / "ca-key.pem").unlink()  # Otherwise the node would renew the certificate.
+    refused = send_error(peerster_node(tls=directory).address, tls=servers.directory)
     assert (refused.reason, "has expired: renew it" in refused.message) == ("UNTRUSTED_SERVER", True)
 
 
-def test_a_missing_scope_is_named(servers: Servers, tmp_path: Path) -> None:
+def test_permission_error_names_the_missing_scope(servers: Servers, tmp_path: Path) -> None:
     files = make_client(servers.directory, tmp_path / "ann", "--scope", "read")
     assert Node(servers.alice.address, tls=files).info().name == "alice"
-    refused = refusal_of(servers.alice.address, tls=files)
+    refused = send_error(servers.alice.address, tls=files)
     assert (refused.code, refused.reason) == (grpc.StatusCode.PERMISSION_DENIED, "MISSING_SCOPE")
     assert refused.metadata == {"requiredScope": "write", "scope": "read"}
 
 
-def test_a_token_stands_for_a_certificate(servers: Servers, tmp_path: Path) -> None:
+def test_token_replaces_a_client_certificate(servers: Servers, tmp_path: Path) -> None:
     node, directory = servers.alice, servers.directory
     authority = copy(directory, tmp_path / "authority", "ca.pem")
     assert Node(node.address, tls=authority, token=servers.tokens.read_text().split()[-1]).send("hello").id > 0
 
 
-def test_a_node_that_wants_a_token_says_so(servers: Servers) -> None:
-    assert servers.plain.info().name == "plain"  # started here, it is reached as it says
-    refused = refusal_of(servers.plain.address)
+def test_missing_token_is_rejected(servers: Servers) -> None:
+    assert servers.plain.info().name == "plain"  # A started node's client loads the token automatically.
+    refused = send_error(servers.plain.address)
     assert (refused.reason, "token" in refused.message) == ("UNAUTHENTICATED", True)
 
 
-def test_a_server_without_tls_is_not_trusted(servers: Servers) -> None:
-    refused = refusal_of(servers.plain.address, tls=servers.directory)
-    assert (refused.reason, "speaks no TLS" in refused.message) == ("UNTRUSTED_SERVER", True)
+def test_server_without_tls_is_untrusted(servers: Servers) -> None:
+    refused = send_error(servers.plain.address, tls=servers.directory)
+    assert (refused.reason, "does not use TLS" in refused.message) == ("UNTRUSTED_SERVER", True)
 
 
-@pytest.mark.parametrize("missing", THREE)
-def test_a_directory_that_lacks_a_file_is_refused_before_any_call(servers: Servers, tmp_path: Path, missing: str) -> None:
+@pytest.mark.parametrize("missing", CLIENT_FILES)
+def test_missing_certificate_file_fails_before_connecting(servers: Servers, tmp_path: Path, missing: str) -> None:
     files = copy(servers.directory, tmp_path / "files")
     (files / missing).unlink()
-    with pytest.raises(PeersterError, match=f"there is no .*{missing}: copy ca.pem, client.pem and client-key.pem") as refused:
+    with pytest.raises(
+        PeersterError, match=f"{missing} does not exist: copy ca.pem, client.pem and client-key.pem"
+    ) as refused:
         Node("127.0.0.1:1", tls=files)
     assert refused.value.reason == "INVALID_CREDENTIALS"
 
 
-@pytest.mark.parametrize("wrong", THREE)
-def test_a_file_that_is_something_else_is_refused_before_any_call(servers: Servers, tmp_path: Path, wrong: str) -> None:
+@pytest.mark.parametrize("wrong", CLIENT_FILES)
+def test_invalid_certificate_file_fails_before_connecting(servers: Servers, tmp_path: Path, wrong: str) -> None:
     files = copy(servers.directory, tmp_path / "files")
     (files / wrong).write_text("hello")
     with pytest.raises(PeersterError, match="cannot be used") as refused:
@@ -154,28 +164,28 @@ def test_a_file_that_is_something_else_is_refused_before_any_call(servers: Serve
     assert refused.value.reason == "INVALID_CREDENTIALS"
 
 
-def test_a_watch_over_tls_goes_on_after_cuts_and_ends_with_a_server_that_it_does_not_trust(servers: Servers) -> None:
+def test_tls_watch_resumes_after_disconnects_and_fails_on_an_untrusted_server(servers: Servers) -> None:
     node, directory = servers.alice, servers.directory
     proxy = Proxy(node.address)
     with Node(proxy.address, tls=directory) as client, client.watch(timeout=60) as watch:
         for number in range(10):
             node.send(str(number))
             assert next(watch).text == str(number)
-            proxy.cut()
-        proxy.lead_to(servers.other.address)
-        proxy.cut()
+            proxy.disconnect()
+        proxy.set_target(servers.other.address)
+        proxy.disconnect()
         with pytest.raises(PeersterError, match="UNTRUSTED_SERVER"):
             next(watch)
     proxy.close()
 
 
-def test_a_watch_goes_on_when_its_connection_is_lost_without_a_word(servers: Servers, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_watch_resumes_after_a_silent_connection_loss(servers: Servers, monkeypatch: pytest.MonkeyPatch) -> None:
     quick = [(key, 100 if value == 30_000 else value) for key, value in TLS_OPTIONS]
     monkeypatch.setattr("peerster.sync._grpc.TLS_OPTIONS", quick)
     node, directory = servers.alice, servers.directory
     proxy = Proxy(node.address)
     with Node(proxy.address, tls=directory) as client, client.watch(timeout=60) as watch:
-        proxy.silence()
+        proxy.blackhole()
         node.send("after the silence")
         assert next(watch).text == "after the silence"
     proxy.close()

@@ -1,13 +1,11 @@
-"""The transcript of clients/README.md in virtual time and on attached nodes. The names of the steps have its numbers."""
+"""Runs the transcript in clients/README.md. The functions are numbered after its steps."""
 
 from __future__ import annotations
 
 import pytest
 
-from peerster import Network, Node, PeersterError
+from peerster import MessageKind, Network, Node, NodeState, ObstacleKind, PeersterError, SearchEndReason
 from peerster.testing import StartNetwork
-from peerster.v1alpha import network_pb2 as npb
-from peerster.v1 import node_pb2 as pb
 
 from .proxy import Proxy
 
@@ -16,7 +14,7 @@ METAHASH = "1804cd34f9d6cc735b70b634786f9d5a42243d0da1ecd5f1e681d718a370899e"
 SETTINGS = {"antiEntropy": 1_000, "searchTimeout": 300}
 
 
-def test_the_transcript(peerster_network: StartNetwork, engine: str) -> None:
+def test_transcript(peerster_network: StartNetwork, engine: str) -> None:
     network = peerster_network("line", nodes=5, engine=engine, seed=7, settings=SETTINGS, max_output_lines=2_000)
     step_1_create(network)
     step_2_add_a_peer(network)
@@ -26,24 +24,24 @@ def test_the_transcript(peerster_network: StartNetwork, engine: str) -> None:
     step_10_share(network["n5"])
     step_11_search(network["n1"])
     step_12_download(network["n1"])
-    cut = steps_13_and_14_partition(network)
-    steps_15_and_16_explain(network, cut)
-    step_17_heal(network, cut)
+    fault_id = steps_13_and_14_partition(network)
+    steps_15_and_16_explain(network, fault_id)
+    step_17_heal(network, fault_id)
     steps_18_to_20_crash_and_restart(network)
-    step_21_lines(network)
+    step_21_output(network)
     step_22_errors(network)
     step_23_report(network)
     step_24_delete(network)
 
 
 def step_1_create(network: Network) -> None:
-    told = network.describe()
-    assert [(each.name, each.state) for each in told.nodes] == [(f"n{number}", npb.NODE_STATE_UP) for number in range(1, 6)]
-    assert [(each.a, each.b) for each in told.links] == [("n1", "n2"), ("n2", "n3"), ("n3", "n4"), ("n4", "n5")]
+    info = network.info()
+    assert [(each.name, each.state) for each in info.nodes] == [(f"n{number}", NodeState.UP) for number in range(1, 6)]
+    assert [(each.a, each.b) for each in info.links] == [("n1", "n2"), ("n2", "n3"), ("n3", "n4"), ("n4", "n5")]
 
 
 def step_2_add_a_peer(network: Network) -> None:
-    address = network["n5"].info().gossip_address
+    address = network["n5"].gossip_address
     added = network["n3"].add_peer(address)
     assert (added.address, added.configured) == (address, True)
     peers = [each.address for each in network["n3"].peers()]
@@ -60,7 +58,7 @@ def steps_3_and_4_send_watch_resume(network: Network) -> None:
         assert network["n5"].await_rumors({"n1": 1}) == {"n1": 1}
         message = next(watch)
         assert (message.origin, message.id, message.text) == ("n1", 1, "hello")
-        proxy.cut()
+        proxy.disconnect()
         assert network["n1"].send("while cut").id == 2
         network["n5"].await_rumors({"n1": 2})
         message = next(watch)
@@ -72,7 +70,7 @@ def steps_3_and_4_send_watch_resume(network: Network) -> None:
 def steps_5_and_6_await(network: Network) -> None:
     assert network["n5"].send("hello back").id == 1
     assert network.await_converged() == {"n1": 2, "n5": 1}
-    assert network["n1"].status() == {"n1": 2, "n5": 1}
+    assert network["n1"].version_vector() == {"n1": 2, "n5": 1}
     with pytest.raises(PeersterError) as late:
         network["n1"].await_rumors({"n9": 1}, timeout=0.1)
     assert (late.value.reason, late.value.metadata["missingOriginCount"]) == ("TIMED_OUT", "1")
@@ -81,16 +79,16 @@ def steps_5_and_6_await(network: Network) -> None:
 def steps_7_to_9_private_message(network: Network) -> None:
     [peer] = network["n1"].peers()
     assert [(each.destination, each.next_hop) for each in network["n1"].routes()] == [("n5", peer.address)]
-    with network["n5"].watch(kind=pb.MESSAGE_KIND_PRIVATE) as watch:
+    with network["n5"].watch(kind=MessageKind.PRIVATE) as watch:
         assert network["n1"].send("for you alone", destination="n5").id == 0
         network.advance(0.1)
         message = next(watch)
         assert (message.origin, message.text) == ("n1", "for you alone")
     assert [each.text for each in network["n5"].messages(conversation="n1")] == ["for you alone"]
-    assert list(network["n3"].messages(kind=pb.MESSAGE_KIND_PRIVATE)) == []
-    with pytest.raises(PeersterError) as nobody:
+    assert network["n3"].messages(kind=MessageKind.PRIVATE) == []
+    with pytest.raises(PeersterError) as no_route:
         network["n1"].send("for nobody", destination="n9")
-    assert nobody.value.reason == "NO_ROUTE"
+    assert no_route.value.reason == "NO_ROUTE"
 
 
 def step_10_share(node: Node) -> None:
@@ -106,7 +104,7 @@ def step_11_search(node: Node) -> None:
     assert (match.file_name, match.node, match.metahash) == ("notes.txt", "n5", METAHASH)
     assert (list(match.chunks), match.chunk_count) == ([1, 2, 3], 3)
     assert search.ended is not None
-    assert (search.ended.reason, search.ended.full_match_count) == (pb.SEARCH_END_REASON_EXHAUSTED, 1)
+    assert (search.ended.reason, search.ended.full_match_count) == (SearchEndReason.EXHAUSTED, 1)
 
 
 def step_12_download(node: Node) -> None:
@@ -117,57 +115,63 @@ def step_12_download(node: Node) -> None:
 
 
 def steps_13_and_14_partition(network: Network) -> str:
-    cut = network.partition("n1..n2")
-    assert [each.id for each in network.faults()] == [cut]
+    fault_id = network.partition("n1..n2")
+    assert [each.id for each in network.faults()] == [fault_id]
     assert network["n1"].send("left").id == 3
     assert network["n5"].send("right").id == 2
-    assert network.run_until_held({"n1": 3}, "n1..n2")
-    assert network.run_until_held({"n5": 2}, "n3..n5")
+    assert network.run_until_delivered({"n1": 3}, "n1..n2")
+    assert network.run_until_delivered({"n5": 2}, "n3..n5")
     network.advance(0.5)
-    assert network["n3"].status() == {"n1": 2, "n5": 2}
-    return cut
+    assert network["n3"].version_vector() == {"n1": 2, "n5": 2}
+    return fault_id
 
 
-def steps_15_and_16_explain(network: Network, cut: str) -> None:
+def steps_15_and_16_explain(network: Network, fault_id: str) -> None:
     rumor = network.explain("n1", 3, "n5")
     assert not rumor.converged
-    [lack] = rumor.missing
-    assert (lack.node, lack.origin, lack.first_id, lack.last_id, sorted(lack.replicas)) == ("n5", "n1", 3, 3, ["n1", "n2"])
-    assert (npb.OBSTACLE_KIND_LINK_FAILURE, cut) in [(each.kind, each.fault_id) for each in lack.obstacles]
+    [missing] = rumor.missing
+    assert (missing.node, missing.origin, missing.first_id, missing.last_id, sorted(missing.replicas)) == (
+        "n5",
+        "n1",
+        3,
+        3,
+        ["n1", "n2"],
+    )
+    assert (ObstacleKind.LINK_FAILURE, fault_id) in [(each.kind, each.fault_id) for each in missing.obstacles]
     whole = network.explain()
     assert (whole.converged, whole.missing_count) == (False, 5)
 
 
-def step_17_heal(network: Network, cut: str) -> None:
-    assert network.heal(cut) == [cut]
+def step_17_heal(network: Network, fault_id: str) -> None:
+    assert network.heal(fault_id) == [fault_id]
     assert network.faults() == []
     assert network.await_converged() == {"n1": 3, "n5": 2}
     assert network.explain().converged
 
 
 def steps_18_to_20_crash_and_restart(network: Network) -> None:
-    with network["n4"].watch("beginning") as watch:
+    with network["n4"].watch(from_beginning=True) as watch:
         assert sorted(next(watch).text for _ in range(5)) == ["hello", "hello back", "left", "right", "while cut"]
-        network.crash("n4")
+        network.kill("n4")
         with pytest.raises(PeersterError) as down:
             network["n4"].info()
         assert down.value.reason == "CLOSED"
-        assert [each.state for each in network.states() if each.name == "n4"] == [npb.NODE_STATE_DOWN]
+        assert [each.state for each in network.node_statuses() if each.name == "n4"] == [NodeState.DOWN]
         assert network["n1"].send("without n4").id == 4
         network["n5"].await_rumors({"n1": 4})
-        network.restart("n4", keep_memory=False)
+        network.restart("n4")
         network["n4"].await_rumors({"n1": 4, "n5": 2})
         assert next(watch).text == "without n4"
-    assert len(list(network["n4"].messages(kind=pb.MESSAGE_KIND_RUMOR))) == 6
+    assert len(network["n4"].messages(kind=MessageKind.RUMOR)) == 6
     assert network.await_converged() == {"n1": 4, "n5": 2}
 
 
-def step_21_lines(network: Network) -> None:
-    lines = network.lines("n5")
+def step_21_output(network: Network) -> None:
+    lines = network.output("n5")
     assert "CLIENT MESSAGE hello back" in lines
     private = [line for line in lines if line.startswith("PRIVATE origin n1 hop-limit ")]
     assert [line.endswith(" contents for you alone") for line in private] == [True]
-    assert len(network.lines("n5", 2)) == 2
+    assert len(network.output("n5", 2)) == 2
 
 
 def step_22_errors(network: Network) -> None:
@@ -180,10 +184,10 @@ def step_22_errors(network: Network) -> None:
 
 
 def step_23_report(network: Network) -> None:
-    report = network.report().report
+    report = network.report()
     assert (report.rumor_count, report.up_node_count, report.seed) == (6, 5, 7)
 
 
 def step_24_delete(network: Network) -> None:
     network.delete()
-    assert network.name not in network.names()
+    assert network.name not in network.list_networks()

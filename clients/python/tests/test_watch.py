@@ -1,4 +1,4 @@
-"""A watch delivers every message once and in order, whatever happens to its connection and its node."""
+"""Tests that a watch yields every message once and in order despite connection and node failures."""
 
 from __future__ import annotations
 
@@ -12,51 +12,51 @@ from typing import TypeVar
 import grpc
 import pytest
 
-from peerster import Node, PeersterError
-from peerster._resume import Resume
+from peerster import EventKind, Node, PeersterError
+from peerster._resume import ResumeState
 from peerster.testing import StartNetwork, StartNode
 from peerster.v1 import node_pb2 as pb
 from peerster.v1 import node_pb2_grpc
 
 from .proxy import Proxy
 
-CUTS = 20
+DISCONNECTS = 20
 Out = TypeVar("Out")
 
 
-def test_a_watch_that_is_cut_again_and_again_delivers_everything_once_and_in_order(alice: Node) -> None:
+def test_watch_yields_each_message_once_and_in_order_across_disconnects(alice: Node) -> None:
     proxy = Proxy(alice.address)
     watched = Node(proxy.address)
     got: list[str] = []
     with watched.watch(timeout=60) as watch:
-        for number in range(1, 3 * CUTS + 1):
+        for number in range(1, 3 * DISCONNECTS + 1):
             alice.send(f"text {number}")
             if number % 3 == 0:
                 got.extend(message.text for message in itertools.islice(watch, 2))
-                proxy.cut()
-        got.extend(message.text for message in itertools.islice(watch, 3 * CUTS - len(got)))
-    assert got == [f"text {number}" for number in range(1, 3 * CUTS + 1)]
+                proxy.disconnect()
+        got.extend(message.text for message in itertools.islice(watch, 3 * DISCONNECTS - len(got)))
+    assert got == [f"text {number}" for number in range(1, 3 * DISCONNECTS + 1)]
     watched.close()
     proxy.close()
 
 
-def test_a_watch_begins_now_or_with_the_oldest_message(create_network: StartNetwork) -> None:
+def test_watch_starts_now_or_from_the_beginning(create_network: StartNetwork) -> None:
     node = create_network(nodes=1)["n1"]
     node.send("before")
-    with node.watch() as late, node.watch("beginning") as early:
+    with node.watch() as late, node.watch(from_beginning=True) as early:
         node.send("after")
         assert next(late).text == "after"
         assert [next(early).text, next(early).text] == ["before", "after"]
 
 
-def test_a_watch_begins_after_a_message(alice: Node) -> None:
+def test_watch_starts_after_a_resume_token(alice: Node) -> None:
     sent = alice.send("before")
     alice.send("after")
-    with alice.watch(sent.resume_token) as watch:
+    with alice.watch(resume_token=sent.resume_token) as watch:
         assert next(watch).text == "after"
 
 
-def test_an_emulated_network_runs_for_a_reader_and_no_further(create_network: StartNetwork) -> None:
+def test_watch_advances_virtual_time_deterministically(create_network: StartNetwork) -> None:
     runs = set()
     for _ in range(20):
         ring = create_network("ring", nodes=5, seed=7)
@@ -70,34 +70,34 @@ def test_an_emulated_network_runs_for_a_reader_and_no_further(create_network: St
     assert len(runs) == 1
 
 
-def test_the_limit_of_a_read_is_one_of_the_network(create_network: StartNetwork) -> None:
+def test_watch_timeout_is_virtual_time_on_an_emulated_network(create_network: StartNetwork) -> None:
     network = create_network(nodes=2)
     with network["n2"].watch(timeout=3_600) as inbox:
-        with pytest.raises(PeersterError, match="nothing came within 3600 s"):
+        with pytest.raises(PeersterError, match="nothing was received within 3600 s"):
             next(inbox)
         assert network.advance(0) == 3_600
         network["n1"].send("hello")
         assert next(inbox).text == "hello"
     with network["n2"].watch(timeout=0.1) as inbox:
-        network.crash("n2")
+        network.kill("n2")
         with pytest.raises(PeersterError, match="TIMED_OUT"):
             next(inbox)
 
 
-def test_whoever_waits_in_vain_is_told_and_can_wait_on(alice: Node) -> None:
+def test_streams_remain_usable_after_a_timeout(alice: Node) -> None:
     with alice.watch(timeout=0.05) as watch:
-        events = alice.events(pb.EVENT_KIND_CLIENT, timeout=timedelta(milliseconds=50))
+        events = alice.events(EventKind.CLIENT, timeout=timedelta(milliseconds=50))
         for waiting in (watch, events):
-            with pytest.raises(PeersterError, match="nothing came within 0.05 s") as refused:
+            with pytest.raises(PeersterError, match="nothing was received within 0.05 s") as refused:
                 next(waiting)
             assert refused.value.reason == "TIMED_OUT"
         alice.send("hello")
-        assert wait_on(watch).text == "hello"
-        assert wait_on(events).event.text == "hello"
+        assert next_with_retry(watch).text == "hello"
+        assert next_with_retry(events).text == "hello"
         events.close()
 
 
-def test_a_watch_of_a_node_that_is_gone_ends_its_wait_too(alice: Node) -> None:
+def test_watch_times_out_while_the_node_is_unreachable(alice: Node) -> None:
     proxy = Proxy(alice.address)
     with Node(proxy.address) as node, node.watch(timeout=0.2) as watch:
         proxy.close()
@@ -105,8 +105,8 @@ def test_a_watch_of_a_node_that_is_gone_ends_its_wait_too(alice: Node) -> None:
             next(watch)
 
 
-def wait_on(stream: Iterator[Out]) -> Out:
-    """What comes next, however often the wait for it ends."""
+def next_with_retry(stream: Iterator[Out]) -> Out:
+    """Returns the next item, retrying after timeouts."""
     while True:
         try:
             return next(stream)
@@ -114,7 +114,7 @@ def wait_on(stream: Iterator[Out]) -> Out:
             assert error.reason == "TIMED_OUT"
 
 
-def test_who_waits_while_the_client_is_closed_gets_an_error(alice: Node) -> None:
+def test_closing_the_client_fails_pending_calls(alice: Node) -> None:
     waits: list[Callable[[Node], object]] = [
         lambda node: next(node.watch()),
         lambda node: next(node.events()),
@@ -129,7 +129,7 @@ def test_who_waits_while_the_client_is_closed_gets_an_error(alice: Node) -> None
         closer.join()
 
 
-def test_a_watch_that_is_closed_while_it_waits_ends(alice: Node) -> None:
+def test_closing_a_watch_ends_a_pending_read(alice: Node) -> None:
     watch = alice.watch()
     closer = threading.Timer(0.05, watch.close)
     closer.start()
@@ -137,67 +137,73 @@ def test_a_watch_that_is_closed_while_it_waits_ends(alice: Node) -> None:
     closer.join()
 
 
-def test_a_watch_that_is_cut_again_and_again_while_its_node_is_killed_and_restarted_tells_every_rumor_that_another_holds_once(
+def test_watch_yields_each_rumor_once_across_disconnects_and_node_restarts(
     peerster_node: StartNode,
 ) -> None:
     keeper = peerster_node("keeper")
-    peer = keeper.info().gossip_address
+    peer = keeper.gossip_address
     node = peerster_node("alice", peers=[peer])
-    back = [f"-gossipAddr={node.info().gossip_address}"]  # as one that its peers know already
+    same_address = [f"-gossipAddr={node.gossip_address}"]  # The peer already knows this address.
     proxy = Proxy(node.address)
     watched = Node(proxy.address)
     got: list[str] = []
     with watched.watch(timeout=60) as watch:
-        for number in range(CUTS):
+        for number in range(DISCONNECTS):
             keeper.send(f"text {number}")
             if number % 10 == 5:
                 assert node.process is not None
                 node.process.kill()
-                node = peerster_node("alice", peers=[peer], flags=back)
-                proxy.lead_to(node.address)
+                node = peerster_node("alice", peers=[peer], flags=same_address)
+                proxy.set_target(node.address)
             got.append(next(watch).text)
-            proxy.cut()
+            proxy.disconnect()
         keeper.send("the last")
         assert next(watch).text == "the last"
-    assert got == [f"text {number}" for number in range(CUTS)]
+    assert got == [f"text {number}" for number in range(DISCONNECTS)]
     watched.close()
     proxy.close()
 
 
-def test_what_is_new_after_all_nodes_have_lost_their_memory_is_read_though_its_ids_are_old(create_network: StartNetwork) -> None:
+def test_watch_yields_new_rumors_that_reuse_ids_after_all_nodes_lose_their_memory(create_network: StartNetwork) -> None:
     network = create_network("line", nodes=2)
-    with network["n2"].watch("beginning") as watch:
+    with network["n2"].watch(from_beginning=True) as watch:
         for texts in (["a", "b", "c"], ["A", "B"]):
             for text in texts:
                 network["n1"].send(text)
             assert [next(watch).text for _ in texts] == texts
-            network.crash(["n1", "n2"])
+            network.kill(["n1", "n2"])
             network.restart(["n1", "n2"], keep_memory=False)
 
 
-class Unanswering(node_pb2_grpc.NodeServiceServicer):
-    """Ends the first stream, leaves the second without an answer, and goes on in the third."""
+class FlakyService(node_pb2_grpc.NodeServiceServicer):
+    """Aborts the first stream, never responds to the second, and delivers a message on the third."""
 
     def __init__(self) -> None:
         self.streams = 0
         self.over = threading.Event()
 
-    def GetVersionVector(self, request: pb.GetVersionVectorRequest, context: grpc.ServicerContext) -> pb.GetVersionVectorResponse:
+    def GetVersionVector(
+        self, request: pb.GetVersionVectorRequest, context: grpc.ServicerContext
+    ) -> pb.GetVersionVectorResponse:
         return pb.GetVersionVectorResponse()
 
-    def WatchRumors(self, request: pb.WatchRumorsRequest, context: grpc.ServicerContext) -> Iterator[pb.WatchRumorsResponse]:
+    def WatchRumors(
+        self, request: pb.WatchRumorsRequest, context: grpc.ServicerContext
+    ) -> Iterator[pb.WatchRumorsResponse]:
         self.streams += 1
         if self.streams == 2:
             self.over.wait()
         yield pb.WatchRumorsResponse(subscribed=pb.Subscribed(), resume_token="1")
         if self.streams == 1:
-            context.abort(grpc.StatusCode.UNAVAILABLE, "the server ends")
-        yield pb.WatchRumorsResponse(batch=pb.MessageBatch(messages=[pb.NodeMessage(origin="n1", id=1, text="at last")]), resume_token="2")
+            context.abort(grpc.StatusCode.UNAVAILABLE, "the server is shutting down")
+        yield pb.WatchRumorsResponse(
+            batch=pb.MessageBatch(messages=[pb.NodeMessage(origin="n1", id=1, text="at last")]), resume_token="2"
+        )
 
 
-def test_a_watch_whose_new_stream_gets_no_answer_begins_another_one(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("peerster.sync.watch.ANSWER_SECONDS", 0.2)
-    server, service = grpc.server(ThreadPoolExecutor()), Unanswering()  # type: ignore[abstract]
+def test_watch_retries_a_subscription_that_gets_no_response(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("peerster.sync.watch.RESUBSCRIBE_TIMEOUT_SECONDS", 0.2)
+    server, service = grpc.server(ThreadPoolExecutor()), FlakyService()  # type: ignore[abstract]
     node_pb2_grpc.add_NodeServiceServicer_to_server(service, server)
     port = server.add_insecure_port("127.0.0.1:0")
     server.start()
@@ -207,6 +213,6 @@ def test_a_watch_whose_new_stream_gets_no_answer_begins_another_one(monkeypatch:
     server.stop(None)
 
 
-def test_a_watch_tries_again_each_second_however_long_it_is_cut() -> None:
-    resume = Resume("now", None)
-    assert [resume.next_pause() for _ in range(20)][-1] == 1
+def test_reconnect_backoff_is_capped_at_one_second() -> None:
+    resume = ResumeState()
+    assert [resume.next_backoff() for _ in range(20)][-1] == 1

@@ -1,21 +1,76 @@
-"""Drive Peerster gossip nodes and whole networks of them.
+"""Python client for Peerster gossip nodes and networks.
+
+Example:
+    import peerster
 
     with peerster.Network.start(topology="line", nodes=5) as network:
         network["n1"].send("hello")
         network.await_converged()
+        print(network["n5"].messages())
 
-The same for asyncio: ``peerster.aio``. Fixtures for pytest come with the package.
+``peerster.aio`` provides the same API for asyncio. The package also installs pytest fixtures (``peerster_node`` and
+``peerster_network``). Result types are defined in ``peerster.models`` and enums in ``peerster.enums``.
 """
 
-from peerster._creation import ExternalProgram
+from peerster import faults
+from peerster._creation import ExternalProgram, ProgramLimits
+from peerster.enums import (
+    Engine,
+    EventKind,
+    FaultKind,
+    MessageKind,
+    NetworkEventKind,
+    NodeChange,
+    NodeState,
+    ObstacleKind,
+    Outcome,
+    PeerDialect,
+    ProgramInterface,
+    SearchEndReason,
+    SyncMode,
+)
 from peerster.errors import PeersterError
-from peerster.sync._channel import Stream
+from peerster.models import Message, NetworkInfo, NodeInfo, NodeStatus, Peer, RunResult, SentMessage
+from peerster.sync.download import Download
+from peerster.sync.events import EventStream
 from peerster.sync.grading import grade
 from peerster.sync.network import Network
 from peerster.sync.node import Node
+from peerster.sync.search import Search
 from peerster.sync.sweep import sweep
 from peerster.sync.watch import Watch
-from peerster.v1.node_pb2 import NodeMessage, Peer
-from peerster.grade_result import GradeResult
 
-__all__ = ["Network", "Node", "NodeMessage", "ExternalProgram", "PeersterError", "Peer", "Stream", "GradeResult", "Watch", "grade", "sweep"]
+__all__ = [
+    "Download",
+    "Engine",
+    "EventKind",
+    "EventStream",
+    "ExternalProgram",
+    "FaultKind",
+    "Message",
+    "MessageKind",
+    "Network",
+    "NetworkEventKind",
+    "NetworkInfo",
+    "Node",
+    "NodeChange",
+    "NodeInfo",
+    "NodeState",
+    "NodeStatus",
+    "ObstacleKind",
+    "Outcome",
+    "Peer",
+    "PeerDialect",
+    "PeersterError",
+    "ProgramInterface",
+    "ProgramLimits",
+    "RunResult",
+    "Search",
+    "SearchEndReason",
+    "SentMessage",
+    "SyncMode",
+    "Watch",
+    "faults",
+    "grade",
+    "sweep",
+]

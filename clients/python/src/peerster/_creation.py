@@ -1,48 +1,98 @@
-"""The request that makes a network."""
+"""Options for creating a network, and their conversion to a CreateNetworkRequest."""
 
 from __future__ import annotations
 
 import os
 from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
 from pathlib import Path
-from typing import Literal, TypedDict
+from typing import TypedDict
 
 from peerster import _requests as to
 from peerster._requests import Seconds
+from peerster.enums import Engine, ProgramInterface
 from peerster.v1alpha import network_pb2 as pb
 
-Engine = Literal["emulated", "local", "processes", "attached"]
-"""Where the nodes live."""
 
-ExternalProgramOrDirectory = pb.ExternalProgram | str | os.PathLike[str]
-"""An external program, or the directory of one whose files say how it is built and started."""
+@dataclass(frozen=True, kw_only=True)
+class ProgramLimits:
+    """Resource limits for each node of an external program. 0 selects the default.
 
-ProgramInterface = Literal["sockets", "stdio", "maelstrom"]
-"""How the nodes of an external program are connected with their network."""
+    A node is killed if it exceeds its memory, output, process or disk limit.
 
-INTERFACES: Mapping[str, pb.ProgramInterface.ValueType] = {
-    "sockets": pb.PROGRAM_INTERFACE_SOCKETS,
-    "stdio": pb.PROGRAM_INTERFACE_STDIO,
-    "maelstrom": pb.PROGRAM_INTERFACE_MAELSTROM,
-}
+    Attributes:
+        build: Timeout for each build command, in seconds. Defaults to 120.
+        start: Timeout for a node to become ready, in seconds. Defaults to 15.
+        client: Timeout for each invocation of the client command, in seconds. Defaults to 10.
+        memory_bytes: Memory of a node and its child processes. Defaults to 1 GiB.
+        output_bytes: Bytes written to standard output and standard error. Defaults to 256 MiB.
+        open_files: Number of open files and sockets. Defaults to the system limit.
+        processes: Number of processes and threads. Defaults to 128.
+        disk_bytes: Size of the node's directory. Defaults to 1 GiB.
+    """
 
-ENGINES: Mapping[str | None, pb.NetworkEngine.ValueType] = {
-    None: pb.NETWORK_ENGINE_UNSPECIFIED,
-    "emulated": pb.NETWORK_ENGINE_EMULATED,
-    "local": pb.NETWORK_ENGINE_LOCAL,
-    "processes": pb.NETWORK_ENGINE_PROCESSES,
-    "attached": pb.NETWORK_ENGINE_ATTACHED,
-}
+    build: Seconds = 0
+    start: Seconds = 0
+    client: Seconds = 0
+    memory_bytes: int = 0
+    output_bytes: int = 0
+    open_files: int = 0
+    processes: int = 0
+    disk_bytes: int = 0
+
+
+@dataclass(frozen=True, kw_only=True)
+class ExternalProgram:
+    """A program that runs in place of Peerster's node, for example a student's submission.
+
+    If only ``directory`` is set, the commands are detected from the files in that directory. Commands can contain
+    placeholders such as ``{name}``, which docs/external-nodes.md lists.
+
+    Attributes:
+        node: Command that starts a node.
+        client: Command that sends a request to a node.
+        build: Shell commands that build the program. They run once, before any node starts.
+        directory: Directory that contains the program.
+        in_place: If true, the build and the nodes run in ``directory`` instead of in copies of it.
+        ready_pattern: Regular expression for the output line that signals readiness. By default, a node is ready when
+            its ports are open.
+        limits: Resource limits for each node.
+        interface: How the nodes communicate with the network. Defaults to sockets.
+        sandboxed: If true, the build and the nodes run in a sandbox. Requires the stdio or maelstrom interface.
+        delivery_pattern: Regular expression for the output line that reports a delivered message, for nodes that use a
+            custom protocol (docs/any-protocol.md).
+
+    Raises:
+        ValueError: ``interface`` is unknown.
+    """
+
+    node: str = ""
+    client: str = ""
+    build: Sequence[str] = ()
+    directory: str | os.PathLike[str] = ""
+    in_place: bool = False
+    ready_pattern: str = ""
+    limits: ProgramLimits | None = None
+    interface: ProgramInterface | str | None = None
+    sandboxed: bool = False
+    delivery_pattern: str = ""
+
+    def __post_init__(self) -> None:
+        _interface_value(self.interface)
+
+
+ExternalProgramOrDirectory = ExternalProgram | str | os.PathLike[str]
+"""An external program, or a directory from which its commands are detected."""
 
 
 class NetworkOptions(TypedDict, total=False):
-    """What ``Network.start`` takes; its defaults are there."""
+    """The keyword arguments of ``Network.start``."""
 
     topology: str | Sequence[tuple[str, str]]
     nodes: int
     file: str | Path | None
     files: Sequence[str]
-    engine: Engine | None
+    engine: Engine | str | None
     seed: int | None
     settings: Mapping[str, float] | None
     strategy: str | None
@@ -50,40 +100,47 @@ class NetworkOptions(TypedDict, total=False):
     loss: float
     max_output_lines: int
     external: ExternalProgramOrDirectory | None
-    interface: ProgramInterface | None
+    interface: ProgramInterface | str | None
+    storage: bool
     attach: str | os.PathLike[str] | None
     tls: str | os.PathLike[str] | None
     directory: str | Path | None
     program_path: str | None
 
 
-def creation(
+def build_create_request(
+    *,
     topology: str | Sequence[tuple[str, str]] | None,
-    nodes: int,
-    file: str | Path | None,
-    files: Sequence[str],
-    engine: Engine | None,
-    seed: int | None,
-    settings: Mapping[str, float] | None,
-    strategy: str | None,
-    delay: Seconds | None,
-    loss: float,
-    max_output_lines: int,
-    external: ExternalProgramOrDirectory | None,
-    interface: ProgramInterface | None,
-    storage: bool,
+    nodes: int = 5,
+    file: str | Path | None = None,
+    files: Sequence[str] = (),
+    engine: Engine | str | None = None,
+    seed: int | None = None,
+    settings: Mapping[str, float] | None = None,
+    strategy: str | None = None,
+    delay: Seconds | None = None,
+    loss: float = 0.0,
+    max_output_lines: int = 0,
+    external: ExternalProgramOrDirectory | None = None,
+    interface: ProgramInterface | str | None = None,
+    storage: bool = False,
 ) -> pb.CreateNetworkRequest:
-    """Raises ValueError for an engine or an interface that does not exist, and OSError for a file that cannot be read."""
-    if engine not in ENGINES:
-        raise ValueError(f'engine is "{engine}"; it must be one of {", ".join(filter(None, ENGINES))}')
-    program = _program(external, interface)
-    request = pb.CreateNetworkRequest(engine=ENGINES[engine], seed=seed, max_output_lines=max_output_lines, program=program, strategy=strategy or "", storage=storage)
+    """Raises ValueError if the engine or the interface is unknown, and OSError if a file cannot be read."""
+    request = pb.CreateNetworkRequest(
+        engine=to.enum_value("engine", Engine, pb.NetworkEngine, engine),
+        seed=seed,
+        max_output_lines=max_output_lines,
+        program=_program_message(external, interface),
+        strategy=strategy or "",
+        storage=storage,
+    )
     if file is not None:
         request.network_file = Path(file).read_text(encoding="utf-8")
         for path in files:
             request.files[path] = (Path(file).parent / path).read_bytes()
         return request
-    request.MergeFrom(pb.CreateNetworkRequest(settings=settings or {}, links=_links(delay, loss)))
+    links = pb.LinkSettings(delay=None if delay is None else pb.DelayFault(constant=to.duration(delay)), loss=loss)
+    request.MergeFrom(pb.CreateNetworkRequest(settings=settings or {}, links=links))
     if topology is None:
         return request
     if isinstance(topology, str):
@@ -93,54 +150,42 @@ def creation(
     return request
 
 
-def ExternalProgram(
-    *,
-    node: str = "",
-    client: str = "",
-    build: Sequence[str] = (),
-    directory: str | os.PathLike[str] = "",
-    in_place: bool = False,
-    ready_pattern: str = "",
-    limits: pb.ProgramLimits | None = None,
-    interface: ProgramInterface | pb.ProgramInterface.ValueType = pb.PROGRAM_INTERFACE_UNSPECIFIED,
-    sandboxed: bool = False,
-    delivery_pattern: str = "",
-) -> pb.ExternalProgram:
-    """An external program; docs/api.md explains the fields. Raises ValueError for an interface that does not exist."""
-    return pb.ExternalProgram(
-        node=node,
-        client=client,
-        build=build,
-        directory=os.fspath(directory),
-        in_place=in_place,
-        ready_pattern=ready_pattern,
-        limits=limits,
-        program_interface=_interface(interface) if isinstance(interface, str) else interface,
-        sandboxed=sandboxed,
-        delivery_pattern=delivery_pattern,
-    )
+def _interface_value(interface: str | None) -> pb.ProgramInterface.ValueType:
+    return pb.ProgramInterface.ValueType(to.enum_value("interface", ProgramInterface, pb.ProgramInterface, interface))
 
 
-def _interface(name: ProgramInterface) -> pb.ProgramInterface.ValueType:
-    if name not in INTERFACES:
-        raise ValueError(f'interface is "{name}"; it must be one of {", ".join(INTERFACES)}')
-    return INTERFACES[name]
-
-
-def _program(external: ExternalProgramOrDirectory | None, interface: ProgramInterface | None) -> pb.ExternalProgram | None:
-    chosen = None if interface is None else _interface(interface)
+def _program_message(external: ExternalProgramOrDirectory | None, interface: str | None) -> pb.ExternalProgram | None:
     if external is None:
         if interface is not None:
-            raise ValueError("interface is that of an external program: name one with external")
+            raise ValueError("interface applies only to an external program: pass external as well")
         return None
-    program = pb.ExternalProgram()
-    program.MergeFrom(external if isinstance(external, pb.ExternalProgram) else pb.ExternalProgram(directory=os.fspath(external)))
+    if not isinstance(external, ExternalProgram):
+        external = ExternalProgram(directory=external)
+    program = pb.ExternalProgram(
+        node=external.node,
+        client=external.client,
+        build=external.build,
+        directory=os.fspath(external.directory),
+        in_place=external.in_place,
+        ready_pattern=external.ready_pattern,
+        limits=None if external.limits is None else _limits_message(external.limits),
+        program_interface=_interface_value(external.interface if interface is None else interface),
+        sandboxed=external.sandboxed,
+        delivery_pattern=external.delivery_pattern,
+    )
     if program.directory:
-        program.directory = os.path.abspath(program.directory)  # the server has a working directory of its own
-    if chosen is not None:
-        program.program_interface = chosen
+        program.directory = os.path.abspath(program.directory)  # The server has its own working directory.
     return program
 
 
-def _links(delay: Seconds | None, loss: float) -> pb.LinkSettings:
-    return pb.LinkSettings(delay=None if delay is None else pb.DelayFault(constant=to.duration(delay)), loss=loss)
+def _limits_message(limits: ProgramLimits) -> pb.ProgramLimits:
+    return pb.ProgramLimits(
+        build=to.duration(limits.build),
+        start=to.duration(limits.start),
+        client=to.duration(limits.client),
+        memory_bytes=limits.memory_bytes,
+        output_bytes=limits.output_bytes,
+        open_files=limits.open_files,
+        processes=limits.processes,
+        disk_bytes=limits.disk_bytes,
+    )

@@ -1,4 +1,4 @@
-"""What a client shows to a server (a node, or one of networks), and by what it knows that server."""
+"""Loads the TLS certificates and bearer tokens that authenticate clients and servers."""
 
 from __future__ import annotations
 
@@ -15,15 +15,15 @@ from peerster.errors import PeersterError
 
 Directory = str | os.PathLike[str]
 
-_COPY = "copy ca.pem, client.pem and client-key.pem from the directory of the server's -tls"
+_COPY_HINT = "copy ca.pem, client.pem and client-key.pem from the server's -tls directory"
 
 
 @dataclass(frozen=True)
 class Credentials:
-    """As gRPC takes them. Nodes of one network share them, and with them a connection."""
+    """Connection credentials. The nodes of a network share one instance."""
 
     channel: grpc.ChannelCredentials | None = None
-    """None: plain text."""
+    """TLS credentials, or None for a plaintext connection."""
     token: str = ""
 
 
@@ -34,65 +34,68 @@ class _LocalServer(Protocol):
     def credentials(self) -> Credentials: ...
 
 
-def choose_credentials(process: _LocalServer | None, channel: object | None, tls: Directory | None, token: str | None) -> Credentials:
-    """Those of a client: as the program says that it has started, else as the client's options say. Raises PeersterError."""
+def choose_credentials(
+    process: _LocalServer | None, channel: object | None, tls: Directory | None, token: str | None
+) -> Credentials:
+    """Returns the credentials of the started process if there is one, and otherwise applies the options."""
     if process is not None:
         return process.credentials
     if channel is None:
         return read_credentials(tls, token)
     if tls:
-        raise ValueError("tls is for a connection that is made here, and channel= is one with credentials of its own")
+        raise ValueError("tls and channel cannot be combined: a custom channel has its own credentials")
     return Credentials(token=token or "")
 
 
 def read_credentials(tls: Directory | None, token: str | None) -> Credentials:
-    """``tls``: the directory with the three files; ``token``: one of the server's ``-token-file``. Empty: none.
+    """Loads credentials from a certificate directory and a token.
 
-    What is None is as $PEERSTER_TLS and $PEERSTER_TOKEN_FILE say. Raises PeersterError with the reason INVALID_CREDENTIALS.
+    None selects $PEERSTER_TLS or $PEERSTER_TOKEN_FILE, and an empty string disables the option. Raises PeersterError
+    with reason INVALID_CREDENTIALS.
     """
     directory = os.environ.get("PEERSTER_TLS", "") if tls is None else os.fspath(tls)
     file = os.environ.get("PEERSTER_TOKEN_FILE", "") if token is None else ""
-    shown = read_token(file) if file else token or ""
-    return Credentials(_read_directory(Path(directory), bool(shown)) if directory else None, shown)
+    bearer_token = read_token(file) if file else token or ""
+    return Credentials(_read_directory(Path(directory), bool(bearer_token)) if directory else None, bearer_token)
 
 
 def credentials_for_program(ready: Mapping[str, str]) -> Credentials:
-    """Those that a program takes, by what it says once it is up. What the environment says is for other servers."""
+    """Loads the credentials named in a started program's ready message. Ignores the environment."""
     tls, file = ready.get("tls", ""), ready.get("tokenFile", "")
     return read_credentials(tls, read_token(file) if file and not tls else "")
 
 
 def read_token(file: str) -> str:
-    """The first token of a file as ``-token-file`` takes it: one a line, its scope before it, a comment after #."""
-    text = _read(Path(file), "copy the file of the server's -token-file").decode(errors="replace")
+    """Returns the first token in a token file. Each line has the form ``[scope] token [# comment]``."""
+    text = _read(Path(file), "copy the server's -token-file").decode(errors="replace")
     for line in text.splitlines():
         if words := line.partition("#")[0].split():
             return words[-1]
-    raise _invalid(f"there is no token in {file}")
+    raise _invalid(f"token file {file} contains no token")
 
 
 def _read_directory(directory: Path, has_token: bool) -> grpc.ChannelCredentials:
     authority, key, certificate = (directory / name for name in ("ca.pem", "client-key.pem", "client.pem"))
-    root = _read(authority, _COPY)
-    if has_token and not key.exists() and not certificate.exists():  # the token shows who it is
+    root = _read(authority, _COPY_HINT)
+    if has_token and not key.exists() and not certificate.exists():  # The token authenticates the client.
         return grpc.ssl_channel_credentials(root)
-    own = _read(key, _COPY), _read(certificate, _COPY)
-    try:  # gRPC itself says what is wrong with them on standard error only
+    client_identity = _read(key, _COPY_HINT), _read(certificate, _COPY_HINT)
+    try:  # Validate the files here, because gRPC reports problems only on standard error.
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
         context.load_verify_locations(authority)
         context.load_cert_chain(certificate, key)
     except ssl.SSLError as error:
-        raise _invalid(f"the certificates in {directory} cannot be used: {error}; {_COPY} again") from None
-    return grpc.ssl_channel_credentials(root, *own)
+        raise _invalid(f"the certificates in {directory} cannot be used: {error}; {_COPY_HINT} again") from None
+    return grpc.ssl_channel_credentials(root, *client_identity)
 
 
-def _read(path: Path, advice: str) -> bytes:
+def _read(path: Path, hint: str) -> bytes:
     try:
         return path.read_bytes()
     except FileNotFoundError:
-        raise _invalid(f"there is no {path}: {advice}") from None
+        raise _invalid(f"{path} does not exist: {hint}") from None
     except OSError as error:
-        raise _invalid(f"{path} cannot be read: {error.strerror}; {advice}") from None
+        raise _invalid(f"cannot read {path}: {error.strerror}; {hint}") from None
 
 
 def _invalid(message: str) -> PeersterError:

@@ -1,4 +1,4 @@
-"""The table of a sweep as a data frame of pandas, which is installed by ``peerster[pandas]`` only."""
+"""Loads sweep results into a pandas DataFrame. pandas is optional (``peerster[pandas]``)."""
 
 from __future__ import annotations
 
@@ -11,21 +11,27 @@ if TYPE_CHECKING:
 
 
 def require_pandas() -> None:
-    """Raises ImportError with what to install."""
+    """Raises ImportError with installation instructions if pandas is missing."""
     try:
         import pandas  # noqa: F401
     except ImportError as error:
-        raise ImportError("peerster.sweep returns a data frame of pandas, which is not installed: pip install 'peerster[pandas]'") from error
+        raise ImportError("peerster.sweep requires pandas: pip install 'peerster[pandas]'") from error
 
 
 def read_runs(directory: Path) -> DataFrame:
-    """The runs of a merged sweep. Names are categories, in the order in which they were given; measures are floats, ``inf`` for never."""
+    """Returns one row per run of a merged sweep.
+
+    Text columns are categorical, in order of first appearance. Metrics are floats, with ``inf`` for events that never
+    occurred.
+    """
     import pandas
 
     frame = pandas.read_csv(directory / "runs.csv", dtype={"failures": str}).fillna({"failures": ""})
     columns = list(frame.columns)
     measures = columns[columns.index("failures") + 1 :]
-    names = [column for column in columns if column != "failures" and not pandas.api.types.is_numeric_dtype(frame[column])]
+    names = [
+        column for column in columns if column != "failures" and not pandas.api.types.is_numeric_dtype(frame[column])
+    ]
     categories = {column: pandas.CategoricalDtype(frame[column].unique()) for column in names}
     frame = frame.astype({**categories, **dict.fromkeys(measures, "float64")})
     frame.attrs["provenance"] = json.loads((directory / "provenance.json").read_text(encoding="utf-8"))

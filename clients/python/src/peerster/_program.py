@@ -1,9 +1,10 @@
-"""Peerster's own program, started and stopped."""
+"""Locates the Peerster program and manages it as a child process."""
 
 from __future__ import annotations
 
 import json
 import os
+import re
 import shutil
 import signal
 import subprocess
@@ -13,24 +14,26 @@ from collections.abc import Mapping, Sequence
 from functools import cached_property
 from pathlib import Path
 
+import grpc
+
 from peerster._credentials import Credentials, credentials_for_program
 from peerster.errors import PeersterError
 
-import grpc
-
-_KEPT_LINES = 200
-_OUTPUT_SECONDS = 2.0
-"""How long something that the program started, and that outlives it, may hold its output."""
-_READY = '{"ready":true'
+_MAX_OUTPUT_LINES = 200
+_DRAIN_TIMEOUT_SECONDS = 2.0
+"""Maximum wait for the output pipe to close. A descendant of the program can keep the pipe open."""
+_READY_PREFIX = '{"ready":true'
 
 
-def program(given: str | None = None) -> list[str]:
-    """How to start Peerster: as given, as $PEERSTER_PROGRAM says, as it lies in the repository around this file, or as on the PATH.
+def find_program(path_option: str | None = None) -> list[str]:
+    """Returns the command that runs Peerster.
 
-    Raises PeersterError if it is nowhere.
+    The search order is ``path_option``, $PEERSTER_PROGRAM, dist/peerster.cjs in an enclosing repository, and the PATH.
+    Raises PeersterError with reason NOT_STARTED if the program is not found.
     """
-    named = given or os.environ.get("PEERSTER_PROGRAM")
-    for path in [Path(named).absolute()] if named else [parent / "dist/peerster.cjs" for parent in Path(__file__).resolve().parents]:
+    named = path_option or os.environ.get("PEERSTER_PROGRAM")
+    builds = [parent / "dist/peerster.cjs" for parent in Path(__file__).resolve().parents]
+    for path in [Path(named).absolute()] if named else builds:
         if path.exists():
             return ["node", str(path)] if path.suffix == ".cjs" else [str(path)]
     found = shutil.which(named or "peerster")
@@ -41,82 +44,122 @@ def program(given: str | None = None) -> list[str]:
     return [found]
 
 
-class Process:
-    """A running program. It is stopped when the process that started it is gone, however that one ended."""
+def pin_node_flags(command: Sequence[str], ready: Mapping[str, str]) -> list[str]:
+    """Returns a command that starts a node again with the name and ports from its ready message."""
+    # The ready message has the advertised gossip address, so the host to bind must come from the flags.
+    host, port = re.findall(r"(?:^|\0)--?gossipAddr[=\0]([^\0]*):(\d+)", "\0".join(command))[-1]
+    gossip_port = int(port) or ready["gossipAddress"].rpartition(":")[2]
+    ui_port = ready["uiAddress"].rpartition(":")[2]
+    pinned = [f"-name={ready['name']}", f"-UIPort={ui_port}", f"-gossipAddr={host}:{gossip_port}"]
+    # The last value of a flag wins. A command from an earlier restart already ends with these flags.
+    return list(command) if list(command[-len(pinned) :]) == pinned else [*command, *pinned]
 
-    def __init__(self, command: Sequence[str], directory: str | Path | None = None, defaults: Mapping[str, str] | None = None) -> None:
-        """``directory``: where it works, if not here. ``defaults``: variables that the user's environment outranks."""
-        # A group of its own, so that Ctrl-C in a terminal reaches the test runner only, which then ends it in order.
+
+class Process:
+    """A child process that runs Peerster.
+
+    The child exits when its standard input closes, so it cannot outlive this process, even after SIGKILL.
+
+    Attributes:
+        command: Command line of the current child.
+        ready_message: The JSON object that the program printed when it last became ready. Empty before then.
+    """
+
+    def __init__(
+        self, command: Sequence[str], directory: str | Path | None = None, default_env: Mapping[str, str] | None = None
+    ) -> None:
+        """Starts the program in ``directory``. The caller's environment overrides ``default_env``."""
+        self.ready_message: dict[str, str] = {}
+        self._directory = os.path.abspath(directory or ".")
+        self._env = {**(default_env or {}), **os.environ, "PEERSTER_EXIT_ON_STDIN_CLOSE": "1"}
+        self._output: deque[str] = deque(maxlen=_MAX_OUTPUT_LINES)
+        self.respawn(command)
+
+    def __repr__(self) -> str:
+        return f"<Process pid={self.pid} returncode={self._child.poll()}>"
+
+    @property
+    def output(self) -> list[str]:
+        """The last 200 lines of standard output and standard error, including lines from before a restart."""
+        return list(self._output)
+
+    @property
+    def pid(self) -> int:
+        """The process ID of the current child."""
+        return self._child.pid
+
+    @cached_property
+    def credentials(self) -> Credentials:
+        """The credentials that the program accepts. Valid only after the program is ready."""
+        return credentials_for_program(self.ready_message)
+
+    def respawn(self, command: Sequence[str]) -> None:
+        """Starts a new child with the same directory and environment. The previous child must have been stopped."""
+        self.command = list(command)
+        # A new session keeps Ctrl-C from reaching the child, so that the test runner can shut it down in order.
         self._child = subprocess.Popen(
             command,
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,
-            cwd=directory,
+            cwd=self._directory,
             encoding="utf-8",
-            errors="replace",  # a reader that fails would stop the program
+            errors="replace",  # A decoding error would stop the reader and block the program.
             start_new_session=True,
-            env={**(defaults or {}), **os.environ, "PEERSTER_EXIT_ON_STDIN_CLOSE": "1"},
+            env=self._env,
         )
-        self._lines: deque[str] = deque(maxlen=_KEPT_LINES)
-        self._ready: dict[str, str] | None = None
-        self._told = threading.Event()
-        self._reader = threading.Thread(target=self._read, daemon=True)
+        self._is_ready = False
+        self._ready_or_exited = threading.Event()
+        self._reader = threading.Thread(target=self._read, args=(self._child, self._ready_or_exited), daemon=True)
         self._reader.start()
 
-    @property
-    def lines(self) -> list[str]:
-        """The last lines that it has written."""
-        return list(self._lines)
+    def wait_until_ready(self, timeout: float = 20.0) -> dict[str, str]:
+        """Waits up to ``timeout`` seconds for the ready message and returns it.
 
-    @property
-    def pid(self) -> int:
-        return self._child.pid
-
-    @cached_property
-    def credentials(self) -> Credentials:
-        """What it takes from its clients, once it is up. Raises PeersterError."""
-        return credentials_for_program(self._ready or {})
-
-    def ready(self, timeout: float = 20.0) -> dict[str, str]:
-        """What it says once it is up. Raises PeersterError if it ends before, or takes too long."""
-        self._told.wait(timeout)
-        if self._ready is None:
-            is_running = self._child.poll() is None
+        Raises:
+            PeersterError: NOT_STARTED if the program exits or the timeout expires. The program is killed.
+        """
+        has_timed_out = not self._ready_or_exited.wait(timeout)
+        if not self._is_ready:
             self.kill()
-            said = "\n".join(self._lines) or "nothing"
-            how_long = f" within {timeout:g} s" if is_running else ""
-            raise PeersterError(grpc.StatusCode.UNAVAILABLE, f"the program did not start{how_long}; it said:\n{said}", "NOT_STARTED")
-        return self._ready
+            output = "\n".join(self._output) or "(none)"
+            within = f" within {timeout:g} s" if has_timed_out else ""
+            message = f"the program did not start{within}; output:\n{output}"
+            raise PeersterError(grpc.StatusCode.UNAVAILABLE, message, "NOT_STARTED")
+        return self.ready_message
 
     def stop(self, timeout: float = 5.0) -> None:
-        """As Ctrl-C does; by force if that takes longer than ``timeout`` seconds."""
+        """Sends SIGTERM and waits for the program to exit. Sends SIGKILL after ``timeout`` seconds."""
         self._signal(signal.SIGTERM)
         try:
             self._child.wait(timeout)
         except subprocess.TimeoutExpired:
-            self.kill()
-        self._reader.join(_OUTPUT_SECONDS)
-        if self._child.stdin is not None:
-            self._child.stdin.close()
+            self._signal(signal.SIGKILL)
+        self._reap()
 
     def kill(self) -> None:
-        """At once, as a crash."""
+        """Sends SIGKILL and waits for the program to exit."""
         self._signal(signal.SIGKILL)
-        self._child.wait()
-        self._reader.join(_OUTPUT_SECONDS)
+        self._reap()
 
     def _signal(self, number: signal.Signals) -> None:
         if self._child.poll() is None:
             os.killpg(self._child.pid, number)
 
-    def _read(self) -> None:
-        assert self._child.stdout is not None
-        with self._child.stdout as output:
+    def _reap(self) -> None:
+        self._child.wait()
+        self._reader.join(_DRAIN_TIMEOUT_SECONDS)
+        if self._child.stdin is not None:
+            self._child.stdin.close()
+
+    def _read(self, child: subprocess.Popen[str], ready_or_exited: threading.Event) -> None:
+        assert child.stdout is not None
+        with child.stdout as output:
             for line in output:
-                if self._ready is None and line.startswith(_READY):
-                    self._ready = json.loads(line)
-                    self._told.set()
+                if not ready_or_exited.is_set() and line.startswith(_READY_PREFIX):
+                    self.ready_message = json.loads(line)
+                    self._is_ready = True
+                    ready_or_exited.set()
                 else:
-                    self._lines.append(line.rstrip("\n"))
-        self._told.set()
+                    self._output.append(line.rstrip("\n"))
+        ready_or_exited.set()

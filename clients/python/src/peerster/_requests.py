@@ -1,16 +1,34 @@
-"""Values of Python as those of the API. Both kinds of client stand on it."""
+"""Converts Python arguments to protobuf request fields. Shared by the synchronous and asyncio clients."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping
 from datetime import timedelta
+from enum import Enum
+from typing import Any, Protocol
 
 from google.protobuf.duration_pb2 import Duration
-from peerster.v1alpha import network_pb2 as npb
+
+from peerster.enums import EventKind, MessageKind, NetworkEventKind
 from peerster.v1 import node_pb2 as pb
+from peerster.v1alpha import network_pb2 as npb
+
+
+class Named(Protocol):
+    """An object that identifies a node, for example a ``Node`` or a ``NodeStatus``."""
+
+    @property
+    def name(self) -> str: ...
+
 
 Seconds = float | timedelta
-"""A time: seconds, or a timedelta."""
+"""A duration, in seconds or as a timedelta."""
+
+NodeRef = str | Named
+"""A node or the name of a node."""
+
+Nodes = NodeRef | Iterable[NodeRef]
+"""One or more nodes or names. A name can be a range such as ``"n3..n7"``, or ``"*"`` for all nodes."""
 
 
 def duration(time: Seconds) -> Duration:
@@ -19,30 +37,86 @@ def duration(time: Seconds) -> Duration:
     return result
 
 
-def vector(last_ids: Mapping[str, int]) -> list[pb.VersionVectorEntry]:
+def enum_prefix(descriptor: Any) -> str:
+    """Returns the prefix that the values of a protobuf enum share, for example ``NODE_STATE_``."""
+    return str(descriptor.values_by_number[0].name.removesuffix("UNSPECIFIED"))
+
+
+def enum_value(option: str, enum: type[Enum], proto_enum: Any, value: str | None) -> Any:
+    """Converts an enum member or its string value to a protobuf number. Raises ValueError if the value is unknown."""
+    if value is None:
+        return 0
+    try:
+        member = enum(value)
+    except ValueError:
+        choices = ", ".join(member.value for member in enum if member.name != "UNSPECIFIED")
+        raise ValueError(f"invalid {option} {value!r}: must be one of {choices}") from None
+    return proto_enum.Value(enum_prefix(proto_enum.DESCRIPTOR) + member.name)
+
+
+def version_vector(last_ids: Mapping[str, int]) -> list[pb.VersionVectorEntry]:
     return [pb.VersionVectorEntry(origin=origin, last_id=last_id) for origin, last_id in last_ids.items()]
 
 
-def last_ids(origins: Iterable[pb.VersionVectorEntry]) -> dict[str, int]:
-    return {each.origin: each.last_id for each in origins}
+def name(node: NodeRef) -> str:
+    return node if isinstance(node, str) else node.name
 
 
-def nodes(names: str | Sequence[str]) -> npb.NodeSelection:
-    """One name, several, or ``"*"`` for all; ``"n3..n7"`` is a range."""
-    if names == "*":
-        return npb.NodeSelection(all=True)
-    return npb.NodeSelection(names=[names] if isinstance(names, str) else names)
+def names(*selections: Nodes) -> list[str]:
+    """Flattens nodes, names and collections of either into a list of names."""
+    result: list[str] = []
+    for selection in selections:
+        if isinstance(selection, str) or not isinstance(selection, Iterable):
+            result.append(name(selection))
+        else:
+            result.extend(name(node) for node in selection)
+    return result
 
 
-def links(pairs: Iterable[tuple[str, str]]) -> list[npb.NetworkLink]:
-    return [npb.NetworkLink(a=a, b=b) for a, b in pairs]
+def nodes(*selections: Nodes) -> npb.NodeSelection:
+    selected = names(*selections)
+    return npb.NodeSelection(all=True) if selected == ["*"] else npb.NodeSelection(names=selected)
 
 
-def touching(names: str | Sequence[str] | None) -> npb.LinkSelection:
-    """Every way from or to some nodes; ``None`` for every way there is."""
-    return npb.LinkSelection(senders=None if names is None else nodes(names))
+def links(pairs: Iterable[tuple[NodeRef, NodeRef]]) -> list[npb.NetworkLink]:
+    return [npb.NetworkLink(a=name(a), b=name(b)) for a, b in pairs]
 
 
-def between(side: str | Sequence[str], other: str | Sequence[str] | None, one_way: bool) -> npb.LinkSelection:
-    """The ways from one group to another; a node is in the first one that names it, so ``None`` is the rest."""
-    return npb.LinkSelection(groups=[nodes(side), nodes("*" if other is None else other)], one_way=one_way)
+def links_at(selection: Nodes | None) -> npb.LinkSelection:
+    """Selects the links to and from the given nodes, or all links if ``selection`` is None."""
+    return npb.LinkSelection(senders=None if selection is None else nodes(selection))
+
+
+def links_across(groups: Iterable[Nodes], one_way: bool) -> npb.LinkSelection:
+    """Selects the links between different groups. Nodes that no group names form a final group."""
+    selections = [nodes(group) for group in groups]
+    if not selections:
+        raise ValueError('a partition requires at least one group, for example partition(["n1", "n2"])')
+    # The server assigns a node to the first group that names it, so a trailing "*" selects the remaining nodes.
+    remainder = [] if selections[-1].all else [nodes("*")]
+    return npb.LinkSelection(groups=[*selections, *remainder], one_way=one_way)
+
+
+def message_filter(origin: NodeRef, kind: str | None, conversation: NodeRef) -> pb.MessageFilter:
+    kind_value = enum_value("kind", MessageKind, pb.MessageKind, kind)
+    return pb.MessageFilter(origin=name(origin), kind=kind_value, conversation=name(conversation))
+
+
+def event_kinds(kinds: Iterable[str]) -> list[pb.EventKind.ValueType]:
+    return [enum_value("event kind", EventKind, pb.EventKind, kind) for kind in kinds]
+
+
+def event_filter(
+    kinds: Iterable[str], at: Nodes, origin: NodeRef, trace_kinds: Iterable[str]
+) -> npb.NetworkEventFilter:
+    return npb.NetworkEventFilter(
+        kinds=[enum_value("event kind", NetworkEventKind, npb.NetworkEventKind, kind) for kind in kinds],
+        nodes=names(at),
+        origin=name(origin),
+        trace_kinds=event_kinds(trace_kinds),
+    )
+
+
+def restart(network: str, selection: npb.NodeSelection, keep_memory: bool) -> npb.RestartNodesRequest:
+    memory = npb.NODE_MEMORY_KEPT if keep_memory else npb.NODE_MEMORY_LOST
+    return npb.RestartNodesRequest(network=network, nodes=selection, memory=memory)

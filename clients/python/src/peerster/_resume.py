@@ -1,4 +1,4 @@
-"""How far a watch has come, and how it goes on after a cut. Without I/O: both kinds of client stand on it."""
+"""Position tracking and deduplication for watches. Performs no I/O, so both clients share it."""
 
 from __future__ import annotations
 
@@ -6,61 +6,68 @@ from collections.abc import Iterable
 
 from peerster.v1 import node_pb2 as pb
 
-Start = str
-"""Where a watch begins: ``now``, ``beginning`` (with the oldest message kept), or after a message, by the ``resume_token`` of that or of what ``send`` returned."""
-
-FIRST_PAUSE = 0.01
-LONGEST_PAUSE = 1.0
+INITIAL_BACKOFF_SECONDS = 0.01
+MAX_BACKOFF_SECONDS = 1.0
 
 
-class Resume:
-    """The state of one watch over its subscriptions."""
+class ResumeState:
+    """The state that a watch carries from one subscription to the next."""
 
-    def __init__(self, start: Start, message_filter: pb.MessageFilter | None) -> None:
-        if not start:
-            raise ValueError('start is empty: give "now", "beginning", or the resume_token of a message')
-        after = "" if start in ("now", "beginning") else start
-        self.request = pb.WatchRumorsRequest(resume_token=after, from_beginning=start == "beginning", filter=message_filter)
-        """To subscribe, at first or again."""
+    def __init__(
+        self,
+        resume_token: str | None = None,
+        from_beginning: bool = False,
+        message_filter: pb.MessageFilter | None = None,
+    ) -> None:
+        if resume_token == "":
+            raise ValueError("resume_token is empty: pass the token of a message, or None")
+        self.request = pb.WatchRumorsRequest(
+            resume_token=resume_token or "", from_beginning=from_beginning and not resume_token, filter=message_filter
+        )
+        """The request for the next subscription."""
         self.subscribed = False
-        self.pause = FIRST_PAUSE
-        self._seen = Seen()
+        self.backoff = INITIAL_BACKOFF_SECONDS
+        self._seen = Deduplicator()
 
     @property
     def needs_vector(self) -> bool:
-        """Whoever begins now has "seen" what the node held before: a restarted node will tell it all again."""
+        """Whether the watch must fetch the node's version vector before it starts.
+
+        A watch that starts at the end of the log must treat existing rumors as seen, because the node will accept them
+        again if it restarts without its log.
+        """
         return not (self.subscribed or self.request.from_beginning or self.request.resume_token)
 
     def begin(self, log_reset: bool, vector: Iterable[pb.VersionVectorEntry]) -> None:
-        """The subscription stands."""
+        """Records that a subscription has been established."""
         if log_reset:
             self._seen.restart()
-        self._seen.before(vector)
+        self._seen.mark_seen(vector)
         self.subscribed = True
 
     def read(self, response: pb.WatchRumorsResponse) -> list[pb.NodeMessage]:
-        """The messages of a response that are new, after having noted where to resume."""
-        fresh = [message for message in response.batch.messages if self._seen.add(message)]
+        """Advances the resume token and returns the response's messages, without duplicates."""
+        new_messages = [message for message in response.batch.messages if self._seen.add(message)]
         self.request.resume_token = response.resume_token
-        if fresh:
-            self.pause = FIRST_PAUSE
-        return fresh
+        if new_messages:
+            self.backoff = INITIAL_BACKOFF_SECONDS
+        return new_messages
 
-    def next_pause(self) -> float:
-        """Seconds until the next attempt."""
-        pause, self.pause = self.pause, min(2 * self.pause, LONGEST_PAUSE)
-        return pause
+    def next_backoff(self) -> float:
+        """Returns the delay before the next reconnection attempt, in seconds, and doubles the following delay."""
+        backoff, self.backoff = self.backoff, min(2 * self.backoff, MAX_BACKOFF_SECONDS)
+        return backoff
 
 
 _Key = tuple[str, int, str]
-"""A node, and an epoch of an origin: in the stream of all nodes each of them has a vector of its own, and so has each epoch."""
+"""(node, epoch, origin). A network-wide watch tracks each node separately, and IDs restart in each epoch."""
 
 
-class Seen:
-    """A vector of what was seen.
+class Deduplicator:
+    """Filters out rumors that a node accepts for a second time after it restarts with an empty log.
 
-    Within one log nothing comes twice, so it is only asked after a restart of the node, whose new log tells the network's rumors again.
-    Messages without ids (simple mode) cannot be recognized and pass.
+    A single log contains no duplicates, so IDs are compared only with those from earlier logs. Messages without an ID
+    cannot be recognized and always pass.
     """
 
     def __init__(self) -> None:
@@ -68,40 +75,41 @@ class Seen:
         self._earlier: dict[_Key, int] = {}
         self._first: dict[_Key, pb.NodeMessage] = {}
         self._epochs: dict[str, int] = {}
-        """That of each origin when the watch began: those before it are old."""
+        """Epoch of each origin when the watch started. Rumors from earlier epochs are not new."""
 
     def restart(self) -> None:
-        """Another log begins."""
+        """Records that the node has started a new log."""
         self._earlier = dict(self._highest)
 
-    def before(self, origins: Iterable[pb.VersionVectorEntry]) -> None:
-        """Counts as seen whatever a vector holds."""
-        for each in origins:
-            self._epochs[each.origin] = each.epoch
-            self._note(("", each.epoch, each.origin), each.last_id)
+    def mark_seen(self, origins: Iterable[pb.VersionVectorEntry]) -> None:
+        """Marks every rumor in a version vector as seen."""
+        for entry in origins:
+            self._epochs[entry.origin] = entry.epoch
+            self._record(("", entry.epoch, entry.origin), entry.last_id)
 
     def add(self, message: pb.NodeMessage) -> bool:
-        """Notes a message. Whether it is new."""
+        """Records a message and returns whether it is new."""
         if message.kind != pb.MESSAGE_KIND_RUMOR:
             return True
         key = (message.node, message.epoch, message.origin)
-        # What was published on the node itself after its restart is new, even where it could not know that the id was taken.
+        # A rumor that the node itself published is always new, even if it reuses an ID from before a restart.
         is_own = message.received_from == ""
         if not is_own:
-            self._note_first(key, message)
+            self._detect_id_reuse(key, message)
         is_old = message.epoch < self._epochs.get(message.origin, 0)
         is_new = is_own or (not is_old and message.id > self._earlier.get(key, 0))
-        self._note(key, message.id)
+        self._record(key, message.id)
         return is_new
 
-    def _note_first(self, key: _Key, message: pb.NodeMessage) -> None:
-        # If the id of the first rumor comes again with another text, all nodes that held it have lost their memory, and the origin counts from 1 again.
+    def _detect_id_reuse(self, key: _Key, message: pb.NodeMessage) -> None:
+        # If the first ID that was seen reappears with a different text, every replica has lost its memory and the
+        # origin has restarted its IDs at 1.
         first = self._first.setdefault(key, message)
         if first.id == message.id and first.text != message.text:
             self._first[key] = message
             self._highest.pop(key, None)
             self._earlier.pop(key, None)
 
-    def _note(self, key: _Key, number: int) -> None:
-        if number > self._highest.get(key, 0):
-            self._highest[key] = number
+    def _record(self, key: _Key, rumor_id: int) -> None:
+        if rumor_id > self._highest.get(key, 0):
+            self._highest[key] = rumor_id

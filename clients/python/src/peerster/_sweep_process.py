@@ -1,4 +1,4 @@
-"""A command of Peerster that plays for a while and reports its progress, as in a terminal."""
+"""Runs ``peerster network sweep`` on a pseudoterminal and forwards its progress."""
 
 from __future__ import annotations
 
@@ -14,53 +14,53 @@ import grpc
 from peerster.errors import PeersterError
 
 _OVERWRITE = "\r\x1b[K"
-"""With it the program begins a line that takes the place of the one before. Notebooks know only its first character."""
+"""Escape sequence that overwrites the current line. Notebooks support only the carriage return."""
 
 
 class SweepProcess:
-    """The process that plays a sweep. It ends when the one that started it is gone."""
+    """A child process that runs a sweep. The child exits when this process exits."""
 
     def __init__(self, command: Sequence[str], shows_progress: bool) -> None:
         self._shows_progress = shows_progress
-        self._messages, theirs = pty.openpty()  # so that the program shows its progress
+        self._terminal, child_terminal = pty.openpty()  # The program reports progress only to a terminal.
         try:
             self._child = subprocess.Popen(
                 command,
                 stdin=subprocess.PIPE,
                 stdout=subprocess.DEVNULL,
-                stderr=theirs,
-                start_new_session=True,  # Ctrl-C reaches this process, which then ends the program in order
+                stderr=child_terminal,
+                start_new_session=True,  # Ctrl-C reaches only this process, which then stops the child.
                 env={**os.environ, "PEERSTER_EXIT_ON_STDIN_CLOSE": "1"},
             )
         finally:
-            os.close(theirs)
+            os.close(child_terminal)
 
     def wait(self) -> None:
-        """Until it has ended. Raises PeersterError with what it says if it failed."""
-        said = self._show_messages()
+        """Waits for the sweep to finish. Raises PeersterError with the program's output if the sweep fails."""
+        output = self._forward_output()
         if self._child.wait() != 0:
-            raise PeersterError(grpc.StatusCode.INVALID_ARGUMENT, said, "SWEEP_FAILED")
+            raise PeersterError(grpc.StatusCode.INVALID_ARGUMENT, output, "SWEEP_FAILED")
 
     def stop(self) -> None:
-        """As Ctrl-C does: what was played is kept."""
+        """Stops the sweep gracefully. Completed runs are kept."""
         if self._child.poll() is None:
             os.killpg(self._child.pid, signal.SIGTERM)
             self._child.wait()
 
-    def _show_messages(self) -> str:
-        """Returns the last messages, without those of progress."""
-        said = ""
-        with os.fdopen(self._messages, "rb", buffering=0) as messages:
-            while text := _read(messages.fileno()):
+    def _forward_output(self) -> str:
+        """Forwards the child's standard error until it closes, and returns the text without overwritten lines."""
+        output = ""
+        with os.fdopen(self._terminal, "rb", buffering=0) as terminal:
+            while text := _read(terminal.fileno()):
                 if self._shows_progress:
                     sys.stderr.write(text.replace(_OVERWRITE, "\r"))
                     sys.stderr.flush()
-                said += text
-        return "\n".join(line.rpartition(_OVERWRITE)[2].strip() for line in said.split("\n")).strip()
+                output += text
+        return "\n".join(line.rpartition(_OVERWRITE)[2].strip() for line in output.split("\n")).strip()
 
 
-def _read(messages: int) -> str:
+def _read(descriptor: int) -> str:
     try:
-        return os.read(messages, 65_536).decode("utf-8", "replace")
-    except OSError:  # so a terminal ends on Linux
+        return os.read(descriptor, 65_536).decode("utf-8", "replace")
+    except OSError:  # Linux reports the end of a pseudoterminal as EIO.
         return ""

@@ -1,4 +1,4 @@
-"""What a call can fail with."""
+"""The client's error type, and the translation of gRPC errors to that type."""
 
 from __future__ import annotations
 
@@ -11,111 +11,135 @@ import grpc
 import grpc.aio
 from google.rpc import error_details_pb2, status_pb2
 
-
 if TYPE_CHECKING:
-    from peerster._limit import Limit
+    from peerster._deadline import Deadline
 
-_DETAILS = "grpc-status-details-bin"
+_STATUS_DETAILS_KEY = "grpc-status-details-bin"
 _DOMAIN = "peerster"
 _CLIENT_CLOSED = "CLIENT_CLOSED"
-_CLOSED = "the client is closed"
+_CLOSED_MESSAGE = "the client is closed"
 _CHANNEL_CLOSED = "Channel closed!"
-"""What gRPC says to whoever waits while a channel without asyncio is closed."""
+"""Status message of a pending call whose synchronous channel was closed."""
 
 
 class PeersterError(Exception):
-    """A call failed.
+    """An error from a Peerster node, a network server or this client.
 
-    ``code`` is the canonical gRPC code, ``reason`` the node's own (``TEXT_TOO_LONG``, ``UNKNOWN_NODE``, …; docs/api.md has the list;
-    ``INVALID_CREDENTIALS`` where the certificates or the token of this client cannot be used, ``UNTRUSTED_SERVER`` where they do not vouch for
-    who answers; empty where no node answered), ``metadata`` what a program may want to know, such as ``missing`` of ``TIMED_OUT``.
+    Attributes:
+        code: The canonical gRPC status code.
+        reason: Machine-readable cause, for example ``"TEXT_TOO_LONG"`` or ``"UNKNOWN_NODE"`` (docs/api.md). The client
+            adds NOT_STARTED, CLIENT_CLOSED, INVALID_CREDENTIALS, UNTRUSTED_SERVER and SWEEP_FAILED. Empty if the server
+            did not respond.
+        message: Human-readable description.
+        metadata: Details from the server's ``google.rpc.ErrorInfo``, for example ``missing`` for TIMED_OUT.
+
+    Example:
+        try:
+            node.send("hello", destination="bob")
+        except PeersterError as error:
+            if error.reason != "NO_ROUTE":
+                raise
     """
 
-    def __init__(self, code: grpc.StatusCode, message: str, reason: str = "", metadata: Mapping[str, str] | None = None) -> None:
+    def __init__(
+        self, code: grpc.StatusCode, message: str, reason: str = "", metadata: Mapping[str, str] | None = None
+    ) -> None:
         super().__init__(f"{reason or code.name}: {message}")
         self.code = code
         self.message = message
         self.reason = reason
         self.metadata = dict(metadata or {})
 
-    @property
-    def is_cut(self) -> bool:
-        """Whether this is what a broken connection or a node that stops looks like, and not an answer."""
-        return self.code in _CUTS and self.reason != _CLIENT_CLOSED
+    def __repr__(self) -> str:
+        status = f"code={self.code.name}, reason={self.reason!r}"
+        return f"PeersterError({status}, message={self.message!r}, metadata={self.metadata!r})"
+
+    def __reduce__(self) -> tuple[object, ...]:
+        # The default implementation passes only the formatted message, which breaks pickle and copy.
+        return type(self), (self.code, self.message, self.reason, self.metadata)
 
     @property
-    def blames_nodes(self) -> bool:
-        """Whether a node did not do what it should, as against a call that was wrong or nobody there to answer it."""
-        return self.reason in _OF_NODES
+    def is_transient(self) -> bool:
+        """Whether the error indicates a lost connection or an unavailable node, so that a retry may succeed."""
+        return self.code in _TRANSIENT_CODES and self.reason != _CLIENT_CLOSED
+
+    @property
+    def is_node_failure(self) -> bool:
+        """Whether a node misbehaved, as opposed to an invalid request or an unreachable server."""
+        return self.reason in _NODE_FAILURE_REASONS
 
 
-_OF_NODES = frozenset(
+_NODE_FAILURE_REASONS = frozenset(
     {"TIMED_OUT", "PROGRAM_FAILED", "CLOSED", "NO_ROUTE", "NO_SOURCE", "SOURCES_UNRESPONSIVE", "CORRUPT_FILE"}
 )
-_CUTS = frozenset(
+_TRANSIENT_CODES = frozenset(
     {grpc.StatusCode.UNAVAILABLE, grpc.StatusCode.UNKNOWN, grpc.StatusCode.INTERNAL, grpc.StatusCode.CANCELLED}
 )
 
 
 @contextmanager
-def peerster_errors(no_answer: str = "") -> Iterator[None]:
-    """Raises the errors of gRPC, of either kind of channel, as PeersterErrors. ``no_answer``: what to say of a call that ran out of time."""
+def translate_errors(timeout_message: str = "") -> Iterator[None]:
+    """Converts gRPC errors to PeersterError. ``timeout_message`` replaces the message of a client-side timeout."""
     try:
         yield
     except grpc.RpcError as error:
-        raise _from_rpc(error, no_answer) from None
-    except (ValueError, grpc.aio.UsageError) as error:  # so channels refuse calls once they are closed
+        raise _from_rpc(error, timeout_message) from None
+    except (ValueError, grpc.aio.UsageError) as error:  # A closed channel raises one of these.
         if "closed" not in str(error):
             raise
-        raise client_closed(_CLOSED) from None
+        raise client_closed() from None
 
 
-def client_closed(message: str) -> PeersterError:
-    """The error of a call on a client that was closed, before or meanwhile."""
+def client_closed(message: str = _CLOSED_MESSAGE) -> PeersterError:
+    """Returns the error for a call on a client that was closed before or during the call."""
     return PeersterError(grpc.StatusCode.CANCELLED, message, _CLIENT_CLOSED)
 
 
-def timed_out(limit: Limit) -> PeersterError:
-    """The error of whoever waits in vain for the next answer of a stream."""
-    return PeersterError(grpc.StatusCode.DEADLINE_EXCEEDED, f"nothing came within {limit.seconds:g} s", "TIMED_OUT")
+def timed_out(deadline: Deadline) -> PeersterError:
+    """Returns the error for a stream that produced no response before the deadline."""
+    return PeersterError(
+        grpc.StatusCode.DEADLINE_EXCEEDED, f"nothing was received within {deadline.seconds:g} s", "TIMED_OUT"
+    )
 
 
-_READING = ("Get", "List", "Watch", "Await", "Explain")
-"""How the names of methods begin that change nothing."""
-_ADDING = frozenset({"CreateNetwork", "AddNodes", "AddFaults", "RunTimeline", "Advance", "RunUntil"})
-"""They do more where they are repeated. All others leave as it is what is so already."""
+_READ_ONLY_PREFIXES = ("Get", "List", "Watch", "Await", "Explain")
+"""Name prefixes of the RPCs that have no side effects."""
+_NON_IDEMPOTENT_METHODS = frozenset({"CreateNetwork", "AddNodes", "AddFaults", "RunTimeline", "Advance", "RunUntil"})
+"""RPCs that take effect again if retried. All other RPCs are idempotent, except SendMessage."""
 
 
-def no_answer_from(method: str, seconds: float | None) -> str:
-    """What is known of a call that ran out of time: whether it may still be carried out, and be repeated."""
-    said = f"{method} had no answer " + ("in time" if seconds is None else f"within {seconds:g} s")
-    if method.startswith(_READING):
-        return said
+def describe_timeout(method: str, seconds: float | None) -> str:
+    """Returns the message for an RPC that timed out, including whether a retry is safe."""
+    summary = f"{method} timed out" + ("" if seconds is None else f" after {seconds:g} s")
+    if method.startswith(_READ_ONLY_PREFIXES):
+        return summary
     if method == "SendMessage":
-        advice = "a repeat publishes the text again, unless both have the same request id"
-    elif method in _ADDING:
-        advice = "see first whether it was, for a repeat does it again"
+        advice = "a retry publishes a duplicate unless both calls use the same request_id"
+    elif method in _NON_IDEMPOTENT_METHODS:
+        advice = "check before retrying, because the call is not idempotent"
     else:
-        advice = "repeating it is safe"
-    return f"{said}; it may still be carried out: {advice}"
+        advice = "it is safe to retry"
+    return f"{summary}; the call may still take effect: {advice}"
 
 
-def _from_rpc(error: grpc.RpcError, no_answer: str) -> PeersterError:
+def _from_rpc(error: grpc.RpcError, timeout_message: str) -> PeersterError:
     if not isinstance(error, (grpc.Call, grpc.aio.AioRpcError)):
         return PeersterError(grpc.StatusCode.UNKNOWN, str(error))
     if error.code() == grpc.StatusCode.CANCELLED and error.details() == _CHANNEL_CLOSED:
-        return client_closed(_CLOSED)
-    if untrusted := _explain_connection_failure(error.details() or ""):
+        return client_closed()
+    if untrusted := _explain_tls_failure(error.details() or ""):
         return PeersterError(grpc.StatusCode.UNAUTHENTICATED, untrusted, "UNTRUSTED_SERVER")
-    info = _info(error)
-    is_late = error.code() == grpc.StatusCode.DEADLINE_EXCEEDED and info.reason == ""
-    return PeersterError(error.code(), (is_late and no_answer) or error.details() or "", info.reason, dict(info.metadata))
+    info = _error_info(error)
+    is_client_timeout = error.code() == grpc.StatusCode.DEADLINE_EXCEEDED and info.reason == ""
+    return PeersterError(
+        error.code(), (is_client_timeout and timeout_message) or error.details() or "", info.reason, dict(info.metadata)
+    )
 
 
-def _info(error: grpc.Call | grpc.aio.AioRpcError) -> error_details_pb2.ErrorInfo:
+def _error_info(error: grpc.Call | grpc.aio.AioRpcError) -> error_details_pb2.ErrorInfo:
     info = error_details_pb2.ErrorInfo()
     for key, value in cast(Iterable[tuple[str, str | bytes]], error.trailing_metadata() or ()):
-        if key != _DETAILS or not isinstance(value, bytes):
+        if key != _STATUS_DETAILS_KEY or not isinstance(value, bytes):
             continue
         for detail in status_pb2.Status.FromString(value).details:
             if detail.Unpack(info) and info.domain == _DOMAIN:
@@ -123,21 +147,24 @@ def _info(error: grpc.Call | grpc.aio.AioRpcError) -> error_details_pb2.ErrorInf
     return error_details_pb2.ErrorInfo()
 
 
-_FAILURES = (
-    ("certificate has expired", "the server's certificate has expired: renew it there with peerster tls renew DIR"),
-    ("certificate is not yet valid", "the server's certificate is not valid yet: compare the clocks of the two machines"),
+_TLS_FAILURES = (
+    (
+        "certificate has expired",
+        "the server's certificate has expired: renew it on the server with peerster tls renew DIR",
+    ),
+    ("certificate is not yet valid", "the server's certificate is not yet valid: check the clocks of both machines"),
     (
         "self.signed certificate|local issuer certificate|verify the first certificate|certificate signature failure",
-        "the server's certificate is of another authority than ca.pem: "
-        "copy ca.pem, client.pem and client-key.pem from the directory of the server's -tls again",
+        "the server's certificate was not signed by the authority in ca.pem: "
+        "copy ca.pem, client.pem and client-key.pem from the server's -tls directory again",
     ),
-    ("not in peer certificate|[Hh]ostname", "the server's certificate lacks the name peerster, which every server's has"),
-    ("WRONG_VERSION_NUMBER", "the server speaks no TLS: start it with -tls=DIR, or connect without a directory of certificates"),
+    ("not in peer certificate|[Hh]ostname", 'the server\'s certificate does not include the required name "peerster"'),
+    ("WRONG_VERSION_NUMBER", "the server does not use TLS: start it with -tls=DIR, or connect without the tls option"),
 )
 
 
-def _explain_connection_failure(details: str) -> str:
-    """By what gRPC says of a call that came to no server; "" for anything else."""
+def _explain_tls_failure(details: str) -> str:
+    """Explains a failed TLS handshake based on the gRPC status message. Returns "" for other errors."""
     if "handshake failed" not in details:
         return ""
-    return next((message for pattern, message in _FAILURES if re.search(pattern, details)), "")
+    return next((message for pattern, message in _TLS_FAILURES if re.search(pattern, details)), "")

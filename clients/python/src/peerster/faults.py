@@ -1,70 +1,130 @@
-"""Faults of links and nodes, to be given to ``Network.add_fault``. Times are seconds, shares go from 0 to 1.
+"""Constructors for the faults that ``Network.add_fault`` injects.
 
-``at`` restricts a fault to the ways from and to some nodes.
+Durations are seconds or timedeltas, and probabilities range from 0 to 1. Nodes can be given as ``Node`` objects, names,
+ranges such as ``"n3..n7"``, or lists of these.
+
+Example:
+    network.add_fault(faults.loss(0.2), faults.with_duration(2, faults.partition("n1..n5")))
 """
 
 from __future__ import annotations
 
-from collections.abc import Sequence
-
 from peerster import _requests as to
-from peerster._requests import Seconds
+from peerster._requests import Nodes, Seconds
 from peerster.v1alpha import network_pb2 as pb
 
-Names = str | Sequence[str]
-"""One name, several, or ``"*"`` for all; ``"n3..n7"`` is a range."""
+
+def with_duration(duration: Seconds, fault: pb.Fault) -> pb.Fault:
+    """Returns a copy of a fault that heals automatically.
+
+    Args:
+        duration: Seconds of network time after which the fault heals.
+        fault: The fault to copy.
+    """
+    copy = pb.Fault()
+    copy.CopyFrom(fault)
+    copy.duration.CopyFrom(to.duration(duration))
+    return copy
 
 
-def lasting(time: Seconds, fault: pb.Fault) -> pb.Fault:
-    """A fault that heals by itself after this time of the network."""
-    timed = pb.Fault(duration=to.duration(time))
-    timed.MergeFrom(fault)
-    return timed
+def loss(probability: float, *, at: Nodes | None = None) -> pb.Fault:
+    """Returns a fault that drops packets independently of each other.
 
-
-def loss(probability: float, *, at: Names | None = None) -> pb.Fault:
-    """Each datagram is lost with this probability."""
-    return pb.Fault(loss=probability, selection=to.touching(at))
+    Args:
+        probability: Probability that a packet is dropped.
+        at: Restricts the fault to the links of these nodes. Defaults to all links.
+    """
+    return pb.Fault(loss=probability, selection=to.links_at(at))
 
 
 def burst_loss(
-    good_to_bad: float, bad_to_good: float, *, loss_when_good: float = 0.0, loss_when_bad: float | None = None, at: Names | None = None
+    good_to_bad: float,
+    bad_to_good: float,
+    *,
+    loss_when_good: float = 0.0,
+    loss_when_bad: float | None = None,
+    at: Nodes | None = None,
 ) -> pb.Fault:
-    """Losses in bursts (Gilbert and Elliott); a bad link loses all unless told otherwise."""
-    kind = pb.BurstLossFault(good_to_bad=good_to_bad, bad_to_good=bad_to_good, loss_when_good=loss_when_good, loss_when_bad=loss_when_bad)
-    return pb.Fault(burst_loss=kind, selection=to.touching(at))
+    """Returns a fault that drops packets in bursts, using the Gilbert-Elliott model.
+
+    Args:
+        good_to_bad: Probability per packet that a link enters the bad state.
+        bad_to_good: Probability per packet that a link returns to the good state.
+        loss_when_good: Loss probability in the good state.
+        loss_when_bad: Loss probability in the bad state. Defaults to 1.
+        at: Restricts the fault to the links of these nodes. Defaults to all links.
+    """
+    kind = pb.BurstLossFault(
+        good_to_bad=good_to_bad, bad_to_good=bad_to_good, loss_when_good=loss_when_good, loss_when_bad=loss_when_bad
+    )
+    return pb.Fault(burst_loss=kind, selection=to.links_at(at))
 
 
-def delay(min_delay: Seconds, max_delay: Seconds | None = None, *, at: Names | None = None) -> pb.Fault:
-    """Datagrams take this long, or anything between two bounds."""
+def delay(min_delay: Seconds, max_delay: Seconds | None = None, *, at: Nodes | None = None) -> pb.Fault:
+    """Returns a fault that delays packets.
+
+    Args:
+        min_delay: Delay in seconds, or the lower bound if ``max_delay`` is set.
+        max_delay: Upper bound of a uniformly distributed delay, in seconds.
+        at: Restricts the fault to the links of these nodes. Defaults to all links.
+    """
     if max_delay is None:
         kind = pb.DelayFault(constant=to.duration(min_delay))
     else:
         kind = pb.DelayFault(uniform=pb.UniformDelay(min=to.duration(min_delay), max=to.duration(max_delay)))
-    return pb.Fault(delay=kind, selection=to.touching(at))
+    return pb.Fault(delay=kind, selection=to.links_at(at))
 
 
-def duplication(probability: float, *, at: Names | None = None) -> pb.Fault:
-    """A share of the datagrams arrives twice."""
-    return pb.Fault(duplication=probability, selection=to.touching(at))
+def duplication(probability: float, *, at: Nodes | None = None) -> pb.Fault:
+    """Returns a fault that duplicates packets.
+
+    Args:
+        probability: Probability that a packet is delivered twice.
+        at: Restricts the fault to the links of these nodes. Defaults to all links.
+    """
+    return pb.Fault(duplication=probability, selection=to.links_at(at))
 
 
-def corruption(probability: float, *, at: Names | None = None) -> pb.Fault:
-    """A share of the datagrams arrives with a flipped bit."""
-    return pb.Fault(corruption=probability, selection=to.touching(at))
+def corruption(probability: float, *, at: Nodes | None = None) -> pb.Fault:
+    """Returns a fault that corrupts packets.
+
+    Args:
+        probability: Probability that one bit of a packet is flipped.
+        at: Restricts the fault to the links of these nodes. Defaults to all links.
+    """
+    return pb.Fault(corruption=probability, selection=to.links_at(at))
 
 
-def bandwidth(bytes_per_second: int, *, queue_bytes: int | None = None, at: Names | None = None) -> pb.Fault:
-    """A way carries so much and no more; what comes faster waits in a queue (64 KiB), and is lost when that is full."""
+def bandwidth(bytes_per_second: int, *, queue_bytes: int | None = None, at: Nodes | None = None) -> pb.Fault:
+    """Returns a fault that limits bandwidth. Excess packets are queued, and dropped if the queue is full.
+
+    Args:
+        bytes_per_second: Bandwidth of each link in each direction.
+        queue_bytes: Capacity of the queue. Defaults to 64 KiB.
+        at: Restricts the fault to the links of these nodes. Defaults to all links.
+    """
     kind = pb.BandwidthFault(bytes_per_second=bytes_per_second, queue_bytes=queue_bytes)
-    return pb.Fault(bandwidth=kind, selection=to.touching(at))
+    return pb.Fault(bandwidth=kind, selection=to.links_at(at))
 
 
-def partition(side: Names, other: Names | None = None, *, one_way: bool = False) -> pb.Fault:
-    """Nothing crosses from one side to the other; the other side is the rest unless it is named."""
-    return pb.Fault(link_failure=pb.LinkFailureFault(), selection=to.between(side, other, one_way))
+def partition(*groups: Nodes, one_way: bool = False) -> pb.Fault:
+    """Returns a fault that drops all packets between different groups of nodes.
+
+    Args:
+        *groups: The groups. Nodes that no group names form one additional, final group.
+        one_way: If true, only packets from an earlier group to a later group are dropped.
+
+    Raises:
+        ValueError: No group is given.
+    """
+    return pb.Fault(link_failure=pb.LinkFailureFault(), selection=to.links_across(groups, one_way))
 
 
-def slow(nodes: Names, by: Seconds) -> pb.Fault:
-    """Nodes take so much longer for each datagram."""
-    return pb.Fault(slow=pb.SlowFault(delay=to.duration(by)), selection=to.touching(nodes))
+def slow(nodes: Nodes, delay: Seconds) -> pb.Fault:
+    """Returns a fault that slows down packet processing at some nodes.
+
+    Args:
+        nodes: The affected nodes.
+        delay: Additional delay for each packet that the nodes send or receive, in seconds.
+    """
+    return pb.Fault(slow=pb.SlowFault(delay=to.duration(delay)), selection=to.links_at(nodes))

@@ -1,4 +1,9 @@
-"""What a failing test wants to know of what it started."""
+"""Type aliases for the pytest fixtures, and diagnostics for failed tests.
+
+Example:
+    def test_ring(peerster_network: StartNetwork) -> None:
+        network = peerster_network("ring", nodes=5)
+"""
 
 from __future__ import annotations
 
@@ -11,48 +16,68 @@ from peerster.sync.network import Network
 from peerster.sync.node import Node
 
 StartNode = Callable[..., Node]
+"""Type of the ``peerster_node`` fixture."""
 StartNetwork = Callable[..., Network]
+"""Type of the ``peerster_network`` fixture."""
 StartAioNode = Callable[..., Awaitable[aio.Node]]
+"""Type of the ``peerster_aio_node`` fixture."""
 StartAioNetwork = Callable[..., Awaitable[aio.Network]]
+"""Type of the ``peerster_aio_network`` fixture."""
 
-KEPT_LINES = 30
-"""Lines that are shown of each node."""
+MAX_REPORT_LINES = 30
+"""Maximum number of output lines per node in a failure report."""
 
-_NODES = 20
+_MAX_REPORT_NODES = 20
 
-_QUIET_LINE = re.compile(r"(STATUS from|PEERS|MONGERING with|FLIPPED COIN sending|IN SYNC WITH|DSDV)\b")
-"""What a node prints of every packet, also while nothing happens. Networks leave these lines out by themselves."""
+_ROUTINE_LINE = re.compile(r"(STATUS from|PEERS|MONGERING with|FLIPPED COIN sending|IN SYNC WITH|DSDV)\b")
+"""Matches the lines that a node prints for every packet, even when idle. For networks, the server filters them."""
 
 
-def findings(one: Node | Network) -> list[tuple[str, str]]:
-    """Headings and texts: the last lines of each node, and for a network why it has not converged, and its seed."""
+def describe_failure(target: Node | Network) -> list[tuple[str, str]]:
+    """Collects diagnostics for a failed test.
+
+    Args:
+        target: A node or a network that the test used.
+
+    Returns:
+        Report sections as (heading, text) pairs: the recent output of each node and, for a network that has not
+        converged, the missing rumors. If the target is unreachable, a section describes the error.
+    """
     try:
-        return _of_network(one) if isinstance(one, Network) else _of_program(one, f"node {one.info().name}")
+        return (
+            _network_sections(target)
+            if isinstance(target, Network)
+            else _process_sections(target, f"node {target.name}")
+        )
     except PeersterError as error:
-        return [*_of_program(one, one.address), (f"peerster {one.address}", f"nothing more can be told: {error}")]
+        unavailable = (f"peerster {target.address}", f"no further diagnostics are available: {error}")
+        return [*_process_sections(target, target.address), unavailable]
 
 
-def _of_program(one: Node | Network, name: str) -> list[tuple[str, str]]:
-    printed = [] if one.process is None else one.process.lines
-    lines = [line for line in printed if not _QUIET_LINE.match(line)][-KEPT_LINES:]
-    return [(f"peerster {name}, last lines", "\n".join(lines))] if lines else []
+def _process_sections(target: Node | Network, name: str) -> list[tuple[str, str]]:
+    output = [] if target.process is None else target.process.output
+    lines = [line for line in output if not _ROUTINE_LINE.match(line)][-MAX_REPORT_LINES:]
+    return [(f"peerster {name}, recent output", "\n".join(lines))] if lines else []
 
 
-def _of_network(network: Network) -> list[tuple[str, str]]:
-    told = network.describe()
-    title = f"peerster network {network.name} of seed {told.network.seed}"
-    shown = told.nodes[:_NODES]
-    printed = [(f"{title}, last lines of {each.name}", _lines_of(network, each.name)) for each in shown]
-    lines = [(heading, text) for heading, text in printed if text]
-    left_out = told.network.node_count - len(shown)
-    more = [(f"{title}, last lines", f"those of {left_out} more nodes are left out")] if left_out > 0 else []
+def _network_sections(network: Network) -> list[tuple[str, str]]:
+    info = network.info()
+    title = f"peerster network {network.name} (seed {info.seed})"
+    sections = _process_sections(network, network.address)
+    shown = info.nodes[:_MAX_REPORT_NODES]
+    for node in shown:
+        if output := _node_output(network, node.name):
+            sections.append((f"{title}, recent output of {node.name}", output))
+    if (omitted := info.node_count - len(shown)) > 0:
+        sections.append((f"{title}, recent output", f"omitted the output of {omitted} more nodes"))
     explanation = network.explain()
-    missing = [] if explanation.converged else [(f"{title}, what is missing", explanation.description)]
-    return [*_of_program(network, network.address), *lines, *more, *missing]
+    if not explanation.converged:
+        sections.append((f"{title}, missing rumors", explanation.description))
+    return sections
 
 
-def _lines_of(network: Network, name: str) -> str:
+def _node_output(network: Network, name: str) -> str:
     try:
-        return "\n".join(network.lines(name, KEPT_LINES, notable=True))
+        return "\n".join(network.output(name, MAX_REPORT_LINES, notable=True))
     except PeersterError as error:
         return error.message

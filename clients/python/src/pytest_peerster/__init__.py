@@ -1,8 +1,11 @@
-"""Fixtures for pytest: nodes and networks that end with their test, and reports that say why it failed.
+"""pytest plugin that provides Peerster nodes and networks as fixtures.
 
-Options: ``--peerster-program`` (also $PEERSTER_PROGRAM), ``--peerster-engine``, ``--peerster-seed``.
+The fixtures stop everything that they started when the test ends. The report of a failed test includes the recent
+output of each node, the missing rumors, and a command that reproduces the run. The plugin adds the options
+``--peerster-program``, ``--peerster-engine`` and ``--peerster-seed``.
 
-pytest loads this in every project where the package is installed. The clients, and gRPC with them, are imported by the fixtures.
+pytest loads this module in every project in which the package is installed, so the client and gRPC are imported only
+when a fixture is used.
 """
 
 from __future__ import annotations
@@ -17,27 +20,41 @@ import pytest
 
 if TYPE_CHECKING:
     from peerster import Network, Node, aio
-    from peerster._creation import Engine
     from peerster.testing import StartAioNetwork, StartAioNode, StartNetwork, StartNode
 
-    One = TypeVar("One", bound=Node | Network)
+    Resource = TypeVar("Resource", bound=Node | Network)
 
-_ENGINES: tuple[Engine, ...] = ("emulated", "local", "processes", "attached")
+_ENGINES = ("emulated", "local", "processes", "attached")
 _STARTED = pytest.StashKey["list[Node | Network]"]()
 _SEED = pytest.StashKey[int]()
 _SHARED_SEED = "peerster_seed"
-_PATIENCE = 60.0
-"""Seconds that a watch waits for each message unless it says otherwise: a test that reads one too many fails, and does not hang."""
+_DEFAULT_TIMEOUT_SECONDS = 60.0
+"""Default watch timeout, so that a test that waits for a missing message fails instead of hanging."""
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
+    """Registers the command-line options."""
     group = parser.getgroup("peerster", "gossip nodes and networks")
-    group.addoption("--peerster-program", metavar="PATH", help="Peerster's program (default: $PEERSTER_PROGRAM, or as on the PATH)")
-    group.addoption("--peerster-engine", choices=_ENGINES, help="where the nodes of networks live (default: emulated, or as a network file says)")
-    group.addoption("--peerster-seed", type=int, metavar="N", help="of everything left to chance (default: a new one for each run, or as a network file says)")
+    group.addoption(
+        "--peerster-program",
+        metavar="PATH",
+        help="path of the Peerster program (default: $PEERSTER_PROGRAM, or peerster on the PATH)",
+    )
+    group.addoption(
+        "--peerster-engine",
+        choices=_ENGINES,
+        help="engine that runs networks (default: the network file's engine, or emulated)",
+    )
+    group.addoption(
+        "--peerster-seed",
+        type=int,
+        metavar="N",
+        help="seed for networks (default: the network file's seed, or a random seed per run)",
+    )
 
 
 def pytest_configure(config: pytest.Config) -> None:
+    """Chooses the seed for this run."""
     shared = getattr(config, "workerinput", {}).get(_SHARED_SEED)
     given = config.getoption("--peerster-seed") if shared is None else shared
     config.stash[_SEED] = random.SystemRandom().randrange(2**32) if given is None else cast(int, given)
@@ -45,55 +62,60 @@ def pytest_configure(config: pytest.Config) -> None:
 
 @pytest.hookimpl(optionalhook=True)
 def pytest_configure_node(node: Any) -> None:
-    """The workers of pytest-xdist have the seed that the header tells."""
+    """Passes the run's seed to a pytest-xdist worker."""
     node.workerinput[_SHARED_SEED] = node.config.stash[_SEED]
 
 
 def pytest_report_header(config: pytest.Config) -> str:
+    """Adds the engine and the seed to the session header."""
     return f"peerster: engine {config.getoption('--peerster-engine') or 'emulated'}, seed {config.stash[_SEED]}"
 
 
 @pytest.fixture
 def peerster_seed(pytestconfig: pytest.Config) -> int:
-    """The seed of this run, the same for every test."""
+    """The seed that all tests in this run share. Set it with ``--peerster-seed``."""
     return pytestconfig.stash[_SEED]
 
 
 @pytest.fixture
-def _peerster_track(request: pytest.FixtureRequest) -> Generator[Callable[[One], One], None, None]:
-    """Ends with the test what it is given, and has a report of it where the test fails."""
+def _peerster_track(request: pytest.FixtureRequest) -> Generator[Callable[[Resource], Resource], None, None]:
+    """Registers a node or a network for teardown and for failure reports."""
     started = request.node.stash.setdefault(_STARTED, [])
     with ExitStack() as stack:
 
-        def track(one: One) -> One:
-            started.append(one)
-            one.patience = _PATIENCE
-            stack.callback(one.close)
-            return one
+        def track(resource: Resource) -> Resource:
+            started.append(resource)
+            resource.default_timeout = _DEFAULT_TIMEOUT_SECONDS
+            stack.callback(resource.close)
+            return resource
 
         yield track
 
 
 @pytest.fixture
-def _peerster_node_options(pytestconfig: pytest.Config, tmp_path_factory: pytest.TempPathFactory) -> Callable[..., dict[str, Any]]:
-    def options(*, flags: Sequence[str] = (), **others: Any) -> dict[str, Any]:
+def _peerster_node_options(
+    pytestconfig: pytest.Config, tmp_path_factory: pytest.TempPathFactory
+) -> Callable[..., dict[str, Any]]:
+    def options(*, flags: Sequence[str] = (), **overrides: Any) -> dict[str, Any]:
         downloads = f"-downloads={tmp_path_factory.mktemp('peerster')}"
-        return {"program_path": pytestconfig.getoption("--peerster-program"), "flags": [downloads, *flags], **others}
+        return {"program_path": pytestconfig.getoption("--peerster-program"), "flags": [downloads, *flags], **overrides}
 
     return options
 
 
 @pytest.fixture
-def _peerster_network_options(pytestconfig: pytest.Config, tmp_path_factory: pytest.TempPathFactory) -> Callable[..., dict[str, Any]]:
+def _peerster_network_options(
+    pytestconfig: pytest.Config, tmp_path_factory: pytest.TempPathFactory
+) -> Callable[..., dict[str, Any]]:
     def options(**given: Any) -> dict[str, Any]:
-        from peerster.testing import KEPT_LINES
+        from peerster.testing import MAX_REPORT_LINES
 
-        # What a network file says of itself holds, unless the command line says otherwise.
+        # A network file's seed takes precedence over the random seed, but not over --peerster-seed.
         seed = pytestconfig.getoption("--peerster-seed") if given.get("file") else pytestconfig.stash[_SEED]
         return {
             "engine": None if given.get("external") else pytestconfig.getoption("--peerster-engine"),
             "seed": seed,
-            "max_output_lines": KEPT_LINES,
+            "max_output_lines": MAX_REPORT_LINES,
             "directory": tmp_path_factory.mktemp("peerster"),
             "program_path": pytestconfig.getoption("--peerster-program"),
             **given,
@@ -103,8 +125,20 @@ def _peerster_network_options(pytestconfig: pytest.Config, tmp_path_factory: pyt
 
 
 @pytest.fixture
-def peerster_node(_peerster_track: Callable[[Node], Node], _peerster_node_options: Callable[..., dict[str, Any]]) -> StartNode:
-    """Starts nodes, as ``Node.start`` does; they end with the test. Downloads go to a temporary directory."""
+def peerster_node(
+    _peerster_track: Callable[[Node], Node], _peerster_node_options: Callable[..., dict[str, Any]]
+) -> StartNode:
+    """A function that starts a node. It takes the arguments of ``Node.start``.
+
+    The node stops when the test ends. Downloads go to a temporary directory, and watches time out after 60 seconds by
+    default.
+
+    Example:
+        def test_gossip(peerster_node):
+            alice = peerster_node("alice")
+            bob = peerster_node("bob", peers=[alice])
+            bob.await_message(alice.send("hello"))
+    """
     from peerster import Node
 
     def start(name: str | None = None, **options: Any) -> Node:
@@ -117,7 +151,17 @@ def peerster_node(_peerster_track: Callable[[Node], Node], _peerster_node_option
 def peerster_network(
     _peerster_track: Callable[[Network], Network], _peerster_network_options: Callable[..., dict[str, Any]]
 ) -> StartNetwork:
-    """Starts networks, as ``Network.start`` does, on the engine and with the seed of the command line; they end with the test."""
+    """A function that starts a network. It takes the arguments of ``Network.start``.
+
+    The network stops when the test ends. The engine and the seed default to ``--peerster-engine`` and
+    ``--peerster-seed``, and watches time out after 60 seconds by default.
+
+    Example:
+        def test_ring(peerster_network):
+            network = peerster_network("ring", nodes=5)
+            network["n1"].send("hello")
+            network.await_converged()
+    """
     from peerster import Network
 
     def start(topology: str | Sequence[tuple[str, str]] = "line", **options: Any) -> Network:
@@ -127,14 +171,20 @@ def peerster_network(
 
 
 @pytest.fixture
-def peerster_aio_node(_peerster_track: Callable[[Node], Node], _peerster_node_options: Callable[..., dict[str, Any]]) -> StartAioNode:
-    """``peerster_node`` for asyncio: ``node = await peerster_aio_node("alice")``, with whatever runs the test's event loop."""
+def peerster_aio_node(
+    _peerster_track: Callable[[Node], Node], _peerster_node_options: Callable[..., dict[str, Any]]
+) -> StartAioNode:
+    """The asyncio version of ``peerster_node``. It works with any event loop runner.
+
+    Example:
+        node = await peerster_aio_node("alice")
+    """
     from peerster import Node, aio
 
     async def start(name: str | None = None, **options: Any) -> aio.Node:
         node = await aio.Node.start(name, **_peerster_node_options(**options))
-        _peerster_track(Node(node.address, process=node.process))  # which ends without the loop: that is gone by then
-        node.patience = _PATIENCE
+        _peerster_track(Node(node.address, process=node.process))  # Teardown runs after the event loop has closed.
+        node.default_timeout = _DEFAULT_TIMEOUT_SECONDS
         return node
 
     return start
@@ -144,48 +194,55 @@ def peerster_aio_node(_peerster_track: Callable[[Node], Node], _peerster_node_op
 def peerster_aio_network(
     _peerster_track: Callable[[Network], Network], _peerster_network_options: Callable[..., dict[str, Any]]
 ) -> StartAioNetwork:
-    """``peerster_network`` for asyncio: ``network = await peerster_aio_network("ring", nodes=10)``."""
+    """The asyncio version of ``peerster_network``. It works with any event loop runner.
+
+    Example:
+        network = await peerster_aio_network("ring", nodes=10)
+    """
     from peerster import Network, aio
 
     async def start(topology: str | Sequence[tuple[str, str]] = "line", **options: Any) -> aio.Network:
         network = await aio.Network.start(topology=topology, **_peerster_network_options(**options))
         _peerster_track(Network(network.address, network.name, process=network.process)).seed = network.seed
-        network.patience = _PATIENCE
+        network.default_timeout = _DEFAULT_TIMEOUT_SECONDS
         return network
 
     return start
 
 
 @pytest.hookimpl(wrapper=True)
-def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo[None]) -> Generator[None, pytest.TestReport, pytest.TestReport]:
+def pytest_runtest_makereport(
+    item: pytest.Item, call: pytest.CallInfo[None]
+) -> Generator[None, pytest.TestReport, pytest.TestReport]:
+    """Adds diagnostics to the report of a failed test."""
     if call.excinfo is not None and _STARTED in item.stash and not item.config.getoption("fulltrace"):
-        _end_at_call(call.excinfo.value)
+        _trim_traceback(call.excinfo.value)
     report = yield
     if report.when != "teardown" and report.failed and _STARTED in item.stash:
-        from peerster.testing import findings
+        from peerster.testing import describe_failure
 
-        for one in item.stash[_STARTED]:
-            report.sections.extend(findings(one))
-        report.sections.append(("peerster, the same again", _again(item)))
+        for resource in item.stash[_STARTED]:
+            report.sections.extend(describe_failure(resource))
+        report.sections.append(("peerster, command to reproduce", _rerun_command(item)))
     return report
 
 
-def _end_at_call(error: BaseException) -> None:
-    """Ends the traceback of a failed call where the test made it: what follows is the client's own code."""
+def _trim_traceback(error: BaseException) -> None:
+    """Removes the client's internal frames from the traceback of a PeersterError."""
     import peerster
 
     packages = {Path(peerster.__file__).parent, Path(__file__).parent}
-    step = error.__traceback__ if isinstance(error, peerster.PeersterError) else None
-    while step is not None and step.tb_next is not None:
-        if not packages.isdisjoint(Path(step.tb_next.tb_frame.f_code.co_filename).parents):
-            step.tb_next = None
-        step = step.tb_next
+    entry = error.__traceback__ if isinstance(error, peerster.PeersterError) else None
+    while entry is not None and entry.tb_next is not None:
+        if not packages.isdisjoint(Path(entry.tb_next.tb_frame.f_code.co_filename).parents):
+            entry.tb_next = None
+        entry = entry.tb_next
 
 
-def _again(item: pytest.Item) -> str:
-    """The command that plays the test again. A network may have the seed of its file, which this run's would outrank."""
-    seeds = {getattr(one, "seed", None) for one in item.stash[_STARTED]} - {None}
+def _rerun_command(item: pytest.Item) -> str:
+    """Returns the command that reruns a test, with the seed that the test's networks actually used."""
+    seeds = {getattr(resource, "seed", None) for resource in item.stash[_STARTED]} - {None}
     seed = seeds.pop() if len(seeds) == 1 else item.config.stash[_SEED]
     engine = item.config.getoption("--peerster-engine")
-    chosen = f" --peerster-engine {engine}" if engine else ""
-    return f"pytest '{item.nodeid}'{chosen} --peerster-seed {seed}"
+    engine_option = f" --peerster-engine {engine}" if engine else ""
+    return f"pytest '{item.nodeid}'{engine_option} --peerster-seed {seed}"

@@ -1,10 +1,18 @@
-"""The same clients for asyncio: ``async with await Network.start(...) as network``."""
+"""The Peerster client for asyncio. Result types, enums and errors are shared with ``peerster``.
 
-from peerster.aio._channel import Stream
+Example:
+    async with await peerster.aio.Network.start(topology="ring", nodes=5) as network:
+        await network["n1"].send("hello")
+        await network.await_converged()
+"""
+
+from peerster.aio.download import Download
+from peerster.aio.events import EventStream
 from peerster.aio.grading import grade
 from peerster.aio.network import Network
 from peerster.aio.node import Node
+from peerster.aio.search import Search
 from peerster.aio.sweep import sweep
 from peerster.aio.watch import Watch
 
-__all__ = ["Network", "Node", "Stream", "Watch", "grade", "sweep"]
+__all__ = ["Download", "EventStream", "Network", "Node", "Search", "Watch", "grade", "sweep"]

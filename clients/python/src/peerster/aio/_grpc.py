@@ -1,9 +1,9 @@
-"""What the clients need of gRPC, as asyncio has it. Its twin is ``peerster.sync._grpc``."""
+"""gRPC primitives for the asyncio client. ``peerster.sync._grpc`` defines the same names."""
 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable
+from collections.abc import Awaitable, Callable
 from typing import TYPE_CHECKING, Generic, Protocol, TypeAlias, TypeVar, cast
 
 import grpc
@@ -18,17 +18,17 @@ if TYPE_CHECKING:
     from peerster.v1.node_pb2_grpc import NodeServiceAsyncStub
 
 from peerster._credentials import Credentials
-from peerster.channel_options import OPTIONS, TLS_OPTIONS
+from peerster._channel_options import OPTIONS, TLS_OPTIONS
 from peerster.errors import client_closed
 from peerster.v1alpha.network_pb2_grpc import NetworkServiceStub
 from peerster.v1.node_pb2_grpc import NodeServiceStub
 
 Channel = grpc.aio.Channel
 sleep = asyncio.sleep
-run = asyncio.to_thread
+run_blocking = asyncio.to_thread
 
 Out = TypeVar("Out")
-Got = TypeVar("Got", covariant=True)
+Out_co = TypeVar("Out_co", covariant=True)
 
 NodeStub: TypeAlias = "NodeServiceAsyncStub"
 NetworkStub: TypeAlias = "NetworkServiceAsyncStub"
@@ -48,48 +48,52 @@ def network_stub(channel: Channel) -> NetworkStub:
     return cast("NetworkStub", NetworkServiceStub(channel))
 
 
-async def answer_to(call: Awaitable[Out]) -> Out:
-    """What a call returns."""
-    waiting = asyncio.ensure_future(call)
+def call_if_sync(function: Callable[[], object]) -> None:
+    """Does nothing, because a property cannot make an RPC under asyncio. The synchronous client calls ``function``."""
+
+
+async def unary_result(call: Awaitable[Out]) -> Out:
+    """Waits for the result of a call."""
+    pending = asyncio.ensure_future(call)
     try:
-        await asyncio.wait({waiting})
+        await asyncio.wait({pending})
     finally:
-        waiting.cancel()
-    return _result(waiting)
+        pending.cancel()
+    return _result(pending)
 
 
-class Answers(Protocol[Got]):
-    """A call with many answers."""
+class ResponseStream(Protocol[Out_co]):
+    """A server-streaming call."""
 
-    async def read(self) -> object | Got:
-        """The next one, or ``grpc.aio.EOF``."""
+    async def read(self) -> object | Out_co:
+        """Returns the next response, or ``grpc.aio.EOF``."""
 
     def cancel(self) -> object: ...
 
 
-class Reader(Generic[Out]):
-    """The answers of a call, one after the other. Whoever gives up waiting for one gets it the next time."""
+class StreamReader(Generic[Out]):
+    """Reads responses with a timeout. A read that times out stays pending, so no response is lost."""
 
-    def __init__(self, answers: Answers[Out]) -> None:
-        self._answers = answers
-        self._waiting: asyncio.Future[object | Out] | None = None
+    def __init__(self, responses: ResponseStream[Out]) -> None:
+        self._responses = responses
+        self._pending: asyncio.Future[object | Out] | None = None
 
     async def next(self, timeout: float | None) -> Out:
-        """Raises TimeoutError after so many seconds."""
-        # Not by iteration: a channel that closes finds, and ends, only what waits in a method of its call.
-        waiting = self._waiting = self._waiting or asyncio.ensure_future(self._answers.read())
-        done, _ = await asyncio.wait({waiting}, timeout=timeout)
+        """Returns the next response. Raises TimeoutError after ``timeout`` seconds."""
+        # Use read() instead of iteration: closing a channel cancels only tasks that wait in a method of the call.
+        pending = self._pending = self._pending or asyncio.ensure_future(self._responses.read())
+        done, _ = await asyncio.wait({pending}, timeout=timeout)
         if not done:
             raise TimeoutError
-        self._waiting = None
-        answer = _result(waiting)
-        if answer is grpc.aio.EOF:
+        self._pending = None
+        response = _result(pending)
+        if response is grpc.aio.EOF:
             raise StopAsyncIteration
-        return cast(Out, answer)
+        return cast(Out, response)
 
 
 def _result(done: asyncio.Future[Out]) -> Out:
-    # gRPC cancels whoever waits for a call that ends here. To the caller that is an error: nobody has canceled its own task.
+    # gRPC cancels the pending task when the channel closes. The caller's task was not canceled, so raise an error.
     if done.cancelled():
-        raise client_closed("the client was closed meanwhile")
+        raise client_closed("the client was closed during the call")
     return done.result()

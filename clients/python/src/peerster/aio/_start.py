@@ -1,4 +1,4 @@
-"""Starting Peerster's program."""
+"""Starts the Peerster program."""
 
 from __future__ import annotations
 
@@ -6,16 +6,22 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 from peerster._program import Process
-from peerster.aio._grpc import run
+from peerster.aio._grpc import run_blocking
 
 
 async def start_program(
-    command: Sequence[str], directory: str | Path | None = None, defaults: Mapping[str, str] | None = None
-) -> tuple[Process, dict[str, str]]:
-    """The program, and what it says once it is up. It ends with whoever is interrupted while waiting for that. Raises PeersterError."""
-    process = Process(command, directory, defaults)
+    command: Sequence[str], directory: str | Path | None = None, default_env: Mapping[str, str] | None = None
+) -> Process:
+    """Starts a program and waits until it is ready. Raises PeersterError with reason NOT_STARTED."""
+    process = Process(command, directory, default_env)
+    await wait_until_ready(process)
+    return process
+
+
+async def wait_until_ready(process: Process) -> None:
+    """Waits for the ready message. Kills the process if the wait fails or is interrupted."""
     try:
-        return process, await run(process.ready)
+        await run_blocking(process.wait_until_ready)
     except BaseException:
         process.kill()
         raise

@@ -1,46 +1,58 @@
-"""Following a download."""
+"""Progress reporting for file downloads."""
 
 from __future__ import annotations
 
 from collections.abc import AsyncIterator
 
+from peerster._responses import convert
 from peerster.aio._channel import Metadata, Stream
 from peerster.aio._grpc import NodeStub
 from peerster.errors import client_closed
+from peerster.models import DownloadProgress, File
 from peerster.v1 import node_pb2 as pb
 
 
-class Download(AsyncIterator[pb.DownloadProgress]):
-    """How far a download is, some four times a second, until it is done. The node goes on with it even where nobody follows."""
+class Download(AsyncIterator[DownloadProgress]):
+    """An iterator over the progress of a download, returned by ``Node.download``.
 
-    file: pb.NodeFile | None = None
-    """The file, once it is there."""
+    Updates arrive about four times per second. The download continues on the node even if the iterator is not read.
+    """
+
+    file: File | None = None
+    """The downloaded file. None until the download completes."""
 
     def __init__(self, responses: Stream[pb.DownloadFileResponse]) -> None:
         self._responses = responses
 
+    def __repr__(self) -> str:
+        return f"<Download file={self.file!r}>"
+
     @classmethod
-    async def open(cls, stub: NodeStub, metadata: Metadata, request: pb.DownloadFileRequest) -> Download:
-        """Raises PeersterError where the node does not begin."""
+    async def _open(cls, stub: NodeStub, metadata: Metadata, request: pb.DownloadFileRequest) -> Download:
         responses = Stream.open(stub.DownloadFile, request, metadata)
         await responses.first()
         return cls(responses)
 
-    async def __anext__(self) -> pb.DownloadProgress:
+    async def __anext__(self) -> DownloadProgress:
         response = await anext(self._responses)
         if response.WhichOneof("event") == "progress":
-            return response.progress
-        self.file = response.file
+            return convert(DownloadProgress, response.progress)
+        self.file = convert(File, response.file)
         raise StopAsyncIteration
 
-    async def result(self) -> pb.NodeFile:
-        """Waits for the file. Raises PeersterError where the download fails: chunks that came are kept."""
+    async def result(self) -> File:
+        """Waits for the download to complete and returns the file.
+
+        Raises:
+            PeersterError: SOURCES_UNRESPONSIVE, CORRUPT_FILE or DOWNLOAD_CANCELED if the download fails; CLIENT_CLOSED
+                if ``close`` was called. The node keeps the chunks that it has received.
+        """
         async for _ in self:
             pass
         if self.file is None:
-            raise client_closed("whoever followed the download has closed this; the node goes on with it")
+            raise client_closed("the progress stream was closed; the download continues on the node")
         return self.file
 
     def close(self) -> None:
-        """Stops following."""
+        """Stops the progress updates. Use ``Node.cancel_download`` to cancel the download itself."""
         self._responses.close()

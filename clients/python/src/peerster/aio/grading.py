@@ -1,4 +1,4 @@
-"""Grades a program: runs a network of it and returns the outcome."""
+"""Grades a gossip program by running a scenario on a network of its nodes."""
 
 from __future__ import annotations
 
@@ -7,39 +7,56 @@ from typing import TYPE_CHECKING
 
 from peerster._creation import NetworkOptions
 from peerster.aio.network import Network
+from peerster.enums import Outcome
 from peerster.errors import PeersterError
-from peerster.v1alpha import network_pb2 as pb
-from peerster.grade_result import GradeResult
+from peerster.models import RunResult
 
 if TYPE_CHECKING:
     from typing_extensions import Unpack
 
-Play = Callable[[Network], AsyncIterable[str]]
-"""Drives a network and yields the failures that it finds, a line each."""
+Scenario = Callable[[Network], AsyncIterable[str]]
+"""A function that exercises a network and produces a description of each failure that it finds."""
 
 
-async def grade(play: Play, **options: Unpack[NetworkOptions]) -> GradeResult:
-    """Starts a network as ``Network.start`` does, runs ``play`` on it, and returns the outcome by its failures and the nodes' traffic.
+async def grade(scenario: Scenario, **options: Unpack[NetworkOptions]) -> RunResult:
+    """Starts a network, runs a scenario on it, and returns the outcome.
 
-    An error that is the nodes' fault (``PeersterError.blames_nodes``) counts as a failure, and so does a program that does not build or
-    start. Any other error is raised.
+    The outcome combines the scenario's failures with the protocol violations in the nodes' traffic. A program that
+    fails to build or start, and any error for which ``PeersterError.is_node_failure`` is true, count as failures.
+
+    Args:
+        scenario: A function that takes the network and produces a description of each failure that it finds.
+        **options: Arguments for ``Network.start``.
+
+    Raises:
+        PeersterError: A call failed for a reason that is not attributable to the nodes.
+
+    Example:
+        async def scenario(network):
+            texts = await network.send_from_all()
+            await network.await_converged()
+            for failure in await network.check_delivery(texts):
+                yield failure
+
+        result = await grade(scenario, topology="ring", nodes=10, external="students/ann")
+        sys.exit(result.exit_code)
     """
     try:
         async with await Network.start(**options) as network:
-            return GradeResult(await network.result(*await _found(play, network)))
+            return await network.result(*await _collect_failures(scenario, network))
     except PeersterError as error:
         if error.reason != "PROGRAM_FAILED":
             raise
-        return GradeResult(pb.RunResult(outcome=pb.OUTCOME_FAIL, reasons=[error.message]))
+        return RunResult(Outcome.FAIL, [error.message])
 
 
-async def _found(play: Play, network: Network) -> list[str]:
-    found: list[str] = []
+async def _collect_failures(scenario: Scenario, network: Network) -> list[str]:
+    failures: list[str] = []
     try:
-        async for failure in play(network):
-            found.append(failure)
+        async for failure in scenario(network):
+            failures.append(failure)
     except PeersterError as error:
-        if not error.blames_nodes:
+        if not error.is_node_failure:
             raise
-        found.append(error.message)
-    return found
+        failures.append(error.message)
+    return failures

@@ -1,4 +1,11 @@
-"""One gossip node, wherever it runs: a process of its own, or a node of a network."""
+"""Client for a single gossip node.
+
+A ``Node`` is one of three kinds, which differ only in their lifecycle methods:
+
+- A started node (``Node.start``) owns a child process. ``kill`` and ``restart`` act on that process.
+- A network node (``network["n1"]``) is reached through its network's server, which implements the lifecycle methods.
+- A connected node (``Node(address)``) was started elsewhere and cannot be killed, restarted or paused.
+"""
 
 from __future__ import annotations
 
@@ -8,35 +15,54 @@ from pathlib import Path
 from types import TracebackType
 from typing import TYPE_CHECKING
 
+import grpc
+
 from peerster import _requests as to
-from peerster._content import Content, content_of, pieces
+from peerster import _responses, models
+from peerster._content import Content, open_content, upload_requests
 from peerster._credentials import Directory, choose_credentials
-from peerster.aio._channel import CALL_SECONDS, In, Metadata, Out, Stream, call, metadata_of, pages, upload
-from peerster._program import Process, program
-from peerster._requests import Seconds
-from peerster._resume import Resume, Start
-from peerster.v1 import node_pb2 as pb
-from peerster.aio._grpc import Channel, node_stub, open_channel, run
-from peerster.aio._start import start_program
+from peerster._deadline import Deadline
+from peerster._program import Process, find_program, pin_node_flags
+from peerster._requests import NodeRef, Seconds
+from peerster._responses import convert
+from peerster._resume import ResumeState
+from peerster.aio._channel import CALL_TIMEOUT_SECONDS, In, Metadata, Out, Stream, build_metadata, call, pages, upload
+from peerster.aio._grpc import Channel, call_if_sync, network_stub, node_stub, open_channel, run_blocking, sleep
+from peerster.aio._start import start_program, wait_until_ready
 from peerster.aio.download import Download
+from peerster.aio.events import EventStream
 from peerster.aio.search import Search
 from peerster.aio.watch import Watch
+from peerster.enums import EventKind, MessageKind
+from peerster.errors import PeersterError, client_closed
+from peerster.v1 import node_pb2 as pb
+from peerster.v1alpha import network_pb2 as npb
 
 if TYPE_CHECKING:
     from peerster.aio._grpc import UnaryUnaryMultiCallable
 
+_RECONNECT_INTERVAL_SECONDS = 0.02
+
 
 class Node:
-    """A node, driven through its API. Every method raises PeersterError.
+    """A client for one gossip node.
 
-    ``Node("127.0.0.1:10000")`` drives one that runs; ``Node.start()`` starts one, and leaving the ``with`` block stops it.
-    ``tls``: the directory of ca.pem, client.pem and client-key.pem, copied from that of the node's ``-tls``; ``token``: one of its ``-token-file``.
-    What is left out is as $PEERSTER_TLS and $PEERSTER_TOKEN_FILE say; "" is none.
-    ``channel``: a connection of your own, with interceptors or credentials; it is closed with the node.
+    Use ``Node.start`` to start a node, ``Node(address)`` to connect to a running node, or ``network["n1"]`` to get a
+    node of a network. Methods raise PeersterError if the RPC fails. Durations are seconds or timedeltas.
+
+    Example:
+        async with await Node.start("alice") as alice, await Node.start("bob") as bob:
+            await bob.add_peer(alice)
+            sent = await alice.send("hello")
+            await bob.await_message(sent)
+
+    Attributes:
+        address: Address of the gRPC server that serves this node's API. See also ``gossip_address``.
+        process: The node's process if ``Node.start`` started it, otherwise None.
+        default_timeout: Timeout for ``watch`` calls that do not specify one.
     """
 
-    patience: Seconds | None = None
-    """How long ``watch`` waits for each message where it is not told; ``None``: as ``watch`` says."""
+    default_timeout: Seconds | None = None
 
     def __init__(
         self,
@@ -49,11 +75,33 @@ class Node:
         process: Process | None = None,
         channel: Channel | None = None,
     ) -> None:
+        """Creates a client for a running node. The connection is established on the first call.
+
+        Args:
+            address: ``host:port`` of the node's UIPort, or of a network server.
+            node: Name of the node, if ``address`` is a network server.
+            network: Name of the network, if the server has more than one.
+            tls: Directory that contains ca.pem, client.pem and client-key.pem. Defaults to $PEERSTER_TLS. An empty
+                string disables TLS.
+            token: Bearer token. Defaults to the first token in $PEERSTER_TOKEN_FILE. An empty string sends no token.
+            process: Process to stop when the client is closed. Set by ``start``.
+            channel: Custom gRPC channel, for example with interceptors. The client takes ownership of the channel.
+
+        Raises:
+            PeersterError: INVALID_CREDENTIALS if the certificates or the token file cannot be used.
+            ValueError: Both ``tls`` and ``channel`` are set.
+        """
         self.address = address
         self.process = process
+        ready = {} if process is None else process.ready_message
+        self._name = node or ready.get("name", "")
+        self._gossip_address = ready.get("gossipAddress", "")
+        self._network_name = (network or "") if node else None
         credentials = choose_credentials(process, channel, tls, token)
-        self._metadata: Metadata = metadata_of(credentials.token, node, network)
+        self._metadata: Metadata = build_metadata(credentials.token, node, network)
         self._channel = channel or open_channel(address, credentials)
+        self._owns_channel = True
+        self._closed = False
         self._rpc = node_stub(self._channel)
 
     @classmethod
@@ -68,164 +116,462 @@ class Node:
         flags: Sequence[str] = (),
         program_path: str | None = None,
     ) -> Node:
-        """Starts ``peerster node`` on ports that the system chooses. ``flags`` are added as they are, e.g. ``-antiEntropy=10``.
+        """Starts ``peerster node`` on free ports and waits until the node is ready.
 
-        ``peers``: a node to gossip with or its gossip address, or several. ``strategy``: how it spreads rumors: ``tree`` unless told otherwise, by
-        which messages arrive soonest, ``mongering``, ``simple``, or the path of a strategy of your own (docs/strategies.md).
-        ``data``: the directory in which it keeps its log, so that the next node started with it goes on from there.
-        ``tls``: speaks TLS, with the certificates of this directory; they are made where they are missing.
+        The process stops when the client is closed or when this Python process exits.
+
+        Args:
+            name: Name of the node. Defaults to a generated name.
+            peers: Initial peers, as nodes or gossip addresses.
+            strategy: Dissemination strategy: ``"tree"`` (the default), ``"mongering"``, ``"simple"`` or the path of a
+                custom strategy (docs/strategies.md).
+            data: Directory in which the node persists its log. By default, the log is only in memory.
+            tls: Certificate directory. If set, the API requires TLS. Missing certificates are created.
+            flags: Additional command-line flags, for example ``["-antiEntropy=10"]``.
+            program_path: Path of the Peerster program. Defaults to $PEERSTER_PROGRAM, then to the build in the
+                enclosing repository, then to ``peerster`` on the PATH.
+
+        Raises:
+            PeersterError: NOT_STARTED if the program is missing or does not become ready.
+
+        Example:
+            async with await Node.start("alice", data="alice-data") as alice:
+                await alice.send("hello")
         """
-        command = [*program(program_path), "node", "-UIPort=0", "-gossipAddr=127.0.0.1:0", "-ready"]
-        named = [] if name is None else [f"-name={name}"]
-        several = [peers] if isinstance(peers, (str, Node)) else peers
-        addresses = [each if isinstance(each, str) else (await each.info()).gossip_address for each in several]
-        known = [f"-peers={','.join(addresses)}"] if addresses else []
-        chosen = [] if strategy is None else [f"-strategy={strategy}"]
-        kept = [] if data is None else [f"-data={data}"]
-        secured = [] if tls is None else [f"-tls={os.fspath(tls)}"]
-        argv = [*command, *named, *known, *chosen, *secured, *kept, *flags]
-        process, ready = await start_program(argv, defaults={"PEERSTER_STRATEGY": "tree"})
-        return cls(ready["uiAddress"], process=process)
+        addresses = [await _peer_address(peer) for peer in ([peers] if isinstance(peers, (str, Node)) else peers)]
+        options = {
+            "name": name,
+            "peers": ",".join(addresses) or None,
+            "strategy": strategy,
+            "tls": None if tls is None else os.fspath(tls),
+            "data": data,
+        }
+        command = [*find_program(program_path), "node", "-UIPort=0", "-gossipAddr=127.0.0.1:0", "-ready"]
+        command += [f"-{flag}={value}" for flag, value in options.items() if value is not None]
+        process = await start_program([*command, *flags], default_env={"PEERSTER_STRATEGY": "tree"})
+        return cls(process.ready_message["uiAddress"], process=process)
+
+    @property
+    def name(self) -> str:
+        """The node's name, which is the origin of its messages.
+
+        For a node created with ``Node(address)``, the name is fetched on first use. With asyncio, call ``info`` first.
+        """
+        if not self._name:
+            call_if_sync(self.info)
+        return self._require_known("name", self._name)
+
+    @property
+    def gossip_address(self) -> str:
+        """The address at which peers reach the node: ``ip:port``, or ``virtual:N`` for an emulated node.
+
+        For a node created with ``Node(address)``, the address is fetched on first use. With asyncio, call ``info``
+        first.
+        """
+        if not self._gossip_address:
+            call_if_sync(self.info)
+        return self._require_known("gossip address", self._gossip_address)
+
+    def __repr__(self) -> str:
+        fields = {
+            "name": self._name,
+            "network": self._network_name,
+            "gossip_address": self._gossip_address,
+            "address": self.address,
+        }
+        return f"<Node {' '.join(f'{key}={value!r}' for key, value in fields.items() if value)}>"
 
     async def __aenter__(self) -> Node:
         return self
 
-    async def __aexit__(self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None) -> None:
+    async def __aexit__(
+        self, exc_type: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
+    ) -> None:
         await self.close()
 
     async def close(self) -> None:
-        """Closes the connection, and stops the node if it was started here."""
+        """Closes the connection and stops the process if ``start`` started it.
+
+        This method has no effect on a node obtained from a ``Network``, which shares the network's connection.
+        """
+        if not self._owns_channel:
+            return
+        self._closed = True
         await self._channel.close()
         if self.process is not None:
-            await run(self.process.stop)
+            await run_blocking(self.process.stop)
 
-    async def info(self) -> pb.Node:
-        """Who the node is, how it is set and what it has counted."""
-        return (await self._call(self._rpc.GetNode, pb.GetNodeRequest())).node
+    async def info(self) -> models.NodeInfo:
+        """Returns the node's identity, settings and counters."""
+        info = convert(models.NodeInfo, (await self._call(self._rpc.GetNode, pb.GetNodeRequest())).node)
+        self._name, self._gossip_address = info.name, info.gossip_address
+        return info
 
     async def send(
-        self, text: str, *, destination: str = "", request_id: str = "", min_replicas: int = 0, timeout: Seconds = 10.0
-    ) -> pb.SendMessageResponse:
-        """Publishes a text, or with a destination sends it to that node alone. With a ``request_id`` it may be repeated safely.
+        self,
+        text: str,
+        *,
+        destination: NodeRef = "",
+        request_id: str = "",
+        min_replicas: int = 0,
+        timeout: Seconds = 10.0,
+    ) -> models.SentMessage:
+        """Publishes a rumor, or sends a private message if ``destination`` is set.
 
-        ``min_replicas``: returns once so many nodes hold the text, this one and neighbors. After ``timeout`` the error TIMED_OUT has in
-        ``metadata["replicaCount"]`` how many do.
+        Args:
+            text: Payload of 1 to 8,192 bytes in UTF-8.
+            destination: Recipient of a private message, as a node or a name.
+            request_id: Idempotency key. A retry with the same ID and text returns the original result.
+            min_replicas: Number of nodes, including this node, that must store the rumor before the call returns.
+            timeout: Maximum time to wait for ``min_replicas``, in seconds.
+
+        Returns:
+            The origin and ID of the message.
+
+        Raises:
+            PeersterError: INVALID_TEXT or TEXT_TOO_LONG for an invalid payload; NO_ROUTE if the destination is unknown;
+                TOO_FEW_PEERS if ``min_replicas`` cannot be met; TIMED_OUT if replication takes too long, in which case
+                ``metadata["replicaCount"]`` is the number of replicas reached.
         """
-        request = pb.SendMessageRequest(text=text, destination=destination, request_id=request_id)
+        request = pb.SendMessageRequest(text=text, destination=to.name(destination), request_id=request_id)
         if 0 <= min_replicas <= 1:
-            return await self._call(self._rpc.SendMessage, request)
+            return convert(models.SentMessage, await self._call(self._rpc.SendMessage, request))
         request.min_replicas = min_replicas
         request.timeout.CopyFrom(to.duration(timeout))
-        return await self._call(self._rpc.SendMessage, request, timeout=None)
+        return convert(models.SentMessage, await self._call(self._rpc.SendMessage, request, timeout=None))
 
     async def messages(
-        self, *, origin: str = "", kind: pb.MessageKind.ValueType = pb.MESSAGE_KIND_UNSPECIFIED, conversation: str = ""
-    ) -> AsyncIterator[pb.NodeMessage]:
-        """Everything that the node has accepted, oldest first, over as many pages as it takes.
+        self, *, origin: NodeRef = "", kind: MessageKind | str | None = None, conversation: NodeRef = ""
+    ) -> list[models.Message]:
+        """Returns the messages in the node's log, oldest first.
 
-        ``conversation``: only private messages from or to this node.
+        Args:
+            origin: Includes only messages that this node published.
+            kind: Includes only messages of this kind.
+            conversation: Includes only private messages to or from this node.
         """
-        chosen = pb.MessageFilter(origin=origin, kind=kind, conversation=conversation)
-        request = pb.ListMessagesRequest(page_size=1_000, filter=chosen)
-        async for page in pages(self._rpc.ListMessages, request, self._metadata):
-            for message in page.messages:
-                yield message
+        request = pb.ListMessagesRequest(page_size=1_000, filter=to.message_filter(origin, kind, conversation))
+        responses = pages(self._rpc.ListMessages, request, self._metadata)
+        return [convert(models.Message, message) async for page in responses for message in page.messages]
 
     async def watch(
         self,
-        start: Start = "now",
         *,
-        origin: str = "",
-        kind: pb.MessageKind.ValueType = pb.MESSAGE_KIND_UNSPECIFIED,
-        conversation: str = "",
+        resume_token: str | None = None,
+        from_beginning: bool = False,
+        origin: NodeRef = "",
+        kind: MessageKind | str | None = None,
+        conversation: NodeRef = "",
         timeout: Seconds | None = None,
         advance_time: bool = True,
     ) -> Watch:
-        """Every message that the node accepts, exactly once and in the order of its log, across cuts and restarts of the node.
+        """Subscribes to the messages that the node accepts.
 
-        The subscription stands when this returns: whatever is accepted from then on will come. ``timeout``: how long to wait for each message;
-        then the error TIMED_OUT says so, and the watch can go on.
-        An emulated network runs while somebody waits for the next message, and no further; the timeout is one of its time, 60 s if left out.
-        ``advance_time=False``: it runs only during other calls, as for a thread that looks on; the timeout is then one of real time.
-        So it is for a node that is down, which only another command brings back.
-        ``start``: ``now``, ``beginning``, or the ``resume_token`` of a message, or of what ``send`` or ``info`` returned: it goes on after that.
+        The subscription is active when this method returns. The watch yields each message once, in log order, and
+        resumes automatically after a lost connection or a restart of the node.
+
+        Args:
+            resume_token: Starts after the message with this token. By default, the watch yields only new messages.
+            from_beginning: Starts with the oldest retained message if ``resume_token`` is not set.
+            origin: Includes only messages that this node published.
+            kind: Includes only messages of this kind.
+            conversation: Includes only private messages to or from this node.
+            timeout: Maximum time to wait for each message, in seconds. Defaults to ``default_timeout``. If neither is
+                set, the limit is 60 seconds of virtual time on an emulated network, and there is no limit otherwise.
+            advance_time: If true, an emulated network runs while the watch waits, and ``timeout`` is virtual time.
+                If false, or while the node is down, ``timeout`` is real time.
+
+        Raises:
+            PeersterError: RESUME_TOKEN_EXPIRED if the log no longer contains the messages after ``resume_token``.
+            ValueError: ``resume_token`` is an empty string.
+
+        Example:
+            async with await bob.watch(timeout=5) as watch:
+                await alice.send("hello")
+                assert (await anext(watch)).text == "hello"
         """
-        chosen = pb.MessageFilter(origin=origin, kind=kind, conversation=conversation)
-        limit = self.patience if timeout is None else timeout
-        return await Watch.open(self._rpc, self._metadata, Resume(start, chosen), limit, advance_time)
+        state = ResumeState(resume_token, from_beginning, to.message_filter(origin, kind, conversation))
+        timeout = self.default_timeout if timeout is None else timeout
+        return await Watch._open(self._name or self.address, self._rpc, self._metadata, state, timeout, advance_time)
 
-    async def events(self, *kinds: pb.EventKind.ValueType, timeout: Seconds | None = None) -> Stream[pb.WatchEventsResponse]:
-        """The node's trace as it happens, of these kinds or of all. It stands when this returns; it does not resume after a cut.
+    async def await_message(self, sent: models.SentMessage | models.Message, timeout: Seconds = 10.0) -> None:
+        """Waits until the node has a rumor. An emulated network runs in virtual time during the wait.
 
-        ``timeout``: how long to wait for each event, as of ``watch``.
+        Private and simple messages have no ID, so the call returns immediately. Use ``watch`` to wait for them.
+
+        Args:
+            sent: The result of ``send`` on any node, or a message read from any node.
+            timeout: Maximum time to wait, in seconds.
+
+        Raises:
+            PeersterError: TIMED_OUT if the rumor does not arrive in time.
         """
-        items = Stream.open(self._rpc.WatchEvents, pb.WatchEventsRequest(kinds=kinds), self._metadata, timeout)
-        await items.first()
-        return items
-
-    async def add_peer(self, address: str) -> pb.Peer:
-        return (await self._call(self._rpc.AddPeer, pb.AddPeerRequest(address=address))).peer
-
-    async def remove_peer(self, address: str) -> None:
-        await self._call(self._rpc.RemovePeer, pb.RemovePeerRequest(address=address))
-
-    async def peers(self) -> list[pb.Peer]:
-        return [peer async for page in pages(self._rpc.ListPeers, pb.ListPeersRequest(), self._metadata) for peer in page.peers]
-
-    async def routes(self) -> list[pb.Route]:
-        """The neighbor that packets for each node go to; a node is there once a rumor of it has come."""
-        return [route async for page in pages(self._rpc.ListRoutes, pb.ListRoutesRequest(), self._metadata) for route in page.routes]
-
-    async def share(self, content: Content, name: str = "") -> pb.NodeFile:
-        """Shares a file of this machine, or bytes under a name. What happens to the file afterward changes nothing."""
-        with content_of(content, name) as (base, source):
-            return (await upload(self._rpc.ShareFile, pieces(base, source), self._metadata)).file
-
-    async def share_path(self, path: str | Path) -> pb.NodeFile:
-        """Shares a file under the shared directory of the node, by its path relative to that."""
-        request = pb.ShareFileRequest(path=str(path))
-        return (await upload(self._rpc.ShareFile, iter([request]), self._metadata)).file
-
-    async def files(self) -> list[pb.NodeFile]:
-        """What the node shares, and what it downloads or has downloaded, unfinished ones too."""
-        return [file async for page in pages(self._rpc.ListFiles, pb.ListFilesRequest(), self._metadata) for file in page.files]
-
-    async def read(self, metahash: str) -> AsyncIterator[bytes]:
-        """The bytes of a file that the node has, in order."""
-        async for piece in Stream.open(self._rpc.ReadFile, pb.ReadFileRequest(metahash=metahash), self._metadata):
-            yield piece.data
-
-    async def search(self, *keywords: str, budget: int = 0) -> Search:
-        """Searches for files of other nodes: matches, one after the other, until the search ends. 0: a budget that grows by itself."""
-        return await Search.open(self._rpc, self._metadata, pb.SearchFilesRequest(keywords=keywords, budget=budget))
-
-    async def download(self, metahash: str, name: str, *, sources: Sequence[str] = ()) -> Download:
-        """Gets a file from these nodes, or from whoever was found: progress, until the file is in the node's downloads directory."""
-        return await Download.open(self._rpc, self._metadata, pb.DownloadFileRequest(metahash=metahash, name=name, sources=sources))
-
-    async def cancel_download(self, metahash: str) -> None:
-        """Ends a download; chunks that came are kept."""
-        await self._call(self._rpc.CancelDownload, pb.CancelDownloadRequest(metahash=metahash))
-
-    async def status(self) -> dict[str, int]:
-        """The vector: for each origin the last id up to which everything is held."""
-        return to.last_ids((await self._call(self._rpc.GetVersionVector, pb.GetVersionVectorRequest())).version_vector)
-
-    async def await_rumors(self, last_ids: Mapping[str, int], timeout: Seconds = 10.0) -> dict[str, int]:
-        """Returns once the node holds at least this vector. The error TIMED_OUT says which origins and ids are missing.
-
-        On an emulated network the timeout is virtual, and time passes while this waits.
-        """
-        request = pb.AwaitRumorsRequest(version_vector=to.vector(last_ids), timeout=to.duration(timeout))
-        return to.last_ids((await self._call(self._rpc.AwaitRumors, request, timeout=None)).version_vector)
-
-    async def await_message(self, sent: pb.SendMessageResponse, timeout: Seconds = 10.0) -> None:
-        """Returns once the node holds the rumor that ``send`` returned, at this node or another one. As ``await_rumors`` otherwise."""
         await self.await_rumors({sent.origin: sent.id}, timeout)
 
+    async def await_rumors(self, version_vector: Mapping[str, int], timeout: Seconds = 10.0) -> dict[str, int]:
+        """Waits until the node has every rumor in a version vector. An emulated network runs during the wait.
+
+        Args:
+            version_vector: The highest required ID for each origin, for example ``{"alice": 3}``.
+            timeout: Maximum time to wait, in seconds.
+
+        Returns:
+            The node's version vector entries for the requested origins.
+
+        Raises:
+            PeersterError: TIMED_OUT if rumors are still missing. The message lists their origins and IDs.
+        """
+        request = pb.AwaitRumorsRequest(version_vector=to.version_vector(version_vector), timeout=to.duration(timeout))
+        response = await self._call(self._rpc.AwaitRumors, request, timeout=None)
+        return _responses.version_vector(response.version_vector)
+
+    async def version_vector(self) -> dict[str, int]:
+        """Returns, for each origin, the highest ID up to which the node has every rumor."""
+        response = await self._call(self._rpc.GetVersionVector, pb.GetVersionVectorRequest())
+        return _responses.version_vector(response.version_vector)
+
+    async def events(self, *kinds: EventKind | str, timeout: Seconds | None = None) -> EventStream[models.TraceEvent]:
+        """Subscribes to the node's trace. The subscription is active when this method returns.
+
+        Args:
+            *kinds: Event kinds to include. Defaults to all kinds.
+            timeout: Maximum real time to wait for each event, in seconds. By default, there is no limit.
+        """
+        request = pb.WatchEventsRequest(kinds=to.event_kinds(kinds))
+        responses = Stream.open(self._rpc.WatchEvents, request, self._metadata, timeout)
+        await responses.first()
+        return EventStream(responses, _responses.trace_events)
+
+    async def add_peer(self, peer: Node | str) -> models.Peer:
+        """Adds a peer, or marks a discovered peer as configured. Adding an existing peer is not an error.
+
+        Args:
+            peer: A node, or its gossip address as ``host:port``.
+
+        Returns:
+            The added peer.
+
+        Raises:
+            PeersterError: INVALID_ADDRESS if the address is malformed or belongs to this node; TOO_MANY_PEERS if the
+                peer table is full.
+        """
+        request = pb.AddPeerRequest(address=await _peer_address(peer))
+        return convert(models.Peer, (await self._call(self._rpc.AddPeer, request)).peer)
+
+    async def remove_peer(self, peer: Node | models.Peer | str) -> None:
+        """Removes a peer, if present. The node rediscovers the peer if the peer sends another packet.
+
+        Args:
+            peer: A node, an element of ``peers()``, or a gossip address as ``host:port``.
+
+        Raises:
+            PeersterError: INVALID_ADDRESS if the address is malformed.
+        """
+        address = peer.address if isinstance(peer, models.Peer) else await _peer_address(peer)
+        await self._call(self._rpc.RemovePeer, pb.RemovePeerRequest(address=address))
+
+    async def peers(self) -> list[models.Peer]:
+        """Returns the node's peers, with configured peers first."""
+        responses = pages(self._rpc.ListPeers, pb.ListPeersRequest(), self._metadata)
+        return [convert(models.Peer, peer) async for page in responses for peer in page.peers]
+
+    async def routes(self) -> list[models.Route]:
+        """Returns the routing table. A destination appears after the node has received a packet that it originated."""
+        responses = pages(self._rpc.ListRoutes, pb.ListRoutesRequest(), self._metadata)
+        return [convert(models.Route, route) async for page in responses for route in page.routes]
+
+    async def share(self, content: Content, name: str = "") -> models.File:
+        """Uploads a file to the node and shares it. Later changes to the local file have no effect.
+
+        Args:
+            content: Path of a local file, or the file's contents as bytes.
+            name: Name under which to share the file. Defaults to the base name of the path.
+
+        Raises:
+            OSError: The local file cannot be read.
+            ValueError: ``content`` is bytes and ``name`` is empty.
+            PeersterError: INVALID_FILE if the file is empty or larger than 1 GiB.
+        """
+        with open_content(content, name) as (base_name, source):
+            response = await upload(self._rpc.ShareFile, upload_requests(base_name, source), self._metadata)
+        return convert(models.File, response.file)
+
+    async def share_path(self, path: str | Path) -> models.File:
+        """Shares a file that is already on the node's machine.
+
+        Args:
+            path: Path relative to the node's shared directory.
+
+        Raises:
+            PeersterError: The file does not exist or cannot be read.
+        """
+        request = pb.ShareFileRequest(path=str(path))
+        return convert(models.File, (await upload(self._rpc.ShareFile, iter([request]), self._metadata)).file)
+
+    async def files(self) -> list[models.File]:
+        """Returns the node's shared and downloaded files, including incomplete downloads."""
+        responses = pages(self._rpc.ListFiles, pb.ListFilesRequest(), self._metadata)
+        return [convert(models.File, file) async for page in responses for file in page.files]
+
+    async def read(self, metahash: str) -> AsyncIterator[bytes]:
+        """Yields the contents of a file that the node has, in order.
+
+        Args:
+            metahash: Identifier of the file.
+
+        Raises:
+            PeersterError: The node does not have the file, or chunks are missing.
+        """
+        async for response in Stream.open(self._rpc.ReadFile, pb.ReadFileRequest(metahash=metahash), self._metadata):
+            yield response.data
+
+    async def search(self, *keywords: str, budget: int = 0) -> Search:
+        """Starts a search for files on other nodes.
+
+        Args:
+            *keywords: A file matches if its name contains any keyword. ``*`` matches any sequence of characters.
+            budget: Maximum number of nodes to query. If 0, the budget grows from 2 to 32 until two full matches are
+                found.
+
+        Returns:
+            An iterator over the matches.
+
+        Raises:
+            PeersterError: No keyword is given, too many searches are active, or the node is in simple mode.
+        """
+        return await Search._open(self._rpc, self._metadata, pb.SearchFilesRequest(keywords=keywords, budget=budget))
+
+    async def download(self, metahash: str, name: str, *, sources: to.Nodes = ()) -> Download:
+        """Starts downloading a file into the node's downloads directory.
+
+        Args:
+            metahash: Identifier of the file.
+            name: Base name under which to save the file.
+            sources: Nodes from which to download. Defaults to the nodes that earlier searches found.
+
+        Returns:
+            An iterator over progress updates. Call its ``result`` method to wait for the file.
+
+        Raises:
+            PeersterError: NO_SOURCE if no node is known to have the file.
+        """
+        request = pb.DownloadFileRequest(metahash=metahash, name=name, sources=to.names(sources))
+        return await Download._open(self._rpc, self._metadata, request)
+
+    async def cancel_download(self, metahash: str) -> None:
+        """Cancels a download. The node keeps the chunks that it has received.
+
+        Args:
+            metahash: Identifier of the file.
+
+        Raises:
+            PeersterError: The node has no such download.
+        """
+        await self._call(self._rpc.CancelDownload, pb.CancelDownloadRequest(metahash=metahash))
+
+    async def kill(self) -> None:
+        """Stops the node abruptly, like a crash. A started process receives SIGKILL. Has no effect if the node is down.
+
+        Raises:
+            PeersterError: UNSUPPORTED if the node is neither part of a network nor started by ``Node.start``.
+        """
+        if self._network_name is not None:
+            request = npb.CrashNodesRequest(network=self._network_name, nodes=to.nodes(self))
+            await self._call(network_stub(self._channel).CrashNodes, request)
+        else:
+            await run_blocking(self._require_process("kill").kill)
+
+    async def restart(self, *, keep_memory: bool = False) -> None:
+        """Restarts the node and waits until it is ready. A node that is still running is killed first.
+
+        Like a real process, the node loses its in-memory state but keeps its persistent storage. A started process
+        restarts with the same name, flags and addresses.
+
+        Args:
+            keep_memory: Preserves the in-memory state. Requires an engine that supports it, such as emulated or local.
+
+        Raises:
+            PeersterError: UNSUPPORTED if the node is neither part of a network nor started by ``Node.start``, or if it
+                cannot keep its memory; NOT_STARTED if the new process does not become ready. If the engine rejects
+                ``keep_memory``, the node stays down.
+        """
+        if self._network_name is not None:
+            await self.kill()
+            request = to.restart(self._network_name, to.nodes(self), keep_memory)
+            for node in (await self._call(network_stub(self._channel).RestartNodes, request)).nodes:
+                self._gossip_address = node.gossip_address
+            return
+        process = self._require_process("restart")
+        if keep_memory:
+            raise _unsupported("a process cannot keep its memory across a restart: use Node.start(data=...) instead")
+        if self._closed:
+            raise client_closed()
+        await run_blocking(process.kill)
+        process.respawn(pin_node_flags(process.command, process.ready_message))
+        await wait_until_ready(process)
+        await self._wait_until_connected()
+
+    async def pause(self) -> None:
+        """Suspends a network node. The node handles no packets or timers until ``resume`` is called.
+
+        Raises:
+            PeersterError: UNSUPPORTED if the node is not part of a network; INVALID_STATE if the node is down.
+        """
+        request = npb.PauseNodesRequest(network=self._require_network("pause"), nodes=to.nodes(self))
+        await self._call(network_stub(self._channel).PauseNodes, request)
+
+    async def resume(self) -> None:
+        """Resumes a paused network node.
+
+        Raises:
+            PeersterError: UNSUPPORTED if the node is not part of a network; INVALID_STATE if the node is down.
+        """
+        request = npb.ResumeNodesRequest(network=self._require_network("resume"), nodes=to.nodes(self))
+        await self._call(network_stub(self._channel).ResumeNodes, request)
+
     async def shutdown(self) -> None:
-        """Closes the node as SIGTERM does."""
+        """Asks the node to shut down gracefully, as SIGTERM does."""
         await self._call(self._rpc.Shutdown, pb.ShutdownRequest())
 
-    async def _call(self, method: UnaryUnaryMultiCallable[In, Out], request: In, timeout: float | None = CALL_SECONDS) -> Out:
+    async def _wait_until_connected(self) -> None:
+        """Waits out the channel's reconnect backoff, during which calls fail even though the node is ready."""
+        deadline = Deadline(CALL_TIMEOUT_SECONDS)
+        while True:
+            try:
+                await self.info()
+                return
+            except PeersterError as error:
+                if not error.is_transient or deadline.remaining() == 0:
+                    raise
+            await sleep(_RECONNECT_INTERVAL_SECONDS)
+
+    def _require_known(self, label: str, value: str) -> str:
+        if not value:
+            message = f"the {label} of {self!r} has not been fetched yet: call info() first"
+            raise PeersterError(grpc.StatusCode.FAILED_PRECONDITION, message, "INVALID_STATE")
+        return value
+
+    def _require_process(self, action: str) -> Process:
+        if self.process is None:
+            raise _unsupported(
+                f"cannot {action} {self!r}: the node must be started by Node.start or be part of a network"
+            )
+        return self.process
+
+    def _require_network(self, action: str) -> str:
+        if self._network_name is None:
+            raise _unsupported(f"cannot {action} {self!r}: the node must be part of a network")
+        return self._network_name
+
+    async def _call(
+        self, method: UnaryUnaryMultiCallable[In, Out], request: In, timeout: float | None = CALL_TIMEOUT_SECONDS
+    ) -> Out:
         return await call(method, request, self._metadata, timeout)
+
+
+async def _peer_address(peer: Node | str) -> str:
+    return peer if isinstance(peer, str) else peer._gossip_address or (await peer.info()).gossip_address
+
+
+def _unsupported(message: str) -> PeersterError:
+    return PeersterError(grpc.StatusCode.UNIMPLEMENTED, message, "UNSUPPORTED")

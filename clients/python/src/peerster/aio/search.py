@@ -1,43 +1,53 @@
-"""Following a search for files."""
+"""Streaming results of file searches."""
 
 from __future__ import annotations
 
 from collections.abc import AsyncIterator
 
+from peerster._responses import convert
 from peerster.aio._channel import Metadata, Stream, call
 from peerster.aio._grpc import NodeStub
+from peerster.models import SearchEnded, SearchMatch
 from peerster.v1 import node_pb2 as pb
 
 
-class Search(AsyncIterator[pb.SearchMatch]):
-    """What is found, as it is found, until the search ends. The node goes on with it even where nobody follows."""
+class Search(AsyncIterator[SearchMatch]):
+    """An iterator over the matches of a file search, returned by ``Node.search``.
 
-    ended: pb.SearchEnded | None = None
-    """How it ended, once it has."""
+    The iteration ends when the search ends. The search continues on the node even if the iterator is not read.
+    """
 
-    def __init__(self, stub: NodeStub, metadata: Metadata, number: int, responses: Stream[pb.SearchFilesResponse]) -> None:
+    ended: SearchEnded | None = None
+    """The final state of the search. None until the iteration ends."""
+
+    def __init__(
+        self, stub: NodeStub, metadata: Metadata, search_id: int, responses: Stream[pb.SearchFilesResponse]
+    ) -> None:
         self._rpc = stub
         self._metadata = metadata
         self._responses = responses
-        self.id = number
+        self.id = search_id
+        """The ID of the search on its node."""
+
+    def __repr__(self) -> str:
+        return f"<Search id={self.id} ended={self.ended!r}>"
 
     @classmethod
-    async def open(cls, stub: NodeStub, metadata: Metadata, request: pb.SearchFilesRequest) -> Search:
-        """Raises PeersterError where the node does not begin."""
+    async def _open(cls, stub: NodeStub, metadata: Metadata, request: pb.SearchFilesRequest) -> Search:
         responses = Stream.open(stub.SearchFiles, request, metadata)
         return cls(stub, metadata, (await responses.first()).started.search_id, responses)
 
-    async def __anext__(self) -> pb.SearchMatch:
+    async def __anext__(self) -> SearchMatch:
         response = await anext(self._responses)
         if response.WhichOneof("event") == "found":
-            return response.found
-        self.ended = response.ended
+            return convert(SearchMatch, response.found)
+        self.ended = convert(SearchEnded, response.ended)
         raise StopAsyncIteration
 
     async def cancel(self) -> None:
-        """Ends the search."""
+        """Cancels the search on the node."""
         await call(self._rpc.CancelSearch, pb.CancelSearchRequest(search_id=self.id), self._metadata)
 
     def close(self) -> None:
-        """Stops following."""
+        """Stops receiving matches without canceling the search."""
         self._responses.close()

@@ -1,4 +1,4 @@
-"""Plays a network file with many values of its parameters."""
+"""Parameter sweeps over a network file."""
 
 from __future__ import annotations
 
@@ -9,9 +9,9 @@ from tempfile import TemporaryDirectory
 from typing import TYPE_CHECKING
 
 from peerster._data_frame import read_runs, require_pandas
-from peerster._program import program
+from peerster._program import find_program
 from peerster._sweep_process import SweepProcess
-from peerster.aio._grpc import run
+from peerster.aio._grpc import run_blocking
 
 if TYPE_CHECKING:
     from pandas import DataFrame
@@ -28,23 +28,44 @@ async def sweep(
     progress: bool = True,
     program_path: str | None = None,
 ) -> DataFrame:
-    """Plays every combination of values on all cores, and returns a data frame of pandas with a row for each run.
+    """Runs a network file for every combination of parameter values, using all CPU cores.
 
-    ``vary``: the values of each parameter, as ``{"loss": [0, "5%"], "strategy": ["tree", "mongering"]}``. ``runs``: of each combination, with a
-    seed each; 30 without it. ``until``: ends a combination once it is precise enough, as ``"ci=5%"``, and after ``runs`` at the latest; 1,000 without them.
-    ``directory``: keeps the results there; the same sweep with the same directory plays only what is missing. ``progress``: shows it on standard error.
+    Args:
+        file: Path of the network file.
+        vary: Values for each parameter.
+        runs: Number of runs per combination, each with a different seed. Defaults to 30. With ``until``, this is the
+            maximum number of runs and defaults to 1,000.
+        seed: Seed from which the seeds of the runs are derived.
+        until: Precision at which to stop running a combination, for example ``"ci=5%"``.
+        directory: Directory in which to keep the results. Repeating a sweep with the same directory skips completed
+            runs. Defaults to a temporary directory.
+        progress: If true, progress is written to standard error.
+        program_path: Path of the Peerster program. See ``Node.start``.
 
-    Raises ImportError without pandas, and PeersterError for a file or a value that is refused.
+    Returns:
+        A pandas DataFrame with one row per run.
+
+    Raises:
+        ImportError: pandas is not installed.
+        PeersterError: SWEEP_FAILED if the file or a value is invalid.
+
+    Example:
+        runs = await sweep("ring.yaml", {"loss": [0, "5%"], "strategy": ["tree", "mongering"]}, runs=100)
     """
     require_pandas()
     with TemporaryDirectory() as temporary:
         results = Path(directory or temporary)
-        options = {"--runs": 30 if runs is None and until is None else runs, "--seed": seed, "--until": until, "--output-dir": results}
+        if runs is None and until is None:
+            runs = 30
+        options = {"--runs": runs, "--seed": seed, "--until": until, "--output-dir": results}
         given = [word for name, value in options.items() if value is not None for word in (name, str(value))]
-        varied = [word for name, values in vary.items() for word in ("--vary", f"{name}={','.join(map(_format, values))}")]
-        process = SweepProcess([*program(program_path), "network", "sweep", os.fspath(file), *varied, *given], progress)
+        varied = [
+            word for name, values in vary.items() for word in ("--vary", f"{name}={','.join(map(_format, values))}")
+        ]
+        command = [*find_program(program_path), "network", "sweep", os.fspath(file)]
+        process = SweepProcess([*command, *varied, *given], progress)
         try:
-            await run(process.wait)
+            await run_blocking(process.wait)
         except BaseException:
             process.stop()
             raise
@@ -52,5 +73,5 @@ async def sweep(
 
 
 def _format(value: object) -> str:
-    """As a network file has it."""
+    """Formats a value as it is written in a network file."""
     return str(value).lower() if isinstance(value, bool) else str(value)

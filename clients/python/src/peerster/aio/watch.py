@@ -1,35 +1,50 @@
-"""Following a node's messages across cuts and restarts."""
+"""A message stream that survives lost connections and node restarts.
+
+A watch is subscribed, reconnecting or closed. After a transient error, it resubscribes from its last resume token with
+exponential backoff. ``ResumeState`` tracks the token and removes duplicates.
+"""
 
 from __future__ import annotations
 
 from collections.abc import AsyncIterator
 from types import TracebackType
 
-from peerster._limit import Limit
+from peerster._deadline import Deadline
 from peerster._requests import Seconds, duration
-from peerster._resume import Resume
-from peerster.aio._channel import CALL_SECONDS, Metadata, Stream, call
+from peerster._responses import convert
+from peerster._resume import ResumeState
+from peerster.aio._channel import CALL_TIMEOUT_SECONDS, Metadata, Stream, call
 from peerster.aio._grpc import NodeStub, sleep
 from peerster.errors import PeersterError, timed_out
+from peerster.models import Message
 from peerster.v1 import node_pb2 as pb
 
-PATIENCE = 60.0
-"""Seconds of its time that an emulated network runs for a message."""
+DEFAULT_VIRTUAL_TIMEOUT_SECONDS = 60.0
+"""Virtual time for which an emulated network runs while a watch without a timeout waits for a message."""
+
+RESUBSCRIBE_TIMEOUT_SECONDS = 10.0
+"""Timeout for one attempt to resubscribe. gRPC can leave a call pending forever if the server exits at that moment."""
 
 
-ANSWER_SECONDS = 10.0
-"""How long a stream that begins again may take to do so: gRPC can leave a call without an answer whose server ends just then."""
+class Watch(AsyncIterator[Message]):
+    """An iterator over messages, returned by ``Node.watch`` and ``Network.watch``.
 
+    If no message arrives within the timeout, iteration raises PeersterError with reason TIMED_OUT. The watch remains
+    usable and no message is lost. By default, an emulated network runs only until the next message arrives.
 
-class Watch(AsyncIterator[pb.NodeMessage]):
-    """The messages of a node, one after the other, each once. ``close`` ends it, as the end of its ``with`` block does.
-
-    The error TIMED_OUT says that no message came in time. The watch goes on, and nothing is lost.
-
-    An emulated network runs while somebody waits for the next message, and no further.
+    Call ``close``, or use the watch as a context manager, to cancel the subscription.
     """
 
-    def __init__(self, stub: NodeStub, metadata: Metadata, resume: Resume, timeout: Seconds | None, advance_time: bool) -> None:
+    def __init__(
+        self,
+        target: str,
+        stub: NodeStub,
+        metadata: Metadata,
+        resume: ResumeState,
+        timeout: Seconds | None,
+        advance_time: bool,
+    ) -> None:
+        self._target = target
         self._rpc = stub
         self._metadata = metadata
         self._resume = resume
@@ -37,96 +52,115 @@ class Watch(AsyncIterator[pb.NodeMessage]):
         self._advance_time = advance_time
         self._virtual = False
         self._responses: Stream[pb.WatchRumorsResponse] | None = None
-        self._stands = False
+        self._subscribed = False
         self._closed = False
-        self._fresh: list[pb.NodeMessage] = []
+        self._buffer: list[pb.NodeMessage] = []
 
     @classmethod
-    async def open(cls, stub: NodeStub, metadata: Metadata, resume: Resume, timeout: Seconds | None, advance_time: bool) -> Watch:
-        """Subscribes. Raises PeersterError when that fails."""
-        watch = cls(stub, metadata, resume, timeout, advance_time)
+    async def _open(
+        cls,
+        target: str,
+        stub: NodeStub,
+        metadata: Metadata,
+        resume: ResumeState,
+        timeout: Seconds | None,
+        advance_time: bool,
+    ) -> Watch:
+        """Creates a watch and waits until the subscription is active."""
+        watch = cls(target, stub, metadata, resume, timeout, advance_time)
         try:
-            await watch._subscribe(Limit(CALL_SECONDS))
+            await watch._subscribe(Deadline(CALL_TIMEOUT_SECONDS))
         except BaseException:
             watch.close()
             raise
         return watch
 
+    def __repr__(self) -> str:
+        state = "closed" if self._closed else "subscribed" if self._subscribed else "reconnecting"
+        return f"<Watch node={self._target!r} {state}>"
+
     async def __aenter__(self) -> Watch:
         return self
 
-    async def __aexit__(self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None) -> None:
+    async def __aexit__(
+        self, exc_type: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
+    ) -> None:
         self.close()
 
-    async def __anext__(self) -> pb.NodeMessage:
-        limit = Limit(self._timeout)
-        while not self._fresh:
-            # While the node answers, the limit is one of its network's time; until it is back after a cut, one of real time.
-            runs = self._virtual and self._stands
-            self._fresh = (await self._read(Limit(None) if runs else limit))[::-1]
-        return self._fresh.pop()
+    async def __anext__(self) -> Message:
+        deadline = Deadline(self._timeout)
+        while not self._buffer:
+            # While subscribed to an emulated node, the server enforces the timeout in virtual time.
+            is_virtual_wait = self._virtual and self._subscribed
+            self._buffer = (await self._read(Deadline(None) if is_virtual_wait else deadline))[::-1]
+        return convert(Message, self._buffer.pop())
 
     def close(self) -> None:
+        """Cancels the subscription and ends the iteration. The synchronous client allows calls from another thread."""
         self._closed = True
         if self._responses is not None:
             self._responses.close()
 
-    async def _read(self, limit: Limit) -> list[pb.NodeMessage]:
-        """The new messages of the next response, or none after a cut."""
+    async def _read(self, deadline: Deadline) -> list[pb.NodeMessage]:
+        """Returns the new messages in the next response, or an empty list while reconnecting."""
         try:
-            if self._responses is None or not self._stands:
-                await self._resubscribe(limit)
+            if self._responses is None or not self._subscribed:
+                await self._resubscribe(deadline)
                 return []
             if self._virtual:
-                await self._await_message()
-            return self._resume.read(await self._responses.read(limit))
+                await self._advance_until_message()
+            return self._resume.read(await self._responses.read(deadline))
         except (PeersterError, StopAsyncIteration) as error:
             if self._closed:
                 raise StopAsyncIteration from None
-            if isinstance(error, PeersterError) and not error.is_cut:
+            if isinstance(error, PeersterError) and not error.is_transient:
                 raise
-        self._stands = False
-        await sleep(limit.within(self._resume.next_pause()))
+        self._subscribed = False
+        await sleep(deadline.clamp(self._resume.next_backoff()))
         return []
 
-    async def _await_message(self) -> None:
-        """Lets the network run until the stream has a message to bring."""
-        patience = PATIENCE if self._timeout is None else self._timeout
+    async def _advance_until_message(self) -> None:
+        """Runs the emulated network until the stream has a message to deliver."""
+        timeout = DEFAULT_VIRTUAL_TIMEOUT_SECONDS if self._timeout is None else self._timeout
         start = self._resume.request
-        request = pb.ListMessagesRequest(page_token=start.resume_token, page_size=1, filter=start.filter, wait_timeout=duration(patience))
+        request = pb.ListMessagesRequest(
+            page_token=start.resume_token, page_size=1, filter=start.filter, wait_timeout=duration(timeout)
+        )
         try:
             page = await call(self._rpc.ListMessages, request, self._metadata, None)
         except PeersterError as error:
-            if error.reason == "RESUME_TOKEN_EXPIRED":  # a restarted node has another log: the stream shows it
+            if error.reason == "RESUME_TOKEN_EXPIRED":  # The node restarted with a new log. The stream will report it.
                 return
             raise
         if not page.messages and not page.next_page_token:
-            raise timed_out(Limit(patience))
+            raise timed_out(Deadline(timeout))
 
-    async def _resubscribe(self, limit: Limit) -> None:
-        """Tries it once. Whoever finds that the stream does not stand tries again."""
+    async def _resubscribe(self, deadline: Deadline) -> None:
+        """Makes one attempt to subscribe. The caller retries if the watch is still not subscribed."""
         try:
-            await self._subscribe(Limit(limit.within(ANSWER_SECONDS)))
+            await self._subscribe(Deadline(deadline.clamp(RESUBSCRIBE_TIMEOUT_SECONDS)))
         except PeersterError as error:
             if error.reason != "TIMED_OUT":
                 raise
-            if limit.left() == 0:
-                raise timed_out(limit) from None
+            if deadline.remaining() == 0:
+                raise timed_out(deadline) from None
 
-    async def _subscribe(self, limit: Limit) -> None:
-        """At first, after a cut, or where whoever did it before was interrupted."""
+    async def _subscribe(self, deadline: Deadline) -> None:
+        """Replaces the current stream, if any, with a new subscription."""
         if self._responses is not None:
             self._responses.close()
         responses = self._responses = Stream.open(self._rpc.WatchRumors, self._resume.request, self._metadata)
-        if self._closed:  # by another thread, which has not seen these
+        if self._closed:  # Another thread closed the watch before this stream was assigned.
             responses.close()
-        first = await responses.read(limit)
+        first = await responses.read(deadline)
         self._virtual = first.subscribed.virtual_time and self._advance_time
-        self._resume.begin(first.subscribed.log_reset, await self._vector())
+        self._resume.begin(first.subscribed.log_reset, await self._initial_vector())
         self._resume.read(first)
-        self._stands = True
+        self._subscribed = True
 
-    async def _vector(self) -> list[pb.VersionVectorEntry]:
+    async def _initial_vector(self) -> list[pb.VersionVectorEntry]:
         if not self._resume.needs_vector:
             return []
-        return list((await call(self._rpc.GetVersionVector, pb.GetVersionVectorRequest(), self._metadata)).version_vector)
+        return list(
+            (await call(self._rpc.GetVersionVector, pb.GetVersionVectorRequest(), self._metadata)).version_vector
+        )

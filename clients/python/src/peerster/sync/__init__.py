@@ -1,1 +1,4 @@
-"""What the package ``peerster`` itself offers. All but ``_grpc`` is made from ``peerster.aio`` by scripts/clients/main.mjs."""
+"""The synchronous client, which ``peerster`` re-exports.
+
+scripts/clients/unasync.py generates every module except ``_grpc`` from ``peerster.aio``.
+"""

@@ -1,5 +1,5 @@
-# Made from peerster.aio by scripts/clients/unasync.py. DO NOT EDIT.
-"""Calls whose errors are PeersterErrors, and the metadata that names a node of a network."""
+# Generated from peerster.aio by scripts/clients/unasync.py. DO NOT EDIT.
+"""Helpers for unary, paginated and streaming RPCs. All helpers raise PeersterError."""
 
 from __future__ import annotations
 
@@ -7,10 +7,10 @@ from collections.abc import Iterator, Iterator
 from typing import TYPE_CHECKING, Generic, Protocol, TypeVar
 from urllib.parse import quote
 
-from peerster._limit import Limit
+from peerster._deadline import Deadline
 from peerster._requests import Seconds
-from peerster.sync._grpc import Answers, Reader, answer_to
-from peerster.errors import PeersterError, no_answer_from, peerster_errors, timed_out
+from peerster.sync._grpc import ResponseStream, StreamReader, unary_result
+from peerster.errors import PeersterError, describe_timeout, translate_errors, timed_out
 
 if TYPE_CHECKING:
     from peerster.sync._grpc import StreamUnaryMultiCallable, UnaryStreamMultiCallable, UnaryUnaryMultiCallable
@@ -19,38 +19,44 @@ Metadata = tuple[tuple[str, str], ...]
 In = TypeVar("In")
 Out = TypeVar("Out")
 
-CALL_SECONDS = 30.0
-"""How long a call may take unless it says otherwise, and how long a stream may take to begin."""
+CALL_TIMEOUT_SECONDS = 30.0
+"""Default timeout for a unary call and for the first response of a stream."""
 
 
-def metadata_of(token: str, node: str | None = None, network: str | None = None) -> Metadata:
-    shown = (("authorization", f"Bearer {token}"),) if token else ()
+def build_metadata(token: str, node: str | None = None, network: str | None = None) -> Metadata:
+    """Returns the gRPC metadata that authenticates a call and routes it to a node of a network."""
+    authorization = (("authorization", f"Bearer {token}"),) if token else ()
     names = (("peerster-node", node), ("peerster-network", network))
-    return (*shown, *((key, quote(value)) for key, value in names if value))  # metadata is ASCII
+    return (*authorization, *((key, quote(value)) for key, value in names if value))  # gRPC metadata must be ASCII.
 
 
 def call(
-    method: UnaryUnaryMultiCallable[In, Out], request: In, metadata: Metadata, timeout: float | None = CALL_SECONDS
+    method: UnaryUnaryMultiCallable[In, Out],
+    request: In,
+    metadata: Metadata,
+    timeout: float | None = CALL_TIMEOUT_SECONDS,
 ) -> Out:
-    """Raises PeersterError."""
-    with peerster_errors(no_answer_from(type(request).__name__.removesuffix("Request"), timeout)):
-        return answer_to(method(request, timeout=timeout, metadata=metadata))
+    """Makes a unary call. ``timeout`` is in seconds."""
+    with translate_errors(describe_timeout(type(request).__name__.removesuffix("Request"), timeout)):
+        return unary_result(method(request, timeout=timeout, metadata=metadata))
 
 
 class _ListRequest(Protocol):
     page_token: str
 
 
-class _ListAnswer(Protocol):
+class _ListResponse(Protocol):
     next_page_token: str
 
 
-Asked = TypeVar("Asked", bound=_ListRequest)
-Page = TypeVar("Page", bound=_ListAnswer)
+PageRequest = TypeVar("PageRequest", bound=_ListRequest)
+Page = TypeVar("Page", bound=_ListResponse)
 
 
-def pages(method: UnaryUnaryMultiCallable[Asked, Page], request: Asked, metadata: Metadata) -> Iterator[Page]:
-    """The answers with the pages of a list, one after the other. Raises PeersterError."""
+def pages(
+    method: UnaryUnaryMultiCallable[PageRequest, Page], request: PageRequest, metadata: Metadata
+) -> Iterator[Page]:
+    """Yields every page of a list RPC."""
     while True:
         page = call(method, request, metadata)
         yield page
@@ -60,20 +66,17 @@ def pages(method: UnaryUnaryMultiCallable[Asked, Page], request: Asked, metadata
 
 
 def upload(method: StreamUnaryMultiCallable[In, Out], requests: Iterator[In], metadata: Metadata) -> Out:
-    """A call with many requests, which takes as long as they take. Raises PeersterError."""
-    with peerster_errors():
-        return answer_to(method(requests, metadata=metadata))
+    """Makes a client-streaming call without a timeout."""
+    with translate_errors():
+        return unary_result(method(requests, metadata=metadata))
 
 
 class Stream(Iterator[Out], Generic[Out]):
-    """A stream of answers whose errors are PeersterErrors. ``close`` ends it.
+    """An iterator over the responses of a server-streaming call. The stream remains usable after TIMED_OUT."""
 
-    The error TIMED_OUT says that no answer came in time. The stream goes on, and so can whoever reads it.
-    """
-
-    def __init__(self, rpc: Answers[Out], timeout: Seconds | None) -> None:
+    def __init__(self, rpc: ResponseStream[Out], timeout: Seconds | None) -> None:
         self._rpc = rpc
-        self._reader = Reader(rpc)
+        self._reader = StreamReader(rpc)
         self._timeout = timeout
         self._closed = False
 
@@ -81,28 +84,28 @@ class Stream(Iterator[Out], Generic[Out]):
     def open(
         cls, method: UnaryStreamMultiCallable[In, Out], request: In, metadata: Metadata, timeout: Seconds | None = None
     ) -> Stream[Out]:
-        """``timeout``: how long to wait for each answer. Raises PeersterError."""
-        with peerster_errors():
+        """Starts the call. ``timeout`` applies to each response."""
+        with translate_errors():
             return cls(method(request, metadata=metadata), timeout)
 
     def __next__(self) -> Out:
-        return self.read(Limit(self._timeout))
+        return self.read(Deadline(self._timeout))
 
     def first(self) -> Out:
-        """The answer that says that the stream stands. If none comes, the stream is closed."""
+        """Returns the response that confirms the subscription. Closes the stream on failure."""
         try:
-            return self.read(Limit(CALL_SECONDS))
+            return self.read(Deadline(CALL_TIMEOUT_SECONDS))
         except BaseException:
             self.close()
             raise
 
-    def read(self, limit: Limit) -> Out:
-        """The next answer."""
+    def read(self, deadline: Deadline) -> Out:
+        """Returns the next response, or raises TIMED_OUT at the deadline."""
         try:
-            with peerster_errors():
-                return self._reader.next(limit.left())
+            with translate_errors():
+                return self._reader.next(deadline.remaining())
         except TimeoutError:
-            raise timed_out(limit) from None
+            raise timed_out(deadline) from None
         except PeersterError:
             if self._closed:
                 raise StopIteration from None

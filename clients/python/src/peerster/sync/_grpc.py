@@ -1,4 +1,4 @@
-"""What the clients need of gRPC, without asyncio. Its twin is ``peerster.aio._grpc``."""
+"""gRPC primitives for the synchronous client. ``peerster.aio._grpc`` defines the same names."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from grpc import UnaryUnaryMultiCallable as UnaryUnaryMultiCallable
 
 from peerster._credentials import Credentials
-from peerster.channel_options import OPTIONS, TLS_OPTIONS
+from peerster._channel_options import OPTIONS, TLS_OPTIONS
 from peerster.v1alpha.network_pb2_grpc import NetworkServiceStub
 from peerster.v1.node_pb2_grpc import NodeServiceStub
 
@@ -29,7 +29,7 @@ Channel = grpc.Channel
 sleep = time.sleep
 
 Out = TypeVar("Out")
-Got = TypeVar("Got", covariant=True)
+Out_co = TypeVar("Out_co", covariant=True)
 
 
 def open_channel(address: str, credentials: Credentials) -> Channel:
@@ -38,50 +38,55 @@ def open_channel(address: str, credentials: Credentials) -> Channel:
     return grpc.secure_channel(address, credentials.channel, options=TLS_OPTIONS)
 
 
-def run(act: Callable[[], Out]) -> Out:
-    """Where asyncio would have a thread wait."""
-    return act()
+def run_blocking(function: Callable[[], Out]) -> Out:
+    """Calls a blocking function. The asyncio client calls it on a worker thread."""
+    return function()
 
 
-def answer_to(result: Out) -> Out:
-    """Where asyncio would wait for a call."""
+def call_if_sync(function: Callable[[], object]) -> None:
+    """Calls a function that makes an RPC on behalf of a property. The asyncio client skips the call."""
+    function()
+
+
+def unary_result(result: Out) -> Out:
+    """Returns the result of a call. The asyncio client waits for the call here."""
     return result
 
 
-class Answers(Protocol[Got]):
-    """A call with many answers."""
+class ResponseStream(Protocol[Out_co]):
+    """A server-streaming call."""
 
-    def __iter__(self) -> Iterator[Got]: ...
+    def __iter__(self) -> Iterator[Out_co]: ...
 
     def cancel(self) -> object: ...
 
 
-class Reader(Generic[Out]):
-    """The answers of a call, one after the other. Whoever gives up waiting for one gets it the next time."""
+class StreamReader(Generic[Out]):
+    """Reads responses with a timeout. A read that times out stays pending, so no response is lost."""
 
-    def __init__(self, answers: Answers[Out]) -> None:
-        self._answers = iter(answers)
-        self._waiting: Future[Out] | None = None
+    def __init__(self, responses: ResponseStream[Out]) -> None:
+        self._responses = iter(responses)
+        self._pending: Future[Out] | None = None
 
     def next(self, timeout: float | None) -> Out:
-        """Raises TimeoutError after so many seconds."""
-        if timeout is None and self._waiting is None:
-            return next(self._answers)
-        waiting = self._waiting = self._waiting or _in_background(lambda: next(self._answers))
-        wait([waiting], timeout)
-        if not waiting.done():
+        """Returns the next response. Raises TimeoutError after ``timeout`` seconds."""
+        if timeout is None and self._pending is None:
+            return next(self._responses)
+        pending = self._pending = self._pending or _in_background(lambda: next(self._responses))
+        wait([pending], timeout)
+        if not pending.done():
             raise TimeoutError
-        self._waiting = None
-        return waiting.result()
+        self._pending = None
+        return pending.result()
 
 
-def _in_background(act: Callable[[], Out]) -> Future[Out]:
-    """gRPC itself waits without a limit. A daemon: whoever gave up waiting does not keep the process from ending."""
+def _in_background(function: Callable[[], Out]) -> Future[Out]:
+    """Runs a blocking read on a daemon thread, so that an abandoned read does not prevent process exit."""
     future: Future[Out] = Future()
 
     def work() -> None:
         try:
-            future.set_result(act())
+            future.set_result(function())
         except BaseException as error:
             future.set_exception(error)
 

@@ -1,53 +1,81 @@
-# Made from peerster.aio by scripts/clients/unasync.py. DO NOT EDIT.
-"""Whole networks of nodes: in virtual time, on real sockets, as processes, or those that run already."""
+# Generated from peerster.aio by scripts/clients/unasync.py. DO NOT EDIT.
+"""Client for a network of gossip nodes on any engine.
+
+A ``Network`` caches the names and gossip addresses of its nodes, because properties, ``len`` and iteration cannot make
+RPCs under asyncio. The cache is loaded when the network is created and updated by every method that lists, adds,
+removes or restarts nodes. The synchronous client also reloads it whenever ``nodes`` is read.
+"""
 
 from __future__ import annotations
 
 import os
 import warnings
 from collections import Counter
-from collections.abc import Iterator, Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
 from types import TracebackType
 from typing import TYPE_CHECKING
 
+import grpc
+
 from peerster import _requests as to
-from peerster.sync._channel import CALL_SECONDS, In, Metadata, Out, Stream, call, metadata_of, pages
+from peerster import _responses, models
+from peerster._creation import ExternalProgramOrDirectory, build_create_request
 from peerster._credentials import Directory, choose_credentials
-from peerster._creation import Engine, ExternalProgramOrDirectory, ProgramInterface, creation
-from peerster._program import Process, program
-from peerster._requests import Seconds
-from peerster._resume import Start
-from peerster.faults import Names, partition
-from peerster.sync._grpc import Channel, network_stub, open_channel, run
+from peerster._program import Process, find_program
+from peerster._requests import NodeRef, Nodes, Seconds
+from peerster._responses import convert
+from peerster.sync._channel import CALL_TIMEOUT_SECONDS, In, Metadata, Out, Stream, build_metadata, call, pages
+from peerster.sync._grpc import Channel, call_if_sync, network_stub, open_channel, run_blocking
 from peerster.sync._start import start_program
+from peerster.sync.events import EventStream
 from peerster.sync.node import Node
 from peerster.sync.watch import Watch
+from peerster.enums import Engine, EventKind, MessageKind, NetworkEventKind, NodeState, ProgramInterface
+from peerster.errors import PeersterError
+from peerster.faults import partition
 from peerster.v1alpha import network_pb2 as pb
-from peerster.v1.node_pb2 import MESSAGE_KIND_RUMOR, MESSAGE_KIND_UNSPECIFIED, MessageKind
 
 if TYPE_CHECKING:
     from peerster.sync._grpc import UnaryUnaryMultiCallable
 
+_CREATE_TIMEOUT_SECONDS = 120.0
+"""Longer than the usual call timeout because starting many processes on a busy machine is slow."""
+
 
 class Network:
-    """A network, driven through its API. Every method raises PeersterError. Times are seconds of the network's own time.
+    """A client for a network of gossip nodes.
 
-    ``Network.start(topology="line", nodes=5)`` starts a server with one; ``Network("127.0.0.1:11000", "net1")`` drives one that is there,
-    and ``Network.create("127.0.0.1:11000", request)`` makes one on a server that is there.
-    Leaving the ``with`` block of one that was started here ends it and everything in it. ``network["n1"]`` is a node.
-    ``tls``, ``token``: how the server is reached over TLS, as of ``Node``.
-    ``channel``: a connection of your own, with interceptors or credentials; it is closed with the network.
+    Use ``Network.start`` to start a server with one network, ``Network.open`` or ``Network.create`` to use a running
+    server, or ``Network(address, name)`` to connect to an existing network.
+
+    ``network["n1"]`` returns a node by name. Iteration, ``len`` and ``in`` operate on ``nodes``. Methods that select
+    nodes accept ``Node`` objects, names, ranges such as ``"n3..n7"``, ``"*"`` for all nodes, and lists of these.
+
+    Methods raise PeersterError if the RPC fails, for example with reason UNKNOWN_NODE. Durations are seconds or
+    timedeltas of network time, which is virtual on the emulated engine.
+
+    Example:
+        with Network.start(topology="ring", nodes=5) as network:
+            network.partition(["n1", "n2"])
+            network["n1"].send("hello")
+            network.heal()
+            network.await_converged()
+
+    Attributes:
+        address: Address of the network's gRPC server.
+        name: Name of the network, unique within its server.
+        process: The server's process if ``Network.start`` started it, otherwise None.
+        seed: Seed of the network. None if the client was created with ``Network(address, name)``.
+        existed: True if ``open`` found an existing network instead of creating one.
+        notes: Warnings about input that the server ignored or assumed when it created the network.
+        default_timeout: Timeout for ``watch`` calls that do not specify one. Nodes inherit it on first access.
     """
 
     seed: int | None = None
-    """Of everything left to chance, where the network was started here."""
-    patience: Seconds | None = None
-    """That of its nodes, and of its own ``watch``."""
+    default_timeout: Seconds | None = None
     existed = False
-    """Whether ``open`` has found it. An emulated network ends with its server, and is a new one then."""
     notes: Sequence[str] = ()
-    """What its server left out or took for granted when the network was made here: a line each."""
 
     def __init__(
         self,
@@ -59,25 +87,40 @@ class Network:
         process: Process | None = None,
         channel: Channel | None = None,
     ) -> None:
+        """Creates a client for an existing network. The connection is established on the first call.
+
+        Args:
+            address: ``host:port`` of the server.
+            name: Name of the network. Optional if the server has exactly one network.
+            tls: Client certificate directory. See ``Node``.
+            token: Bearer token. See ``Node``.
+            process: Process to stop when the client is closed. Set by ``start``.
+            channel: Custom gRPC channel, for example with interceptors. The client takes ownership of the channel.
+
+        Raises:
+            PeersterError: INVALID_CREDENTIALS if the certificates or the token file cannot be used.
+            ValueError: Both ``tls`` and ``channel`` are set.
+        """
         self.address = address
         self.name = name
         self.process = process
         self._credentials = choose_credentials(process, channel, tls, token)
-        self._metadata: Metadata = metadata_of(self._credentials.token, network=name)
-        self._given_channel = channel
+        self._metadata: Metadata = build_metadata(self._credentials.token, network=name)
         self._channel = channel or open_channel(address, self._credentials)
         self._rpc = network_stub(self._channel)
-        self._nodes: dict[str, Node] = {}
+        self._clients: dict[str, Node] = {}
+        self._gossip_addresses: dict[str, str] = {}
+        self._has_node_list = False
 
     @classmethod
     def start(
         cls,
-        *,
         topology: str | Sequence[tuple[str, str]] = "line",
+        *,
         nodes: int = 5,
         file: str | Path | None = None,
         files: Sequence[str] = (),
-        engine: Engine | None = None,
+        engine: Engine | str | None = None,
         seed: int | None = None,
         settings: Mapping[str, float] | None = None,
         strategy: str | None = None,
@@ -85,38 +128,91 @@ class Network:
         loss: float = 0.0,
         max_output_lines: int = 0,
         external: ExternalProgramOrDirectory | None = None,
-        interface: ProgramInterface | None = None,
+        interface: ProgramInterface | str | None = None,
         storage: bool = False,
         attach: str | os.PathLike[str] | None = None,
         tls: Directory | None = None,
         directory: str | Path | None = None,
         program_path: str | None = None,
     ) -> Network:
-        """Starts a server with one network: of a topology by its name (``docs/cli.md`` lists them), of links, or of a network file.
+        """Starts a server process with one network and waits until the nodes are ready.
 
-        ``files``: those that the network file names, by their paths there.
+        The server and its nodes stop when the client is closed or when this Python process exits.
 
-        ``strategy``: how nodes spread rumors: ``tree``, ``mongering`` or ``simple`` (docs/strategies.md). Unless told otherwise as the file says, or ``tree``,
-        by which messages arrive soonest; ``mongering`` beside external programs.
+        Args:
+            topology: Name of a topology such as ``"ring"`` (docs/cli.md), or links such as ``[("a", "b")]``.
+            nodes: Number of nodes in a named topology. The nodes are named n1, n2 and so on.
+            file: Path of a network file, which replaces ``topology``, ``nodes``, ``settings``, ``delay`` and ``loss``.
+            files: Additional files that the network file references, relative to the network file.
+            engine: Engine that runs the nodes. Defaults to emulated, unless ``file`` or ``external`` implies another.
+            seed: Seed for all randomness. Defaults to the network file's seed or a random seed.
+            settings: Protocol settings by name, in the units listed in docs/settings.md.
+            strategy: Dissemination strategy: ``"tree"``, ``"mongering"`` or ``"simple"``. Defaults to the network
+                file's strategy, to mongering if there are external nodes, and to tree otherwise.
+            delay: Latency of every link, in seconds.
+            loss: Packet loss probability of every link, from 0 to 1.
+            max_output_lines: Number of output lines to retain per node for ``output``.
+            external: External program that every node runs, or its directory (docs/external-nodes.md).
+            interface: How the external program communicates with the network. Defaults to sockets.
+            storage: If true, each node persists its log, so that its messages survive a restart.
+            attach: File that lists running nodes for the attached engine (docs/attached.md). Defaults to
+                $PEERSTER_NETWORK_SERVE_ATTACH.
+            tls: Certificate directory. If set, the API requires TLS. Missing certificates are created.
+            directory: Working directory of the server, which contains ``_SharedFiles`` and ``_Downloads``.
+            program_path: Path of the Peerster program. See ``Node.start``.
 
-        ``engine``: ``emulated`` unless a file or ``external`` asks for another. ``external``: an external program for all nodes
-        (docs/external-nodes.md), or its directory, if its files say how it is built and started. It builds and runs here. ``interface``: how its nodes are
-        connected: ``sockets``, as processes, unless told otherwise; ``stdio`` (JSON Lines), in virtual time (docs/stdio-nodes.md); or ``maelstrom``
-        (docs/maelstrom.md). ``attach``: a list of nodes that run already, anywhere, for the engine ``attached`` (docs/attached.md); it may also be named by
-        ``PEERSTER_NETWORK_SERVE_ATTACH`` in the environment. ``storage``: nodes have their logs on disk, and go on with them after a restart. ``directory``: where nodes on real sockets have ``_SharedFiles`` and ``_Downloads``, if not here. ``tls``: the server speaks TLS, with the certificates of this directory; they
-        are made where they are missing.
+        Raises:
+            PeersterError: NOT_STARTED if the server fails to start; INVALID_REQUEST or INVALID_SETTING for invalid
+                options; PROGRAM_FAILED if the external program fails to build or start.
+            ValueError: ``engine`` or ``interface`` is unknown, or ``interface`` is set without ``external``.
+            OSError: A file cannot be read.
+
+        Example:
+            with Network.start(topology="ring", nodes=5, seed=7) as network:
+                network["n1"].send("hello")
+                network.await_converged()
         """
-        shape = (topology, nodes, file, files)
-        request = creation(*shape, engine, seed, settings, strategy, delay, loss, max_output_lines, external, interface, storage)
-        command = [*program(program_path), "network", "serve", "--port", "0", "--ready", *(["--allow-programs"] if external else [])]
-        secured = [] if tls is None else ["--tls", os.path.abspath(tls)]
-        attached = [] if attach is None else ["--attach", os.path.abspath(attach)]
-        process, ready = start_program([*command, *secured, *attached], directory)
-        return cls(ready["address"], process=process)._create(request)
+        request = build_create_request(
+            topology=topology,
+            nodes=nodes,
+            file=file,
+            files=files,
+            engine=engine,
+            seed=seed,
+            settings=settings,
+            strategy=strategy,
+            delay=delay,
+            loss=loss,
+            max_output_lines=max_output_lines,
+            external=external,
+            interface=interface,
+            storage=storage,
+        )
+        command = [*find_program(program_path), "network", "serve", "--port", "0", "--ready"]
+        if external:
+            command.append("--allow-programs")
+        if tls is not None:
+            command += ["--tls", os.path.abspath(tls)]
+        if attach is not None:
+            command += ["--attach", os.path.abspath(attach)]
+        process = start_program(command, directory)
+        return cls(process.ready_message["address"], process=process)._create(request)
 
     @classmethod
-    def create(cls, address: str, request: pb.CreateNetworkRequest, *, tls: Directory | None = None, token: str | None = None) -> Network:
-        """Makes a network on a server that runs already, here or on another machine. It stays there until ``delete``."""
+    def create(
+        cls, address: str, request: pb.CreateNetworkRequest, *, tls: Directory | None = None, token: str | None = None
+    ) -> Network:
+        """Creates a network on a running server. The network exists until ``delete`` is called.
+
+        Args:
+            address: ``host:port`` of the server.
+            request: The protobuf request, which exposes every option in docs/api.md. ``open`` takes keyword arguments.
+            tls: Client certificate directory. See ``Node``.
+            token: Bearer token. See ``Node``.
+
+        Raises:
+            PeersterError: NAME_IN_USE if the name is taken; INVALID_REQUEST or INVALID_SETTING for invalid options.
+        """
         return cls(address, tls=tls, token=token)._create(request)
 
     @classmethod
@@ -129,7 +225,7 @@ class Network:
         nodes: int = 5,
         file: str | Path | None = None,
         files: Sequence[str] = (),
-        engine: Engine | None = None,
+        engine: Engine | str | None = None,
         seed: int | None = None,
         settings: Mapping[str, float] | None = None,
         strategy: str | None = None,
@@ -138,232 +234,501 @@ class Network:
         tls: Directory | None = None,
         token: str | None = None,
     ) -> Network:
-        """The network of this name on a server that runs already: made, or found again as it stands; ``existed`` says which.
+        """Opens a named network on a running server, and creates the network if it does not exist.
 
-        The rest is as of ``start``. What is given must be as it was when the network was made, with a topology also ``nodes``; what is left out may be anything. With neither topology nor
-        file a new one has no nodes yet. It stays there until ``delete``. Networks of ``peerster network serve --data DIR`` with real sockets come back with their
-        server, and with ``storage`` their nodes have all that they held.
+        The options that are not listed below are the same as for ``start``. If the network exists, every option that
+        is set must match the value that it was created with. Without ``topology`` or ``file``, a new network is empty.
+
+        The network exists until ``delete`` is called. If the server runs with ``--data``, networks that use real
+        sockets survive a server restart. The server's ``notes`` are issued as Python warnings.
+
+        Args:
+            address: ``host:port`` of the server.
+            name: Name of the network.
+            tls: Client certificate directory. See ``Node``.
+            token: Bearer token. See ``Node``.
+
+        Raises:
+            PeersterError: NAME_IN_USE if the network exists with different options.
+
+        Example:
+            board = Network.open("127.0.0.1:10100", "board", topology="ring", nodes=20, engine="local")
         """
-        request = creation(topology, nodes, file, files, engine, seed, settings, strategy, None, 0.0, 0, external, None, storage)
+        request = build_create_request(
+            topology=topology,
+            nodes=nodes,
+            file=file,
+            files=files,
+            engine=engine,
+            seed=seed,
+            settings=settings,
+            strategy=strategy,
+            external=external,
+            storage=storage,
+        )
         request.name, request.open_existing = name, True
         network = cls.create(address, request, tls=tls, token=token)
         try:
             for note in network.notes:
                 warnings.warn(note, stacklevel=2)
-        except Warning:  # where they are errors
+        except Warning:  # The caller treats warnings as errors.
             network.close()
             raise
         return network
 
+    def __repr__(self) -> str:
+        seed = "" if self.seed is None else f" seed={self.seed}"
+        nodes = f" nodes={len(self._gossip_addresses)}" if self._has_node_list else ""
+        return f"<Network name={self.name!r}{nodes}{seed} address={self.address!r}>"
+
     def __enter__(self) -> Network:
         return self
 
-    def __exit__(self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None) -> None:
+    def __exit__(
+        self, exc_type: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
+    ) -> None:
         self.close()
 
     def close(self) -> None:
-        """Closes the connections, and ends the network if it was started here."""
-        for node in self._nodes.values():
-            node.close()
+        """Closes the connection, and stops the server and its nodes if ``start`` started them."""
         self._channel.close()
         if self.process is not None:
-            run(self.process.stop)
+            run_blocking(self.process.stop)
 
     def __getitem__(self, name: str) -> Node:
-        """A node by its name. It is not looked for until it is called."""
+        """Returns a node by name. If the node does not exist, its methods fail with reason UNKNOWN_NODE."""
         if not isinstance(name, str):
-            raise TypeError(f'nodes go by their names, as network["n1"], and {name!r} is none; network.nodes() lists them')
-        if name not in self._nodes:
-            channel = self._given_channel or open_channel(self.address, self._credentials)
-            self._nodes[name] = Node(self.address, node=name, network=self.name, token=self._credentials.token, channel=channel)
-            self._nodes[name].patience = self.patience
-        return self._nodes[name]
+            raise TypeError(f'invalid node name {name!r}: use network["n1"], or network.nodes[0] to index by position')
+        if name not in self._clients:
+            node = Node(
+                self.address, node=name, network=self.name, token=self._credentials.token, channel=self._channel
+            )
+            node._owns_channel = False
+            node._gossip_address = self._gossip_addresses.get(name, "")
+            node.default_timeout = self.default_timeout
+            self._clients[name] = node
+        return self._clients[name]
 
-    def __iter__(self) -> Iterator[str]:
-        """The names of the nodes that are not gone, as of a dict."""
-        for each in self.states():
-            yield each.name
+    def __iter__(self) -> Iterator[Node]:
+        return iter(self.nodes)
 
+    def __len__(self) -> int:
+        return len(self._node_names())
+
+    def __bool__(self) -> bool:
+        # Without this method, a truth test would call __len__, which makes an RPC.
+        return True
+
+    def __contains__(self, node: NodeRef) -> bool:
+        if isinstance(node, Node) and (node.address, node._network_name) != (self.address, self.name):
+            return False
+        return to.name(node) in self._node_names()
+
+    @property
     def nodes(self) -> list[Node]:
-        """The nodes that are not gone, in the order in which they were added."""
-        return [self[each.name] for each in self.states()]
+        """All nodes in the order in which they were added, including killed and paused nodes.
 
-    def states(self) -> Iterator[pb.NetworkNode]:
-        """Every node that is not gone, with what it does and where it is reached."""
-        request = pb.ListNodesRequest(network=self.name, page_size=1_000)
-        for page in pages(self._rpc.ListNodes, request, self._metadata):
-            for node in page.nodes:
-                yield node
+        With asyncio, the list is cached. Call ``node_statuses`` to see changes made by timelines or other clients.
+        """
+        return [self[name] for name in self._node_names()]
 
-    def names(self) -> list[str]:
-        """All networks of the server, by their names."""
-        return [each.name for page in pages(self._rpc.ListNetworks, pb.ListNetworksRequest(), self._metadata) for each in page.networks]
+    def running_nodes(self) -> list[Node]:
+        """Returns the nodes that are up, which excludes killed and paused nodes."""
+        return [self[status.name] for status in self.node_statuses() if status.state is NodeState.UP]
+
+    def node_statuses(self) -> list[models.NodeStatus]:
+        """Returns the state and addresses of every node, in the order in which the nodes were added."""
+        responses = pages(self._rpc.ListNodes, pb.ListNodesRequest(network=self.name, page_size=10_000), self._metadata)
+        nodes = [node for page in responses for node in page.nodes]
+        self._gossip_addresses = {node.name: node.gossip_address for node in nodes}
+        self._has_node_list = True
+        self._update_cache(nodes)
+        return [convert(models.NodeStatus, node) for node in nodes]
+
+    def info(self) -> models.NetworkInfo:
+        """Returns a snapshot of the network, including its nodes, links and active faults."""
+        return _responses.network_info(self._call(self._rpc.GetNetwork, pb.GetNetworkRequest(network=self.name)))
+
+    def list_networks(self) -> list[str]:
+        """Returns the names of all networks on this network's server."""
+        responses = pages(self._rpc.ListNetworks, pb.ListNetworksRequest(), self._metadata)
+        return [network.name for page in responses for network in page.networks]
 
     def delete(self) -> None:
-        """Ends the network and everything in it; its server goes on."""
+        """Deletes the network and stops its nodes. The server keeps running."""
         self._call(self._rpc.DeleteNetwork, pb.DeleteNetworkRequest(network=self.name))
 
-    def describe(self) -> pb.GetNetworkResponse:
-        return self._call(self._rpc.GetNetwork, pb.GetNetworkRequest(network=self.name))
-
     def add_node(
-        self, name: str = "", *, neighbors: Sequence[str] = (), settings: Mapping[str, float] | None = None, strategy: str | None = None
+        self,
+        name: str = "",
+        *,
+        neighbors: Nodes = (),
+        settings: Mapping[str, float] | None = None,
+        strategy: str | None = None,
     ) -> Node:
-        """A new node, linked with its neighbors. ``strategy``: how it spreads rumors, if not as its network."""
-        new = pb.NewNode(name=name, neighbors=neighbors, settings=settings or {}, strategy=strategy or "")
-        added = self._call(self._rpc.AddNodes, pb.AddNodesRequest(network=self.name, nodes=[new]))
-        return self[added.nodes[0].name]
+        """Adds a node to the network and returns it.
 
-    def remove(self, names: Names) -> list[str]:
-        return list((self._call(self._rpc.RemoveNodes, pb.RemoveNodesRequest(network=self.name, nodes=to.nodes(names)))).names)
+        Args:
+            name: Name of the node. Defaults to ``n`` followed by the node's number.
+            neighbors: Nodes to link the new node to.
+            settings: Protocol settings that override the network's settings.
+            strategy: Dissemination strategy. Defaults to the network's strategy.
 
-    def crash(self, names: Names) -> list[str]:
-        """Nodes stop in the middle of whatever they do."""
-        return list((self._call(self._rpc.CrashNodes, pb.CrashNodesRequest(network=self.name, nodes=to.nodes(names)))).names)
+        Raises:
+            PeersterError: NAME_IN_USE if a current or removed node has the name.
+        """
+        node = pb.NewNode(name=name, neighbors=to.names(neighbors), settings=settings or {}, strategy=strategy or "")
+        response = self._call(self._rpc.AddNodes, pb.AddNodesRequest(network=self.name, nodes=[node]))
+        self._update_cache(response.nodes)
+        return self[response.nodes[0].name]
 
-    def restart(self, names: Names, *, keep_memory: bool = True) -> list[str]:
-        """Crashed nodes come back, with all that they held or as new nodes under their old names."""
-        memory = pb.NODE_MEMORY_KEPT if keep_memory else pb.NODE_MEMORY_LOST
-        request = pb.RestartNodesRequest(network=self.name, nodes=to.nodes(names), memory=memory)
-        return [each.name for each in (self._call(self._rpc.RestartNodes, request)).nodes]
+    def remove(self, *nodes: Nodes) -> list[str]:
+        """Permanently removes nodes and returns their names. The names cannot be reused.
 
-    def pause(self, names: Names) -> list[str]:
-        return list((self._call(self._rpc.PauseNodes, pb.PauseNodesRequest(network=self.name, nodes=to.nodes(names)))).names)
+        Args:
+            *nodes: The nodes to remove.
+        """
+        request = pb.RemoveNodesRequest(network=self.name, nodes=to.nodes(*nodes))
+        names = list((self._call(self._rpc.RemoveNodes, request)).names)
+        for name in names:
+            self._gossip_addresses.pop(name, None)
+        return names
 
-    def resume(self, names: Names) -> list[str]:
-        return list((self._call(self._rpc.ResumeNodes, pb.ResumeNodesRequest(network=self.name, nodes=to.nodes(names)))).names)
+    def kill(self, *nodes: Nodes) -> list[str]:
+        """Stops nodes abruptly, like a crash, and returns their names. Nodes that are down are unaffected.
 
-    def link(self, a: str, b: str) -> None:
+        Args:
+            *nodes: The nodes to kill.
+        """
+        request = pb.CrashNodesRequest(network=self.name, nodes=to.nodes(*nodes))
+        return list((self._call(self._rpc.CrashNodes, request)).names)
+
+    def restart(self, *nodes: Nodes, keep_memory: bool = False) -> list[str]:
+        """Restarts killed nodes and returns the names of the selected nodes.
+
+        Like a real process, a node loses its in-memory state but keeps its persistent storage. Running nodes are
+        unaffected, so ``restart("*")`` restarts exactly the nodes that are down. ``Node.restart`` also restarts a
+        running node.
+
+        Args:
+            *nodes: The nodes to restart.
+            keep_memory: Preserves the in-memory state. Requires an engine that supports it, such as emulated or local.
+
+        Raises:
+            PeersterError: INVALID_STATE if a node is paused; UNSUPPORTED if the engine cannot keep a node's memory.
+        """
+        response = self._call(self._rpc.RestartNodes, to.restart(self.name, to.nodes(*nodes), keep_memory))
+        self._update_cache(response.nodes)
+        return [node.name for node in response.nodes]
+
+    def pause(self, *nodes: Nodes) -> list[str]:
+        """Suspends nodes and returns their names. Packets sent to a paused node are buffered or dropped.
+
+        Args:
+            *nodes: The nodes to pause.
+
+        Raises:
+            PeersterError: INVALID_STATE if a node is down.
+        """
+        request = pb.PauseNodesRequest(network=self.name, nodes=to.nodes(*nodes))
+        return list((self._call(self._rpc.PauseNodes, request)).names)
+
+    def resume(self, *nodes: Nodes) -> list[str]:
+        """Resumes paused nodes and returns their names.
+
+        Args:
+            *nodes: The nodes to resume.
+
+        Raises:
+            PeersterError: INVALID_STATE if a node is down.
+        """
+        request = pb.ResumeNodesRequest(network=self.name, nodes=to.nodes(*nodes))
+        return list((self._call(self._rpc.ResumeNodes, request)).names)
+
+    def link(self, a: NodeRef, b: NodeRef) -> None:
+        """Adds a link between nodes ``a`` and ``b``, which makes each node a peer of the other."""
         self._call(self._rpc.AddLinks, pb.AddLinksRequest(network=self.name, links=to.links([(a, b)])))
 
-    def unlink(self, a: str, b: str) -> None:
+    def unlink(self, a: NodeRef, b: NodeRef) -> None:
+        """Removes the link between nodes ``a`` and ``b``, and removes each node from the other's peers."""
         self._call(self._rpc.RemoveLinks, pb.RemoveLinksRequest(network=self.name, links=to.links([(a, b)])))
 
     def send_from_all(self) -> list[str]:
-        """Every node that is up publishes a text of its own. Returns these texts."""
-        texts = {name: f"from {name}" for name in self._up()}
-        for name, text in texts.items():
-            self[name].send(text)
-        return list(texts.values())
+        """Publishes the rumor ``"from NAME"`` on every running node and returns the texts."""
+        texts = []
+        for node in self.running_nodes():
+            texts.append(f"from {node.name}")
+            node.send(texts[-1])
+        return texts
 
-    def undelivered(self, texts: Iterable[str]) -> list[str]:
-        """What is wrong where every node that is up should have each of these rumors once and no others, a line each."""
-        wanted, wrong = Counter(texts), []
-        for name in self._up():
-            had = Counter([message.text for message in self[name].messages(kind=MESSAGE_KIND_RUMOR)])
-            for what, those in ("lacks", wanted - had), ("has too much:", had - wanted):
-                if those:
-                    wrong.append(f"{name} {what} {', '.join(sorted(those.elements()))}")
-        return wrong
+    def check_delivery(self, texts: Iterable[str]) -> list[str]:
+        """Checks that every running node has each expected rumor exactly once and has no other rumors.
+
+        Args:
+            texts: Payloads of the expected rumors, for example the result of ``send_from_all``.
+
+        Returns:
+            A description of each discrepancy. The list is empty if the check passes.
+        """
+        expected, failures = Counter(texts), []
+        for node in self.running_nodes():
+            actual = Counter(message.text for message in node.messages(kind=MessageKind.RUMOR))
+            for problem, rumors in ("is missing rumors", expected - actual), ("has extra rumors", actual - expected):
+                if rumors:
+                    failures.append(f"{node.name} {problem}: {', '.join(sorted(rumors.elements()))}")
+        return failures
 
     def add_fault(self, *faults: pb.Fault) -> list[str]:
-        """Puts faults in force (``peerster.faults`` makes them) and returns their ids."""
-        return list((self._call(self._rpc.AddFaults, pb.AddFaultsRequest(network=self.name, faults=faults))).ids)
+        """Injects faults and returns their IDs, which can be passed to ``heal``.
 
-    def partition(self, side: Names, other: Names | None = None, *, one_way: bool = False) -> str:
-        """Cuts the network in two; returns the fault's id."""
-        return (self.add_fault(partition(side, other, one_way=one_way)))[0]
+        Args:
+            *faults: Faults created by the functions in ``peerster.faults``.
+
+        Example:
+            network.add_fault(faults.loss(0.2), faults.delay(0.05, at="n1"))
+        """
+        request = pb.AddFaultsRequest(network=self.name, faults=faults)
+        return list((self._call(self._rpc.AddFaults, request)).ids)
+
+    def partition(self, *groups: Nodes, one_way: bool = False) -> str:
+        """Partitions the network so that no packets travel between different groups.
+
+        Args:
+            *groups: The groups. Nodes that no group names form one additional, final group.
+            one_way: If true, only packets from an earlier group to a later group are dropped.
+
+        Returns:
+            The ID of the fault, which can be passed to ``heal``.
+
+        Raises:
+            ValueError: No group is given.
+
+        Example:
+            network.partition(["n1", "n2"], ["n3"])  # Three groups: n1 and n2, n3, and the remaining nodes.
+        """
+        return (self.add_fault(partition(*groups, one_way=one_way)))[0]
 
     def heal(self, *ids: str) -> list[str]:
-        """Ends these faults, or all."""
+        """Heals faults, including partitions, and returns the IDs of the faults that were active.
+
+        Args:
+            *ids: IDs of the faults to heal. Defaults to all faults.
+
+        Raises:
+            PeersterError: UNKNOWN_FAULT if no fault with a given ID was ever added.
+        """
         return list((self._call(self._rpc.HealFaults, pb.HealFaultsRequest(network=self.name, ids=ids))).ids)
 
-    def faults(self) -> list[pb.Fault]:
-        request = pb.ListFaultsRequest(network=self.name)
-        return [fault for page in pages(self._rpc.ListFaults, request, self._metadata) for fault in page.faults]
+    def faults(self) -> list[models.ActiveFault]:
+        """Returns the active faults, oldest first."""
+        responses = pages(self._rpc.ListFaults, pb.ListFaultsRequest(network=self.name), self._metadata)
+        return [_responses.active_fault(fault) for page in responses for fault in page.faults]
 
-    def play(self, *entries: pb.TimelineEntry) -> None:
-        """Plans commands for later; their times count from now."""
+    def run_timeline(self, *entries: pb.TimelineEntry) -> None:
+        """Schedules actions and returns without waiting for them.
+
+        Args:
+            *entries: The actions (docs/api.md). Their times are relative to the current network time.
+
+        Raises:
+            PeersterError: INVALID_REQUEST if the entries contradict each other.
+        """
         self._call(self._rpc.RunTimeline, pb.RunTimelineRequest(network=self.name, entries=entries))
 
-    def advance(self, time: Seconds) -> float:
-        """Lets so much time pass: at once on an emulated network. Returns the network's time, in seconds."""
-        request = pb.AdvanceRequest(network=self.name, duration=to.duration(time))
+    def advance(self, duration: Seconds) -> float:
+        """Runs the network for a duration. An emulated network runs as fast as possible.
+
+        Args:
+            duration: Seconds of network time.
+
+        Returns:
+            The network time afterward, in seconds since the network was created.
+        """
+        request = pb.AdvanceRequest(network=self.name, duration=to.duration(duration))
         return (self._call(self._rpc.Advance, request, timeout=None)).time.ToTimedelta().total_seconds()
 
     def await_converged(self, timeout: Seconds = 60.0) -> dict[str, int]:
-        """Returns once every node that is up holds every rumor that any of them holds. The error TIMED_OUT says who lacks what, and why."""
-        request = pb.AwaitConvergedRequest(network=self.name, timeout=to.duration(timeout))
-        return to.last_ids((self._call(self._rpc.AwaitConverged, request, timeout=None)).version_vector)
+        """Waits until every running or paused node has every rumor that any of those nodes has.
 
-    def run_until(self, *, event: pb.NetworkEventFilter | None = None, count: int = 1, timeout: Seconds = 60.0) -> bool:
-        """Lets time pass until something has happened so many times. Whether it did before the timeout."""
-        condition = pb.EventCondition(filter=event, count=count)
+        Args:
+            timeout: Maximum time to wait, in seconds of network time.
+
+        Returns:
+            The version vector that the nodes share.
+
+        Raises:
+            PeersterError: TIMED_OUT if the network does not converge. The message explains which rumors are missing.
+        """
+        request = pb.AwaitConvergedRequest(network=self.name, timeout=to.duration(timeout))
+        response = self._call(self._rpc.AwaitConverged, request, timeout=None)
+        return _responses.version_vector(response.version_vector)
+
+    def run_until(
+        self,
+        *kinds: NetworkEventKind | str,
+        nodes: Nodes = (),
+        origin: NodeRef = "",
+        trace_kinds: Iterable[EventKind | str] = (),
+        count: int = 1,
+        timeout: Seconds = 60.0,
+    ) -> bool:
+        """Runs the network until matching events have occurred.
+
+        Args:
+            *kinds: Event kinds to match. Defaults to all kinds except TRACE.
+            nodes: Matches only events at these nodes. Ranges and patterns are not supported.
+            origin: Matches only events about rumors from this origin.
+            trace_kinds: Kinds of trace events to match.
+            count: Number of events to wait for.
+            timeout: Maximum time to run, in seconds of network time.
+
+        Returns:
+            True if the events occurred, or false if the timeout expired first.
+        """
+        condition = pb.EventCondition(filter=to.event_filter(kinds, nodes, origin, trace_kinds), count=count)
         request = pb.RunUntilRequest(network=self.name, event=condition, timeout=to.duration(timeout))
         return (self._call(self._rpc.RunUntil, request, timeout=None)).condition_met
 
-    def run_until_held(self, last_ids: Mapping[str, int], names: Names = "*", timeout: Seconds = 60.0) -> bool:
-        """Lets time pass until these nodes hold at least this vector. Whether they did before the timeout."""
-        condition = pb.DeliveredCondition(nodes=to.nodes(names), version_vector=to.vector(last_ids))
+    def run_until_delivered(
+        self, version_vector: Mapping[str, int], nodes: Nodes = "*", timeout: Seconds = 60.0
+    ) -> bool:
+        """Runs the network until the selected nodes have every rumor in a version vector.
+
+        Args:
+            version_vector: The highest required ID for each origin, for example ``{"n1": 3}``.
+            nodes: The nodes that must have the rumors.
+            timeout: Maximum time to run, in seconds of network time.
+
+        Returns:
+            True if the rumors were delivered, or false if the timeout expired first.
+        """
+        condition = pb.DeliveredCondition(nodes=to.nodes(nodes), version_vector=to.version_vector(version_vector))
         request = pb.RunUntilRequest(network=self.name, delivered=condition, timeout=to.duration(timeout))
         return (self._call(self._rpc.RunUntil, request, timeout=None)).condition_met
 
     def set_speed(self, speed: float) -> None:
-        """Seconds of an emulated network that pass in a real one; 0: as fast as it can, and only while a call waits."""
+        """Sets the rate at which virtual time advances.
+
+        Args:
+            speed: Virtual seconds per real second. If 0, time advances as fast as possible, but only during waits.
+
+        Raises:
+            PeersterError: UNSUPPORTED if the network runs in real time.
+        """
         self._call(self._rpc.SetSpeed, pb.SetSpeedRequest(network=self.name, speed=speed))
 
     def watch(
         self,
-        start: Start = "now",
         *,
-        origin: str = "",
-        kind: MessageKind.ValueType = MESSAGE_KIND_UNSPECIFIED,
+        resume_token: str | None = None,
+        from_beginning: bool = False,
+        origin: NodeRef = "",
+        kind: MessageKind | str | None = None,
         timeout: Seconds | None = None,
         advance_time: bool = True,
     ) -> Watch:
-        """What every node accepts, in one stream, as ``Node.watch``: each message has its ``node``, and comes once from each.
+        """Subscribes to the messages that all nodes accept. The arguments and errors are those of ``Node.watch``.
 
-        ``start=message.resume_token`` goes on after a message, at every node: so a program survives its own restart, and that of the server.
+        The watch yields a message once for each node that accepts it, with ``Message.node`` set to that node's name.
+        A message's resume token covers all nodes, so a reader can store the token and continue after its own restart.
         """
-        return self["*"].watch(start, origin=origin, kind=kind, timeout=timeout, advance_time=advance_time)
+        return self["*"].watch(
+            resume_token=resume_token,
+            from_beginning=from_beginning,
+            origin=origin,
+            kind=kind,
+            timeout=timeout,
+            advance_time=advance_time,
+        )
 
     def events(
-        self, event_filter: pb.NetworkEventFilter | None = None, *, timeout: Seconds | None = None
-    ) -> Stream[pb.WatchNetworkResponse]:
-        """What happens at every node and on every link. It stands when this returns. ``timeout``: how long to wait for each answer."""
-        request = pb.WatchNetworkRequest(network=self.name, filter=event_filter)
+        self,
+        *kinds: NetworkEventKind | str,
+        nodes: Nodes = (),
+        origin: NodeRef = "",
+        trace_kinds: Iterable[EventKind | str] = (),
+        timeout: Seconds | None = None,
+    ) -> EventStream[models.NetworkEvent]:
+        """Subscribes to the events of all nodes and links. The subscription is active when this method returns.
+
+        Args:
+            *kinds: Event kinds to include. Defaults to all kinds except TRACE.
+            nodes: Includes only events at these nodes. Ranges and patterns are not supported.
+            origin: Includes only events about rumors from this origin.
+            trace_kinds: Kinds of trace events to include.
+            timeout: Maximum real time to wait for each event, in seconds. By default, there is no limit.
+        """
+        request = pb.WatchNetworkRequest(network=self.name, filter=to.event_filter(kinds, nodes, origin, trace_kinds))
         responses = Stream.open(self._rpc.WatchNetwork, request, self._metadata, timeout)
         responses.first()
-        return responses
+        return EventStream(responses, _responses.network_events)
 
-    def explain(self, origin: str = "", number: int = 0, node: str = "") -> pb.ExplainResponse:
-        """Why a rumor has not reached a node, or (without arguments) why the network has not converged. ``text`` says it in words."""
-        rumor = pb.RumorAtNode(origin=origin, id=number, node=node) if node else None
-        return self._call(self._rpc.Explain, pb.ExplainRequest(network=self.name, rumor=rumor))
+    def explain(self, origin: NodeRef = "", id: int = 0, node: NodeRef = "") -> models.Explanation:
+        """Explains why a rumor has not reached a node or, without arguments, why the network has not converged.
 
-    def lines(self, node: str, limit: int = 0, *, notable: bool = False) -> list[str]:
-        """The last lines that a node has printed, or would print as a process; 0: all that are kept.
-
-        ``notable``: only those of rumors, messages, files and errors.
-        The error INVALID_STATE says that the network was started without ``max_output_lines``; a process tells them without it.
+        Args:
+            origin: Origin of the rumor.
+            id: ID of the rumor.
+            node: The node that is missing the rumor.
         """
-        request = pb.ListOutputLinesRequest(network=self.name, node=node, limit=limit, notable=notable)
+        rumor = pb.RumorAtNode(origin=to.name(origin), id=id, node=to.name(node)) if node else None
+        response = self._call(self._rpc.Explain, pb.ExplainRequest(network=self.name, rumor=rumor))
+        return convert(models.Explanation, response)
+
+    def output(self, node: NodeRef, limit: int = 0, *, notable: bool = False) -> list[str]:
+        """Returns the most recent lines that a node printed, or would have printed as a process, oldest first.
+
+        Args:
+            node: The node, which may be down.
+            limit: Maximum number of lines. If 0, all retained lines are returned.
+            notable: Includes only lines about rumors, messages, files and errors.
+
+        Raises:
+            PeersterError: INVALID_STATE if the network was created without ``max_output_lines`` and its nodes are not
+                processes.
+        """
+        request = pb.ListOutputLinesRequest(network=self.name, node=to.name(node), limit=limit, notable=notable)
         return list((self._call(self._rpc.ListOutputLines, request)).lines)
 
-    def report(self) -> pb.GetReportResponse:
-        return self._call(self._rpc.GetReport, pb.GetReportRequest(network=self.name))
+    def report(self) -> models.Report:
+        """Returns the network's delivery and traffic statistics."""
+        return _responses.report(self._call(self._rpc.GetReport, pb.GetReportRequest(network=self.name)))
 
-    def result(self, *failures: str) -> pb.RunResult:
-        """PASS, FAIL or INVALID, with the requirements of the protocol that the nodes broke (docs/outcomes.md).
+    def result(self, *failures: str) -> models.RunResult:
+        """Returns the outcome of the run so far, including protocol violations (docs/outcomes.md).
 
-        ``failures``: those that the caller has found, a line each. ``GradeResult`` adds an exit status.
+        Args:
+            *failures: Descriptions of failures that the caller found. They count as failed assertions.
         """
-        return (self._call(self._rpc.GetReport, pb.GetReportRequest(network=self.name, failures=failures))).result
+        response = self._call(self._rpc.GetReport, pb.GetReportRequest(network=self.name, failures=failures))
+        return convert(models.RunResult, response.result)
 
-    def _up(self) -> list[str]:
-        return [each.name for each in self.states() if each.state == pb.NODE_STATE_UP]
+    def _node_names(self) -> list[str]:
+        call_if_sync(self.node_statuses)
+        if not self._has_node_list:
+            message = f"the nodes of {self!r} have not been fetched yet: call node_statuses() first"
+            raise PeersterError(grpc.StatusCode.FAILED_PRECONDITION, message, "INVALID_STATE")
+        return list(self._gossip_addresses)
+
+    def _update_cache(self, nodes: Iterable[pb.NetworkNode]) -> None:
+        for node in nodes:
+            self._gossip_addresses[node.name] = node.gossip_address
+            if node.gossip_address and node.name in self._clients:
+                self._clients[node.name]._gossip_address = node.gossip_address
 
     def _create(self, request: pb.CreateNetworkRequest) -> Network:
         try:
-            # Twenty processes on a busy machine take their time.
-            response = call(self._rpc.CreateNetwork, request, self._metadata, timeout=120.0)
+            response = self._call(self._rpc.CreateNetwork, request, _CREATE_TIMEOUT_SECONDS)
+            self.name, self.seed, self.existed = response.network.name, response.network.seed, response.existed
+            self.notes = list(response.notes)
+            self._metadata = build_metadata(self._credentials.token, network=self.name)
+            self.node_statuses()
         except BaseException:
             self.close()
             raise
-        self.name, self.seed, self.existed = response.network.name, response.network.seed, response.existed
-        self.notes = response.notes
-        self._metadata = metadata_of(self._credentials.token, network=self.name)
         return self
 
-    def _call(self, method: UnaryUnaryMultiCallable[In, Out], request: In, timeout: float | None = CALL_SECONDS) -> Out:
+    def _call(
+        self, method: UnaryUnaryMultiCallable[In, Out], request: In, timeout: float | None = CALL_TIMEOUT_SECONDS
+    ) -> Out:
         return call(method, request, self._metadata, timeout)

@@ -1,44 +1,54 @@
-# Made from peerster.aio by scripts/clients/unasync.py. DO NOT EDIT.
-"""Following a search for files."""
+# Generated from peerster.aio by scripts/clients/unasync.py. DO NOT EDIT.
+"""Streaming results of file searches."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 
+from peerster._responses import convert
 from peerster.sync._channel import Metadata, Stream, call
 from peerster.sync._grpc import NodeStub
+from peerster.models import SearchEnded, SearchMatch
 from peerster.v1 import node_pb2 as pb
 
 
-class Search(Iterator[pb.SearchMatch]):
-    """What is found, as it is found, until the search ends. The node goes on with it even where nobody follows."""
+class Search(Iterator[SearchMatch]):
+    """An iterator over the matches of a file search, returned by ``Node.search``.
 
-    ended: pb.SearchEnded | None = None
-    """How it ended, once it has."""
+    The iteration ends when the search ends. The search continues on the node even if the iterator is not read.
+    """
 
-    def __init__(self, stub: NodeStub, metadata: Metadata, number: int, responses: Stream[pb.SearchFilesResponse]) -> None:
+    ended: SearchEnded | None = None
+    """The final state of the search. None until the iteration ends."""
+
+    def __init__(
+        self, stub: NodeStub, metadata: Metadata, search_id: int, responses: Stream[pb.SearchFilesResponse]
+    ) -> None:
         self._rpc = stub
         self._metadata = metadata
         self._responses = responses
-        self.id = number
+        self.id = search_id
+        """The ID of the search on its node."""
+
+    def __repr__(self) -> str:
+        return f"<Search id={self.id} ended={self.ended!r}>"
 
     @classmethod
-    def open(cls, stub: NodeStub, metadata: Metadata, request: pb.SearchFilesRequest) -> Search:
-        """Raises PeersterError where the node does not begin."""
+    def _open(cls, stub: NodeStub, metadata: Metadata, request: pb.SearchFilesRequest) -> Search:
         responses = Stream.open(stub.SearchFiles, request, metadata)
         return cls(stub, metadata, (responses.first()).started.search_id, responses)
 
-    def __next__(self) -> pb.SearchMatch:
+    def __next__(self) -> SearchMatch:
         response = next(self._responses)
         if response.WhichOneof("event") == "found":
-            return response.found
-        self.ended = response.ended
+            return convert(SearchMatch, response.found)
+        self.ended = convert(SearchEnded, response.ended)
         raise StopIteration
 
     def cancel(self) -> None:
-        """Ends the search."""
+        """Cancels the search on the node."""
         call(self._rpc.CancelSearch, pb.CancelSearchRequest(search_id=self.id), self._metadata)
 
     def close(self) -> None:
-        """Stops following."""
+        """Stops receiving matches without canceling the search."""
         self._responses.close()

@@ -1,0 +1,30 @@
+"""gRPC channel options for reconnection, keepalive and TLS."""
+
+import os
+
+# While no call is active, only the backup poller notices that a connection is available again. Its default interval of
+# 5 seconds delays watches. gRPC reads this variable when it creates the first channel.
+os.environ.setdefault("GRPC_CLIENT_CHANNEL_BACKUP_POLL_INTERVAL_MS", "200")
+
+OPTIONS = (
+    # Reconnect quickly so that watches resume promptly. The default backoff grows to two minutes.
+    ("grpc.initial_reconnect_backoff_ms", 50),
+    # Despite its name, this option is the timeout of one connection attempt, which is slow on a busy machine.
+    ("grpc.min_reconnect_backoff_ms", 10_000),
+    ("grpc.max_reconnect_backoff_ms", 1_000),
+    ("grpc.max_receive_message_length", 64 << 20),
+    # Ignore $http_proxy, as the other Peerster clients do.
+    ("grpc.enable_http_proxy", 0),
+    # Detect a hung or unreachable server within 30 seconds, but tolerate a server that is busy for 20 seconds.
+    ("grpc.keepalive_time_ms", 10_000),
+    ("grpc.keepalive_timeout_ms", 20_000),
+    ("grpc.http2.ping_timeout_ms", 20_000),  # The default of one minute overrides a shorter keepalive timeout.
+    ("grpc.http2.max_pings_without_data", 0),
+)
+
+TLS_OPTIONS = (
+    *OPTIONS,
+    # Every server certificate contains this name. Verifying the name instead of the address lets clients connect
+    # through a tunnel or a published container port.
+    ("grpc.ssl_target_name_override", "peerster"),
+)

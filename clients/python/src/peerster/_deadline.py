@@ -1,0 +1,25 @@
+"""Deadlines on the monotonic clock."""
+
+from __future__ import annotations
+
+import time
+from datetime import timedelta
+
+from peerster._requests import Seconds
+
+
+class Deadline:
+    """A timeout that starts now and spans several operations. A timeout of None never expires."""
+
+    def __init__(self, timeout: Seconds | None) -> None:
+        self.seconds = timeout.total_seconds() if isinstance(timeout, timedelta) else timeout
+        self._end = None if self.seconds is None else time.monotonic() + self.seconds
+
+    def remaining(self) -> float | None:
+        """Returns the remaining seconds (0 after expiry), or None if there is no deadline."""
+        return None if self._end is None else max(0.0, self._end - time.monotonic())
+
+    def clamp(self, seconds: float) -> float:
+        """Returns ``seconds`` or the remaining time, whichever is smaller."""
+        remaining = self.remaining()
+        return seconds if remaining is None else min(seconds, remaining)

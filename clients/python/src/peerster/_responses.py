@@ -1,0 +1,113 @@
+"""Converts protobuf responses to the dataclasses in ``peerster.models``.
+
+The type annotations of a dataclass drive the conversion. Each field is read from the protobuf field with the same name,
+and a field annotated ``X | None`` is None if the protobuf field is unset.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable
+from datetime import datetime, timezone
+from enum import Enum
+from functools import cache, partial
+from operator import attrgetter
+from types import NoneType
+from typing import Any, TypeVar, get_args, get_origin, get_type_hints
+
+from google.protobuf.message import Message as ProtoMessage
+
+from peerster import models
+from peerster._requests import enum_prefix
+from peerster.enums import FaultKind, NetworkEventKind
+from peerster.v1 import node_pb2 as pb
+from peerster.v1alpha import network_pb2 as npb
+
+Model = TypeVar("Model")
+_Converter = Callable[[Any], Any]
+
+
+def convert(model: type[Model], message: ProtoMessage, **overrides: object) -> Model:
+    """Builds a dataclass from a protobuf message. ``overrides`` supplies the fields that the message does not have."""
+    readers = _field_readers(model, type(message))  # type: ignore[arg-type]
+    return model(**{name: read(message) for name, read in readers.items()}, **overrides)
+
+
+def version_vector(entries: Iterable[pb.VersionVectorEntry]) -> dict[str, int]:
+    return {entry.origin: entry.last_id for entry in entries}
+
+
+def settings(entries: Iterable[pb.Setting]) -> dict[str, float]:
+    return {entry.name: entry.value for entry in entries}
+
+
+def active_fault(fault: npb.Fault) -> models.ActiveFault:
+    return convert(models.ActiveFault, fault, kind=FaultKind(fault.WhichOneof("kind") or "unspecified"))
+
+
+def network_event(event: npb.NetworkEvent) -> models.NetworkEvent:
+    payload = event.WhichOneof("payload") or "unspecified"
+    return convert(models.NetworkEvent, event, kind=NetworkEventKind("node" if payload == "change" else payload))
+
+
+def trace_events(response: pb.WatchEventsResponse) -> list[models.TraceEvent]:
+    return [convert(models.TraceEvent, response.event)] if response.HasField("event") else []
+
+
+def network_events(response: npb.WatchNetworkResponse) -> list[models.NetworkEvent]:
+    return [network_event(event) for event in response.batch.events]
+
+
+def network_info(response: npb.GetNetworkResponse) -> models.NetworkInfo:
+    return convert(
+        models.NetworkInfo,
+        response.network,
+        nodes=[convert(models.NodeStatus, node) for node in response.nodes],
+        links=[convert(models.Link, link) for link in response.links],
+        faults=[active_fault(fault) for fault in response.faults],
+        settings=settings(response.settings),
+    )
+
+
+def report(response: npb.GetReportResponse) -> models.Report:
+    result = convert(models.RunResult, response.result)
+    return convert(models.Report, response.report, result=result, digest=response.digest, json=response.json)
+
+
+_DICT_CONVERTERS: dict[str, _Converter] = {"VersionVectorEntry": version_vector, "Setting": settings}
+
+
+@cache
+def _field_readers(model: type, message_type: type[ProtoMessage]) -> dict[str, _Converter]:
+    """Returns a function for each dataclass field that reads the field's value from a protobuf message."""
+    fields = message_type.DESCRIPTOR.fields_by_name
+    return {name: _field_reader(hint, fields[name]) for name, hint in get_type_hints(model).items() if name in fields}
+
+
+def _field_reader(hint: Any, field: Any) -> _Converter:
+    get = attrgetter(field.name)
+    if NoneType in get_args(hint):
+        convert_present = _value_converter(get_args(hint)[0], field)
+        return lambda message: convert_present(get(message)) if message.HasField(field.name) else None
+    convert_value = _value_converter(hint, field)
+    return lambda message: convert_value(get(message))
+
+
+def _value_converter(hint: Any, field: Any) -> _Converter:
+    if get_origin(hint) is dict:
+        return _DICT_CONVERTERS.get(field.message_type.name, dict)
+    if get_origin(hint) is list:
+        convert_item = _value_converter(get_args(hint)[0], field)
+        return lambda items: [convert_item(item) for item in items]
+    if issubclass(hint, Enum):
+        prefix = enum_prefix(field.enum_type)
+        members = {
+            value.number: hint.__members__.get(value.name.removeprefix(prefix)) for value in field.enum_type.values
+        }
+        return lambda number: members.get(number) or hint["UNSPECIFIED"]
+    if field.message_type is None:
+        return lambda value: value
+    if hint is datetime:
+        return lambda timestamp: timestamp.ToDatetime(timezone.utc)
+    if hint is float:
+        return lambda duration: duration.ToNanoseconds() / 1e9
+    return partial(convert, hint)

@@ -1,0 +1,51 @@
+"""Streams of trace events and network events."""
+
+from __future__ import annotations
+
+from collections import deque
+from collections.abc import AsyncIterator, Callable, Iterable
+from types import TracebackType
+from typing import Any, Generic, TypeVar
+
+from peerster.aio._channel import Stream
+
+Event = TypeVar("Event")
+
+
+class EventStream(AsyncIterator[Event], Generic[Event]):
+    """An iterator over events, returned by ``Node.events`` and ``Network.events``.
+
+    If no event arrives within the timeout, iteration raises PeersterError with reason TIMED_OUT and the stream remains
+    usable. Unlike a ``Watch``, the stream does not reconnect and does not advance virtual time.
+
+    Attributes:
+        missed_event_count: Number of events that the server skipped because this reader fell behind.
+    """
+
+    def __init__(self, responses: Stream[Any], extract_events: Callable[[Any], Iterable[Event]]) -> None:
+        self.missed_event_count = 0
+        self._responses = responses
+        self._extract_events = extract_events
+        self._buffer: deque[Event] = deque()
+
+    def __repr__(self) -> str:
+        return f"<EventStream missed_event_count={self.missed_event_count}>"
+
+    async def __aenter__(self) -> EventStream[Event]:
+        return self
+
+    async def __aexit__(
+        self, exc_type: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
+    ) -> None:
+        self.close()
+
+    async def __anext__(self) -> Event:
+        while not self._buffer:
+            response = await anext(self._responses)
+            self.missed_event_count += response.missed_event_count
+            self._buffer.extend(self._extract_events(response))
+        return self._buffer.popleft()
+
+    def close(self) -> None:
+        """Cancels the subscription and ends the iteration."""
+        self._responses.close()

@@ -1,0 +1,249 @@
+"""Enums that appear in results and options.
+
+Every member is also a string, so ``Engine.LOCAL == "local"`` is true and options accept either form. ``UNSPECIFIED``
+represents a field that is unset or a value that this version of the client does not recognize.
+"""
+
+from __future__ import annotations
+
+from enum import Enum
+
+
+class _StrEnum(str, Enum):
+    """Backport of ``enum.StrEnum``, which requires Python 3.11."""
+
+    def __str__(self) -> str:
+        return str(self.value)
+
+    def __repr__(self) -> str:
+        return f"{type(self).__name__}.{self.name}"
+
+
+class Engine(_StrEnum):
+    """The component that runs the nodes of a network."""
+
+    UNSPECIFIED = "unspecified"
+    EMULATED = "emulated"
+    """Deterministic simulation in virtual time."""
+    LOCAL = "local"
+    """UDP sockets within the server process."""
+    PROCESSES = "processes"
+    """One operating system process per node."""
+    ATTACHED = "attached"
+    """Nodes that are already running (docs/attached.md)."""
+
+
+class ProgramInterface(_StrEnum):
+    """How the nodes of an external program communicate with their network."""
+
+    UNSPECIFIED = "unspecified"
+    SOCKETS = "sockets"
+    """UDP sockets, on the processes engine."""
+    STDIO = "stdio"
+    """JSON Lines on standard input and output, on the emulated engine (docs/stdio-nodes.md)."""
+    MAELSTROM = "maelstrom"
+    """Maelstrom's protocol, on the processes engine (docs/maelstrom.md)."""
+
+
+class NodeState(_StrEnum):
+    """The lifecycle state of a node in a network."""
+
+    UNSPECIFIED = "unspecified"
+    UP = "up"
+    """The node is running."""
+    PAUSED = "paused"
+    """The node handles no packets or timers until it is resumed."""
+    DOWN = "down"
+    """The node was killed and can be restarted."""
+    REMOVED = "removed"
+    """The node was permanently removed."""
+
+
+class NodeChange(_StrEnum):
+    """A transition between node states."""
+
+    UNSPECIFIED = "unspecified"
+    ADDED = "added"
+    """The node joined the network."""
+    CRASHED = "crashed"
+    """The node was killed or crashed."""
+    RESTARTED = "restarted"
+    """The node restarted and kept its memory."""
+    RESTARTED_WITHOUT_STATE = "restarted_without_state"
+    """The node restarted and lost its memory."""
+    PAUSED = "paused"
+    """The node was paused."""
+    RESUMED = "resumed"
+    """The node was resumed."""
+    REMOVED = "removed"
+    """The node was permanently removed."""
+
+
+class MessageKind(_StrEnum):
+    """The delivery mode of a message."""
+
+    UNSPECIFIED = "unspecified"
+    RUMOR = "rumor"
+    """A message that gossip delivers to every node."""
+    SIMPLE = "simple"
+    """A message that is broadcast in simple mode, without an ID."""
+    PRIVATE = "private"
+    """A message that is routed to one destination."""
+
+
+class PeerDialect(_StrEnum):
+    """The packet encoding that a peer uses."""
+
+    UNSPECIFIED = "unspecified"
+    COURSE = "course"
+    """The encoding of the EPFL course (CS-438)."""
+    REFERENCE = "reference"
+    """The encoding of the reference implementation, ageapps/Peerster."""
+    PEERSTER = "peerster"
+    """The course encoding with Peerster's extensions."""
+
+
+class SyncMode(_StrEnum):
+    """When a node considers a message stored."""
+
+    UNSPECIFIED = "unspecified"
+    ALWAYS = "always"
+    """After the message is synced to disk. The message survives a power failure."""
+    INTERVAL = "interval"
+    """After the message is written. A power failure can lose the last 100 ms."""
+
+
+class SearchEndReason(_StrEnum):
+    """Why a file search ended."""
+
+    UNSPECIFIED = "unspecified"
+    FOUND = "found"
+    """The search found two full matches."""
+    EXHAUSTED = "exhausted"
+    """Replies stopped arriving before the search found two full matches."""
+    CANCELED = "canceled"
+    """A client canceled the search."""
+
+
+class EventKind(_StrEnum):
+    """The type of an event in a node's trace."""
+
+    UNSPECIFIED = "unspecified"
+    CLIENT = "client"
+    """The node accepted a message from a client."""
+    SIMPLE = "simple"
+    """The node received a simple message."""
+    RUMOR = "rumor"
+    """The node received a rumor, which may be a duplicate."""
+    STATUS = "status"
+    """The node received a Status packet."""
+    MONGERING = "mongering"
+    """The node sent a rumor."""
+    COIN = "coin"
+    """The node flipped a coin to decide whether to continue mongering."""
+    IN_SYNC = "in_sync"
+    """A peer has the same rumors as the node."""
+    PEER_DISCOVERED = "peer_discovered"
+    """The node discovered a peer."""
+    PEER_REMOVED = "peer_removed"
+    """A peer was removed or evicted."""
+    COLLISION = "collision"
+    """A rumor arrived with a known origin and ID but a different text."""
+    DROPPED = "dropped"
+    """The node dropped a packet."""
+    RELEASED = "released"
+    """The node accepted a buffered rumor after its predecessors arrived."""
+    ROUTE = "route"
+    """The node updated its route to an origin."""
+    PRIVATE = "private"
+    """The node received a private message addressed to it."""
+    DOWNLOADING = "downloading"
+    """The node requested a chunk or a metafile for the first time."""
+    RECONSTRUCTED = "reconstructed"
+    """A download completed."""
+    DOWNLOAD_FAILED = "download_failed"
+    """A download failed or was canceled."""
+    FOUND = "found"
+    """A search found a file, or additional chunks of a file."""
+    SEARCH_FINISHED = "search_finished"
+    """A search found two full matches."""
+    SEARCH_ENDED = "search_ended"
+    """A search stopped sending requests."""
+    NAME_CONFLICT = "name_conflict"
+    """Another node publishes rumors under this node's name."""
+    FORKED = "forked"
+    """An origin signed two conflicting messages."""
+
+
+class NetworkEventKind(_StrEnum):
+    """The type of an event in a network."""
+
+    UNSPECIFIED = "unspecified"
+    PACKET = "packet"
+    """A node sent a packet."""
+    ACCEPTED = "accepted"
+    """A node accepted a new rumor."""
+    NODE = "node"
+    """A node changed state."""
+    LINK = "link"
+    """A link was added or removed."""
+    FAULT = "fault"
+    """A fault was injected or healed."""
+    TRACE = "trace"
+    """A node recorded an event in its trace."""
+
+
+class FaultKind(_StrEnum):
+    """The type of a fault. See ``peerster.faults``."""
+
+    UNSPECIFIED = "unspecified"
+    LOSS = "loss"
+    """Independent packet loss."""
+    BURST_LOSS = "burst_loss"
+    """Packet loss in bursts."""
+    DELAY = "delay"
+    """Additional latency."""
+    DUPLICATION = "duplication"
+    """Duplicated packets."""
+    CORRUPTION = "corruption"
+    """Packets with a flipped bit."""
+    BANDWIDTH = "bandwidth"
+    """A bandwidth limit."""
+    LINK_FAILURE = "link_failure"
+    """Loss of all packets, for example in a partition."""
+    SLOW = "slow"
+    """Slow packet processing at a node."""
+
+
+class ObstacleKind(_StrEnum):
+    """Why a rumor has not reached a node."""
+
+    UNSPECIFIED = "unspecified"
+    NODE_DOWN = "node_down"
+    """The node is down."""
+    NODE_PAUSED = "node_paused"
+    """The node is paused."""
+    NO_REPLICA = "no_replica"
+    """No running node has the rumor."""
+    NO_PATH = "no_path"
+    """No path of links and running nodes leads from a replica to the node."""
+    LINK_FAILURE = "link_failure"
+    """A fault drops all packets on a link that could deliver the rumor."""
+    PACKET_LOSS = "packet_loss"
+    """A fault drops some packets on a link that could deliver the rumor."""
+    WAITING = "waiting"
+    """A neighbor has the rumor and will send it no later than its next anti-entropy round."""
+    IN_FLIGHT = "in_flight"
+    """The rumor has not yet reached the nodes between the replicas and the node."""
+
+
+class Outcome(_StrEnum):
+    """The outcome of a run (docs/outcomes.md)."""
+
+    UNSPECIFIED = "UNSPECIFIED"
+    PASS = "PASS"
+    """All assertions and protocol requirements held."""
+    FAIL = "FAIL"
+    """An assertion or a protocol requirement was violated."""
+    INVALID = "INVALID"
+    """The result is unreliable, for example because the machine was overloaded."""

@@ -1,0 +1,769 @@
+"""Result types returned by the client.
+
+The types are frozen dataclasses that mirror the messages in docs/api.md. Durations are seconds, timestamps are
+timezone-aware datetimes in UTC, and a version vector maps each origin to the highest ID up to which a node has every
+rumor.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from datetime import datetime
+
+from peerster.enums import (
+    Engine,
+    EventKind,
+    FaultKind,
+    MessageKind,
+    NetworkEventKind,
+    NodeChange,
+    NodeState,
+    ObstacleKind,
+    Outcome,
+    PeerDialect,
+    SearchEndReason,
+    SyncMode,
+)
+
+
+@dataclass(frozen=True)
+class Message:
+    """A message in a node's log.
+
+    Attributes:
+        kind: Delivery mode.
+        origin: Name of the node that published the message.
+        id: Sequence number within the origin, starting at 1. 0 for simple and private messages.
+        text: Payload.
+        received_from: Address of the peer that first delivered the message. Empty if this node published it.
+        accept_time: Time at which this node accepted the message.
+        offset: Position in this node's log, starting at 1.
+        destination: Recipient of a private message. Empty for other messages.
+        resume_token: Opaque token that resumes a watch after this message.
+        node: Name of the node that accepted the message. Set only by ``Network.watch``.
+        epoch: Distinguishes rumors if the origin lost its state and reused IDs. None outside a network.
+    """
+
+    kind: MessageKind
+    origin: str
+    id: int
+    text: str
+    received_from: str
+    accept_time: datetime | None
+    offset: int
+    destination: str
+    resume_token: str
+    node: str
+    epoch: int | None
+
+    def __repr__(self) -> str:
+        node = f", node={self.node!r}" if self.node else ""
+        destination = f", destination={self.destination!r}" if self.destination else ""
+        header = f"kind={self.kind!r}, origin={self.origin!r}, id={self.id}"
+        return f"Message({header}, text={self.text!r}{destination}{node})"
+
+
+@dataclass(frozen=True)
+class SentMessage:
+    """The result of ``Node.send``. Pass it to ``Node.await_message`` to wait for delivery.
+
+    Attributes:
+        origin: Name of the node that published the message.
+        id: Sequence number of the rumor. 0 for simple and private messages.
+        resume_token: Opaque token that resumes a watch on the sending node after this message.
+    """
+
+    origin: str
+    id: int
+    resume_token: str
+
+
+@dataclass(frozen=True)
+class Peer:
+    """A node to which another node sends packets directly.
+
+    Attributes:
+        address: Gossip address of the peer.
+        configured: True if a user added the peer, false if the node discovered it from a packet.
+        last_heard_time: Time of the last packet from the peer. None if no packet has arrived.
+        dialect: Packet encoding of the peer. UNSPECIFIED until the peer has sent a Status packet.
+    """
+
+    address: str
+    configured: bool
+    last_heard_time: datetime | None
+    dialect: PeerDialect
+
+
+@dataclass(frozen=True)
+class Route:
+    """An entry in a node's routing table.
+
+    Attributes:
+        destination: Name of the destination node.
+        next_hop: Address of the peer to which packets for the destination are sent.
+        rumor_id: ID of the rumor that established the route. 0 if another packet established it.
+    """
+
+    destination: str
+    next_hop: str
+    rumor_id: int
+
+
+@dataclass(frozen=True)
+class PacketCount:
+    """A node's traffic for one packet type.
+
+    Attributes:
+        kind: Packet type, for example ``"rumor"`` or ``"status"``.
+        packets_in: Number of valid packets received.
+        bytes_in: Total size of the received packets.
+        packets_out: Number of packets sent.
+        bytes_out: Total size of the sent packets.
+    """
+
+    kind: str
+    packets_in: int
+    bytes_in: int
+    packets_out: int
+    bytes_out: int
+
+
+@dataclass(frozen=True)
+class DropCount:
+    """The number of packets that a node dropped for one reason.
+
+    Attributes:
+        reason: Reason, for example ``"malformed"``. See docs/protocol.md for the list.
+        count: Number of dropped packets.
+    """
+
+    reason: str
+    count: int
+
+
+@dataclass(frozen=True)
+class Counters:
+    """A node's traffic counters since it started.
+
+    Attributes:
+        packets: Traffic by packet type.
+        drops: Dropped packets by reason.
+        send_error_count: Number of packets that the socket failed to send.
+        receive_buffer_error_count: Machine-wide number of UDP receive buffer overflows. None if the system does not
+            report it.
+    """
+
+    packets: list[PacketCount]
+    drops: list[DropCount]
+    send_error_count: int
+    receive_buffer_error_count: int | None
+
+
+@dataclass(frozen=True)
+class Storage:
+    """A node's persistent storage.
+
+    Attributes:
+        data_directory: Directory that contains the log.
+        sync_mode: When the node considers a message stored.
+    """
+
+    data_directory: str
+    sync_mode: SyncMode
+
+
+@dataclass(frozen=True)
+class Signing:
+    """A node's message signing state.
+
+    Attributes:
+        public_key: Ed25519 public key, in hexadecimal.
+        forked_origins: Origins that have signed conflicting messages.
+    """
+
+    public_key: str
+    forked_origins: list[str]
+
+
+@dataclass(frozen=True)
+class NodeInfo:
+    """A node's identity, settings and counters.
+
+    Attributes:
+        name: Name of the node, which is the origin of its messages.
+        incarnation: Identifier of the log. It changes when the node starts without its previous log.
+        gossip_address: Address at which peers reach the node.
+        ui_address: Address of the node's own gRPC API. Empty if the node has none.
+        version: Version of Peerster.
+        strategy: Dissemination strategy: ``"tree"``, ``"mongering"``, ``"simple"`` or the path of a custom strategy.
+        settings: Protocol settings by name, in the units listed in docs/settings.md.
+        start_time: Time at which the node started.
+        counters: Traffic counters.
+        resume_token: Opaque token that resumes a watch after the last message in the log.
+        oldest_offset: Offset of the oldest message that the log retains.
+        storage: Persistent storage. None if the log is only in memory.
+        signing: Signing state. None if the node does not sign messages.
+    """
+
+    name: str
+    incarnation: str
+    gossip_address: str
+    ui_address: str
+    version: str
+    strategy: str
+    settings: dict[str, float]
+    start_time: datetime | None
+    counters: Counters
+    resume_token: str
+    oldest_offset: int
+    storage: Storage | None
+    signing: Signing | None
+
+
+@dataclass(frozen=True)
+class File:
+    """A file that a node shares or downloads.
+
+    Attributes:
+        name: Base name of the file.
+        metahash: Identifier of the file, as 64 hexadecimal digits.
+        size_bytes: Size of the file. 0 until the size is known.
+        chunk_count: Number of 8 KiB chunks in the file.
+        stored_chunk_count: Number of chunks that the node has.
+    """
+
+    name: str
+    metahash: str
+    size_bytes: int
+    chunk_count: int
+    stored_chunk_count: int
+
+
+@dataclass(frozen=True)
+class SearchMatch:
+    """A file that a search found on another node.
+
+    Attributes:
+        file_name: Name of the file on that node.
+        metahash: Identifier of the file, as 64 hexadecimal digits.
+        node: Name of the node that has the file.
+        chunks: Indexes of the chunks that the node has, starting at 1.
+        chunk_count: Number of chunks in the whole file.
+    """
+
+    file_name: str
+    metahash: str
+    node: str
+    chunks: list[int]
+    chunk_count: int
+
+
+@dataclass(frozen=True)
+class SearchEnded:
+    """The final state of a search.
+
+    Attributes:
+        reason: Why the search ended.
+        full_match_count: Number of complete copies found.
+    """
+
+    reason: SearchEndReason
+    full_match_count: int
+
+
+@dataclass(frozen=True)
+class DownloadSource:
+    """A node from which a download requests chunks.
+
+    Attributes:
+        name: Name of the node.
+        block_count: Number of chunks and metafiles received from the node.
+        unresponsive: True if the node has stopped responding.
+    """
+
+    name: str
+    block_count: int
+    unresponsive: bool
+
+
+@dataclass(frozen=True)
+class DownloadProgress:
+    """A progress update for a download.
+
+    Attributes:
+        stored_chunk_count: Number of chunks received.
+        chunk_count: Number of chunks in the file. 0 until the metafile arrives.
+        received_bytes: Number of bytes received.
+        bytes_per_second: Transfer rate since the previous update.
+        sources: Nodes from which chunks are requested.
+    """
+
+    stored_chunk_count: int
+    chunk_count: int
+    received_bytes: int
+    bytes_per_second: float
+    sources: list[DownloadSource]
+
+
+@dataclass(frozen=True)
+class TraceEvent:
+    """An event in a node's trace. Fields that do not apply to the event's kind are empty, 0 or None.
+
+    Attributes:
+        kind: Type of the event.
+        time: Time of the event.
+        peer: Address of the peer involved.
+        origin: Origin of the message. For DOWNLOADING and FOUND, the node that has the file.
+        id: ID of the rumor.
+        text: Payload of the message.
+        accepted: For RUMOR, true if the rumor was new and the node accepted it.
+        heads: For COIN, true if mongering continues.
+        version_vector: For STATUS, the received version vector.
+        reason: For DROPPED, the reason.
+        size_bytes: For DROPPED, the size of the packet.
+        destination: For CLIENT, the recipient of a private message.
+        hop_limit: For PRIVATE, the remaining hop limit.
+        file_name: Name of the file involved.
+        metahash: Identifier of the file involved.
+        chunk: For DOWNLOADING, the chunk index starting at 1, or 0 for the metafile.
+        found: For FOUND, the match.
+        search_id: For SEARCH_FINISHED and SEARCH_ENDED, the ID of the search.
+        search_end_reason: For SEARCH_ENDED, the reason.
+    """
+
+    kind: EventKind
+    time: datetime | None
+    peer: str
+    origin: str
+    id: int
+    text: str
+    accepted: bool
+    heads: bool
+    version_vector: dict[str, int]
+    reason: str
+    size_bytes: int
+    destination: str
+    hop_limit: int
+    file_name: str
+    metahash: str
+    chunk: int
+    found: SearchMatch | None
+    search_id: int
+    search_end_reason: SearchEndReason
+
+
+@dataclass(frozen=True)
+class NodeStatus:
+    """The state and addresses of a node in a network.
+
+    Attributes:
+        name: Name of the node.
+        state: Lifecycle state.
+        gossip_address: Address at which peers reach the node.
+        ui_address: Address of the node's own gRPC API. Empty if the node has none.
+        link_count: Number of links to other nodes.
+    """
+
+    name: str
+    state: NodeState
+    gossip_address: str
+    ui_address: str
+    link_count: int
+
+
+@dataclass(frozen=True)
+class Link:
+    """An undirected link between two nodes.
+
+    Attributes:
+        a: Name of one endpoint.
+        b: Name of the other endpoint.
+    """
+
+    a: str
+    b: str
+
+
+@dataclass(frozen=True)
+class ActiveFault:
+    """A fault that has been injected and not yet healed.
+
+    Attributes:
+        id: Identifier to pass to ``Network.heal``.
+        kind: Type of the fault.
+        description: Human-readable summary, for example ``"loss of 20% on all links"``.
+        duration: Seconds after which the fault heals automatically. None if it lasts until it is healed.
+    """
+
+    id: str
+    kind: FaultKind
+    description: str
+    duration: float | None
+
+
+@dataclass(frozen=True)
+class NetworkInfo:
+    """A snapshot of a network.
+
+    Attributes:
+        name: Name of the network, unique within its server.
+        engine: Engine that runs the nodes.
+        seed: Seed for all randomness.
+        time: Seconds of network time since creation.
+        create_time: Wall-clock time of creation.
+        node_count: Number of nodes, excluding removed nodes.
+        up_node_count: Number of running nodes.
+        link_count: Number of links.
+        active_fault_count: Number of active faults.
+        scheduled_action_count: Number of timeline actions that have not run yet.
+        speed: Seconds of network time per real second. 0 if time advances only while a call waits.
+        failure: Description of the first scheduled action that failed. Empty if none has failed.
+        strategy: Default dissemination strategy of the nodes.
+        nodes: The first 1,000 nodes. ``Network.node_statuses`` returns all nodes.
+        links: The first 10,000 links.
+        faults: Active faults.
+        settings: Protocol settings by name, in the units listed in docs/settings.md.
+    """
+
+    name: str
+    engine: Engine
+    seed: int
+    time: float
+    create_time: datetime | None
+    node_count: int
+    up_node_count: int
+    link_count: int
+    active_fault_count: int
+    scheduled_action_count: int
+    speed: float
+    failure: str
+    strategy: str
+    nodes: list[NodeStatus]
+    links: list[Link]
+    faults: list[ActiveFault]
+    settings: dict[str, float]
+
+
+@dataclass(frozen=True)
+class PacketEvent:
+    """A packet that a node sent.
+
+    Attributes:
+        receiver: Name of the node to which the packet was sent.
+        kind: Packet type, for example ``"rumor"`` or ``"status"``.
+        size_bytes: Size of the packet, excluding IP and UDP headers.
+        lost: True if the link dropped the packet.
+        delay: Transit time in seconds. 0 if the time is unknown.
+    """
+
+    receiver: str
+    kind: str
+    size_bytes: int
+    lost: bool
+    delay: float
+
+
+@dataclass(frozen=True)
+class AcceptedEvent:
+    """A new rumor that a node accepted.
+
+    Attributes:
+        origin: Name of the node that published the rumor.
+        id: ID of the rumor.
+        sender: Name of the node that delivered the rumor. Empty at the origin.
+    """
+
+    origin: str
+    id: int
+    sender: str
+
+
+@dataclass(frozen=True)
+class LinkEvent:
+    """A link that was added or removed.
+
+    Attributes:
+        peer: Name of the other endpoint.
+        up: True if the link was added.
+    """
+
+    peer: str
+    up: bool
+
+
+@dataclass(frozen=True)
+class FaultEvent:
+    """A fault that was injected or healed.
+
+    Attributes:
+        id: Identifier of the fault.
+        active: True if the fault was injected.
+    """
+
+    id: str
+    active: bool
+
+
+@dataclass(frozen=True)
+class NetworkEvent:
+    """An event in a network. Only the payload field that corresponds to ``kind`` is set.
+
+    Attributes:
+        kind: Type of the event.
+        offset: Position in the network's event sequence, starting at 1.
+        time: Network time of the event, in seconds.
+        node: Name of the node at which the event occurred. Empty for FAULT.
+        packet: Payload for PACKET.
+        accepted: Payload for ACCEPTED.
+        change: Payload for NODE.
+        link: Payload for LINK.
+        fault: Payload for FAULT.
+        trace: Payload for TRACE.
+    """
+
+    kind: NetworkEventKind
+    offset: int
+    time: float
+    node: str
+    packet: PacketEvent | None
+    accepted: AcceptedEvent | None
+    change: NodeChange | None
+    link: LinkEvent | None
+    fault: FaultEvent | None
+    trace: TraceEvent | None
+
+
+@dataclass(frozen=True)
+class Obstacle:
+    """One reason why a rumor has not reached a node.
+
+    Attributes:
+        kind: Type of the obstacle.
+        description: Human-readable summary.
+        link: Affected link, with the replica's side first.
+        fault_id: Identifier of the responsible fault, if any.
+        loss: For PACKET_LOSS, the loss probability from 0 to 1.
+        next_anti_entropy: Seconds until the replica's next anti-entropy round. None if the time is unknown.
+    """
+
+    kind: ObstacleKind
+    description: str
+    link: Link | None
+    fault_id: str
+    loss: float
+    next_anti_entropy: float | None
+
+
+@dataclass(frozen=True)
+class MissingRumors:
+    """A range of rumors from one origin that a node is missing.
+
+    Attributes:
+        node: Name of the node that is missing the rumors.
+        origin: Name of the node that published the rumors.
+        first_id: First missing ID.
+        last_id: Last missing ID.
+        replicas: Names of up to 10 running nodes that have the first missing rumor.
+        replica_count: Number of running nodes that have the first missing rumor.
+        obstacles: Up to 10 reasons why the rumors are missing.
+    """
+
+    node: str
+    origin: str
+    first_id: int
+    last_id: int
+    replicas: list[str]
+    replica_count: int
+    obstacles: list[Obstacle]
+
+
+@dataclass(frozen=True)
+class Explanation:
+    """The result of ``Network.explain``. ``str()`` returns the description.
+
+    Attributes:
+        converged: True if no rumor is missing.
+        description: Human-readable explanation, with one line per range of missing rumors.
+        missing: The first 100 ranges of missing rumors.
+        missing_count: Total number of ranges.
+    """
+
+    converged: bool
+    description: str
+    missing: list[MissingRumors]
+    missing_count: int
+
+    def __str__(self) -> str:
+        return self.description
+
+
+@dataclass(frozen=True)
+class Evidence:
+    """A packet that demonstrates a violation.
+
+    Attributes:
+        time: Network time of the packet, in seconds.
+        sender: Name of the sending node.
+        receiver: Name of the receiving node.
+        summary: Human-readable contents.
+        payload_hex: Payload in hexadecimal, truncated if it is long.
+    """
+
+    time: float
+    sender: str
+    receiver: str
+    summary: str
+    payload_hex: str
+
+
+@dataclass(frozen=True)
+class OutputLine:
+    """A line that a node printed.
+
+    Attributes:
+        time: Network time of the line, in seconds.
+        text: Contents, truncated if the line is long.
+    """
+
+    time: float
+    text: str
+
+
+@dataclass(frozen=True)
+class Violation:
+    """A breach of a requirement in docs/protocol.md.
+
+    Attributes:
+        requirement: Identifier of the requirement, for example ``"G5"``.
+        statement: Summary of the requirement.
+        node: Name of the offending node.
+        time: Network time of the violation, in seconds.
+        description: What the node did.
+        count: Number of occurrences.
+        evidence: Packets that demonstrate the violation, oldest first.
+        output_lines: Lines that the node printed around the last of those packets.
+    """
+
+    requirement: str
+    statement: str
+    node: str
+    time: float
+    description: str
+    count: int
+    evidence: list[Evidence]
+    output_lines: list[OutputLine]
+
+
+@dataclass(frozen=True)
+class RunResult:
+    """The outcome of a run (docs/outcomes.md). ``str()`` returns the outcome and the reasons, one per line.
+
+    Attributes:
+        outcome: PASS, FAIL or INVALID.
+        reasons: Why the outcome is not PASS. Failures that the caller reported come first.
+        violations: Protocol violations. Empty on the emulated engine, which does not check traffic.
+        check_counts: Number of successful checks for each requirement.
+        machine_problems: Why the machine could not produce a reliable result. Empty if it could.
+    """
+
+    outcome: Outcome
+    reasons: list[str] = field(default_factory=list)
+    violations: list[Violation] = field(default_factory=list)
+    check_counts: dict[str, int] = field(default_factory=dict)
+    machine_problems: list[str] = field(default_factory=list)
+
+    @property
+    def exit_code(self) -> int:
+        """The exit status that ``peerster network run`` uses: 0 for PASS, 1 for FAIL and 3 for INVALID."""
+        return {Outcome.PASS: 0, Outcome.FAIL: 1}.get(self.outcome, 3)
+
+    def __str__(self) -> str:
+        return "\n".join([self.outcome.value, *self.reasons])
+
+
+@dataclass(frozen=True)
+class CoverageTime:
+    """The time that rumors took to reach a fraction of the running nodes.
+
+    Attributes:
+        fraction: Fraction of all rumor and node pairs, from 0 to 1.
+        time: Seconds since publication. None if the fraction has not been reached.
+    """
+
+    fraction: float
+    time: float | None
+
+
+@dataclass(frozen=True)
+class PacketTotal:
+    """A network's traffic for one packet type.
+
+    Attributes:
+        kind: Packet type, for example ``"rumor"`` or ``"status"``.
+        packet_count: Number of packets sent.
+        total_bytes: Total size of the packets, excluding IP and UDP headers.
+    """
+
+    kind: str
+    packet_count: int
+    total_bytes: int
+
+
+@dataclass(frozen=True)
+class Report:
+    """A network's statistics since its creation, or since the end of its warm-up.
+
+    The per-delivery ratios are infinite if there were no deliveries.
+
+    Attributes:
+        version: Version of Peerster.
+        seed: Seed of the network.
+        engine: Engine of the network.
+        time: Length of the measured period, in seconds.
+        up_node_count: Number of running nodes.
+        rumor_count: Number of rumors published.
+        delivery_count: Number of rumors that nodes accepted from other nodes.
+        coverage: Delivery latency percentiles.
+        residue: Fraction of rumor and node pairs that are undelivered.
+        packets: Traffic by packet type.
+        lost_packet_count: Number of packets that links dropped.
+        packets_per_delivery: Packets sent per delivery.
+        bytes_per_delivery: Bytes sent per delivery, excluding IP and UDP headers.
+        bytes_with_headers_per_delivery: Bytes sent per delivery, including IP and UDP headers.
+        redundancy: Received packets that contained only duplicate rumors, per delivery.
+        max_hops: Longest delivery path, in links. 0 if the length is unknown.
+        lower_bound_payloads: Minimum number of rumor transmissions needed to reach every node.
+        lower_bound_hops: Minimum number of hops needed to reach the farthest node.
+        lower_bound_time: Minimum time needed to reach the last node, in seconds. None if the bound is unknown.
+        rumors_per_delivery: Rumors sent per delivery. One packet can carry several rumors.
+        max_packets_per_node: Number of packets that the busiest node sent.
+        result: Outcome of the run so far.
+        digest: SHA-256 digest of the run. Empty unless the network was created with ``digest``.
+        json: The full report as a JSON document.
+    """
+
+    version: str
+    seed: int
+    engine: Engine
+    time: float
+    up_node_count: int
+    rumor_count: int
+    delivery_count: int
+    coverage: list[CoverageTime]
+    residue: float
+    packets: list[PacketTotal]
+    lost_packet_count: int
+    packets_per_delivery: float
+    bytes_per_delivery: float
+    bytes_with_headers_per_delivery: float
+    redundancy: float
+    max_hops: int
+    lower_bound_payloads: int
+    lower_bound_hops: int
+    lower_bound_time: float | None
+    rumors_per_delivery: float
+    max_packets_per_node: int
+    result: RunResult
+    digest: str
+    json: str = field(repr=False)
