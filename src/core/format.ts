@@ -24,7 +24,8 @@ export function formatPercent(fraction: number): string {
 /** Formats a number with three significant digits, as an integer from 100 up, and with an exponent below 0.0001. */
 export function formatNumber(value: number): string {
   if (!Number.isFinite(value)) return '–';
-  if (Math.abs(value) >= 100) return String(Math.round(value)).replace(/\B(?=(\d{3})+$)/g, ','); // toLocaleString takes a hundred times as long
+  // Insert the thousands separators by hand, because toLocaleString is about 100 times slower.
+  if (Math.abs(value) >= 100) return String(Math.round(value)).replace(/\B(?=(\d{3})+$)/g, ',');
   const short = Number(value.toPrecision(3));
   return short !== 0 && Math.abs(short) < 1e-4 ? short.toExponential() : String(short);
 }

@@ -1,3 +1,17 @@
+// Converts between packets and datagrams. A datagram is a protobuf GossipPacket that contains exactly one message
+// (proto/peerster/v1/gossip.proto). The entry points are `decode` and `encode`.
+//
+// Frequent messages have handwritten readers and writers: rumors, bundles and tree packets in this file, and Status
+// packets in status-message.ts. All other messages are described by field tables in message-format.ts.
+//
+// Invariants:
+// 1. The output is byte-identical to that of the Go codec used in the EPFL course (CS-438). Fields are written in
+//    ascending order, including zeros and empty strings.
+// 2. Decoding never throws, whatever the input.
+//
+// A rumor with unknown fields keeps its original encoding and is forwarded unchanged. All calls share one reader and
+// one scratch buffer, which is safe because the codec is synchronous.
+
 import { areEqual } from '../core/hashing/hash.js';
 import type { DropReason } from '../core/protocol/events.js';
 import { LIMITS } from '../core/protocol/limits.js';
@@ -33,19 +47,7 @@ import {
 } from './protobuf.js';
 import { readStatus, sizeOfList, writeStatus } from './status-message.js';
 
-/**
- * Packets ⇄ datagrams. A datagram is a GossipPacket of protobuf that holds one message (proto/peerster/v1/gossip.proto): `decode` and `encode` are the way in and
- * out. Rumors, bundles of them and trees have each a function that reads them and one that writes them, as Statuses have (status-message.ts); the others are tables of their
- * fields (message-format.ts).
- *
- * Must hold: what is written is byte for byte what the course's Go codec writes, zeros and empty texts included, with its fields in ascending order; and
- * reading never throws, whatever came.
- *
- * May surprise: a rumor with fields that this program does not know keeps its own bytes, and is passed on as it came. One reader serves all calls, as
- * reading is synchronous.
- */
-
-/** Numbers of GossipPacket's fields (proto/peerster/v1/gossip.proto). */
+/** The GossipPacket field number of each packet kind (proto/peerster/v1/gossip.proto). */
 export const FIELD_OF = {
   simple: 1,
   rumor: 2,
@@ -60,10 +62,10 @@ export const FIELD_OF = {
   strategyMessage: 20,
 } as const satisfies Record<(Packet | Bundle)['kind'], number>;
 
-/** Of the StrategyMessage that follows a Status in the same packet: field 21. Others skip it. */
+/** Tag of field 21, a StrategyMessage that accompanies a Status. Nodes without this extension skip the field. */
 const GREETED_TAG = 0xaa;
 
-/** Bit n: GossipPacket has a field n. */
+/** Bit mask of the known GossipPacket fields. Bit n is set if field n exists. */
 const FIELDS =
   0b1_1111_1110 |
   (1 << FIELD_OF.bundle) |
@@ -73,15 +75,23 @@ const FIELDS =
 
 const reader = new ProtobufReader();
 
-/** Bytes. Small enough that a datagram that is kept keeps little else alive. */
+/**
+ * Size of the buffers that small datagrams share, in bytes. The size is modest because one retained datagram keeps its
+ * whole slab alive.
+ */
 const SLAB = 16_384;
 const SMALL = SLAB / 8;
 let slab = new Uint8Array(SLAB);
 let slabUsed = 0;
 
 /**
- * A datagram's packet, or why it is dropped: 'oversize', 'malformed', 'bad-message-count', 'unknown-kind', 'bad-status'. Never throws.
- * Only the data of a DataReply shares memory with `bytes`: who keeps it copies it. `dialect`: how the sender writes a PrivateMessage.
+ * Decodes a datagram. This function never throws.
+ *
+ * Only the block data in a DataReply shares memory with `bytes`. A caller that retains the data must copy it.
+ *
+ * @param dialect The sender's dialect, which determines the field order of a PrivateMessage.
+ * @returns The packet, or one of the drop reasons `oversize`, `malformed`, `bad-message-count`, `unknown-kind` and
+ *   `bad-status`.
  */
 export function decode(bytes: Uint8Array, dialect: Dialect): Packet | Bundle | DropReason {
   if (bytes.length > LIMITS.datagramBytes) return 'oversize';
@@ -114,7 +124,9 @@ export function decode(bytes: Uint8Array, dialect: Dialect): Packet | Bundle | D
   return reader.malformed ? 'malformed' : strategyMessage(strategy, content, packet);
 }
 
-/** Whether a datagram that `decode` has read is its message alone, with tag and length as `encode` writes them. */
+/**
+ * Returns whether a successfully decoded datagram consists of a single field with a canonically encoded tag and length.
+ */
 export function hasOnlyMessage(bytes: Uint8Array): boolean {
   reader.open(bytes, 0, bytes.length);
   if ((reader.tag() & 7) !== WireType.bytes) return false;
@@ -153,17 +165,20 @@ function readMessage(field: number, dialect: Dialect): Packet | Bundle | DropRea
   }
 }
 
-/** Where every packet is written first. One that is passed on may grow fivefold: a search result of two bytes gets all the fields that it lacked. */
+/**
+ * The buffer into which every packet is encoded first. It is larger than a datagram because re-encoding adds omitted
+ * fields, which can make a forwarded search reply five times as large.
+ */
 const scratch = new Uint8Array(8 * LIMITS.datagramBytes);
 
-/** Bytes of the packet's datagram. */
+/** Returns the size of the encoded packet, in bytes. */
 export function encodedSize(packet: Packet | Bundle): number {
   if (packet.kind === 'rumor') return rumorSizeInBundle(packet);
   const size = packet.kind === 'status' ? sizeOfList(packet) : undefined;
   return size === undefined ? writePacket(packet, 'course', 0) : bytesFieldSize(size);
 }
 
-/** Writes the packet's datagram into `scratch` at `at` and returns its end. */
+/** Encodes a packet into `scratch` at `offset` and returns the end offset. */
 function writePacket(packet: Packet | Bundle, dialect: Dialect, at: number): number {
   const greeting = packet.kind === 'strategyMessage' ? packet.greeting : undefined;
   const start = greeting === undefined ? at : writePacket(greeting, dialect, at);
@@ -203,7 +218,7 @@ function writeBody(packet: Packet | Bundle, dialect: Dialect, target: Uint8Array
   }
 }
 
-/** The packet's datagram, in memory that is never written again. */
+/** Encodes a packet as a datagram. The returned bytes are never overwritten, so the caller may retain them. */
 export function encode(packet: Packet | Bundle, dialect: Dialect): Uint8Array {
   const size = writePacket(packet, dialect, 0);
   if (size > SMALL) return scratch.slice(0, size);
@@ -212,7 +227,10 @@ export function encode(packet: Packet | Bundle, dialect: Dialect): Uint8Array {
   return bytes;
 }
 
-/** Small datagrams share memory: a typed array of its own costs more than all the rest of encoding (measured: 0.4 µs of 0.55). */
+/**
+ * Allocates a small datagram from a shared slab. A separate typed array would take 0.4 µs of the 0.55 µs that encoding
+ * a packet then costs.
+ */
 function allocateFromSlab(size: number): Uint8Array {
   if (size > slab.length - slabUsed) {
     slab = new Uint8Array(SLAB);
@@ -226,7 +244,9 @@ const RUMOR_ORIGIN = 0x0a;
 const RUMOR_ID = 0x10;
 const RUMOR_TEXT = 0x1a;
 const RUMOR_KNOWN = 0b1110 | (0b11_1111 << 16);
-/** The extension's fields, in tags of two bytes. `rumor-signature.ts` reads them where a node checks signatures. */
+/**
+ * The two-byte tags of the signature fields. rumor-signatures.ts parses these fields if the node verifies signatures.
+ */
 export const SIGNATURE_TAGS = {
   runId: 0x80,
   previousId: 0x88,
@@ -235,10 +255,13 @@ export const SIGNATURE_TAGS = {
   nextHash: 0xa2,
   signature: 0xaa,
 } as const;
-/** The three tags in the order in which they are written, a byte each. */
+/** The three tags of a canonically encoded rumor, in order, packed into one number. */
 const ORDER = 0x0a101a;
 
-/** The rumor's own bytes are kept where writing its fields would not give them back: a rumor is relayed as it came. */
+/**
+ * Reads a RumorMessage. The original bytes are kept if re-encoding would change them, so that the rumor can be
+ * forwarded unchanged.
+ */
 function readRumor(reader: ProtobufReader): Rumor {
   const start = reader.at;
   reader.exact = true;
@@ -258,7 +281,7 @@ function readRumor(reader: ProtobufReader): Rumor {
   return withRawBytes(rumor(origin, id, text), reader.bytes.subarray(start, reader.end));
 }
 
-/** A field that stays in the rumor's own bytes. */
+/** Validates and skips a signature field or an unknown field. The field is preserved in `Rumor.raw`. */
 function passSignatureField(reader: ProtobufReader, tag: number): void {
   const { runId, previousId, previousHash, key, nextHash, signature } = SIGNATURE_TAGS;
   reader.exact = false;
@@ -293,11 +316,14 @@ export function writeRumor(message: Rumor, target: Uint8Array, at: number): numb
   return writeTextField(target, end, RUMOR_TEXT, message.text);
 }
 
-/** Several rumors in one datagram, to be read in this order. Only for a peer that announced `Capability.bundles`. */
+/**
+ * Several rumors in one datagram, which the receiver processes in order. Sent only to peers that announced
+ * `Capability.bundles`.
+ */
 export interface Bundle {
   readonly kind: 'bundle';
   readonly rumors: readonly Rumor[];
-  /** Read after them; only for a peer that announced `Capability.trees`. */
+  /** A tree packet that is processed after the rumors. Sent only to peers that announced `Capability.trees`. */
   readonly tree: TreeStatus | undefined;
 }
 
@@ -327,7 +353,7 @@ function readBundle(reader: ProtobufReader): Bundle {
   return bundle(rumors, tree);
 }
 
-/** Bytes that one rumor adds to a bundle. */
+/** Returns the number of bytes that a rumor adds to a bundle. */
 export function rumorSizeInBundle(rumor: Rumor): number {
   return bytesFieldSize(rumorSize(rumor));
 }
@@ -343,13 +369,13 @@ function writeBundle({ rumors, tree }: Bundle, target: Uint8Array, at: number): 
   return closeField(target, body, writeTreeStatus(tree, target, body));
 }
 
-/** How many rumors a datagram holds. A text of simple mode is one, too. */
+/** Returns the number of rumors in a datagram. A simple message counts as one rumor. */
 export function countRumors(datagram: Packet | Bundle): number {
   if (datagram.kind === 'bundle') return datagram.rumors.length;
   return datagram.kind === 'rumor' || datagram.kind === 'simple' ? 1 : 0;
 }
 
-/** The packets that a datagram holds, in their order. */
+/** Returns the individual packets in a datagram, in processing order. */
 export function unbundle(datagram: Packet | Bundle): readonly Packet[] {
   if (datagram.kind === 'strategyMessage' && datagram.greeting !== undefined) return [datagram.greeting, datagram];
   if (datagram.kind !== 'bundle') return [datagram];

@@ -1,36 +1,38 @@
+// A direct-mapped cache of decoded datagrams for the emulator, in which many nodes receive identical datagrams. Packets
+// are immutable, so all nodes can share one object per rumor or Status.
+
 import { areEqual } from '../core/hashing/hash.js';
 import type { DropReason } from '../core/protocol/events.js';
 import type { Dialect, Packet } from '../core/protocol/packet.js';
 import { type Bundle, decode } from './codec.js';
 
-/** A datagram that was read, and what it said. */
+/** A datagram and the packet that it decodes to. */
 interface CachedDatagram {
   readonly bytes: Uint8Array;
   readonly packet: Packet;
 }
 
-/** Bytes of the longest datagrams that are remembered, and how many are. */
+/** Maximum size of a cached datagram, in bytes. */
 const MAX_BYTES = 2_048;
 const SLOTS = 256;
-/** Bytes of a datagram that its slot depends on. */
+/** Approximate number of bytes that are sampled from a datagram to choose its cache slot. */
 const SAMPLES = 12;
 
 /**
- * Reads datagrams for many nodes of one process: nearly all of what they say has just been said by another one. A datagram with the
- * same bytes as one read before, compared one by one, says the same, and packets are immutable, so it is the same object: a rumor
- * is then in memory once and not once a node. Only for a host that never writes into a datagram again.
+ * Decodes datagrams, and returns the cached packet if a datagram is byte-identical to a recent one. The cache retains
+ * the datagrams, so the caller must never modify them.
  */
 export class DecodeCache {
   private readonly slots: (CachedDatagram | undefined)[] = new Array<CachedDatagram | undefined>(SLOTS).fill(undefined);
 
-  /** As `decode`. */
+  /** Decodes a datagram like `decode`, but may return a cached packet. */
   readonly read = (bytes: Uint8Array, dialect: Dialect): Packet | Bundle | DropReason => {
     if (bytes.length > MAX_BYTES) return decode(bytes, dialect);
     const slot = slotOf(bytes);
     const known = this.slots[slot];
     if (known !== undefined && areEqual(known.bytes, bytes)) return known.packet;
     const packet = decode(bytes, dialect);
-    // Other kinds depend on the dialect, or hardly come twice.
+    // Other packet kinds are not cached because they depend on the dialect or rarely repeat.
     if (typeof packet !== 'string' && (packet.kind === 'rumor' || packet.kind === 'status'))
       this.slots[slot] = { bytes, packet };
     return packet;

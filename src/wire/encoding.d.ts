@@ -1,4 +1,5 @@
-// TextDecoder and TextEncoder are in every runtime (browsers, Node, workers) but in no lib without the DOM's other names.
+// Declares TextDecoder and TextEncoder. Every runtime provides them, but TypeScript declares them only in libraries
+// that also include DOM or Node.js globals, which the codec must not use.
 declare class TextDecoder {
   constructor(label?: string, options?: { fatal?: boolean; ignoreBOM?: boolean });
   decode(input?: Uint8Array, options?: { stream?: boolean }): string;

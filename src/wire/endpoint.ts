@@ -1,3 +1,9 @@
+// Connects the core `Node` to a host that sends and receives datagrams.
+//
+// In each event-loop iteration, the host calls `onDatagram`, `execute` and `wake` any number of times, and then calls
+// `flush`. Outgoing packets are queued until the flush, so that one Status can acknowledge many datagrams and rumors
+// for the same peer can share a bundle. Data requests and replies bypass the queue.
+
 import { Node, type NodeOptions } from '../core/node.js';
 import type { Outbox, Peer } from '../core/protocol/context.js';
 import type { DropReason, EventKind, NodeEvent } from '../core/protocol/events.js';
@@ -14,11 +20,7 @@ import {
 } from './codec.js';
 import { countedKind, type PacketCounters } from './packet-counters.js';
 
-/**
- * A node that speaks bytes. A host calls any number of `onDatagram`, `act` and `wake`, and `flush` at the end of the turn: only
- * then do packets leave, so that many datagrams share one answer. Until then they wait in the `SendQueue`, which puts rumors for one peer into one
- * datagram where the peer reads that. Blocks of files do not wait.
- */
+/** Wraps a `Node` with the codec, a send queue and packet counters, so that the host deals only with datagrams. */
 export class Endpoint implements Outbox {
   readonly node: Node;
   private readonly sendQueue: SendQueue;
@@ -28,7 +30,10 @@ export class Endpoint implements Outbox {
     this.node = new Node({ ...options, outbox: this });
   }
 
-  /** Reads a datagram. What is not understood is counted and changes nothing. `bytes` must not change afterward: a rumor is passed on in them. */
+  /**
+   * Decodes a datagram and passes it to the node. Invalid datagrams are counted and dropped. The caller must not modify
+   * `bytes` afterward, because a rumor may be forwarded from the same buffer.
+   */
   onDatagram(bytes: Uint8Array, from: Peer, now: number): void {
     if (this.options.isSelf(from)) return this.drop('own-address', from, bytes.length);
     const packet = decode(bytes, this.node.peerDialect(from));
@@ -39,7 +44,7 @@ export class Endpoint implements Outbox {
     receiveDatagram(this.node, packet, from, bytes.length);
   }
 
-  /** Runs a command as one step of the node. */
+  /** Advances the node to `now`, runs `command` and returns its result. */
   act<T>(now: number, command: (node: Node) => T): T {
     return command(this.node.at(now));
   }
@@ -48,14 +53,17 @@ export class Endpoint implements Outbox {
     this.node.at(now);
   }
 
-  /** Ends the turn: answers what came in it, sends what is to leave, and asks to be woken. */
+  /**
+   * Ends the event-loop iteration. The node generates its replies, the queued packets are sent, and the next wake-up is
+   * scheduled.
+   */
   flush(): void {
     this.node.endTurn();
     this.sendQueue.flush(this.node);
     this.options.host.wakeAt(this.node.nextDeadline);
   }
 
-  /** Of the node: a packet leaves with the end of the turn. */
+  /** Queues a packet from the node until the next `flush`. Data requests and replies are sent immediately. */
   send(packet: Packet, to: Peer): void {
     this.sendQueue.add(packet, to);
   }
@@ -78,34 +86,45 @@ export class Endpoint implements Outbox {
   }
 }
 
-/** Hands a node what a datagram holds. `bytes`: of all of it, which count for the first packet. */
+/**
+ * Delivers each packet of a decoded datagram to a node. The datagram's size in `bytes` is attributed to the first
+ * packet.
+ */
 export function receiveDatagram(node: Node, datagram: Packet | Bundle, from: Peer, bytes: number): void {
   if (datagram.kind !== 'bundle' && datagram.kind !== 'strategyMessage') return node.receive(datagram, from, bytes);
   for (const [at, packet] of unbundle(datagram).entries()) node.receive(packet, from, at === 0 ? bytes : 0);
 }
 
-/** What an endpoint needs of its host. */
+/** The services that an `Endpoint` requires from its host. */
 interface EndpointHost extends DatagramSender {
-  /** Asks for `wake` at this monotonic ms (Infinity: never). Replaces the last one asked for; waking up too early is harmless. */
+  /**
+   * Schedules a call to `wake` at `deadline` (monotonic milliseconds), replacing any previous request. Infinity cancels
+   * the request. Waking up early is harmless.
+   */
   wakeAt(deadline: number): void;
 }
 
 interface EndpointOptions extends Omit<NodeOptions, 'outbox'> {
   readonly host: EndpointHost;
   readonly counters: PacketCounters;
-  /** Whether anybody listens to events of this kind. */
+  /** Returns whether events of this kind have a listener. */
   readonly wants: (kind: EventKind) => boolean;
   readonly emit: (event: NodeEvent) => void;
 }
 
 interface DatagramSender {
-  /** Sends a datagram. The host may keep the bytes, and must not change them: they may go to several peers. */
+  /** Sends a datagram. The host may retain the bytes but must not modify them, because they may go to several peers. */
   send(datagram: Uint8Array, to: Peer): void;
 }
 
-/** What leaves at the end of a turn: the packets in the order in which the core sent them, and after them the rumors that share a datagram. */
+/**
+ * Collects the outgoing packets of one event-loop iteration. On flush, packets that cannot be bundled are sent first,
+ * in their original order, followed by the bundles for each peer.
+ */
 export class TurnQueue {
-  /** Not shortened when they are sent, which would cost more than filling them. */
+  /**
+   * The queued packets, of which the first `count` are valid. Truncating the array would cost more than refilling it.
+   */
   private readonly packets: Packet[] = [];
   private readonly peers: Peer[] = [];
   private count = 0;
@@ -135,7 +154,10 @@ export class TurnQueue {
   }
 }
 
-/** Whether it is plain that each of these packets is for another peer, as mostly: then none can share a datagram. */
+/**
+ * Returns whether the first `count` peers are all different, so that nothing can be bundled. The check is quadratic, so
+ * it returns false for long lists.
+ */
 function areApart(peers: readonly Peer[], count: number): boolean {
   if (count > FEW_PACKETS) return false;
   for (let at = 1; at < count; at++) if (peers.lastIndexOf(peers[at] as Peer, at - 1) >= 0) return false;
@@ -144,10 +166,13 @@ function areApart(peers: readonly Peer[], count: number): boolean {
 
 const FEW_PACKETS = 8;
 
-/** The same as datagrams. */
+/** Queues outgoing packets in a `BundlingQueue`, then encodes, counts and sends them. */
 export class SendQueue {
   private readonly queue = new TurnQueue();
-  /** The last packet that was written, or rumor that came, and its bytes: a packet that goes to many, or a vector that has not changed, is written once. */
+  /**
+   * The most recently encoded packet or received rumor. Caching its bytes avoids encoding a packet once per recipient.
+   * Status packets have a separate cache entry.
+   */
   private lastPacket: Packet | undefined;
   private lastPacketBytes: Uint8Array = new Uint8Array(0);
   private lastStatus: Packet | undefined;
@@ -159,22 +184,25 @@ export class SendQueue {
   ) {}
 
   /**
-   * Blocks of files and requests for them leave at once. They share no datagram, and whoever has asked for many can work on one while the
-   * next is made.
+   * Queues a packet. Data requests and replies are sent immediately, because they are never bundled and the receiver
+   * can process one block while the next block is being prepared.
    */
   add(packet: Packet, to: Peer): void {
     if (isDataPacket(packet)) this.send(packet, encode(packet, 'course'), to);
     else this.queue.add(packet, to);
   }
 
-  /** Keeps the datagram of the last rumor that came, to pass it on without writing it again. Not where it has more than the rumor: that would go on, too. */
+  /**
+   * Caches a received rumor's datagram, so that the rumor can be forwarded without re-encoding. Datagrams with extra
+   * fields are not cached, because those fields must not be forwarded.
+   */
   noteReceived(rumor: Rumor, datagram: Uint8Array): void {
     if (!hasOnlyMessage(datagram)) return;
     this.lastPacket = rumor;
     this.lastPacketBytes = datagram;
   }
 
-  /** Sends everything. */
+  /** Encodes and sends all queued packets. */
   flush(node: Node): void {
     this.queue.flush(node, (datagram, to) => this.send(datagram, this.bytesOf(datagram, to, node), to));
   }
@@ -198,19 +226,19 @@ export class SendQueue {
   }
 }
 
-/** What does not wait for the end of the turn. */
+/** Returns whether a packet is a data request or reply. These packets bypass the send queue. */
 export function isDataPacket({ kind }: Packet): boolean {
   return kind === 'dataRequest' || kind === 'dataReply';
 }
 
-/** What leaves for one peer in one turn and may share datagrams. */
+/** The queued packets for one peer that may be combined into bundles. */
 export interface Batch {
   readonly rumors: Rumor[];
-  /** The first one may share a datagram with rumors. */
+  /** The tree packets. Only the first of them may be bundled with rumors. */
   readonly trees: TreeStatus[];
 }
 
-/** Sends packets that may share datagrams, peer by peer. */
+/** Groups packets by peer and sends each group in as few datagrams as `maxBytes` allows. */
 function sendTogether(
   packets: readonly (Rumor | TreeStatus)[],
   peers: readonly Peer[],
@@ -229,9 +257,13 @@ function addToBatch(batches: Map<Peer, Batch>, packet: Rumor | TreeStatus, to: P
   else batch.rumors.push(packet);
 }
 
-/** Hands over the datagrams of a batch, each of about `most` bytes. One that would hold a single thing is a plain one. */
+/**
+ * Splits a batch into datagrams of up to about `maxBytes` bytes. A datagram with a single packet is not wrapped in a
+ * bundle.
+ */
 export function sendBatch({ rumors, trees }: Batch, most: number, send: (datagram: Packet | Bundle) => void): void {
-  if (rumors.length + trees.length === 1) return send((rumors[0] ?? trees[0]) as Packet); // as mostly: nothing is to be measured
+  // In the common case of a single packet, no sizes need to be computed.
+  if (rumors.length + trees.length === 1) return send((rumors[0] ?? trees[0]) as Packet);
   let from = 0;
   let bytes = 0;
   for (let at = 0; at < rumors.length; at++) {

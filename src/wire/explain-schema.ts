@@ -1,6 +1,8 @@
+// The field names and types of gossip.proto, which `explain` uses to label the fields of a datagram.
+
 import type { Dialect } from '../core/protocol/packet.js';
 
-/** What stands in a field: a value, or the message of that name. */
+/** The type of a field, which is either a scalar type, a list of numbers or the name of a nested message. */
 type FieldKind = 'text' | 'uint32' | 'uint53' | 'bool' | 'bytes' | 'numbers' | MessageName;
 export type MessageName = keyof typeof SCHEMA;
 
@@ -18,7 +20,7 @@ const REQUEST = {
   4: ['hash_value', 'bytes'],
 } as const;
 
-/** proto/peerster/v1/gossip.proto as a table; a test compares the two. */
+/** The fields of every message in proto/peerster/v1/gossip.proto. A test checks that the names and numbers match. */
 export const SCHEMA = {
   GossipPacket: {
     1: ['simple', 'SimpleMessage'],
@@ -96,7 +98,7 @@ export const SCHEMA = {
   },
 } as const;
 
-/** Reference nodes exchange text and destination of a PrivateMessage. */
+/** The fields of a PrivateMessage in the reference dialect, which swaps the text and the destination. */
 const REFERENCE_PRIVATE: Fields = { ...SCHEMA.PrivateMessage, 3: ['destination', 'text'], 4: ['text', 'text'] };
 
 export function findField(message: MessageName, fieldNumber: number, dialect: Dialect): KnownField | undefined {

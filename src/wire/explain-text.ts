@@ -1,19 +1,23 @@
+// Formats the output of `explain` as text, either as a one-line summary or as a field-by-field listing.
+
 import { type ExplainedField, type Explanation, explain, type FieldValue } from './explain.js';
 import { describeJsonMessage, type JsonPacket, parseJsonPacket } from './json-packets.js';
 
 const SINCE_2021 = 'JSON packet (EPFL course, 2021 and later)';
 
-/** A datagram in one line. */
+/** Returns a one-line summary of a datagram. */
 export function describeDatagram(bytes: Uint8Array): string {
   const json = parseJsonPacket(bytes);
   if (json !== undefined) return `${SINCE_2021}: ${shortened(describeJsonMessage(json.Msg))}`;
   return bytes.length === 0 ? 'empty datagram' : formatDatagramSummary(explain(bytes, 'course'));
 }
 
-/** Characters of a text, and bytes of a byte string, that are told. */
+/** Maximum number of characters of a string or hex value to show in a summary. */
 const SHOWN = 40;
 
-/** A datagram in one line: `rumor { origin "A", id 1, text "Hello" }`, and why it is dropped where it is. */
+/**
+ * Formats a datagram on one line, for example `rumor { origin "A", id 1, text "Hello" }`, followed by any drop reason.
+ */
 function formatDatagramSummary({ fields, disposition }: Explanation): string {
   const text = fields.map(fieldSummary).join(', ');
   if (!disposition.dropped) return text;
@@ -36,7 +40,9 @@ function shortened(text: string): string {
   return text.length > SHOWN ? `${text.slice(0, SHOWN)}… (${text.length})` : text;
 }
 
-/** An explanation as lines for people: each field with its offset and number, then the dialect, then what a node does with it. */
+/**
+ * Formats an explanation as lines that show the size, each field, the dialect, and whether a node accepts the datagram.
+ */
 export function formatExplanation(explanation: Explanation): readonly string[] {
   const heading = `${explanation.bytes} ${explanation.bytes === 1 ? 'byte' : 'bytes'}`;
   if (explanation.json !== undefined) return [heading, ...jsonLines(explanation.json)];

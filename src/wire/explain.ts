@@ -1,3 +1,6 @@
+// Breaks a datagram down into its fields, for `peerster decode` and other diagnostics. Unlike the codec, the parser in
+// this file records byte offsets and reports where and why a datagram is malformed.
+
 import { areEqual, toHex } from '../core/hashing/hash.js';
 import type { DropReason } from '../core/protocol/events.js';
 import { LIMITS } from '../core/protocol/limits.js';
@@ -7,29 +10,29 @@ import { type Bundle, decode, unbundle } from './codec.js';
 import { findField, isMessageName, type KnownField, type MessageName } from './explain-schema.js';
 import { type JsonPacket, parseJsonPacket } from './json-packets.js';
 
-/** What one datagram says, for people. */
+/** A field-by-field breakdown of a datagram. */
 export interface Explanation {
-  /** Of the datagram. */
+  /** Size of the datagram, in bytes. */
   readonly bytes: number;
-  /** Up to the end, or up to the byte where reading had to stop. */
+  /** The fields of the datagram, up to the first parse error. */
   readonly fields: readonly ExplainedField[];
-  /** How it was read where the two families of Go nodes differ. */
+  /** The dialect in which the datagram was decoded. */
   readonly dialect: Dialect;
-  /** What a Status shows of its sender; null: this datagram does not tell. */
+  /** The sender's dialect, or null if the datagram contains no Status from which to infer the dialect. */
   readonly senderDialect: Dialect | null;
-  /** Bits of what the sender announces; 0: nothing, or no Status. */
+  /** The capability bits that the sender announces, or 0 if the datagram contains no Status. */
   readonly capabilities: number;
   readonly disposition: Disposition;
-  /** A packet of the course since 2021, which is no datagram of this protocol. */
+  /** The parsed packet, if the datagram uses the JSON protocol of the EPFL course since 2021 instead of protobuf. */
   readonly json?: JsonPacket;
 }
 
-/** What a node does with it, as far as the datagram alone decides. */
+/** Whether a node accepts or drops a datagram, based only on stateless checks. */
 type Disposition =
   | { readonly dropped: false; readonly kind: (Packet | Bundle)['kind'] }
   | { readonly dropped: true; readonly reason: DropReason; readonly message: string };
 
-/** Explains any bytes; never throws. `dialect`: how a PrivateMessage is read. */
+/** Parses any bytes as a datagram and never throws. `dialect` determines the field order of a PrivateMessage. */
 export function explain(bytes: Uint8Array, dialect: Dialect): Explanation {
   const parser = new DatagramParser(bytes, dialect);
   const oversize = bytes.length > LIMITS.datagramBytes;
@@ -82,17 +85,19 @@ function whyUnread(reason: DropReason, fields: readonly ExplainedField[], where:
 
 type WireTypeName = 'varint' | 'fixed64' | 'bytes' | 'fixed32';
 
-/** A field as it stands in the datagram. */
+/** A protobuf field and its location in the datagram. */
 export interface ExplainedField {
-  /** Of the field's first byte in the datagram, from 0. */
+  /** Zero-based offset of the field's first byte in the datagram. */
   readonly offset: number;
-  /** Of the whole field. */
+  /** Size of the whole field, including its tag, in bytes. */
   readonly bytes: number;
   readonly number: number;
-  /** As in proto/peerster/v1/gossip.proto; null: not known, and skipped. */
+  /** The field's name in proto/peerster/v1/gossip.proto, or null for an unknown field, which nodes skip. */
   readonly name: string | null;
   readonly wireType: WireTypeName;
-  /** Bytes are in hex, numbers above 2⁵³−1 in decimal as a text, the fields of a message in the order in which they came. */
+  /**
+   * The decoded value. Bytes are in hex, integers above 2⁵³−1 are decimal strings, and nested fields are in wire order.
+   */
   readonly value: FieldValue;
 }
 
@@ -103,7 +108,7 @@ export type FieldValue =
   | { readonly hex: string }
   | { readonly message: MessageName; readonly fields: readonly ExplainedField[] };
 
-/** Where and why reading has to stop. */
+/** The offset and cause of a parse error. */
 class ParseFailure {
   constructor(
     readonly offset: number,
@@ -123,7 +128,10 @@ const UINT32 = 2n ** 32n - 1n;
 const UINT53 = BigInt(Number.MAX_SAFE_INTEGER);
 const UINT64 = 2n ** 64n - 1n;
 
-/** Reads a datagram slowly and says what it sees. The same strategies as the codec's, told a second time so that each checks the other. */
+/**
+ * A slow protobuf parser that records every field. It implements the codec's rules independently, so that tests can
+ * check the two against each other.
+ */
 class DatagramParser {
   failure: ParseFailure | undefined;
   private at = 0;
@@ -133,7 +141,7 @@ class DatagramParser {
     private readonly dialect: Dialect,
   ) {}
 
-  /** The fields up to the end, or up to the fault. */
+  /** Parses the datagram and returns its fields, up to the first error. */
   packet(): readonly ExplainedField[] {
     return this.fields('GossipPacket', this.bytes.length);
   }

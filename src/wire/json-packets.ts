@@ -1,27 +1,28 @@
-// Packets of the course since 2021: a JSON object with a header and a message. They are only read here: what is passed on keeps its text, for numbers go beyond 2⁵³.
+// Parses the JSON packets that the EPFL course (CS-438) has used since 2021. There is no encoder here, because packets
+// can contain integers above 2⁵³ that `JSON.parse` rounds. Code that forwards a packet must preserve its original text.
 
-/** Nodes are named by their addresses. */
+/** A packet of the JSON protocol, in which nodes are identified by their addresses. */
 export interface JsonPacket {
   readonly Header: JsonHeader;
   readonly Msg: JsonMessage;
 }
 
 export interface JsonHeader {
-  /** The same on the whole way. */
+  /** ID of the packet, which stays the same at every hop. */
   readonly PacketID: string;
-  /** Ns since 1970. */
+  /** Creation time, in nanoseconds since the Unix epoch. */
   readonly Timestamp: unknown;
-  /** The node that made the packet. */
+  /** Address of the node that created the packet. */
   readonly Source: string;
-  /** The node that sent this datagram. */
+  /** Address of the node that sent this datagram. */
   readonly RelayedBy: string;
   readonly Destination: string;
-  /** Until 2023; later nodes ignore it. */
+  /** The hop limit, which was used until 2023. Later nodes ignore this field. */
   readonly TTL?: unknown;
 }
 
 export interface JsonMessage {
-  /** As `chat`, with a text in `Message`, or `rumor`, with `Rumors`. */
+  /** The message type, for example `chat` (whose payload has `Message`) or `rumor` (whose payload has `Rumors`). */
   readonly Type: string;
   readonly Payload?: {
     readonly Message?: unknown;
@@ -36,18 +37,18 @@ export interface JsonRumor {
   readonly Msg: JsonMessage;
 }
 
-/** Of a `private` message. */
+/** The payload of a message of type `private`. */
 export interface PrivatePayload {
   readonly Recipients: Readonly<Record<string, object>> | null;
   readonly Msg: JsonMessage;
 }
 
-/** Undefined for a datagram that is none. */
+/** Parses a datagram as a JSON packet. Returns undefined if the datagram is not a valid JSON packet. */
 export function parseJsonPacket(
   datagram: Uint8Array,
   parse: (text: string) => unknown = JSON.parse,
 ): JsonPacket | undefined {
-  if (datagram[0] !== 0x7b) return undefined; // {
+  if (datagram[0] !== 0x7b) return undefined; // 0x7b is the opening brace.
   try {
     const packet = parse(new TextDecoder().decode(datagram)) as Partial<JsonPacket>;
     return typeof packet.Header?.Source === 'string' && typeof packet.Msg?.Type === 'string'
@@ -58,19 +59,19 @@ export function parseJsonPacket(
   }
 }
 
-/** The rumors in a packet; of what a faulty node has sent those that have a message. */
+/** Returns the rumors in a packet, skipping malformed rumors that contain no message. */
 export function rumorsOf({ Msg: { Type, Payload } }: Pick<JsonPacket, 'Msg'>): readonly JsonRumor[] {
   const rumors: unknown = Type === 'rumor' ? Payload?.Rumors : undefined;
   return Array.isArray(rumors) ? rumors.filter((rumor: JsonRumor | null) => typeof rumor?.Msg?.Type === 'string') : [];
 }
 
-/** What is inside of a private message, for a recipient. */
+/** Returns the message inside a private message, or undefined if `address` is not among the recipients. */
 export function openPrivate({ Type, Payload }: JsonMessage, address: string): JsonMessage | undefined {
   const { Recipients, Msg } = ((Type === 'private' && Payload) || {}) as Partial<PrivatePayload>;
   return Recipients?.[address] === undefined ? undefined : Msg;
 }
 
-/** A message in one line, as `rumor { 3 from 127.0.0.1:4001: chat {"Message":"hi"} }`. */
+/** Formats a message on one line, for example `rumor { 3 from 127.0.0.1:4001: chat {"Message":"hi"} }`. */
 export function describeJsonMessage(message: JsonMessage): string {
   const rumors = rumorsOf({ Msg: message });
   if (rumors.length === 0) return `${message.Type} ${JSON.stringify(message.Payload ?? {})}`;

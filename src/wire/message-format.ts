@@ -1,3 +1,7 @@
+// Table-driven protobuf encoding for the less frequent packet kinds. Each `MessageFormat` maps the properties of a
+// packet to field numbers and types. Rumors, Status packets and tree packets are far more frequent, so they have
+// handwritten code in codec.ts and status-message.ts.
+
 import {
   type DataBlock,
   type DataReply,
@@ -31,29 +35,28 @@ import {
   writeVarint,
 } from './protobuf.js';
 
-/** A field of a message: how its value is read and written. */
+/** Reads and writes one field of a protobuf message. */
 interface Field<T> {
-  /** Its number times 8, and the wire type. What is written has the first one; all are read. */
+  /** The accepted tags, each equal to the field number times 8 plus the wire type. The writer uses the first tag. */
   readonly tags: readonly [number, ...number[]];
-  /** `before`: what the message has of it already. */
+  /** Reads one occurrence of the field. `before` is the value so far, which repeated fields append to. */
   read(reader: ProtobufReader, before: T, tag: number): T;
   write(target: Uint8Array, at: number, tag: number, value: T): number;
 }
 
-/** `greeting`: a message of its own in the same datagram. */
+/** Maps each property of a packet to its field. `greeting` is excluded because it is encoded as a separate message. */
 type Fields<M> = { readonly [Property in Exclude<keyof M, 'kind' | 'greeting'>]: Field<M[Property]> };
 
 /**
- * A message that is nothing but its fields, as a table of them in ascending order. Rumors, Statuses and trees, which come a thousand times as often, have functions of
- * their own (codec.ts, status-message.ts).
+ * Reads and writes a protobuf message according to a table of fields, which must be in ascending order of field number.
  */
 class MessageFormat<M extends object> {
   private readonly fields: readonly (readonly [property: string, field: Field<unknown>])[];
   private readonly byTag = new Map<number, readonly [property: string, field: Field<unknown>]>();
-  /** Bit n: there is a field n. */
+  /** Bit mask of the known fields. Bit n is set if field n exists. */
   private readonly known: number;
 
-  /** `empty`: what a message is that has no fields. */
+  /** @param empty The default values for fields that are absent from the input. */
   constructor(
     private readonly empty: M,
     fields: Fields<M>,
@@ -83,7 +86,7 @@ class MessageFormat<M extends object> {
 }
 
 const delimited = (number: number): [number] => [number * 8 + WireType.bytes];
-/** A text that is likely to come again. */
+/** Defines a string field whose values repeat often and are therefore interned. */
 const name = (number: number): Field<string> => ({
   tags: delimited(number),
   read: (reader) => reader.name(),
@@ -109,10 +112,13 @@ const bytes = (number: number): Field<Uint8Array> => ({
   read: (reader) => reader.copy(),
   write: writeBytesField,
 });
-/** Bytes that are left where they are: a block is too large to be copied for nothing. */
+/** Defines a bytes field that is read without copying, for large file blocks. */
 const block = (number: number): Field<Uint8Array> => ({ ...bytes(number), read: (reader) => reader.view() });
 
-/** Numbers may come packed, in one piece or several, or one to a field; they are written packed, even when there are none, as the Go codec does. */
+/**
+ * Defines a repeated integer field. The reader accepts any mix of packed and unpacked values. Like the Go codec, the
+ * writer always emits one packed field, even for an empty list.
+ */
 const numbers = (number: number): Field<readonly number[]> => ({
   tags: [number * 8 + WireType.bytes, number * 8],
   read(reader, before, tag) {
@@ -145,7 +151,7 @@ const message = <M extends object>(number: number, format: MessageFormat<M>): Fi
   },
 });
 
-/** A field that may come any number of times. */
+/** Defines a repeated field. */
 const each = <T>(field: Field<T>): Field<readonly T[]> => ({
   tags: field.tags,
   read: (reader, before, tag) => append(before, field.read(reader, undefined as T, tag)),
@@ -156,7 +162,7 @@ const each = <T>(field: Field<T>): Field<readonly T[]> => ({
   },
 });
 
-/** A list with one more value. That of an empty message is shared by all, and never written to. */
+/** Appends a value to a list. An empty list is replaced instead of modified, because it is a shared default value. */
 function append<T>(list: readonly T[], value: T): readonly T[] {
   if (list.length === 0) return [value];
   (list as T[]).push(value);
@@ -165,7 +171,7 @@ function append<T>(list: readonly T[], value: T): readonly T[] {
 
 const NOTHING: Uint8Array = new Uint8Array(0);
 
-/** The part of a vector that a Status speaks of. */
+/** The range of origins that a partial Status covers. */
 export type StatusRange = Extract<Scope, { kind: 'range' }>;
 
 export const STATUS_RANGE: Field<StatusRange | undefined> = message(
@@ -188,7 +194,10 @@ export const SIMPLE = new MessageFormat<SimpleMessage>(simple('', '', ''), {
   contents: text(3),
 });
 
-/** Course nodes write the text third and the destination fourth, reference nodes the other way round; nothing in the packet tells. */
+/**
+ * The PrivateMessage format of each dialect. The course dialect has the text in field 3 and the destination in field 4,
+ * and the reference dialect swaps them. The packet itself does not reveal its dialect.
+ */
 export const PRIVATE: Readonly<Record<Dialect, MessageFormat<PrivateMessage>>> = {
   course: new MessageFormat(privateMessage('', 0, '', '', 0), {
     origin: name(1),
@@ -232,7 +241,9 @@ export const DATA_REPLY = new MessageFormat<DataReply>(dataReply('', '', 0, NOTH
   data: block(5),
   more: each({
     ...message(16, DATA_BLOCK),
-    /** Measured first: to move 8 KiB up for their length afterward costs more. */
+    /**
+     * Computes the length first, which is cheaper than shifting 8 KiB afterward to make space for the length prefix.
+     */
     write(target, at, tag, value) {
       const size = bytesFieldSize(value.hashValue.length) + bytesFieldSize(value.data.length);
       return DATA_BLOCK.write(value, target, writeVarint(target, writeVarint(target, at, tag), size));

@@ -1,7 +1,9 @@
+// Traffic statistics of a node: packets and bytes by packet kind, and dropped packets by reason.
+
 import { DROP_REASONS, type DropReason } from '../core/protocol/events.js';
 import type { Packet } from '../core/protocol/packet.js';
 
-/** How the counters name what a datagram carries. */
+/** The counter label for each packet kind. */
 export const COUNTED_AS = {
   simple: 'simple',
   rumor: 'rumor',
@@ -16,7 +18,10 @@ export const COUNTED_AS = {
   strategyMessage: 'strategy_message',
 } as const satisfies Record<Packet['kind'] | 'bundle', string>;
 
-/** That of a packet. The two frequent kinds are their own names, and are not looked up: by a key that varies that is slow. */
+/**
+ * Returns the counter label for a packet. The two most frequent kinds bypass the table, because a property lookup with
+ * a varying key is slow.
+ */
 export function countedKind({ kind }: { readonly kind: keyof typeof COUNTED_AS }): CountedKind {
   return kind === 'status' || kind === 'rumor' ? kind : COUNTED_AS[kind];
 }
@@ -37,7 +42,10 @@ const NO_PACKETS = Object.fromEntries(COUNTED_KINDS.map((kind) => [kind, NONE]))
 >;
 const NO_DROPS = Object.fromEntries(DROP_REASONS.map((reason) => [reason, 0])) as Readonly<Record<DropReason, number>>;
 
-/** What an endpoint has read, written and dropped. Copies of what is 0, for a network has a thousand of these. */
+/**
+ * Counts the packets that a node has received, sent and dropped. Unused packet kinds share one zeroed object, because a
+ * network may have thousands of these counters.
+ */
 export class PacketCounters {
   readonly byKind: Readonly<Record<CountedKind, KindCounters>> = { ...NO_PACKETS };
   readonly drops: Readonly<Record<DropReason, number>> = { ...NO_DROPS };

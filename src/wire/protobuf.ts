@@ -1,24 +1,32 @@
+// Minimal protobuf primitives for the codec: a reader that never throws, and functions that write and measure fields.
+//
+// Each writer takes a buffer that must be large enough and an offset, and returns the end offset. For compatibility
+// with the Go codec, callers must write fields in ascending order and must not omit zeros or empty strings.
+
 import { LIMITS } from '../core/protocol/limits.js';
 import { utf8Length } from '../core/protocol/utf8.js';
 
-/** Wire types of protobuf that a datagram may use; groups (3, 4) may not. */
+/** The protobuf wire types that a datagram may use. Groups (types 3 and 4) are not supported. */
 export const WireType = { varint: 0, fixed64: 1, bytes: 2, fixed32: 5 } as const;
 
 const UINT32 = 0xffff_ffff;
 
 /**
- * Reads protobuf values from a part of a datagram. Never throws: the first thing that is wrong sets `malformed` and moves to the end,
- * so that every loop over fields stops, and the caller asks once. One reader is used again and again.
+ * A reusable protobuf reader that never throws. The first error sets `malformed` and moves to the end of the input,
+ * which stops every loop over fields. The caller only needs to check `malformed` once, at the end.
  */
 export class ProtobufReader {
   bytes: Uint8Array = new Uint8Array(0);
   at = 0;
   end = 0;
   malformed = false;
-  /** False once something was read that is written in another way by `write*`: an overlong varint, or bytes that are not UTF-8. */
+  /**
+   * Whether re-encoding the input is certain to reproduce it. Overlong varints, invalid UTF-8 and skipped fields clear
+   * this flag.
+   */
   exact = true;
 
-  /** Starts on bytes `at` to `end`. */
+  /** Resets the reader to read `bytes` from `offset` to `end`. */
   open(bytes: Uint8Array, at: number, end: number): void {
     this.bytes = bytes;
     this.at = at;
@@ -27,14 +35,16 @@ export class ProtobufReader {
     this.exact = true;
   }
 
-  /** The next field's number and wire type as written: number * 8 + wire type. Field numbers are at least 1. */
+  /** Reads a tag, which is the field number times 8 plus the wire type. Field number 0 is malformed. */
   tag(): number {
     const tag = this.uint32();
     if (tag < 8) this.fail();
     return tag;
   }
 
-  /** An id, a hop limit. The Go codec truncates what does not fit; nobody writes that, so here it is malformed. */
+  /**
+   * Reads a uint32. Larger values are malformed. The Go codec would truncate them, but no implementation writes them.
+   */
   uint32(): number {
     if (this.at < this.end) {
       const byte = this.bytes[this.at] as number;
@@ -46,12 +56,14 @@ export class ProtobufReader {
     return this.varint(UINT32);
   }
 
-  /** A uint64 that a number can hold exactly; larger ones are malformed. */
+  /** Reads a uint64. Values above 2⁵³−1 are malformed because a JavaScript number cannot represent them exactly. */
   uint53(): number {
     return this.varint(Number.MAX_SAFE_INTEGER);
   }
 
-  /** Goes into a length-delimited value and returns the end of what encloses it, to be given to `leave`. */
+  /**
+   * Restricts the reader to the next length-delimited value. Returns the previous end, which must be passed to `leave`.
+   */
   enter(): number {
     const outer = this.end;
     const length = this.uint32();
@@ -60,7 +72,7 @@ export class ProtobufReader {
     return outer;
   }
 
-  /** To the end of the value entered. */
+  /** Skips the rest of the current length-delimited value and returns to the enclosing message. */
   leave(outer: number): void {
     if (this.malformed) return;
     this.at = this.end;
@@ -75,7 +87,7 @@ export class ProtobufReader {
     return text;
   }
 
-  /** A text that is likely to come again. */
+  /** Reads a string that is likely to repeat, such as a node name, and interns it. */
   name(): string {
     const outer = this.enter();
     const name = readName(this.bytes, this.at, this.end);
@@ -84,7 +96,7 @@ export class ProtobufReader {
     return name;
   }
 
-  /** A copy, because the datagram's buffer is its owner's. */
+  /** Reads a bytes field and returns a copy, which stays valid if the datagram's buffer is reused. */
   copy(): Uint8Array {
     const outer = this.enter();
     const copy = new Uint8Array(this.bytes.subarray(this.at, this.end));
@@ -92,7 +104,7 @@ export class ProtobufReader {
     return copy;
   }
 
-  /** The bytes where they are, for what is too large to be copied for nothing. */
+  /** Reads a bytes field without copying. The result shares memory with the datagram. */
   view(): Uint8Array {
     const outer = this.enter();
     const view = new Uint8Array(this.bytes.buffer, this.bytes.byteOffset + this.at, this.end - this.at);
@@ -100,7 +112,10 @@ export class ProtobufReader {
     return view;
   }
 
-  /** Passes over a field that the caller does not read. `known`: bit n is set where field n is one of its own, in the wrong wire type. */
+  /**
+   * Skips a field that the caller did not recognize. `known` is a bit mask of the message's field numbers. A known
+   * field can only get here with the wrong wire type, which makes the input malformed.
+   */
   skip(tag: number, known: number): void {
     this.exact = false;
     const field = tag >>> 3;
@@ -117,7 +132,7 @@ export class ProtobufReader {
     else this.at += length;
   }
 
-  /** At most ten bytes and 64 bits, as in Go. */
+  /** Reads a varint of at most `max`. As in Go, varints are limited to 10 bytes and 64 bits. */
   private varint(max: number): number {
     let value = 0;
     for (let i = 0, scale = 1; i < 10 && this.at < this.end; i++, scale *= 128) {
@@ -137,10 +152,7 @@ export class ProtobufReader {
   }
 }
 
-/**
- * Writes protobuf values into a buffer that is large enough and returns where they end. The Go codec's decoder only moves forward, so
- * every message is written in ascending order of its fields; it writes zeros and empty texts too, and so do these.
- */
+/** Returns the encoded size of a varint, in bytes. */
 
 export function varintSize(value: number): number {
   if (value < 0x80) return 1;
@@ -149,7 +161,7 @@ export function varintSize(value: number): number {
   return size;
 }
 
-/** `value`: an integer, 0 to 2⁵³−1. */
+/** Writes a varint and returns the end offset. `value` must be an integer from 0 to 2⁵³−1. */
 export function writeVarint(target: Uint8Array, at: number, value: number): number {
   let end = at;
   let rest = value;
@@ -159,7 +171,7 @@ export function writeVarint(target: Uint8Array, at: number, value: number): numb
   return end;
 }
 
-/** Of a field with a one-byte tag, which all but the extensions have. */
+/** Returns the encoded size of an integer field with a one-byte tag. Extension fields need one more byte. */
 export function uintFieldSize(value: number): number {
   return 1 + varintSize(value);
 }
@@ -168,7 +180,7 @@ export function writeUintField(target: Uint8Array, at: number, tag: number, valu
   return writeVarint(target, writeVarint(target, at, tag), value);
 }
 
-/** Of anything length-delimited in a field with a one-byte tag. */
+/** Returns the encoded size of a length-delimited field with a one-byte tag and `length` bytes of content. */
 export function bytesFieldSize(length: number): number {
   return 1 + varintSize(length) + length;
 }
@@ -188,12 +200,17 @@ export function writeTextField(target: Uint8Array, at: number, tag: number, text
   return closeField(target, body, writeText(target, body, text));
 }
 
-/** Begins a length-delimited field and returns where its body goes, one byte being left for the length. */
+/**
+ * Starts a length-delimited field and reserves one byte for its length. Returns the offset at which the body starts.
+ */
 export function openField(target: Uint8Array, at: number, tag: number): number {
   return writeVarint(target, at, tag) + 1;
 }
 
-/** Ends the field whose body is `body` to `end`. A body of 128 bytes or more moves up for its length; that is cheaper than measuring first. */
+/**
+ * Writes the length of a field that `openField` started, and returns the end offset. A body of 128 bytes or more is
+ * shifted to fit the longer length prefix, which is cheaper than measuring every body first.
+ */
 export function closeField(target: Uint8Array, body: number, end: number): number {
   const length = end - body;
   if (length < 0x80) {
@@ -207,8 +224,8 @@ export function closeField(target: Uint8Array, body: number, end: number): numbe
 }
 
 /**
- * UTF-8 without Buffer. Measured on Node 20: TextDecoder costs about 70 ns whatever the length, a loop over the characters 2 ns
- * each; TextEncoder.encodeInto about 50 ns. So short ASCII goes by hand and the rest to the platform.
+ * The platform's UTF-8 decoder. On Node.js 20, a call to TextDecoder costs about 70 ns and a call to
+ * TextEncoder.encodeInto about 50 ns, while a loop costs 2 ns per character. Short ASCII strings therefore use a loop.
  */
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 const encoder = new TextEncoder();
@@ -216,17 +233,19 @@ const encoder = new TextEncoder();
 const SHORT_READ = 12;
 const SHORT_WRITE = 24;
 
-/** Names longer than this many bytes are not remembered. */
+/** Maximum length of an interned name, in bytes. */
 const NAME_BYTES = 32;
 const NAME_SLOTS = 2_048;
 
-/** Names already read, by the hash of their bytes. Only a cache: it holds at most 64 kB and what it returns is what was read. */
+/**
+ * Direct-mapped cache of recently decoded names, indexed by a hash of their bytes. It stores at most 64 KiB of text.
+ */
 const nameCache: string[] = Array.from({ length: NAME_SLOTS }, () => '');
 
-/** Where texts are measured. Three bytes a character are the most that UTF-8 takes. */
+/** Scratch buffer for measuring strings. UTF-8 needs at most three bytes per UTF-16 code unit. */
 const scratch = new Uint8Array(3 * LIMITS.messageBytes);
 
-/** The text at `at` to `end`; what is not UTF-8 becomes U+FFFD. */
+/** Decodes the UTF-8 bytes from `offset` to `end`. Invalid sequences become U+FFFD. */
 function readText(bytes: Uint8Array, at: number, end: number): string {
   if (end - at > SHORT_READ) return decoder.decode(bytes.subarray(at, end));
   let text = '';
@@ -238,7 +257,10 @@ function readText(bytes: Uint8Array, at: number, end: number): string {
   return text;
 }
 
-/** As `readText`, for texts that come again and again: the same string object is returned, so that comparing and hashing it is cheap. */
+/**
+ * Decodes a string like `readText`, but returns the same object for repeated names, which speeds up comparing and
+ * hashing.
+ */
 function readName(bytes: Uint8Array, at: number, end: number): string {
   if (end - at > NAME_BYTES) return readText(bytes, at, end);
   let hash = end - at;
@@ -259,13 +281,15 @@ function isText(text: string, bytes: Uint8Array, at: number, end: number): boole
   return true;
 }
 
-/** Bytes of `text` in UTF-8; a lone surrogate counts as U+FFFD, which is what is written for it. */
+/**
+ * Returns the UTF-8 length of `text` in bytes. An unpaired surrogate counts as U+FFFD, which replaces it when encoded.
+ */
 export function textSize(text: string): number {
   if (text.length > SHORT_WRITE && text.length * 3 <= scratch.length) return encoder.encodeInto(text, scratch).written;
   return utf8Length(text);
 }
 
-/** Writes `text` at `at` and returns the end. */
+/** Writes `text` as UTF-8 and returns the end offset. */
 function writeText(target: Uint8Array, at: number, text: string): number {
   if (text.length > SHORT_WRITE) return at + encoder.encodeInto(text, target.subarray(at)).written;
   for (let i = 0; i < text.length; i++) {

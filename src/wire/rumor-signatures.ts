@@ -1,22 +1,28 @@
+// The wire format of signed rumors (protocol.md, "Signed rumors"). See src/core/rumors/signatures.ts for the scheme.
+//
+// The signature is the last field of a RumorMessage and covers all preceding bytes. The optional hash of the next rumor
+// comes directly before the signature, or last if the rumor is unsigned. Both fields have a fixed size, so they can be
+// filled in after the rumor has been encoded.
+
 import { HASH_BYTES } from '../core/hashing/hash.js';
 import { rumor as plainRumor, type Rumor } from '../core/protocol/packet.js';
 import { NO_HASH, type RumorSignature, type Signatures } from '../core/rumors/signatures.js';
 import { rumorSize, SIGNATURE_TAGS as TAGS, writeRumor } from './codec.js';
 import { bytesFieldSize, ProtobufReader, uintFieldSize, writeBytesField, writeUintField } from './protobuf.js';
 
-/** What a host can do with one private key, and with the public ones of others. */
+/** The cryptographic primitives that the host provides for signing and verifying rumors. */
 export interface SignatureHost {
-  /** The public key: 32 bytes. */
+  /** This node's 32-byte public key. */
   readonly key: Uint8Array;
-  /** 64 bytes. */
+  /** Returns the 64-byte signature of `bytes`, made with this node's private key. */
   sign(bytes: Uint8Array): Uint8Array;
-  /** Whether the signature of these bytes was made with that key. */
+  /** Returns whether `signature` is a valid signature of `bytes` for the public key `key`. */
   verify(bytes: Uint8Array, signature: Uint8Array, key: Uint8Array): boolean;
-  /** 32 bytes. */
+  /** Returns the 32-byte SHA-256 hash of `bytes`. */
   sha256(bytes: Uint8Array): Uint8Array;
 }
 
-/** The signatures of rumors in their bytes on the wire (protocol.md, "Signed rumors"). */
+/** Implements `SignatureScheme` on the protobuf encoding of rumors, using the host's cryptographic primitives. */
 export class RumorSignatures implements Signatures {
   constructor(private readonly host: SignatureHost) {}
 
@@ -60,16 +66,16 @@ export class RumorSignatures implements Signatures {
 
 const KEY_BYTES = 32;
 const SIGNATURE_BYTES = 64;
-/** The field with the signature is the last one: a tag, a length and the signature. */
+/** Size of the signature field, in bytes, including its two-byte tag and one-byte length. */
 const SIGNATURE_FIELD_BYTES = 3 + SIGNATURE_BYTES;
 
-/** The field with the hash of the next rumor stands before it, or is the last one where there is no signature. */
+/** Size of the `next_hash` field, in bytes, including its two-byte tag and one-byte length. */
 const NEXT_HASH_FIELD_BYTES = 3 + HASH_BYTES;
 const NO_BYTES = new Uint8Array(SIGNATURE_BYTES);
 
 const reader = new ProtobufReader();
 
-/** What the signature covers: all bytes before its field. */
+/** Returns the bytes that the signature covers, which are all bytes before the signature field. */
 export function signedBytes(raw: Uint8Array): Uint8Array {
   return raw.subarray(0, raw.length - SIGNATURE_FIELD_BYTES);
 }
@@ -78,7 +84,7 @@ export function signatureBytes(raw: Uint8Array): Uint8Array {
   return raw.subarray(raw.length - SIGNATURE_BYTES);
 }
 
-/** Where a rumor names the hash of the next one of its series; undefined where it does not. */
+/** Returns a writable view of a rumor's `next_hash` value, or undefined if the rumor has no such field. */
 export function nextHashBytes(raw: Uint8Array): Uint8Array | undefined {
   const end = endsWithSignature(raw) ? raw.length - SIGNATURE_FIELD_BYTES : raw.length;
   const at = end - NEXT_HASH_FIELD_BYTES;
@@ -86,7 +92,10 @@ export function nextHashBytes(raw: Uint8Array): Uint8Array | undefined {
   return isThere ? raw.subarray(at + 3, end) : undefined;
 }
 
-/** Undefined for a rumor that is not signed, and for one with anything behind its signature: nobody would vouch for that. */
+/**
+ * Parses a rumor's signature fields without verifying them. Returns undefined if the fields are missing or malformed,
+ * or if any bytes follow the signature, because those bytes would not be authenticated.
+ */
 export function readRumorSignature({ id, raw }: Pick<Rumor, 'id' | 'raw'>): RumorSignature | undefined {
   if (raw === undefined || !endsWithSignature(raw)) return undefined;
   reader.open(raw, 0, raw.length - SIGNATURE_FIELD_BYTES);
@@ -118,21 +127,29 @@ function endsWithSignature(raw: Uint8Array): boolean {
   );
 }
 
-/** Whether a field begins at `at`. Within a text there may be bytes that look like one. */
+/**
+ * Returns whether a field starts at `offset`. The check is needed because a payload can contain bytes that look like a
+ * field.
+ */
 function isStartOfField(raw: Uint8Array, at: number): boolean {
   reader.open(raw, 0, at);
   while (reader.at < reader.end) reader.skip(reader.tag(), 0);
   return !reader.malformed;
 }
 
-/** The bytes of a rumor that the one before it in its series vouches for, with room for the hash of the next. */
+/** Encodes an unsigned rumor of a series, with a zeroed placeholder for the hash of the next rumor. */
 export function writeLinkedRumor(rumor: Rumor): Uint8Array {
   const raw = new Uint8Array(rumorSize(rumor) + NEXT_HASH_FIELD_BYTES);
   writeBytesField(raw, writeRumor(rumor, raw, 0), TAGS.nextHash, NO_BYTES.subarray(0, HASH_BYTES));
   return raw;
 }
 
-/** The bytes of a signed rumor. `sign` makes the signature of what is before it; undefined: room is left for that, and for the hash of the next rumor. */
+/**
+ * Encodes a signed rumor.
+ *
+ * @param sign Signs the bytes before the signature field. If undefined, the encoding contains zeroed placeholders for
+ *   the signature and for the hash of the next rumor.
+ */
 export function writeSignedRumor(
   rumor: Rumor,
   signature: RumorSignature,

@@ -1,4 +1,5 @@
-// Statuses: a list of next ids, which origins it speaks of, and the fingerprints that stand for long lists.
+// Reads and writes the StatusPacket message, which carries version vector entries, their scope, the sender's
+// capabilities, address validation fields and fingerprints.
 import type { DropReason } from '../core/protocol/events.js';
 import {
   ALL_ORIGINS,
@@ -25,7 +26,7 @@ import {
 
 const WANT = 0x0a;
 const ROUTE = 0x12;
-/** The extensions: fields from 16 on, in two-byte tags. */
+/** Tag of the first extension field. Extension fields are numbered from 16 and have two-byte tags. */
 const CAPABILITIES = 0x80;
 const [RANGE] = STATUS_RANGE.tags;
 const LISTED_ONLY = 0x90;
@@ -38,7 +39,9 @@ const IDENTIFIER = 0x0a;
 const NEXT_ID = 0x10;
 const WANT_KNOWN = 0b110;
 
-/** 'bad-status': both a range and a list, of which at most one can be meant. */
+/**
+ * Reads a StatusPacket. Returns `bad-status` if the packet has both a range and the `listed` flag, which are exclusive.
+ */
 export function readStatus(reader: ProtobufReader): Status | DropReason {
   const wants: Want[] = [];
   let route: string | undefined;
@@ -79,7 +82,10 @@ function readWant(reader: ProtobufReader): Want {
   return want(identifier, nextId);
 }
 
-/** Bytes of a Status that only lists origins; undefined for any other one. Emulated networks measure millions of them, and write none. */
+/**
+ * Returns the encoded size of a plain Status without encoding it, because the emulator measures millions of these.
+ * Returns undefined if the Status has a route, range, challenge, response or fingerprints.
+ */
 export function sizeOfList({
   want: wants,
   route,
@@ -154,7 +160,7 @@ function readFingerprints(reader: ProtobufReader): Fingerprints {
   return { salt, ranges };
 }
 
-/** `expected`: where the range begins that does not say so. */
+/** Reads a RangeFingerprint. `defaultAfter` is the lower bound to use if the `after` field is absent. */
 function readFingerprint(reader: ProtobufReader, expected: string): RangeFingerprint {
   const outer = reader.enter();
   let after = expected;
@@ -171,7 +177,10 @@ function readFingerprint(reader: ProtobufReader, expected: string): RangeFingerp
   return { after, upTo, fingerprint };
 }
 
-/** Ranges mostly follow on one another: a name that was the end of the last one is not written again. */
+/**
+ * Returns the default lower bound of the range that follows `range`. Ranges are usually adjacent, so the encoding omits
+ * a bound that equals the end of the previous range.
+ */
 function endOf(range: RangeFingerprint | undefined): string {
   return range?.upTo ?? '';
 }

@@ -1,3 +1,5 @@
+// Tests the encoder with random packets, and checks the codec against the generated protobuf code and the test vectors.
+
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { toHex } from '../../src/core/hashing/hash.js';
@@ -11,7 +13,7 @@ import { goValueOf } from './support/go-value.js';
 import { fromHex } from './support/hex.js';
 import { decodeVectors, dialectOf, encodeVectors, extensionVectors } from './support/vectors.js';
 
-/** Checks any packet in either dialect. */
+/** Asserts that `check` passes for random packets in both dialects. */
 function always(check: (packet: Packet | Bundle, form: Dialect) => void): void {
   fc.assert(
     fc.property(anyPacket, dialect, (packet, form) => {
@@ -21,18 +23,18 @@ function always(check: (packet: Packet | Bundle, form: Dialect) => void): void {
   );
 }
 
-describe('every packet', () => {
-  test('is read back as it was written', () => {
+describe('encode', () => {
+  test('decode returns the original packet for every encoded packet', () => {
     always((packet, form) => expect(decode(encode(packet, form), form)).toEqual(packet));
   });
 
-  test('takes as many bytes as encodedSize says', () => {
+  test('encodedSize equals the length of the encoded packet', () => {
     always((packet, form) => expect(encodedSize(packet)).toBe(encode(packet, form).length));
   });
 
-  test('is written byte for byte as the generated code writes it', () => {
+  test('encode produces the same bytes as the generated protobuf code', () => {
     always((packet, form) => {
-      // The Go codec writes an empty packed list, the generated code does not.
+      // The Go codec writes an empty packed list, but the generated code omits it.
       fc.pre(
         packet.kind !== 'searchReply' ||
           [...packet.results, ...packet.trees].every((result) => result.chunkMap.length > 0),
@@ -42,11 +44,11 @@ describe('every packet', () => {
     });
   });
 
-  test('has its fields in ascending order: Go nodes read forwards only, and drop one that comes late', () => {
+  test('encode writes fields in ascending order, because Go nodes ignore out-of-order fields', () => {
     always((packet, form) => expectAscending(explain(encode(packet, form), form).fields));
   });
 
-  test('keeps its bytes when others are encoded after it', () => {
+  test('encode does not overwrite the datagrams that it returned earlier', () => {
     const seen: { readonly bytes: Uint8Array; readonly hex: string }[] = [];
     always((packet, form) => {
       const bytes = encode(packet, form);
@@ -62,16 +64,16 @@ function expectAscending(fields: readonly ExplainedField[]): void {
   for (const { value } of fields) if ('message' in value) expectAscending(value.fields);
 }
 
-describe('a chunk map without chunks', () => {
-  test('is written all the same, as the Go codec does', () => {
+describe('encoding of chunk maps', () => {
+  test('encode writes an empty chunk map, as the Go codec does', () => {
     const reply = searchReply('', '', 0, [searchResult('f', new Uint8Array(0), [], 1)]);
     expect(toHex(encode(reply, 'course'))).toContain('1a002001');
   });
 });
 
-describe('a text that is no well-formed Unicode', () => {
+describe('encoding of malformed Unicode', () => {
   test.each(['\ud800', 'a\udc00b', '\ud83d\ud83d\ude00', `${'x'.repeat(40)}\ud800`, `\ud800${'é'.repeat(20_000)}`])(
-    '%j is written as U+FFFD in the size that was promised',
+    'encode replaces the unpaired surrogate in %j with U+FFFD, and encodedSize agrees',
     (text) => {
       const packet = { kind: 'rumor', origin: 'A', id: 1, text, raw: undefined } as const;
       const bytes = encode(packet, 'course');
@@ -81,15 +83,15 @@ describe('a text that is no well-formed Unicode', () => {
   );
 });
 
-describe('a packet that has grown beyond a datagram since it came', () => {
+describe('re-encoding of received packets', () => {
   test.each([
-    ['with three bytes for each that was no UTF-8', simple('A', '', '\ufffd'.repeat(65_490)), 196_483],
+    ['after invalid UTF-8 was replaced', simple('A', '', '\ufffd'.repeat(65_490)), 196_483],
     [
-      'with the fields that its search results lacked',
+      'after omitted search result fields were added',
       searchReply('', '', 0, Array(32_750).fill(searchResult('', new Uint8Array(0), [], 0))),
       327_510,
     ],
-  ])('is written whole, %s', (_, packet, bytes) => {
+  ])('encode writes a complete packet that exceeds the datagram limit %s', (_, packet, bytes) => {
     expect(encode(packet, 'course').length).toBe(bytes);
     expect(encodedSize(packet)).toBe(bytes);
     expect(decode(encode(packet, 'course'), 'course')).toBe('oversize');
@@ -99,12 +101,12 @@ describe('a packet that has grown beyond a datagram since it came', () => {
 const packets = encodeVectors.filter((vector) => Object.keys(vector.value).length === 1);
 const notPackets = encodeVectors.filter((vector) => Object.keys(vector.value).length !== 1);
 
-describe('vectors of the Go codec', () => {
-  test('are all there', () => {
+describe('Go codec test vectors', () => {
+  test('the vector file contains the expected number of vectors', () => {
     expect([packets.length, notPackets.length, decodeVectors.length]).toEqual([20, 2, 7]);
   });
 
-  test.each(packets)('$name is read as what was written, and written byte for byte', (vector) => {
+  test.each(packets)('the codec decodes and re-encodes the Go vector $name exactly', (vector) => {
     const packet = decode(fromHex(vector.hex), dialectOf(vector));
     if (typeof packet === 'string') throw new Error(packet);
     expect(goValueOf(packet, dialectOf(vector))).toEqual(vector.value);
@@ -112,12 +114,12 @@ describe('vectors of the Go codec', () => {
     expect(encodedSize(packet)).toBe(vector.hex.length / 2);
   });
 
-  test.each(notPackets)('$name holds zero or two messages and is dropped', (vector) => {
+  test.each(notPackets)('decode rejects the Go vector $name, which does not contain exactly one message', (vector) => {
     expect(decode(fromHex(vector.hex), dialectOf(vector))).toBe('bad-message-count');
   });
 
   test.each(decodeVectors.filter((vector) => vector.go_codec.error === ''))(
-    '$name is read as the Go codec reads it',
+    'decode returns the same value as the Go codec for $name',
     (vector) => {
       const packet = decode(fromHex(vector.hex), dialectOf(vector));
       if (typeof packet === 'string') throw new Error(packet);
@@ -126,18 +128,21 @@ describe('vectors of the Go codec', () => {
   );
 
   test.each(decodeVectors.filter((vector) => vector.go_codec.error !== ''))(
-    '$name is an error to the Go codec and dropped',
+    'decode rejects $name as malformed, as the Go codec does',
     (vector) => {
       expect(decode(fromHex(vector.hex), dialectOf(vector))).toBe('malformed');
     },
   );
 });
 
-describe('vectors of the extensions', () => {
-  test.each(extensionVectors)('$name is read as what it is, and written byte for byte', ({ hex, value }) => {
-    const packet = decode(fromHex(hex), 'course');
-    if (typeof packet === 'string') throw new Error(packet);
-    expect(generatedOf(packet, 'course')).toEqual(GossipPacket.fromJSON(value));
-    expect(toHex(encode(packet, 'course'))).toBe(hex);
-  });
+describe('extension test vectors', () => {
+  test.each(extensionVectors)(
+    'the codec decodes and re-encodes the extension vector $name exactly',
+    ({ hex, value }) => {
+      const packet = decode(fromHex(hex), 'course');
+      if (typeof packet === 'string') throw new Error(packet);
+      expect(generatedOf(packet, 'course')).toEqual(GossipPacket.fromJSON(value));
+      expect(toHex(encode(packet, 'course'))).toBe(hex);
+    },
+  );
 });

@@ -1,3 +1,5 @@
+// Tests `Endpoint` and its send queue by exchanging encoded datagrams over an in-memory network.
+
 import { expect, test } from 'vitest';
 import { toHex } from '../../src/core/hashing/hash.js';
 import type { Node } from '../../src/core/node.js';
@@ -23,10 +25,10 @@ import { PacketCounters } from '../../src/wire/packet-counters.js';
 import { MemoryNetwork } from '../support/memory-network.js';
 import { fromHex } from './support/hex.js';
 
-/** Nobody is a stranger, and the node says nothing by itself. */
+/** Settings that disable anti-entropy and address validation, so that the node sends no unsolicited packets. */
 const QUIET = { antiEntropy: 0, amplificationLimit: 0 };
 
-/** A node "A" at address 0, and peers that send it what the test wants and write down what they get. */
+/** Starts node "A" at address 0. `openPeer` creates a scripted peer that sends packets to A and records the replies. */
 function openNode(settings: object = QUIET) {
   const network = new MemoryNetwork(1);
   const node = network.spawn({ name: 'A', index: 0, settings });
@@ -43,7 +45,7 @@ function openNode(settings: object = QUIET) {
   return { network, node, openPeer };
 }
 
-test('texts go along a line of nodes, in order and each once', () => {
+test('every node in a line topology receives each message once and in order', () => {
   const network = new MemoryNetwork(1);
   const line = Array.from({ length: 5 }, (_, index) =>
     network.spawn({ name: `n${index}`, index, peers: index === 0 ? [] : [index - 1] }),
@@ -55,7 +57,7 @@ test('texts go along a line of nodes, in order and each once', () => {
   for (const node of line) expect(node.texts()).toEqual(texts);
 });
 
-test('a rumor is acknowledged in the turn in which it comes, also where it is known, and is accepted once', () => {
+test('a node immediately acknowledges both copies of a duplicate rumor but accepts only one', () => {
   const { node, openPeer } = openNode();
   const peer = openPeer(1);
   for (const count of [1, 2]) {
@@ -68,9 +70,9 @@ test('a rumor is acknowledged in the turn in which it comes, also where it is kn
 });
 
 test.each([
-  ['by themselves to a peer that announces nothing', 0, [1]],
-  ['in one datagram to a peer that announces that it reads them', Capability.bundles, [1, 2, 3, 4, 5]],
-])('rumors go %s', (_, capabilities, ids) => {
+  ['individually to a peer without capabilities', 0, [1]],
+  ['in one datagram to a peer that supports bundles', Capability.bundles, [1, 2, 3, 4, 5]],
+])('a node sends rumors %s', (_, capabilities, ids) => {
   const { node, openPeer } = openNode();
   for (let id = 1; id <= 5; id++) node.publish(`text ${id}`);
   const peer = openPeer(1);
@@ -79,24 +81,28 @@ test.each([
   expect(unbundle(first as Packet)).toMatchObject(ids.map((id) => ({ kind: 'rumor', id })));
 });
 
-const [RUMOR, UNKNOWN_FIELD] = ['12080a015310011a0178', 'f8010a']; // its value, 10, could pass for the length of the rumor
+// The unknown field's value, 10, could be mistaken for the length of the rumor.
+const [RUMOR, UNKNOWN_FIELD] = ['12080a015310011a0178', 'f8010a'];
 
 test.each([
-  ['nothing else', RUMOR],
-  ['an unknown field behind it', RUMOR + UNKNOWN_FIELD],
-  ['an unknown field before it', UNKNOWN_FIELD + RUMOR],
-  ['a length of two bytes', `128800${RUMOR.slice(4)}`],
-])('a rumor whose datagram has %s is passed on alone, and written again only if need be', (_, hex) => {
-  const [came, sent] = [fromHex(hex), [] as Uint8Array[]];
-  const queue = new SendQueue({ send: (bytes) => sent.push(bytes) }, new PacketCounters());
-  const packet = decode(came, 'course') as Rumor;
-  queue.noteReceived(packet, came);
-  queue.add(packet, { host: '', port: 1 });
-  queue.flush({} as Node);
-  expect([sent.map(toHex), sent[0] === came]).toEqual([[RUMOR], hex === RUMOR]);
-});
+  ['no other fields', RUMOR],
+  ['a trailing unknown field', RUMOR + UNKNOWN_FIELD],
+  ['a leading unknown field', UNKNOWN_FIELD + RUMOR],
+  ['an overlong length', `128800${RUMOR.slice(4)}`],
+])(
+  'SendQueue forwards only the canonical rumor from a datagram with %s, re-encoding it only if necessary',
+  (_, hex) => {
+    const [came, sent] = [fromHex(hex), [] as Uint8Array[]];
+    const queue = new SendQueue({ send: (bytes) => sent.push(bytes) }, new PacketCounters());
+    const packet = decode(came, 'course') as Rumor;
+    queue.noteReceived(packet, came);
+    queue.add(packet, { host: '', port: 1 });
+    queue.flush({} as Node);
+    expect([sent.map(toHex), sent[0] === came]).toEqual([[RUMOR], hex === RUMOR]);
+  },
+);
 
-test('what is no packet, or comes from the node itself, is counted by its reason, and teaches the node nobody', () => {
+test('a node counts invalid and self-addressed datagrams by drop reason and does not add their senders as peers', () => {
   const { network, node, openPeer } = openNode();
   openPeer(1).send(
     ...[[], [0xff], [0x12, 0x05, 0x01], [0x4a, 0x00], [0x0a, 0x00, 0x12, 0x00]].map((bytes) => new Uint8Array(bytes)),
@@ -113,7 +119,7 @@ test('what is no packet, or comes from the node itself, is counted by its reason
   expect([node.texts(), node.node.listPeers().map(({ peer }) => peer)]).toEqual([['hello'], [network.peer(2)]]);
 });
 
-test('private messages cross between course and reference nodes, each in its own form', () => {
+test('a node translates private messages between the course and reference dialects', () => {
   const { openPeer } = openNode();
   const [course, reference] = [openPeer(1, 'course'), openPeer(2, 'reference')];
   reference.send(status([], ALL_ORIGINS, 0, ''), rumor('R', 1, ''));
@@ -124,7 +130,7 @@ test('private messages cross between course and reference nodes, each in its own
   expect(course.received).toContainEqual(privateMessage('R', 0, 'from R', 'C', 8));
 });
 
-test('a search is answered with the files that match, as chunks from 1, to the node that searches', () => {
+test('a node replies to a search with its matching files and one-based chunk numbers', () => {
   const { node, openPeer } = openNode();
   const metahash = 'a1'.repeat(32);
   for (const name of ['the file', 'something else'])
@@ -135,7 +141,7 @@ test('a search is answered with the files that match, as chunks from 1, to the n
   expect(peer.received).toContainEqual(searchReply('A', 'S', 9, [found]));
 });
 
-test('blocks of files leave at once, and all else at the end of the turn as it was sent', () => {
+test('SendQueue sends file blocks immediately and other packets in order on flush', () => {
   const sent: unknown[] = [];
   const queue = new SendQueue({ send: (bytes) => sent.push(decode(bytes, 'course')) }, new PacketCounters());
   const block = dataReply('A', 'B', 9, new Uint8Array(32), new Uint8Array(5));
@@ -146,7 +152,7 @@ test('blocks of files leave at once, and all else at the end of the turn as it w
 });
 
 test.each([0, 1_300, 1_360, 1_390, 3_000])(
-  'of what leaves for one peer nothing is lost, and datagrams stay short, after a text of %i bytes',
+  'sendBatch sends every packet and respects the bundle size limit if the last rumor has %i bytes',
   (length) => {
     const trees = ['Ann', 'Bob', 'Eve'].map((origin) =>
       treeStatus([{ origin, nextId: 2, age: 0, isWanted: false, hops: 0 }]),
@@ -159,6 +165,6 @@ test.each([0, 1_300, 1_360, 1_390, 3_000])(
     expect(sent.flatMap(unbundle)).toEqual([...rumors, ...trees]);
     const shared = sent.filter(({ kind }) => kind === 'bundle');
     expect(Math.max(...shared.map(encodedSize))).toBeLessThan(1_410);
-    expect(sent.length).toBeLessThan(18); // and are shared
+    expect(sent.length).toBeLessThan(18); // Most rumors must have been bundled.
   },
 );

@@ -1,3 +1,5 @@
+// Tests the datagram breakdown that `peerster decode` prints, and checks that it agrees with the codec and the node.
+
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { toHex } from '../../src/core/hashing/hash.js';
@@ -15,8 +17,8 @@ import { datagrams } from './support/vectors.js';
 const lines = (hex: string) => formatExplanation(explain(fromHex(hex), 'course'));
 const verdict = (hex: string) => lines(hex).at(-1);
 
-describe('an explanation', () => {
-  test('shows every field with its offset, number, name, wire type and value', () => {
+describe('explain', () => {
+  test("formatExplanation lists each field's offset, number, name, wire type and value", () => {
     expect(lines('12070a014110011a00')).toEqual([
       '9 bytes',
       '     0  2 rumor                    bytes   RumorMessage',
@@ -28,7 +30,7 @@ describe('an explanation', () => {
     ]);
   });
 
-  test('has the same as data', () => {
+  test('explain returns the fields of a datagram as structured data', () => {
     const name = {
       offset: 2,
       bytes: 3,
@@ -59,7 +61,7 @@ describe('an explanation', () => {
     });
   });
 
-  test('shows what is skipped, and what is an extension', () => {
+  test('formatExplanation labels skipped fields and extension fields', () => {
     const shown = lines(field('1a', '5801 5d01020304 800101 900101')).join('\n');
     expect(shown).toMatch(/11 unknown +varint +1 \(skipped\)/);
     expect(shown).toMatch(/11 unknown +fixed32 +01020304 \(skipped\)/);
@@ -67,7 +69,7 @@ describe('an explanation', () => {
     expect(shown).toMatch(/18 listed +varint +1 \(extension\)/);
   });
 
-  test('shows lists of numbers, bytes, large numbers and texts that are not UTF-8', () => {
+  test('formatExplanation shows integer lists, bytes, 64-bit integers and invalid UTF-8', () => {
     const shown = lines(field('42', field('22', '0a01ff 1202beef 1a020102 1803'))).join('\n');
     expect(shown).toContain('"\ufffd" (not UTF-8)');
     expect(shown).toContain('beef');
@@ -76,23 +78,23 @@ describe('an explanation', () => {
     expect(lines('58ffffffffffffffffff01').join('\n')).toContain('18446744073709551615 (skipped)');
   });
 
-  test('names the fields of a private message in the form that it is read in', () => {
+  test('explain names the fields of a private message according to the dialect', () => {
     const bytes = encode(privateMessage('A', 0, 'hi', 'B', 9), 'reference');
     expect(formatExplanation(explain(bytes, 'reference')).join('\n')).toMatch(/3 destination +bytes +"B"/);
     expect(formatExplanation(explain(bytes, 'course')).join('\n')).toMatch(/3 text +bytes +"B"/);
   });
 });
 
-describe('the dialect', () => {
+describe('dialect detection', () => {
   const dialect = (hex: string) => lines(hex).at(-2);
-  test('is told by field 2 of a Status, even when empty', () => {
+  test('explain detects the reference dialect from field 2 of a Status, even if the field is empty', () => {
     expect(dialect('1a021200')).toBe('dialect: reference (the Status has field 2)');
     expect(dialect('1a00')).toBe('dialect: course (the Status has no field 2)');
     expect(dialect('1a03800101')).toBe('dialect: course, with extensions (capabilities 1)');
   });
 });
 
-describe('a datagram that is dropped', () => {
+describe('explanation of dropped datagrams', () => {
   test.each([
     ['', 'dropped: bad-message-count: the packet is empty'],
     ['1a001a00', 'dropped: bad-message-count: the packet contains 2 messages (status, status), expected exactly one'],
@@ -108,9 +110,9 @@ describe('a datagram that is dropped', () => {
     ['1a068a0100900101', 'dropped: bad-status: a Status must not specify both a range and a list of origins'],
     ['12050a01411000', 'dropped: bad-id: rumor IDs must be between 1 and 4294967294'],
     ['12021001', 'dropped: bad-name: a name must be 1 to 255 bytes long'],
-  ])('%s says why', (hex, line) => expect(verdict(hex)).toBe(line));
+  ])('formatExplanation reports the drop reason for datagram "%s"', (hex, line) => expect(verdict(hex)).toBe(line));
 
-  test('for its size is not read at all', () => {
+  test('explain does not parse the fields of an oversize datagram', () => {
     expect(explain(new Uint8Array(65_508), 'course')).toMatchObject({
       fields: [],
       disposition: { reason: 'oversize' },
@@ -118,8 +120,8 @@ describe('a datagram that is dropped', () => {
   });
 });
 
-describe('what a node does with it', () => {
-  test('is that of a node', () => {
+describe('consistency of explain with the node and the codec', () => {
+  test('explain predicts the same drop reasons as a real node', () => {
     for (const packet of [
       rumor('A', 0, 'x'),
       rumor('', 1, 'x'),
@@ -135,7 +137,7 @@ describe('what a node does with it', () => {
     }
   });
 
-  test('has a place for everything malformed, and none for what the codec reads', () => {
+  test('explain reports an error offset for exactly the datagrams that decode rejects as malformed', () => {
     const random = new Random(7);
     const contradictions: string[] = [];
     for (let i = 0; i < 5_000; i++) {
@@ -149,8 +151,8 @@ describe('what a node does with it', () => {
   });
 });
 
-describe('the table of fields', () => {
-  test('is that of gossip.proto', () => {
+describe('GOSSIP_SCHEMA', () => {
+  test('the schema table has the same field names and numbers as gossip.proto', () => {
     const proto = readFileSync(new URL('../../proto/peerster/v1/gossip.proto', import.meta.url), 'utf8');
     const messages = [...proto.matchAll(/^message (\w+) \{\n(.*?)^\}/gms)].map(([, name, body]) => [
       name,

@@ -1,5 +1,5 @@
-// Compares the hand-written UDP codec with @grpc/proto-loader, which parses gossip.proto at run time and uses protobuf.js.
-// It shares no code with the codec or with ts-proto. See docs/decisions/codec.md.
+// Compares the handwritten UDP codec with @grpc/proto-loader, which parses gossip.proto at run time and uses
+// protobuf.js. That library shares no code with the codec or with ts-proto. See docs/decisions/codec.md.
 import { join } from 'node:path';
 import { loadSync, type MessageTypeDefinition } from '@grpc/proto-loader';
 import * as fc from 'fast-check';
@@ -57,7 +57,7 @@ describe('the UDP codec and @grpc/proto-loader', () => {
   });
 
   // The random packets contain no signatures and no address validation fields.
-  test.each(extensionVectors)('both decode the extension vector $name', (vector) => {
+  test.each(extensionVectors)('the codec and proto-loader agree on the extension vector $name', (vector) => {
     const packet = decode(fromHex(vector.hex), 'course');
     if (typeof packet === 'string') throw new Error(`the codec dropped the vector: ${packet}`);
     expectLoaderToDecode(packet, 'course');

@@ -1,3 +1,5 @@
+// Tests the wire format of signed rumors against docs/extension-vectors.json and against malformed signature fields.
+
 import { describe, expect, test } from 'vitest';
 import { toHex } from '../../src/core/hashing/hash.js';
 import { sha256 } from '../../src/core/hashing/sha256.js';
@@ -16,28 +18,28 @@ import {
 import { fromHex } from './support/hex.js';
 import { extensionVectors } from './support/vectors.js';
 
-/** A rumor of docs/extension-vectors.json. */
+/** Decodes the named rumor from docs/extension-vectors.json. */
 function vector(name: string): Rumor & { readonly raw: Uint8Array } {
   const packet = decode(fromHex(extensionVectors.find((each) => each.name === name)?.hex ?? ''), 'course');
   if (typeof packet === 'string' || packet.kind !== 'rumor' || packet.raw === undefined)
-    throw new Error(`${name} is no signed rumor`);
+    throw new Error(`${name} is not a signed rumor`);
   return { ...packet, raw: packet.raw };
 }
 
-describe('the signed rumors of docs/extension-vectors.json', () => {
+describe('signed rumor test vectors', () => {
   const [first, next] = [vector('extension.rumor.signed'), vector('extension.rumor.signed.next')];
 
-  test.each([first, next])('are genuine, and are passed on byte for byte: $id', (signed) => {
+  test.each([first, next])('signed rumor $id has a valid Ed25519 signature and survives re-encoding', (signed) => {
     const { key } = readRumorSignature(signed) ?? { key: new Uint8Array(0) };
     expect(verifyEd25519(signedBytes(signed.raw), signatureBytes(signed.raw), key)).toBe(true);
     expect(decode(encode(signed, 'course'), 'course')).toEqual(signed);
   });
 
-  test('are a chain, over the id of a route rumor', () => {
+  test("a signed rumor links to the previous message across a route rumor's ID", () => {
     expect(readRumorSignature(next)).toMatchObject({ runId: 300, previousId: 1, previousHash: sha256(first.raw) });
   });
 
-  test('announce the next text, which needs no signature', () => {
+  test('a signed rumor announces the hash of the next message, which has no signature', () => {
     const announced = vector('extension.rumor.announced');
     expect(nextHashBytes(next.raw)).toEqual(sha256(announced.raw));
     expect(readRumorSignature(announced)).toBeUndefined();
@@ -46,18 +48,18 @@ describe('the signed rumors of docs/extension-vectors.json', () => {
     expect(toHex(writeLinkedRumor(rumor('A', 4, 'and more')))).toBe(toHex(announced.raw));
   });
 
-  test('are written as they are', () => {
+  test('writeSignedRumor reproduces the bytes of the test vector', () => {
     const signature = readRumorSignature(first);
-    if (signature === undefined) throw new Error('it has no signature');
+    if (signature === undefined) throw new Error('the test vector has no signature');
     const written = writeSignedRumor(rumor(first.origin, first.id, first.text), signature, () =>
       signatureBytes(first.raw),
     );
     expect(toHex(written)).toBe(toHex(first.raw));
   });
 
-  test('have room for what a series completes', () => {
+  test('writeSignedRumor leaves placeholders for the next hash and the signature of a series', () => {
     const signature = readRumorSignature(next);
-    if (signature === undefined) throw new Error('it has no signature');
+    if (signature === undefined) throw new Error('the test vector has no signature');
     const written = writeSignedRumor(rumor(next.origin, next.id, next.text), signature, undefined);
     nextHashBytes(written)?.set(nextHashBytes(next.raw) as Uint8Array);
     signatureBytes(written).set(signatureBytes(next.raw));
@@ -65,13 +67,13 @@ describe('the signed rumors of docs/extension-vectors.json', () => {
   });
 });
 
-test('a rumor with anything behind its signature counts as not signed', () => {
+test('readRumorSignature treats a rumor with trailing bytes or a truncated signature as unsigned', () => {
   const { raw, ...signed } = vector('extension.rumor.signed');
   expect(readRumorSignature({ ...signed, raw: Uint8Array.from([...raw, 0xf8, 1, 1]) })).toBeUndefined();
   expect(readRumorSignature({ ...signed, raw: raw.subarray(0, -1) })).toBeUndefined();
 });
 
-test('a text that looks like a signature is none', () => {
+test('readRumorSignature ignores a payload that looks like a signature field', () => {
   const text = `\u00aa\u0001@${'x'.repeat(64)}`;
   const datagram = encode(rumor('A', 1, text), 'course');
   const plain = decode(datagram, 'course') as Rumor;
@@ -81,14 +83,14 @@ test('a text that looks like a signature is none', () => {
 const KEY = new Uint8Array(32).fill(7);
 
 test.each([
-  ['without the hash of the text before', { previousId: 1, previousHash: new Uint8Array(0), key: KEY }],
-  ['that follows itself', { previousId: 2, previousHash: KEY, key: KEY }],
-])('a signature %s is none', (_, signature) => {
+  ['that has a previous ID but no previous hash', { previousId: 1, previousHash: new Uint8Array(0), key: KEY }],
+  ['whose previous ID equals the rumor ID', { previousId: 2, previousHash: KEY, key: KEY }],
+])('readRumorSignature rejects a signature %s', (_, signature) => {
   const raw = writeSignedRumor(rumor('A', 2, 'x'), { runId: 1, ...signature }, () => new Uint8Array(64));
   expect(readRumorSignature({ id: 2, raw })).toBeUndefined();
 });
 
-test('each text of a series names the hash of the next as it leaves, and the signature of the first covers that', () => {
+test('completeSeries links each rumor to the hash of the next rumor and signs the first', () => {
   const sign = (bytes: Uint8Array): Uint8Array => Uint8Array.from([...sha256(bytes), ...KEY]);
   const signatures = new RumorSignatures({
     key: KEY,

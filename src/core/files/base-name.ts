@@ -2,7 +2,12 @@ import { PeersterError } from '../protocol/errors.js';
 import { LIMITS } from '../protocol/limits.js';
 import { utf8Length } from '../protocol/utf8.js';
 
-/** The base name in a name that may come from anywhere: nothing of it leads out of a directory. Throws INVALID_FILE. */
+/**
+ * Strips the directories from an untrusted file name, so that the result cannot be used for path traversal.
+ *
+ * @throws PeersterError with code INVALID_FILE if the result is empty, too long, `.` or `..`, or has control
+ *   characters.
+ */
 export function baseName(name: string): string {
   const base = name.slice(Math.max(name.lastIndexOf('/'), name.lastIndexOf('\\')) + 1);
   if (base === '' || base === '.' || base === '..' || /\p{Cc}/u.test(base) || utf8Length(base) > LIMITS.nameBytes) {

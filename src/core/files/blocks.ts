@@ -1,56 +1,73 @@
+// Formats of the blocks that make up a shared file. Every block has at most 8 KiB and is addressed by its SHA-256 hash.
+//
+// - A chunk contains file data.
+// - A metafile lists the hashes of up to 256 chunks, which cover one part of the file (2 MiB).
+// - A tree block lists the hashes of up to 255 metafiles or lower tree blocks. Tree blocks are a protocol extension
+//   that arranges files larger than 2 MiB in a Merkle tree.
+
 import { HASH_BYTES } from '../hashing/hash.js';
 import { LIMITS } from '../protocol/limits.js';
 
-/** Bytes of a chunk, but for the last one of a file; and the most that any block has. */
+/** Size of every chunk except the last chunk of a file, in bytes. This is also the maximum size of any block. */
 export const CHUNK_BYTES = 8_192;
-/** Chunks that one metafile names. */
+/** Maximum number of chunk hashes in a metafile. */
 export const METAFILE_CHUNKS = CHUNK_BYTES / HASH_BYTES;
-/** Bytes of the largest file that one metafile covers. */
+/** Size of the largest file that a single metafile covers, in bytes. */
 const METAFILE_COVERED_BYTES = METAFILE_CHUNKS * CHUNK_BYTES;
 
 /**
- * A tree block names metafiles, or tree blocks of the level below it, where a file is too large for one metafile. It has a header, so that
- * its length is no multiple of 32: whoever takes it for a metafile finds none, and asks for hashes that nothing has (docs/protocol.md, F12).
+ * Size of a tree block's header, in bytes. Because of the header, the length of a tree block is never a multiple of 32.
+ * A node that mistakes the block for a metafile either rejects the block or requests hashes that do not exist
+ * (docs/protocol.md, F12).
  */
 const HEADER_BYTES = 16;
-/** "Peer", and the version of this form. */
+/** Prefix of every tree block: the ASCII string "Peer", followed by the format version. */
 const MAGIC = [0x50, 0x65, 0x65, 0x72, 1] as const;
-/** Hashes that one tree block names. */
+/** Maximum number of hashes in a tree block. */
 const TREE_CHILDREN = Math.floor((CHUNK_BYTES - HEADER_BYTES) / HASH_BYTES);
 
-/** A metafile (level 0: its hashes are of chunks) or a tree block (above: of blocks one level below). */
+/**
+ * A parsed metafile (level 0, which lists chunks) or tree block (level 1 or higher, which lists blocks one level down).
+ */
 export interface HashBlock {
   readonly level: number;
-  /** Of the part of the file that is below it, in bytes; undefined where only a metafile tells of the file. */
+  /**
+   * Number of file bytes that this block covers. Undefined for a root metafile, which does not record the file size.
+   */
   readonly size: number | undefined;
   readonly count: number;
   hash(at: number): Uint8Array;
 }
 
-/** What a block must be, told by the one above it. */
+/** The level and size that a block must have according to its parent in the hash tree. */
 export interface ExpectedBlock {
   readonly level: number;
   readonly size: number;
 }
 
-/** Bytes of the file that a full block of a level covers. */
+/** Returns the number of file bytes that a full block at `level` covers. */
 export function coveredBytes(level: number): number {
   return METAFILE_COVERED_BYTES * TREE_CHILDREN ** level;
 }
 
-/** How many hashes a block of a level names at most. */
+/** Returns the maximum number of hashes in a block at `level`. */
 export function maxChildren(level: number): number {
   return level === 0 ? METAFILE_CHUNKS : TREE_CHILDREN;
 }
 
-/** What the child `at` of a tree block must be. */
+/** Returns the level and size that the child at `index` of a tree block must have. */
 export function expectedChild(block: HashBlock, at: number): ExpectedBlock {
   const level = block.level - 1;
   const size = Math.min(coveredBytes(level), (block.size as number) - at * coveredBytes(level));
   return { level, size };
 }
 
-/** The block in these bytes, or why it is none. `expected`: undefined for the one that the metahash names. */
+/**
+ * Parses and validates a metafile or tree block.
+ *
+ * @param expected The level and size that the parent block implies, or undefined for the root block.
+ * @returns The block, or an error message if the block is invalid.
+ */
 export function readHashBlock(bytes: Uint8Array, expected: ExpectedBlock | undefined): HashBlock | string {
   const block = isTreeBlock(bytes) ? readTreeBlock(bytes) : readMetafile(bytes, expected?.size);
   if (typeof block === 'string' || expected === undefined) return block;
@@ -59,7 +76,7 @@ export function readHashBlock(bytes: Uint8Array, expected: ExpectedBlock | undef
     : 'a hash tree block does not have the level and size that its parent specifies';
 }
 
-/** A tree block's bytes. */
+/** Encodes a tree block that covers `size` bytes of a file. `hashes` is the concatenation of the child hashes. */
 export function writeTreeBlock(level: number, size: number, hashes: Uint8Array): Uint8Array {
   const bytes = new Uint8Array(HEADER_BYTES + hashes.length);
   bytes.set(MAGIC);

@@ -1,21 +1,24 @@
+// The catalog of a node's files. The catalog records which chunks of each file are stored, and is used to answer
+// searches. The chunks themselves are in the host's block store (see file-host.ts).
+
 import { PeersterError } from '../protocol/errors.js';
 import { LIMITS } from '../protocol/limits.js';
 import { METAFILE_CHUNKS } from './blocks.js';
 
-/** A file that this node has, or some chunks of it. */
+/** A file that this node stores completely or in part. */
 export class OwnFile {
-  /** A bit for each chunk; undefined once all are there. */
+  /** One bit per chunk, set if the chunk is stored. Undefined once the file is complete. */
   private bitfield: Uint8Array | undefined;
   private presentCount: number;
 
   private constructor(
     readonly name: string,
-    /** 64 hex digits. */
+    /** The file's metahash, as 64 hex digits. */
     readonly metahash: string,
     readonly chunkCount: number,
-    /** Bytes; of a file that is not complete undefined where only its last chunk tells. */
+    /** File size in bytes. Undefined while downloading a file whose size is not recorded in a tree block. */
     public size: number | undefined,
-    /** Larger than one metafile covers. */
+    /** Whether the file is too large for a single metafile and therefore uses tree blocks. */
     readonly isTree: boolean,
     isComplete: boolean,
   ) {
@@ -39,26 +42,29 @@ export class OwnFile {
     return this.bitfield === undefined;
   }
 
-  /** `chunk`: from 0. */
+  /** Returns whether the chunk with this zero-based index is stored. */
   has(chunk: number): boolean {
     return this.bitfield === undefined || (((this.bitfield[chunk >>> 3] as number) >>> (chunk & 7)) & 1) === 1;
   }
 
-  /** Notes a chunk (from 0) that is there. */
+  /** Marks the chunk with this zero-based index as stored. */
   addChunk(chunk: number): void {
     if (this.bitfield === undefined || this.has(chunk)) return;
     this.bitfield[chunk >>> 3] = (this.bitfield[chunk >>> 3] as number) | (1 << (chunk & 7));
     if (++this.presentCount === this.chunkCount) this.bitfield = undefined;
   }
 
-  /** What a search tells of it: chunks that are there, from 1; of a file above 2 MiB its whole parts of 2 MiB. */
+  /**
+   * The chunk map for search results, which lists the stored chunks by their one-based numbers. For a file larger than
+   * 2 MiB, the map lists the complete 2 MiB parts instead.
+   */
   get chunkMap(): readonly number[] {
     const map: number[] = [];
     for (let unit = 0; unit < this.fullMapLength; unit++) if (this.hasUnit(unit)) map.push(unit + 1);
     return map;
   }
 
-  /** How many entries a full map has. */
+  /** Number of entries in the chunk map of the complete file. */
   get fullMapLength(): number {
     return this.isTree ? Math.ceil(this.chunkCount / METAFILE_CHUNKS) : this.chunkCount;
   }
@@ -71,7 +77,7 @@ export class OwnFile {
   }
 }
 
-/** The files of this node, in order of appearance, each name once: what is shared, what is and was downloaded. */
+/** A node's shared, downloading and downloaded files, in insertion order. File names are unique. */
 export class Catalog {
   private readonly byName = new Map<string, OwnFile>();
 
@@ -89,7 +95,7 @@ export class Catalog {
     return partial;
   }
 
-  /** Replaces one of the same name. Throws TOO_MANY_FILES. */
+  /** Adds a file, replacing any file with the same name. Throws TOO_MANY_FILES if the catalog is full. */
   put(file: OwnFile): OwnFile {
     if (!this.byName.has(file.name) && this.byName.size >= LIMITS.sharedFiles)
       throw new PeersterError(

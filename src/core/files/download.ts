@@ -1,3 +1,12 @@
+// The state machine of a single download. A download walks the file's hash tree, requests the blocks that are missing
+// from the block store, and finally asks the host to assemble the file.
+//
+// States: `running`, then `assembling`, then `done`. A download in either of the first two states can become `failed`.
+//
+// Invariants:
+// 1. A chunk is stored only if its hash matches the requested hash.
+// 2. A running download fails if no block arrives for `downloadIdleTimeout`.
+
 import { PeersterError } from '../protocol/errors.js';
 import { CHUNK_BYTES } from './blocks.js';
 import { OwnFile } from './catalog.js';
@@ -13,24 +22,22 @@ import {
 
 type DownloadState = 'running' | 'assembling' | 'done' | 'failed';
 
-/** Parts of which chunks are given out at a time: one that is worked at, and the next. */
+/** Number of parts with unrequested chunks to keep loaded: the current part and the next part. */
 const PARTS_AHEAD = 2;
-/** Parts held at most, while single chunks of them are waited for. */
+/** Maximum number of parts in memory, including parts that are only waiting for their last chunks. */
 const MAX_PARTS = 8;
-/** Parts looked through in one step: those of a download that goes on are mostly there already. */
+/**
+ * Maximum number of hash blocks to load in one step. Without this limit, a resumed download would block the node while
+ * it scans all the parts that are already stored.
+ */
 const PARTS_PER_STEP = 4;
 
-/**
- * One download: walks through the file's hash tree, asks for what the store lacks, and has the file put together in the end.
- *
- * Invariant 1: a chunk is kept only if its hash is the one that was asked for.
- * Invariant 2: it ends: done, or failed with the reason once nothing has come for `downloadIdleTimeout`.
- */
+/** Downloads one file from one or more sources. */
 export class Download implements BlockReceiver {
   state: DownloadState = 'running';
-  /** Why it failed. */
+  /** The cause of the failure, if the state is `failed`. */
   error: PeersterError | undefined = undefined;
-  /** Undefined until its metafile is there. */
+  /** The file's catalog entry. Undefined until the root of the hash tree has been loaded. */
   file: OwnFile | undefined = undefined;
   receivedBytes = 0;
   readonly scheduler: RequestScheduler;
@@ -60,13 +67,13 @@ export class Download implements BlockReceiver {
     return this.state === 'done' || this.state === 'failed';
   }
 
-  /** Monotonic ms of the next `tick`. */
+  /** Time at which `tick` must next be called, in monotonic milliseconds. */
   get deadline(): number {
     if (this.state !== 'running') return Number.POSITIVE_INFINITY;
     return Math.min(this.resumeAt, this.progressAt + this.shared.settings.downloadIdleTimeout, this.scheduler.deadline);
   }
 
-  /** Time has passed. */
+  /** Handles expired timeouts by retrying overdue requests, or by failing the download if it has been idle too long. */
   tick(): void {
     if (this.state !== 'running') return;
     const { now } = this.shared.context;
@@ -76,7 +83,9 @@ export class Download implements BlockReceiver {
     this.advance();
   }
 
-  /** Goes on as far as it can. */
+  /**
+   * Loads hash blocks and sends as many requests as possible. Starts assembling the file once all chunks are stored.
+   */
   advance(): void {
     if (this.state !== 'running') return;
     this.resumeAt = Number.POSITIVE_INFINITY;
@@ -100,7 +109,7 @@ export class Download implements BlockReceiver {
     this.resumeAt = this.shared.context.now;
   }
 
-  /** A block that the store had. */
+  /** Handles the result of an asynchronous read of a hash block from the block store. */
   onRead(bytes: Uint8Array | undefined): void {
     if (this.state !== 'running') return;
     this.isHashBlockPending = false;
@@ -154,7 +163,7 @@ export class Download implements BlockReceiver {
     this.shared.host.assemble({ id, metahash, name });
   }
 
-  /** Sees to it that there are chunks to ask for. */
+  /** Loads or requests metafiles and tree blocks until enough chunk hashes are known to keep the sources busy. */
   private loadHashBlocks(): void {
     for (let opened = 0; !this.isHashBlockPending && this.needsHashBlock; opened++) {
       const next = this.hashTree.nextBlock();
@@ -187,7 +196,10 @@ export class Download implements BlockReceiver {
     return bytes;
   }
 
-  /** Returns whether the block is what it must be. */
+  /**
+   * Adds a metafile or tree block to the hash tree. Returns false if the download has failed, for example because the
+   * block is invalid.
+   */
   private addHashBlock(bytes: Uint8Array): boolean {
     const before = this.hashTree.parts.length;
     const error = this.hashTree.addBlock(new Uint8Array(bytes));
@@ -234,7 +246,7 @@ export class Download implements BlockReceiver {
     this.shared.host.addChunks({ id: this.order.id, at: part.firstChunk * CHUNK_BYTES, keys: part.keys });
   }
 
-  /** A chunk that is missing and that nobody asks for yet. */
+  /** Creates a request for the next missing chunk that passes the filter and has not been requested yet. */
   private nextChunkRequest(suits: (chunk: number) => boolean): BlockRequest | undefined {
     for (const part of [...this.hashTree.parts])
       for (let at = part.nextMissing(suits); at >= 0; at = part.nextMissing(suits)) {
@@ -244,7 +256,10 @@ export class Download implements BlockReceiver {
     return undefined;
   }
 
-  /** Undefined where the chunk is there meanwhile, or is asked for already: equal chunks are one block. */
+  /**
+   * Creates a request for a chunk. Returns undefined if the block is already stored or requested, which can happen
+   * because identical chunks share one block.
+   */
   private requestChunk(part: FilePart, at: number): BlockRequest | undefined {
     const key = part.keys[at] as string;
     const length = this.shared.host.lengthOf(key);

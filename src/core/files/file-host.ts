@@ -1,52 +1,65 @@
-/** Chunks of a download that follow one another in the file. */
+// The interface between file sharing and the host's content-addressed block store. The core performs no I/O, so the
+// host reports the results of slow operations later, through the callbacks of `FileSharing`.
+
+/** A run of consecutive chunks in a file that is being downloaded. */
 export interface ChunkRange {
-  /** Of the download. */
+  /** ID of the download. */
   readonly id: number;
-  /** Bytes of the file before them. */
+  /** Byte offset of the first chunk in the file. */
   readonly at: number;
-  /** Their hashes in hex. */
+  /** Hashes of the chunks, in hex. */
   readonly keys: readonly string[];
 }
 
-/** What is known of a file that is to be put together. */
+/** A request to assemble a downloaded file from its chunks. */
 export interface Assembly {
-  /** Of the download; to be given back with the outcome. */
+  /** ID of the download, which the host passes back to `FileSharing.onAssembled`. */
   readonly id: number;
   readonly metahash: string;
-  /** A base name, and not "." or "..". */
+  /** Name of the output file. The name contains no directories and is never "." or "..". */
   readonly name: string;
 }
 
 /**
- * What files need of the host: a hash function and a store of blocks (chunks, metafiles, tree blocks; at most 8 KiB each), named by their
- * hashes in hex. Answers that take time come back as inputs of `Files`.
+ * The services that file sharing requires from the host: a hash function and a block store. A block is a chunk,
+ * metafile or tree block of at most 8 KiB, and its key is its hash in hex.
  */
 export interface FileHost {
-  /** 32 bytes. */
+  /** Returns the 32-byte SHA-256 hash of `bytes`. */
   sha256(bytes: Uint8Array): Uint8Array;
-  /** Bytes of a block that is there; -1 where it is not. */
+  /** Returns the length of a stored block in bytes, or -1 if the block is not stored. */
   lengthOf(hash: string): number;
-  /** A block that is there: at once if it is at hand, else later by `Files.onRead(id, …)`. Not to be changed, nor kept after the turn. */
+  /**
+   * Reads a stored block. If the block is not available immediately, returns undefined and later passes the block to
+   * `FileSharing.onRead` with the same `id`. The caller must not modify the bytes or retain them after the current
+   * event-loop iteration.
+   */
   read(id: number, hash: string): Uint8Array | undefined;
-  /** Keeps a copy of a block, whose bytes may be part of a datagram; it is there from now on. */
+  /** Stores a copy of a block, because `bytes` may point into a datagram. The block counts as stored immediately. */
   keep(hash: string, bytes: Uint8Array): void;
-  /** False while too much waits to be written; `Files.onRoom` follows. */
+  /**
+   * Whether the store accepts more blocks. If false, too many writes are pending, and the host calls
+   * `FileSharing.onDrain` once they have drained.
+   */
   readonly hasRoom: boolean;
-  /** These chunks of a download are there: the file may grow while others still come. Every one is told of before `assemble`. */
+  /**
+   * Reports that a range of chunks is stored, so that the host can write the output file while the download continues.
+   * Every chunk is reported before `assemble` is called.
+   */
   addChunks(range: ChunkRange): void;
-  /** Puts a file together, of which every block is there, where its user finds it. The outcome comes by `Files.onAssembled`. */
+  /** Creates the output file of a complete download. The host reports the result to `FileSharing.onAssembled`. */
   assemble(assembly: Assembly): void;
-  /** The download has ended without a result. */
+  /** Reports that a download has failed or was canceled, so that the host can discard the partial output. */
   abandon(id: number): void;
 }
 
-/** Waits for a block of the store. */
+/** Receives the result of an asynchronous read from the block store. */
 interface ReadListener {
-  /** Undefined: the store could not read it. */
+  /** Called with the block, or with undefined if the read failed. */
   onRead(bytes: Uint8Array | undefined): void;
 }
 
-/** Reads of the store that are under way. */
+/** Tracks asynchronous reads from the block store and dispatches their results. */
 export class PendingReads {
   private readonly waiting = new Map<number, ReadListener>();
   private lastId = 0;
@@ -57,7 +70,7 @@ export class PendingReads {
     return this.waiting.size;
   }
 
-  /** The block if it is at hand; else `listener` is given it later. */
+  /** Returns the block if it is available immediately. Otherwise, returns undefined and calls `listener` later. */
   read(key: string, listener: ReadListener): Uint8Array | undefined {
     const id = ++this.lastId;
     const bytes = this.host.read(id, key);

@@ -1,3 +1,9 @@
+// File sharing, as specified by the EPFL course (CS-438). Nodes fetch content-addressed blocks from each other with
+// routed DataRequest and DataReply packets.
+//
+// `FileSharing` owns the catalog and the active downloads, and verifies the hash of every received block.
+// `DataRequestHandler` serves blocks to other nodes.
+
 import { areEqual, fromHex, HASH_BYTES, toHex } from '../hashing/hash.js';
 import { RateLimiter } from '../peers/rate-limiter.js';
 import type { Context, PacketRouter, Peer } from '../protocol/context.js';
@@ -14,16 +20,19 @@ import { Download } from './download.js';
 import { type FileHost, PendingReads } from './file-host.js';
 import type { BlockReceiver, BlockRequest, DownloadContext, HolderFinder } from './request-scheduler.js';
 
-/** A file of which every block is in the store. */
+/** Describes a file whose blocks are all in the block store. */
 export interface SharedFile {
   readonly name: string;
-  /** 64 hex digits. */
+  /** The file's metahash, as 64 hex digits. */
   readonly metahash: string;
   readonly chunkCount: number;
   readonly size: number;
 }
 
-/** The files of a node: what it has, what it gives to others and what it gets from them. Inputs from its `FileHost` are named on…. */
+/**
+ * Shares, serves and downloads files for one node. The `FileHost` reports its results by calling `onRead`, `onDrain`,
+ * `onAssembled` and `onFailure`.
+ */
 export class Files implements Timer {
   deadline = 0;
   isArmed = false;
@@ -47,25 +56,28 @@ export class Files implements Timer {
     this.shared = { context, settings, host, reads, router, finder, catalog, requests, running: this.downloads };
   }
 
-  /** What this node has, in order of appearance. */
+  /** The complete and partial files on this node, in the order in which they were added. */
   get own(): Iterable<OwnFile> {
     return this.shared.catalog.all;
   }
 
-  /** `metahash`: 64 hex digits, lower case. */
+  /** Looks up a file by its metahash (64 lowercase hex digits), preferring a complete copy. */
   find(metahash: string): OwnFile | undefined {
     return this.shared.catalog.find(metahash);
   }
 
-  /** Offers a file to others. Throws TOO_MANY_FILES. */
+  /** Adds a file to the catalog, so that other nodes can find it. Throws TOO_MANY_FILES if the catalog is full. */
   share({ name, metahash, chunkCount, size }: SharedFile): OwnFile {
     return this.shared.catalog.put(OwnFile.complete(name, metahash, chunkCount, size));
   }
 
   /**
-   * Gets a file by its metahash (64 hex digits) and saves it under the base name of `name`. `from`: only these nodes are asked; none:
-   * whoever a search found. The same download again is the one that runs. Throws INVALID_REQUEST, INVALID_FILE, NO_SOURCE, INVALID_STATE,
-   * TOO_MANY_FILES.
+   * Starts a download, or returns the active download with the same metahash and name.
+   *
+   * @param metahash The file's metahash, as 64 hex digits.
+   * @param name Name of the output file. Any directories are stripped.
+   * @param from Nodes to download from. If empty, the download uses the nodes that searches have found.
+   * @throws PeersterError with code INVALID_REQUEST, INVALID_FILE, NO_SOURCE, INVALID_STATE or TOO_MANY_FILES.
    */
   download(metahash: string, name: string, from: readonly string[]): Download {
     const hash = fromHex(metahash);
@@ -81,7 +93,7 @@ export class Files implements Timer {
     return download;
   }
 
-  /** Ends a download; what it has got stays. Returns whether there was one. */
+  /** Cancels a download but keeps the chunks received so far. Returns false if there is no such active download. */
   cancel(metahash: string): boolean {
     const download = this.downloads.get(metahash.toLowerCase());
     download?.cancel();
@@ -89,12 +101,12 @@ export class Files implements Timer {
     return download !== undefined;
   }
 
-  /** Downloads that have not ended. */
+  /** The downloads that have neither completed nor failed. */
   get running(): Iterable<Download> {
     return this.downloads.values();
   }
 
-  /** Returns why the packet changes nothing, if so. */
+  /** Handles a data request or reply. Returns the drop reason if all or part of the packet was dropped. */
   receive(packet: DataRequest | DataReply, from: Peer): DropReason | undefined {
     return packet.kind === 'dataRequest' ? this.requestHandler.receive(packet, from) : this.receiveReply(packet);
   }
@@ -109,12 +121,12 @@ export class Files implements Timer {
     this.rearm();
   }
 
-  /** `sizeOrError`: bytes of the file that its user finds now, or what went wrong. */
+  /** Completes a download. `sizeOrError` is the size of the assembled file in bytes, or the error that occurred. */
   onAssembled(id: number, sizeOrError: number | PeersterError): void {
     for (const download of [...this.running]) if (download.order.id === id) download.onAssembled(sizeOrError);
   }
 
-  /** The store of blocks takes no more, or gives none back. */
+  /** Fails all active downloads because the block store can no longer read or write blocks. */
   onFailure(why: string): void {
     for (const download of [...this.running]) download.fail('DISK_FAILED', why);
   }
@@ -134,7 +146,7 @@ export class Files implements Timer {
     return reason;
   }
 
-  /** Keeps a block that somebody waits for, and adds who that is to `receivers`. */
+  /** Verifies and stores a requested block, and adds the downloads that were waiting for the block to `receivers`. */
   private takeBlock(
     { hashValue, data }: DataBlock,
     origin: string,
@@ -180,7 +192,7 @@ function joinDownload(running: Download, name: string): Download {
   );
 }
 
-/** Answers requests for blocks with those that the store has, chunks of unfinished downloads included. */
+/** Serves blocks from the block store to other nodes, including the chunks of incomplete downloads. */
 class DataRequestHandler {
   private readonly rateLimiter: RateLimiter;
 
@@ -191,11 +203,11 @@ class DataRequestHandler {
     private readonly reads: PendingReads,
     private readonly router: PacketRouter,
   ) {
-    // A request is small and its answer large: so many a second for each neighbor, and no more at once than in a tenth of it.
+    // Replies are much larger than requests, so each neighbor is rate-limited, with a burst of 100 ms worth of blocks.
     this.rateLimiter = new RateLimiter(settings.uploadRate, settings.uploadRate / 10);
   }
 
-  /** Returns why there will be no answer, or one too few, if so. */
+  /** Replies to a data request. Returns the drop reason if at least one requested block cannot be sent. */
   receive(request: DataRequest, from: Peer): DropReason | undefined {
     const maxBlocks = Math.min(request.blocksPerReply, LIMITS.blocksPerReply);
     const blocks: DataBlock[] = [];
@@ -207,7 +219,7 @@ class DataRequestHandler {
     return this.answer(request.origin, blocks) ?? reason;
   }
 
-  /** Adds the block to `blocks`, or sends it alone once it has been read. */
+  /** Appends the requested block to `blocks`. If the read is asynchronous, the block is sent later in its own reply. */
   private serve(
     { origin }: DataRequest,
     hashValue: Uint8Array,
@@ -220,7 +232,8 @@ class DataRequestHandler {
     if (this.reads.count >= LIMITS.pendingBlockReads || !this.rateLimiter.tryAcquire(from, this.context.now))
       return 'busy';
     const data = this.reads.read(key, {
-      onRead: (bytes) => void (bytes !== undefined && this.answer(origin, [{ hashValue, data: bytes }])), // without the request, which may be long
+      // The callback captures only the origin and the hash, because the whole request may be large.
+      onRead: (bytes) => void (bytes !== undefined && this.answer(origin, [{ hashValue, data: bytes }])),
     });
     if (data !== undefined) blocks.push({ hashValue, data });
     return undefined;

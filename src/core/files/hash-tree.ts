@@ -1,3 +1,8 @@
+// Reads and builds the Merkle tree of a file. See blocks.ts for the block formats.
+//
+// `HashTree` walks the tree depth-first during a download and yields one `FilePart` per metafile. `HashTreeBuilder`
+// builds the tree when a file is shared. Neither class keeps the whole tree in memory.
+
 import { HASH_BYTES, toHex } from '../hashing/hash.js';
 import {
   CHUNK_BYTES,
@@ -14,17 +19,17 @@ const MISSING = 0;
 const REQUESTED = 1;
 const PRESENT = 2;
 
-/** The chunks that one metafile names. */
+/** Tracks the download state (missing, requested or present) of each chunk that one metafile lists. */
 export class FilePart {
   private readonly states: Uint8Array;
   private missingCount: number;
-  /** No chunk before it is missing. */
+  /** Index at which the search for missing chunks starts. All earlier chunks are requested or present. */
   private cursor = 0;
   private hex: readonly string[] | undefined = undefined;
 
   constructor(
     private readonly block: HashBlock,
-    /** Number of its first chunk within the file, from 0. */
+    /** Zero-based index of this part's first chunk within the file. */
     readonly firstChunk: number,
   ) {
     this.states = new Uint8Array(block.count);
@@ -39,13 +44,13 @@ export class FilePart {
     return this.missingCount === 0;
   }
 
-  /** Whether every chunk is had or asked for. */
+  /** Whether every chunk is either present or requested. */
   get isFullyRequested(): boolean {
     while (this.cursor < this.count && this.states[this.cursor] !== MISSING) this.cursor++;
     return this.cursor === this.count;
   }
 
-  /** Bytes that a chunk must have; undefined where anything up to a whole one will do. */
+  /** Returns the required length of a chunk in bytes, or undefined if the file size is unknown. */
   lengthOf(at: number): number | undefined {
     const { size } = this.block;
     return size === undefined ? undefined : Math.min(CHUNK_BYTES, size - at * CHUNK_BYTES);
@@ -55,13 +60,16 @@ export class FilePart {
     return this.block.hash(at);
   }
 
-  /** The chunks' hashes in hex: made once, and looked up several times. */
+  /** The chunk hashes in hex. The list is cached because each hash is looked up several times. */
   get keys(): readonly string[] {
     this.hex ??= Array.from({ length: this.count }, (_, at) => toHex(this.hash(at)));
     return this.hex;
   }
 
-  /** The first missing chunk (from 0, within the part) that `suits`, given its number within the file; -1 if there is none. */
+  /**
+   * Returns the index within this part of the first missing chunk that passes `filter`, or -1 if there is none. The
+   * filter receives the chunk's index within the file.
+   */
   nextMissing(suits: (chunk: number) => boolean): number {
     if (this.isFullyRequested) return -1;
     for (let at = this.cursor; at < this.count; at++)
@@ -73,14 +81,14 @@ export class FilePart {
     this.states[at] = REQUESTED;
   }
 
-  /** It was asked for in vain. */
+  /** Marks a requested chunk as missing again after its request was abandoned. */
   markMissing(at: number): void {
     if (this.states[at] !== REQUESTED) return;
     this.states[at] = MISSING;
     this.cursor = Math.min(this.cursor, at);
   }
 
-  /** Returns whether it was not had before. */
+  /** Marks a chunk as present. Returns false if the chunk was already present. */
   markPresent(at: number): boolean {
     if (this.states[at] === PRESENT) return false;
     this.states[at] = PRESENT;
@@ -89,16 +97,16 @@ export class FilePart {
   }
 }
 
-/** A block that the hash tree needs next. */
+/** Identifies the metafile or tree block that must be loaded next. */
 interface BlockRef {
   readonly hash: Uint8Array;
   readonly key: string;
   readonly expected: ExpectedBlock | undefined;
-  /** Number of the first chunk below it, from 0. */
+  /** Zero-based index of the first chunk that the block covers. */
   readonly firstChunk: number;
 }
 
-/** A tree block on the way from the root to what is read next. */
+/** A tree block on the path from the root to the next block to load. */
 interface Branch {
   readonly block: HashBlock;
   readonly firstChunk: number;
@@ -106,11 +114,11 @@ interface Branch {
 }
 
 /**
- * What a file consists of, read from its metafile or its tree of metafiles as far as it is needed: the way from the root and a few parts
- * are held, whatever the size of the file.
+ * Traverses a file's hash tree incrementally. Only the path from the root and the incomplete parts stay in memory,
+ * regardless of the file size.
  */
 export class HashTree {
-  /** Metafiles of which chunks are missing. */
+  /** The loaded parts that are still incomplete. */
   readonly parts: FilePart[] = [];
   private readonly path: Branch[] = [];
   private root: HashBlock | undefined = undefined;
@@ -120,7 +128,7 @@ export class HashTree {
     this.current = blockRef(metahash, undefined, 0);
   }
 
-  /** Undefined until the block is there that the metahash names. */
+  /** Number of chunks in the file. Undefined until the root block has been loaded. */
   get chunkCount(): number | undefined {
     if (this.root === undefined) return undefined;
     return this.root.size === undefined ? this.root.count : Math.ceil(this.root.size / CHUNK_BYTES);
@@ -134,13 +142,13 @@ export class HashTree {
     return this.root !== undefined && this.parts.length === 0 && this.nextBlock() === undefined;
   }
 
-  /** The block to add next; undefined once every one is there. */
+  /** Returns the next block to pass to `addBlock`, or undefined if all hash blocks have been loaded. */
   nextBlock(): BlockRef | undefined {
     this.current ??= this.advance();
     return this.current;
   }
 
-  /** Takes in the block that `nextBlock` names. Returns what is wrong with it, if anything. */
+  /** Adds the block that `nextBlock` identified. Returns an error message if the block is invalid. */
   addBlock(bytes: Uint8Array): string | undefined {
     const { expected, firstChunk } = this.current as BlockRef;
     const block = readHashBlock(bytes, expected);
@@ -152,7 +160,7 @@ export class HashTree {
     return undefined;
   }
 
-  /** Lets go of a part that is complete. */
+  /** Removes a completed part to free its memory. */
   removePart(part: FilePart): void {
     this.parts.splice(this.parts.indexOf(part), 1);
   }
@@ -175,15 +183,15 @@ function blockRef(hash: Uint8Array, expected: ExpectedBlock | undefined, firstCh
   return { hash, key: toHex(hash), expected, firstChunk };
 }
 
-/** The hashes that the next block of a level will name. */
+/** The unfinished block at one level of a hash tree that is being built. */
 interface Level {
   readonly hashes: Uint8Array;
   count: number;
-  /** Bytes of the file that they stand for. */
+  /** Number of file bytes that the hashes cover. */
   size: number;
 }
 
-/** What names a file. */
+/** The metahash and dimensions of a file whose hash tree has been built. */
 interface IndexedFile {
   readonly metahash: Uint8Array;
   readonly size: number;
@@ -191,21 +199,21 @@ interface IndexedFile {
 }
 
 /**
- * Makes the metafile of a file from its chunks, and above 2 MiB the tree of metafiles. Holds one unfinished block of each level, whatever
- * the size of the file.
+ * Builds a file's metafile from its chunks, or a tree of metafiles if the file is larger than 2 MiB. The builder keeps
+ * only one unfinished block per level in memory.
  */
 export class Indexer {
   private readonly levels: Level[] = [];
   private size = 0;
   private chunkCount = 0;
 
-  /** `keep` is given every metafile and tree block, with its hash. */
+  /** @param storeBlock Called with every finished metafile and tree block, and its hash. */
   constructor(
     private readonly sha256: (bytes: Uint8Array) => Uint8Array,
     private readonly keep: (hash: Uint8Array, block: Uint8Array) => void,
   ) {}
 
-  /** The next chunk, in order. Returns its hash. */
+  /** Adds the next chunk of the file and returns the chunk's hash. */
   add(chunk: Uint8Array): Uint8Array {
     const hash = this.sha256(chunk);
     this.put(0, hash, chunk.length);
@@ -214,7 +222,7 @@ export class Indexer {
     return hash;
   }
 
-  /** After the last chunk; there must have been one. */
+  /** Finishes the tree and returns the metahash. At least one chunk must have been added. */
   finish(): IndexedFile {
     for (let level = 0; ; level++) {
       const isRoot = level === this.levels.length - 1;
@@ -225,12 +233,13 @@ export class Indexer {
 
   private put(level: number, hash: Uint8Array, size: number): void {
     const open = (this.levels[level] ??= { hashes: new Uint8Array(CHUNK_BYTES), count: 0, size: 0 });
-    if (open.count === maxChildren(level)) this.close(level, false); // only now: a full one may have been the last
+    // Close a full block only when another hash arrives, because until then the block may turn out to be the root.
+    if (open.count === maxChildren(level)) this.close(level, false);
     open.hashes.set(hash, open.count++ * HASH_BYTES);
     open.size += size;
   }
 
-  /** Keeps the block, and names it one level up unless it is the one that names all. */
+  /** Stores the unfinished block at `level` and, unless the block is the root, adds its hash to the level above. */
   private close(level: number, isRoot: boolean): Uint8Array {
     const open = this.levels[level] as Level;
     const hashes = open.hashes.slice(0, open.count * HASH_BYTES);

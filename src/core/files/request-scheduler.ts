@@ -1,3 +1,11 @@
+// Decides which blocks a download requests from which source, and when to retry.
+//
+// Each `Source` runs congestion control modeled on TCP: slow start, additive increase and multiplicative decrease (RFC
+// 5681), with a timeout that adapts to the round-trip time (RFC 6298). A request counts as lost when it times out or
+// when enough later requests have been answered first.
+//
+// Invariant: a node has at most one `BlockRequest` per hash, even if several chunks or downloads need the block.
+
 import type { Context, PacketRouter } from '../protocol/context.js';
 import { LIMITS } from '../protocol/limits.js';
 import { dataRequest } from '../protocol/packet.js';
@@ -7,33 +15,33 @@ import type { Catalog } from './catalog.js';
 import type { FileHost, PendingReads } from './file-host.js';
 import type { FilePart } from './hash-tree.js';
 
-/** A file to get. */
+/** The parameters of a download. */
 export interface DownloadOrder {
   readonly id: number;
-  /** The result's base name. */
+  /** Name of the output file, without directories. */
   readonly name: string;
   readonly metahash: string;
   readonly hash: Uint8Array;
-  /** Only these nodes are asked; if there are none, whoever a search found. */
+  /** Names of the nodes to download from. If empty, the download uses the nodes that searches have found. */
   readonly from: readonly string[];
 }
 
-/** Whether a source has the chunk of this number (from 0). */
+/** Returns whether the chunk with this zero-based index may be requested from a source. */
 type ChunkFilter = (chunk: number) => boolean;
 
 interface ScheduledDownload extends BlockReceiver {
   readonly chunkCount: number | undefined;
 }
 
-/** Ms after which a route that was missing is tried again. */
+/** Delay before retrying a source to which there was no route, in milliseconds. */
 const ROUTE_RETRY = 250;
-/** Ms after which it is asked again who has the file, while nobody can be asked for anything. */
+/** Interval at which a download with no requests in flight checks for new sources, in milliseconds. */
 const LOOKUP_INTERVAL = 1_000;
 
-/** What a download asks of whom: its sources, what is in flight to them, and what must be asked again. */
+/** Schedules the block requests of one download across its sources, and retries lost requests. */
 export class RequestScheduler {
   readonly sources: Source[] = [];
-  /** To be sent before any new chunk. */
+  /** Retries and hash block requests, which are sent before requests for new chunks. */
   private readonly queue: BlockRequest[] = [];
 
   constructor(
@@ -44,7 +52,7 @@ export class RequestScheduler {
     this.updateSources();
   }
 
-  /** Monotonic ms at which something must be done. */
+  /** Time of the next request timeout, route retry or source lookup, in monotonic milliseconds. */
   get deadline(): number {
     const { now } = this.shared.context;
     let earliest = Number.POSITIVE_INFINITY;
@@ -55,7 +63,7 @@ export class RequestScheduler {
     return earliest === Number.POSITIVE_INFINITY ? now + LOOKUP_INTERVAL : earliest;
   }
 
-  /** Why nothing comes, for people. */
+  /** A human-readable explanation of why no blocks are arriving. */
   get stallReason(): string {
     if (this.sources.length === 0) return 'no node is known to have the file';
     const { now } = this.shared.context;
@@ -64,13 +72,16 @@ export class RequestScheduler {
     return `no reply from ${joinNames(this.sources)} to requests for the missing blocks`;
   }
 
-  /** A block that must come before anything else can. */
+  /** Queues a request ahead of all others, for a hash block that the download needs in order to continue. */
   requestFirst(target: BlockTarget, hash: Uint8Array, key: string): void {
     const request = this.addRequest(target, hash, key);
     if (request !== undefined) this.queue.unshift(request);
   }
 
-  /** Undefined where the block is asked for already. */
+  /**
+   * Registers a request for a block. If the block is already requested, adds `target` to the existing request and
+   * returns undefined.
+   */
   addRequest(target: BlockTarget, hash: Uint8Array, key: string): BlockRequest | undefined {
     const known = this.shared.requests.get(key);
     const request = known ?? new BlockRequest(hash, key, this);
@@ -80,7 +91,11 @@ export class RequestScheduler {
     return request;
   }
 
-  /** Sends as much as there is room for. `nextRequest`: takes a chunk that suits and that nobody asks for yet. */
+  /**
+   * Sends requests until the window of every source is full.
+   *
+   * @param nextRequest Creates a request for an unrequested chunk that passes the filter, if there is such a chunk.
+   */
   send(nextRequest: (suits: ChunkFilter) => BlockRequest | undefined): void {
     const { context, host } = this.shared;
     if (!host.hasRoom) return;
@@ -96,7 +111,7 @@ export class RequestScheduler {
     for (const source of this.sources) this.queue.push(...source.takeOverdue(this.shared.context.now));
   }
 
-  /** The block came and is kept. */
+  /** Completes a request after its block has been verified and stored. */
   onBlock(request: BlockRequest, bytes: Uint8Array, from: string): void {
     const { requests, context } = this.shared;
     requests.delete(request.key);
@@ -104,13 +119,16 @@ export class RequestScheduler {
     if (queued >= 0) this.queue.splice(queued, 1);
     const source = this.sources.find(({ name }) => name === from);
     const asked = this.sources.find(({ name }) => name === request.source);
-    (source ?? asked)?.onHeard(); // who was asked last is not always who answers: an answer may come late
+    (source ?? asked)?.onHeard(); // A late reply may come from a source other than the most recently requested source.
     if (asked !== undefined) this.queue.push(...asked.onAnswer(request, context.now));
     if (source !== undefined) source.blocksReceived++;
     for (const target of request.targets) target.receiver.onBlock(target, bytes);
   }
 
-  /** Nothing is asked for any longer; others who wait for the same blocks must see to them themselves. */
+  /**
+   * Cancels all queued and in-flight requests. Other downloads that were waiting for the same blocks are notified, so
+   * that they can request the blocks themselves.
+   */
   abandon(): void {
     const requests = [...this.queue.splice(0), ...this.sources.flatMap(({ inflight }) => inflight.splice(0))];
     for (const request of requests) {
@@ -131,7 +149,7 @@ export class RequestScheduler {
     }
   }
 
-  /** At most `count` that the source is to be asked for. */
+  /** Returns up to `count` requests to send to `source`, starting with queued requests. */
   private takeRequests(
     count: number,
     source: Source,
@@ -161,7 +179,10 @@ export class RequestScheduler {
     );
   }
 
-  /** Who is silent is asked only for what nobody else has. */
+  /**
+   * Returns whether `source` may be asked for a chunk. An unresponsive source is used only if no responsive source has
+   * the chunk.
+   */
   private mayRequestFrom(source: Source, chunk: number): boolean {
     if (!this.sourceHas(source, chunk)) return false;
     return !source.isSilent || !this.sources.some((other) => !other.isSilent && this.sourceHas(other, chunk));
@@ -171,7 +192,7 @@ export class RequestScheduler {
     return chunk === undefined || source.has(chunk, (this.download.chunkCount ?? 0) > METAFILE_CHUNKS);
   }
 
-  /** Asks for one block or several in one request. Returns whether it was sent. */
+  /** Requests one or more blocks in a single DataRequest. Returns whether the packet was sent. */
   private sendRequest(requests: readonly BlockRequest[], source: Source): boolean {
     const { context, settings, router } = this.shared;
     const [first, ...more] = requests.map(({ hash }) => hash);
@@ -191,7 +212,7 @@ export class RequestScheduler {
     return true;
   }
 
-  /** Only the metafile by which the file is named, and chunks, are told of. */
+  /** Emits a `downloading` event for a chunk or the root block. Other hash blocks produce no event. */
   private emitDownloading(request: BlockRequest, source: Source): void {
     const { outbox } = this.shared.context;
     const chunk = request.chunk === undefined ? 0 : request.chunk + 1;
@@ -210,38 +231,38 @@ function joinNames(sources: readonly Source[]): string {
   return sources.map(({ name }) => name).join(', ');
 }
 
-/** Blocks that a source may always be asked for at once: 128 KiB fit every buffer on the way. */
+/** Minimum congestion window, in blocks. These 128 KiB are small enough for the buffers along the path. */
 const MIN_WINDOW = 16;
 /**
- * Part of the window that is asked for together, once as much of it is free: a source that is woken for each request by itself spends its
- * time with waking up.
+ * Fraction of the window that must be free before the window is refilled. Refilling in batches keeps the source from
+ * waking up separately for each request.
  */
 const REFILL_FRACTION = 0.25;
 /**
- * Datagrams with blocks asked for later that came earlier, after which a chunk counts as lost. What is no chunk stands elsewhere on the
- * source's disk, and is late without being lost.
+ * Number of replies to later requests after which an unanswered chunk request counts as lost. Hash blocks are exempt
+ * because they are stored elsewhere on the source's disk and often arrive late.
  */
 const REORDER_THRESHOLD = 4;
 /**
- * Answers in a row without a loss after which several blocks may share a datagram. It takes twice as many after each loss, unless there were
- * so many times as many before it.
+ * Initial number of blocks that must arrive without a loss before a reply may carry several blocks. Each loss doubles
+ * the threshold. A loss that follows more than `BATCH_RESET_FACTOR` times the threshold resets it instead.
  */
 const BATCH_AFTER = 64;
 const BATCH_RESET_FACTOR = 4;
-/** Waits in a row in which nothing came, after which a source is asked for one block at a time. */
+/** Number of consecutive timeouts after which a source counts as unresponsive and its window shrinks to one block. */
 const SILENT_AFTER = 3;
 const NONE: readonly BlockRequest[] = [];
-/** Part of the window that is kept after a loss. Losses on the way are not always jams, so it is no half. */
+/** Factor by which the window shrinks after a loss. It is above 0.5 because not every loss indicates congestion. */
 const LOSS_WINDOW_FACTOR = 0.7;
 
 /**
- * How much one source is asked for at a time, and how long an answer may take: a window that grows with what comes and shrinks with what is
- * lost, and a wait measured as TCP measures it (RFC 6298).
+ * The congestion control state for one source of a download. The window grows as blocks arrive and shrinks on packet
+ * loss. The retransmission timeout follows RFC 6298.
  */
 class Source {
-  /** Asked for and not yet answered, in the order of asking. */
+  /** Unanswered requests, in the order in which they were sent. */
   readonly inflight: BlockRequest[] = [];
-  /** Blocks of this download that came from it. */
+  /** Number of blocks that this download has received from the source. */
   blocksReceived = 0;
   private window = MIN_WINDOW;
   private answersSinceLoss = 0;
@@ -261,12 +282,15 @@ class Source {
     private readonly settings: Settings,
   ) {}
 
-  /** What it is known to have from now on. */
+  /** Replaces the set of chunks that the source is known to have. */
   learn(holder: Holder): void {
     this.chunks = holder.chunks === undefined ? undefined : new Set(holder.chunks);
   }
 
-  /** `chunk`: from 0. A tree file is told by its parts. */
+  /**
+   * Returns whether the source has the chunk with this zero-based index. If `isTree` is true, the source's chunk map
+   * lists 2 MiB parts instead of chunks.
+   */
   has(chunk: number, isTree: boolean): boolean {
     return this.chunks === undefined || this.chunks.has(1 + (isTree ? Math.floor(chunk / METAFILE_CHUNKS) : chunk));
   }
@@ -275,20 +299,24 @@ class Source {
     return this.timeoutsInRow >= SILENT_AFTER;
   }
 
-  /** Until when there is no use in asking; in the past: none such. */
+  /** Time before which no requests are sent because there was no route to the source, in monotonic milliseconds. */
   get blockedUntil(): number {
     return this.noRouteUntil;
   }
 
   /**
-   * How many blocks may come in one datagram. Each costs both sides as much as the block in it; but a large one crosses most networks in
-   * fragments, and is lost with any of them.
+   * Maximum number of blocks that the source may send in one datagram. Batching saves per-datagram overhead, but a
+   * large datagram is fragmented and is lost if any fragment is lost. Batching is therefore enabled only while there is
+   * no packet loss.
    */
   get blocksPerReply(): number {
     return this.answersSinceLoss >= this.batchAfter ? LIMITS.blocksPerReply : 1;
   }
 
-  /** Blocks that it may be asked for now: as fill datagrams, or some from when enough of the window is free to when it is full. */
+  /**
+   * Returns the number of blocks that may be requested now. With batched replies, the number is a multiple of the batch
+   * size. Otherwise, the number is 0 until `REFILL_FRACTION` of the window is free.
+   */
   usableWindow(now: number): number {
     const window = this.isSilent ? 1 : Math.floor(this.window);
     const free = window - this.inflight.length;
@@ -308,12 +336,15 @@ class Source {
     this.inflight.push(request);
   }
 
-  /** Something came from it. */
+  /** Records that the source is responsive. */
   onHeard(): void {
     this.timeoutsInRow = 0;
   }
 
-  /** A block came that it was asked for. Returns what has been overtaken so often that it counts as lost; it is no longer in flight. */
+  /**
+   * Records the reply to a request. Returns the earlier requests that now count as lost because too many later replies
+   * have overtaken them. The returned requests are no longer in flight.
+   */
   onAnswer(request: BlockRequest, now: number): readonly BlockRequest[] {
     const at = this.inflight.indexOf(request);
     if (at < 0) return NONE;
@@ -328,7 +359,7 @@ class Source {
     return lost;
   }
 
-  /** What has waited too long; it is no longer in flight. */
+  /** Removes and returns the in-flight requests that have timed out. */
   takeOverdue(now: number): readonly BlockRequest[] {
     const overdue = this.inflight.filter((request) => request.dueAt <= now);
     if (overdue.length === 0) return overdue;
@@ -347,7 +378,7 @@ class Source {
 
   private onLoss(lost: readonly BlockRequest[], now: number): void {
     for (const request of lost) this.drop(request);
-    // While nothing comes at all, each wait in vain is still the same loss.
+    // Consecutive timeouts with no reply in between count as a single loss.
     if (this.answersSinceLoss > 0)
       this.batchAfter =
         this.answersSinceLoss > BATCH_RESET_FACTOR * this.batchAfter ? BATCH_AFTER : 2 * this.batchAfter;
@@ -363,7 +394,10 @@ class Source {
     this.window = Math.min(Math.max(MIN_WINDOW, this.settings.downloadWindow), this.window + step);
   }
 
-  /** Ms until an answer counts as lost. Waits in vain make it longer, all in a row or those for one block, whichever were more. */
+  /**
+   * Returns the retransmission timeout in milliseconds. Exponential backoff uses the larger of the source's backoff and
+   * the per-request `factor`.
+   */
   private timeout(factor: number): number {
     const { minBlockTimeout, initialBlockTimeout, maxBlockTimeout } = this.settings;
     const measured =
@@ -383,38 +417,39 @@ class Source {
   }
 }
 
-/** Where a block belongs: a chunk of a part, or (without one) the next block of the download's hash tree. */
+/** The place where a download needs a block: a chunk of `part`, or the next hash block if `part` is undefined. */
 export interface BlockTarget {
   readonly receiver: BlockReceiver;
   readonly part: FilePart | undefined;
-  /** Within the part, from 0. */
+  /** Zero-based index of the chunk within the part. */
   readonly at: number;
 }
 
-/** A download, as far as its blocks are concerned. */
+/** The callbacks through which a download receives its blocks. */
 export interface BlockReceiver {
-  /** The block came, was checked and is kept. */
+  /** Called after the block has been received, verified and stored. */
   onBlock(target: BlockTarget, bytes: Uint8Array): void;
-  /** Nobody asks for it any longer on this download's behalf. */
+  /** Called if the download that was requesting the block on this receiver's behalf has ended. */
   onAbandoned(target: BlockTarget): void;
-  /** Goes on after that, as far as it can. */
+  /** Continues the download after all blocks of a reply have been delivered. */
   advance(): void;
 }
 
-/** The sender of a request, which takes the block. */
+/** The scheduler that sent a request and handles its reply. */
 interface BlockRequester {
   onBlock(request: BlockRequest, bytes: Uint8Array, from: string): void;
 }
 
+/** An outstanding request for one block, including its retry state. */
 export class BlockRequest {
-  /** The same block may be several chunks of a file, or of several files. */
+  /** The places that need this block. Identical chunks, in one file or in several files, share a block. */
   readonly targets: BlockTarget[] = [];
-  /** Name of the node that was asked last. */
+  /** Name of the node to which the request was most recently sent. */
   source: string | undefined = undefined;
   sentAt = 0;
   dueAt = Number.POSITIVE_INFINITY;
   attempts = 0;
-  /** How many that were asked for later came earlier. */
+  /** Number of later requests that were answered before this request. */
   overtaken = 0;
   private readonly triedSources: string[] = [];
   private attemptsInRow = 0;
@@ -425,18 +460,18 @@ export class BlockRequest {
     readonly scheduler: BlockRequester,
   ) {}
 
-  /** Number of the chunk within the file, from 0; undefined for a block that is no chunk. */
+  /** Zero-based index of the chunk within the file, or undefined if the block is a metafile or tree block. */
   get chunk(): number | undefined {
     const { part, at } = this.targets[0] as BlockTarget;
     return part === undefined ? undefined : part.firstChunk + at;
   }
 
-  /** Whether a source has been asked for it before. */
+  /** Returns whether this request has ever been sent to `source`. */
   wasSentTo(source: string): boolean {
     return this.triedSources.includes(source);
   }
 
-  /** How often in a row the source has been asked. */
+  /** Returns how many of the most recent consecutive attempts went to `source`. */
   attemptsAt(source: string): number {
     return this.triedSources.at(-1) === source ? this.attemptsInRow : 0;
   }
@@ -452,23 +487,24 @@ export class BlockRequest {
   }
 }
 
-/** A node that has a file, or some of its chunks. */
+/** A node that has some or all chunks of a file. */
 export interface Holder {
   readonly node: string;
   /**
-   * Chunks that it has, from 1; of a file above 2 MiB its parts of 2 MiB. Undefined: all. A hint: blocks are requested by hash.
+   * One-based numbers of the chunks that the node has, or of the 2 MiB parts if the file is larger than 2 MiB.
+   * Undefined means the whole file. The list is only a hint, because blocks are requested by hash.
    */
   readonly chunks: readonly number[] | undefined;
 }
 
-/** Finds the holders of a file in what searches found. `metahash`: 64 hex digits, lower case. */
+/** Finds the nodes that have a file, based on search results. Metahashes are 64 lowercase hex digits. */
 export interface HolderFinder {
   holders(metahash: string): readonly Holder[];
-  /** Begins to search for the file: whoever answers shows the way to itself. */
+  /** Starts a search for the file. Each search reply also establishes a route to its sender. */
   seek(metahash: string): void;
 }
 
-/** What the downloads of a node share. */
+/** The state and dependencies that all downloads of a node share. */
 export interface DownloadContext {
   readonly context: Context;
   readonly settings: Settings;
@@ -477,8 +513,8 @@ export interface DownloadContext {
   readonly router: PacketRouter;
   readonly finder: HolderFinder;
   readonly catalog: Catalog;
-  /** Every block that is asked for, by its hash in hex. */
+  /** All outstanding requests, keyed by the block's hash in hex. */
   readonly requests: Map<string, BlockRequest>;
-  /** Downloads that run, by metahash. */
+  /** The active downloads, keyed by metahash. */
   readonly running: Pick<Map<string, unknown>, 'delete'>;
 }

@@ -1,7 +1,11 @@
 /**
- * 53 bits that stand for a text (bryc's cyrb53: two multiplicative hashes side by side). Two texts at random have the same one with a
- * chance of 1 in 10¹⁶; who wants to can make some that do, so nothing may depend on it but what anybody can spoil anyhow.
- * `highSeed` and `lowSeed`, uint32, give each of them another function.
+ * Returns a 53-bit non-cryptographic hash of a string (bryc's cyrb53, which combines two multiplicative hashes).
+ *
+ * Two random strings collide with a probability of about 1 in 10¹⁶, but an attacker can construct collisions. Use this
+ * hash only if a collision gives an attacker no new power.
+ *
+ * @param highSeed Unsigned 32-bit seed for the high word.
+ * @param lowSeed Unsigned 32-bit seed for the low word.
  */
 export function fingerprint(text: string, highSeed = 0, lowSeed = 0): number {
   let high = 0xdeadbeef ^ highSeed;

@@ -1,12 +1,12 @@
-/** Bytes of a hash (SHA-256). */
+/** Size of a SHA-256 hash, in bytes. */
 export const HASH_BYTES = 32;
 
-/** The codes of the digits 0 to f. */
+/** Character codes of the hex digits 0 to f. */
 const DIGITS = Array.from('0123456789abcdef', (digit) => digit.charCodeAt(0));
-/** Those of the hash that is being written. */
+/** Scratch buffer for the character codes of the hash that `toHex` is converting. */
 const codes = new Array<number>(2 * HASH_BYTES).fill(0);
 
-/** Bytes in hex, lower case. Hashes are keys of Maps in this form. */
+/** Returns the bytes in lowercase hex. Maps use this form of a hash as their key. */
 export function toHex(hash: Uint8Array): string {
   if (hash.length !== HASH_BYTES) return Array.from(hash, (byte) => byte.toString(16).padStart(2, '0')).join('');
   for (let at = 0; at < HASH_BYTES; at++) {
@@ -14,7 +14,8 @@ export function toHex(hash: Uint8Array): string {
     codes[2 * at] = DIGITS[byte >>> 4] as number;
     codes[2 * at + 1] = DIGITS[byte & 15] as number;
   }
-  return String.fromCharCode(...codes); // at once: a text joined of pairs takes twice as long, and longer as a key
+  // Build the string in one call. Concatenating digit pairs is twice as slow and produces a slower map key.
+  return String.fromCharCode(...codes);
 }
 
 export function areEqual(a: Uint8Array, b: Uint8Array): boolean {
@@ -23,7 +24,7 @@ export function areEqual(a: Uint8Array, b: Uint8Array): boolean {
   return true;
 }
 
-/** Undefined for what is not 64 hex digits. */
+/** Parses a SHA-256 hash. Returns undefined unless `text` consists of exactly 64 hex digits. */
 export function fromHex(text: string): Uint8Array | undefined {
   if (!/^[0-9a-fA-F]{64}$/.test(text)) return undefined;
   return Uint8Array.from({ length: HASH_BYTES }, (_, at) => Number.parseInt(text.slice(2 * at, 2 * at + 2), 16));

@@ -1,4 +1,4 @@
-/** `host:port`, an IPv6 host in brackets. */
+/** Formats an address as `host:port`, with brackets around an IPv6 host. */
 export function formatAddress({ host, port }: { readonly host: string; readonly port: number }): string {
   return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
 }

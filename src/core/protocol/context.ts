@@ -1,3 +1,6 @@
+// The interfaces through which protocol components reach their environment. The core is a synchronous state machine
+// without I/O: the host supplies the time and the randomness, and collects packets and events from the `Outbox`.
+
 import type { DropReason, EventKind, NodeEvent } from './events.js';
 import type { Packet, UnicastPacket } from './packet.js';
 import type { Peer } from './peer.js';
@@ -6,31 +9,35 @@ import type { Timers } from './timers.js';
 
 export type { Connections, Peer, PeerList } from './peer.js';
 
-/** The only way out of the core. Calls take effect at once from the core's view; the host batches them until the step ends. */
+/** Receives all output of the core. The host may queue packets until the end of the event-loop iteration. */
 export interface Outbox {
   send(packet: Packet, to: Peer): void;
-  /** Bytes of the datagram that a packet makes. */
+  /** Returns the encoded size of a packet, in bytes. */
   sizeOf(packet: Packet): number;
-  /** Whether events of this kind have a listener: build an event only then. */
+  /**
+   * Returns whether events of this kind have a listener. Callers check this first to avoid allocating unused events.
+   */
   wants(kind: EventKind): boolean;
   emit(event: NodeEvent): void;
 }
 
-/** The same as the parts of a node see it: strangers are sent no more than they may get. */
+/** An `Outbox` that enforces the amplification limit on packets to unvalidated peers. */
 export interface GuardedOutbox extends Outbox {
-  /** Returns whether the packet is sent. What this node's own user asks for always is. */
+  /**
+   * Sends a packet if the limit allows, and returns whether it was sent. Requests of the local user are always sent.
+   */
   send(packet: Packet, to: Peer): boolean;
 }
 
-/** Sends a packet toward its destination. Returns the neighbor that it went to, or why it was not sent. */
+/** Routes packets toward their destination. `send` returns the next hop, or the reason why the packet was dropped. */
 export interface PacketRouter {
   send(packet: UnicastPacket): Peer | DropReason;
 }
 
-/** What every part of a node gets: the node's name, the time, randomness, timers and the way out. */
+/** The environment that all components of a node share: the node's name, clock, randomness, timers and outbox. */
 export interface Context {
   readonly name: string;
-  /** Monotonic milliseconds; stands still during one step. */
+  /** Current monotonic time, in milliseconds. The value is constant while the node handles one input. */
   readonly now: number;
   readonly random: Random;
   readonly timers: Timers;

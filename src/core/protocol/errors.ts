@@ -1,4 +1,6 @@
-/** What can go wrong, as a closed set. The API has one gRPC status for each. */
+// `PeersterError` and its error codes, which the core, the node, the API and the testbed share.
+
+/** Machine-readable error codes. The API maps each code to a gRPC status. */
 export type ErrorCode =
   | 'INVALID_TEXT'
   | 'TEXT_TOO_LONG'
@@ -38,10 +40,13 @@ export type ErrorCode =
   | 'MISSING_SCOPE'
   | 'CLOSED';
 
-/** The one error class of the project. The operation that threw it certainly did not happen, unless the code is WRITE_FAILED: then nobody knows. */
+/**
+ * An error with a machine-readable code. The failed operation had no effect, unless the code is WRITE_FAILED, which
+ * means that the outcome is unknown.
+ */
 export class PeersterError extends Error {
   readonly code: ErrorCode;
-  /** Metadata a program may want, e.g. the oldest position still kept. */
+  /** Machine-readable error details, for example the oldest offset that is still in the log. */
   readonly metadata: Readonly<Record<string, string>>;
 
   constructor(code: ErrorCode, message: string, metadata: Readonly<Record<string, string>> = {}) {
@@ -60,7 +65,10 @@ export function invalidSetting(message: string): PeersterError {
   return new PeersterError('INVALID_SETTING', message);
 }
 
-/** Whether there was no room: on the disk, or of what its user may take. `error`: of the system, or one that has its code as the metadata key `system`. */
+/**
+ * Returns whether an error means that the disk is full or that the user's quota is exhausted. `error` is a system
+ * error, or a `PeersterError` whose metadata has the system error code under the key `system`.
+ */
 export function isFullDisk(error: unknown): boolean {
   const code = error instanceof PeersterError ? error.metadata['system'] : (error as { readonly code?: unknown }).code;
   return code === 'ENOSPC' || code === 'EDQUOT';

@@ -1,7 +1,10 @@
+// The events that a node emits. Hosts print, count and stream these events. Run digests hash the JSON form of each
+// event, so renaming an event or a field changes the digests.
+
 import type { PrivateMessage, Rumor, SimpleMessage, Status } from './packet.js';
 import type { Peer } from './peer.js';
 
-/** Why a datagram or a packet changed nothing. The names are part of the API (counters, WatchEvents). */
+/** Reasons why a node drops a datagram or packet. The names are part of the API (counters and WatchEvents). */
 export const DROP_REASONS = [
   'malformed',
   'oversize',
@@ -29,41 +32,47 @@ export const DROP_REASONS = [
 ] as const;
 export type DropReason = (typeof DROP_REASONS)[number];
 
-/** The chunks of a file that a node has, by its answer to a search. */
+/** A search result that lists the chunks of one file that one node has. */
 export interface Match {
   readonly fileName: string;
-  /** 64 hex digits, lower case. */
+  /** The file's metahash, as 64 lowercase hex digits. */
   readonly metahash: string;
-  /** The name of the node. */
+  /** Name of the node that has the chunks. */
   readonly node: string;
-  /** Numbers of the chunks that it has, from 1, ascending. */
+  /** One-based numbers of the chunks that the node has, in ascending order. */
   readonly chunks: readonly number[];
-  /** Of the whole file. */
+  /** Total number of chunks in the file. */
   readonly chunkCount: number;
 }
 
-/** `found`: there are enough full matches. `exhausted`: no more answers come, and there are not enough. */
+/**
+ * Why a search ended. `found` means that there are enough full matches. `exhausted` means that the last round timed out
+ * with too few full matches.
+ */
 export type SearchEndReason = 'found' | 'exhausted' | 'canceled';
 
-/** An event of a node, to be printed, counted or watched. */
+/** An event that a node emits for logging, metrics and WatchEvents. */
 export type NodeEvent =
-  /** A client's text was accepted. `destination` is set for a private message. */
+  /** The node accepted a message from a client. `destination` is set for a private message. */
   | { readonly kind: 'client'; readonly text: string; readonly destination: string | undefined }
   | { readonly kind: 'simple'; readonly message: SimpleMessage; readonly from: Peer }
-  /** Every rumor received. `isNew`: to the log, or to a dissemination strategy that takes any order. */
+  /**
+   * A rumor arrived. `isNew` is true if the node accepted the rumor, or passed it for the first time to a strategy that
+   * handles rumors out of order.
+   */
   | { readonly kind: 'rumor'; readonly rumor: Rumor; readonly from: Peer; readonly isNew: boolean }
-  /** A rumor that was buffered because earlier ones were missing has become the next of its origin and is accepted now. */
+  /** The node accepted a rumor from the reorder buffer because the missing earlier rumors have arrived. */
   | { readonly kind: 'released'; readonly rumor: Rumor; readonly from: Peer }
   | { readonly kind: 'status'; readonly status: Status; readonly from: Peer }
   | { readonly kind: 'mongering'; readonly rumor: Rumor; readonly to: Peer }
-  /** The coin after an acknowledgment or a timeout. Heads names the peer that gets the rumor next; tails has none. */
+  /** The node flipped the coin after an acknowledgment or a timeout. On heads, `to` is the rumor's next recipient. */
   | { readonly kind: 'coin'; readonly heads: boolean; readonly rumor: Rumor; readonly to: Peer | undefined }
   | { readonly kind: 'in-sync'; readonly with: Peer }
-  /** A private message for this node came. */
+  /** A private message addressed to this node arrived. */
   | { readonly kind: 'private'; readonly message: PrivateMessage; readonly from: Peer }
-  /** A newer rumor of its origin came: what is for that node goes to this neighbor from now on. */
+  /** A newer rumor updated the route to its origin. Packets for that origin now go to `nextHop`. */
   | { readonly kind: 'route'; readonly rumor: Rumor; readonly nextHop: Peer }
-  /** A chunk (from 1; 0: the metafile) of a download is asked of this node for the first time. */
+  /** A download requested a block from node `from` for the first time. `chunk` is one-based, and 0 is the metafile. */
   | {
       readonly kind: 'downloading';
       readonly file: string;
@@ -71,7 +80,7 @@ export type NodeEvent =
       readonly chunk: number;
       readonly from: string;
     }
-  /** A download is done: the file is where its user finds it. */
+  /** A download completed, and the output file is in place. */
   | { readonly kind: 'reconstructed'; readonly file: string; readonly metahash: string }
   | {
       readonly kind: 'download-failed';
@@ -80,21 +89,27 @@ export type NodeEvent =
       readonly code: string;
       readonly message: string;
     }
-  /** A search found a file at a node, or other chunks of it than before. */
+  /** A search found a file at a node, or found that the node's chunks of the file have changed. */
   | { readonly kind: 'found'; readonly match: Match }
-  /** There are enough full matches, for the first time in this search. */
+  /** A search reached the required number of full matches. This event is emitted at most once per search. */
   | { readonly kind: 'search-finished'; readonly search: number }
-  /** Nothing is asked any more for this search. */
+  /** A search ended and sends no more requests. */
   | { readonly kind: 'search-ended'; readonly search: number; readonly reason: SearchEndReason }
   | { readonly kind: 'peer-discovered'; readonly peer: Peer }
   | { readonly kind: 'peer-removed'; readonly peer: Peer }
-  /** The same (origin, id) came with another text; the first is kept. */
+  /** A rumor arrived with the origin and ID of a stored rumor but a different payload. The stored rumor is kept. */
   | { readonly kind: 'collision'; readonly rumor: Rumor; readonly from: Peer }
-  /** A rumor of this node's name came that it has not issued, and that is hardly of an earlier incarnation: a second node has the name. */
+  /**
+   * Another node appears to use this node's name. A rumor with that name arrived that this node did not publish and
+   * that is unlikely to come from an earlier incarnation.
+   */
   | { readonly kind: 'name-conflict'; readonly rumor: Rumor; readonly from: Peer }
-  /** An origin has signed two rumors where there can only be one: it has forked, or another node has its key. Told once. */
+  /**
+   * An origin signed two conflicting rumors, so the origin has equivocated or another node has its key. This event is
+   * emitted once per origin.
+   */
   | { readonly kind: 'forked'; readonly rumor: Rumor; readonly from: Peer }
-  /** `rumor`: the one that was refused for its signature. */
+  /** A datagram or packet was dropped. `rumor` is set if a rumor failed signature verification. */
   | {
       readonly kind: 'dropped';
       readonly reason: DropReason;

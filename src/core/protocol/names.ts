@@ -1,14 +1,21 @@
+// Displays untrusted node and file names safely, and matches the names that users type.
+//
+// Anyone can choose a name that looks like another name, so invisible and confusable characters are escaped for
+// display. Unicode can also encode one letter in several ways: keyboards produce `é` as one code point (NFC), while
+// macOS file names use two (NFD). Names are never normalized on the wire or when they identify a node.
+
 // How names of nodes and files are shown to people, and found when people type them. Anybody can choose a name that looks like another one, and the same letters
 // can be written in two ways: `é` is one character on a keyboard (NFC), and two in the files of a Mac (NFD). On the wire and as identities names stay as they are.
 
-/** Nothing to be shown or compared otherwise. */
+/** Matches printable ASCII words separated by single spaces. Such names need no escaping or normalization. */
 const PLAIN = /^[!-~]+(?: [!-~]+)*$/;
 
-/** Characters that a reader does not see, or takes for the usual blank. */
+/** Matches characters that are invisible or that look like an ordinary space. */
 const UNSEEN = new RegExp(
   [
-    /(?!\u200d|\ufe0f)[\p{Default_Ignorable_Code_Point}\p{Cf}]/u, // without width, or turning the direction
-    /(?<!\p{Extended_Pictographic})\ufe0f/u, // these two make one emoji of several characters
+    /(?!\u200d|\ufe0f)[\p{Default_Ignorable_Code_Point}\p{Cf}]/u, // Zero-width characters and bidirectional controls.
+    // The variation selector U+FE0F and the zero-width joiner U+200D are allowed only as part of an emoji.
+    /(?<!\p{Extended_Pictographic})\ufe0f/u,
     /(?<!\p{Extended_Pictographic}|\p{Emoji_Modifier}|\ufe0f)\u200d|\u200d(?!\p{Extended_Pictographic})/u,
     /[\p{Cc}\p{Zl}\p{Zp}\u2800]|[^\P{Zs} ]|^ +| +$/u,
   ]
@@ -19,18 +26,26 @@ const UNSEEN = new RegExp(
 
 const WORDS = /[\p{L}\p{M}\p{N}]+/gu;
 const LATIN = /\p{Script=Latin}/u;
-/** Letters of alphabets that share shapes with the Latin one. */
+/** Matches letters of scripts that contain homoglyphs of Latin letters. */
 const OTHERS = /[\p{Script=Cyrillic}\p{Script=Greek}\p{Script=Armenian}\p{Script=Cherokee}\p{Script=Coptic}]/gu;
-/** Words of Cyrillic and Greek letters that could all be Latin ones. In a string, since the built program is all ASCII: a regular expression is not escaped. */
+/**
+ * Matches words made only of digits and of Cyrillic or Greek letters that look like Latin letters. The pattern is a
+ * string because the build must be pure ASCII and the bundler does not escape regular expression literals.
+ */
 const LOOKALIKES = new RegExp('^[асеһіјӏорԛѕԝхуАВСЕНІЈКМОРԚЅТԜХУаеονρυΑΒΕΖΗΙΚΜΝΟΡΤΥΧ\\p{N}]+$', 'u');
 
-/** Latin letters, digits and signs in other forms, which are usual beside East Asian characters only. */
+/**
+ * Matches fullwidth, mathematical and letterlike forms of Latin characters, which are normal only in East Asian text.
+ */
 const OTHER_FORMS = /[\uff01-\uff5e\u{1d400}-\u{1d7ff}]|(?=\p{L})[\u2100-\u214f]/gu;
 const EAST_ASIAN = /[\p{Script=Han}\p{Script=Hiragana}\p{Script=Katakana}\p{Script=Hangul}]/u;
 
 /**
- * A name as people are to see it. What makes it look like another one is written out, as `\u200b`: characters that cannot be seen or turn the direction of the
- * text, letters of another alphabet among Latin ones, and words that look Latin, unless others show that the name is of that alphabet. Any other name stays as it is.
+ * Escapes the characters that could make a name look like another name, for example as `\u200b`.
+ *
+ * The function escapes invisible characters, bidirectional controls, and letters of other scripts in Latin words. It
+ * also escapes words that only look Latin, unless other words show that the name really is in another script. Ordinary
+ * names are returned unchanged.
  */
 export function shownName(name: string): string {
   if (PLAIN.test(name)) return name;
@@ -42,21 +57,29 @@ export function shownName(name: string): string {
   return EAST_ASIAN.test(name) ? marked : marked.replace(OTHER_FORMS, escapeCharacter);
 }
 
-/** A sentence that has names in it. Its words may be of several alphabets, so only what cannot be seen, or turns the direction, is written out. */
+/**
+ * Escapes invisible characters and bidirectional controls in text that contains names. Homoglyphs are not escaped,
+ * because a sentence may legitimately mix scripts.
+ */
 export function shownText(text: string): string {
   return PLAIN.test(text)
     ? text
     : text.replace(UNSEEN, (characters) => Array.from(characters, escapeCharacter).join(''));
 }
 
-/** `\n` and `\r` as they are written in programs, anything else as `\u` and four hex digits. */
+/**
+ * Escapes a line feed as `\n`, a carriage return as `\r`, and any other character as `\u` and at least four hex digits.
+ */
 export function escapeCharacter(character: string): string {
   if (character === '\n') return '\\n';
   if (character === '\r') return '\\r';
   return `\\u${character.codePointAt(0)?.toString(16).padStart(4, '0')}`;
 }
 
-/** The name that somebody means who has typed one that is not there: the only one of the same letters in another spelling; undefined where there is none, or several. */
+/**
+ * Returns the name that equals `typed` after Unicode normalization. Returns undefined if no name or several names
+ * match, or if `typed` is plain ASCII.
+ */
 export function findSpelling(typed: string, names: Iterable<string>): string | undefined {
   if (PLAIN.test(typed)) return undefined;
   const letters = typed.normalize();

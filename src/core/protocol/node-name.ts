@@ -5,20 +5,26 @@ import { utf8Length } from './utf8.js';
 const UNPRINTABLE = /[\p{Cc}\u2028\u2029]/gu;
 
 /**
- * Returns `name` if a node, or what `owner` says, may be called so: 1 to 255 bytes of UTF-8, no control character and no line separator (names are
- * printed within lines), no blank at either end. Blanks and commas inside are allowed, because course nodes allow them.
- * Throws INVALID_NAME.
+ * Validates and returns a name.
+ *
+ * A name has 1 to 255 bytes of UTF-8 and no leading or trailing whitespace. Control characters and line separators are
+ * forbidden because names appear in line-oriented output. Inner spaces and commas are allowed for compatibility with
+ * nodes of the EPFL course (CS-438).
+ *
+ * @param owner The kind of object that is named, for the error message.
+ * @throws PeersterError with code INVALID_NAME.
  */
 export function checkName(name: string, owner = 'node'): string {
   if (typeof name !== 'string')
-    throw new PeersterError('INVALID_NAME', `a ${owner} name is required, for example name: 'alice'`); // of a program without types
+    // JavaScript callers can omit the name despite its type.
+    throw new PeersterError('INVALID_NAME', `a ${owner} name is required, for example name: 'alice'`);
   const problem = problemWith(name);
   if (problem === undefined) return name;
   const shown = name.slice(0, 80).replace(UNPRINTABLE, '?');
   throw new PeersterError('INVALID_NAME', `invalid ${owner} name "${shown}": ${problem}`);
 }
 
-/** The same for a node of a network, in which `*` stands for all nodes. */
+/** Validates the name of a testbed node like `validateName`, and also rejects the wildcard `*`. */
 export function checkNameInNetwork(name: string): string {
   if (name === '*')
     throw new PeersterError(

@@ -1,9 +1,12 @@
+// The packets that nodes exchange, as plain values. src/wire converts these values to and from bytes.
+//
+// Packets are immutable, because one object may be sent to many peers and, in an emulated network, shared by many
+// nodes. Create packets with the factory functions in this file, so that all packets of a kind have the same V8 object
+// shape.
+
 import { LIMITS } from './limits.js';
 
-/**
- * What nodes say to one another, as values without a wire format. Packets are immutable: one object may be handed to many
- * peers and, in an emulated network, to many nodes. Always made by the functions below, so that each kind has one shape.
- */
+/** Any packet of the gossip protocol. */
 export type Packet =
   | SimpleMessage
   | Rumor
@@ -16,123 +19,139 @@ export type Packet =
   | SearchRequest
   | SearchReply;
 
+/** A message of simple mode, which nodes flood without IDs or acknowledgments. */
 export interface SimpleMessage {
   readonly kind: 'simple';
   readonly originalName: string;
-  /** `ip:port` of the node that sent this copy, as it wrote it. */
+  /** The `ip:port` of the node that relayed this copy, as reported by that node. */
   readonly relayPeerAddr: string;
   readonly contents: string;
 }
 
+/** A message that is delivered to every node. The origin and the ID identify the rumor. */
 export interface Rumor {
   readonly kind: 'rumor';
   readonly origin: string;
-  /** 1 to 2³²−1; 0 is never issued. */
+  /** Sequence number within the origin, starting at 1. */
   readonly id: number;
-  /** Empty: a route rumor. */
+  /** The payload. An empty string marks a route rumor. */
   readonly text: string;
-  /** The RumorMessage's bytes as they came, only where encoding the fields again would not give them back. */
+  /** The original encoding of the RumorMessage. Set only if re-encoding the fields would produce different bytes. */
   readonly raw: Uint8Array | undefined;
 }
 
-/** `nextId`: the last contiguous id held, plus one. */
+/** One entry of a version vector. The sender has every rumor of origin `identifier` with an ID below `nextId`. */
 export interface Want {
   readonly identifier: string;
   readonly nextId: number;
 }
 
-/** Which origins a Status speaks of. Origins outside it are not compared. */
+/** The set of origins that a Status covers. The receiver does not compare origins outside the scope. */
 export type Scope =
-  /** Every origin of the sender: one that is not listed is one that it knows nothing of. */
+  /** All origins. The sender has no rumors of any origin that is not listed. */
   | { readonly kind: 'all' }
-  /** The origins `after < name <= upTo` in code-unit order (a part of a vector too large for a datagram). */
+  /** The origins with `after < name <= upTo` in UTF-16 code unit order. Used to split a large version vector. */
   | { readonly kind: 'range'; readonly after: string; readonly upTo: string | undefined }
-  /** Only the origins listed (what changed since the last Status). */
+  /** Only the listed origins, for example the origins that changed since the last Status. */
   | { readonly kind: 'listed' };
 
-/** What a node holds of the origins `after < name <= upTo`, in code-unit order, as one number. Without `upTo`: of all after `after`. */
+/**
+ * A hash of the version vector entries with `after < name <= upTo` in UTF-16 code unit order. If `upTo` is undefined,
+ * the range has no upper bound.
+ */
 export interface RangeFingerprint {
   readonly after: string;
   readonly upTo: string | undefined;
-  /** The sum of the entries' hashes modulo 2⁵³. */
+  /** The sum of the entries' hashes, modulo 2⁵³. */
   readonly fingerprint: number;
 }
 
-/** What a node holds, in a few bytes: the receiver sees whether it holds the same, and in which ranges it does not. */
+/** A compact summary of a version vector, from which the receiver determines which ranges of origins differ. */
 export interface Fingerprints {
-  /** Of the hash: a new one each time, so that nobody can choose names whose fingerprints agree. */
+  /** Random salt for the hash. The salt changes regularly, so that an attacker cannot choose names that collide. */
   readonly salt: number;
   readonly ranges: readonly RangeFingerprint[];
 }
 
+/** A packet that carries all or part of the sender's version vector. A Status also acknowledges rumors. */
 export interface Status {
   readonly kind: 'status';
   readonly want: readonly Want[];
   readonly scope: Scope;
-  /** Bits of `Capability` that the sender announces; 0 from a node that announces nothing. */
+  /** The `Capability` bits that the sender announces, or 0 if the sender supports no extensions. */
   readonly capabilities: number;
-  /** Field 2, which only reference nodes write: undefined from everybody else; non-empty acknowledges a route rumor. */
+  /** Field 2, which only the reference dialect sets. A non-empty value acknowledges a route rumor of that origin. */
   readonly route: string | undefined;
-  /** Asks whether the receiver is at its address, which it shows by sending the number back as `response`; undefined: no question. */
+  /** A number for address validation. The receiver proves its address by echoing the number in `response`. */
   readonly challenge: number | undefined;
-  /** Undefined: no answer. */
+  /** The echo of a received `challenge`, or undefined if this Status does not answer a challenge. */
   readonly response: number | undefined;
-  /** Only for a peer that announced `Capability.bundles`. */
+  /** A summary of the sender's version vector. Sent only to peers that announced `Capability.bundles`. */
   readonly fingerprints: Fingerprints | undefined;
 }
 
-/** What its sender holds of one origin, and whether the receiver is its parent in the tree of that origin. */
+/**
+ * The sender's progress for one origin, and whether the sender wants the receiver as its parent in that origin's tree.
+ */
 export interface TreeEntry {
   readonly origin: string;
-  /** The last contiguous id held, plus one. */
+  /** The ID after the last rumor that the sender has received without gaps. */
   readonly nextId: number;
-  /** Ms since the last of these rumors came to the sender. */
+  /** Time since the sender received the newest of these rumors, in milliseconds. */
   readonly age: number;
-  /** The sender wants the next rumors of this origin from the receiver, as soon as they come. */
+  /** Whether the sender wants the receiver to push new rumors of this origin as soon as they arrive. */
   readonly isWanted: boolean;
-  /** Links between the origin and the receiver, by way of the sender; 0: not known, or the receiver has said what it wants. */
+  /**
+   * Number of hops from the origin to the receiver via the sender. The value is 0 if the distance is unknown or if the
+   * receiver has already stated whether it wants the origin's rumors.
+   */
   readonly hops: number;
 }
 
-/** Only for a peer that announced `Capability.trees`. */
+/** The control packet of the `tree` strategy. Sent only to peers that announced `Capability.trees`. */
 export interface TreeStatus {
   readonly kind: 'tree';
   readonly entries: readonly TreeEntry[];
 }
 
-/** What a dissemination strategy of the user's own says to the same strategy at a peer. */
+/** A message from a custom dissemination strategy to the same strategy on a peer. */
 export interface StrategyMessage {
   readonly kind: 'strategyMessage';
-  /** A hash of the strategy, 32 bits. */
+  /** The 32-bit hash that identifies the strategy. */
   readonly strategy: number;
   readonly content: Uint8Array;
-  /** What goes before it in the same datagram to a peer that may not have the strategy: whoever does not read the message takes that for a plain Status. */
+  /**
+   * A Status that precedes the message in the same datagram if the peer's strategy is unknown. A peer that does not
+   * support the message sees only the Status.
+   */
   readonly greeting: Status | undefined;
 }
 
+/** A message that is routed hop by hop to one destination, without acknowledgment. */
 export interface PrivateMessage {
   readonly kind: 'private';
   readonly origin: string;
-  /** 0 in the course's form; among nodes of this program it tells a message from a copy of it. */
+  /** A random ID with which Peerster nodes detect duplicates. Nodes of the EPFL course (CS-438) always use 0. */
   readonly id: number;
   readonly text: string;
   readonly destination: string;
   readonly hopLimit: number;
 }
 
+/** A routed request for the file block with the given hash. */
 export interface DataRequest {
   readonly kind: 'dataRequest';
   readonly origin: string;
   readonly destination: string;
   readonly hopLimit: number;
   readonly hashValue: Uint8Array;
-  /** Further blocks that are asked for, each as if alone. Only for a peer that announced `Capability.bundles`. */
+  /** Hashes of additional blocks to request. Sent only to peers that announced `Capability.bundles`. */
   readonly more: readonly Uint8Array[];
-  /** How many blocks one answer may bring; above 1 only for such a peer. */
+  /** Maximum number of blocks in each reply. The value exceeds 1 only for peers that announced `Capability.bundles`. */
   readonly blocksPerReply: number;
 }
 
-/** A chunk, a metafile or a tree block, and its SHA-256. */
+/** A chunk, metafile or tree block, with its SHA-256 hash. */
 export interface DataBlock {
   readonly hashValue: Uint8Array;
   readonly data: Uint8Array;
@@ -143,10 +162,11 @@ export interface DataReply extends DataBlock {
   readonly origin: string;
   readonly destination: string;
   readonly hopLimit: number;
-  /** Further blocks, each as if it had come alone. Only where the request allowed them. */
+  /** Additional blocks, which are present only if the request's `blocksPerReply` allowed them. */
   readonly more: readonly DataBlock[];
 }
 
+/** A request for files that match the keywords. `budget` limits the number of nodes that the request reaches. */
 export interface SearchRequest {
   readonly kind: 'searchRequest';
   readonly origin: string;
@@ -167,40 +187,46 @@ export interface SearchReply {
   readonly destination: string;
   readonly hopLimit: number;
   readonly results: readonly SearchResult[];
-  /** Files above 2 MiB, whose maps tell of parts of 2 MiB: nodes that know no trees of metafiles are not shown these. */
+  /**
+   * Results for files larger than 2 MiB, whose chunk maps list 2 MiB parts. These results are omitted for peers that do
+   * not support hash trees.
+   */
   readonly trees: readonly SearchResult[];
 }
 
-/** What is for one node by its name, and passed on from next hop to next hop. */
+/** A packet that is addressed to one node by name and is forwarded hop by hop. */
 export type UnicastPacket = PrivateMessage | DataRequest | DataReply | SearchReply;
 
-/** Capabilities announced in a Status (extension field 16). One bit each; never reuse a bit. */
+/** The capability bits that a node announces in field 16 of a Status. Never reuse a bit. */
 export const Capability = {
   /**
-   * Reads several rumors in one datagram, Status ranges, differences and fingerprints, requests for several blocks and answers with several, and
-   * tells private messages apart by their ids.
+   * The node supports rumor bundles, partial Status packets, fingerprints, multi-block data requests and replies, and
+   * deduplication of private messages by ID.
    */
   bundles: 1,
-  /** Spreads rumors along a tree for each origin, and reads a `TreeStatus`. */
+  /** The node disseminates rumors along one tree per origin and understands `TreeStatus` packets. */
   trees: 2,
-  /** Checks signatures, and so takes a signed rumor where route rumors before it are missing. */
+  /** The node verifies signatures, so it can accept a signed rumor without the preceding route rumors. */
   signatures: 4,
 } as const;
 
-/** In the capabilities above their single bits: the number of the sender's dissemination strategy, if that is one of the user's own; else 0. */
+/** The capability bits that identify the sender's custom strategy. These bits are 0 for a built-in strategy. */
 const STRATEGY_NUMBER = 0x7f_ff00;
 
-/** The capabilities of a node with a user's strategy: its number is made of the strategy's hash. */
+/** Returns the capability bits that announce the custom strategy with this hash. The result is never 0. */
 export function capabilitiesOfStrategy(hash: number): number {
   return (hash << 8) & STRATEGY_NUMBER || STRATEGY_NUMBER;
 }
 
-/** Whether a peer has announced a strategy of this hash. Another one may have the same number; the messages themselves bring the whole hash. */
+/**
+ * Returns whether `capabilities` announces the custom strategy with this hash. False positives are possible because the
+ * capabilities contain only 15 bits of the hash. Strategy messages carry the full hash.
+ */
 export function announcesStrategy(capabilities: number, hash: number): boolean {
   return (capabilities & STRATEGY_NUMBER) === capabilitiesOfStrategy(hash);
 }
 
-/** How a peer writes the fields that the two families of Go nodes number differently. */
+/** The packet encoding that a peer uses. The two families of Go implementations number some fields differently. */
 export type Dialect = 'course' | 'reference';
 
 export const ALL_ORIGINS: Scope = { kind: 'all' };
@@ -214,7 +240,10 @@ export function rumor(origin: string, id: number, text: string, raw?: Uint8Array
   return { kind: 'rumor', origin, id, text, raw };
 }
 
-/** The same entry is mostly the same object: in a network at rest all nodes say the same, and a node says it again and again. */
+/**
+ * Returns a version vector entry. Entries are cached because the nodes of an idle network send the same entries
+ * repeatedly.
+ */
 export function want(identifier: string, nextId: number): Want {
   const last = identifier.length - 1;
   const slot =
@@ -227,7 +256,7 @@ export function want(identifier: string, nextId: number): Want {
   return created;
 }
 
-/** Entries made of late, by a hash. Only a cache: an entry is immutable. */
+/** Number of slots in the direct-mapped cache of version vector entries. Must be a power of two. */
 const WANT_CACHE_SIZE = 1_024;
 const wantCache: (Want | undefined)[] = new Array<Want | undefined>(WANT_CACHE_SIZE).fill(undefined);
 
@@ -244,7 +273,7 @@ export function status(want: readonly Want[], scope: Scope = ALL_ORIGINS, capabi
   };
 }
 
-/** A Status that speaks of no origin: it asks whether its receiver is at its address, or answers that. */
+/** Creates a Status that covers no origins and only carries an address validation challenge or response. */
 export function addressCheck(
   challenge: number | undefined,
   response: number | undefined,
@@ -262,7 +291,7 @@ export function addressCheck(
   };
 }
 
-/** A Status that lists no origin: it has fingerprints of what its sender holds. */
+/** Creates a Status that carries fingerprints of the sender's version vector instead of entries. */
 export function fingerprintStatus(fingerprints: Fingerprints, capabilities: number): Status {
   return { ...status([], LISTED_ORIGINS, capabilities), fingerprints };
 }
@@ -334,7 +363,10 @@ const NO_HASHES: readonly Uint8Array[] = [];
 const NO_BLOCKS: readonly DataBlock[] = [];
 const NO_RESULTS: readonly SearchResult[] = [];
 
-/** Whether a Status is a vector, and not the acknowledgment of a reference node's route rumor. */
+/**
+ * Returns whether a packet is a Status with a version vector, as opposed to a reference node's acknowledgment of a
+ * route rumor.
+ */
 export function isVector(packet: Packet): packet is Status {
   return packet.kind === 'status' && (packet.route === undefined || packet.route === '');
 }

@@ -1,34 +1,36 @@
-/** The address of a node. Interned by the host: compare with `===`. Holds no state of any node. */
+// The types with which the core refers to other nodes. The host creates all `Peer` objects and resolves all addresses.
+
+/** The network address of a node. The host interns peers, so they can be compared with `===`. */
 export interface Peer {
   readonly host: string;
   readonly port: number;
 }
 
 /**
- * Neighbors in their order, as a host hands them over. An array is such a list; so is a view of a graph, which stores nothing. A list
- * that is no array has nobody twice and not the node itself.
+ * An ordered, read-only list of neighbors, for example an array or a view of a topology graph. A list that is not an
+ * array must not contain duplicates or the node itself.
  */
 export interface PeerList extends Iterable<Peer> {
   readonly length: number;
-  /** Undefined beyond the end. */
+  /** Returns the peer at `index`, or undefined if the index is past the end. */
   at(index: number): Peer | undefined;
-  /** −1 for one who is not in it. */
+  /** Returns the index of `peer`, or -1 if the peer is not in the list. */
   indexOf(peer: Peer): number;
-  /** The same without the one at a place, where that takes less than a list of its own. */
+  /** Returns the list without the peer at `index`. Implement this method if it is cheaper than copying the list. */
   without?(index: number): PeerList;
 }
 
-/** How nodes name one another in what they write, and reach whom they were only told of: the host knows. */
+/** Converts between peers and address strings, so that nodes can exchange addresses and contact new peers. */
 export interface Connections {
   /** The address of this node. */
   readonly address: string;
-  /** The address by which others reach a peer. */
+  /** Returns the address at which other nodes can reach `peer`. */
   addressOf(peer: Peer): string;
-  /** Returns the peer at an address, which can be reached from now on. Undefined: there is none. */
+  /** Makes the peer at `address` reachable and returns it. Returns undefined if there is no such peer. */
   open(address: string): Peer | undefined;
-  /** The node has let a peer go. */
+  /** Notifies the host that the node no longer uses `peer`. */
   close?(peer: Peer): void;
 }
 
-/** In the place of a peer where there is none. */
+/** A placeholder for code that requires a `Peer` when there is none. */
 export const NO_PEER: Peer = { host: '', port: 0 };

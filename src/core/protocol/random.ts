@@ -1,6 +1,6 @@
 /**
- * A small deterministic generator (xoroshiro64**, Blackman and Vigna 2018): two words of state, so that a million nodes
- * can each have one. Not for secrets.
+ * A deterministic pseudorandom number generator (xoroshiro64**, Blackman and Vigna 2018). The state is only two words,
+ * so each of a million emulated nodes can have its own generator. The output is not cryptographically secure.
  */
 export class Random {
   private a: number;
@@ -12,7 +12,7 @@ export class Random {
     if ((this.a | this.b) === 0) this.b = 1;
   }
 
-  /** A uniform 32-bit integer, 0 to 2³²−1. */
+  /** Returns a uniformly distributed integer from 0 to 2³²−1. */
   next(): number {
     const a = this.a;
     let b = this.b;
@@ -24,22 +24,25 @@ export class Random {
     return result;
   }
 
-  /** A uniform integer, 0 to n−1. `n` is 1 to 2³². */
+  /** Returns a uniformly distributed integer from 0 to `n - 1`. `n` must be between 1 and 2³². */
   below(n: number): number {
     return Math.floor((this.next() / 4_294_967_296) * n);
   }
 
-  /** True with the given probability. */
+  /** Returns true with the given probability. */
   chance(probability: number): boolean {
     return this.next() < probability * 4_294_967_296;
   }
 
-  /** A uniform number, 0 (included) to 1 (excluded). */
+  /** Returns a uniformly distributed number in the interval [0, 1). */
   fraction(): number {
     return this.next() / 4_294_967_296;
   }
 
-  /** An independent generator that depends on this one's state and the name, and leaves this one unchanged. */
+  /**
+   * Derives an independent generator from the current state and `name`, without advancing this generator. Changing a
+   * name changes the results of every seeded run that uses it.
+   */
   fork(name: string): Random {
     let hash = 0x811c9dc5;
     for (let i = 0; i < name.length; i++) hash = Math.imul(hash ^ name.charCodeAt(i), 0x01000193);
@@ -47,7 +50,7 @@ export class Random {
   }
 }
 
-/** Spreads every bit of a word over all of it (MurmurHash3's finalizer). */
+/** Mixes the bits of a 32-bit word with the MurmurHash3 finalizer. */
 function mix(word: number): number {
   let h = word;
   h = Math.imul(h ^ (h >>> 16), 0x85ebca6b);

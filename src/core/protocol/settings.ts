@@ -1,3 +1,6 @@
+// The configurable protocol parameters. Flags, network files and docs/settings.md are all derived from
+// `SETTING_DEFINITIONS`. See limits.ts for the limits that users cannot change.
+
 import { invalidSetting, PeersterError } from './errors.js';
 
 /** The unit, default and valid range of a protocol setting. */
@@ -471,18 +474,18 @@ export function settings(changes: Partial<Record<string, number>>): Settings {
   return all as Settings;
 }
 
-/** Throws INVALID_SETTING for a node with the strategy `simple` that is to sign. */
+/** Throws INVALID_SETTING if the settings enable signatures, which simple mode does not support. */
 export function checkSettingsOfSimpleMode({ signatures }: Partial<Settings>): void {
   if (signatures === 1)
     throw invalidSetting('signatures=1 is not supported in simple mode, which has no rumors to sign');
 }
 
-/** A setting that was changed, and belongs to another dissemination strategy than the nodes have. */
+/** A setting that the user specified but that has no effect, because no node uses the strategy that it applies to. */
 export interface IdleSetting {
   readonly name: SettingName;
-  /** Its strategy. */
+  /** The strategy that the setting applies to. */
   readonly needed: string;
-  /** Those of the nodes. */
+  /** The strategies that the nodes use. */
   readonly strategies: readonly string[];
 }
 
@@ -502,7 +505,12 @@ export function describeIdleSetting({ name, needed, strategies }: IdleSetting): 
   return `setting ${name} applies only to the ${needed} strategy, but nodes use ${strategies.join(' and ')}`;
 }
 
-/** Throws INVALID_SETTING for an idle setting, unless it has its default. For users who have chosen no strategy and get `strategy`; `advise` says how to choose the other one. */
+/**
+ * Throws INVALID_SETTING if a setting has a non-default value but does not apply to `strategy`.
+ *
+ * @param strategy The default strategy, which is in effect because the user did not choose a strategy.
+ * @param advise Returns the end of the error message, which explains how to select the required strategy.
+ */
 export function checkSettingsOfStrategy(
   changes: Partial<Record<string, number>>,
   strategy: string,

@@ -1,7 +1,10 @@
-/** Letters. Nobody looks for a slip in longer words, and comparing takes their lengths multiplied. */
+/** Maximum length of a word for which a correction is suggested. Computing the edit distance takes quadratic time. */
 const LONGEST_WORD = 64;
 
-/** What was probably meant: the candidate that differs in one or two letters, if that is the smaller part of the word. */
+/**
+ * Returns the candidate closest to a misspelled word, ignoring case. Returns undefined unless the edit distance is at
+ * most 2 and less than half the candidate's length.
+ */
 export function suggestSpelling<T extends string>(word: string, candidates: readonly T[]): T | undefined {
   if (word.length > LONGEST_WORD) return undefined;
   const near = candidates.filter((candidate) => Math.abs(candidate.length - word.length) <= 2);
@@ -15,7 +18,7 @@ export function suggestSpelling<T extends string>(word: string, candidates: read
     : undefined;
 }
 
-/** Levenshtein's edit distance. */
+/** Returns the Levenshtein distance between two strings. */
 function editDistance(a: string, b: string): number {
   let row = Array.from({ length: b.length + 1 }, (_, j) => j);
   for (let i = 1; i <= a.length; i++) {

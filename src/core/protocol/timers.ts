@@ -1,22 +1,34 @@
-/** A part of a node with a deadline. The links of the list of timers are fields of the part itself, so arming allocates nothing. */
+// The timers of one node. The core has no clock, so the host asks for the earliest deadline and fires the expired
+// timers. A node has few armed timers, which are kept in a sorted, intrusive linked list.
+
+/** A component that can be scheduled. The component contains its own list link, so arming a timer allocates nothing. */
 export interface Timer {
-  /** Monotonic ms; valid only while `isArmed`. Begin with 0: an Infinity would make it a number on the heap in every node. */
+  /**
+   * Expiration time in monotonic milliseconds, valid only while `isArmed` is true. Initialize this field to 0, because
+   * Infinity would make V8 allocate a heap number in every node.
+   */
   deadline: number;
-  /** Set by `Timers`; false before. */
+  /** Whether the timer is scheduled. Initialize this field to false. Only `Timers` changes it. */
   isArmed: boolean;
-  /** Set by `Timers`: the next armed timer of the same node. */
+  /** The node's next armed timer. Only `Timers` changes this field. */
   next: Timer | undefined;
-  /** Called once the deadline has passed, no longer armed. */
+  /** Called when the deadline has passed. The timer is disarmed before the call. */
   fire(now: number): void;
 }
 
-/** The few armed timers of one node, linked through themselves: earliest first, equal deadlines in the order in which they were armed. */
+/**
+ * The armed timers of one node, ordered by deadline. Timers with equal deadlines fire in the order in which they were
+ * armed.
+ */
 export class Timers {
   private first: Timer | undefined = undefined;
-  /** The deadline of the first: a node is asked for it in every turn, and timers are objects of many classes. */
+  /**
+   * Cached deadline of the first timer. The host reads the value in every event-loop iteration, and reading it from
+   * timers of many different classes would be slow.
+   */
   private earliest = 0;
 
-  /** Makes `timer` fire at `deadline`, whatever it was armed for before; Infinity: never. */
+  /** Schedules `timer` for `deadline`, replacing any previous deadline. A deadline of Infinity disarms the timer. */
   arm(timer: Timer, deadline: number): void {
     this.disarm(timer);
     if (deadline === Number.POSITIVE_INFINITY) return;
@@ -42,19 +54,19 @@ export class Timers {
     timer.next = undefined;
   }
 
-  /** The earliest deadline; Infinity if there is none. */
+  /** Returns the earliest deadline, or Infinity if no timer is armed. */
   next(): number {
     return this.first === undefined ? Number.POSITIVE_INFINITY : this.earliest;
   }
 
-  /** The deadline of the first timer for which `isMeant` returns true; Infinity if there is none. */
+  /** Returns the deadline of the earliest timer that satisfies `predicate`, or Infinity if there is none. */
   deadlineOf(isMeant: (timer: Timer) => boolean): number {
     let timer = this.first;
     while (timer !== undefined && !isMeant(timer)) timer = timer.next;
     return timer?.deadline ?? Number.POSITIVE_INFINITY;
   }
 
-  /** Fires everything that is due, earliest first; what these arm for `now` or before fires too. */
+  /** Fires all expired timers in order, including timers that the callbacks arm for `now` or earlier. */
   fire(now: number): void {
     for (let due = this.first; due !== undefined && this.earliest <= now; due = this.first) {
       this.lead(due.next);

@@ -1,4 +1,7 @@
-/** Bytes of a text in UTF-8, without encoding it. A lone surrogate counts as the three bytes of U+FFFD that it is written as. */
+/**
+ * Returns the UTF-8 length of a string in bytes, without encoding it. An unpaired surrogate counts as three bytes,
+ * because it is encoded as U+FFFD.
+ */
 export function utf8Length(text: string): number {
   let bytes = text.length;
   for (let i = 0; i < text.length; i++) {

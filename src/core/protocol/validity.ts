@@ -1,10 +1,14 @@
+// Stateless validation of received packets and of the messages that clients send.
+
 import { PeersterError } from './errors.js';
 import type { DropReason } from './events.js';
 import { LIMITS } from './limits.js';
 import type { Packet, RangeFingerprint } from './packet.js';
 import { utf8Length } from './utf8.js';
 
-/** What makes a packet one that no node may send, whatever this node holds. */
+/**
+ * Returns the drop reason if a packet is invalid regardless of the node's state, or undefined if the packet is valid.
+ */
 export function validatePacket(packet: Packet): DropReason | undefined {
   switch (packet.kind) {
     case 'rumor':
@@ -28,7 +32,9 @@ export function validatePacket(packet: Packet): DropReason | undefined {
   }
 }
 
-/** The ends of a range are sent back in answers. */
+/**
+ * Returns whether both bounds of a range fit the name length limit. The limit matters because replies echo the bounds.
+ */
 function hasNames({ after, upTo }: RangeFingerprint): boolean {
   return utf8Length(after) <= LIMITS.nameBytes && (upTo === undefined || utf8Length(upTo) <= LIMITS.nameBytes);
 }
@@ -37,7 +43,7 @@ function isName(name: string): boolean {
   return name !== '' && utf8Length(name) <= LIMITS.nameBytes;
 }
 
-/** Throws INVALID_TEXT or TEXT_TOO_LONG for a text that no message can carry. */
+/** Validates a message payload. Throws INVALID_TEXT if it is empty or malformed, or TEXT_TOO_LONG if it is too long. */
 export function checkText(text: string): void {
   if (text === '')
     throw new PeersterError('INVALID_TEXT', 'message text must not be empty (empty text is reserved for route rumors)');

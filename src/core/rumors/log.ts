@@ -1,31 +1,34 @@
+// The message log, which records the messages that a node has accepted, in order.
+//
+// The log is append-only, and evicts its oldest entries when it exceeds its capacity. Readers keep their own position
+// in the log, so they need no queues. Positions are consecutive and zero-based. The offset that the API reports is the
+// position plus 1.
+//
+// With a `DurableLog`, readers see an entry only after the entry has been persisted. Entries from before a restart stay
+// on disk and are read on demand through `RestoredEntries`.
+
 import { lowerBound, withAnother } from '../collections.js';
 import type { Peer } from '../protocol/context.js';
 import { PeersterError } from '../protocol/errors.js';
 import { LIMITS } from '../protocol/limits.js';
 import { type Rumor, rumor } from '../protocol/packet.js';
 
-/**
- * The messages that a node accepted, numbered without gaps, from 0 unless some were forgotten before a restart. It is append-only; beyond
- * `capacity` the oldest entries are evicted. It is also the queue of every reader: a cursor is a position.
- *
- * With a log on disk an entry is first accepted, and then saved; readers are shown only what is saved. What an earlier run has left stays on the disk
- * (`RestoredEntries`), and is read from there when somebody asks for it.
- */
+/** The bounded, append-only log of the messages that a node has accepted. */
 export class Log {
-  /** Where the entries are kept for the next start of the node; undefined: they end with it. */
+  /** The persistent copy of the log, or undefined if the log exists only in memory. */
   durable: DurableLog | undefined = undefined;
-  /** The oldest position still kept. */
+  /** Position of the oldest entry that has not been evicted. */
   oldest = 0;
   private entries: Entry[] = [];
-  /** Of the first of `entries`. Evicted ones stay at the front, and are cut off when they are half of it. */
+  /** Position of `entries[0]`. Evicted entries stay in the array as placeholders until they make up half of it. */
   private firstPosition = 0;
-  /** What an earlier run has left, as long as any of it is kept: all that comes before `entries`. */
+  /** The entries from before the restart, which precede `entries`. Undefined once all of them have been evicted. */
   private restored: RestoredEntries | undefined = undefined;
-  /** Of private messages: they are few among many rumors, and are read separately. */
+  /** Index of the private messages, which are rare compared with rumors and can be listed separately. */
   private privatePositions: Positions | undefined = undefined;
-  /** Of the texts of the entries that are kept, and of what else is kept with them; a character counts as one. */
+  /** Approximate size of the retained payloads and original encodings, in bytes. Each character counts as one byte. */
   bytes = 0;
-  /** By position, for the few entries that have more than a text. */
+  /** Additional bytes that count toward the capacity for entries with an original encoding, keyed by position. */
   private extraBytes: Map<number, number> | undefined = undefined;
 
   constructor(
@@ -34,22 +37,24 @@ export class Log {
     private readonly listener?: EvictionListener,
   ) {}
 
-  /** The end for readers: entries that a crash could still take are not shown yet. */
+  /** The position after the last entry that readers may see. Entries that are not persisted yet are hidden. */
   get end(): number {
     return this.durable === undefined ? this.next : Math.max(this.oldest, this.durable.savedEnd);
   }
 
-  /** The position that the next entry will have. */
+  /** The position at which the next entry will be appended. */
   get next(): number {
     return this.firstPosition + this.entries.length;
   }
 
-  /** Throws DISK_FAILED while the disk is full, so that nobody is told of a message that may never be saved. */
+  /**
+   * Throws DISK_FAILED if the disk is full, so that the node does not publish a message that may never be persisted.
+   */
   checkRoom(): void {
     if (this.durable?.full !== undefined) throw this.durable.full;
   }
 
-  /** Begins with what an earlier run has left. To be called before anything else. */
+  /** Initializes the log with the entries from before a restart. Must be called before any other method. */
   restore(restored: RestoredEntries): void {
     if (restored.start < restored.end) this.restored = restored;
     this.oldest = restored.start;
@@ -59,7 +64,7 @@ export class Log {
     this.forgetSurplus();
   }
 
-  /** `raw`: the rumor's own bytes, where they are kept with the entry. Returns its position. */
+  /** Appends an entry and returns its position. `raw` is the rumor's original encoding, if it must be preserved. */
   append(entry: Entry, raw?: Uint8Array): number {
     const position = this.next;
     const extraBytes = raw === undefined ? 0 : raw.length + RAW_OVERHEAD;
@@ -72,17 +77,30 @@ export class Log {
     return position;
   }
 
-  /** Returns a position from which to read entries of a kind: from `position` on, at or before the first; the end if there is none. */
+  /**
+   * Returns the position at which a forward scan for entries of `kind` should continue, starting from `position`. Only
+   * private messages are indexed, so for other kinds the result is `position`. Returns `end` if no private message
+   * follows.
+   */
   seek(position: number, kind: EntryKind | undefined): number {
     return kind === 'private' ? Math.min(this.privatePositions?.from(position) ?? this.end, this.end) : position;
   }
 
-  /** Returns a position from which to read entries of a kind backward: from `position` down, at or after the last; below the oldest if there is none. */
+  /**
+   * Returns the position at which a backward scan for entries of `kind` should continue, starting from `position`. Only
+   * private messages are indexed, so for other kinds the result is `position`. Returns `oldest - 1` if no private
+   * message precedes.
+   */
   seekBack(position: number, kind: EntryKind | undefined): number {
     return kind === 'private' ? Math.max(this.privatePositions?.upTo(position) ?? -1, this.oldest - 1) : position;
   }
 
-  /** The entry at a position, below `end` or not yet. Throws RESUME_TOKEN_EXPIRED (metadata key `oldestOffset`, from 1) or OFFSET_OUT_OF_RANGE (metadata key `endOffset`). */
+  /**
+   * Returns the entry at a position, even if the entry is not persisted yet.
+   *
+   * @throws PeersterError with code RESUME_TOKEN_EXPIRED and metadata `oldestOffset` if the entry was evicted.
+   * @throws PeersterError with code OFFSET_OUT_OF_RANGE and metadata `endOffset` if the entry does not exist yet.
+   */
   at(position: number): Entry {
     if (position < this.oldest) {
       throw new PeersterError(
@@ -106,7 +124,7 @@ export class Log {
     return entry;
   }
 
-  /** Evicts the oldest entries as long as there are too many; the newest one stays. */
+  /** Evicts the oldest entries until the log is within its limits. The newest entry is never evicted. */
   private forgetSurplus(): void {
     const newest = this.next - 1;
     while (newest - this.oldest >= this.capacity || (this.bytes > this.byteCapacity && newest > this.oldest)) {
@@ -141,56 +159,73 @@ export class Log {
 export type EntryKind = 'rumor' | 'simple' | 'private';
 
 interface EvictionListener {
-  /** An entry was evicted. */
+  /** Called after an entry has been evicted from the log. */
   onForgotten(entry: Entry): void;
 }
 
-/** An accepted message. Its index in the log is its position. */
+/** A message that the node has accepted into its log. */
 export interface Entry {
   readonly kind: EntryKind;
   readonly origin: string;
-  /** 0 where the kind has no ids. */
+  /** The rumor ID, or 0 for private and simple messages. */
   readonly id: number;
   readonly text: string;
-  /** Name of the node that a private message is for. */
+  /** Name of the recipient if the entry is a private message. */
   readonly destination: string | undefined;
-  /** The peer that delivered it first; undefined when it was published here. */
+  /** The peer that first delivered the message, or undefined if this node published the message. */
   readonly receivedFrom: Peer | undefined;
-  /** Monotonic ms of the node that accepted it. */
+  /** Time at which the node accepted the message, in monotonic milliseconds. */
   readonly at: number;
 }
 
-/** An entry with its position. */
+/** A log entry together with its position in the log. */
 export interface Published {
   readonly entry: Entry;
   readonly position: number;
 }
 
-/** A log that outlives its node, as the core writes it. Calls only take note: the core waits for nothing. */
+/**
+ * The core's interface to persistent log storage. All methods return immediately, and the host writes in the
+ * background.
+ */
 export interface DurableLog {
-  /** Entries below this position survive a crash. Readers are shown no others: a crash could give their positions to other messages. */
+  /**
+   * Entries below this position survive a crash. Readers see no later entries, because their positions could be
+   * reassigned to other messages after a crash.
+   */
   readonly savedEnd: number;
-  /** DISK_FAILED while the disk is full: the node publishes nothing then. What others publish it takes and passes on, and it is saved once there is room. */
+  /**
+   * A DISK_FAILED error while the disk is full. In that state, the node publishes nothing, but still accepts and
+   * forwards the rumors of other nodes and persists them once space is available.
+   */
   readonly full?: PeersterError | undefined;
-  /** Whether so much waits for room on the disk that the node takes nothing new at all. */
+  /** Whether the backlog of writes to a full disk is so large that the node must drop all new messages. */
   readonly isOverfull?: boolean | undefined;
   /**
-   * Keeps an entry: it has the next position. One without a text is a route rumor of this node. It has no position, but its id is used.
-   * `raw`: the rumor's bytes as they came, where `Rumor.raw` has them.
+   * Persists an entry at the next position. A route rumor of this node, which has an empty payload, takes no position
+   * and only records that its ID has been used.
+   *
+   * @param raw The rumor's original encoding (`Rumor.raw`), if any.
    */
   append(entry: Entry, raw: Uint8Array | undefined): void;
-  /** Calls `act` in a step of the node once all that was appended so far is saved. Calls come in order; none comes after a failure. */
+  /**
+   * Calls `callback` once all entries appended so far are persisted. Callbacks run in order, as a step of the node. No
+   * callback runs after a write has failed.
+   */
   whenSaved(act: () => void): void;
-  /** A peer holds another text under an id of this node: it has used the id before, and the log was then another one. */
+  /**
+   * Reports that a peer has a different message under one of this node's IDs. The node must have used the ID earlier,
+   * with a different log.
+   */
   onConflict(): void;
-  /** Keeps `Origin.vouched`. */
+  /** Persists an origin's range of implied route rumors (`Origin.impliedRange`). */
   onVouched(origin: string, range: IdRange): void;
 }
 
-/** Bytes that a rumor's own bytes take beside themselves: there may be more of this than of texts. */
+/** Estimated memory overhead of storing a rumor's original encoding, in bytes. The overhead can exceed the payload. */
 const RAW_OVERHEAD = 256;
 
-/** Replaces an evicted entry, so that its text can be collected. */
+/** Placeholder for an evicted entry, which allows the original entry to be garbage-collected. */
 const FORGOTTEN: Entry = {
   kind: 'rumor',
   origin: '',
@@ -201,26 +236,29 @@ const FORGOTTEN: Entry = {
   at: 0,
 };
 
-/** Positions of the log's entries of one kind, ascending. */
+/** A sorted index of the positions of one kind of log entry. */
 class Positions {
   private positions: number[] = [];
 
-  /** `position` is above all that were added before. */
+  /** Adds a position, which must be greater than all previously added positions. */
   add(position: number): void {
     this.positions.push(position);
   }
 
-  /** The first at or after `position`; Infinity when there is none. */
+  /** Returns the first position at or after `position`, or Infinity if there is none. */
   from(position: number): number {
     return this.positions[this.indexOf(position)] ?? Number.POSITIVE_INFINITY;
   }
 
-  /** The last at or before `position`; −1 when there is none. */
+  /** Returns the last position at or before `position`, or -1 if there is none. */
   upTo(position: number): number {
     return this.positions[this.indexOf(position + 1) - 1] ?? -1;
   }
 
-  /** Forgets positions below `position`. They are removed once they are half of the list, so that the cost is constant on average. */
+  /**
+   * Discards the positions below `position`. To keep the amortized cost constant, the array is trimmed only when more
+   * than half of it is obsolete.
+   */
   forget(position: number): void {
     const forgottenCount = this.indexOf(position);
     if (forgottenCount * 2 > this.positions.length) this.positions = this.positions.slice(forgottenCount);
@@ -231,69 +269,76 @@ class Positions {
   }
 }
 
-/** A log on disk. */
+/** A persistent log together with the state that was restored from it. */
 export interface OpenedLog {
   readonly log: DurableLog;
-  /** What it held when it was opened. */
+  /** The contents of the log at the time it was opened. */
   readonly restored: RestoredState;
 }
 
-/** What a node had when it ended. */
+/** The state that a node restores from its data directory at startup. */
 export interface RestoredState {
-  /** The id from which on an origin's rumors follow. What is below was accepted and is held no longer. */
+  /** The first retained ID of each origin. Rumors with lower IDs were accepted earlier and have been evicted. */
   readonly nextIds: ReadonlyMap<string, number>;
   readonly entries: RestoredEntries;
-  /** What was known of origins beside their texts. */
+  /** Per-origin state that the log entries do not contain, such as routes and keys. */
   readonly origins: Iterable<RestoredOrigin>;
-  /** Learned peers that had shown that they are at their addresses. */
+  /** The discovered peers whose addresses had been validated. */
   readonly peers: readonly Peer[];
-  /** The first own id that is free, where the disk shows that beside the log: the log may be an old backup, and end below it. */
+  /**
+   * This node's next unused ID, if it is recorded outside the log. The log may end at a lower ID, for example if it was
+   * restored from an old backup.
+   */
   readonly nextOwnId?: number | undefined;
-  /** The log may lack its newest texts, as a copy does. */
+  /** Whether the newest messages may be missing from the log, for example because the log is a copy. */
   readonly isDoubtful?: boolean;
   readonly losses?: Losses | undefined;
 }
 
-/** Whose texts may be missing among the others: of all origins, where damaged parts were left out; the node's own, where it has used ids that the log lacks. */
+/**
+ * The origins whose messages may have been lost. The value is `all` if corrupt parts of the log were skipped, and `own`
+ * if this node has used IDs that are missing from the log.
+ */
 export type Losses = 'all' | 'own';
 
-/** The ids `from <= id < to`. */
+/** A half-open range of rumor IDs: `from <= id < to`. */
 export interface IdRange {
   readonly from: number;
   readonly to: number;
 }
 
+/** The persisted state of an origin, apart from its messages. */
 export interface RestoredOrigin {
   readonly name: string;
-  /** Ids below this were accepted: those without a text are route rumors. */
+  /** The next expected ID. Lower IDs without a message belong to route rumors. */
   readonly nextId: number;
-  /** Where packets for it went. */
+  /** The next hop of the route to the origin, if a route was known. */
   readonly nextHop: Peer | undefined;
-  /** The public key that its name belongs to; undefined where none is known. */
+  /** The public key that is bound to the origin's name, if any. */
   readonly key?: Uint8Array | undefined;
-  /** The hash of its next rumor, where its last text has named it and is not held. */
+  /** The hash that the origin's last message announced for the next rumor. Needed if that message has been evicted. */
   readonly nextHash?: Uint8Array | undefined;
-  /** `Origin.vouched`. */
+  /** The origin's range of implied route rumors. See `Origin.impliedRange`. */
   readonly vouched?: IdRange | undefined;
 }
 
-/** Where the entries are kept. */
+/** Reads restored entries from storage. */
 interface EntrySource {
   read(position: number): RestoredEntry;
-  /** Entries below this position are not read any more. */
+  /** Signals that entries below `position` will not be read again. */
   release(position: number): void;
 }
 
 /**
- * The entries of the log that an earlier run of the node has left. There may be a million, and few of them are asked for again: here is only where each one
- * is, by position and by origin.
+ * An index of the log entries from before a restart, by position and by origin. The entries stay on disk, because there
+ * may be a million of them and few are ever read again.
  */
 export class RestoredEntries {
-  /** The position after the last one. */
+  /** The position after the last restored entry. */
   end: number;
-  /** Of all entries: see `RestoredEntry.size`. */
+  /** The sum of `RestoredEntry.size` over all entries. */
   bytes = 0;
-  /** The texts of each origin, in the order in which the origins were met. */
+  /** The restored messages of each origin, in the order in which the origins first appeared. */
   readonly textsByOrigin = new Map<string, RestoredTexts>();
   readonly privatePositions: number[] = [];
 
@@ -304,7 +349,7 @@ export class RestoredEntries {
     this.end = start;
   }
 
-  /** Notes the next entry. */
+  /** Adds the next entry to the index. `size` is the entry's `RestoredEntry.size`. */
   add(
     { kind, origin, id }: { readonly kind: EntryKind; readonly origin: string; readonly id: number },
     size: number,
@@ -327,28 +372,28 @@ export class RestoredEntries {
   }
 }
 
-/** An entry as it was kept. */
+/** A log entry that was read from storage. */
 export interface RestoredEntry extends Entry {
-  /** `Rumor.raw`. */
+  /** The rumor's original encoding (`Rumor.raw`), if any. */
   readonly raw: Uint8Array | undefined;
-  /** Bytes of the text and of `raw`. */
+  /** Combined size of the payload and `raw`, in bytes. */
   readonly size: number;
 }
 
-/** The texts of one origin that an earlier run of the node has left. Each is read when it is asked for. */
+/** An index of one origin's messages from before a restart. Messages are read from storage on demand. */
 export class RestoredTexts {
-  /** Ascending, and for each the position of its entry. */
+  /** Rumor IDs in ascending order. `positions[i]` is the log position of the rumor with ID `ids[i]`. */
   private readonly ids: number[] = [];
   private readonly positions: number[] = [];
 
   constructor(private readonly source: { read(position: number): RestoredEntry }) {}
 
-  /** Of the newest text; there is always one. */
+  /** The highest rumor ID in the index, which is never empty. */
   get lastId(): number {
     return this.ids[this.ids.length - 1] as number;
   }
 
-  /** A text may come after later ones: where it has taken the id of a route rumor. */
+  /** Adds a message to the index. IDs may arrive out of order if a message replaced a route rumor. */
   add(id: number, position: number): void {
     const { ids, positions } = this;
     if (ids.length === 0 || id > this.lastId) {
@@ -370,20 +415,20 @@ export class RestoredTexts {
     return this.ids[at] === id ? this.readAt(at) : undefined;
   }
 
-  /** The first one with this id or a later one. */
+  /** Returns the first message whose ID is at least `id`, if any. */
   findFrom(id: number): Rumor | undefined {
     const at = this.indexFrom(id);
     return at < this.ids.length ? this.readAt(at) : undefined;
   }
 
-  /** All with this id or a later one. */
+  /** Returns all messages whose IDs are at least `id`. */
   listFrom(id: number): Rumor[] {
     const texts: Rumor[] = [];
     for (let at = this.indexFrom(id); at < this.ids.length; at++) texts.push(this.readAt(at));
     return texts;
   }
 
-  /** The entries of the oldest text and of the newest. */
+  /** The log entries of the messages with the lowest and the highest ID. */
   get ends(): readonly [first: RestoredEntry, last: RestoredEntry] {
     const { positions, source } = this;
     return [source.read(positions[0] as number), source.read(positions[positions.length - 1] as number)];
@@ -394,7 +439,7 @@ export class RestoredTexts {
     return rumor(origin, id, text, raw);
   }
 
-  /** Of the first text whose id is at least `id`: mostly the ids have no gaps. */
+  /** Returns the index of the first ID that is at least `id`. The binary search is skipped if the IDs have no gaps. */
   private indexFrom(id: number): number {
     const { ids } = this;
     const guess = id - (ids[0] as number);

@@ -1,80 +1,99 @@
+// The rumors that a node stores for one origin. In this file, a "message" is a rumor with a payload, as opposed to a
+// route rumor.
+//
+// Route rumors are stored implicitly, because they would otherwise fill the memory of an idle network. Any ID from
+// `firstRetainedId` up to `nextId` that has no stored message is a route rumor. As an exception, a route rumor with an
+// original encoding (for example a signature) stays in `rumors` while it is the origin's last rumor. After that, the
+// signature of the next rumor covers it.
+//
+// After log corruption or a restore from an old backup, an ID without a message may belong to a lost message. Such IDs
+// are in `lostRange` until peers have sent the rumors again (docs/decisions/log-on-disk.md).
+//
+// Invariants:
+// 1. `nextId` never decreases.
+// 2. `restored` followed by `rumors` is sorted by ID, and all of these IDs are below `nextId`.
+
 import { lowerBound, withAnother } from '../collections.js';
 import type { Peer } from '../protocol/context.js';
 import { LIMITS } from '../protocol/limits.js';
 import { type Dialect, type Rumor, rumor, type Want, want } from '../protocol/packet.js';
 import type { IdRange, RestoredTexts } from './log.js';
 
-/**
- * The rumors of one origin, in order and without gaps.
- *
- * Invariant 1: `nextId` never goes back.
- * Invariant 2: `restored`, and then `texts`, are in ascending order of ids, all below `nextId`; an id below `nextId` that is in neither (and not below
- * `keptFrom`) is a route rumor. Route rumors thus cost nothing, or a quiet network would fill memory. One that has bytes of its own, as those of a
- * signature, is in `texts` while it is the last rumor: the next one vouches for it.
- *
- * After damage, or the restore of an old backup, an id without a text may be that of a lost one. Such ids are `lost` until peers have sent what stands there
- * (docs/decisions/log-on-disk.md).
- */
+/** The gap-free sequence of rumors from one origin, together with the route to that origin. */
 export class Origin {
   nextId = 1;
-  /** Texts below this id were forgotten and cannot be sent any more. */
+  /** The lowest ID that can still be sent to peers. Earlier messages have been evicted. */
   keptFrom = 1;
-  /** The comparison that last found this origin listed in a Status. */
+  /** Identifies the last version vector comparison whose Status listed this origin. */
   stamp = 0;
-  /** The next id that it was listed with. */
+  /** The next ID that the peer reported for this origin in the comparison identified by `comparisonId`. */
   statedNextId = 0;
-  /** For the routing table: the neighbor that delivered the newest rumor, and how new that is. */
+  /** The neighbor that delivered the newest rumor. `RoutingTable` maintains this field and `freshness`. */
   nextHop: Peer | undefined = undefined;
   freshness = 0;
-  /** Of its rumors that wait for their turn, though a dissemination strategy has got them. */
+  /** Size of this origin's buffered rumors that the strategy has already received out of order, in bytes. */
   earlyBytes = 0;
-  /** Ids that only a signature has shown to be those of route rumors, where they are too many to be sent one by one. */
+  /**
+   * IDs of route rumors that were never received but that a signature implies. Set only if there are too many to send
+   * individually.
+   */
   vouched: IdRange | undefined = undefined;
-  /** Ids without texts, the first of which is `from`, whose texts this node may have lost: peers are asked for them. */
+  /** The range in which messages may have been lost and must be requested from peers. `from` is the first such ID. */
   lost: IdRange | undefined = undefined;
   /**
-   * Whether peers are sent route rumors in place of lost texts. Only the origin itself may say that an id has no text, and does so where it goes on above: else
-   * nobody who lacks one could take what follows.
+   * Whether the node sends route rumors in place of lost messages. Only the origin itself may do so, once it has
+   * published above the lost IDs. Otherwise, peers that are missing a lost message could never accept later rumors.
    */
   passesLost = false;
   private texts: Rumor[] = [];
-  /** Whether `texts` may have a route rumor. Most never do, and reading their last rumor would cost a cache miss with each new one. */
+  /**
+   * Whether `rumors` may contain a route rumor. The flag avoids a cache miss on each append, because most origins never
+   * store a route rumor.
+   */
   private hasKeptRouteRumor = false;
-  /** The text that was appended last, with its id: most acknowledgments are of it, and need not wait for `texts` then. */
+  /** The most recently appended message. Most acknowledgments refer to this message, so caching it avoids a lookup. */
   private newest: Rumor | undefined = undefined;
   private newestId = 0;
-  /** What an earlier run has left. */
+  /** The messages from before the last restart, which stay on disk. */
   private restored: RestoredTexts | undefined = undefined;
-  /** Texts at the front of `texts` that were forgotten; they are cut off when they are half of it. */
+  /** Number of evicted rumors at the front of `rumors`. They are removed once they exceed half of the array. */
   private forgottenCount = 0;
   private cachedWant: Want | undefined = undefined;
 
   constructor(
     readonly name: string,
-    /** The peer that delivered its first rumor; undefined for this node's own. */
+    /** The peer that delivered the origin's first rumor, or undefined if the origin is this node. */
     readonly introducedBy: Peer | undefined,
-    /** Its place among the origins of the node, for good: other parts keep what they know of it in arrays. */
+    /**
+     * Permanent index of this origin within the node. Other components use the index to keep per-origin state in
+     * arrays.
+     */
     readonly index: number,
   ) {}
 
-  /** The entry of this origin in a vector: the same object until it changes. */
+  /** This origin's version vector entry. The same object is returned until `nextId` changes. */
   get want(): Want {
     if (this.cachedWant === undefined || this.cachedWant.nextId !== this.nextId)
       this.cachedWant = want(this.name, this.nextId);
     return this.cachedWant;
   }
 
-  /** `nextId` without trailing route rumors: what a reference node would report (it reuses their ids). */
+  /**
+   * The next ID, ignoring trailing route rumors. Reference nodes report this value because they reuse route rumor IDs.
+   */
   get nextTextId(): number {
     return (this.newestOfRun?.id ?? this.restored?.lastId ?? 0) + 1;
   }
 
-  /** `nextId` for a later run. It cannot show the bytes of a last route rumor that is signed, and gets that one again. */
+  /**
+   * The next ID to persist for a restart. If the last rumor is a signed route rumor, its signature is not persisted, so
+   * the value excludes trailing route rumors and the node fetches them again.
+   */
   get storedNextId(): number {
     return this.texts.at(-1)?.text === '' ? Math.max(this.keptFrom, this.nextTextId) : this.nextId;
   }
 
-  /** The newest rumor with a text; undefined while there is none. */
+  /** The newest rumor with a payload, or undefined if there is none. */
   get lastText(): Rumor | undefined {
     return this.newestOfRun ?? this.restored?.find(this.restored.lastId);
   }
@@ -84,13 +103,13 @@ export class Origin {
     return last?.text === '' ? this.texts.at(-2) : last;
   }
 
-  /** The rumor that is held under an id; undefined when it is not, or no longer. */
+  /** Returns the rumor with this ID, or undefined if the rumor has not been received or has been evicted. */
   get(id: number): Rumor | undefined {
     if (id >= this.nextId || id < this.keptFrom) return undefined;
     return id === this.newestId ? this.newest : (this.textAt(id) ?? rumor(this.name, id, ''));
   }
 
-  /** Appends the next rumor: `next.id` must be `nextId`. */
+  /** Appends a rumor, whose ID must equal `nextId`. */
   append(next: Rumor): void {
     this.removeRouteRumor();
     if (next.text !== '' || (next.raw !== undefined && next.raw.length <= LIMITS.routeRumorBytes))
@@ -103,14 +122,16 @@ export class Origin {
     this.nextId = next.id + 1;
   }
 
-  /** Takes the ids below this one as those of route rumors, as a signature shows. */
+  /** Advances `nextId` and treats the skipped IDs as route rumors, for example because a signature implies them. */
   passRouteRumors(nextId: number): void {
     this.nextId = Math.max(this.nextId, nextId);
   }
 
   /**
-   * One past the last id that a peer can take which holds all below `from`. A reference node never counts trailing route rumors. `checksSignatures`: it can
-   * do without the rumors that a signature vouches for.
+   * Returns the exclusive upper bound of the IDs that can be sent to a peer whose next ID is `from`. The range stops at
+   * lost messages, and excludes trailing route rumors if the peer uses the reference dialect.
+   *
+   * @param checksSignatures Whether the peer verifies signatures. If false, the range also stops at `impliedRange`.
    */
   endFor(from: number, dialect: Dialect, checksSignatures: boolean): number {
     const { vouched, lost } = this;
@@ -121,7 +142,10 @@ export class Origin {
     return Math.min(end, this.firstLost(first, Math.min(lost.to, first + MOST_SEARCHED)));
   }
 
-  /** The first id from `id` on that is sent to a peer that checks signatures: where one vouches for a long range, the rumor that has it. */
+  /**
+   * Returns the first ID at or after `id` to send to a peer that verifies signatures. Within `impliedRange`, the result
+   * is the ID of the signed rumor that implies the route rumors.
+   */
   skipVouched(id: number): number {
     const { vouched } = this;
     if (vouched === undefined || id < vouched.from || id >= vouched.to) return id;
@@ -129,13 +153,16 @@ export class Origin {
     return held === undefined || held.text !== '' ? id : (this.voucherOf(held)?.id ?? vouched.to);
   }
 
-  /** Takes all ids without a text for lost ones. */
+  /** Marks all IDs in the given range that have no message as possibly lost. */
   findLost(from = this.keptFrom, to = this.nextId): void {
     const first = this.firstLost(from, to);
     this.lost = first < to ? { from: first, to } : undefined;
   }
 
-  /** The first id without a text; `to` or more where there is none. Ids that only a signature has shown never had one. */
+  /**
+   * Returns the first ID in the range that has no message, or at least `to` if there is none. Implied route rumors are
+   * skipped because they never had a payload.
+   */
   private firstLost(from: number, to: number): number {
     const { vouched } = this;
     let first = from;
@@ -144,28 +171,32 @@ export class Origin {
     return isVouched ? this.firstLost(vouched.to, to) : first;
   }
 
-  /** Whether a rumor that came may be lost here. */
+  /** Returns whether a received rumor fills an ID whose message this node may have lost. */
   isLost({ id }: Rumor): boolean {
     return this.lost !== undefined && id >= this.lost.from && id < this.lost.to && this.get(id)?.text === '';
   }
 
-  /** Puts back a rumor that is lost here. Returns whether it has a text. */
+  /** Restores a rumor for which `isLost` returned true. Returns whether the rumor has a payload. */
   recover(found: Rumor): boolean {
     if (found.text !== '') this.replace(found);
     const { from, to } = this.lost as IdRange;
     if (found.id === from) this.findLost(from + 1, to);
-    if (this.lost === undefined && this.passesLost) this.findLost(this.keptFrom, to); // others may have that route rumor from here
+    // Start over, because the peer's route rumors may be the placeholders that this node sent for the lost messages.
+    if (this.lost === undefined && this.passesLost) this.findLost(this.keptFrom, to);
     return found.text !== '';
   }
 
-  /** Puts a text where a route rumor stood (reference nodes issue its id again). */
+  /** Replaces a route rumor with a message that has the same ID. Reference nodes reuse the IDs of route rumors. */
   replace(text: Rumor): void {
     if (this.restored !== undefined && text.id < this.restored.lastId) this.readRestored(this.restored);
     if (this.texts.at(-1)?.id === text.id) this.removeRouteRumor();
     this.insertText(this.lowerBound(text.id), text);
   }
 
-  /** The rumor with bytes of its own that follows a route rumor; undefined where there is none. It may vouch for that one. */
+  /**
+   * Returns the next stored rumor after an implicit route rumor, if that next rumor has an original encoding and may
+   * therefore carry a signature that covers the route rumor.
+   */
   voucherOf({ id, text, raw }: Rumor): Rumor | undefined {
     if (text !== '' || raw !== undefined) return undefined;
     const { restored } = this;
@@ -174,20 +205,20 @@ export class Origin {
     return next?.raw === undefined ? undefined : next;
   }
 
-  /** What is below this id was accepted in an earlier run and is held no longer. */
+  /** Marks all IDs below `nextId` as accepted before the restart and since evicted. */
   skipTo(nextId: number): void {
     this.nextId = nextId;
     this.keptFrom = nextId;
   }
 
-  /** Takes back the texts of an earlier run, and the route that the newest one has shown. */
+  /** Restores the messages from before a restart, and the route that the newest message established. */
   restore(texts: RestoredTexts, nextHop: Peer | undefined): void {
     this.restored = texts;
     this.nextId = Math.max(this.nextId, texts.lastId + 1);
     this.restoreRoute(nextHop, 2 * texts.lastId);
   }
 
-  /** Takes back what was known beside the texts: ids below `nextId` that have none are of route rumors. */
+  /** Restores the persisted next ID and route. IDs below `nextId` that have no message are route rumors. */
   continueAt(nextId: number, nextHop: Peer | undefined): void {
     this.nextId = Math.max(this.nextId, nextId);
     this.restoreRoute(nextHop, Math.max(1, 2 * (nextId - 1)));
@@ -199,7 +230,7 @@ export class Origin {
     this.freshness = freshness;
   }
 
-  /** Forgets the texts up to and including `id`. */
+  /** Evicts all messages up to and including `id`. */
   forget(id: number): void {
     this.keptFrom = Math.max(this.keptFrom, id + 1);
     if (id >= this.newestId) this.newest = undefined;
@@ -211,20 +242,20 @@ export class Origin {
     this.forgottenCount = 0;
   }
 
-  /** The texts with ids from `id` on. */
+  /** Returns the retained messages whose IDs are at least `id`, excluding route rumors. */
   textsFrom(id: number): readonly Rumor[] {
     const restored = this.restored?.listFrom(Math.max(id, this.keptFrom)) ?? [];
     return [...restored, ...this.texts.slice(this.lowerBound(id)).filter(({ text }) => text !== '')];
   }
 
-  /** So that another text can stand among them. */
+  /** Loads the restored messages into memory, so that another message can be inserted among them. */
   private readRestored(restored: RestoredTexts): void {
     this.texts = [...restored.listFrom(this.keptFrom), ...this.texts.slice(this.forgottenCount)];
     this.forgottenCount = 0;
     this.restored = undefined;
   }
 
-  /** Of the last rumor, if it is a route rumor that is kept. */
+  /** Removes the last stored rumor if it is a route rumor. */
   private removeRouteRumor(): void {
     if (this.hasKeptRouteRumor && this.texts.at(-1)?.text === '') this.texts.pop();
   }
@@ -234,7 +265,7 @@ export class Origin {
     else this.texts.splice(at, 0, text);
   }
 
-  /** Whether the rumor that is held under an id has a text; so, too, where it was forgotten. */
+  /** Returns whether the rumor with this ID has a payload. Evicted IDs count as having a payload. */
   private hasText(id: number): boolean {
     const { restored } = this;
     return (
@@ -244,7 +275,7 @@ export class Origin {
   }
 
   private textAt(id: number): Rumor | undefined {
-    const fromEnd = this.texts.length - (this.nextId - id); // where it stands unless route rumors follow
+    const fromEnd = this.texts.length - (this.nextId - id); // This index is correct unless route rumors follow the ID.
     const guess = fromEnd < this.forgottenCount ? undefined : this.texts[fromEnd];
     if (guess !== undefined && guess.id === id) return guess;
     const first = this.texts[this.forgottenCount];
@@ -253,11 +284,11 @@ export class Origin {
     return found !== undefined && found.id === id ? found : undefined;
   }
 
-  /** Index of the first text whose id is at least `id`. */
+  /** Returns the index of the first stored rumor whose ID is at least `id`. */
   private lowerBound(id: number): number {
     return lowerBound(this.forgottenCount, this.texts.length, (index) => (this.texts[index] as Rumor).id < id);
   }
 }
 
-/** Ids among which the next lost one is looked for at a time: a peer's next Status shows that it lacks the rest. */
+/** Maximum number of IDs that one call scans for lost messages. The peer's next Status triggers the next scan. */
 const MOST_SEARCHED = 256;

@@ -1,3 +1,15 @@
+// The rumor store, through which every rumor enters a node. The store contains one `Origin` per known origin and the
+// `MessageLog`. In this file, a "message" is a rumor with a payload, as opposed to a route rumor.
+//
+// A received rumor is accepted if it is the next rumor of its origin, ignored if it is already known, and placed in the
+// `ReorderBuffer` if earlier rumors are missing. A rumor is dropped if it would exceed a limit.
+//
+// Invariants:
+// 1. The rumors of each origin are accepted once, in ID order. The only exception is a message that replaces a route
+//    rumor, because a reference node reused the ID or because the message had been lost.
+// 2. A message is appended to the log in the step that accepts it, and is evicted from its `Origin` when the log evicts
+//    it.
+
 import { NOTHING, withAnother } from '../collections.js';
 import { areEqual } from '../hashing/hash.js';
 import type { Context, Peer } from '../protocol/context.js';
@@ -9,43 +21,37 @@ import { type Rumor, rumor, type Status, want } from '../protocol/packet.js';
 import { type DurableLog, type Entry, Log, type Losses, type RestoredState, type RestoredTexts } from './log.js';
 import { Origin } from './origin.js';
 
-/**
- * What a node holds, and the one way into it: the origins that it knows, in order of first appearance, each with its rumors (`Origin`), and the log of
- * all texts (`Log`). A rumor that comes is the next of its origin and accepted; or known; or earlier ones are missing, and it waits in the reorder buffer
- * for its turn; or there is no room for it.
- *
- * Invariant 1: per origin, rumors enter in the order of their ids, each once (a text that replaces a route rumor is the one
- * exception: reference nodes reuse the id).
- * Invariant 2: every rumor with a text that enters is appended to the log in the same step, and forgotten when it leaves the log.
- */
+/** Stores the rumors of all origins and accepts new rumors in ID order. */
 export class Rumors {
-  /** In order of first appearance; not to be changed or kept by others: the first origin makes a new list. */
+  /** The origins in order of first appearance. Callers must not modify or retain the array, which may be replaced. */
   origins: readonly Origin[] = NOTHING;
-  /** Undefined while there are few: most of a million nodes know one. */
+  /**
+   * Index of the origins by name. Created only when needed, because most nodes in a large emulation have one origin.
+   */
   private byName: Map<string, Origin> | undefined = undefined;
-  /** The origin that was last looked for: within a turn most questions are about the same. */
+  /** The result of the last lookup, cached because consecutive lookups are usually for the same origin. */
   private lastFound: Origin | undefined = undefined;
-  /** Grows with every change of the vector. */
+  /** A counter that increases whenever the version vector changes. */
   version = 0;
-  /** The first origin that a peer was not sent for its `vouched` ids. */
+  /** The first origin that could not be sent to a peer because of its `impliedRange`. */
   withheld: Withheld | undefined = undefined;
-  /** Which origins may have `lost` ids: this node itself, or others, too. */
+  /** Which origins may have lost messages, or undefined if no messages are lost. */
   losses: Losses | undefined = undefined;
   private reorderBuffer: ReorderBuffer | undefined = undefined;
-  /** Of the rumors that a strategy has got before their turn. */
+  /** Total size of the buffered rumors that the strategy has already received out of order, in bytes. */
   private earlyBytes = 0;
   private messageLog: Log | undefined = undefined;
   private sortedCache: readonly Origin[] = NOTHING;
-  /** How many origins each peer introduced; counted once the table is half full, because it does not matter before. */
+  /** Number of origins that each peer introduced. Created only once the table is half full and the quotas matter. */
   private countByIntroducer: Map<Peer, number> | undefined = undefined;
-  /** Origins that learned peers introduced. */
+  /** Number of origins that discovered peers introduced. */
   private countByLearnedPeers = 0;
 
   constructor(
     private readonly context: Context,
     private readonly peers: NamedPeers,
     private readonly limits: MemoryLimits,
-    /** The dissemination strategy gets rumors as they come, and not in their turn. */
+    /** Whether the dissemination strategy receives rumors as they arrive instead of in ID order. */
     readonly areSpreadInAnyOrder: boolean,
   ) {}
 
@@ -59,7 +65,7 @@ export class Rumors {
     return undefined;
   }
 
-  /** The origins in code-unit order of their names. */
+  /** The origins sorted by name, in UTF-16 code unit order. */
   get sorted(): readonly Origin[] {
     const { origins, sortedCache } = this;
     if (sortedCache.length < origins.length)
@@ -72,7 +78,7 @@ export class Rumors {
     return this.messageLog;
   }
 
-  /** Continues with what an earlier run has left in `durable`, which keeps all that follows. To be called before anything else. */
+  /** Restores the state from before a restart and persists all later entries to `durable`. Must be called first. */
   restore({ nextIds, entries, origins, losses }: RestoredState, durable: DurableLog): void {
     for (const [name, nextId] of nextIds) this.restoreOrigin(name, undefined).skipTo(nextId);
     for (const [name, texts] of entries.textsByOrigin) this.restoreTexts(name, texts);
@@ -85,13 +91,14 @@ export class Rumors {
     for (const origin of this.origins)
       if (losses === 'all' || (losses === 'own' && origin.name === this.context.name)) origin.findLost();
     const own = this.find(this.context.name);
-    if (own !== undefined) own.passesLost = losses === 'own'; // an earlier run has gone on above them
+    // The node already published above the lost IDs before the restart.
+    if (own !== undefined) own.passesLost = losses === 'own';
     this.version++;
     this.log.restore(entries);
     this.log.durable = durable;
   }
 
-  /** Origins with lost ids to ask for now: all, or some of many, others each time. */
+  /** Returns the origins whose lost messages should be requested now. If there are many, returns a random subset. */
   pickLost(): readonly Origin[] {
     if (this.losses === undefined) return [];
     const { random, name } = this.context;
@@ -102,7 +109,10 @@ export class Rumors {
     return [...due.slice(first), ...due.slice(0, first)].slice(0, MOST_ASKED);
   }
 
-  /** A vector as if this node held nothing from the first lost id of each origin on: peers send that then. */
+  /**
+   * Returns a copy of a Status in which each origin's next ID is lowered to its first lost ID, so that peers send the
+   * lost messages again.
+   */
   askForLost(vector: Status): Status {
     const wants = vector.want.map((entry) => {
       const lost = this.find(entry.identifier)?.lost;
@@ -111,7 +121,7 @@ export class Rumors {
     return { ...vector, want: wants };
   }
 
-  /** Issues the next own rumor, signed where there is a `signer`. Throws IDS_EXHAUSTED. */
+  /** Creates and accepts this node's next rumor, signed if `signer` is given. Throws IDS_EXHAUSTED if no ID is left. */
   issue(text: string, signer?: { sign(rumor: Rumor): Rumor }): { rumor: Rumor; position: number } {
     const own = this.find(this.context.name) ?? this.admit(this.context.name, undefined, true);
     if (own.nextId > LIMITS.maxRumorId)
@@ -127,7 +137,7 @@ export class Rumors {
     return { rumor: next, position };
   }
 
-  /** Never issues an own id below this one: those that the log lacks had texts, which are lost here. */
+  /** Advances this node's next ID to at least `nextId`, and marks the skipped IDs as lost messages. */
   skipOwnIds(nextId: number): void {
     const { name } = this.context;
     const firstLost = this.find(name)?.nextId ?? 1;
@@ -148,7 +158,7 @@ export class Rumors {
     return this.receiveNext(origin, rumor, from);
   }
 
-  /** The origin of this name, added if it is new; undefined if there is no room for it. */
+  /** Returns the origin with this name, adding it if necessary. Returns undefined if `from` has exhausted its quota. */
   meet(name: string, from: Peer): Origin | undefined {
     const existing = this.find(name);
     if (existing !== undefined || !this.hasRoomFor(from)) return existing;
@@ -156,10 +166,12 @@ export class Rumors {
   }
 
   /**
-   * Whether a new origin may be taken from this peer. A peer may introduce as many origins as places are still free (the dynamic
-   * threshold of Choudhury and Hahne 1998, α = 1): one peer that invents names can fill half of the table and no more, and
-   * there is always room for origins of other peers. Peers that the user has not named share a smaller room in the same way: names that
-   * they invent must not fill the room that each honest node keeps for the next one.
+   * Returns whether a peer may introduce another origin.
+   *
+   * A peer may introduce as many origins as there are free slots (the dynamic threshold of Choudhury and Hahne 1998,
+   * with α = 1). A peer that forges names can therefore fill at most half of the table, which leaves space for other
+   * peers. Discovered peers share a smaller pool under the same rule, so that their forged names cannot exhaust the
+   * quota that honest nodes grant each other.
    */
   hasRoomFor(from: Peer): boolean {
     const isNamed = this.peers.isNamed(from);
@@ -182,7 +194,7 @@ export class Rumors {
     return origin;
   }
 
-  /** Accepts the next rumor of an origin from the reorder buffer and returns it; undefined when there is none. */
+  /** Accepts and returns an origin's next rumor if it is in the reorder buffer. Otherwise, returns undefined. */
   release(name: string): { readonly rumor: Rumor; readonly from: Peer } | undefined {
     if (this.reorderBuffer === undefined || this.reorderBuffer.size === 0) return undefined;
     const origin = this.find(name);
@@ -197,25 +209,27 @@ export class Rumors {
     return due;
   }
 
-  /** Removes a rumor from the reorder buffer; undefined when it is not there. */
+  /**
+   * Removes and returns a rumor from the reorder buffer without accepting it. Returns undefined if it is not buffered.
+   */
   takeBuffered(name: string, id: number): { readonly rumor: Rumor; readonly from: Peer } | undefined {
     return this.reorderBuffer === undefined || this.reorderBuffer.size === 0
       ? undefined
       : this.reorderBuffer.take(name, id, this.context.now);
   }
 
-  /** A rumor that the dissemination strategy has got before its turn. */
+  /** Returns a buffered rumor that the dissemination strategy has already received out of order, if any. */
   findEarly(name: string, id: number): Rumor | undefined {
     return this.areSpreadInAnyOrder ? this.reorderBuffer?.get(name, id) : undefined;
   }
 
-  /** Notes ids up to `to` that are not sent one by one, though all are of route rumors: nobody has sent them. */
+  /** Extends an origin's range of implied route rumors up to `to`, and persists the range. */
   noteVouched(origin: Origin, to: number): void {
     origin.vouched = { from: Math.min(origin.vouched?.from ?? origin.nextId, origin.nextId), to };
     this.messageLog?.durable?.onVouched(origin.name, origin.vouched);
   }
 
-  /** The entry of a rumor in the log, if it is among the last; a route rumor has none. */
+  /** Returns a rumor's log entry if it is among the most recent entries. Route rumors have no log entry. */
   recentEntry({ id, origin }: Rumor): Entry | undefined {
     const { log } = this;
     for (let position = log.next - 1; position >= Math.max(log.oldest, log.next - RECENT_ENTRIES); position--) {
@@ -225,7 +239,9 @@ export class Rumors {
     return undefined;
   }
 
-  /** Origins of the last texts, as far as these came at or after `since` (ms). */
+  /**
+   * Returns the origins of the most recent log entries that were accepted at or after `since` (monotonic milliseconds).
+   */
   recentOrigins(since: number): ReadonlySet<Origin> {
     const { log } = this;
     const recent = new Set<Origin>();
@@ -238,14 +254,17 @@ export class Rumors {
     return recent;
   }
 
-  /** The origins of others of which the log does not show all: the newest rumors are route rumors or were evicted, or `isLacking` says so. */
+  /**
+   * Returns the remote origins whose state cannot be rebuilt from the log, because their newest rumors are route rumors
+   * or were evicted, or because `needsRecord` returns true.
+   */
   listBeyondLog(isLacking: (origin: Origin) => boolean): readonly Origin[] {
     return this.origins.filter(
       (origin) => origin.name !== this.context.name && (origin.nextId > origin.nextTextId || isLacking(origin)),
     );
   }
 
-  /** An entry that was evicted from the log can no longer be sent to peers that lack it. */
+  /** Evicts a rumor from its origin after the log has evicted it. The rumor can no longer be sent to peers. */
   onForgotten({ kind, origin, id }: Entry): void {
     if (kind === 'rumor') this.find(origin)?.forget(id);
   }
@@ -271,7 +290,8 @@ export class Rumors {
     if (origin.isLost(rumor)) {
       if (!origin.recover(rumor)) return 'known';
       this.record(rumor, from);
-      return origin.name === this.context.name ? 'recovered' : 'known'; // of others, nobody was sent a route rumor in its place
+      // Only this node's own lost messages can have been replaced with route rumors at peers.
+      return origin.name === this.context.name ? 'recovered' : 'known';
     }
     if (rumor.text === '') return 'known';
     const held = origin.get(rumor.id);
@@ -294,7 +314,10 @@ export class Rumors {
     return 'buffered';
   }
 
-  /** Buffers a rumor for good: one that was evicted would be spread again when its next copy comes. */
+  /**
+   * Buffers a rumor for a strategy that handles rumors out of order. Such rumors are never evicted, because the
+   * strategy would disseminate an evicted rumor again when the next copy arrives.
+   */
   private takeEarly(rumor: Rumor, from: Peer): Reception {
     const origin = this.meet(rumor.origin, from);
     if (origin === undefined) return 'origins-full';
@@ -305,7 +328,8 @@ export class Rumors {
     );
     if (this.reorderBuffer.get(rumor.origin, rumor.id) !== undefined) return 'known';
     const bytes = earlyBytes(rumor);
-    if (origin.earlyBytes + bytes > this.limits.bufferedRumorBytes - this.earlyBytes) return 'out-of-window'; // whoever invents rumors gets half of the room
+    // An origin may use no more space than remains free, so forged rumors of one origin fill at most half the buffer.
+    if (origin.earlyBytes + bytes > this.limits.bufferedRumorBytes - this.earlyBytes) return 'out-of-window';
     origin.earlyBytes += bytes;
     this.earlyBytes += bytes;
     this.reorderBuffer.put(rumor, from, this.context.now);
@@ -328,33 +352,47 @@ export class Rumors {
   }
 }
 
-/** An origin that a peer lacks and is not sent: it checks no signatures, and one stands for more route rumors than are sent one by one. */
+/**
+ * An origin whose rumors cannot be sent to a peer. The peer does not verify signatures, and a signature implies too
+ * many route rumors to send individually.
+ */
 export interface Withheld {
   readonly origin: string;
   readonly peer: Peer;
 }
 
-/** The peers that the user has named. */
+/** Distinguishes configured peers from discovered peers. */
 interface NamedPeers {
   isNamed(peer: Peer): boolean;
 }
 
 /**
- * The result of receiving a rumor: accepted (as the next, or in place of a route rumor), known, a text that was lost here and for which others may have got a
- * route rumor, buffered, early (buffered, and new to a dissemination strategy that takes any order), or why it was dropped.
+ * The result of receiving a rumor.
+ *
+ * - `new`: The rumor was accepted as the next rumor of its origin.
+ * - `replaced`: The rumor was accepted in place of a route rumor.
+ * - `known`: The rumor needs no further dissemination, usually because it is a duplicate.
+ * - `recovered`: The rumor is a lost message of this node, for which peers may have received a route rumor.
+ * - `buffered`: The rumor is waiting for earlier rumors.
+ * - `early`: The rumor was buffered and is new to a strategy that handles rumors out of order.
+ *
+ * Any other value is the reason why the rumor was dropped.
  */
 export type Reception = 'new' | 'replaced' | 'known' | 'recovered' | 'buffered' | 'early' | DropReason;
 
-/** Origins in one question for lost texts: about a kilobyte. */
+/** Maximum number of origins in one request for lost messages, which keeps the request at about 1 kB. */
 const MOST_ASKED = 64;
 
-/** Of the questions, those that ask for own ids which this node has passed by: each peer may answer with a window of rumors that are known here. */
+/**
+ * Probability that a request includes lost IDs that this node has already published above. The probability is low
+ * because each peer may reply with a full window of rumors that this node already has.
+ */
 const SHARE_OF_PASSED = 1 / 16;
 
-/** Up to so many are looked through one by one. */
+/** Maximum number of origins for which lookups use a linear search instead of a map. */
 const FEW_ORIGINS = 4;
 
-/** Of the log; so many are accepted within a few round trips. */
+/** Number of log entries that count as recent. This is about as many as a node accepts within a few round trips. */
 const RECENT_ENTRIES = 64;
 
 function countByPeer(origins: readonly Origin[]): Map<Peer, number> {
@@ -368,7 +406,9 @@ function byName(a: Origin, b: Origin): number {
   return a.name < b.name ? -1 : 1;
 }
 
-/** Merges two sorted lists: few origins are new, and sorting all of them again would cost more than everything else. */
+/**
+ * Merges two sorted lists. Few origins are added at a time, so merging is much cheaper than sorting all origins again.
+ */
 function merge(old: readonly Origin[], added: readonly Origin[]): readonly Origin[] {
   const merged: Origin[] = [];
   let next = 0;
@@ -383,19 +423,21 @@ function merge(old: readonly Origin[], added: readonly Origin[]): readonly Origi
 interface BufferedRumor {
   readonly rumor: Rumor;
   readonly from: Peer;
-  /** Ms at which it last came. */
+  /** Time at which the most recent copy of the rumor arrived, in monotonic milliseconds. */
   at: number;
 }
 
 /**
- * Rumors that came before earlier ones of their origin. The buffer is bounded: the oldest entry is evicted first. One that has waited for long is not taken:
- * its origin may have started again meanwhile and have given its id to another text. If it has not, a peer sends the rumor again.
+ * A bounded buffer for rumors that arrived before earlier rumors of their origin. The oldest rumor is evicted first.
+ *
+ * Buffered rumors expire, because their origin may have restarted and reused the ID for a different message. If an
+ * expired rumor is still valid, a peer sends it again.
  */
 export class ReorderBuffer {
   private readonly rumors = new Map<string, BufferedRumor>();
   private bytes = 0;
 
-  /** `longestWait`: ms. */
+  /** @param maxAgeMs Time after which a buffered rumor expires, in milliseconds. */
   constructor(
     private readonly byteCapacity: number,
     private readonly capacity: number = LIMITS.bufferedRumors,
@@ -414,14 +456,14 @@ export class ReorderBuffer {
     const key = keyOf(rumor.origin, rumor.id);
     const known = this.rumors.get(key);
     if (known !== undefined && isSame(known.rumor, rumor)) return void (known.at = now);
-    this.remove(key); // its origin has given the id again
+    this.remove(key); // Remove any different rumor with this ID, because the origin has reused the ID.
     this.rumors.set(key, { rumor, from, at: now });
     this.bytes += sizeOf(rumor);
     while (this.rumors.size > this.capacity || this.bytes > this.byteCapacity)
       this.remove(this.rumors.keys().next().value as string);
   }
 
-  /** Removes and returns the rumor with this id, if any. */
+  /** Removes and returns the rumor with this ID. Returns undefined if the rumor is not buffered or has expired. */
   take(origin: string, id: number, now: number): BufferedRumor | undefined {
     const buffered = this.remove(keyOf(origin, id));
     return buffered !== undefined && now - buffered.at <= this.longestWait ? buffered : undefined;
@@ -436,10 +478,13 @@ export class ReorderBuffer {
   }
 }
 
-/** Ms: within this time a missing rumor has been sent again, or nobody has it. */
+/**
+ * Time after which a buffered rumor expires, in milliseconds. By then, any peer that has the missing earlier rumor
+ * should have retransmitted it.
+ */
 const LONGEST_WAIT = 1_000;
 
-/** A text that is published again has another signature. */
+/** Returns whether two rumors have the same payload and encoding. A republished message has a different signature. */
 function isSame(one: Rumor, other: Rumor): boolean {
   return (
     one.text === other.text &&
@@ -447,7 +492,7 @@ function isSame(one: Rumor, other: Rumor): boolean {
   );
 }
 
-/** What a rumor counts as that is kept until its turn, with what stands around its text. */
+/** Returns the approximate memory use of a buffered out-of-order rumor, including overhead, in bytes. */
 function earlyBytes({ text }: Rumor): number {
   return text.length + 128;
 }

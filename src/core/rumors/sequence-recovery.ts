@@ -1,3 +1,15 @@
+// Recovers a node's next rumor ID after a restart (I5 in docs/protocol.md). Peers may still have rumors from an earlier
+// incarnation of the node, and new IDs must continue above those rumors.
+//
+// Recovery has three phases:
+// 1. Waiting. The node assigns no IDs until it has caught up with a peer's Status or the wait times out.
+// 2. Settled. The node assigns IDs, but they are unconfirmed. If an ID turns out to be in use, the node republishes the
+//    message under a new ID.
+// 3. Confirmed. All IDs are final, so a forged rumor cannot make the node republish its messages.
+//
+// A peer's Status can only prolong the wait. The next ID advances only for rumors that actually arrive, so a false
+// Status cannot exhaust the ID space.
+
 import type { Context } from '../protocol/context.js';
 import type { Status } from '../protocol/packet.js';
 import type { Settings } from '../protocol/settings.js';
@@ -5,49 +17,51 @@ import type { Timer } from '../protocol/timers.js';
 import type { Rumors } from './rumors.js';
 
 interface Publisher {
-  /** Publishes a text under the next own id. */
+  /** Publishes a message under this node's next ID. */
   publish(text: string): void;
-  /** Own ids may be issued from now on. */
+  /** Called when the node may start assigning IDs. */
   onSettled(): void;
 }
 
 interface RecoveryStart {
-  /** For a Status: there are peers. */
+  /** Whether the node has peers and must therefore wait for a Status. */
   readonly mustWait: boolean;
-  /** `RestoredState.nextOwnId`. Peers may still have the texts that the log lacks below it: the node waits longer for them. */
+  /**
+   * The value of `RestoredState.nextOwnId`. If the log ends below this ID, the node waits longer, because peers may
+   * still have the missing messages.
+   */
   readonly nextOwnId: number;
-  /** So it does where the log may lack its newest texts. */
+  /** Whether the newest messages may be missing from the log. If true, the node waits longer. */
   readonly isDoubtful: boolean;
 }
 
-/**
- * Finds the first free id of a node that has restarted (I5 in docs/protocol.md). Peers may hold rumors of an earlier incarnation, and new
- * ids go on above those. So the first own id waits for a Status, and a text whose id turns out to be taken is issued again under a new one.
- *
- * Claims of peers only make the node wait: ids are taken from rumors that came, so a false claim costs nothing. Ids issued after that time
- * are final: a forged rumor of this name cannot make a node issue all its texts again.
- */
+/** Determines the first unused rumor ID of a node that may have restarted. */
 export class SequenceRecovery implements Timer {
   deadline = 0;
   isArmed = false;
   next: Timer | undefined = undefined;
   isSettled: boolean;
   private readonly startedAt: number;
-  /** `RecoveryStart.nextOwnId`. */
+  /** The next unused ID that was recorded outside the log (`RecoveryStart.nextOwnId`). */
   private readonly restoredNextId: number;
-  /** The highest next id of our name in a peer's Status, or in what the node's own disk shows. */
+  /** The highest next ID for this node's name that a peer's Status or the data directory has reported. */
   private claimedNextId: number;
-  /** The ids of this incarnation that may turn out to be taken: from the first to this one. 0: none is unconfirmed. */
+  /**
+   * The first unconfirmed ID, or 0 if there is none. IDs from this value through `unconfirmedTo` may already be in use.
+   */
   private unconfirmedFrom = 0;
   private unconfirmedTo = 0;
-  /** Ms until which ids are unconfirmed; undefined before a Status came. */
+  /** End of the confirmation period, in monotonic milliseconds. Undefined until the first Status arrives. */
   private unconfirmedUntil: number | undefined = undefined;
   private isConfirmed = false;
-  /** Unconfirmed ids under which peers hold another text. */
+  /** The unconfirmed IDs under which peers have a different message. */
   private conflictingIds: Set<number> | 'all' | undefined = undefined;
-  /** Ids of earlier texts that have come since the first unconfirmed id: some stand between those of this incarnation, or took one of a route rumor. */
+  /**
+   * IDs of rumors from an earlier incarnation that arrived after the first unconfirmed ID was assigned. These rumors
+   * may lie in the unconfirmed range, but must not be republished.
+   */
   private earlierIds: Set<number> | undefined = undefined;
-  /** Ms until which the node waits for the rest of an earlier incarnation's rumors. */
+  /** Latest time at which conflicting messages are republished, in monotonic milliseconds. */
   private reissueDeadline: number | undefined = undefined;
 
   constructor(
@@ -74,12 +88,12 @@ export class SequenceRecovery implements Timer {
     else this.settle();
   }
 
-  /** Nothing is left to find out: this object is no longer needed. */
+  /** Whether recovery has finished, so that this object can be discarded. */
   get isDone(): boolean {
     return this.isSettled && this.isConfirmed;
   }
 
-  /** Whether the peers have had the time to show all ids that were used before. */
+  /** Whether newly assigned IDs are final, because peers have had enough time to report all previously used IDs. */
   get isFinal(): boolean {
     return this.isConfirmed || (this.unconfirmedUntil !== undefined && this.context.now > this.unconfirmedUntil);
   }
@@ -90,7 +104,7 @@ export class SequenceRecovery implements Timer {
     this.unconfirmedTo = id;
   }
 
-  /** A peer's vector came. `isNamed`: the user named the peer, so its vector is trusted. */
+  /** Handles a peer's version vector. Only a configured peer is trusted to confirm this node's IDs. */
   onStatus(status: Status, isNamed: boolean): void {
     const { name, now } = this.context;
     this.unconfirmedUntil ??= now + MAX_SETTLE_TIMES * this.context.settings.idRecoveryTimeout;
@@ -103,7 +117,10 @@ export class SequenceRecovery implements Timer {
     if (!this.isSettled && !this.isBehind && status.scope.kind !== 'listed') this.settle();
   }
 
-  /** A rumor of our own name came and was new: it is from an earlier incarnation, which then had all ids below, or from a second node. */
+  /**
+   * Handles a new rumor with this node's name, which comes from an earlier incarnation or from another node with the
+   * same name. All lower IDs must already be in use.
+   */
   onOwnRumorReceived(id: number): void {
     if (!this.isSettled) return this.extendWait();
     if (this.unconfirmedFrom === 0) return;
@@ -112,7 +129,7 @@ export class SequenceRecovery implements Timer {
     this.reissueSoon();
   }
 
-  /** Others hold another text under an id of ours. */
+  /** Records that a peer has a different message under one of this node's IDs. */
   onConflict(id: number): void {
     if (this.unconfirmedFrom === 0 || id < this.unconfirmedFrom || id > this.unconfirmedTo) return;
     this.conflictingIds ??= new Set();
@@ -121,8 +138,9 @@ export class SequenceRecovery implements Timer {
   }
 
   /**
-   * A trusted peer has never heard of our name: there was no earlier incarnation. One that has may still lack its last rumors, as others may have them: it
-   * confirms only once there was time for these to come.
+   * Makes all IDs final, unless a conflict is pending. A trusted peer that has no rumors of this node confirms the IDs
+   * immediately. Any other peer may be missing the newest rumors, so it confirms the IDs only after the confirmation
+   * period.
    */
   private confirm(): void {
     if (this.conflictingIds !== undefined) return;
@@ -145,7 +163,7 @@ export class SequenceRecovery implements Timer {
     return this.rumors.find(this.context.name)?.nextId ?? 1;
   }
 
-  /** Waits longer for rumors of an earlier incarnation, up to a limit. */
+  /** Extends the wait for rumors from an earlier incarnation, up to a limit. */
   private extendWait(): void {
     const { idRecoveryTimeout } = this.context.settings;
     this.context.timers.arm(
@@ -154,7 +172,10 @@ export class SequenceRecovery implements Timer {
     );
   }
 
-  /** Waits for further conflicts, up to a limit: a peer may claim rumors that it never sends. */
+  /**
+   * Schedules republishing after a delay that collects further conflicts. The total delay is limited because a peer may
+   * report rumors that it never sends.
+   */
   private reissueSoon(): void {
     const { now, timers } = this.context;
     const { idRecoveryTimeout } = this.context.settings;
@@ -163,7 +184,10 @@ export class SequenceRecovery implements Timer {
     timers.arm(this, Math.min(now + idRecoveryTimeout, this.reissueDeadline));
   }
 
-  /** Happens once an incarnation, and the new ids are final: two nodes that share a name would answer each other for ever. */
+  /**
+   * Republishes the messages with conflicting IDs. This happens at most once per incarnation, because two nodes with
+   * the same name would otherwise trigger each other forever.
+   */
   private reissue(): void {
     const { conflictingIds, unconfirmedFrom, unconfirmedTo, earlierIds } = this;
     if (conflictingIds === undefined) return;
@@ -176,5 +200,5 @@ export class SequenceRecovery implements Timer {
   }
 }
 
-/** Settle times for which a node waits at most for earlier rumors, and for which ids are unconfirmed after a first Status. */
+/** Maximum wait for earlier rumors, and length of the confirmation period, as a multiple of `idRecoveryTimeout`. */
 const MAX_SETTLE_TIMES = 25;

@@ -1,3 +1,13 @@
+// Signs this node's rumors and tracks the hash chain of every origin that signs. signed-rumors.ts verifies received
+// rumors. In this file, a "message" is a rumor with a payload, as opposed to a route rumor.
+//
+// Each signed rumor contains the hash of the origin's previous signed message, so the rumors of an origin form a hash
+// chain. To save signatures, the messages that a node publishes in one event-loop iteration form a series. Each message
+// of a series contains the hash of the next message, and only the first message is signed (Gennaro and Rohatgi 1997,
+// "How to Sign Digital Streams").
+//
+// Unless the user provides a list of keys, a name is bound to the first key that is seen with it (trust on first use).
+
 import { areEqual } from '../hashing/hash.js';
 import type { Rumor } from '../protocol/packet.js';
 import type { Random } from '../protocol/random.js';
@@ -5,67 +15,80 @@ import type { RestoredOrigin } from './log.js';
 import type { Origin } from './origin.js';
 import type { Rumors } from './rumors.js';
 
-/** What a signed rumor says beside its origin, id and text. */
+/** The fields that a signed rumor carries in addition to its origin, ID, payload and signature bytes. */
 export interface RumorSignature {
-  /** A random number that its origin draws at each start, and after rumors of an earlier run. Two histories of one run are a fork; those of two runs show a node that lost its memory. */
+  /**
+   * A random number that the origin chooses at each start and after accepting its own rumors from an earlier run.
+   * Conflicting rumors with the same run ID prove a fork. Different run IDs only show that the origin lost its state.
+   */
   readonly runId: number;
-  /** The id of the origin's text before this rumor; 0: there is none. The ids between are route rumors. */
+  /** ID of the origin's previous message, or 0 if there is none. The IDs in between belong to route rumors. */
   readonly previousId: number;
-  /** The hash of the origin's signed text before this rumor; empty where there is none. */
+  /** Hash of the origin's previous signed message, or empty if there is none. */
   readonly previousHash: Uint8Array;
-  /** Of the origin. */
+  /** The origin's public key. */
   readonly key: Uint8Array;
 }
 
-/** Signs and checks rumors by their bytes on the wire. The host has Ed25519 and SHA-256, or what stands for them. */
+/** Signs and verifies the wire encoding of rumors. The host provides Ed25519 and SHA-256, or substitutes for them. */
 export interface Signatures {
   /** This node's public key. */
   readonly key: Uint8Array;
-  /** The rumor with the signature of this node. */
+  /** Returns a copy of the rumor that is signed with this node's key. */
   sign(rumor: Rumor, signature: RumorSignature): Rumor;
-  /** A rumor of a series, with room for what `completeSeries` writes. `signature`: of the first one; the others have none. */
+  /**
+   * Encodes a rumor of a series, with placeholders that `completeSeries` fills in. Only the first rumor of a series has
+   * a `signature`.
+   */
   prepare(rumor: Rumor, signature: RumorSignature | undefined): Rumor;
-  /** Writes into each rumor of a series the hash of the next one, and signs the first: so its signature stands for all. */
+  /**
+   * Writes the hash of its successor into each rumor of a series, then signs the first rumor, which authenticates all.
+   */
   completeSeries(series: readonly Rumor[]): void;
-  /** Undefined for a rumor that has no signature where one must be. Says nothing about whether it is valid. */
+  /** Parses a rumor's signature fields without verifying them. Returns undefined if they are missing or malformed. */
   read(rumor: Rumor): RumorSignature | undefined;
-  /** The hash of the next rumor of a series, as this one names it; undefined where it names none. */
+  /** Returns the hash that a rumor announces for the next rumor in its series, or undefined if the field is absent. */
   nextHash(rumor: Rumor): Uint8Array | undefined;
-  /** Whether a rumor was signed with the key that its signature names. */
+  /** Returns whether the rumor has a valid signature from `signature.key`. */
   isValid(rumor: Rumor, signature: RumorSignature): boolean;
-  /** Of all bytes of a rumor, its signature included: the one before or behind names it. */
+  /**
+   * Returns the hash of a rumor's entire encoding, including its signature. Adjacent rumors refer to it by this hash.
+   */
   hash(rumor: Rumor): Uint8Array;
 }
 
 export interface SigningOptions {
   readonly signatures: Signatures;
-  /** The public keys of all nodes whose rumors are taken, by name. Unset: a name belongs to the first key that is seen with it. */
+  /** The public keys of all accepted origins, by name. If omitted, each name is bound to the first key seen with it. */
   readonly keys?: ReadonlyMap<string, Uint8Array> | undefined;
   /**
-   * Whether this node holds all that was ever signed with its key, and will as long as the key is used. If not, it could give an id twice. Who then holds
-   * the one text needs a signature with each one that follows the other.
+   * Whether this node has, and will keep, every rumor ever signed with its key. If not, the node could reuse an ID, so
+   * it signs each message individually. A peer that has the older message could not verify the rest of a series.
    */
   readonly isHistoryKnown?: boolean | undefined;
 }
 
-/** The hash of the text before an origin's first one: there is none. */
+/** The empty hash, which an origin's first message carries as its `previousHash`. */
 export const NO_HASH = new Uint8Array(0);
 
-/** Texts that one signature stands for at most: who starts anew, or is shown a fork, has to look for it among as many. */
+/**
+ * Maximum number of messages that one signature covers. The limit bounds the search for the signed message after a
+ * restart or a suspected fork.
+ */
 const LONGEST_SERIES = 256;
 
 /**
- * Signs the rumors of this node, each as a link of its chain. Texts of one turn are a series: nothing leaves before the turn ends, and so the first can name
- * the hash of the second, and so on, and only the first is signed.
+ * Signs this node's rumors and links them into its hash chain. No packet is sent before the event-loop iteration ends,
+ * so the messages of one iteration can share a signature.
  */
 export class RumorSigner {
   readonly chains: Chains;
   private readonly runIds: Random;
   private runId: number;
-  /** The texts of this turn, whose hashes and signature are still to be written. */
+  /** The messages of the current series, whose hashes and signature have not been written yet. */
   private series: Rumor[] = [];
 
-  /** `origins`: what is held from an earlier run; its chains go on. */
+  /** @param origins The rumors restored after a restart, from which the hash chains are resumed. */
   constructor(
     name: string,
     random: Random,
@@ -79,16 +102,20 @@ export class RumorSigner {
     for (const origin of origins.origins) this.chains.resume(origin);
     const own = origins.find(name);
     const last = own?.get(own.nextId - 1);
-    if (last?.text === '') own?.append(this.sign(last)); // an earlier run has left only the id of its route rumor
+    // Only the ID of a trailing route rumor is persisted, so the rumor must be signed again.
+    if (last?.text === '') own?.append(this.sign(last));
   }
 
-  /** The next rumor of this node. What stands for it is complete when the turn ends. */
+  /**
+   * Signs this node's next rumor. If the rumor is part of a series, its encoding is incomplete until `flush` is called.
+   */
   sign(rumor: Rumor): Rumor {
     const last = this.series[this.series.length - 1];
     if (last !== undefined && last.id === rumor.id - 1 && rumor.text !== '' && this.series.length < LONGEST_SERIES)
       return this.prepare(rumor, undefined);
     this.endTurn();
-    if (this.chains.runIdOf(rumor.origin) !== this.runId) this.runId = this.runIds.next(); // K4 in docs/protocol.md
+    // Choose a new run ID after accepting a rumor from an earlier run (K4 in docs/protocol.md).
+    if (this.chains.runIdOf(rumor.origin) !== this.runId) this.runId = this.runIds.next();
     const { signatures, isHistoryKnown } = this.options;
     const signature = { runId: this.runId, ...this.chains.end(rumor.origin), key: signatures.key };
     if (isHistoryKnown === true && rumor.text !== '') return this.prepare(rumor, signature);
@@ -97,7 +124,7 @@ export class RumorSigner {
     return signed;
   }
 
-  /** Completes what this turn has issued. To be called before anything of it leaves, or is compared. */
+  /** Completes and signs the current series. Must be called before any of its rumors is sent or compared. */
   endTurn(): void {
     if (this.series.length === 0) return;
     this.options.signatures.completeSeries(this.series);
@@ -112,54 +139,59 @@ export class RumorSigner {
   }
 }
 
-/** What is known of an origin that signs: its key, and where its chain of hashes has got to. */
+/** The public key of a signing origin and the head of its hash chain. */
 interface Chain {
   readonly key: Uint8Array;
-  /** Of the last rumor. */
+  /** The run ID of the last signed rumor. */
   runId: number;
-  /** The id of the last text, as the last rumor says; 0: there is none. */
+  /** ID of the last message according to the last rumor, or 0 if there is none. */
   lastId: number;
-  /** The hash of the last text with a signature, or that text itself until its hash is asked for. */
+  /** Hash of the last signed message. The field holds the message itself until the hash is first needed. */
   signed: Uint8Array | Rumor;
   signedId: number;
-  /** The hash that the last text names as that of the next one; undefined where it names none. */
+  /** The hash that the last message announces for its successor, if any. */
   next: Uint8Array | undefined;
   isForked: boolean;
 }
 
-/** The chains of all origins that sign, by name. A name keeps the first key that a rumor was accepted with, or has the one that the user has given. */
+/**
+ * The hash chains of all signing origins. Each name is bound to its configured key, or to the key of its first accepted
+ * rumor.
+ */
 export class Chains {
   private readonly chains = new Map<string, Chain>();
 
   constructor(private readonly options: SigningOptions) {}
 
-  /** Names of the origins that have signed two rumors where there can only be one. */
+  /** Names of the origins that have signed conflicting rumors. */
   get forked(): readonly string[] {
     return Array.from(this.chains).flatMap(([name, { isForked }]) => (isForked ? [name] : []));
   }
 
-  /** Whether rumors of this name are only taken with a signature. */
+  /** Returns whether unsigned rumors from this origin must be rejected. */
   mustBeSigned(name: string): boolean {
     return this.options.keys !== undefined || this.chains.has(name);
   }
 
-  /** Whether the rumors of this name may be signed with this key. */
+  /** Returns whether `key` may sign the rumors of this origin. */
   isKeyOf(name: string, key: Uint8Array): boolean {
     const known = this.chains.get(name)?.key ?? this.options.keys?.get(name);
     return known === undefined ? this.options.keys === undefined : areEqual(known, key);
   }
 
-  /** The key that a name belongs to, as rumors have shown it. */
+  /** Returns the key that this origin's hash chain is bound to, if any. */
   keyOf(name: string): Uint8Array | undefined {
     return this.chains.get(name)?.key;
   }
 
-  /** Of the last rumor of an origin. */
+  /** Returns the run ID of an origin's last signed rumor, if any. */
   runIdOf(name: string): number | undefined {
     return this.chains.get(name)?.runId;
   }
 
-  /** Binds a name to the key that an earlier run has noted, where no text is held that shows it. Its next rumor may be of any run. */
+  /**
+   * Binds an origin to its persisted key if no stored message has done so. The origin's next rumor may have any run ID.
+   */
   restore({ name, key, nextId, nextHash }: RestoredOrigin, lastText: Rumor | undefined): void {
     if (key === undefined || this.chains.has(name) || !this.isKeyOf(name, key)) return;
     const lastId = nextHash === undefined ? 0 : nextId - 1;
@@ -176,19 +208,19 @@ export class Chains {
       this.extend(lastText, undefined);
   }
 
-  /** Whether the text whose signature stands for the last one is held no longer: then the log does not show whose name it is. */
+  /** Returns whether the origin's last signed rumor has been evicted, so that the log no longer contains the key. */
   hasLostKey({ name, keptFrom }: Origin): boolean {
     const chain = this.chains.get(name);
     return chain !== undefined && chain.signedId < keptFrom;
   }
 
-  /** What names the next rumor of an origin, to be kept where its last text is not. */
+  /** Returns the hash that is announced for an origin's next rumor, or undefined if the last series has ended. */
   nextHashOf(name: string): Uint8Array | undefined {
     const next = this.chains.get(name)?.next;
     return next?.some((byte) => byte !== 0) === true ? next : undefined;
   }
 
-  /** Begins the chain of a name, unless there is one. */
+  /** Binds a name to a key and starts its hash chain. Does nothing if the name already has a chain. */
   bind(name: string, key: Uint8Array, runId: number): void {
     if (!this.chains.has(name))
       this.chains.set(name, {
@@ -202,7 +234,7 @@ export class Chains {
       });
   }
 
-  /** Goes on with the chain that the held rumors of an origin show. */
+  /** Rebuilds the head of an origin's hash chain from the stored rumors. */
   resume(origin: Origin): void {
     const last = origin.lastText;
     if (last === undefined) return;
@@ -216,7 +248,7 @@ export class Chains {
     if (signatures.nextHash(last) !== undefined) this.extend(last, undefined);
   }
 
-  /** The rumor whose signature stands for a text that is held; undefined where there is none, or no longer. */
+  /** Returns the signed rumor that starts the series of `message`, or undefined if there is none or it was evicted. */
   findSigned(text: Rumor, origin: Origin): Rumor | undefined {
     const { signatures } = this.options;
     for (let each: Rumor | undefined = text; each !== undefined; each = origin.get(each.id - 1)) {
@@ -226,7 +258,10 @@ export class Chains {
     return undefined;
   }
 
-  /** A rumor was accepted. A route rumor says which text is the last: not the one held, where the origin has lost its memory since (K9). */
+  /**
+   * Advances a hash chain to an accepted rumor. A route rumor identifies the origin's last message, which differs from
+   * the stored message if the origin has lost its state (K9).
+   */
   extend(rumor: Rumor, signature: Omit<RumorSignature, 'key'> | undefined): void {
     const chain = this.chains.get(rumor.origin);
     if (chain === undefined || rumor.id <= chain.lastId) return;
@@ -237,12 +272,13 @@ export class Chains {
       chain.signed = rumor.text === '' ? signature.previousHash : rumor;
       chain.signedId = rumor.id;
     } else if (chain.signed === NO_HASH) {
-      chain.signed = rumor; // the signed one is lost: a hash must be there, and none compares it
+      // The signed rumor is lost. The chain still needs a hash here, but no node compares this hash.
+      chain.signed = rumor;
       chain.signedId = rumor.id;
     }
   }
 
-  /** Keeps only what is needed of the last rumor of another node: its bytes may be a whole datagram, and names are many. */
+  /** Copies the hashes out of an origin's last rumor. Otherwise, each of many chains could retain a whole datagram. */
   compact(name: string): void {
     const chain = this.chains.get(name);
     if (chain === undefined) return;
@@ -250,32 +286,37 @@ export class Chains {
     chain.next = chain.next?.slice();
   }
 
-  /** Whether the last text names this rumor as the next: then it needs no signature. */
+  /** Returns whether the origin's last message announces this rumor's hash, so that the rumor needs no signature. */
   announces(rumor: Rumor): boolean {
     const chain = this.chains.get(rumor.origin);
     if (chain?.next === undefined || chain.lastId !== rumor.id - 1 || !this.isInSeries(rumor, undefined)) return false;
     return areEqual(chain.next, this.options.signatures.hash(rumor));
   }
 
-  /** Whether a signature may still stand for a text. `signed`: the rumor that has it; undefined: the last one of the chain. */
+  /**
+   * Returns whether a rumor is within the maximum series length of `signed`, which defaults to the chain's last signed
+   * rumor.
+   */
   isInSeries({ origin, id }: Rumor, signed: Rumor | undefined): boolean {
     return id - (signed?.id ?? this.chains.get(origin)?.signedId ?? 0) < LONGEST_SERIES;
   }
 
-  /** The text that the next rumor of this name has to name as the one before it. */
+  /** Returns the `previousId` and `previousHash` that the origin's next signed rumor must contain. */
   end(name: string): Pick<RumorSignature, 'previousId' | 'previousHash'> {
     const chain = this.chains.get(name);
     return { previousId: chain?.lastId ?? 0, previousHash: chain === undefined ? NO_HASH : this.signedHash(chain) };
   }
 
-  /** Whether a next rumor contradicts the last one: the same run of the origin has said before that something else came there. */
+  /**
+   * Returns whether a signed rumor proves a fork, because it has the chain's run ID but does not continue the chain.
+   */
   contradicts(name: string, { runId, previousHash }: RumorSignature): boolean {
     const chain = this.chains.get(name);
     if (chain === undefined || chain.runId !== runId) return false;
     return this.nextHashOf(name) !== undefined || !areEqual(previousHash, this.signedHash(chain));
   }
 
-  /** Notes that an origin has forked. Returns whether that is news. */
+  /** Marks an origin as forked. Returns false if the origin was already marked or has no chain. */
   markForked(name: string): boolean {
     const chain = this.chains.get(name);
     if (chain === undefined || chain.isForked) return false;

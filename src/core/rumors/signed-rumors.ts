@@ -1,3 +1,12 @@
+// Verifies received rumors of origins that sign. See signatures.ts for the structure of the hash chain.
+//
+// Rumors are collected during an event-loop iteration and verified together at its end. A signed rumor contains the
+// hash of the previous signed rumor, and each unsigned rumor of a series is announced by its predecessor. The last
+// valid signature therefore authenticates a whole linked batch.
+//
+// Invariant: a rumor is accepted only if all of its bytes are authenticated, so any peer that has the preceding rumors
+// can verify it too.
+
 import { areEqual } from '../hashing/hash.js';
 import type { DropReason } from '../protocol/events.js';
 import { LIMITS } from '../protocol/limits.js';
@@ -7,7 +16,7 @@ import type { Origin } from './origin.js';
 import type { Rumors } from './rumors.js';
 import type { Chains, RumorSignature, Signatures } from './signatures.js';
 
-/** A rumor that came and is to be checked. */
+/** A received rumor that is waiting for verification. */
 interface Arrival {
   readonly rumor: Rumor;
   readonly from: Peer;
@@ -15,21 +24,16 @@ interface Arrival {
 }
 
 interface RumorHandler {
-  /** Treats a rumor as one of a network without signatures. */
+  /** Processes a verified rumor in the same way as a rumor that needs no signature. */
   handle(rumor: Rumor, from: Peer): void;
   refuse(rumor: Rumor, from: Peer, reason: DropReason): void;
 }
 
-/**
- * Checks rumors of origins that sign. A signed one names the hash of the signed one before it, and those between are named each by the one before. So of
- * those that came in one turn, the last valid signature vouches for all. Nothing waits longer than for the end of the turn.
- *
- * Invariant: a rumor is accepted only with all of its bytes vouched for, so that whoever holds the ones before it can check it, too.
- */
+/** Verifies received rumors in batches and passes them to a `RumorHandler`. */
 export class SignedRumors {
-  /** Those of this turn, by origin. */
+  /** The rumors received in the current event-loop iteration, by origin. */
   private arrivals = new Map<string, Arrival[]>();
-  /** See `LIMITS.impliedRouteRumors`. */
+  /** Remaining budget for implied route rumors. See `LIMITS.impliedRouteRumors`. */
   private vouchedIds: number = LIMITS.impliedRouteRumors;
 
   constructor(
@@ -40,8 +44,11 @@ export class SignedRumors {
   ) {}
 
   /**
-   * Takes a rumor that has to be checked, and returns any other. The first way to speak counts, as the first key does: an origin that is known without
-   * signatures stays so, or one forged signature would silence it. What is signed in its name is taken without that, so that it binds no others either.
+   * Queues a rumor for verification and returns undefined, or returns the rumor if it needs no verification.
+   *
+   * An origin whose first message was unsigned stays unsigned, because a single forged signature could otherwise
+   * silence the origin. The signature is stripped from such an origin's rumors, so that other nodes do not bind the key
+   * either.
    */
   receive(received: Rumor, from: Peer): Rumor | undefined {
     const signature = this.signatures.read(received);
@@ -61,7 +68,7 @@ export class SignedRumors {
     return this.arrivals.size > 0;
   }
 
-  /** Checks what has come. */
+  /** Verifies all queued rumors. */
   settle(): void {
     const { arrivals } = this;
     this.arrivals = new Map();
@@ -70,7 +77,7 @@ export class SignedRumors {
     }
   }
 
-  /** Checks arrivals of one origin in their order, up to the end of a series. Returns those that are left. */
+  /** Verifies one origin's rumors in order, up to the end of the first linked batch. Returns the remaining rumors. */
   private checkAll(arrivals: readonly Arrival[]): Arrival[] {
     const nextId = this.rumors.find((arrivals[0] as Arrival).rumor.origin)?.nextId ?? 1;
     for (const [at, arrival] of arrivals.entries()) {
@@ -82,12 +89,15 @@ export class SignedRumors {
         this.refuse(arrival, 'forged');
       else if ((signature?.previousId ?? rumor.id - 1) < nextId)
         return this.checkSeries([arrival], arrivals.slice(at + 1));
-      else this.handler.handle(rumor, from); // a text before it is missing: it is buffered
+      else this.handler.handle(rumor, from); // An earlier message is missing, so the handler only buffers this rumor.
     }
     return [];
   }
 
-  /** Checks a rumor that may be the next of its origin, with all that follows it among the arrivals and in the reorder buffer. Returns the others. */
+  /**
+   * Verifies a rumor that may be its origin's next rumor, together with its successors from `arrivals` and the reorder
+   * buffer. Returns the rumors that are not part of this batch.
+   */
   private checkSeries(series: Arrival[], arrivals: readonly Arrival[]): Arrival[] {
     const others: Arrival[] = [];
     const add = (arrival: Arrival): void => {
@@ -119,7 +129,8 @@ export class SignedRumors {
     const signed = lastSigned(series);
     if (signature === undefined) {
       const nextHash = this.chains.isInSeries(rumor, signed?.rumor) ? signatures.nextHash(last) : undefined;
-      const isLink = signatures.nextHash(rumor) !== undefined; // a plain rumor has no bytes to be hashed
+      // A rumor without this field may have no original encoding to hash.
+      const isLink = signatures.nextHash(rumor) !== undefined;
       return isLink && nextHash !== undefined && areEqual(nextHash, signatures.hash(rumor));
     }
     return (
@@ -129,7 +140,10 @@ export class SignedRumors {
     );
   }
 
-  /** The last signature that is valid vouches for all before it, and for what its own rumor announces. */
+  /**
+   * Accepts the authenticated rumors of a batch. The last valid signature covers all earlier rumors and the rumors that
+   * it announces.
+   */
   private acceptGenuine(series: Arrival[]): void {
     this.refuseForged(series);
     const [first] = series;
@@ -139,7 +153,10 @@ export class SignedRumors {
     else series.forEach((each) => this.accept(each));
   }
 
-  /** Takes those behind the last valid signature out of a series. Without one, those are left that the chain has announced. */
+  /**
+   * Rejects each trailing rumor with an invalid signature, along with its successors, and removes them from the batch.
+   * If no signature is valid, only the rumors that the stored chain announced remain.
+   */
   private refuseForged(series: Arrival[]): void {
     for (let at = series.length - 1; at >= 0; at--) {
       const each = series[at] as Arrival;
@@ -157,7 +174,10 @@ export class SignedRumors {
     this.handler.handle(rumor, from);
   }
 
-  /** Makes an id the next of its origin: all that is missing before it are route rumors. One datagram can show any number of these. */
+  /**
+   * Advances an origin to `id`, treating the skipped IDs as route rumors. One datagram can imply any number of route
+   * rumors, so a gap that exceeds the budget is recorded as a range and is not sent rumor by rumor.
+   */
   private passRouteRumors(origin: Origin, id: number): void {
     const passed = Math.max(0, id - origin.nextId);
     this.vouchedIds = Math.min(LIMITS.impliedRouteRumors, this.vouchedIds + IDS_PER_RUMOR);
@@ -166,14 +186,16 @@ export class SignedRumors {
     origin.passRouteRumors(id);
   }
 
-  /** Makes an accepted rumor the end of its origin's chain. */
+  /** Makes an accepted rumor the head of its origin's hash chain. */
   private link(rumor: Rumor, signature: RumorSignature | undefined): void {
     if (signature !== undefined) this.chains.bind(rumor.origin, signature.key, signature.runId);
     this.chains.extend(rumor, signature);
     this.chains.compact(rumor.origin);
   }
 
-  /** Checks a rumor whose id is held. If it says something else, its origin has forked, or has lost its memory. */
+  /**
+   * Verifies a rumor whose ID is already in use. A different payload means that the origin forked or lost its state.
+   */
   private checkOld(arrival: Arrival): void {
     const { rumor, from, signature } = arrival;
     const origin = this.rumors.find(rumor.origin);
@@ -186,11 +208,11 @@ export class SignedRumors {
     const signed = this.chains.findSigned(origin.voucherOf(held) ?? held, origin);
     if (signed !== undefined && this.signatures.read(signed)?.runId === signature.runId)
       return this.refuse(arrival, 'forked');
-    if (held.text === '') this.link(rumor, signature); // it replaces a route rumor
+    if (held.text === '') this.link(rumor, signature); // The message replaces a route rumor.
     this.handler.handle(rumor, from);
   }
 
-  /** Whether the text before it has its hash. */
+  /** Returns whether the stored predecessor of a rumor announces the rumor's hash. */
   private isNamedBefore(rumor: Rumor, origin: Origin): boolean {
     const before = origin.get(rumor.id - 1);
     const hash = before && this.signatures.nextHash(before);
@@ -210,7 +232,7 @@ export class SignedRumors {
   }
 }
 
-/** What a signed rumor adds to `impliedRouteRumors`. */
+/** Amount by which each verified rumor refills the budget for implied route rumors. */
 const IDS_PER_RUMOR = 8;
 
 function lastOf(series: readonly Arrival[]): Arrival {

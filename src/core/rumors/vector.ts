@@ -1,3 +1,9 @@
+// Builds the Status packets that carry a node's version vector. A Status contains the full vector, a vector truncated
+// to a size limit, selected origins, or a range of origins.
+//
+// Status objects are cached, and some caches are shared by all nodes in the process. The caches save memory in large
+// emulated networks, and let the codec and the receiver recognize an unchanged Status by identity.
+
 import { lowerBound } from '../collections.js';
 import { ALL_ORIGINS, LISTED_ORIGINS, type Scope, type Status, status, type Want, want } from '../protocol/packet.js';
 import { utf8Length } from '../protocol/utf8.js';
@@ -5,8 +11,8 @@ import type { Origin } from './origin.js';
 import type { Rumors } from './rumors.js';
 
 /**
- * A node's vector (the next id by origin), as Statuses. The full Status is the same object until the vector changes, so that its encoding
- * can be cached too.
+ * Presents a node's version vector (the next ID of each origin) as Status packets. The full Status stays the same
+ * object until the vector changes, so its encoding can be cached too.
  */
 export class Vector {
   private fullStatus: Status | undefined = undefined;
@@ -18,7 +24,7 @@ export class Vector {
     readonly capabilities: number,
   ) {}
 
-  /** Every origin, in order of first appearance. */
+  /** Returns a Status with every origin that has rumors, in order of first appearance. */
   all(): Status {
     if (this.fullStatus === undefined || this.fullVersion !== this.rumors.version) {
       ({ status: this.fullStatus, bytes: this.fullBytes } = wholeOf(this.rumors, this.capabilities));
@@ -27,19 +33,25 @@ export class Vector {
     return this.fullStatus;
   }
 
-  /** Whether a Status has the very entries of this vector: the same object, as in emulated networks. */
+  /**
+   * Returns whether a Status shares its entry array with the current full vector. This fast check mainly succeeds in
+   * emulated networks.
+   */
   isWhole({ want, scope }: Status): boolean {
     return want === this.fullStatus?.want && scope === ALL_ORIGINS && this.fullVersion === this.rumors.version;
   }
 
-  /** Whether all of it fits into so many bytes. */
+  /** Returns whether the entries of the full version vector fit in `bytes` bytes. */
   fits(bytes: number): boolean {
     if (this.rumors.origins.length * MIN_WANT_BYTES > bytes) return false;
     this.all();
     return this.fullBytes <= bytes;
   }
 
-  /** The vector for a peer that reads no parts; if it does not fit, these origins first and then as many as fit. */
+  /**
+   * Returns a single Status for a peer that does not support partial vectors. If the vector exceeds `bytes`, the Status
+   * lists the origins in `first`, followed by as many others as fit.
+   */
   whole(first: readonly Origin[], bytes: number, isForReference: boolean): Status {
     if (!isForReference && this.fits(bytes)) return this.all();
     if (first.length > 0) return this.cut(first, bytes, isForReference);
@@ -58,11 +70,11 @@ export class Vector {
 
   private cut(first: readonly Origin[], bytes: number, isForReference: boolean): Status {
     if (isForReference) return this.forReference(first, bytes);
-    // A node of this program that is not known yet must not take it for the whole. Others skip that mark.
+    // Mark the Status as partial in case the peer turns out to support extensions. Other peers ignore the mark.
     return this.asMuchAsFits(first, bytes, this.capabilities === 0 ? ALL_ORIGINS : LISTED_ORIGINS);
   }
 
-  /** A Status of only these origins. */
+  /** Returns a Status that contains only the given entries. */
   only(wants: readonly Want[]): Status {
     const [first] = wants;
     return wants.length === 1 && first !== undefined
@@ -70,7 +82,7 @@ export class Vector {
       : status(wants, LISTED_ORIGINS, this.capabilities);
   }
 
-  /** A Status of only this origin. */
+  /** Returns a Status that contains a single entry. */
   alone(want: Want): Status {
     if (single.want[0] !== want || single.capabilities !== this.capabilities)
       single = status([want], this.capabilities === 0 ? ALL_ORIGINS : LISTED_ORIGINS, this.capabilities);
@@ -78,8 +90,8 @@ export class Vector {
   }
 
   /**
-   * For a reference node, which never counts a route rumor's id as used: without trailing route rumors. As much as fits, these origins
-   * first.
+   * Returns a Status for a reference node. Trailing route rumors are excluded because reference nodes reuse their IDs.
+   * The Status lists the origins in `first`, followed by as many others as fit.
    */
   private forReference(first: readonly Origin[], bytes: number): Status {
     return this.asMuchAsFits(first, bytes, ALL_ORIGINS, (origin) => {
@@ -111,7 +123,10 @@ export class Vector {
     return status(wants, scope, this.capabilities);
   }
 
-  /** The part of the vector that begins after one name and ends with another (undefined: the last one), or earlier after about so many bytes. */
+  /**
+   * Returns a Status for the origins with `after < name <= upTo`. If `upTo` is undefined, the range has no upper bound.
+   * The range ends early once its entries reach about `bytes` bytes.
+   */
   part(after: string, upTo: string | undefined, bytes: number): Status {
     const { sorted } = this.rumors;
     const from = indexAfter(sorted, after);
@@ -126,15 +141,18 @@ export class Vector {
 
 const EMPTY_STATUS = status([]);
 
-/** The last Statuses made by any node, whole ones by the versions of the vectors. Most nodes send what another has just sent, and share the object. */
+/**
+ * Recent full Status packets of all nodes in the process, indexed by vector version. Emulated nodes often have
+ * identical vectors and can share one object.
+ */
 const wholes = Array.from({ length: 64 }, (): WholeStatus => ({ status: EMPTY_STATUS, bytes: 0 }));
 let single = EMPTY_STATUS;
-/** The last one that any node has cut to so many bytes: many peers ask for the same. */
+/** The most recent truncated Status of any node, cached because a node often sends the same Status to many peers. */
 let lastCut: CutStatus = { vector: undefined, version: -1, bytes: 0, isForReference: false, status: EMPTY_STATUS };
 
 interface WholeStatus {
   readonly status: Status;
-  /** Of its entries. */
+  /** Estimated encoded size of the entries, in bytes. */
   readonly bytes: number;
 }
 
@@ -146,7 +164,7 @@ interface CutStatus {
   readonly status: Status;
 }
 
-/** All that these origins hold. */
+/** Returns the full Status of a rumor store, reusing another node's Status if it is identical. */
 function wholeOf({ origins, version }: Rumors, capabilities: number): WholeStatus {
   const place = version % wholes.length;
   const known = wholes[place] as WholeStatus;
@@ -156,7 +174,7 @@ function wholeOf({ origins, version }: Rumors, capabilities: number): WholeStatu
   return (wholes[place] = { status: status(wants, ALL_ORIGINS, capabilities), bytes });
 }
 
-/** Whether these are the entries of just these origins. */
+/** Returns whether `wants` consists of exactly the current entry objects of the origins that have rumors. */
 function hasExactlyWantsOf(wants: readonly Want[], origins: readonly Origin[]): boolean {
   let listed = 0;
   for (const origin of origins) if (origin.nextId > 1 && wants[listed++] !== origin.want) return false;
@@ -167,19 +185,19 @@ function listWants(origins: readonly Origin[]): Want[] {
   return origins.filter(({ nextId }) => nextId > 1).map(({ want }) => want);
 }
 
-/** Index of the first origin whose name comes after this one. `sorted`: by names. */
+/** Returns the index of the first origin whose name is greater than `name`. The origins must be sorted by name. */
 export function indexAfter(sorted: readonly Origin[], name: string): number {
   return lowerBound(0, sorted.length, (index) => (sorted[index] as Origin).name <= name);
 }
 
-/** Bytes of one entry at the most, and one more than needed only for the longest names. */
+/** Returns a close upper bound on the encoded size of a version vector entry, in bytes. */
 function sizeOfWant({ identifier, nextId }: Want): number {
   const name = utf8Length(identifier);
   return 5 + name + (name > 100 ? 2 : 0) + (nextId < 0x80 ? 1 : nextId < 0x4000 ? 2 : 5);
 }
 
-/** Entries of one Status; with the longest names they just fit a datagram. */
+/** Maximum number of entries in a partial Status. This many entries fit in a datagram even with the longest names. */
 export const MAX_WANTS = 240;
 
-/** Bytes of an entry with a name of one byte. */
+/** Encoded size of the smallest possible version vector entry, which has a one-byte name. */
 const MIN_WANT_BYTES = 7;

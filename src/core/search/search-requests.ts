@@ -1,3 +1,8 @@
+// Handles and forwards search requests, using the budget-limited flooding of the EPFL course (CS-438). Each node
+// replies with its matching files, subtracts 1 from the budget, and splits the rest among its neighbors.
+//
+// searches.ts implements the node that starts a search.
+
 import { fingerprint } from '../hashing/fingerprint.js';
 import { fromHex } from '../hashing/hash.js';
 import type { Peers } from '../peers/peers.js';
@@ -11,7 +16,9 @@ import type { Random } from '../protocol/random.js';
 import type { Settings } from '../protocol/settings.js';
 import { utf8Length } from '../protocol/utf8.js';
 
-/** Handles search requests of other nodes: answers with this node's files, and forwards the request in any case. */
+/**
+ * Replies to search requests with this node's matching files, and forwards the requests whether or not a file matches.
+ */
 export class SearchRequestHandler {
   private readonly recentRequests: RecentRequests;
   private readonly rateLimiter: RateLimiter;
@@ -28,11 +35,11 @@ export class SearchRequestHandler {
     this.rateLimiter = new RateLimiter(settings.searchRate, settings.searchRate);
   }
 
-  /** Returns why the request changes nothing, or why the answer was not sent. */
+  /** Handles a search request. Returns the drop reason if the request was dropped or a reply could not be sent. */
   receive(request: SearchRequest, from: Peer): DropReason | undefined {
     const { name, now } = this.context;
     if (request.origin === name) return 'duplicate';
-    // Before it is noted as taken: the same request may come by a neighbor that asks less.
+    // Apply the rate limit before recording the request, so that a copy from a less busy neighbor is still accepted.
     if (keywordBytes(request) > LIMITS.searchKeywordBytes || !this.rateLimiter.tryAcquire(from, now)) return 'busy';
     if (this.recentRequests.isRepeated(request, now)) return 'duplicate';
     this.flood.send(
@@ -44,7 +51,8 @@ export class SearchRequestHandler {
 
   private answer({ origin, keywords }: SearchRequest, from: Peer): DropReason | undefined {
     const { hopLimit, maxSearchReplyBytes } = this.settings;
-    const bytes = Math.min(maxSearchReplyBytes, this.peers.roomFor(from) / 2); // the names of both nodes take room too
+    // Use only half of the peer's byte budget, because the reply also contains the names of both nodes.
+    const bytes = Math.min(maxSearchReplyBytes, this.peers.roomFor(from) / 2);
     let count = 0;
     for (const { results, trees } of collectResults(this.files, keywords.slice(0, LIMITS.searchKeywords), bytes)) {
       count += results.length + trees.length;
@@ -64,30 +72,32 @@ function keywordBytes({ keywords }: SearchRequest): number {
   return keywords.reduce((sum, keyword) => sum + utf8Length(keyword), 0);
 }
 
-/** What a node has to show of its own files. */
+/** Provides the local files that search requests are matched against. */
 interface SearchableFiles {
   readonly own: Iterable<SearchableFile>;
 }
 
 interface SearchableFile {
   readonly name: string;
-  /** 64 hex digits. */
+  /** The file's metahash, as 64 hex digits. */
   readonly metahash: string;
-  /** Chunks that are there, from 1, ascending. */
+  /** One-based numbers of the stored chunks, in ascending order. */
   readonly chunkMap: readonly number[];
-  /** Entries of a full map. */
+  /** Number of entries in the chunk map of the complete file. */
   readonly fullMapLength: number;
-  /** Above 2 MiB. */
+  /** Whether the file is larger than 2 MiB and therefore uses tree blocks. */
   readonly isTree: boolean;
 }
 
-/** What fits one SearchReply. */
+/** The results that fit in one SearchReply. */
 interface ResultBatch {
   readonly results: SearchResult[];
   readonly trees: SearchResult[];
 }
 
-/** The results for the files that match, in lists of about `bytes` at the most: what does not fit one SearchReply goes in several. */
+/**
+ * Yields the results for all matching files, in batches of up to about `bytes` bytes. Each batch fills one SearchReply.
+ */
 export function* collectResults(
   { own }: SearchableFiles,
   keywords: readonly string[],
@@ -97,7 +107,8 @@ export function* collectResults(
   let bytesLeft = bytes;
   for (const file of own) {
     const { name, metahash, fullMapLength, isTree } = file;
-    const chunkMap = isSoughtBy(keywords, name, metahash) ? file.chunkMap : []; // it is made each time
+    // Read `chunkMap` only for matching files, because the getter rebuilds the list on each access.
+    const chunkMap = isSoughtBy(keywords, name, metahash) ? file.chunkMap : [];
     if (chunkMap.length === 0) continue;
     const size = RESULT_OVERHEAD + utf8Length(name) + chunkMap.length * (fullMapLength < 128 ? 1 : 2);
     if (batch !== undefined && size > bytesLeft) {
@@ -114,15 +125,21 @@ export function* collectResults(
   if (batch !== undefined) yield batch;
 }
 
-/** Bytes of a result without its name and its map: hash, count, tags and lengths. */
+/**
+ * Encoded size of a search result without its name and chunk map, in bytes. It covers the hash, count, tags and
+ * lengths.
+ */
 const RESULT_OVERHEAD = 56;
 
-/** Whether a search is for this file: by its name, or by its metahash (64 hex digits, lower case). */
+/** Returns whether any keyword matches a file's name or equals its metahash (64 lowercase hex digits). */
 export function isSoughtBy(keywords: readonly string[], name: string, metahash: string): boolean {
   return matchesKeywords(name, keywords) || keywords.includes(metahash);
 }
 
-/** Whether a file's name contains one of the keywords, case-sensitive; `*` stands for any characters. How a letter is encoded does not matter. */
+/**
+ * Returns whether a file name contains any of the keywords. Matching is case-sensitive, `*` matches any sequence of
+ * characters, and both sides are Unicode-normalized first.
+ */
 export function matchesKeywords(name: string, keywords: readonly string[]): boolean {
   if (lastSought.keywords !== keywords)
     lastSought = { keywords, normalized: keywords.map((keyword) => keyword.normalize()) };
@@ -130,10 +147,13 @@ export function matchesKeywords(name: string, keywords: readonly string[]): bool
   return lastSought.normalized.some((keyword) => contains(letters, keyword));
 }
 
-/** The keywords of the last question: the same ones are looked for in the names of all files. */
+/** The most recently normalized keywords, cached because the same keywords are matched against every file name. */
 let lastSought: Readonly<Record<'keywords' | 'normalized', readonly string[]>> = { keywords: [], normalized: [] };
 
-/** Piece by piece from the left, the earliest place of each: if that leads nowhere, no other place does. */
+/**
+ * Returns whether `name` contains a keyword that may include wildcards. Matching each literal piece at its earliest
+ * position is sufficient, so no backtracking is needed.
+ */
 function contains(name: string, keyword: string): boolean {
   if (!keyword.includes('*')) return name.includes(keyword);
   let at = 0;
@@ -145,7 +165,10 @@ function contains(name: string, keyword: string): boolean {
   return true;
 }
 
-/** Sends search requests on to the neighbors, each with its share of the budget. Strangers that may be sent next to nothing now get none: anybody can invent any number of them. */
+/**
+ * Forwards search requests to neighbors and splits the budget among them. Unvalidated peers that have nearly reached
+ * their amplification limit are skipped, because an attacker can spoof any number of such peers.
+ */
 export class SearchFlood {
   private random: Random | undefined = undefined;
 
@@ -154,7 +177,7 @@ export class SearchFlood {
     private readonly neighbors: Pick<Peers, 'all' | 'roomFor'>,
   ) {}
 
-  /** `except`: whom the request came from. */
+  /** Sends a request to the eligible neighbors other than `except`, which is the peer that the request came from. */
   send({ origin, budget, keywords }: SearchRequest, except: Peer | undefined): void {
     const others = [...this.neighbors.all].filter(
       (peer) => peer !== except && this.neighbors.roomFor(peer) >= QUESTION_BYTES,
@@ -167,9 +190,10 @@ export class SearchFlood {
 }
 
 /**
- * How a search budget goes on from a node: it takes 1 for itself and splits the rest as evenly as possible, the remainder to random ones.
- * Returns the share of each of so many neighbors, in order; their sum is at most `budget` − 1, so that a budget of B makes fewer than B
- * packets.
+ * Splits a search budget among neighbors. The node consumes 1 and divides the rest evenly, giving the remainder to
+ * random neighbors.
+ *
+ * @returns The budget of each neighbor. The sum is at most `budget - 1`, so a budget of B causes fewer than B requests.
  */
 export function splitBudget(budget: number, neighbors: number, random: Random): readonly number[] {
   const rest = Math.max(0, budget - 1);
@@ -177,7 +201,7 @@ export function splitBudget(budget: number, neighbors: number, random: Random): 
   const remainder = rest % neighbors;
   const shares = new Array<number>(neighbors).fill((rest - remainder) / neighbors);
   for (let left = remainder, at = 0; left > 0; at++) {
-    // Each neighbor that is left gets one of the units that are left with the same chance (Knuth, selection sampling).
+    // Give each remaining neighbor the same chance of receiving an extra unit (Knuth's selection sampling).
     if (random.below(neighbors - at) >= left) continue;
     shares[at] = (shares[at] as number) + 1;
     left--;
@@ -185,15 +209,18 @@ export function splitBudget(budget: number, neighbors: number, random: Random): 
   return shares;
 }
 
-/** Recognizes repeated search requests: the same one comes by several ways. */
+/** Detects duplicate search requests, which occur when a request arrives over several paths. */
 class RecentRequests {
-  /** Ms at which each was taken, in that order. */
+  /** Time at which each request was accepted, in milliseconds, keyed by fingerprint. The oldest request comes first. */
   private readonly takenAt = new Map<number, number>();
 
-  /** `window`: ms for which the same origin and keywords are the same request. */
+  /** @param windowMs Time during which a request with the same origin and keywords is a duplicate, in milliseconds. */
   constructor(private readonly window: number) {}
 
-  /** Whether the request is a repetition; if not, it is taken now. A repetition does not make the window longer. */
+  /**
+   * Returns whether a request is a duplicate, and records the request if it is not. Duplicates do not extend the
+   * window.
+   */
   isRepeated({ origin, keywords }: SearchRequest, now: number): boolean {
     const key = fingerprint([origin, ...keywords].join('\0'));
     const before = this.takenAt.get(key);

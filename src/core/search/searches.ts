@@ -1,3 +1,9 @@
+// The searches that this node starts (docs/protocol.md, Q). A search without a fixed budget is an expanding-ring
+// search: the budget doubles each round until there are enough full matches or `maxSearchBudget` is reached.
+//
+// `SearchManager` sends the rounds and assigns replies to searches. `Search` stores the matches of one search.
+// `MatchIndex` stores the matches of all searches, so that downloads can find sources.
+
 import { HASH_BYTES, toHex } from '../hashing/hash.js';
 import type { Context } from '../protocol/context.js';
 import { PeersterError } from '../protocol/errors.js';
@@ -9,12 +15,12 @@ import type { Timer } from '../protocol/timers.js';
 import { utf8Length } from '../protocol/utf8.js';
 import { isSoughtBy, type SearchFlood } from './search-requests.js';
 
-/** The searches of this node (docs/protocol.md, Q): rounds of requests, and what becomes of the replies. */
+/** Runs this node's searches by sending rounds of requests and collecting the replies. */
 export class Searches implements Timer {
   deadline = 0;
   isArmed = false;
   next: Timer | undefined = undefined;
-  /** The oldest first; those that are over stay for the replies that come late. */
+  /** The searches, oldest first. Ended searches are retained to collect late replies. */
   private searches: readonly Search[] = [];
   private lastId = 0;
 
@@ -25,7 +31,12 @@ export class Searches implements Timer {
     private readonly matchIndex: MatchIndex,
   ) {}
 
-  /** `budget` 0: the search widens by itself. Throws INVALID_REQUEST, TOO_MANY_SEARCHES. */
+  /**
+   * Starts a search and sends its first round.
+   *
+   * @param budget The budget of a single-round search, or 0 to expand the search automatically.
+   * @throws PeersterError with code INVALID_REQUEST or TOO_MANY_SEARCHES.
+   */
   start(keywords: readonly string[], budget: number): Search {
     const nonEmpty = keywords.filter((keyword) => keyword !== '');
     checkQuery(nonEmpty, budget);
@@ -42,7 +53,10 @@ export class Searches implements Timer {
     return search;
   }
 
-  /** Searches for a file by its metahash, unless that goes on or there are too many searches. An answer shows the way to its sender too. */
+  /**
+   * Starts a search for a metahash, unless such a search is running or there are too many searches. Each reply also
+   * establishes a route to its sender.
+   */
   seek(metahash: string): void {
     const running = this.searches.filter(({ endReason }) => endReason === undefined);
     if (running.length < LIMITS.searches && !running.some(({ keywords }) => keywords.includes(metahash)))
@@ -53,7 +67,10 @@ export class Searches implements Timer {
     return this.searches.find((search) => search.id === id);
   }
 
-  /** Ends a search: nothing is asked any more, and nothing told of it. Returns whether it was still going on. */
+  /**
+   * Cancels a search, which then sends no requests and collects no matches. Returns false if the search was not
+   * running.
+   */
   cancel(id: number): boolean {
     const search = this.find(id);
     if (search === undefined || search.endReason !== undefined) return false;
@@ -62,7 +79,7 @@ export class Searches implements Timer {
     return true;
   }
 
-  /** Returns why the reply changes nothing, if so. */
+  /** Handles a search reply. Returns the drop reason if the reply was dropped. */
   receive({ origin, results, trees }: SearchReply): DropReason | undefined {
     if (this.searches.length === 0) return 'unsolicited';
     const changed = new Set<Search>();
@@ -84,7 +101,10 @@ export class Searches implements Timer {
     this.rearm();
   }
 
-  /** One round. The last one is given more time: what it finds is farthest away. */
+  /**
+   * Sends the next round of a search. The last round waits for `searchTimeout`, because its replies travel the
+   * farthest.
+   */
   private sendRound(search: Search): void {
     const { searchInterval, maxSearchBudget, searchTimeout } = this.settings;
     const budget = search.nextBudget;
@@ -106,8 +126,9 @@ export class Searches implements Timer {
   }
 
   /**
-   * A reply does not say what it answers: it is of every search that goes on and whose keywords match. A late one is of the last search that
-   * matches; and of the last one of all where none does, for others may match by rules of their own.
+   * Returns the searches that a match belongs to. Replies do not identify their request, so a match goes to every
+   * running search with matching keywords, or else to the newest ended search that matches. If no search matches, the
+   * match goes to the newest search, because other implementations may use different matching rules.
    */
   private searchesFor({ fileName, metahash }: Match): readonly Search[] {
     const notCanceled = this.searches.filter(({ endReason }) => endReason !== 'canceled');
@@ -116,7 +137,7 @@ export class Searches implements Timer {
     return running.length > 0 ? running : (matching.length > 0 ? matching : notCanceled).slice(-1);
   }
 
-  /** Told once, when there are enough full matches: also when the search is over by then. */
+  /** Emits `search-finished` the first time a search has enough full matches, even if the search has already ended. */
   private checkFinished(search: Search): void {
     if (search.isFinished || search.fullMatchCount < this.settings.searchMatchThreshold) return;
     search.isFinished = true;
@@ -146,14 +167,17 @@ export class Searches implements Timer {
       );
   }
 
-  /** All searches together may keep twice as much as one. */
+  /**
+   * Evicts ended searches until all searches together store less than twice the per-search limit. Returns false if not
+   * enough searches can be evicted.
+   */
   private hasRoomForMatches(): boolean {
     while (this.searches.reduce((sum, { weight }) => sum + weight, 0) >= 2 * LIMITS.searchResultChunks)
       if (!this.forgetOldest()) return false;
     return true;
   }
 
-  /** Forgets the oldest search that is over. Returns false where there is none. */
+  /** Evicts the oldest ended search. Returns false if all searches are still running. */
   private forgetOldest(): boolean {
     const oldest = this.searches.find(({ endReason }) => endReason !== undefined);
     if (oldest !== undefined) this.searches = this.searches.filter((search) => search !== oldest);
@@ -176,28 +200,28 @@ function checkQuery(keywords: readonly string[], budget: number): void {
     );
 }
 
-/** A search of this node, with its matches so far. */
+/** A search that this node started, with the matches found so far. */
 export class Search {
-  /** Undefined while it goes on. */
+  /** Why the search ended, or undefined while the search is running. */
   endReason: SearchEndReason | undefined = undefined;
-  /** Enough full matches have been told of, be it after the search was over. */
+  /** Whether the search has reached the required number of full matches, possibly after it ended. */
   isFinished = false;
-  /** Of the next round; 0 when there is none. */
+  /** The budget of the next round, or 0 if the last round has been sent. */
   nextBudget: number;
-  /** Ms of the next round, or of the end. */
+  /** Time of the next round or of the final timeout, in monotonic milliseconds. */
   dueAt = Number.POSITIVE_INFINITY;
-  /** What was found, in order; a file whose chunks changed again. */
+  /** The matches in order of arrival. A file at a node appears again whenever its chunk map changes. */
   readonly matches: Match[] = [];
   private readonly newest = new Map<string, Match>();
   private readonly fullMatchCounter = new FullMatchCounter();
-  /** Of all matches: see `weightOf`. */
+  /** Approximate memory use of the matches, in the unit of `weightOf`. */
   weight = 0;
 
   constructor(
-    /** From 1, and never the same twice in one incarnation of a node. */
+    /** ID of the search. IDs start at 1 and are unique until the node restarts. */
     readonly id: number,
     readonly keywords: readonly string[],
-    /** Undefined: the search widens by itself. */
+    /** The fixed budget, or undefined if the search expands automatically. */
     readonly budget: number | undefined,
     firstBudget: number,
   ) {
@@ -208,7 +232,9 @@ export class Search {
     return this.fullMatchCounter.count;
   }
 
-  /** Returns whether the match is news: of a file at a node that is not known here, or with other chunks. */
+  /**
+   * Adds a match. Returns false if the match repeats the last result for that file and node, or if the search is full.
+   */
   add(match: Match): boolean {
     const key = `${match.metahash} ${match.fileName.length} ${match.fileName} ${match.node}`;
     const known = this.newest.get(key);
@@ -222,7 +248,10 @@ export class Search {
   }
 }
 
-/** Undefined for a result that nobody can use. A map that holds 0 counts from 0, as reference nodes do. */
+/**
+ * Converts a search result to a match, or returns undefined if the result is invalid. A chunk map that contains 0 is
+ * treated as zero-based, which is the convention of reference nodes.
+ */
 function readMatch({ fileName, metafileHash, chunkMap, chunkCount }: SearchResult, node: string): Match | undefined {
   if (metafileHash.length !== HASH_BYTES || chunkMap.length > LIMITS.chunkMapEntries) return undefined;
   if (fileName === '' || utf8Length(fileName) > LIMITS.nameBytes) return undefined;
@@ -232,7 +261,7 @@ function readMatch({ fileName, metafileHash, chunkMap, chunkCount }: SearchResul
   return { fileName, metahash: toHex(metafileHash), node, chunks: [...chunks].sort((a, b) => a - b), chunkCount };
 }
 
-/** How much memory a match takes, in chunk numbers: its own, and those that its names and the entries for it are worth. */
+/** Estimates the memory use of a match as a number of chunk map entries, including a fixed overhead. */
 function weightOf({ chunks }: Match): number {
   return chunks.length + MATCH_WEIGHT;
 }
@@ -249,11 +278,11 @@ function hasSameChunks(a: Match, b: Match): boolean {
 }
 
 /**
- * Counts full matches: pairs of a metahash and a node that has every chunk of it. A file that is complete only over several nodes counts
- * as one.
+ * Counts full matches. Each node that has all chunks of a file counts once. If no node has the whole file but several
+ * nodes together do, the file counts once.
  */
 class FullMatchCounter {
-  /** Newest match by node, by metahash. */
+  /** The newest match, keyed by metahash and then by node name. */
   private readonly files = new Map<string, Map<string, Match>>();
 
   add(match: Match): void {
@@ -278,12 +307,15 @@ function isCompleteTogether(holders: readonly Match[]): boolean {
   return new Set(holders.flatMap(({ chunks }) => chunks)).size >= chunkCount;
 }
 
-/** The matches of all searches, for downloads: by metahash, the newest of each node. The file without news for longest is evicted first. */
+/**
+ * Stores the newest match for each file and node across all searches, so that downloads can find sources. The least
+ * recently updated file is evicted first.
+ */
 export class MatchIndex {
   private readonly files = new Map<string, Map<string, Match>>();
   private weight = 0;
 
-  /** `metahash`: 64 hex digits, lower case. */
+  /** Returns the newest match from each node that has the file. `metahash` must be 64 lowercase hex digits. */
   holders(metahash: string): readonly Match[] {
     return [...(this.files.get(metahash)?.values() ?? [])];
   }

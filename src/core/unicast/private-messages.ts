@@ -1,3 +1,6 @@
+// Private messages (docs/protocol.md, M). A private message is routed hop by hop to one node, and is neither
+// acknowledged nor retransmitted. The sender and the recipient both append the message to their logs.
+
 import { fingerprint } from '../hashing/fingerprint.js';
 import type { Context, PacketRouter, Peer } from '../protocol/context.js';
 import { PeersterError } from '../protocol/errors.js';
@@ -9,11 +12,11 @@ import type { Settings } from '../protocol/settings.js';
 import type { Log } from '../rumors/log.js';
 
 interface MessageRouter extends PacketRouter {
-  /** Whether there is a way to the node of this name. */
+  /** Returns whether a route to `destination` is known. */
   hasRoute(destination: string): boolean;
 }
 
-/** Private messages: texts for one node (docs/protocol.md, M). Both sides keep them in their logs. */
+/** Sends and receives the private messages of one node. */
 export class PrivateMessages {
   private duplicates: DuplicateFilter | undefined = undefined;
   private idRandom: Random | undefined = undefined;
@@ -25,19 +28,22 @@ export class PrivateMessages {
     private readonly log: Log,
   ) {}
 
-  /** Returns the text's position in the log. Throws NO_ROUTE. */
+  /** Sends a private message and returns its log position. Throws NO_ROUTE if no route to the destination is known. */
   send(text: string, destination: string): number {
     const { outbox, name, random } = this.context;
     if (outbox.wants('client')) outbox.emit({ kind: 'client', text, destination });
     this.idRandom ??= random.fork('private');
     const id = 1 + this.idRandom.below(LAST_ID);
     if (!this.router.hasRoute(destination)) throw noRoute(destination, name);
-    const position = this.record(name, text, destination, undefined); // first: what is not saved yet must not leave
+    // Append to the log first, so that the packet is held back until the entry has been persisted.
+    const position = this.record(name, text, destination, undefined);
     this.router.send(privateMessage(name, id, text, destination, this.settings.hopLimit));
     return position;
   }
 
-  /** One for this node came. Returns why it changes nothing, if so. */
+  /**
+   * Handles a private message that is addressed to this node. Returns the drop reason if the message is a duplicate.
+   */
   receive(message: PrivateMessage, from: Peer): DropReason | undefined {
     const { outbox, name } = this.context;
     this.duplicates ??= new DuplicateFilter();
@@ -60,7 +66,7 @@ export class PrivateMessages {
   }
 }
 
-/** Ids are drawn from 1 to this: they only have to differ from those of a moment before, also after a restart. */
+/** Upper bound of the random private message IDs. An ID only has to differ from recent IDs, even across a restart. */
 const LAST_ID = 2 ** 32 - 1;
 
 function noRoute(destination: string, ownName: string): PeersterError {
@@ -71,11 +77,14 @@ function noRoute(destination: string, ownName: string): PeersterError {
   return new PeersterError('NO_ROUTE', `no route to "${destination}": ${reason}`, { destination });
 }
 
-/** Recognizes copies of a private message that the network made, by its id. Only nodes of this program give it one. */
+/**
+ * Detects private messages that the network has duplicated. Only Peerster nodes assign IDs, so messages with ID 0 are
+ * never treated as duplicates.
+ */
 class DuplicateFilter {
   private readonly seen = new Set<number>();
 
-  /** Whether the message came before; notes that it has come. */
+  /** Returns whether a message was received recently, and records the message if it was not. */
   isDuplicate({ origin, id, text }: PrivateMessage): boolean {
     if (id === 0) return false;
     const key = fingerprint(`${id}:${origin}:${text}`);

@@ -1,3 +1,6 @@
+// Forwards unicast packets (private messages, data requests, data replies and search replies) to their next hop. The
+// router enforces the hop limit and removes the extensions that the next hop does not support.
+
 import type { Context, Peer } from '../protocol/context.js';
 import type { DropReason } from '../protocol/events.js';
 import { LIMITS } from '../protocol/limits.js';
@@ -21,15 +24,18 @@ interface PeerCapabilities {
 }
 
 /**
- * Forwards packets to the next hop. Every node that sends a packet takes 1 off its hop limit, the origin included
- * (docs/protocol.md, M2): a direct neighbor of the origin sees 9 of 10.
+ * Forwards packets to the next hop. Every sender decrements the hop limit, including the origin (docs/protocol.md, M2),
+ * so a direct neighbor receives 9 if the initial limit is 10.
  */
 export class Router {
   constructor(
     private readonly context: Context,
     private readonly nextHops: NextHops,
     private readonly peers: PeerCapabilities,
-    /** That a packet goes on from here at most, whatever it says: in a loop of forged routes it would go round four billion times. */
+    /**
+     * Cap on the hop limit of forwarded packets. Without it, a packet could make four billion hops in a forged routing
+     * loop.
+     */
     private readonly mostHops: number,
   ) {}
 
@@ -37,7 +43,7 @@ export class Router {
     return this.nextHops.nextHop(destination) !== undefined;
   }
 
-  /** Returns the neighbor that it was sent to, or why it was not sent. */
+  /** Sends a packet toward its destination. Returns the next hop, or the reason why the packet was dropped. */
   send(packet: UnicastPacket): Peer | Extract<DropReason, 'hop-limit' | 'no-route' | 'busy'> {
     if (packet.hopLimit <= 0) return 'hop-limit';
     const nextHop = this.nextHops.nextHop(packet.destination);
@@ -48,7 +54,10 @@ export class Router {
     return this.context.outbox.send(copy, nextHop) ? nextHop : 'busy';
   }
 
-  /** Splits a request or reply with several blocks for a neighbor that would read the first one only. Of more than there may be the rest is left out. */
+  /**
+   * Sends one packet per block, for a next hop that does not support multi-block packets. Blocks beyond the protocol
+   * limit are discarded.
+   */
   private sendOneByOne(packet: DataRequest | DataReply): ReturnType<Router['send']> {
     const { origin, destination, hopLimit, hashValue } = packet;
     if (packet.kind === 'dataRequest') {
@@ -63,7 +72,10 @@ export class Router {
     return hopOrReason;
   }
 
-  /** The packet as it goes to the next hop. Only nodes of this program are shown ids of private messages, and files above 2 MiB. */
+  /**
+   * Returns the copy of a packet to send to the next hop. Private message IDs, batched replies and search results for
+   * files larger than 2 MiB are removed if the next hop does not support extensions.
+   */
   private forwardedPacket(packet: UnicastPacket, hopLimit: number, to: Peer): UnicastPacket {
     const { origin, destination } = packet;
     const knowsExtensions = this.peers.can(to, Capability.bundles);
@@ -91,7 +103,7 @@ function hasMore(packet: UnicastPacket): packet is DataRequest | DataReply {
   return (packet.kind === 'dataRequest' || packet.kind === 'dataReply') && packet.more.length > 0;
 }
 
-/** Nothing is left of an answer that the next hop could read. */
+/** Returns whether removing unsupported results has left a search reply empty. */
 function isEmptied(before: UnicastPacket, after: UnicastPacket): boolean {
   if (before.kind !== 'searchReply' || after.kind !== 'searchReply') return false;
   return before.trees.length > 0 && after.trees.length === 0 && after.results.length === 0;

@@ -1,16 +1,33 @@
+// Next-hop routing based on Perkins and Bhagwat 1994, "Highly Dynamic Destination-Sequenced Distance-Vector Routing
+// (DSDV) for Mobile Computers", with rumor IDs as the sequence numbers.
+//
+// The next hop to a node is the neighbor that delivered the node's newest rumor. If no rumor has established a route,
+// the table falls back to a return route, which is learned from the node's other packets. Return routes let replies
+// reach nodes that have never published.
+//
+// Invariants:
+// 1. A route that was learned from a rumor is replaced only by a newer rumor.
+// 2. The table has no route to the node itself.
+//
+// Routes learned from rumors cannot form loops. A node forwards a rumor only after accepting it, so each next hop has a
+// route that is either newer, or equally new and established earlier.
+
 import type { Context, Peer } from '../protocol/context.js';
 import { LIMITS } from '../protocol/limits.js';
 import { findSpelling } from '../protocol/names.js';
 import type { Rumor } from '../protocol/packet.js';
 import type { Timer } from '../protocol/timers.js';
 
-/** The route to one destination. It is part of the `Origin`, so a route takes no entry of its own. */
+/** The route to one destination. `Origin` implements this interface, so routes need no separate objects. */
 interface RoutingEntry {
   readonly name: string;
   readonly nextId: number;
-  /** The neighbor that delivered the newest rumor; undefined while none did. */
+  /** The neighbor that delivered the newest rumor, or undefined if there is no route. */
   nextHop: Peer | undefined;
-  /** How new that rumor is: twice its id, or one less where it does not use its id up. 0: there is no route. */
+  /**
+   * The route's sequence number, or 0 if there is no route. The value is twice the rumor ID, minus 1 for a route rumor
+   * that does not consume its ID.
+   */
   freshness: number;
 }
 
@@ -26,25 +43,15 @@ interface NeighborSet {
 export interface Route {
   readonly destination: string;
   readonly nextHop: Peer;
-  /** Of the rumor that set it; 0 where only other packets have shown the way. */
+  /** ID of the rumor that established the route, or 0 for a return route. */
   readonly id: number;
 }
 
-/**
- * Where packets for a node go next: to the neighbor that delivered its newest rumor (after Perkins and Bhagwat 1994,
- * "Destination-Sequenced Distance-Vector routing", with rumor ids as sequence numbers). While there is none, to the neighbor that delivered
- * other packets of it, so that answers find their way back in a network where nobody has published anything.
- *
- * Invariant 1: an entry is replaced only by that of a newer rumor.
- * Invariant 2: there is none for one's own name.
- *
- * So entries make no loops: a node passes a rumor on only after it has accepted it, and its entry is then at least as new. Along a
- * chain of next hops entries thus get newer, or equally new ones were made earlier; neither leads back to the beginning.
- */
+/** Maps node names to the neighbor through which each node is reached. */
 export class RoutingTable {
   private returnRoutes: ReturnRoutes | undefined = undefined;
 
-  /** `returnSilence`: see `ReturnRoutes`. */
+  /** @param returnRouteTimeoutMs Idle time after which a return route may move to another neighbor, in milliseconds. */
   constructor(
     private readonly context: Context,
     private readonly entries: RoutingEntries,
@@ -52,39 +59,45 @@ export class RoutingTable {
     private readonly returnSilence: number,
   ) {}
 
-  /** A rumor was accepted. One that is only buffered shows nothing: an id far ahead costs nothing to claim, and would keep the true route out. */
+  /**
+   * Updates the route from an accepted rumor. Do not call this method for buffered rumors, because a forged ID far in
+   * the future would block the genuine route.
+   */
   learn(rumor: Rumor, from: Peer): void {
     const entry = this.entries.find(rumor.origin);
     if (entry !== undefined) this.put(entry, rumor, from, 2 * rumor.id);
   }
 
   /**
-   * A reference node's route rumor came, which leaves its id to a text: it is newer than what has the id before, older than that text.
-   * Whoever has not got that far does not believe it, as with other rumors.
+   * Updates the route from a reference node's route rumor, which does not consume its ID. The route ranks between the
+   * previous ID and the message that later uses the same ID. Rumors beyond the next expected ID are ignored.
    */
   learnAnnounced(entry: RoutingEntry, rumor: Rumor, from: Peer): void {
     if (rumor.id <= entry.nextId) this.put(entry, rumor, from, 2 * rumor.id - 1);
   }
 
-  /** A packet of `origin` came that is no rumor. */
+  /** Learns a return route from a packet other than a rumor, unless a rumor has already established a route. */
   learnReturn(origin: string, from: Peer): void {
     if (origin === this.context.name || this.nextHopByRumor(origin) !== undefined) return;
     this.returnRoutes ??= new ReturnRoutes(this.neighbors, this.returnSilence);
     this.returnRoutes.learn(origin, from, this.context.now);
   }
 
-  /** Undefined when there is no route: nothing of the destination has come yet, or the neighbor is one no longer. */
+  /** Returns the next hop, or undefined if no route is known or the next hop is no longer a neighbor. */
   nextHop(destination: string): Peer | undefined {
     return this.nextHopByRumor(destination) ?? this.returnRoutes?.nextHop(destination);
   }
 
-  /** The destinations that a user means by these names: those that are called so, or else the only one of the same letters in another spelling. */
+  /**
+   * Resolves names that a user typed. A name without a route is replaced by the known destination that is equal after
+   * Unicode normalization, if there is exactly one.
+   */
   destinationsCalled(names: readonly string[]): string[] {
     const known = () => this.list().map(({ destination }) => destination);
     return names.map((name) => (this.nextHop(name) === undefined ? (findSpelling(name, known()) ?? name) : name));
   }
 
-  /** In order of first appearance, those by rumors first. */
+  /** Returns the routes learned from rumors, followed by the return routes, each in order of first appearance. */
   list(): readonly Route[] {
     const routes: Route[] = [];
     for (const { name, nextHop, freshness } of this.entries.origins)
@@ -113,15 +126,18 @@ export class RoutingTable {
 
 interface ReturnRoute {
   nextHop: Peer;
-  /** Ms at which this neighbor last delivered something of the destination. */
+  /** Time at which `nextHop` last delivered a packet from the destination, in monotonic milliseconds. */
   heardAt: number;
 }
 
-/** The ways back to nodes that have published nothing: the neighbor that delivered their packets (docs/protocol.md, R10). */
+/**
+ * Routes to nodes that have published no rumors, learned from the reverse path of their packets (docs/protocol.md,
+ * R10).
+ */
 class ReturnRoutes {
   private readonly routes = new Map<string, ReturnRoute>();
 
-  /** `silence`: ms without a packet after which a route gives way to another neighbor. */
+  /** @param idleTimeoutMs Idle time after which a route may move to another neighbor, in milliseconds. */
   constructor(
     private readonly neighbors: NeighborSet,
     private readonly silence: number,
@@ -131,7 +147,9 @@ class ReturnRoutes {
     return this.routes.keys();
   }
 
-  /** A packet of `origin` came. It does not divert a route that is in use: anybody can write a name into a packet. */
+  /**
+   * Learns or refreshes the route to `origin`. An active route is never redirected, because origin names can be forged.
+   */
   learn(origin: string, from: Peer, now: number): void {
     const route = this.routes.get(origin);
     if (route === undefined) return this.add(origin, { nextHop: from, heardAt: now });
@@ -152,14 +170,14 @@ class ReturnRoutes {
   }
 }
 
-/** Issues a rumor without a text under the next own id. */
+/** Publishes a route rumor under this node's next ID. */
 interface Issuer {
   issueRoute(): void;
 }
 
 /**
- * Route rumors: they have no text and only show other nodes the way here (docs/protocol.md, R2). One is issued at the start, the next a
- * period after a peer was first heard from, then one every period.
+ * Publishes periodic route rumors, from which other nodes learn a route to this node (docs/protocol.md, R2). The node
+ * publishes the first route rumor at startup. The periodic timer starts when the first packet arrives from a peer.
  */
 export class RouteRumors implements Timer {
   deadline = 0;
@@ -167,7 +185,7 @@ export class RouteRumors implements Timer {
   next: Timer | undefined = undefined;
   private isAlone = true;
 
-  /** `period`: ms, above 0. */
+  /** @param intervalMs Interval between route rumors, in milliseconds. Must be positive. */
   constructor(
     private readonly context: Context,
     private readonly period: number,

@@ -1,3 +1,6 @@
+// Generators of random packets for property-based tests with fast-check. String lengths and integers cluster around the
+// values at which the codec changes its code path or the size of a varint.
+
 import * as fc from 'fast-check';
 import {
   ALL_ORIGINS,
@@ -21,7 +24,7 @@ import {
 } from '../../../src/core/protocol/packet.js';
 import type { Bundle } from '../../../src/wire/codec.js';
 
-/** Around every length at which something changes: hand-written and platform UTF-8, one and two bytes of length. */
+/** Generates characters of every UTF-8 length, including boundary values and special code points. */
 const unit = fc.constantFrom(
   'a',
   'Z',
@@ -62,7 +65,7 @@ const results = fc.array(
   { maxLength: 4 },
 );
 
-/** Every packet that Go nodes know, without our extensions. */
+/** Generates packets of the base protocol, without extensions. */
 const plainPacket: fc.Arbitrary<Packet> = fc.oneof(
   fc.tuple(name, name, text).map((fields) => simple(...fields)),
   rumors,

@@ -1,3 +1,5 @@
+// Converts packets to the types that ts-proto generates, so that tests can compare the codec with the generated code.
+
 import type { Dialect, Packet, Rumor } from '../../../src/core/protocol/packet.js';
 import {
   GossipPacket,
@@ -8,7 +10,10 @@ import {
 import type { Bundle } from '../../../src/wire/codec.js';
 import { nextHashBytes, readRumorSignature, signatureBytes } from '../../../src/wire/rumor-signatures.js';
 
-/** The same packet as the generated code has it. It knows the course's form only, so the two fields are exchanged here. */
+/**
+ * Converts a packet to a generated GossipPacket. The generated code supports only the course dialect, so the text and
+ * destination of a private message are swapped for the reference dialect.
+ */
 export function generatedOf(packet: Packet | Bundle, dialect: Dialect): GossipPacket {
   const empty = GossipPacket.fromPartial({});
   switch (packet.kind) {
@@ -65,7 +70,7 @@ export function generatedOf(packet: Packet | Bundle, dialect: Dialect): GossipPa
   }
 }
 
-/** The fields of a signature, which a packet has in its own bytes. */
+/** Extracts the signature fields from a rumor's original encoding. */
 function signatureOf(packet: Rumor): Partial<RumorMessage> {
   if (packet.raw === undefined) return {};
   const signature = readRumorSignature(packet);
@@ -112,7 +117,7 @@ function statusOf(packet: Extract<Packet, { kind: 'status' }>): StatusPacket {
   };
 }
 
-/** A range that begins where the last one ended does not say so. */
+/** Converts the fingerprints of a Status, omitting each `after` that equals the end of the previous range. */
 function fingerprintsOf({ fingerprints }: Extract<Packet, { kind: 'status' }>): StatusPacket['fingerprints'] {
   if (fingerprints === undefined) return undefined;
   const ranges = fingerprints.ranges.map(({ after, upTo, fingerprint }, at, all) => {

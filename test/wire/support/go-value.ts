@@ -4,7 +4,7 @@ import type { Bundle } from '../../../src/wire/codec.js';
 
 type GoValue = { [name: string]: unknown };
 
-/** The struct of a Go node that holds the same packet, as the vectors write it. */
+/** Converts a packet to the JSON form of the corresponding Go struct, as used in docs/wire-vectors.json. */
 export function goValueOf(packet: Packet | Bundle, dialect: Dialect): GoValue {
   switch (packet.kind) {
     case 'simple':

@@ -3,18 +3,18 @@ import type { Random } from '../../../src/core/protocol/random.js';
 type ByteFault = (bytes: readonly number[], at: number, random: Random) => readonly number[];
 
 const BYTE_FAULTS: readonly ByteFault[] = [
-  // A bit falls over.
+  // Flip one bit.
   (bytes, at, random) => bytes.map((byte, i) => (i === at ? byte ^ (1 << random.below(8)) : byte)),
-  // A byte is another one; those that mean most to protobuf come often.
+  // Replace one byte, favoring values that are significant in protobuf.
   (bytes, at, random) => bytes.map((byte, i) => (i === at ? drawByte(random) : byte)),
-  // Something is put in, left out, cut off, doubled.
+  // Insert a byte, delete a byte, truncate the datagram, or append a copy of a few bytes.
   (bytes, at, random) => [...bytes.slice(0, at), drawByte(random), ...bytes.slice(at)],
   (bytes, at) => [...bytes.slice(0, at), ...bytes.slice(at + 1)],
   (bytes, at) => bytes.slice(0, at),
   (bytes, at, random) => [...bytes, ...bytes.slice(at, at + random.below(8))],
 ];
 
-/** `datagram` with one to four faults, of the kinds that buffers, links and enemies make. */
+/** Returns a copy of `datagram` with one to four random corruptions, for fuzz tests. */
 export function mutate(datagram: Uint8Array, random: Random): Uint8Array {
   let bytes: readonly number[] = Array.from(datagram);
   for (let faults = 1 + random.below(4); faults > 0; faults--) {

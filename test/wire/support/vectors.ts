@@ -21,7 +21,7 @@ function read(file: string): unknown {
   return JSON.parse(readFileSync(new URL(`../../../docs/${file}`, import.meta.url), 'utf8'));
 }
 
-/** The bytes of the Go codec, as the documentation ships them. */
+/** The reference encodings from the Go codec, which are published in docs/wire-vectors.json. */
 const vectors = read('wire-vectors.json') as {
   readonly encode: readonly EncodeVector[];
   readonly decode: readonly DecodeVector[];
@@ -36,7 +36,7 @@ export function dialectOf(vector: Written): Dialect {
   return vector.dialect === 'reference' ? 'reference' : 'course';
 }
 
-/** Every datagram of the vectors. */
+/** The datagrams of all test vectors. */
 export const datagrams: readonly Uint8Array[] = [...vectors.encode, ...vectors.decode, ...extensions.encode].map(
   (vector) => fromHex(vector.hex),
 );
