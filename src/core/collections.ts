@@ -1,6 +1,10 @@
-// The few collections that the core has beside plain maps and arrays. Each is here because a measurement pays for it (docs/decisions/large-networks.md).
+// Collection helpers for the hot paths of the core. Each helper replaces a plain Map or array because benchmarks of
+// large emulated networks showed a measurable gain (see docs/decisions/large-networks.md).
 
-/** Returns the first index from `low` on for which `isBelow` is false; `high` if there is none. For what is sorted (binary search). */
+/**
+ * Binary search over a sorted sequence. Returns the first index in `[low, high)` for which `isBelow` is false, or
+ * `high` if there is no such index.
+ */
 export function lowerBound(low: number, high: number, isBelow: (index: number) => boolean): number {
   let [from, to] = [low, high];
   while (from < to) {
@@ -11,10 +15,14 @@ export function lowerBound(low: number, high: number, isBelow: (index: number) =
   return from;
 }
 
-/** The list of all who have nothing. An empty array would be an object for each, and its first `push` makes room for 17 items. */
+/** Shared empty array, which saves one allocation for each empty list. Add items with `appendItem`. */
 export const NOTHING: readonly never[] = [];
 
-/** Returns a list with one more item: a new one for an empty list, and else the same, which must be the caller's own. */
+/**
+ * Appends an item to a list and returns the resulting list. A non-empty list is modified in place, so the caller must
+ * own it. An empty list is replaced by a new one-element array, because the first `push` on an empty array makes V8
+ * reserve 17 slots.
+ */
 export function withAnother<T>(list: readonly T[], item: T): T[] {
   if (list.length === 0) return [item];
   const own = list as T[];
@@ -22,28 +30,33 @@ export function withAnother<T>(list: readonly T[], item: T): T[] {
   return own;
 }
 
-/** A value of a `LinkedMap`. The links are set by the map; undefined before. */
+/**
+ * A value that can be stored in a `LinkedMap`. Initialize `previous` and `next` to undefined; the map maintains them.
+ */
 export interface Linked<K, V> {
   readonly key: K;
   previous: V | undefined;
   next: V | undefined;
 }
 
-/** Values up to which looking through them is quicker than a Map. */
+/** Maximum size at which a linear search is faster than a Map lookup. */
 const FEW = 8;
 
 /**
- * Values by their keys, in the order in which they were added, and linked through themselves: adding and deleting allocate nothing. For what
- * comes and goes with every rumor, mostly alone. A Map builds a hash table for that each time, a tenth of the time of a small emulated network.
+ * An insertion-ordered map that is implemented as an intrusive doubly linked list. While the map is small, adding and
+ * deleting allocate nothing.
  *
- * A value that was deleted keeps its links, so a walk from `first` may delete the value at which it stands, and no other. Whoever keeps such a value keeps
- * all that it leads to.
+ * Use this class for state that is created and destroyed with every rumor and usually has one entry. A Map would build
+ * a hash table each time, which costs about 10% of the run time of a small emulated network.
+ *
+ * A deleted value retains its links. An iteration may therefore delete the current value, but no other value. A
+ * reference to a deleted value prevents its former neighbors from being garbage collected.
  */
 export class LinkedMap<K, V extends Linked<K, V>> implements Iterable<V> {
   first: V | undefined = undefined;
   size = 0;
   private last: V | undefined = undefined;
-  /** From when they are many until there is none. */
+  /** Lookup index. Created when the size exceeds `MAX_LINEAR_SEARCH_SIZE` and dropped when the map becomes empty. */
   private byKey: Map<K, V> | undefined = undefined;
 
   get(key: K): V | undefined {
@@ -53,7 +66,7 @@ export class LinkedMap<K, V extends Linked<K, V>> implements Iterable<V> {
     return value;
   }
 
-  /** Adds a new value whose key is not there, and returns it. */
+  /** Appends a value and returns it. The value must be new, and its key must not be in the map. */
   add(value: V): V {
     value.previous = this.last;
     if (this.last === undefined) this.first = value;
@@ -64,7 +77,7 @@ export class LinkedMap<K, V extends Linked<K, V>> implements Iterable<V> {
     return value;
   }
 
-  /** The value must be there: not deleted before. */
+  /** Removes a value, which must currently be in the map. */
   delete({ key, previous, next }: V): void {
     if (previous === undefined) this.first = next;
     else previous.next = next;

@@ -1,3 +1,18 @@
+// The gossip node: a deterministic state machine that wires the core components together and dispatches packets.
+//
+// A node is synchronous and does no I/O. Its host supplies the time, the random number generator and an outbox. The
+// host calls `advanceTo(now)` before each input, calls `endIteration` at the end of each event-loop iteration, and
+// wakes the node at `nextDeadline`.
+//
+// A node may have run before under the same name. It therefore starts unsettled and assigns its first rumor ID only
+// after its peers have reported which IDs are in use (see `SequenceRecovery`). In simple mode, a node has no IDs and
+// only floods messages to its neighbors.
+//
+// Invariant: every packet is sent through `NodeRuntime.send`, which enforces the amplification limit and delays packets
+// that depend on data that is not durable yet.
+//
+// Most components are created on first use, because most nodes of a large emulated network are idle.
+
 import { AntiEntropy, Reconciliation } from './dissemination/anti-entropy.js';
 import { BUILT_IN_STRATEGIES, type DisseminationFactory } from './dissemination/built-in-strategies.js';
 import type { Dissemination, Parts } from './dissemination/dissemination.js';
@@ -39,26 +54,25 @@ export type { PeerInfo } from './peers/peers.js';
 export type { Published } from './rumors/log.js';
 
 /**
- * A gossip node: the wiring of its parts and one dispatch. Synchronous, without I/O, clock or dice: a host calls `at(now)` before
- * anything else in a step, `endTurn` at the end of a turn, and wakes it at `nextDeadline`.
+ * A gossip node without I/O. The host drives it with packets, commands and the current time.
  *
- * A node may have been here before, under the same name. So it begins unsettled, and issues its first own id once peers have shown which ids are free
- * (`SequenceRecovery`). In simple mode it has no ids: texts go to every neighbor, and nothing else does.
- *
- * Must hold: everything leaves through `NodeParts.send`, so that no stranger gets more than it may, and nothing that a crash could take back.
- *
- * May surprise: most parts are made when they are first needed. Of a million nodes, most are idle.
+ * @example
+ * ```ts
+ * node.advanceTo(now).receive(packet, from);
+ * node.endIteration();
+ * scheduleWakeUp(node.nextDeadline);
+ * ```
  */
 export class Node {
   readonly simple: boolean;
   private readonly parts: NodeParts;
-  /** Finds out whether the node was here before; undefined once that is known. */
+  /** Detects IDs that a previous run of this node has used. Undefined after the recovery is complete. */
   sequenceRecovery: SequenceRecovery | undefined;
-  /** Ms of the first Status of a peer; undefined: none came. */
+  /** Time at which the first Status arrived from any peer, in milliseconds, or undefined if none has arrived. */
   metAt: number | undefined = undefined;
-  /** Made when there is something to spread, but for a user's strategy: of a large network, most nodes are idle. */
+  /** The dissemination strategy, or undefined until it is first needed. Custom strategies are created at startup. */
   dissemination: Dissemination | undefined = undefined;
-  /** Made when a vector is too large to be sent again and again. */
+  /** Created when this node first sends or receives a version vector fingerprint. */
   private vectorReconciliation: Reconciliation | undefined = undefined;
   private knownReplication: Replication | undefined = undefined;
   private readonly simpleMode: SimpleMode | undefined;
@@ -98,7 +112,7 @@ export class Node {
     return this.parts.name;
   }
 
-  /** The name of its dissemination strategy. Empty: it has none. */
+  /** Name of the dissemination strategy, or an empty string if the strategy was passed as a function. */
   get strategyName(): string {
     return this.simple ? BUILT_IN_STRATEGIES.simple.name : (this.strategyFactory.name ?? '');
   }
@@ -107,17 +121,23 @@ export class Node {
     return this.parts.settings;
   }
 
-  /** Everything accepted, numbered. */
+  /** The log of all messages that this node has accepted, in order. */
   get log(): Log {
     return this.parts.rumors.log;
   }
 
-  /** Whether an own id may be issued already (I5 in docs/protocol.md). */
+  /**
+   * Whether the node has finished waiting for its peers after startup and may assign rumor IDs (I5 in
+   * docs/protocol.md).
+   */
   get isSettled(): boolean {
     return this.sequenceRecovery?.isSettled ?? true;
   }
 
-  /** Whether own ids that are issued now are free for certain: all neighbors have said which they know, or had the time for it. */
+  /**
+   * Whether newly assigned rumor IDs are final. This is the case once all neighbors have reported the IDs that they
+   * know, or have had enough time to do so.
+   */
   get areIdsFinal(): boolean {
     return (
       this.isSettled &&
@@ -125,45 +145,51 @@ export class Node {
     );
   }
 
-  /** Which neighbors hold own rumors; noted from the first call on. */
+  /** Tracks which neighbors have stored this node's rumors. Tracking starts with the first access. */
   get replication(): Replication {
     this.knownReplication ??= new Replication(this.parts, this);
     return this.knownReplication;
   }
 
-  /** Changes whenever more or fewer neighbors are known to hold own rumors. */
+  /** Counter that changes whenever the replica counts may have changed. */
   get replicationVersion(): number {
     return this.knownReplication?.version ?? 0;
   }
 
-  /** Whose texts peers are asked for because the log has lost them. */
+  /**
+   * Which origins have messages that the log has lost and that are being requested from peers, or undefined if none.
+   */
   get losses(): Losses | undefined {
     return this.parts.rumors.losses;
   }
 
-  /** Monotonic ms of the next wake-up; Infinity for none. */
+  /** Monotonic time at which the host must next wake the node, in milliseconds, or Infinity if no timer is armed. */
   get nextDeadline(): number {
     return this.parts.timers.next();
   }
 
-  /** Rumors that were sent to a peer again before it had acknowledged them. */
+  /** Number of times that a rumor was resent to a peer that had not acknowledged it yet. */
   get retransmissionCount(): number {
     return this.dissemination?.retransmissionCount ?? 0;
   }
 
-  /** Monotonic ms at which it tells a random peer what it holds; Infinity for never. */
+  /** Monotonic time of the next anti-entropy round, in milliseconds, or Infinity if anti-entropy is disabled. */
   get nextAntiEntropy(): number {
     return this.parts.timers.deadlineOf((timer) => timer instanceof AntiEntropy);
   }
 
-  /** Sets the time and fires what is due. */
+  /** Sets the node's clock to `now` (monotonic milliseconds) and fires all timers that are due. */
   at(now: number): this {
     this.parts.now = now;
     this.parts.timers.fire(now);
     return this;
   }
 
-  /** `bytes`: of the datagram; 0 for a packet that is not the first one in it. */
+  /**
+   * Processes a packet from a peer. Invalid packets are dropped with a `dropped` event.
+   *
+   * @param bytes Size of the datagram. Pass 0 for all but the first packet of a datagram.
+   */
   receive(packet: Packet, from: Peer, bytes = this.parts.sizeOf(packet)): void {
     const reason = validatePacket(packet);
     if (reason !== undefined) return this.drop(reason, from);
@@ -193,20 +219,28 @@ export class Node {
     }
   }
 
-  /** Whether the log would keep a packet. Not answered, its sender does not send it again at once. */
+  /**
+   * Returns whether a packet would add a message to the log. While the log's write backlog is full, such packets are
+   * dropped without an acknowledgment, so that the sender does not retransmit immediately.
+   */
   private isNews(packet: Packet): boolean {
     if (packet.kind === 'rumor') return packet.id >= this.nextId(packet.origin);
     return packet.kind === 'simple' || (packet.kind === 'private' && packet.destination === this.name);
   }
 
-  /** Ends a turn: acknowledges what came in it. */
+  /** Ends an event-loop iteration. Verifies pending signatures and sends the batched acknowledgments. */
   endTurn(): void {
     this.checkSignatures();
     this.dissemination?.endTurn();
     this.signer?.endTurn();
   }
 
-  /** Publishes a text. Throws INVALID_TEXT, TEXT_TOO_LONG, IDS_EXHAUSTED, and DISK_FAILED while the disk of the log is full. To be called only once `isSettled`. */
+  /**
+   * Publishes a message to all nodes. Call this method only when `isSettled` is true.
+   *
+   * @returns The new log entry and its position.
+   * @throws PeersterError with code INVALID_TEXT, TEXT_TOO_LONG or IDS_EXHAUSTED, or DISK_FAILED if the disk is full.
+   */
   publish(text: string): Published {
     checkText(text);
     this.log.checkRoom();
@@ -216,54 +250,56 @@ export class Node {
     return this.entryAt(this.issue(text));
   }
 
-  /** What this node has of files, and gets. Throws UNSUPPORTED where it has no disk. */
+  /** The node's shared files and downloads. Throws UNSUPPORTED if the node has no file storage. */
   get files(): Files {
     return this.services.files;
   }
 
-  /** An origin that some peer is not sent, and why; undefined while there is none. */
+  /** The first origin that had to be withheld from a peer (K14) and that peer, or undefined if there is none. */
   get withheld(): Withheld | undefined {
     return this.parts.rumors.withheld;
   }
 
-  /** Undefined where this node does not sign. */
+  /** This node's public key and the origins that have forked, or undefined if signatures are disabled. */
   get signing(): { readonly key: Uint8Array; readonly forkedOrigins: readonly string[] } | undefined {
     return this.signer && { key: this.signer.options.signatures.key, forkedOrigins: this.signer.chains.forked };
   }
 
-  /** Which neighbor packets for a node go to. */
+  /** The routing table, which maps each known destination to its next hop. */
   get routes(): RoutingTable {
     return this.receiver.routes;
   }
 
-  /** The vector, in order of first appearance. */
+  /** Returns the version vector, with the origins in order of first appearance. */
   vector(): readonly Want[] {
     return this.parts.vector.all().want;
   }
 
-  /** Changes whenever the vector does. */
+  /** Counter that increases whenever the version vector changes. */
   get vectorVersion(): number {
     return this.parts.rumors.version;
   }
 
-  /** The last contiguous id held of an origin, plus one. */
+  /** Returns the ID of the next rumor that this node expects from an origin, which is 1 for an unknown origin. */
   nextId(origin: string): number {
     return this.parts.rumors.find(origin)?.nextId ?? 1;
   }
 
-  /** Whether a peer has announced a capability. */
+  /** Returns whether a peer has announced a capability. */
   peerCan(peer: Peer, capability: number): boolean {
     return this.parts.peers.can(peer, capability);
   }
 
-  /** Whether nothing shows yet that a learned peer is at its address. */
+  /** Returns whether a discovered peer has not yet proved that it receives packets at its address. */
   isStranger(peer: Peer): boolean {
     return this.parts.peers.isStranger(peer);
   }
 
   /**
-   * What is known of origins and not to be seen in the log: their newest rumors have no text, or the log may lose what shows their key.
-   * `isKeyNoted`: whether the key of a name is kept beside the log already.
+   * Returns the state of the origins that cannot be restored from the log alone. This applies if an origin's newest
+   * rumors are not in the log, or if the log may lose the rumor that contains the origin's key.
+   *
+   * @param isKeyStored Returns whether an origin's key is already stored in a metadata record.
    */
   listOriginsBeyondLog(isKeyNoted: (name: string) => boolean): readonly RestoredOrigin[] {
     const chains = this.signer?.chains;
@@ -279,12 +315,17 @@ export class Node {
     }));
   }
 
-  /** How a peer writes its packets, as far as it has shown. */
+  /** Returns the peer's packet dialect. The dialect is `course` until a Status shows otherwise. */
   peerDialect(peer: Peer): Dialect {
     return this.parts.peers.dialect(peer);
   }
 
-  /** Configured from now on. Throws TOO_MANY_PEERS. One's own address is no peer: undefined. */
+  /**
+   * Adds a configured peer, or promotes a discovered peer.
+   *
+   * @returns Information about the peer, or undefined if the address is this node's own.
+   * @throws PeersterError with code TOO_MANY_PEERS if the limit of configured peers has been reached.
+   */
   addPeer(peer: Peer): PeerInfo | undefined {
     return this.parts.peers.add(peer);
   }
@@ -293,7 +334,7 @@ export class Node {
     return this.parts.peers.remove(peer);
   }
 
-  /** The neighbors, configured ones first; not to be changed by the caller. */
+  /** All neighbors, with configured peers first. The caller must not modify the list. */
   get neighbors(): PeerList {
     return this.parts.peers.all;
   }
@@ -302,44 +343,47 @@ export class Node {
     return this.parts.peers.describe();
   }
 
-  /** The first own id may be issued. */
+  /**
+   * Called when the node may assign its first rumor ID. Publishes the initial route rumor if route rumors are enabled.
+   */
   onSettled(): void {
     if (this.routeRumors !== undefined) this.issueRoute();
   }
 
-  /** Shows others the way here. */
+  /** Publishes a route rumor, unless the node is unsettled, has run out of IDs or has a full disk. */
   issueRoute(): void {
     if (!this.isSettled || this.nextId(this.name) > LIMITS.maxRumorId || this.log.durable?.full !== undefined) return;
     this.issue('');
   }
 
-  /** Issues the next own rumor and begins to spread it. Returns its position in the log. */
+  /** Creates this node's next rumor and starts disseminating it. Returns its position in the log. */
   private issue(text: string): number {
-    this.checkSignatures(); // rumors of an earlier incarnation may be among those that have just come
+    // Pending rumors may include some from a previous run of this node, which determine the next ID.
+    this.checkSignatures();
     const { rumor, position } = this.parts.rumors.issue(text, this.signer);
     this.sequenceRecovery?.onIssued(rumor.id);
     this.strategy.onOwn(rumor);
     return position;
   }
 
-  /** Accepts the signed rumors that have come in this turn, as far as they are genuine. */
+  /** Verifies the signed rumors that have arrived in this event-loop iteration and accepts the valid ones. */
   private checkSignatures(): void {
     if (this.signer !== undefined) this.rumorReceiver?.settle();
   }
 
-  /** A peer was removed, or had to make room for another. */
+  /** Called when a peer is removed explicitly or evicted from the full peer table. */
   onRemoved(peer: Peer): void {
     this.dissemination?.onRemoved(peer);
     this.knownReplication?.forget(peer);
   }
 
-  /** How rumors spread. */
+  /** The dissemination strategy, which is created on first access. */
   get strategy(): Dissemination {
     this.dissemination ??= this.strategyFactory.create(this.parts);
     return this.dissemination;
   }
 
-  /** How large vectors are compared. */
+  /** The reconciliation of large version vectors, which is created on first access. */
   get reconciliation(): Reconciliation {
     this.vectorReconciliation ??= new Reconciliation(this.parts);
     return this.vectorReconciliation;
@@ -363,13 +407,16 @@ export class Node {
     return this.rumorReceiver;
   }
 
-  /** What goes to one node by its name. */
+  /** The services for private messages, search and file sharing, which are created on first access. */
   get services(): UnicastServices {
     this.unicastServices ??= new UnicastServices(this.parts, this.routes, this.fileHost, this.simple);
     return this.unicastServices;
   }
 
-  /** Anti-entropy begins, and a peer is told at once that this node is there: its answer shows whether the name was here before. */
+  /**
+   * Starts anti-entropy and immediately sends a Status to the first peers. Their replies show whether this node's name
+   * has been used before.
+   */
   private startAntiEntropy(): void {
     const antiEntropy = new AntiEntropy(this.parts, this);
     for (let at = 0; at < Math.min(this.settings.startupStatusPeers, this.parts.peers.count); at++)
@@ -384,7 +431,9 @@ export class Node {
   private receiveStatus(status: Status, from: Peer): void {
     const { peers } = this.parts;
     const unanswered = peers.unansweredBefore(status, from);
-    if (unanswered !== undefined) this.strategy.onStatus(unanswered, from); // while it has no place in trees: nothing is on its way to it yet
+    // Process the deferred Status before the peer is validated. The tree strategy would otherwise assume that recent
+    // rumors are already in transit to the peer.
+    if (unanswered !== undefined) this.strategy.onStatus(unanswered, from);
     peers.recognize(status, from);
     this.checkAddress(status, from);
     this.compare(status, from);
@@ -394,7 +443,8 @@ export class Node {
     const { outbox } = this.parts;
     this.metAt ??= this.parts.now;
     if (outbox.wants('status')) outbox.emit({ kind: 'status', status, from });
-    if (status.challenge !== undefined || (status.response !== undefined && status.want.length === 0)) return; // it speaks of no origin
+    // An address challenge or an empty response contains no version vector to compare.
+    if (status.challenge !== undefined || (status.response !== undefined && status.want.length === 0)) return;
     if (!status.route) this.sequenceRecovery?.onStatus(status, this.parts.peers.isNamed(from));
     if (!status.route) this.knownReplication?.onStatus(status, from);
     if (this.sequenceRecovery?.isDone) this.sequenceRecovery = undefined;
@@ -403,15 +453,18 @@ export class Node {
     else this.strategy.onStatus(status, from);
   }
 
-  /** Whether a Status has fingerprints that differ from this node's: these have their own answer. */
+  /**
+   * Returns whether a Status contains fingerprints that could not be confirmed as equal. `Reconciliation` sends any
+   * reply to such a Status.
+   */
   private differs({ fingerprints }: Status, from: Peer): boolean {
     if (fingerprints === undefined || !this.parts.peers.can(from, Capability.bundles)) return false;
     return !this.reconciliation.compare(fingerprints, from);
   }
 
   /**
-   * Answers a question for this node's address, and for what it holds of the origins that are listed with it. Asks a stranger that reads it for its own
-   * address: one that has just been sent a rumor shows it by the acknowledgment too.
+   * Handles address validation (X11). Replies to a challenge, including this node's next IDs for any origins that the
+   * challenge lists. Also challenges the sender if it is unvalidated and supports extensions.
    */
   private checkAddress(status: Status, from: Peer): void {
     const { peers, outbox, vector } = this.parts;
@@ -427,7 +480,7 @@ export class Node {
     return { ...addressCheck(undefined, challenge, this.parts.vector.capabilities), want: held };
   }
 
-  /** Neither side holds anything: nothing to compare. */
+  /** Reports that this node and the peer are in sync because neither has any rumors. */
   private emitInSync(peer: Peer): void {
     const { outbox } = this.parts;
     this.parts.peers.isBack(peer);
@@ -438,45 +491,46 @@ export class Node {
     return { entry: this.log.at(position), position };
   }
 
-  /** Told whether or not anybody wants it: the endpoint counts what is dropped. */
+  /** Emits a `dropped` event. The event is emitted without checking `wants`, because the host always counts drops. */
   private drop(reason: DropReason, from: Peer): void {
     const { outbox } = this.parts;
     outbox.emit({ kind: 'dropped', reason, from, bytes: 0 });
   }
 }
 
+/** The configuration of a `Node` and the services that its host provides. */
 export interface NodeOptions {
   readonly name: string;
   readonly settings: Settings;
   readonly random: Random;
   readonly outbox: Outbox;
-  /** Simple mode instead of mongering. */
+  /** Whether the node runs in simple mode instead of gossiping. */
   readonly simple: boolean;
-  /** How this node writes its own address into SimpleMessages, `ip:port`. */
+  /** This node's gossip address as `ip:port`, which is used as the relay address in simple mode. */
   readonly address: string;
   readonly peers: PeerList;
-  /** Whether a peer is this node itself. */
+  /** Returns whether a peer's address is this node's own address. */
   readonly isSelf: (peer: Peer) => boolean;
-  /** Monotonic ms. */
+  /** Start time on the host's monotonic clock, in milliseconds. */
   readonly now: number;
-  /** The disk, or what stands for it, of the node of this name. Called once, when the node first has to do with files. */
+  /** Opens the file storage for the named node. Called once, when the node first uses file sharing. */
   readonly fileHost?: ((name: string) => FileHost) | undefined;
-  /** Bytes that the node may take; unset: it keeps as much as LIMITS say. */
+  /** Memory budget of the node, in bytes. If unset, the default `LIMITS` apply. */
   readonly memory?: number | undefined;
-  /** How rumors spread; mongering unless told otherwise. */
+  /** The dissemination strategy. Defaults to rumor mongering. */
   readonly strategy?: DisseminationFactory | undefined;
-  /** What a peer can do that has not shown it yet, where the host knows. */
+  /** Returns the capabilities of a peer that has not announced them yet, if the host has that information. */
   readonly capabilitiesOf?: Parts['capabilitiesOf'];
   readonly connections?: Connections | undefined;
-  /** The signatures of the node of this name. Called once, where `signatures` is set. */
+  /** Returns the signing options for the named node. Called once if the `signatures` setting is enabled. */
   readonly signing?: ((name: string) => SigningOptions) | undefined;
-  /** What outlives the node; unset: nothing does. */
+  /** The persistent log and the state restored from it. If unset, the node stores its messages only in memory. */
   readonly storage?: OpenedLog | undefined;
 }
 
 /**
- * What every node has, and what all its parts are given: context, timers, the way out and the rest are one object, because a network of a million
- * nodes has a million of each.
+ * The context, timers, outbox and shared state that all components of a node receive. These roles are combined in one
+ * object to save memory in networks of a million nodes.
  */
 class NodeParts extends Timers implements Context, Parts, GuardedOutbox {
   readonly name: string;
@@ -489,7 +543,7 @@ class NodeParts extends Timers implements Context, Parts, GuardedOutbox {
   readonly capabilitiesOf: Parts['capabilitiesOf'];
   readonly connections: Connections | undefined;
   private readonly host: Outbox;
-  /** Where the log is on a disk, all packets pass it. */
+  /** Delays outgoing packets until the data that they depend on is durable. Undefined if the log is not persistent. */
   private readonly gate: SaveGate | undefined;
 
   constructor(
@@ -553,7 +607,10 @@ class NodeParts extends Timers implements Context, Parts, GuardedOutbox {
   }
 }
 
-/** Whether the user of the node of this name has caused the packet. `UnicastServices` holds back what others write in its name. */
+/**
+ * Returns whether a packet is a request from this node's own user, which is exempt from the amplification limit.
+ * `UnicastServices.forward` prevents packets that forge this node's name from using the exemption.
+ */
 function isRequestOf(name: string, packet: Packet): boolean {
   return (
     (packet.kind === 'private' || packet.kind === 'dataRequest' || packet.kind === 'searchRequest') &&

@@ -1,3 +1,5 @@
+// Tests periodic anti-entropy and the early Statuses that follow rumor mongering (section A of docs/protocol.md).
+
 import { describe, expect, test } from 'vitest';
 import type { Peer } from '../../src/core/protocol/context.js';
 import {
@@ -11,7 +13,7 @@ import {
 } from '../../src/core/protocol/packet.js';
 import { NodeHarness, peer, peers, vector } from './node-harness.js';
 
-test('every period one peer is told our vector, for ever', () => {
+test('anti-entropy sends the version vector to one peer in every period', () => {
   const node = new NodeHarness({ peers: [peer(1)], settings: { antiEntropy: 1_000, antiEntropyJitter: 0, coin: 0 } })
     .publish('x')
     .skip();
@@ -20,13 +22,13 @@ test('every period one peer is told our vector, for ever', () => {
   expect(statuses.every(({ status, to }) => to === peer(1) && status.want[0]?.nextId === 2)).toBe(true);
 });
 
-test('all peers have their turn', () => {
+test('anti-entropy eventually contacts every peer', () => {
   const node = new NodeHarness({ peers: peers(5), settings: { antiEntropy: 100 } });
   const told = node.wait(10_000).takeStatuses();
   expect(new Set(told.map(({ to }) => to)).size).toBe(5);
 });
 
-test('periods are jittered, so that nodes started together do not speak together', () => {
+test('anti-entropy adds jitter to its period so that nodes do not synchronize', () => {
   const node = new NodeHarness({ peers: [peer(1)], settings: { antiEntropy: 1_000, antiEntropyJitter: 0.5 } });
   const gaps = new Set<number>();
   for (let i = 0, last = 0; i < 50; i++) {
@@ -39,13 +41,13 @@ test('periods are jittered, so that nodes started together do not speak together
   expect(Math.max(...gaps)).toBeLessThanOrEqual(1_500);
 });
 
-test('a period of 0 turns it off', () => {
+test('a period of 0 disables anti-entropy', () => {
   const node = new NodeHarness({ peers: [peer(1)], settings: { antiEntropy: 0 } });
   expect(node.wait(100_000).takeSent()).toEqual([]);
   expect(node.node.nextDeadline).toBe(Number.POSITIVE_INFINITY);
 });
 
-test('without peers nothing is sent, and the first peer that comes is told in its turn', () => {
+test('anti-entropy sends nothing without peers and starts sending once a peer is added', () => {
   const node = new NodeHarness({ settings: { antiEntropy: 1_000 } });
   expect(node.wait(5_000).takeSent()).toEqual([]);
   node.node.addPeer(peer(1));
@@ -54,10 +56,13 @@ test('without peers nothing is sent, and the first peer that comes is told in it
   expect(new Set(told.map(({ to }) => to))).toEqual(new Set([peer(1)]));
 });
 
-describe('an early Status', () => {
+describe('early Statuses', () => {
   const [a, b, c, d] = peers(4) as [Peer, Peer, Peer, Peer];
 
-  /** A node with four neighbors, all heard; its coins show tails. Nothing but early Statuses goes to anybody by itself. */
+  /**
+   * Returns a node with four active neighbors. The coin always lands on tails, and anti-entropy is too slow to
+   * interfere.
+   */
   function node(settings = {}): NodeHarness {
     const harness = new NodeHarness({
       peers: [a, b, c, d],
@@ -67,7 +72,10 @@ describe('an early Status', () => {
     return harness.wait(10).skip();
   }
 
-  /** The node gets a rumor of `a`, sends it to another one, and that one has it: mongering ends. Returns that one. */
+  /**
+   * Delivers a rumor from `a` and acknowledges the forwarded copy, which ends mongering. Returns the peer that received
+   * the copy.
+   */
   function endMongering(harness: NodeHarness): Peer {
     const to = harness.receive(a, rumor('Ann', 1, 'x')).takeRumors()[0]?.to as Peer;
     harness.wait(1).receive(to, vector('Ann', 2)).skip();
@@ -80,8 +88,8 @@ describe('an early Status', () => {
       .takeStatuses()
       .map(({ to }) => to);
 
-  describe('when the mongering of a rumor has ended', () => {
-    test('the neighbors that may lack it get a Status soon, each once', () => {
+  describe('after mongering ends', () => {
+    test('each neighbor that may be missing the rumor receives one early Status', () => {
       const harness = node();
       const to = endMongering(harness);
       const others = [b, c, d].filter((peer) => peer !== to);
@@ -89,7 +97,7 @@ describe('an early Status', () => {
       expect(told(harness, 10_000)).toEqual([]);
     });
 
-    test('a neighbor that shows its vector in the meantime gets none', () => {
+    test('a neighbor that sends its version vector first receives no early Status', () => {
       const harness = node();
       const to = endMongering(harness);
       const [one, other] = [b, c, d].filter((peer) => peer !== to) as [Peer, Peer];
@@ -97,7 +105,7 @@ describe('an early Status', () => {
       expect(told(harness, 1_000)).toEqual([other]);
     });
 
-    test('a neighbor that spoke of something else may lack it still', () => {
+    test('a neighbor that sent only a private message still receives an early Status', () => {
       const harness = node();
       const to = endMongering(harness);
       const others = [b, c, d].filter((peer) => peer !== to) as [Peer, Peer];
@@ -105,13 +113,13 @@ describe('an early Status', () => {
       expect(new Set(told(harness, 1_000))).toEqual(new Set(others));
     });
 
-    test.each([{ earlyStatusDelay: 0 }, { antiEntropy: 0 }])('nobody gets one with %o', (settings) => {
+    test.each([{ earlyStatusDelay: 0 }, { antiEntropy: 0 }])('no early Status is sent with settings %o', (settings) => {
       const harness = node(settings);
       endMongering(harness);
       expect(told(harness, 10_000)).toEqual([]);
     });
 
-    test('anti-entropy leaves out a period in which a Status went out early, and no other', () => {
+    test('anti-entropy skips only the period in which an early Status was sent', () => {
       const harness = node({ antiEntropy: 1_000, antiEntropyJitter: 0 });
       harness.wait(10_000).skip();
       endMongering(harness);
@@ -120,7 +128,7 @@ describe('an early Status', () => {
     });
   });
 
-  test('a large vector, of which only what has changed goes early, is still sent whole each period', () => {
+  test('partial early Statuses for a large version vector do not suppress anti-entropy', () => {
     const settings = { antiEntropy: 1_000, antiEntropyJitter: 0, extensions: 1, ackDelay: 0 };
     const harness = new NodeHarness({ peers: [a, b, c, d], settings: { coin: 0, ...settings } });
     for (const peer of [a, b, c, d]) harness.receive(peer, status([], LISTED_ORIGINS, Capability.bundles));
@@ -142,7 +150,7 @@ describe('an early Status', () => {
     expect(sent.filter(({ fingerprints }) => fingerprints !== undefined).length).toBeGreaterThanOrEqual(10);
   });
 
-  test('a burst of a thousand rumors draws hardly more than a single one', () => {
+  test('a burst of 1,000 rumors triggers only a few early Statuses', () => {
     const harness = node();
     let statuses = 0;
     for (let id = 1; id <= 1_000; id++) {
@@ -153,11 +161,11 @@ describe('an early Status', () => {
         .takeStatuses()
         .filter(({ to }) => to !== a).length;
     }
-    expect(statuses).toBeLessThanOrEqual(5); // before it can be seen that it is a burst
+    expect(statuses).toBeLessThanOrEqual(5); // A few are sent before the node detects the burst.
     expect(told(harness, 2_000).length).toBeLessThanOrEqual(2);
   });
 
-  test('a peer that has brought what it was asked for may be asked again at once', () => {
+  test('a node may immediately request more rumors from a peer that has just delivered a new rumor', () => {
     const harness = node();
     expect(harness.receive(b, vector('Ann', 2)).takeStatuses()).toHaveLength(1);
     expect(harness.receive(b, vector('Ann', 2)).takeStatuses()).toEqual([]);

@@ -1,3 +1,5 @@
+// Tests simple mode and the runtime for custom dissemination strategies, including messages between strategies.
+
 import { describe, expect, test } from 'vitest';
 import {
   customStrategyFactory,
@@ -28,13 +30,13 @@ describe('simple mode', () => {
   const [a, b, c] = peers(3) as [ReturnType<typeof peers>[0], ReturnType<typeof peers>[0], ReturnType<typeof peers>[0]];
   const simpleHarness = (settings = {}) => new NodeHarness({ simple: true, peers: [a, b, c], settings });
 
-  test('a text goes to all peers with our name and our address', () => {
+  test("simple mode sends a published message to all peers with the node's name and address", () => {
     const sent = simpleHarness().publish('hi').takePackets('simple');
     expect(sent.map(({ to }) => to)).toEqual([a, b, c]);
     expect(sent.map((one) => one.packet)).toEqual(Array(3).fill(simple('Me', '10.0.0.1:5000', 'hi')));
   });
 
-  test('a message that comes is relayed to all but its sender, with our address as the relay', () => {
+  test('simple mode relays a message to all peers except the sender and rewrites the relay address', () => {
     const sent = simpleHarness()
       .receive(b, simple('Ann', '10.0.0.1:9', 'hi'))
       .takePackets('simple');
@@ -42,7 +44,7 @@ describe('simple mode', () => {
     expect(sent.map((one) => one.packet)).toEqual(Array(2).fill(simple('Ann', '10.0.0.1:5000', 'hi')));
   });
 
-  test('our own message that comes back is told, relayed no further and not logged twice', () => {
+  test("simple mode reports a node's own returning message but does not relay or log it again", () => {
     const node = simpleHarness().publish('hi');
     node.skip();
     node.receive(b, simple('Me', '10.0.0.1:2', 'hi'));
@@ -51,7 +53,7 @@ describe('simple mode', () => {
     expect(node.log).toEqual(['Me 0 hi']);
   });
 
-  test('no Status is sent, whatever comes and however long one waits', () => {
+  test('a node in simple mode never sends a Status', () => {
     const node = simpleHarness({ antiEntropy: 100 });
     node
       .receive(b, rumor('Ann', 1, 'x'))
@@ -60,7 +62,7 @@ describe('simple mode', () => {
     expect(node.wait(10_000).takeStatuses()).toEqual([]);
   });
 
-  test('rumors and Statuses are dropped and counted, and a gossiping node drops SimpleMessages', () => {
+  test('nodes drop packets that belong to the other mode with reason wrong-mode', () => {
     expect(dropsOf(simpleHarness().receive(b, rumor('Ann', 1, 'x'), vector()))).toEqual(['wrong-mode', 'wrong-mode']);
     const gossiping = new NodeHarness({ peers: [a] }).receive(a, simple('Ann', '10.0.0.1:9', 'hi'));
     expect(dropsOf(gossiping)).toEqual(['wrong-mode']);
@@ -72,10 +74,10 @@ describe('simple mode', () => {
 const BYTES = Uint8Array.of(1, 2, 3);
 const TEXT = rumor('n0', 1, 'hello');
 
-/** A strategy that spreads nothing. */
+/** A strategy that never forwards rumors. */
 const idle: StrategyFactory = () => ({});
 
-/** Every new rumor goes to every other neighbor, once. */
+/** A strategy that forwards each new rumor once to every neighbor except the sender. */
 const flood: StrategyFactory = (node) => ({
   onRumor(each, from) {
     for (const peer of node.peers) if (peer !== from) node.send(each, peer);
@@ -87,7 +89,7 @@ interface Opened {
   readonly nodes: readonly MemoryNode[];
 }
 
-/** A ring of nodes, each with the strategy of its place; undefined: it mongers. */
+/** Creates a ring with one node per strategy. A node whose strategy is undefined uses rumor mongering. */
 function openRing(strategies: readonly (StrategyFactory | undefined)[], settings: Partial<Settings> = {}): Opened {
   const network = new MemoryNetwork(1);
   const size = strategies.length;
@@ -103,7 +105,7 @@ function openRing(strategies: readonly (StrategyFactory | undefined)[], settings
   return { network, nodes };
 }
 
-/** A strategy that hands over its node and notes what happens. */
+/** Returns a strategy that exposes each node's context in `views` and records all callbacks in `calls`. */
 function spy(): { readonly create: StrategyFactory; readonly views: StrategyContext[]; readonly calls: unknown[][] } {
   const [views, calls]: [StrategyContext[], unknown[][]] = [[], []];
   const create = (node: StrategyContext): Strategy => {
@@ -126,8 +128,8 @@ const textsOf = ({ nodes }: Opened): readonly (readonly string[])[] => nodes.map
 const sent = ({ nodes }: Opened, kind: 'rumor' | 'strategy_message' | 'status'): number =>
   nodes.reduce((sum, { counters }) => sum + counters.byKind[kind].packetsOut, 0);
 
-describe('a strategy of the user', () => {
-  test('exists before any rumor: its timers run from the start of the node, in rounds', () => {
+describe('custom strategies', () => {
+  test("a custom strategy's timers run from node startup, before any rumor arrives", () => {
     const ticks: [string, number][] = [];
     const create: StrategyFactory = (node) => {
       node.every(100, () => ticks.push([node.name, node.now]));
@@ -142,7 +144,7 @@ describe('a strategy of the user', () => {
     ]);
   });
 
-  test('that spreads nothing loses nothing: the node repairs by anti-entropy', () => {
+  test('anti-entropy delivers all rumors even if the strategy forwards none', () => {
     const ring = openRing([idle, idle, idle, idle]);
     ring.nodes[0]?.publish('hi');
     ring.nodes[0]?.publish('there');
@@ -150,7 +152,7 @@ describe('a strategy of the user', () => {
     expect(textsOf(ring)).toEqual(ring.nodes.map(() => ['hi', 'there']));
   });
 
-  test('is alone without anti-entropy: what it does not send comes nowhere, though acknowledgments show what is missing', () => {
+  test("a node does not repair a custom strategy's gaps if anti-entropy is disabled", () => {
     const second: StrategyFactory = (node) => ({
       onRumor: (each) => {
         if (each.id > 1) for (const peer of node.peers) node.send(each, peer);
@@ -163,7 +165,7 @@ describe('a strategy of the user', () => {
     expect(textsOf(ring)).toEqual([['hi', 'there'], [], []]);
   });
 
-  test('learns of rumors, of duplicates and of peers that leave, and its state of these goes with them', () => {
+  test('a custom strategy is notified of rumors, duplicates and removed peers, whose state is then deleted', () => {
     const { create, views, calls } = spy();
     const { network, nodes } = openRing([create, create]);
     const [first, second] = views as [StrategyContext, StrategyContext];
@@ -183,7 +185,7 @@ describe('a strategy of the user', () => {
     expect([counts.get(peer), calls.at(-1)]).toEqual([0, ['n0', 'removed', peer]]);
   });
 
-  test('that takes any order gets each rumor once, when it arrives; the log has them in their order', () => {
+  test('a strategy with takesAnyOrder receives rumors in arrival order while the log stays in ID order', () => {
     const { create, views, calls } = spy();
     const [a, b] = peers(2) as [Peer, Peer];
     const strategy = customStrategyFactory({
@@ -214,32 +216,32 @@ describe('a strategy of the user', () => {
 
   test.each([
     [
-      'a missing peer',
+      'an undefined peer',
       (node: StrategyContext) => node.send(TEXT, node.randomPeer(node.peers.at(0)) as Peer),
       /randomPeer returns undefined if/,
     ],
     [
-      'the name of a peer',
+      'a name instead of a peer',
       (node: StrategyContext) => node.send(TEXT, 'n1' as unknown as Peer),
       /an element of node\.peers.*the string "n1"$/,
     ],
     [
-      'the text of a rumor',
+      'a string instead of a rumor',
       (node: StrategyContext) => node.send(TEXT.text as unknown as Rumor, node.peers.at(0) as Peer),
       /must be a rumor.*"hello"$/,
     ],
     [
-      'a text as message',
+      'a string instead of bytes',
       (node: StrategyContext) => node.sendMessage('hi' as unknown as Uint8Array, node.peers.at(0) as Peer),
       /must be a Uint8Array/,
     ],
-  ])('that hands over %s learns it in that call, not when packets are sent', (_, act, message) => {
+  ])('the strategy API throws immediately when it is passed %s', (_, act, message) => {
     const { create, views } = spy();
     openRing([create, idle]);
     expect(() => act(views[0] as StrategyContext)).toThrow(message);
   });
 
-  test('sees no more of a peer that has left, not even while it hears of that, and cannot keep anything of it', () => {
+  test('a strategy cannot send to a removed peer or store state for it, even in onPeerRemoved', () => {
     const [views, seen]: [StrategyContext[], unknown[]] = [[], []];
     const create: StrategyFactory = (node) => {
       const values = node.perPeer(() => 0);
@@ -263,7 +265,7 @@ describe('a strategy of the user', () => {
     expect(seen).toEqual([0, 0, false, false]);
   });
 
-  test('does not make up for the calls that it missed while its node was paused', () => {
+  test('a periodic strategy timer skips the calls that it missed while the node was paused', () => {
     const calls: number[] = [];
     const create: StrategyFactory = (strategy) => {
       strategy.every(100, () => calls.push(strategy.now));
@@ -276,7 +278,7 @@ describe('a strategy of the user', () => {
     expect(calls).toEqual([1_050, 1_100]);
   });
 
-  test('can cancel its timers', () => {
+  test('a strategy can cancel its timers, and invalid delays are rejected', () => {
     const { create, views } = spy();
     const { network, nodes } = openRing([create]);
     const fired: string[] = [];
@@ -294,40 +296,45 @@ describe('a strategy of the user', () => {
   });
 });
 
-describe('a flood', () => {
-  test('tells every neighbor but the sender, once', () => {
+describe('a flooding strategy', () => {
+  test('flooding sends a rumor once to every neighbor except the sender', () => {
     const ring = openRing(Array.from({ length: 6 }, () => flood));
     ring.nodes[0]?.publish('hi');
     ring.network.run(5_000);
     expect(textsOf(ring)).toEqual(ring.nodes.map(() => ['hi']));
-    expect(sent(ring, 'rumor'), 'two from the origin, one from each other node').toBe(7);
+    expect(sent(ring, 'rumor'), 'the origin sends two rumors and every other node sends one').toBe(7);
   });
 
-  test.each([0, 1])('beside nodes that monger grows into no storm (extensions: %i)', (extensions) => {
-    const ring = openRing([flood, flood, flood, undefined, undefined, undefined], { extensions });
-    ring.nodes[0]?.publish('hi');
-    ring.nodes[4]?.publish('there');
-    ring.network.run(10_000);
-    expect(textsOf(ring).map((texts) => texts.toSorted())).toEqual(ring.nodes.map(() => ['hi', 'there']));
-    expect(sent(ring, 'rumor'), 'two texts over six links, each way at the most').toBeLessThanOrEqual(24);
-  });
+  test.each([0, 1])(
+    'flooding next to mongering nodes does not cause a broadcast storm (extensions: %i)',
+    (extensions) => {
+      const ring = openRing([flood, flood, flood, undefined, undefined, undefined], { extensions });
+      ring.nodes[0]?.publish('hi');
+      ring.nodes[4]?.publish('there');
+      ring.network.run(10_000);
+      expect(textsOf(ring).map((texts) => texts.toSorted())).toEqual(ring.nodes.map(() => ['hi', 'there']));
+      expect(
+        sent(ring, 'rumor'),
+        'two messages cross each of six links at most once per direction',
+      ).toBeLessThanOrEqual(24);
+    },
+  );
 });
 
-describe('messages between strategies', () => {
-  test('take no round trip and no datagram more to a peer of which nothing was heard yet', () => {
+describe('strategy messages', () => {
+  test('the first strategy message to an unknown peer needs no extra round trip or datagram', () => {
     const { create, views, calls } = spy();
     const ring = openRing([create, create], { startupStatusPeers: 0, antiEntropy: 0 });
     const [first] = views as [StrategyContext];
     ring.nodes[0]?.command(() => first.sendMessage(BYTES, first.peers.at(0) as Peer));
     ring.network.run(10);
     expect(calls).toEqual([['n1', 'message', BYTES, ring.nodes[0]?.address]]);
-    expect(
-      [sent(ring, 'strategy_message'), sent(ring, 'status')],
-      'the other one answers with its capabilities',
-    ).toEqual([1, 1]);
+    expect([sent(ring, 'strategy_message'), sent(ring, 'status')], 'the peer replies with its capabilities').toEqual([
+      1, 1,
+    ]);
   });
 
-  test('after the first one wait for the capabilities of such a peer', () => {
+  test('further strategy messages are queued, up to a limit, until the peer announces its capabilities', () => {
     const { create, views, calls } = spy();
     const { network, nodes } = openRing([create, create], { startupStatusPeers: 0, antiEntropy: 0 });
     const [first] = views as [StrategyContext];
@@ -335,14 +342,14 @@ describe('messages between strategies', () => {
       const content = Buffer.from(BYTES);
       for (let count = 0; count < 1_000; count++)
         expect(first.sendMessage(content, first.peers.at(0) as Peer)).toBe(true);
-      content.fill(0); // the strategy may use it again
+      content.fill(0); // The strategy may reuse its buffer after sending.
     });
     network.run(10);
     const message = ['n1', 'message', BYTES, nodes[0]?.address];
     expect(calls).toEqual(Array.from({ length: 1 + LIMITS.pendingStrategyMessages }, () => message));
   });
 
-  test('go to no other strategy, and not to nodes without one', () => {
+  test('strategy messages are not sent to nodes that run a different strategy', () => {
     const { create, views, calls } = spy();
     const other: StrategyFactory = () => ({ onMessage: () => void calls.push(['other']) });
     const ring = openRing([create, other, undefined]);
@@ -355,7 +362,7 @@ describe('messages between strategies', () => {
     expect([calls, sent(ring, 'strategy_message')]).toEqual([[], 0]);
   });
 
-  test(`have at most ${LIMITS.strategyMessageBytes} bytes`, () => {
+  test(`sendMessage rejects strategy messages larger than ${LIMITS.strategyMessageBytes} bytes`, () => {
     const { create, views } = spy();
     openRing([create, create]);
     const [first] = views as [StrategyContext];
@@ -366,8 +373,8 @@ describe('messages between strategies', () => {
 
   test.each([
     ['for another strategy', strategyMessage(1, BYTES), 'wrong-mode'],
-    ['that are too long', strategyMessage(1, new Uint8Array(1_025)), 'oversize'],
-  ])('%s are dropped', (_, message, reason) => {
+    ['that exceed the size limit', strategyMessage(1, new Uint8Array(1_025)), 'oversize'],
+  ])('a node drops strategy messages %s', (_, message, reason) => {
     const { create, calls } = spy();
     const { network, nodes } = openRing([create, undefined]);
     const drops: NodeEvent[] = [];
@@ -377,7 +384,7 @@ describe('messages between strategies', () => {
     expect([calls, drops]).toMatchObject([[], [{ reason }, { reason }]]);
   });
 
-  test('from a forged address draw no more there than was sent, and none of a strategy', () => {
+  test('a spoofed strategy message triggers at most one reply, which is never a strategy message', () => {
     const answer: StrategyFactory = (node) => ({
       onMessage(content, from) {
         const held = node.rumor('n0', 1);
@@ -400,7 +407,7 @@ describe('messages between strategies', () => {
     expect(received.length).toBeLessThanOrEqual(100);
   });
 
-  test('to peers of which the strategy was only told wait for an answer to 100 bytes, which go to a few of them a second', () => {
+  test('a strategy message to a newly connected address waits for the reply to a small, rate-limited greeting', () => {
     const { create, views } = spy();
     const node = new NodeHarness({
       strategy: factoryOfFunction(create),
@@ -428,7 +435,7 @@ describe('messages between strategies', () => {
     expect(node.takeSent().map((each) => [each.packet.kind, each.to])).toContainEqual(['strategyMessage', to]);
   });
 
-  test('that were invented for a peer that never answers are not kept', () => {
+  test('a node greets an unresponsive peer only once per second, however many strategy messages are sent', () => {
     const { create, views } = spy();
     const ring = openRing([create, undefined], { antiEntropy: 0, startupStatusPeers: 0 });
     ring.nodes[1]?.stop();
@@ -437,8 +444,9 @@ describe('messages between strategies', () => {
       ring.nodes[0]?.command(() => first.sendMessage(BYTES, first.peers.at(0) as Peer));
       ring.network.run(100);
     }
-    expect([sent(ring, 'status'), sent(ring, 'strategy_message')], 'one question a second, with a message').toEqual([
-      0, 1,
-    ]);
+    expect(
+      [sent(ring, 'status'), sent(ring, 'strategy_message')],
+      'one greeting per second, which carries the first message',
+    ).toEqual([0, 1]);
   });
 });

@@ -1,7 +1,9 @@
 import { vi } from 'vitest';
 import { Origin } from '../../src/core/rumors/origin.js';
 
-/** How often `act` makes a node look at an origin. */
+/**
+ * Returns how many times `act` calls a method of `Origin`. Tests use the count as a deterministic measure of CPU cost.
+ */
 export function countCalls(method: 'endFor' | 'skipVouched', act: () => void): number {
   const calls = vi.spyOn(Origin.prototype, method);
   act();

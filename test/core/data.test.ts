@@ -1,3 +1,6 @@
+// Tests the basic data structures of the core: the log, random numbers, settings, linked maps, timers, version vector
+// fingerprints and node names.
+
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { LinkedMap } from '../../src/core/collections.js';
@@ -15,8 +18,8 @@ import { fromHex } from '../wire/support/hex.js';
 import { extensionVectors } from '../wire/support/vectors.js';
 import { rumorEntry } from './saved-log.js';
 
-describe('the log', () => {
-  test('numbers from 0 without gaps and, beyond its capacity, forgets the oldest', () => {
+describe('Log', () => {
+  test('the log assigns consecutive positions from 0 and evicts the oldest entries when it is full', () => {
     fc.assert(
       fc.property(fc.integer({ min: 1, max: 20 }), fc.integer({ min: 0, max: 100 }), (capacity, count) => {
         const log = new Log(capacity);
@@ -28,7 +31,7 @@ describe('the log', () => {
     );
   });
 
-  test('finds private messages among many rumors, also when the oldest have gone', () => {
+  test('the log finds private messages among rumors in both directions, even after eviction', () => {
     fc.assert(
       fc.property(fc.integer({ min: 1, max: 30 }), fc.array(fc.boolean(), { maxLength: 100 }), (capacity, kinds) => {
         const log = new Log(capacity);
@@ -47,7 +50,7 @@ describe('the log', () => {
     );
   });
 
-  test('says what is gone and what is not there yet, each with where to go on', () => {
+  test('reading an evicted or future log position fails with the valid offset in the error details', () => {
     const log = new Log(2);
     for (let id = 0; id < 5; id++) log.append(rumorEntry('Ann', id, 'x'));
     expect(() => log.at(2)).toThrow(
@@ -59,8 +62,8 @@ describe('the log', () => {
   });
 });
 
-describe('random', () => {
-  test('the same seed gives the same numbers, another seed others', () => {
+describe('Random', () => {
+  test('Random produces the same sequence for the same seed and a different sequence for another seed', () => {
     const draw = (seed: number) => {
       const random = new Random(seed);
       return Array.from({ length: 5 }, () => random.next());
@@ -69,13 +72,13 @@ describe('random', () => {
     expect(draw(7)).not.toEqual(draw(8));
   });
 
-  test('a fork depends on its name and leaves its parent as it was', () => {
+  test('a forked generator depends on its label and does not advance the parent generator', () => {
     const [one, other] = [new Random(7), new Random(7)];
     expect(one.fork('coin').next()).not.toBe(one.fork('peers').next());
     expect(one.next()).toBe(other.next());
   });
 
-  test('below(n) gives 0 to n−1, each about as often', () => {
+  test('Random.below(n) returns uniformly distributed integers from 0 to n - 1', () => {
     const random = new Random(7);
     const counts = Array.from({ length: 10 }, () => 0);
     for (let i = 0; i < 100_000; i++) {
@@ -83,18 +86,18 @@ describe('random', () => {
       counts[drawn] = (counts[drawn] ?? 0) + 1;
     }
     expect(counts).toHaveLength(10);
-    // Five standard deviations around ten thousand; the seed is fixed.
+    // Allow five standard deviations around the mean of 10,000. The seed is fixed, so the test is not flaky.
     for (const count of counts) expect(Math.abs(count - 10_000)).toBeLessThan(475);
   });
 });
 
 describe('settings', () => {
-  test('are the defaults, with what was changed', () => {
+  test('settings() applies overrides on top of the defaults', () => {
     expect(settings({ coin: 0.25 })).toEqual({ ...DEFAULT_SETTINGS, coin: 0.25 });
   });
 
   test.each(SETTING_NAMES.map((name) => [name, SETTING_DEFINITIONS[name]] as const))(
-    '%s: bounds are taken, beyond is refused',
+    'the setting %s accepts its minimum and maximum and rejects values outside that range',
     (name, { min, max }) => {
       expect(settings({ [name]: min })[name]).toBe(min);
       expect(settings({ [name]: max })[name]).toBe(max);
@@ -102,13 +105,13 @@ describe('settings', () => {
     },
   );
 
-  test('a name that does not exist is refused with those that do', () => {
+  test('settings() rejects an unknown name and mentions a valid one', () => {
     expect(() => settings({ coyn: 1 })).toThrow(/unknown setting "coyn".*coin/);
     expect(() => settings({ toString: 1 })).toThrow(/unknown setting/);
   });
 });
 
-test('the bytes of a text are those of its UTF-8', () => {
+test('utf8Length returns the length of a string in UTF-8 bytes', () => {
   fc.assert(
     fc.property(fc.string({ unit: 'binary' }), (text) => utf8Length(text) === new TextEncoder().encode(text).length),
   );
@@ -122,7 +125,7 @@ interface Item {
   next: Item | undefined;
 }
 
-test('a linked map holds what a Map holds, in its order, with few values and with many', () => {
+test('LinkedMap has the same contents and order as a Map at both small and large sizes', () => {
   fc.assert(
     fc.property(fc.array(fc.nat(17), { maxLength: 200, size: 'max' }), (keys) => {
       const [map, model] = [new LinkedMap<number, Item>(), new Map<number, Item>()];
@@ -159,7 +162,7 @@ const operation = fc.record({
   deadline: fc.constantFrom(1, 2, 3, 4, 5, Number.POSITIVE_INFINITY),
 });
 
-test('armed timers fire by deadline and then in the order in which they were armed, each once', () => {
+test('timers fire once, ordered by deadline and then by the order in which they were armed', () => {
   fc.assert(
     fc.property(fc.array(operation, { maxLength: 30 }), fc.integer({ min: 0, max: 6 }), (operations, now) => {
       const fired: number[] = [];
@@ -184,10 +187,10 @@ test('armed timers fire by deadline and then in the order in which they were arm
   );
 });
 
-describe('fingerprints of a vector', () => {
+describe('version vector fingerprints', () => {
   const WORD = 2n ** 32n;
 
-  /** The hash of an entry as protocol.md, X19, has it. */
+  /** Reference implementation of the entry hash that X19 in docs/protocol.md specifies. */
   function hashOf(name: string, nextId: number, salt: number): bigint {
     let h = 0xdeadbeefn ^ BigInt(salt);
     let l = 0x41c6ce57n ^ BigInt(salt) ^ BigInt(nextId);
@@ -207,7 +210,7 @@ describe('fingerprints of a vector', () => {
     );
   }
 
-  test('a fingerprint is the sum of the hashes of the entries, as the protocol defines them', () => {
+  test('a fingerprint equals the sum of the entry hashes that the protocol specifies', () => {
     const vector = { Ann: 2, Bob: 2 ** 32 - 1, Zoë: 300, '😀': 7 };
     const sums = new VectorSums({ sorted: originsOf(vector), version: 1 });
     for (const salt of [0, 1, 2 ** 32 - 1]) {
@@ -220,7 +223,7 @@ describe('fingerprints of a vector', () => {
     }
   });
 
-  test('an origin of which nothing is held counts as one that is not known', () => {
+  test('an origin without rumors does not affect the fingerprint', () => {
     const [known, met] = [originsOf({ Ann: 2 }), originsOf({ Ann: 2, Bob: 1 })].map(
       (sorted) => new VectorSums({ sorted, version: 1 }),
     );
@@ -228,12 +231,12 @@ describe('fingerprints of a vector', () => {
     expect(whole(met)).toBe(whole(known));
   });
 
-  test('ranges that are the wrong way round are empty', () => {
+  test('a range with reversed bounds has the fingerprint of an empty range', () => {
     const sums = new VectorSums({ sorted: originsOf({ Ann: 2, Bob: 2, Zoë: 2 }), version: 1 });
     expect(sums.fingerprint(sums.find('Zoë', 'Ann'), 1)).toBe(0);
   });
 
-  test('the fingerprints in docs/extension-vectors.json are those of the vector that it names', () => {
+  test('computed fingerprints match the test vectors in docs/extension-vectors.json', () => {
     const sums = new VectorSums({ sorted: originsOf({ A: 2, B: 5, Zoë: 300 }), version: 1 });
     const vectors = ['extension.status.fingerprints', 'extension.status.fingerprints.ranges'].map((name) => {
       const packet = decode(fromHex(extensionVectors.find((vector) => vector.name === name)?.hex ?? ''), 'course');
@@ -246,10 +249,13 @@ describe('fingerprints of a vector', () => {
   });
 });
 
-describe('the name of a node', () => {
-  test.each(['A', 'node-1', 'Zoë', '名前', 'two words', 'a,b', 'n'.repeat(255)])('may be %j', (name) => {
-    expect(checkName(name)).toBe(name);
-  });
+describe('checkName', () => {
+  test.each(['A', 'node-1', 'Zoë', '名前', 'two words', 'a,b', 'n'.repeat(255)])(
+    'checkName accepts the node name %j',
+    (name) => {
+      expect(checkName(name)).toBe(name);
+    },
+  );
 
   test.each([
     ['', 'empty'],
@@ -262,7 +268,7 @@ describe('the name of a node', () => {
     ['n'.repeat(256), '255 bytes'],
     ['ë'.repeat(128), '255 bytes'],
     ['\ud800', 'well-formed'],
-  ])('may not be %j', (name, words) => {
+  ])('checkName rejects the node name %j', (name, words) => {
     const { code, message } = refusalOf(() => checkName(name));
     expect(code).toBe('INVALID_NAME');
     expect(message).toContain(words);
@@ -270,6 +276,6 @@ describe('the name of a node', () => {
   });
 });
 
-test('says what to write to a program without types that gives none', () => {
+test('checkName shows an example if a JavaScript caller omits the name', () => {
   expect(() => checkName(undefined as unknown as string)).toThrow("a node name is required, for example name: 'alice'");
 });

@@ -1,13 +1,15 @@
+// Tests interoperability with nodes that use the reference dialect (section D of docs/protocol.md).
+
 import { describe, expect, test } from 'vitest';
 import { rumor, status } from '../../src/core/protocol/packet.js';
 import { coinsOf, NodeHarness, peer, rumorsOf, vector } from './node-harness.js';
 
 const [a, b] = [peer(1), peer(2)];
-/** What every Status of a reference node looks like: field 2 is there, even when it is empty. */
+/** Builds a reference node's Status, which always contains field 2 (`route`), even if it is empty. */
 const reference = (...entries: readonly (string | number)[]) => ({ ...vector(...entries), route: '' });
 
-describe('a reference node', () => {
-  test('is one whose Status carries a route, even an empty one; a later Status without it makes it a course node again', () => {
+describe('the reference dialect', () => {
+  test('a peer uses the reference dialect if its last Status has a route field, even an empty one', () => {
     const node = new NodeHarness().receive(a, reference());
     expect(node.node.peerDialect(a)).toBe('reference');
     expect(node.receive(a, vector()).node.peerDialect(a)).toBe('course');
@@ -15,9 +17,9 @@ describe('a reference node', () => {
   });
 
   test.each([
-    ['is not told of trailing route rumors, whose ids it would ask for ever', ['x', '', ''], 1],
-    ['is told of a route rumor that a text came after', ['', 'x'], 2],
-  ])('%s', (_what, texts, lastText) => {
+    ['omits trailing route rumors', ['x', '', ''], 1],
+    ['counts a route rumor that precedes a message', ['', 'x'], 2],
+  ])('a Status for a reference node %s', (_what, texts, lastText) => {
     const node = new NodeHarness()
       .receive(a, reference())
       .receive(b, ...texts.map((text, at) => rumor('Ann', at + 1, text)));
@@ -25,14 +27,14 @@ describe('a reference node', () => {
     expect(node.takeStatuses().at(-1)?.status.want).toEqual(vector('Ann', lastText + 1).want);
   });
 
-  test('is in sync with us although it does not count trailing route rumors, and is sent none of them', () => {
+  test('a reference node that is missing only trailing route rumors counts as in sync', () => {
     const node = new NodeHarness({ peers: [b] }).receive(b, rumor('Ann', 1, 'x'), rumor('Ann', 2, ''));
     node.skip();
     expect(node.receive(a, reference('Ann', 2)).takeSent()).toEqual([]);
     expect(node.takeEvents('in-sync')).toHaveLength(1);
   });
 
-  test('may replace its route rumor by a text of the same id, which goes on its way', () => {
+  test("a message that reuses the ID of a reference node's route rumor is forwarded", () => {
     const node = new NodeHarness({ peers: [a, b], settings: { coin: 0 } })
       .receive(a, reference())
       .receive(a, rumor('Ann', 1, ''));
@@ -41,22 +43,22 @@ describe('a reference node', () => {
   });
 });
 
-describe('a route rumor of a reference node', () => {
+describe('route rumors from a reference node', () => {
   const heard = () => new NodeHarness({ peers: [a, b] }).receive(a, reference());
 
-  test('is acknowledged, does not use up its id and goes no further', () => {
+  test("a reference node's route rumor is acknowledged but neither stored nor forwarded", () => {
     const node = heard().receive(a, rumor('Ann', 1, ''));
     expect(node.takeSent().map(({ packet, to }) => [packet.kind, to])).toEqual([['status', a]]);
     expect(node.node.nextId('Ann')).toBe(1);
   });
 
-  test('leaves its id to a text, and later ones wait for that', () => {
+  test("later messages wait for the message that reuses the ID of a reference node's route rumor", () => {
     const node = heard().receive(a, rumor('Ann', 1, ''), rumor('Ann', 2, 'y'));
     expect(node.log).toEqual([]);
     expect(node.receive(a, rumor('Ann', 1, 'x')).log).toEqual(['Ann 1 x', 'Ann 2 y']);
   });
 
-  test('that came before it could be told from others is replaced by the text, which all peers are told', () => {
+  test('a message that replaces a stored route rumor is sent to all other peers', () => {
     const node = new NodeHarness({ peers: [a, b, peer(3)] })
       .receive(a, rumor('Ann', 1, ''))
       .wait(5_000)
@@ -67,17 +69,17 @@ describe('a route rumor of a reference node', () => {
   });
 });
 
-describe('a Status with a route that is not empty', () => {
+describe('a Status with a non-empty route field', () => {
   const acknowledgment = status([], undefined, 0, 'Ann');
 
-  test('is no vector: it draws nothing and no one is in sync by it', () => {
+  test('a Status with a route is not compared as a version vector', () => {
     const node = new NodeHarness({ peers: [b] }).receive(b, rumor('Bob', 1, 'x'));
     node.skip();
     expect(node.receive(a, acknowledgment).takeSent()).toEqual([]);
     expect(node.takeEvents('in-sync')).toEqual([]);
   });
 
-  test('acknowledges the route rumor of that origin that is in flight: one coin', () => {
+  test("a Status with a route acknowledges that origin's route rumor and causes one coin flip", () => {
     const node = new NodeHarness({ peers: [a, b], settings: { coin: 0 } }).receive(b, rumor('Ann', 1, ''));
     expect(rumorsOf(node)).toEqual(['Ann 1 to 1']);
     expect(coinsOf(node.skip().receive(a, acknowledgment))).toEqual(['Ann 1']);

@@ -1,3 +1,5 @@
+// Tests capability negotiation and partial version vectors (section X of docs/protocol.md).
+
 import { describe, expect, test } from 'vitest';
 import {
   Capability,
@@ -12,26 +14,26 @@ import {
 import { formatRumor, NodeHarness, peer, vector } from './node-harness.js';
 
 const [a, b] = [peer(1), peer(2)];
-/** A Status of a node of this program. */
+/** Builds a Status from a peer that supports bundles. */
 const ours = (scope: Scope | undefined, ...entries: readonly (string | number)[]) =>
   status(vector(...entries).want, scope, Capability.bundles);
 
-/** Holds Ann 1 to 3 and Bob 1, all from `b`; speaks the extension. */
+/** Returns a node with extensions enabled that has received Ann's rumors 1 to 3 and Bob's rumor 1 from `b`. */
 function knowing(settings = {}): NodeHarness {
   const node = new NodeHarness({ peers: [b], settings: { coin: 0, extensions: 1, ackDelay: 0, ...settings } });
   node.receive(b, rumor('Ann', 1, 'x'), rumor('Ann', 2, 'y'), rumor('Ann', 3, 'z'), rumor('Bob', 1, 'w'));
   return node.skip();
 }
 
-describe('what a node understands', () => {
-  test('is announced in each Status, unless extensions are off', () => {
+describe('capabilities', () => {
+  test("a Status announces the node's capabilities unless extensions are disabled", () => {
     const announced = (extensions: number) =>
       new NodeHarness({ settings: { extensions } }).receive(a, rumor('Ann', 1, 'x')).takeStatuses()[0]?.status;
     expect(announced(1)?.capabilities).toBe(Capability.bundles);
     expect(announced(0)?.capabilities).toBe(0);
   });
 
-  test('is taken from the last Status of a peer, and from nobody with extensions off', () => {
+  test("a node takes a peer's capabilities from its last Status and ignores them if extensions are disabled", () => {
     const node = knowing().receive(a, ours(undefined));
     expect(node.node.peerCan(a, Capability.bundles)).toBe(true);
     expect(node.receive(a, vector()).node.peerCan(a, Capability.bundles)).toBe(false);
@@ -39,27 +41,27 @@ describe('what a node understands', () => {
   });
 });
 
-describe('a Status that speaks only of some origins', () => {
+describe('partial Statuses', () => {
   const drawn = (scope: Scope, ...entries: readonly (string | number)[]) =>
     knowing()
       .receive(a, ours(scope, ...entries))
       .takeRumors()
       .map((one) => formatRumor(one.rumor));
 
-  test('of the listed ones: others are not compared', () => {
+  test('a Status with a list scope is compared only for the listed origins', () => {
     expect(drawn(LISTED_ORIGINS, 'Ann', 2)).toEqual(['Ann 2', 'Ann 3']);
     expect(drawn(LISTED_ORIGINS, 'Bob', 2)).toEqual([]);
   });
 
-  test('of a range: origins inside that are not listed are lacking, others are not compared', () => {
+  test('a Status with a range scope marks unlisted origins as missing only within the range', () => {
     expect(drawn({ kind: 'range', after: 'Ann', upTo: undefined }, 'Bob', 1)).toEqual(['Bob 1']);
     expect(drawn({ kind: 'range', after: '', upTo: 'Ann' })).toEqual(['Ann 1', 'Ann 2', 'Ann 3']);
     expect(drawn({ kind: 'range', after: 'Bob', upTo: undefined })).toEqual([]);
   });
 });
 
-describe('toward a peer that reads them', () => {
-  test('an acknowledgment has the whole vector, and so shows what else either of the two lacks', () => {
+describe('peers that support bundles', () => {
+  test('an acknowledgment contains the full version vector if the vector is small', () => {
     const node = knowing()
       .receive(a, ours(undefined, 'Ann', 4, 'Bob', 2))
       .skip();
@@ -70,14 +72,14 @@ describe('toward a peer that reads them', () => {
     });
   });
 
-  test('under load an acknowledgment names only the origins concerned: each lacks what is on its way', () => {
+  test('an acknowledgment under load lists only the affected origins', () => {
     const node = knowing().receive(a, ours(undefined, 'Ann', 4, 'Bob', 2));
     node.receive(b, ...Array.from({ length: 100 }, (_, at) => rumor('Kim', at + 1, 'x'))).takeSent();
     const [answer] = node.receive(a, rumor('Zoe', 1, 'v')).takeStatuses();
     expect(answer).toMatchObject({ to: a, status: { scope: LISTED_ORIGINS, want: [want('Zoe', 2)] } });
   });
 
-  test('with a vector too large for that an acknowledgment names the origins that changed last', () => {
+  test('an acknowledgment lists the recently changed origins if the version vector is large', () => {
     const node = knowing().receive(a, ours(undefined, 'Ann', 4, 'Bob', 2));
     const origin = (at: number) => `an origin with a name of some length, number ${at}`;
     for (let at = 0; at < 300; at++) node.wait(10).receive(b, rumor(origin(at), 1, 'x'));
@@ -89,7 +91,7 @@ describe('toward a peer that reads them', () => {
     expect(named).not.toContain(origin(150));
   });
 
-  test('under load an acknowledgment waits a little for more, and one Status then answers all', () => {
+  test('an acknowledgment under load is delayed so that one Status covers several rumors', () => {
     const burst = Array.from({ length: 100 }, (_, at) => rumor('Bea', at + 1, 'x'));
     const node = knowing({ ackDelay: 2 }).receive(a, ours(undefined, 'Ann', 4, 'Bob', 2));
     const answersIn = (ms: number) => node.wait(ms).takeStatuses();
@@ -105,7 +107,7 @@ describe('toward a peer that reads them', () => {
     expect(answersIn(1)).toMatchObject([{ status: { want: vector('Zoe', 4).want } }]);
   });
 
-  test('more rumors are in flight than on the plain wire', () => {
+  test('a peer that supports bundles gets a larger send window', () => {
     const many = Array.from({ length: 100 }, (_, at) => rumor('Zoe', at + 1, 'x'));
     const node = knowing()
       .receive(b, ...many)
@@ -113,7 +115,7 @@ describe('toward a peer that reads them', () => {
     expect(node.receive(a, ours(undefined, 'Ann', 4, 'Bob', 2)).takeRumors()).toHaveLength(100);
   });
 
-  test('a node that knows no extension is told the whole vector', () => {
+  test('a peer without extensions is acknowledged with the full version vector', () => {
     const [answer] = knowing()
       .receive(a, rumor('Zoe', 1, 'v'))
       .takeStatuses();
@@ -121,10 +123,10 @@ describe('toward a peer that reads them', () => {
   });
 });
 
-describe('a vector too large for a datagram', () => {
+describe('oversized version vectors', () => {
   const NAMES = Array.from({ length: 200 }, (_, at) => `origin-${String(at).padStart(4, '0')}`);
 
-  /** Knows two hundred origins, and tells at most a thousand bytes at once. */
+  /** Returns a node that has 200 origins and limits each Status to 1,000 bytes. */
   function large(): NodeHarness {
     const node = new NodeHarness({
       settings: { coin: 0, extensions: 1, antiEntropy: 1_000, maxStatusBytes: 1_000, maxStatusPartBytes: 1_000 },
@@ -135,7 +137,7 @@ describe('a vector too large for a datagram', () => {
     return node;
   }
 
-  /** What anti-entropy sends next. */
+  /** Advances time until the node sends Statuses, and returns them. */
   function nextStatuses(node: NodeHarness): readonly Status[] {
     for (;;) {
       const sent = node.wait(node.node.nextDeadline - node.now).takeStatuses();
@@ -143,7 +145,7 @@ describe('a vector too large for a datagram', () => {
     }
   }
 
-  test('goes as a fingerprint, and in parts that cover everything where the peer has another one', () => {
+  test('an oversized version vector is sent as a fingerprint, then in parts if the fingerprints differ', () => {
     const node = large();
     node.node.removePeer(b);
     const [sent, ...more] = nextStatuses(node);
@@ -162,12 +164,13 @@ describe('a vector too large for a datagram', () => {
     expect([...listed].toSorted()).toEqual(NAMES);
   });
 
-  test('goes as far as it fits to a peer that knows no parts', () => {
+  test('an oversized version vector is truncated for a peer that does not support partial vectors', () => {
     const node = large();
     node.node.removePeer(a);
     const statuses = nextStatuses(node);
     expect(statuses).toHaveLength(1);
     expect(statuses[0]?.want.length).toBeLessThan(NAMES.length);
-    expect(statuses[0]?.scope).toEqual({ kind: 'listed' }); // it may be a node of this program that has not said so yet
+    // The Status is marked as partial in case the peer supports extensions but has not announced them yet.
+    expect(statuses[0]?.scope).toEqual({ kind: 'listed' });
   });
 });

@@ -15,15 +15,15 @@ describe('formatBytes', () => {
 });
 
 describe('formatPercent', () => {
-  test('formats every whole percentage exactly', () => {
+  test('formatPercent formats every whole percentage exactly', () => {
     for (let percent = 0; percent <= 100; percent++) expect(formatPercent(percent / 100)).toBe(`${percent}%`);
   });
 
-  test('does not round an incomplete fraction up to 100%', () => {
+  test('formatPercent does not round a fraction below 1 up to 100%', () => {
     expect(formatPercent(0.999_999)).toBe('99.99%');
   });
 
-  test('does not round a small fraction down to 0%', () => {
+  test('formatPercent does not round a small fraction down to 0%', () => {
     expect(formatPercent(0.000_047)).toBe('0.0047%');
   });
 });

@@ -1,3 +1,5 @@
+// Tests flow control, retransmission and catch-up (section L of docs/protocol.md).
+
 import { describe, expect, test } from 'vitest';
 import { rumor, status } from '../../src/core/protocol/packet.js';
 import { Random } from '../../src/core/protocol/random.js';
@@ -6,7 +8,7 @@ import { formatRumor, NodeHarness, peer, vector } from './node-harness.js';
 
 const [a, b] = [peer(1), peer(2)];
 
-/** Holds `count` rumors of Ann that came from `b`. */
+/** Returns a node that has received `count` of Ann's rumors from `b`. */
 function knowing(count: number, settings = {}): NodeHarness {
   const node = new NodeHarness({ peers: [b], settings: { coin: 0, ...settings } });
   for (let id = 1; id <= count; id++) node.receive(b, rumor('Ann', id, 'x'));
@@ -16,19 +18,19 @@ function knowing(count: number, settings = {}): NodeHarness {
 const ids = (node: NodeHarness) => node.takeRumors().map((one) => one.rumor.id);
 
 describe('sending under load', () => {
-  test('a run of missing rumors answers one Status, as many as the window holds', () => {
+  test('a node answers a Status with as many missing rumors as the send window allows', () => {
     expect(ids(knowing(20).receive(a, vector('Ann', 1)))).toEqual([1, 2, 3, 4, 5, 6, 7, 8]);
   });
 
-  describe('beside many origins', () => {
-    /** Holds one rumor of each. */
+  describe('with many origins', () => {
+    /** Returns a node that has one rumor from each of 1,200 origins. */
     function rich(settings = {}): NodeHarness {
       const node = new NodeHarness({ peers: [a, b], settings: { coin: 0, ...settings } });
       for (let at = 0; at < 1_200; at++) node.receive(b, rumor(`origin ${at}`, 1, 'x'));
       return node.skip();
     }
 
-    test('a Status of a few bytes is compared with some of them, and with the next ones after that', () => {
+    test('a small Status is compared with only a sample of the origins, and later Statuses cover the rest', () => {
       const node = rich({ amplificationLimit: 3 });
       expect(countCalls('endFor', () => node.receive(peer(3), vector()))).toBeLessThan(1_000);
       const held = new Set<string>();
@@ -39,56 +41,56 @@ describe('sending under load', () => {
       expect(held.size).toBe(1_200);
     });
 
-    test('a range that ends before it begins earns its sender no comparison with all', () => {
+    test("a Status with a reversed range does not replenish the sender's comparison budget", () => {
       const node = rich().receive(a, vector());
       const reversed = status([], { kind: 'range', after: 'z', upTo: 'a' });
       expect(countCalls('endFor', () => node.receive(a, reversed, vector()))).toBeLessThan(1_000);
     });
 
-    test('those on which a peer is behind are looked at as far as its window may have room', () => {
+    test("a node stops scanning a lagging peer's origins when the send window is full", () => {
       const node = rich();
       expect(countCalls('skipVouched', () => node.receive(a, vector()))).toBeLessThan(200);
     });
   });
 
-  test('the window moves on with the Statuses', () => {
+  test('the send window slides forward as Statuses acknowledge rumors', () => {
     const node = knowing(20).receive(a, vector('Ann', 1)).skip();
     expect(ids(node.receive(a, vector('Ann', 4)))).toEqual([9, 10, 11]);
     expect(ids(node.receive(a, vector('Ann', 9)))).toEqual([12, 13, 14, 15, 16]);
   });
 
-  test('what is missing before rumors in flight goes although they fill the window', () => {
+  test('rumors that fill an earlier gap are sent even if the send window is full', () => {
     const node = knowing(20).receive(a, vector('Ann', 21));
     for (let id = 21; id <= 28; id++) node.receive(b, rumor('Ann', id, 'x'));
     expect(ids(node)).toEqual([21, 22, 23, 24, 25, 26, 27, 28]);
     expect(ids(node.receive(a, vector('Ann', 5)))).toEqual([5, 6, 7, 8, 9, 10, 11, 12]);
   });
 
-  test('Statuses that say the same again draw nothing that is in flight', () => {
+  test('duplicate Statuses do not cause rumors in flight to be resent', () => {
     const node = knowing(20).receive(a, vector('Ann', 1)).skip();
     for (let i = 0; i < 20; i++) node.receive(a, vector('Ann', 1));
     expect(ids(node)).toEqual([]);
   });
 
-  test('a rumor mongered to a peer counts as in flight to it', () => {
+  test('a mongered rumor counts as in flight and is not resent in reply to a Status', () => {
     const node = new NodeHarness({ peers: [a] }).publish('x').skip();
     expect(node.receive(a, vector()).takeRumors()).toEqual([]);
   });
 
-  test('what was lost is sent again on the scale of the round trip, long before the coin', () => {
+  test('a lost rumor is retransmitted based on the round-trip time, well before ackTimeout', () => {
     const node = knowing(20).receive(a, vector('Ann', 1));
     node.wait(2).receive(a, vector('Ann', 2));
     node.takeSent();
     expect(new Set(ids(node.wait(200)))).toContain(2);
   });
 
-  test('a peer that falls silent is probed ever more rarely, and then left until it speaks', () => {
+  test('a node backs off from an unresponsive peer and resumes when the peer sends a Status', () => {
     const node = knowing(100).receive(a, vector('Ann', 1)).skip();
     expect(node.wait(60_000).takeRumors().length).toBeLessThan(30);
     expect(ids(node.receive(a, vector('Ann', 1)))).toContain(1);
   });
 
-  test('so is one that falls silent while what it missed goes at the rate for catching up', () => {
+  test('a node backs off from a peer that becomes unresponsive during catch-up', () => {
     const node = knowing(2_000, { catchUpRate: 100 });
     node.wait(60_000).receive(a, vector('Ann', 1));
     node.takeSent();
@@ -96,7 +98,7 @@ describe('sending under load', () => {
     expect(ids(node.receive(a, vector('Ann', 1)))).toContain(1);
   });
 
-  test('everything arrives at a peer that loses a fifth and holds nothing out of order', () => {
+  test('all rumors reach a peer that has 20% packet loss and no reorder buffer', () => {
     const node = knowing(500);
     const dice = new Random(7);
     let held = 0;
@@ -110,7 +112,7 @@ describe('sending under load', () => {
     expect(held).toBe(500);
   });
 
-  test('a burst of own rumors fills the window of its peers and waits there', () => {
+  test("a burst of published rumors is limited to the peer's send window", () => {
     const node = new NodeHarness({ peers: [a] });
     node.publish(...Array.from({ length: 1_000 }, () => 'x'));
     expect(node.takeRumors().map((one) => formatRumor(one.rumor))).toEqual(
@@ -118,7 +120,7 @@ describe('sending under load', () => {
     );
   });
 
-  test('a burst reaches a peer that acknowledges it, every rumor once', () => {
+  test('a peer that acknowledges promptly receives each rumor of a burst exactly once', () => {
     const node = new NodeHarness({ peers: [a], settings: { coin: 0 } });
     node.publish(...Array.from({ length: 1_000 }, () => 'x'));
     const got: number[] = [];
@@ -129,7 +131,7 @@ describe('sending under load', () => {
     expect(got).toEqual(Array.from({ length: 1_000 }, (_, at) => at + 1));
   });
 
-  test('after an absence what was missed goes at the rate for catching up', () => {
+  test('a returning peer receives its missing rumors at catchUpRate', () => {
     const node = knowing(2_000, { catchUpRate: 100 });
     node.wait(60_000).receive(a, vector('Ann', 1));
     let held = 0;

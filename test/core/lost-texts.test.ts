@@ -1,3 +1,5 @@
+// Tests how a node recovers messages from its peers after its log was damaged or restored from an old backup.
+
 import { describe, expect, test } from 'vitest';
 import type { Peer } from '../../src/core/protocol/context.js';
 import { rumor } from '../../src/core/protocol/packet.js';
@@ -13,7 +15,7 @@ const NAMES = new Map([
   [cid, 'Cid'],
 ]);
 
-/** Nodes that reach one another while they are up. */
+/** A fully connected network that delivers packets between running nodes every 50 ms. */
 class Network {
   private readonly nodes = new Map<Peer, NodeHarness>();
   private readonly logs: SavedLog[] = [];
@@ -58,9 +60,9 @@ const textsOf = (node: NodeHarness, origin: string) =>
     .toSorted();
 
 describe.each([{ extensions: 1 }, { extensions: 0 }, { signatures: 1 }])(
-  'a node whose log ends below the ids that it has used: %o',
+  'a node restored from an old backup: %o',
   (settings) => {
-    /** Ann has lost her last two texts, which Bob has; he is down. */
+    /** Sets up a network in which Ann has lost her last two messages. Only Bob has them, and Bob is stopped. */
     const start = () => {
       const network = new Network(settings);
       const [log, holder] = [new SavedLog(), new SavedLog()];
@@ -81,7 +83,7 @@ describe.each([{ extensions: 1 }, { extensions: 0 }, { signatures: 1 }])(
       };
     };
 
-    test('gets its texts back from a peer that comes late, and so do others', () => {
+    test('a restored node and its neighbors recover the lost messages from a peer that starts later', () => {
       const { network, restored, third, startHolder } = start();
       network.run(60);
       startHolder();
@@ -89,7 +91,7 @@ describe.each([{ extensions: 1 }, { extensions: 0 }, { signatures: 1 }])(
       for (const node of [restored, third]) expect(textsOf(node, 'Ann')).toEqual(['1 one', '2 two', '3 three']);
     });
 
-    test('can be heard meanwhile', () => {
+    test('a restored node can publish new messages before it has recovered the lost ones', () => {
       const { network, restored, third, startHolder } = start();
       network.run(10);
       restored.publish('new');
@@ -110,7 +112,7 @@ describe.each([{ extensions: 1 }, { extensions: 0 }])('a node with a damaged log
   const ALL = [1, 2, 3, 4, 5, 6];
   const LINES = ALL.map((id) => `${id} text ${id}`);
 
-  test('asks until somebody has the texts, and gives nobody a route rumor in their place', () => {
+  test('a node keeps requesting lost messages and does not send route rumors in their place', () => {
     const network = new Network(settings);
     const node = network.start(ann, new SavedLog({ entries: texts(1, 2, 5, 6), losses: 'all' }));
     const third = network.start(cid);
@@ -121,7 +123,7 @@ describe.each([{ extensions: 1 }, { extensions: 0 }])('a node with a damaged log
     for (const each of [node, third]) expect(textsOf(each, 'Bob')).toEqual(LINES);
   });
 
-  test('gets them also where its vector does not fit a datagram', () => {
+  test('a node recovers lost messages even if its version vector does not fit in a datagram', () => {
     const network = new Network(settings);
     const others = Array.from({ length: 300 }, (_, at) => rumorEntry(`${at}`.padStart(250, '0'), 1, 'text 1', bob));
     const node = network.start(ann, new SavedLog({ entries: [...others, ...texts(1, 2, 5, 6)], losses: 'all' }));
@@ -130,7 +132,7 @@ describe.each([{ extensions: 1 }, { extensions: 0 }])('a node with a damaged log
     expect(textsOf(node, 'Bob')).toEqual(LINES);
   });
 
-  test('asks also while rumors come, after which neighbors get its vector early', () => {
+  test('early Statuses do not suppress the requests for lost messages', () => {
     const peers = [ann, bob, cid, elsewhere];
     const storage = new SavedLog({ entries: texts(1, 2, 5, 6), losses: 'all' });
     const node = new NodeHarness({ peers, storage, settings: { coin: 0, antiEntropy: 1_000, ...settings } });
@@ -151,16 +153,17 @@ describe.each([{ extensions: 1 }, { extensions: 0 }])('a node with a damaged log
     expect(questions).toBeGreaterThan(8);
   });
 
-  test('passes on what follows to a peer that lacks nothing before it', () => {
+  test('a node with gaps in its log still serves later messages to a peer that is past the first gap', () => {
     const network = new Network(settings);
     network.start(ann, new SavedLog({ entries: texts(1, 3, 4, 6), losses: 'all' }));
-    const third = network.start(cid, new SavedLog({ nextIds: new Map([['Bob', 3]]) })); // it has forgotten what came before
+    // This peer has already evicted the first two messages.
+    const third = network.start(cid, new SavedLog({ nextIds: new Map([['Bob', 3]]) }));
     network.run(10);
     expect(textsOf(third, 'Bob')).toEqual(['3 text 3', '4 text 4']);
   });
 });
 
-test('a text that comes back behind a signed route rumor stays when the next one comes', () => {
+test('a recovered message is not discarded as a signed route rumor when the next rumor is appended', () => {
   const [origin, raw] = [new Origin('Me', undefined, 0), new Uint8Array(8)];
   origin.append(rumor('Me', 1, '', raw));
   origin.passRouteRumors(3);

@@ -1,3 +1,5 @@
+// Tests rumor mongering: peer selection, acknowledgments and the coin flip (G3 to G13 in docs/protocol.md).
+
 import { describe, expect, test } from 'vitest';
 import type { Peer } from '../../src/core/protocol/context.js';
 import { rumor } from '../../src/core/protocol/packet.js';
@@ -6,8 +8,8 @@ import { coinsOf, formatRumor, NodeHarness, peer, peers, rumorsOf, vector } from
 const [a, b, c] = [peer(1), peer(2), peer(3)];
 const SEEDS = Array.from({ length: 40 }, (_, seed) => seed);
 
-describe('a new rumor', () => {
-  test('of our own goes to one random peer', () => {
+describe('new rumors', () => {
+  test('a published rumor is sent to one random peer', () => {
     const reached = new Set<Peer>();
     for (const seed of SEEDS) {
       const sent = new NodeHarness({ peers: [a, b, c], seed }).publish('x').takeRumors();
@@ -17,7 +19,7 @@ describe('a new rumor', () => {
     expect(reached.size).toBe(3);
   });
 
-  test('of somebody else goes to one random peer, never to the one that it came from', () => {
+  test('a received rumor is forwarded to one random peer other than the sender', () => {
     const reached = new Set<Peer>();
     for (const seed of SEEDS) {
       const sent = new NodeHarness({ peers: [a, b, c], seed }).receive(b, rumor('Ann', 1, 'x')).takeRumors();
@@ -27,96 +29,96 @@ describe('a new rumor', () => {
     expect(reached).toEqual(new Set([a, c]));
   });
 
-  test('goes to nobody where there is no other peer', () => {
+  test('a new rumor is not forwarded if there is no other peer', () => {
     expect(new NodeHarness({ peers: [b] }).receive(b, rumor('Ann', 1, 'x')).takeRumors()).toEqual([]);
     expect(new NodeHarness().publish('x').takeRumors()).toEqual([]);
   });
 
-  test('goes to as many peers as the fan-out says', () => {
+  test('a new rumor is sent to fanOut peers', () => {
     const sent = new NodeHarness({ peers: peers(20), settings: { fanOut: 3 } }).publish('x').takeRumors();
     expect(sent).toHaveLength(3);
   });
 
-  test('is told as mongering with the peer that it is sent to', () => {
+  test('sending a new rumor emits a mongering event that names the recipient', () => {
     const node = new NodeHarness({ peers: [a] }).publish('x');
     expect(node.takeEvents('mongering')).toMatchObject([{ to: a, rumor: { origin: 'Me', id: 1 } }]);
   });
 
-  test('that was held goes on its way when its turn has come', () => {
+  test('a buffered out-of-order rumor is forwarded once the gap is filled', () => {
     const node = new NodeHarness({ peers: [a, b] }).receive(a, rumor('Ann', 2, 'y'));
     expect(node.takeRumors()).toEqual([]);
     expect(rumorsOf(node.receive(a, rumor('Ann', 1, 'x')))).toEqual(['Ann 1 to 2', 'Ann 2 to 2']);
   });
 });
 
-describe('the answer to a rumor', () => {
+describe('sending acknowledgments', () => {
   test.each([
     ['a new rumor', [rumor('Ann', 1, 'x')], vector('Ann', 2)],
-    ['an old rumor', [rumor('Ann', 1, 'x'), rumor('Ann', 1, 'x')], vector('Ann', 2)],
-    ['a rumor out of order', [rumor('Ann', 2, 'y')], vector()],
+    ['a duplicate rumor', [rumor('Ann', 1, 'x'), rumor('Ann', 1, 'x')], vector('Ann', 2)],
+    ['an out-of-order rumor', [rumor('Ann', 2, 'y')], vector()],
     [
-      'several rumors of one turn',
+      'several rumors in one event-loop iteration',
       [rumor('Ann', 1, 'x'), rumor('Ann', 2, 'y'), rumor('Bob', 1, 'z')],
       vector('Ann', 3, 'Bob', 2),
     ],
-  ])('%s: one Status to its sender, that counts what is held', (_what, packets, expected) => {
+  ])('a node acknowledges %s with one Status that contains its version vector', (_what, packets, expected) => {
     const statuses = new NodeHarness({ peers: [a, b] }).receive(a, ...packets).takeStatuses();
     expect(statuses.map(({ to }) => to)).toEqual([a]);
     expect(statuses[0]?.status.want).toEqual(expected.want);
     expect(statuses[0]?.status.scope).toEqual({ kind: 'all' });
   });
 
-  test('a known rumor is not mongered again', () => {
+  test('a duplicate rumor is not forwarded again', () => {
     const node = new NodeHarness({ peers: [a, b, c] }).receive(a, rumor('Ann', 1, 'x')).skip();
     expect(node.receive(b, rumor('Ann', 1, 'x')).takeRumors()).toEqual([]);
   });
 });
 
-describe('the acknowledgment', () => {
-  /** A node whose own rumors 1 to `count` are in flight to its one peer. */
+describe('receiving acknowledgments', () => {
+  /** Returns a node whose own rumors 1 to `count` are in flight to its only peer. */
   function inFlight(count: number, coin = 1): NodeHarness {
     const node = new NodeHarness({ peers: [a], settings: { coin } });
     for (let id = 1; id <= count; id++) node.publish(`text ${id}`);
     return node.skip();
   }
 
-  test('a Status flips one coin for each rumor in flight whose id is below its next id', () => {
+  test('a Status causes one coin flip for each rumor in flight that it acknowledges', () => {
     const node = inFlight(3).receive(a, vector('Me', 3));
     expect(coinsOf(node)).toEqual(['Me 1', 'Me 2']);
     expect(coinsOf(node.receive(a, vector('Me', 4)))).toEqual(['Me 3']);
   });
 
-  test('a second Status that says the same flips no second coin', () => {
+  test('a duplicate Status does not cause a second coin flip', () => {
     const node = inFlight(1).receive(a, vector('Me', 2));
     node.takeEvents();
     expect(node.receive(a, vector('Me', 2)).takeEvents('coin')).toEqual([]);
   });
 
-  test('a Status of another peer, or of another origin, acknowledges nothing', () => {
+  test('a Status from another peer or about another origin acknowledges nothing', () => {
     const node = inFlight(1);
     expect(node.receive(b, vector('Me', 2)).receive(a, vector('Ann', 9)).takeEvents('coin')).toEqual([]);
   });
 
-  test('a Status that does not cover the rumor flips no coin', () => {
+  test('a Status that does not cover the rumor causes no coin flip', () => {
     expect(inFlight(1).receive(a, vector('Me', 1)).takeEvents('coin')).toEqual([]);
   });
 
-  test('without a Status the coin is flipped after the timeout, once, and not before', () => {
+  test('an unacknowledged rumor causes exactly one coin flip when ackTimeout expires', () => {
     const node = inFlight(2).wait(999);
     expect(coinsOf(node)).toEqual([]);
     expect(coinsOf(node.wait(1))).toEqual(['Me 1', 'Me 2']);
     expect(node.wait(60_000).takeEvents('coin')).toEqual([]);
   });
 
-  test('a rumor acknowledged in time does not time out as well', () => {
+  test('a rumor that is acknowledged in time does not also time out', () => {
     const node = inFlight(1).wait(500).receive(a, vector('Me', 2));
     node.takeEvents();
     expect(node.wait(5_000).takeEvents('coin')).toEqual([]);
   });
 });
 
-describe('the coin', () => {
-  test('heads sends the rumor to another peer than the one just in sync', () => {
+describe('the coin flip', () => {
+  test('on heads, the rumor is sent to a peer other than the one that acknowledged it', () => {
     const reached = new Set<Peer>();
     for (const seed of SEEDS) {
       const node = new NodeHarness({ peers: [a, b, c], seed, settings: { coin: 1 } }).publish('x');
@@ -130,13 +132,13 @@ describe('the coin', () => {
     expect(reached.size).toBe(3);
   });
 
-  test('heads may choose the peer that the rumor came from', () => {
+  test('on heads, the rumor may be sent back to its original sender', () => {
     const node = new NodeHarness({ peers: [a, b], settings: { coin: 1 } }).receive(a, rumor('Ann', 1, 'x'));
     expect(rumorsOf(node)).toEqual(['Ann 1 to 2']);
     expect(rumorsOf(node.receive(b, vector('Ann', 2)))).toEqual(['Ann 1 to 1']);
   });
 
-  test('tails stops: nothing is sent, and the event names no peer', () => {
+  test('on tails, mongering stops and the coin event names no peer', () => {
     const node = new NodeHarness({ peers: [a, b, c], settings: { coin: 0 } }).publish('x');
     const first = node.takeRumors()[0]?.to as Peer;
     expect(node.receive(first, vector('Me', 2)).takeRumors()).toEqual([]);
@@ -144,24 +146,24 @@ describe('the coin', () => {
     expect(node.wait(60_000).takeRumors()).toEqual([]);
   });
 
-  test('heads after a timeout too goes to another peer', () => {
+  test('on heads after a timeout, the rumor is sent to another peer', () => {
     const node = new NodeHarness({ peers: [a, b], settings: { coin: 1 } }).publish('x');
     const first = node.takeRumors()[0]?.to as Peer;
     expect(node.wait(1_000).takeRumors()).toMatchObject([{ to: first === a ? b : a }]);
   });
 
-  test('falls on either side about equally often', () => {
+  test('the coin lands on heads about half of the time', () => {
     const node = new NodeHarness({ peers: [a], settings: { sendWindow: 1_000 } });
     for (let id = 1; id <= 1_000; id++) node.publish('x');
     node.takeEvents();
     const coins = node.receive(a, vector('Me', 1_001)).takeEvents('coin');
     const heads = coins.filter((coin) => coin.heads).length;
     expect(coins).toHaveLength(1_000);
-    // Five standard deviations: one seed in a million would fall outside, and the seed is fixed.
+    // Allow five standard deviations. About one seed in a million would fail, and the seed is fixed.
     expect(Math.abs(heads - 500)).toBeLessThan(80);
   });
 
-  test('a rumor dies out: with peers that acknowledge everything at once, each rumor is sent to few of many', () => {
+  test('a node sends each rumor to about two peers on average before it stops mongering', () => {
     const node = new NodeHarness({ peers: peers(50) });
     let sent = 0;
     for (let id = 1; id <= 200; id++) {
@@ -171,7 +173,7 @@ describe('the coin', () => {
         for (const { to } of rumors) node.receive(to, vector('Me', id + 1));
       }
     }
-    // Two on average for each: the first peer, and one more for every heads in a row.
+    // The expected number of sends is two: the first peer, plus one for each consecutive heads.
     expect(sent / 200).toBeGreaterThan(1.6);
     expect(sent / 200).toBeLessThan(2.4);
   });

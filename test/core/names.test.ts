@@ -1,3 +1,5 @@
+// Tests the safe display of untrusted names and the matching of names across Unicode normalization forms.
+
 import { describe, expect, test } from 'vitest';
 import { findSpelling, shownName, shownText } from '../../src/core/protocol/names.js';
 import { rumor } from '../../src/core/protocol/packet.js';
@@ -6,7 +8,7 @@ import { NodeHarness, peer } from './node-harness.js';
 
 const [NFC, NFD] = ['Ren\u00e9', 'Rene\u0301'];
 
-describe('a name is shown', () => {
+describe('displaying names', () => {
   test.each([
     'alice',
     'Алиса',
@@ -20,7 +22,7 @@ describe('a name is shown', () => {
     NFD,
     '👨‍👩‍👧 ❤️',
     'a  b',
-  ])('as it is: %s', (name) => {
+  ])('an unambiguous name is displayed unchanged: %s', (name) => {
     expect(shownName(name)).toBe(name);
   });
 
@@ -38,23 +40,23 @@ describe('a name is shown', () => {
     ['\uff41lice\uff01', '\\uff41lice\\uff01'],
     ['\u212aate', '\\u212aate'],
     ['\u0441\u043e\u0440 2', '\\u0441\\u043e\\u0440 2'],
-  ])('as what it is where it looks like another one: %s', (name, shown) => {
+  ])('invisible and look-alike characters in a name are escaped: %s', (name, shown) => {
     expect(shownName(name)).toBe(shown);
   });
 });
 
-test('a sentence with names in it keeps its letters, whatever alphabets it has', () => {
+test('free text may mix alphabets, and only its invisible characters are escaped', () => {
   expect(shownText('cannot open "данные с диска" of ali\u200bce')).toBe('cannot open "данные с диска" of ali\\u200bce');
 });
 
-describe('a name in another spelling of the same letters', () => {
-  test('is found where there is just one', () => {
+describe('Unicode normalization of names', () => {
+  test('a name matches another normalization form only if the match is unique', () => {
     expect(findSpelling(NFC, ['Rene', NFD])).toBe(NFD);
     expect(findSpelling(NFC, ['Rene'])).toBeUndefined();
     expect(findSpelling('\u1e69', ['s\u0323\u0307', 's\u0307\u0323'])).toBeUndefined();
   });
 
-  test('gets a private message under its own spelling, and the exact one wins', () => {
+  test("a private message uses the destination's normalization form and prefers an exact match", () => {
     const node = new NodeHarness({ peers: [peer(1)] }).receive(peer(1), rumor(NFD, 1, 'x'));
     const send = () => node.run((core) => core.services.sendPrivate('hi', NFC)).entry.destination;
     expect(send()).toBe(NFD);
@@ -62,7 +64,7 @@ describe('a name in another spelling of the same letters', () => {
     expect(send()).toBe(NFC);
   });
 
-  test('is found by a search, whichever way keyword and file have it', () => {
+  test('search keywords match file names in any normalization form', () => {
     expect([
       matchesKeywords(`${NFD}.txt`, [NFC]),
       matchesKeywords(`${NFC}.txt`, [NFD]),

@@ -1,3 +1,5 @@
+// Test harness that runs a single core `Node` with a manual clock and records its packets and events.
+
 import type { DisseminationFactory } from '../../src/core/dissemination/built-in-strategies.js';
 import { Node, type NodeOptions } from '../../src/core/node.js';
 import type { Outbox, Peer } from '../../src/core/protocol/context.js';
@@ -20,14 +22,16 @@ export interface NodeHarnessOptions {
   readonly strategy?: DisseminationFactory;
   readonly seed?: number;
   readonly settings?: Partial<Record<SettingName, number>>;
-  /** Bytes that the node may take. */
+  /** Memory budget of the node, in bytes. */
   readonly memory?: number;
   readonly signing?: NodeOptions['signing'];
   readonly fileHost?: NodeOptions['fileHost'];
   readonly storage?: OpenedLog;
 }
 
-/** Ports 1 to `count` of one host. The same object for the same port, as a host would intern them. */
+/**
+ * Returns peers with ports 1 to `count`. Peers are interned, as in a real host, so they can be compared by identity.
+ */
 export function peers(count: number): readonly Peer[] {
   return Array.from({ length: count }, (_, index) => peer(index + 1));
 }
@@ -41,7 +45,10 @@ export function peer(port: number): Peer {
 
 export const SELF = peer(5_000);
 
-/** `vector('Ann', 3, 'Bob', 2)` is what a node tells that holds Ann 1 and 2 and Bob 1. */
+/**
+ * Builds a Status from pairs of an origin and its next ID. For example, `vector('Ann', 3, 'Bob', 2)` describes a node
+ * that has Ann's rumors 1 and 2 and Bob's rumor 1.
+ */
 export function vector(...entries: readonly (string | number)[]): Status {
   const wants: Want[] = [];
   for (let at = 0; at < entries.length; at += 2) wants.push(want(entries[at] as string, entries[at + 1] as number));
@@ -49,8 +56,10 @@ export function vector(...entries: readonly (string | number)[]): Status {
 }
 
 /**
- * One node of the core, its clock in the hands of the test and everything it says written down. By default it speaks the plain wire
- * and does nothing of its own accord: no anti-entropy, no waiting for a past. It trusts every address.
+ * Runs one node with a manual clock and records all packets and events.
+ *
+ * Extensions, anti-entropy, the ID recovery delay and the amplification limit are disabled by default, so the node acts
+ * only in response to the test.
  */
 export class NodeHarness {
   readonly node: Node;
@@ -91,7 +100,7 @@ export class NodeHarness {
     this.sent = [];
   }
 
-  /** One datagram's worth of step, or several packets in one turn. */
+  /** Delivers one or more packets from a peer in a single event-loop iteration. */
   receive(from: Peer, ...packets: readonly Packet[]): this {
     this.node.at(this.now);
     for (const packet of packets) this.node.receive(packet, from);
@@ -99,7 +108,7 @@ export class NodeHarness {
     return this;
   }
 
-  /** Runs a command as a step. */
+  /** Runs a command in its own event-loop iteration and returns the result. */
   run<T>(command: (node: Node) => T): T {
     const value = command(this.node.at(this.now));
     this.node.endTurn();
@@ -113,7 +122,7 @@ export class NodeHarness {
     return this;
   }
 
-  /** Lets time pass, waking the node whenever it asked to be woken. */
+  /** Advances the clock by `ms` milliseconds and wakes the node at each of its deadlines. */
   wait(ms: number): this {
     const until = this.now + ms;
     for (let due = this.node.nextDeadline; due <= until; due = this.node.nextDeadline) {
@@ -125,14 +134,14 @@ export class NodeHarness {
     return this;
   }
 
-  /** What was sent since the last call, in order. */
+  /** Returns the packets sent since the last call, in order. */
   takeSent(): readonly SentPacket[] {
     const { sent } = this;
     this.sent = [];
     return sent;
   }
 
-  /** Leaves what was sent and told so far out of what is taken next. */
+  /** Discards all packets and events that have been recorded so far. */
   skip(): this {
     this.sent = [];
     this.events = [];
@@ -147,14 +156,14 @@ export class NodeHarness {
     return this.takeSent().flatMap(({ packet, to }) => (packet.kind === 'status' ? [{ status: packet, to }] : []));
   }
 
-  /** Those of one kind, of all that was sent since the last call. */
+  /** Returns the packets of one kind sent since the last call and discards all other packets. */
   takePackets<K extends Packet['kind']>(kind: K): readonly SentPacket<Extract<Packet, { kind: K }>>[] {
     return this.takeSent().filter(
       (sent): sent is SentPacket<Extract<Packet, { kind: K }>> => sent.packet.kind === kind,
     );
   }
 
-  /** Events of these kinds since the last call with any kinds. */
+  /** Returns the events of the given kinds since the last call and discards all other events. */
   takeEvents<K extends EventKind>(...kinds: readonly K[]): readonly Extract<NodeEvent, { kind: K }>[] {
     const { events } = this;
     this.events = [];
@@ -163,7 +172,7 @@ export class NodeHarness {
     );
   }
 
-  /** The log as `origin id text`. */
+  /** The log entries, each formatted as `origin id text`. */
   get log(): readonly string[] {
     const entries: string[] = [];
     for (let at = this.node.log.oldest; at < this.node.log.end; at++) {
@@ -174,27 +183,27 @@ export class NodeHarness {
   }
 }
 
-/** `Ann 1` for a rumor, so that lists of them read well in a failure. */
+/** Formats a rumor as `Ann 1` to make assertion failures readable. */
 export function formatRumor(rumor: Rumor): string {
   return `${rumor.origin} ${rumor.id}`;
 }
 
-/** `Ann 1 to 2` for each rumor that was sent since the last call, with the port of the peer. */
+/** Returns the rumors sent since the last call, formatted as `Ann 1 to 2`, where 2 is the recipient's port. */
 export function rumorsOf(node: NodeHarness): readonly string[] {
   return node.takeRumors().map(({ rumor, to }) => `${formatRumor(rumor)} to ${to.port}`);
 }
 
-/** `Ann 1` for each rumor for which a coin was flipped since the last call. */
+/** Returns the rumors that caused a coin flip since the last call, formatted as `Ann 1`. */
 export function coinsOf(node: NodeHarness): readonly string[] {
   return node.takeEvents('coin').map(({ rumor }) => formatRumor(rumor));
 }
 
-/** Why packets were dropped since the last call. */
+/** Returns the reasons for all packets dropped since the last call. */
 export function dropsOf(node: NodeHarness): readonly string[] {
   return node.takeEvents('dropped').map(({ reason }) => reason);
 }
 
-/** Publishes texts in one turn, and returns the rumors that leave for it. */
+/** Publishes messages in one event-loop iteration and returns the rumors that the node sends. */
 export function publishRumors(node: NodeHarness, ...texts: readonly string[]): Rumor[] {
   node.skip().publish(...texts);
   return node.takeRumors().map((sent) => sent.rumor);

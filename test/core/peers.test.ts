@@ -1,3 +1,5 @@
+// Tests peer discovery, eviction, address validation and the amplification limit (section P of docs/protocol.md).
+
 import { describe, expect, test } from 'vitest';
 import { LIMITS } from '../../src/core/protocol/limits.js';
 import {
@@ -17,7 +19,7 @@ const [a, b, c] = [peer(1), peer(2), peer(3)];
 const addresses = (node: NodeHarness) =>
   node.node.listPeers().map((info) => `${info.peer.port}${info.configured ? ' configured' : ''}`);
 
-test('the source of every valid packet joins the list, behind the configured peers', () => {
+test('the sender of a valid packet is added to the peer list after the configured peers', () => {
   const node = new NodeHarness({ peers: [c] })
     .receive(a, vector())
     .receive(b, rumor('Ann', 1, 'x'))
@@ -26,23 +28,23 @@ test('the source of every valid packet joins the list, behind the configured pee
   expect(node.takeEvents('peer-discovered').map((event) => event.peer)).toEqual([a, b]);
 });
 
-test('a learned peer is a peer: rumors go to it', () => {
+test('a node sends rumors to discovered peers', () => {
   expect(rumorsOf(new NodeHarness().receive(a, vector()).publish('x'))).toEqual(['Me 1 to 1']);
 });
 
-test('a peer named twice is one peer, and our own address is none', () => {
+test("the peer list ignores duplicates and the node's own address", () => {
   const node = new NodeHarness({ peers: [a, SELF, a] });
   expect(node.node.addPeer(SELF)).toBeUndefined();
   expect(addresses(node)).toEqual(['1 configured']);
 });
 
-test('a learned peer that is added is a configured one from then on', () => {
+test('addPeer promotes a discovered peer to a configured peer', () => {
   const node = new NodeHarness({ peers: [c] }).receive(a, vector()).receive(b, vector());
   node.node.addPeer(b);
   expect(addresses(node)).toEqual(['3 configured', '2 configured', '1']);
 });
 
-test('a removed peer is sent nothing more, until it is heard from again', () => {
+test('a removed peer receives nothing and is rediscovered when it sends a packet', () => {
   const node = new NodeHarness({ peers: [a] }).publish('x');
   expect(node.node.removePeer(a)).toBe(true);
   expect(node.node.removePeer(a)).toBe(false);
@@ -51,7 +53,7 @@ test('a removed peer is sent nothing more, until it is heard from again', () => 
   expect(addresses(node.receive(a, vector()))).toEqual(['1']);
 });
 
-test('a full list drops the learned peer that was silent longest; configured ones stay', () => {
+test('a full peer table evicts the discovered peer that has been silent the longest', () => {
   const node = new NodeHarness({ peers: [c] });
   for (let i = 0; i < LIMITS.discoveredPeers; i++) node.receive(peer(10_000 + i), vector()).wait(1);
   node.receive(peer(10_000), vector()).wait(1).receive(a, vector());
@@ -63,7 +65,7 @@ test('a full list drops the learned peer that was silent longest; configured one
   expect(list).toContain('1');
 });
 
-test('the next ones to be dropped are those that are still there, learned and silent', () => {
+test('peers are evicted in order of last activity, skipping promoted and removed peers', () => {
   const node = new NodeHarness({ peers: [c] });
   for (let i = 0; i < LIMITS.discoveredPeers; i++) node.receive(peer(10_000 + i), vector()).wait(1);
   node.receive(a, vector()).wait(1).receive(peer(10_001), vector()).wait(1);
@@ -77,7 +79,7 @@ test('the next ones to be dropped are those that are still there, learned and si
   expect(addresses(node).slice(0, 2)).toEqual(['3 configured', '10002 configured']);
 });
 
-test('a long list knows its peers before and after changes', () => {
+test('a long peer list stays consistent when peers are added and removed', () => {
   const many = Array.from({ length: 200 }, (_, at) => peer(100 + at));
   const node = new NodeHarness({ peers: many }).receive(peer(150), vector()).receive(a, vector());
   expect([node.node.removePeer(peer(160)), node.node.removePeer(peer(160))]).toEqual([true, false]);
@@ -87,7 +89,7 @@ test('a long list knows its peers before and after changes', () => {
   expect(addresses(node)).toEqual([...configured.map((port) => `${port} configured`), '160']);
 });
 
-test('a learned peer that has been silent for many periods is chosen ever more rarely, and a configured one as before', () => {
+test('anti-entropy rarely chooses a discovered peer that has been silent for many periods', () => {
   const settings = { antiEntropy: 1_000, antiEntropyJitter: 0, peerIdlePeriods: 10 };
   const node = new NodeHarness({ peers: [b, c], settings }).receive(a, vector()).skip();
   const toLearned = (ms: number) => {
@@ -99,7 +101,7 @@ test('a learned peer that has been silent for many periods is chosen ever more r
   expect(late / 300).toBeLessThan(0.03);
 });
 
-test('a listing tells when a peer was last heard from and how it writes', () => {
+test("listPeers reports each peer's last receive time and dialect", () => {
   const node = new NodeHarness({ peers: [a, b] }).wait(70).receive(a, vector());
   node.receive(c, { ...vector(), route: '' });
   const facts = node.node.listPeers().map(({ heardAt, dialect }) => [heardAt, dialect]);
@@ -110,27 +112,27 @@ test('a listing tells when a peer was last heard from and how it writes', () => 
   ]);
 });
 
-describe('strangers', () => {
+describe('the amplification limit', () => {
   const [friend, stranger] = [peer(1), peer(2)];
   const bundles = status([], ALL_ORIGINS, Capability.bundles);
 
-  /** An empty Status pays for one of these, and not for two. */
+  /** A payload whose size lets the budget from one empty Status cover one rumor but not two. */
   const TEXT = 'x'.repeat(40);
 
-  /** Holds Ann 1 to 20 from its friend, and knows nobody else. */
+  /** Returns a node with the amplification limit enabled that has received Ann's rumors 1 to 20 from its only peer. */
   function guarded(settings = {}, text = TEXT): NodeHarness {
     const node = new NodeHarness({ peers: [friend], settings: { coin: 0, amplificationLimit: 3, ...settings } });
     node.receive(friend, ...Array.from({ length: 20 }, (_, at) => rumor('Ann', at + 1, text)));
     return node.skip();
   }
 
-  /** The same, a ms after the stranger has sent a rumor of its own. */
+  /** Returns a guarded node 1 ms after the unvalidated peer has sent it a rumor. */
   function introduced(text = 'x'): NodeHarness {
     const node = guarded().receive(stranger, rumor('Zoe', 1, text));
     return node.wait(1).skip();
   }
 
-  /** What goes to the stranger. */
+  /** Returns the rumor label or packet kind of each packet that was sent to the unvalidated peer. */
   function sentTo(node: NodeHarness): readonly string[] {
     return node
       .takeSent()
@@ -139,19 +141,19 @@ describe('strangers', () => {
       );
   }
 
-  describe('an address that has acknowledged nothing', () => {
-    test('gets the first rumor that it lacks at once, and nothing twice', () => {
+  describe('unvalidated peers', () => {
+    test('an unvalidated peer receives its first missing rumor immediately and no retransmissions', () => {
       const node = guarded().receive(stranger, vector());
       expect(sentTo(node)).toEqual(['Ann 1']);
       expect(sentTo(node.wait(60_000))).toEqual([]);
     });
 
-    test('gets what it lacks in a run once it has acknowledged that rumor', () => {
+    test('a peer receives a full window of rumors after it acknowledges the first one', () => {
       const node = guarded().receive(stranger, vector()).wait(1).skip();
       expect(sentTo(node.receive(stranger, vector('Ann', 2)))).toHaveLength(8);
     });
 
-    test('gets one new rumor though its own was only acknowledged, and no second one', () => {
+    test('an unvalidated peer that sent one short rumor receives only one new rumor', () => {
       const node = introduced('here I am');
       const sent = () => sentTo(node).filter((each) => each !== 'status');
       for (let id = 21; id <= 30; id++) node.receive(friend, rumor('Ann', id, TEXT)).wait(1);
@@ -160,7 +162,7 @@ describe('strangers', () => {
     });
 
     test.each([1, 50])(
-      'makes one new text late for others at the most, however much it has sent: %i of them',
+      'each unvalidated peer diverts at most one rumor from real peers, regardless of its budget (%i peers)',
       (strangers) => {
         const node = guarded();
         for (let at = 0; at < strangers; at++) node.receive(peer(10 + at), rumor('Zoe', 1, 'x'.repeat(8_000)));
@@ -173,7 +175,7 @@ describe('strangers', () => {
       },
     );
 
-    test('gets nothing once it had to make room for others, though a rumor of its is still waiting for an earlier one', () => {
+    test('an evicted unvalidated peer receives nothing when its buffered rumor is released', () => {
       const node = guarded().receive(stranger, rumor('Zoe', 2, 'too early'));
       for (let other = 0; other < LIMITS.discoveredPeers; other++) node.receive(peer(10 + other), vector());
       node.skip();
@@ -181,12 +183,12 @@ describe('strangers', () => {
       expect(node.node.nextId('Zoe')).toBe(3);
     });
 
-    test('may acknowledge that rumor after another one has left', () => {
+    test('a peer can validate its address by acknowledging a rumor other than the latest one', () => {
       const node = guarded().receive(stranger, vector()).wait(1).receive(stranger, vector()).wait(1).skip();
       expect(sentTo(node.receive(stranger, vector('Ann', 2))).length).toBeGreaterThan(1);
     });
 
-    test('is not believed when it claims more than it was sent', () => {
+    test('a peer stays unvalidated if it acknowledges rumors that were never sent to it', () => {
       const node = guarded().receive(stranger, vector()).wait(1).skip();
       expect(sentTo(node.receive(stranger, vector('Ann', 15)))).toHaveLength(1);
     });
@@ -194,7 +196,7 @@ describe('strangers', () => {
     test.each([
       [100, 1],
       [1_000, 19],
-    ])('gets a rumor of %i characters when it has answered a Status that shows it: %i times', (characters, times) => {
+    ])('an unvalidated peer receives a %i-character rumor after answering %i probes', (characters, times) => {
       const node = guarded({}, 'x'.repeat(characters));
       const answer = () => sentTo(node.wait(1).receive(stranger, vector()));
       let questions = 0;
@@ -202,13 +204,13 @@ describe('strangers', () => {
       expect(questions).toBe(times);
     });
 
-    test('is shown a new rumor that it may not get yet, so that it can ask for it', () => {
+    test('an unvalidated peer receives a Status instead of a new rumor that exceeds its budget', () => {
       const node = introduced();
       node.receive(friend, rumor('Ann', 21, 'x'.repeat(1_000)));
       expect(node.takeStatuses().filter(({ to }) => to === stranger)).toMatchObject([{ status: vector('Ann', 22) }]);
     });
 
-    test('gets a block whole for each request, as long as there are few of them over all strangers', () => {
+    test('an unvalidated peer receives one file block per request, subject to a shared rate limit', () => {
       const node = introduced();
       const block = dataReply('Ann', 'Zoe', 9, new Uint8Array(32), new Uint8Array(8_192));
       const request = dataRequest('Zoe', 'Ann', 9, new Uint8Array(32));
@@ -220,7 +222,7 @@ describe('strangers', () => {
       expect(blocksFor(1_000)).toBeLessThan(5 * LIMITS.unvalidatedBlockRate);
     });
 
-    test('is acknowledged by as much of the vector as is small', () => {
+    test('the acknowledgment to an unvalidated peer is truncated to fit its budget', () => {
       const node = guarded();
       for (let at = 0; at < 500; at++) node.receive(friend, rumor(`origin ${at}`, 1, 'x'));
       const [answer] = node
@@ -231,7 +233,7 @@ describe('strangers', () => {
       expect(encodedSize(answer?.status ?? vector())).toBeLessThan(50);
     });
 
-    test('may be a reference node: its route rumor takes an id only when it insists', () => {
+    test('a route rumor from an unvalidated peer of unknown dialect is stored only on its fourth arrival', () => {
       const node = guarded().receive(stranger, rumor('Zoe', 1, 'x'));
       const nextIds = Array.from({ length: 4 }, () =>
         node
@@ -242,13 +244,13 @@ describe('strangers', () => {
       expect(nextIds).toEqual([2, 2, 2, 3]);
     });
 
-    test('is trusted once the user names it', () => {
+    test('addPeer lifts the amplification limit for an unvalidated peer', () => {
       const node = guarded().receive(stranger, vector());
       node.run((core) => core.addPeer(stranger));
       expect(sentTo(node.wait(2_000).skip().receive(stranger, vector()))).toHaveLength(8);
     });
 
-    test('cannot have the answers to its requests sent to others', () => {
+    test('an unvalidated peer cannot redirect the replies to its requests to other peers', () => {
       const node = guarded();
       node
         .receive(stranger, searchRequest('Ann', 9, ['*']))
@@ -257,7 +259,7 @@ describe('strangers', () => {
       expect(dropsOf(node)).toEqual(['no-route', 'no-route']);
     });
 
-    test('is served like others once it has acknowledged the rumor that such a request draws', () => {
+    test("a peer's requests are served after it acknowledges the rumor sent in response to its first request", () => {
       const request = searchRequest('Ann', 9, ['*']);
       const node = guarded().receive(stranger, request);
       expect(sentTo(node)).toEqual(['Ann 20']);
@@ -268,8 +270,11 @@ describe('strangers', () => {
     });
   });
 
-  describe('a stranger that reads extensions', () => {
-    /** It is asked for a number when it holds all that there is, and answers. Then: what it gets when it claims to hold nothing. */
+  describe('address challenges', () => {
+    /**
+     * Answers the node's challenge with the result of `answer`, then sends an empty Status. Returns the packets that
+     * the node sends in reply.
+     */
     function sentAfter(answer: (challenge: number) => number): readonly string[] {
       const node = guarded({ extensions: 1 }).receive(stranger, { ...bundles, want: vector('Ann', 21).want });
       const challenge = node.takeStatuses()[0]?.status.challenge ?? 0;
@@ -278,16 +283,16 @@ describe('strangers', () => {
       return sentTo(node.wait(1).skip().receive(stranger, bundles));
     }
 
-    test('is trusted once it has sent back the number that it was asked for', () => {
+    test('a peer is validated when it echoes the challenge', () => {
       expect(sentAfter((challenge) => challenge).filter((sent) => sent !== 'status')).toHaveLength(20);
     });
 
-    test('is not trusted for another number', () => {
+    test('a peer stays unvalidated if it responds with the wrong challenge', () => {
       expect(sentAfter((challenge) => (challenge % 1_000) + 1).length).toBeLessThanOrEqual(3);
     });
   });
 
-  test('a node answers who asks whether it is there', () => {
+  test('a node echoes an address challenge', () => {
     const node = new NodeHarness({ peers: [friend], settings: { extensions: 1 } }).receive(
       friend,
       addressCheck(7, undefined, Capability.bundles),
@@ -296,7 +301,7 @@ describe('strangers', () => {
   });
 });
 
-test('copies are held by neighbors: neither by an address that has acknowledged nothing nor by a peer that was removed', () => {
+test('unvalidated and removed peers do not count as replicas', () => {
   const node = new NodeHarness({ peers: [a], settings: { amplificationLimit: 3 } }).publish('x');
   const { replication } = node.node;
   node.receive(b, vector('Me', 2));

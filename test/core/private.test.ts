@@ -1,3 +1,5 @@
+// Tests sending, receiving and forwarding private messages (section M of docs/protocol.md).
+
 import { describe, expect, test } from 'vitest';
 import { LIMITS } from '../../src/core/protocol/limits.js';
 import { ALL_ORIGINS, Capability, privateMessage, rumor, status } from '../../src/core/protocol/packet.js';
@@ -5,20 +7,20 @@ import { dropsOf, NodeHarness, peer } from './node-harness.js';
 
 const [a, b] = [peer(1), peer(2)];
 
-/** A node that knows the way to Ann over `a`, and to Bob over `b`. */
+/** Returns a node with a route to Ann through `a` and a route to Bob through `b`. */
 function knowing(): NodeHarness {
   const node = new NodeHarness({ peers: [a, b] }).receive(a, rumor('Ann', 1, 'x')).receive(b, rumor('Bob', 1, 'x'));
   return node.skip();
 }
 
-describe('a private message of a client', () => {
-  test('goes to the next hop with one off the hop limit and, in the course form, with id 0', () => {
+describe('sending private messages', () => {
+  test('a private message is sent to the next hop with a decremented hop limit and ID 0', () => {
     const node = knowing();
     node.run((core) => core.services.sendPrivate('hi', 'Ann'));
     expect(node.takeSent()).toEqual([{ packet: privateMessage('Me', 0, 'hi', 'Ann', 9), to: a }]);
   });
 
-  test('is kept in the log, and no id of the node is used', () => {
+  test('a sent private message is logged without consuming a rumor ID', () => {
     const node = knowing();
     const { position, entry } = node.run((core) => core.services.sendPrivate('hi', 'Ann'));
     expect(entry).toEqual({
@@ -34,7 +36,7 @@ describe('a private message of a client', () => {
     expect(node.node.nextId('Me')).toBe(1);
   });
 
-  test('is told of as the client’s, with a route or without', () => {
+  test('sendPrivate emits a client event even if there is no route', () => {
     const node = knowing();
     node.run((core) => core.services.sendPrivate('hi', 'Ann'));
     expect(() => node.run((core) => core.services.sendPrivate('hi', 'Nobody'))).toThrow(
@@ -44,7 +46,7 @@ describe('a private message of a client', () => {
   });
 
   test.each(['Nobody', 'Me', 'x'.repeat(300)])(
-    'to %s, to whom there is no route, is refused and neither sent nor kept',
+    'sendPrivate to %s fails with NO_ROUTE and neither sends nor logs the message',
     (to) => {
       const node = knowing();
       const before = node.node.log.end;
@@ -55,7 +57,7 @@ describe('a private message of a client', () => {
     },
   );
 
-  test.each(['', 'é'.repeat(4_097)])('must have a text that fits, like any other', (text) => {
+  test.each(['', 'é'.repeat(4_097)])('sendPrivate rejects an empty or oversized message', (text) => {
     const node = knowing();
     expect(() => node.run((core) => core.services.sendPrivate(text, 'Ann'))).toThrow(
       expect.objectContaining({ code: expect.stringMatching('TEXT') as string }),
@@ -64,8 +66,8 @@ describe('a private message of a client', () => {
   });
 });
 
-describe('a private message for this node', () => {
-  test('is told of once with the hops left and kept with the peer that delivered it', () => {
+describe('receiving private messages', () => {
+  test('a received private message emits one event and is logged with the peer that delivered it', () => {
     const node = knowing().receive(b, privateMessage('Ann', 0, 'hi', 'Me', 0));
     expect(node.takeEvents('private')).toEqual([
       { kind: 'private', message: privateMessage('Ann', 0, 'hi', 'Me', 0), from: b },
@@ -80,12 +82,12 @@ describe('a private message for this node', () => {
     expect(node.takeSent()).toEqual([]);
   });
 
-  test('with id 0 is taken as often as it comes: nothing tells a copy from a second one', () => {
+  test('private messages with ID 0 are not deduplicated', () => {
     const message = privateMessage('Ann', 0, 'hi', 'Me', 5);
     expect(knowing().receive(a, message, message).takeEvents('private')).toHaveLength(2);
   });
 
-  test('with another id is taken once, and what comes again is counted as a copy', () => {
+  test('private messages with a nonzero ID are deduplicated by origin, ID and text', () => {
     const node = knowing()
       .receive(a, privateMessage('Ann', 7, 'hi', 'Me', 5))
       .receive(b, privateMessage('Ann', 7, 'hi', 'Me', 3));
@@ -101,7 +103,7 @@ describe('a private message for this node', () => {
     expect(told).toEqual(['Ann 7', 'duplicate', 'Ann 8', 'Bob 7', 'Ann 7']);
   });
 
-  test('leaves no more behind than the bound for ids', () => {
+  test('the deduplication cache for private messages evicts its oldest ID when it is full', () => {
     const node = knowing();
     for (let id = 1; id <= LIMITS.privateMessageIds + 1; id++)
       node.receive(a, privateMessage('Ann', id, 'hi', 'Me', 5));
@@ -111,8 +113,8 @@ describe('a private message for this node', () => {
   });
 });
 
-describe('a private message for another node', () => {
-  test('is passed on to its next hop with one less, and is not kept', () => {
+describe('forwarding private messages', () => {
+  test('a private message for another node is forwarded with a decremented hop limit and is not logged', () => {
     const node = knowing();
     const before = node.node.log.end;
     expect(node.receive(a, privateMessage('Ann', 0, 'hi', 'Bob', 4)).takeSent()).toEqual([
@@ -122,7 +124,7 @@ describe('a private message for another node', () => {
     expect(node.takeEvents('private')).toEqual([]);
   });
 
-  test('at its last hop goes on with 0; with 0 it is dropped and counted, and never becomes 4,294,967,295', () => {
+  test('forwarding caps the hop limit and drops a private message whose hop limit is 0', () => {
     const node = knowing().receive(
       a,
       ...[2 ** 32 - 1, 1, 0].map((hops) => privateMessage('Ann', 0, 'hi', 'Bob', hops)),
@@ -131,13 +133,13 @@ describe('a private message for another node', () => {
     expect(dropsOf(node)).toEqual(['hop-limit']);
   });
 
-  test('to whom there is no route is dropped and counted', () => {
+  test('a private message for an unknown destination is dropped with reason no-route', () => {
     const node = knowing().receive(a, privateMessage('Ann', 0, 'hi', 'Nobody', 5));
     expect(node.takeSent()).toEqual([]);
     expect(dropsOf(node)).toEqual(['no-route']);
   });
 
-  test('keeps its id only where the next hop announces that it tells copies by it', () => {
+  test('a forwarded private message keeps its ID only if the next hop supports deduplication', () => {
     const node = new NodeHarness({ peers: [a, b], settings: { extensions: 1 } })
       .receive(b, status([], ALL_ORIGINS, Capability.bundles))
       .receive(b, rumor('Bob', 1, 'x'))
@@ -153,7 +155,7 @@ describe('a private message for another node', () => {
   });
 
   test.each([privateMessage('', 0, 'hi', 'Bob', 5), privateMessage('Ann', 0, 'hi', '', 5)])(
-    'without a name is none: %j',
+    'a private message with an empty origin or destination is dropped: %j',
     (message) => {
       const node = knowing().receive(a, message);
       expect(node.takeSent()).toEqual([]);
@@ -162,7 +164,7 @@ describe('a private message for another node', () => {
   );
 });
 
-test('a private message of a client has an id of its own among nodes that tell copies by it', () => {
+test('each private message gets a distinct nonzero ID if the next hop supports deduplication', () => {
   const node = new NodeHarness({ peers: [a], settings: { extensions: 1 } })
     .receive(a, status([], ALL_ORIGINS, Capability.bundles))
     .receive(a, rumor('Ann', 1, 'x'));
@@ -173,7 +175,7 @@ test('a private message of a client has an id of its own among nodes that tell c
   expect(ids).not.toContain(0);
 });
 
-test('a node in simple mode has no routes', () => {
+test('sendPrivate fails with NO_ROUTE in simple mode', () => {
   const node = new NodeHarness({ peers: [a], simple: true });
   expect(() => node.run((core) => core.services.sendPrivate('hi', 'Ann'))).toThrow(
     expect.objectContaining({ code: 'NO_ROUTE' }),

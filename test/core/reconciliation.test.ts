@@ -1,3 +1,5 @@
+// Tests range-based reconciliation of large version vectors (X18 to X20 in docs/protocol.md).
+
 import { describe, expect, test } from 'vitest';
 import { VectorSums } from '../../src/core/dissemination/anti-entropy.js';
 import type { Peer } from '../../src/core/protocol/context.js';
@@ -20,7 +22,10 @@ const [a, b, source] = [peer(1), peer(2), peer(3)];
 const NAMES = Array.from({ length: 5_000 }, (_, at) => `origin-${at}`);
 const SETTINGS = { coin: 0, extensions: 1, ackDelay: 0, antiEntropyJitter: 0 } as const;
 
-/** Holds a rumor of each origin and more, and knows that its peer reads fingerprints. */
+/**
+ * Returns a node that has one rumor from each origin in `names`, plus the rumors in `more`. Its only peer, `other`,
+ * supports fingerprints.
+ */
 function holding(names: readonly string[], other: Peer, ...more: readonly Rumor[]): NodeHarness {
   const node = new NodeHarness({ peers: [source], settings: { ...SETTINGS, antiEntropy: other === b ? 1_000 : 0 } });
   node.receive(source, ...names.map((name) => rumor(name, 1, 'x')), ...more);
@@ -29,7 +34,10 @@ function holding(names: readonly string[], other: Peer, ...more: readonly Rumor[
   return node.receive(other, status([], LISTED_ORIGINS, Capability.bundles)).skip();
 }
 
-/** The first node sends its vector, the other one none of its own accord, and the two go on until they are silent. Returns what they sent. */
+/**
+ * Runs one anti-entropy round of `first` and relays packets between the two nodes until both are idle. Returns the
+ * total number of packets and bytes.
+ */
 function exchange(first: NodeHarness, second: NodeHarness) {
   const sent = { packets: 0, bytes: 0 };
   first.wait(first.node.nextAntiEntropy - first.now);
@@ -44,8 +52,8 @@ function exchange(first: NodeHarness, second: NodeHarness) {
   return sent;
 }
 
-describe('two nodes that know five thousand origins', () => {
-  test('see by a packet of thirty bytes that they are in sync', () => {
+describe('reconciliation of 5,000 origins', () => {
+  test('two nodes with equal version vectors confirm that they are in sync with one 30-byte packet', () => {
     const [first, second] = [holding(NAMES, b), holding(NAMES.toReversed(), a)];
     const sent = exchange(first, second);
     expect(sent.packets).toBe(1);
@@ -54,9 +62,9 @@ describe('two nodes that know five thousand origins', () => {
   });
 
   test.each([
-    ['the one that asks', 0],
-    ['the one that is asked', 1],
-  ])('find the only rumor that %s lacks in a few packets', (_, lacking) => {
+    ['the initiator', 0],
+    ['the responder', 1],
+  ])('reconciliation finds the one rumor that %s is missing within eight packets', (_, lacking) => {
     const most = NAMES.filter((name) => name !== 'origin-4711');
     const nodes = [holding(lacking === 0 ? most : NAMES, b), holding(lacking === 1 ? most : NAMES, a)] as const;
     const sent = exchange(...nodes);
@@ -65,13 +73,13 @@ describe('two nodes that know five thousand origins', () => {
     expect(sent.bytes).toBeLessThan(2_500);
   });
 
-  test('find the only origin that has gone on', () => {
+  test('reconciliation finds the one origin that has a newer rumor', () => {
     const nodes = [holding(NAMES, b, rumor('origin-0', 2, 'news')), holding(NAMES, a)] as const;
     exchange(...nodes);
     expect(nodes[1].log.at(-1)).toBe('origin-0 2 news');
   });
 
-  test('send one another no rumors when they meet for the first time', () => {
+  test('two nodes with equal version vectors exchange no rumors on first contact', () => {
     const [first, second] = [holding(NAMES, b), holding(NAMES, a)];
     for (const [node, other] of [
       [first, b],
@@ -86,7 +94,7 @@ describe('two nodes that know five thousand origins', () => {
     expect(second.receive(a, ...sent).takeRumors()).toEqual([]);
   });
 
-  test('send another fingerprint each period, so that nobody can choose names that hide a difference', () => {
+  test('each anti-entropy period uses a new salt, so crafted names cannot hide a difference', () => {
     const node = holding(NAMES, b);
     const sent = node.wait(20_000).takeStatuses();
     expect(new Set(sent.map(({ status: { fingerprints } }) => fingerprints?.salt)).size).toBe(sent.length);
@@ -96,14 +104,14 @@ describe('two nodes that know five thousand origins', () => {
   });
 });
 
-test('a small vector is sent whole', () => {
+test('a small version vector is sent in full instead of as a fingerprint', () => {
   const [{ status: sent } = { status: undefined }] = holding(NAMES.slice(0, 50), b).wait(1_000).takeStatuses();
   expect(sent?.want).toHaveLength(50);
   expect(sent?.fingerprints).toBeUndefined();
 });
 
-describe('fingerprints that are false', () => {
-  /** Ranges of fifty origins, each with a wrong fingerprint. */
+describe('forged fingerprints', () => {
+  /** Builds ranges of 50 origins, each with an incorrect fingerprint. */
   const lies = (salt: number): Fingerprints => {
     const sorted = NAMES.toSorted();
     const ends = sorted.filter((_, at) => at % 50 === 49);
@@ -112,7 +120,7 @@ describe('fingerprints that are false', () => {
   const bytesTo = (node: NodeHarness): number =>
     node.takeSent().reduce((sum, { packet }) => sum + encodedSize(packet), 0);
 
-  test('draw no more in a period than two parts of a vector', () => {
+  test("replies to forged fingerprints are limited by the peer's budget per period", () => {
     const node = holding(NAMES, b);
     for (let salt = 0; salt < 100; salt++) node.receive(b, fingerprintStatus(lies(salt), Capability.bundles));
     const part = DEFAULT_SETTINGS.maxStatusPartBytes;
@@ -121,7 +129,7 @@ describe('fingerprints that are false', () => {
     expect(bytesTo(node)).toBe(0);
   });
 
-  test('do not keep one range for ever from being looked at: each has its turn', () => {
+  test('every differing range is eventually answered despite the reply budget', () => {
     const node = holding(NAMES, b);
     const listed = new Set<string>();
     for (let period = 0; period < 100; period++) {
@@ -132,16 +140,17 @@ describe('fingerprints that are false', () => {
     expect(listed.size).toBe(NAMES.length);
   });
 
-  test('draw nothing to an address that is not validated', () => {
+  test('fingerprints from an unvalidated peer trigger only an address challenge', () => {
     const node = new NodeHarness({ settings: { ...SETTINGS, amplificationLimit: 3 } });
     node.receive(source, ...NAMES.slice(0, 1_000).map((name) => rumor(name, 1, 'x'))).skip();
     node.receive(b, fingerprintStatus(lies(1), Capability.bundles));
     const [answer, ...more] = node.takeSent();
     expect(more).toEqual([]);
-    expect(answer?.packet).toMatchObject({ kind: 'status', want: [], fingerprints: undefined }); // it is asked for its address
+    // The only reply is an address challenge.
+    expect(answer?.packet).toMatchObject({ kind: 'status', want: [], fingerprints: undefined });
   });
 
-  test('are compared for a peer some thirty times a period, and for an address that is not validated never: each new salt costs hashes', () => {
+  test('fingerprints are compared at most 32 times per period for a peer, and never for an unvalidated peer', () => {
     const compared = (settings: { readonly amplificationLimit: number }, time = 0) => {
       const node = new NodeHarness({ settings: { ...SETTINGS, ...settings } })
         .receive(source, rumor('Ann', 1, 'x'))
@@ -166,7 +175,7 @@ describe('fingerprints that are false', () => {
     expect(compared({ amplificationLimit: 3 })).toBe(0);
   });
 
-  test('with bounds longer than names are dropped: answers repeat them', () => {
+  test('a fingerprint range whose bounds exceed the maximum name length is dropped', () => {
     const node = holding(NAMES, b);
     const ranges = [{ after: '', upTo: 'x'.repeat(LIMITS.nameBytes + 1), fingerprint: 1 }];
     node.receive(b, fingerprintStatus({ salt: 1, ranges }, Capability.bundles));

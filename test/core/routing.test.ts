@@ -1,3 +1,5 @@
+// Tests the routing table, return routes and route rumors (section R of docs/protocol.md).
+
 import { describe, expect, test } from 'vitest';
 import { LIMITS } from '../../src/core/protocol/limits.js';
 import {
@@ -14,19 +16,19 @@ const [a, b] = [peer(1), peer(2)];
 const routes = (harness: NodeHarness) =>
   harness.node.routes.list().map(({ destination, nextHop, id }) => [destination, nextHop, id]);
 
-describe('the routing table', () => {
-  test('names the neighbor that delivered the newest rumor of an origin, with or without a text', () => {
+describe('RoutingTable', () => {
+  test("the next hop is the neighbor that delivered the origin's newest message or route rumor", () => {
     const node = new NodeHarness().receive(a, rumor('Ann', 1, 'x'));
     expect(routes(node)).toEqual([['Ann', a, 1]]);
     expect(routes(node.receive(b, rumor('Ann', 2, '')))).toEqual([['Ann', b, 2]]);
   });
 
-  test('keeps an entry when the same rumor or an older one comes by another way', () => {
+  test('a duplicate or older rumor from another neighbor does not change the route', () => {
     const node = new NodeHarness().receive(a, rumor('Ann', 1, 'x'), rumor('Ann', 2, 'y'));
     expect(routes(node.receive(b, rumor('Ann', 2, 'y'), rumor('Ann', 1, 'x')))).toEqual([['Ann', a, 2]]);
   });
 
-  test('goes by a newer rumor only once the earlier ones have come: an id far ahead is easily forged', () => {
+  test('an out-of-order rumor updates the route only after the gap is filled', () => {
     const node = new NodeHarness()
       .receive(a, rumor('Ann', 1, 'x'))
       .receive(b, rumor('Ann', 3, 'z'), rumor('Ann', 1_000, 'forged'));
@@ -37,18 +39,18 @@ describe('the routing table', () => {
     expect(node.log).toHaveLength(3);
   });
 
-  test('does not go by what was refused: too far ahead, or another text under a known id', () => {
+  test('a rejected rumor does not change the route', () => {
     const node = new NodeHarness().receive(a, rumor('Ann', 1, 'x'));
     expect(routes(node.receive(b, rumor('Ann', 5_000, 'far'), rumor('Ann', 1, 'other')))).toEqual([['Ann', a, 1]]);
   });
 
-  test('has no entry for its own name, though its own rumors come back', () => {
+  test('a node never adds a route to itself', () => {
     expect(
       routes(new NodeHarness({ name: 'Me' }).publish('x').receive(a, rumor('Me', 1, 'x'), rumor('Me', 2, 'old life'))),
     ).toEqual([]);
   });
 
-  test('knows no way through a peer that was removed', () => {
+  test('a route through a removed peer is unusable until the peer is rediscovered', () => {
     const node = new NodeHarness().receive(a, rumor('Ann', 1, 'x'));
     node.node.removePeer(a);
     expect(routes(node)).toEqual([]);
@@ -56,7 +58,7 @@ describe('the routing table', () => {
     expect(node.receive(a, vector()).node.routes.nextHop('Ann')).toBe(a);
   });
 
-  test('tells of each newer rumor once, between the rumor and its spreading', () => {
+  test('a new rumor emits one route event between the rumor and mongering events', () => {
     const node = new NodeHarness({ peers: [a, b] }).receive(a, rumor('Ann', 1, 'x')).receive(b, rumor('Ann', 1, 'x'));
     expect(node.takeEvents('rumor', 'route', 'mongering').map(({ kind }) => kind)).toEqual([
       'rumor',
@@ -67,7 +69,7 @@ describe('the routing table', () => {
   });
 });
 
-describe('the way back to a node that has published nothing', () => {
+describe('return routes', () => {
   const c = peer(3);
   const request = searchRequest('Ann', 1, ['x']);
 
@@ -78,38 +80,38 @@ describe('the way back to a node that has published nothing', () => {
     dataRequest('Ann', 'Me', 5, new Uint8Array(32)),
     dataReply('Ann', 'Bob', 5, new Uint8Array(32), new Uint8Array(1)),
     searchReply('Ann', 'Me', 5, []),
-  ])('is shown by its $kind', (packet) => {
+  ])('a packet of kind $kind creates a return route to its origin', (packet) => {
     const node = new NodeHarness().receive(a, packet);
     expect(routes(node)).toEqual([['Ann', a, 0]]);
     node.skip().run(({ services }) => services.sendPrivate('hello', 'Ann'));
     expect(node.takePackets('private').map(({ to }) => to)).toEqual([a]);
   });
 
-  test('is not diverted by a packet that comes by another neighbor while it is in use', () => {
+  test('a packet from another neighbor replaces a return route only after the route has been idle', () => {
     const node = new NodeHarness().receive(a, request).wait(9_000).receive(a, request).wait(9_000);
     expect(routes(node.receive(b, request))).toEqual([['Ann', a, 0]]);
     expect(routes(node.wait(1_001).receive(b, request))).toEqual([['Ann', b, 0]]);
   });
 
-  test('gives way to its first rumor, and never takes the place of one', () => {
+  test('a route from a rumor replaces a return route and is never replaced by one', () => {
     const node = new NodeHarness().receive(a, request).receive(b, rumor('Ann', 1, ''));
     expect(routes(node.wait(60_000).receive(c, request))).toEqual([['Ann', b, 1]]);
   });
 
-  test('does not lead through a peer that was removed, and another neighbor may show it at once', () => {
+  test('a return route through a removed peer can be replaced immediately', () => {
     const node = new NodeHarness().receive(a, request);
     node.node.removePeer(a);
     expect(routes(node)).toEqual([]);
     expect(routes(node.receive(b, request))).toEqual([['Ann', b, 0]]);
   });
 
-  test('is none to oneself', () => {
+  test('a node never adds a return route to itself', () => {
     expect(
       routes(new NodeHarness().receive(a, searchRequest('Me', 3, ['x']), privateMessage('Me', 0, 'hi', 'Bob', 5))),
     ).toEqual([]);
   });
 
-  test('is remembered for a bounded number of nodes', () => {
+  test('the oldest return route is evicted when the limit is reached', () => {
     const node = new NodeHarness();
     for (let count = 0; count <= LIMITS.returnRoutes; count++) node.receive(a, searchRequest(`n${count}`, 1, ['x']));
     expect(routes(node)).toHaveLength(LIMITS.returnRoutes);
@@ -117,14 +119,14 @@ describe('the way back to a node that has published nothing', () => {
   });
 });
 
-describe("a reference node's route rumor", () => {
+describe('route rumors from a reference node', () => {
   const heard = () => new NodeHarness({ peers: [a, b] }).receive(a, { ...vector(), route: '' });
 
-  test('sets the route though nothing else of that node has come', () => {
+  test("a reference node's route rumor creates a route to an unknown origin", () => {
     expect(routes(heard().receive(a, rumor('Ref', 1, '')))).toEqual([['Ref', a, 1]]);
   });
 
-  test('is older than the text under its id, and newer than the text before', () => {
+  test("a reference node's route rumor ranks between the previous message and the message with the same ID", () => {
     const node = heard()
       .receive(a, rumor('Ref', 1, ''))
       .receive(b, rumor('Ref', 1, 'x'));
@@ -132,7 +134,7 @@ describe("a reference node's route rumor", () => {
     expect(routes(node.receive(a, rumor('Ref', 2, '')))).toEqual([['Ref', a, 2]]);
   });
 
-  test('keeps the route when it comes again by another neighbor, or after a newer one', () => {
+  test('a duplicate or outdated route rumor from a reference node does not change the route', () => {
     const node = heard()
       .receive(b, { ...vector(), route: '' })
       .receive(a, rumor('Ref', 1, ''));
@@ -140,29 +142,29 @@ describe("a reference node's route rumor", () => {
     expect(routes(node.receive(a, rumor('Ref', 1, 'x')).receive(b, rumor('Ref', 1, '')))).toEqual([['Ref', a, 1]]);
   });
 
-  test('is not believed with an id far above what has come', () => {
+  test("a reference node's route rumor is ignored if its ID is above the origin's next ID", () => {
     const node = heard().receive(b, rumor('Ref', 1, 'x'));
     expect(routes(node.receive(a, rumor('Ref', 3, ''), rumor('Ref', 4_000_000_000, '')))).toEqual([['Ref', b, 1]]);
   });
 });
 
-describe('route rumors', () => {
+describe('publishing route rumors', () => {
   const own = (harness: NodeHarness) =>
     harness.takeRumors().map(({ rumor: { origin, id, text } }) => `${origin} ${id} ${text}`);
 
-  test('are not sent unless there is a period for them: the first message has id 1', () => {
+  test('route rumors are disabled by default, so the first message has ID 1', () => {
     const node = new NodeHarness({ peers: [a] }).receive(a, vector()).wait(100_000);
     expect(own(node)).toEqual([]);
     expect(node.publish('x').node.nextId('Me')).toBe(2);
   });
 
-  test('begin at the start with id 1, also without a peer, and are no messages', () => {
+  test('a node publishes route rumor 1 at startup even without peers and does not log it', () => {
     const node = new NodeHarness({ settings: { routeRumorInterval: 5_000 } });
     expect(node.node.nextId('Me')).toBe(2);
     expect(node.publish('x').log).toEqual(['Me 2 x']);
   });
 
-  test('go on a period after a peer was first heard from, and then every period', () => {
+  test('periodic route rumors start one interval after the first packet from a peer', () => {
     const node = new NodeHarness({ peers: [a], settings: { routeRumorInterval: 5_000, coin: 0 } }).wait(20_000);
     expect(node.node.nextId('Me')).toBe(2);
     node.receive(a, vector('Me', 2)).wait(1_000).receive(b, vector('Me', 2));
@@ -172,7 +174,7 @@ describe('route rumors', () => {
     expect(node.wait(1).node.nextId('Me')).toBe(4);
   });
 
-  test('wait with the first id for a word of the configured peers, and go on above an earlier incarnation', () => {
+  test('the first route rumor waits for ID recovery and continues after the IDs of a previous run', () => {
     const node = new NodeHarness({ peers: [a], settings: { routeRumorInterval: 5_000, idRecoveryTimeout: 200 } });
     expect(node.node.isSettled).toBe(false);
     node.receive(a, vector('Me', 3)).receive(a, rumor('Me', 1, 'earlier'), rumor('Me', 2, ''));
@@ -181,12 +183,12 @@ describe('route rumors', () => {
     expect(node.node.nextId('Me')).toBe(4);
   });
 
-  test('are not sent in simple mode', () => {
+  test('a node in simple mode sends no route rumors', () => {
     const node = new NodeHarness({ peers: [a], simple: true, settings: { routeRumorInterval: 1_000 } }).wait(10_000);
     expect(node.takeSent()).toEqual([]);
   });
 
-  test('take no place in the log however long they go on', () => {
+  test('route rumors take up no space in the log', () => {
     const node = new NodeHarness({ settings: { routeRumorInterval: 10 } }).receive(a, vector()).wait(100_000);
     expect(node.node.nextId('Me')).toBe(10_002);
     expect(node.node.log.end).toBe(0);

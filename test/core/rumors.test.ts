@@ -1,3 +1,5 @@
+// Tests rumor storage: ID order, the reorder buffer, log eviction and the limits on origins.
+
 import { describe, expect, test } from 'vitest';
 import { LIMITS } from '../../src/core/protocol/limits.js';
 import { ALL_ORIGINS, Capability, rumor, status } from '../../src/core/protocol/packet.js';
@@ -8,17 +10,17 @@ import { rumorEntry } from './saved-log.js';
 
 const [a, b, c] = [peer(1), peer(2), peer(3)];
 
-describe('own rumors', () => {
-  test('have the ids 1, 2, 3 and stand in the log in that order', () => {
+describe('publishing rumors', () => {
+  test('published rumors get consecutive IDs from 1 and are logged in order', () => {
     const node = new NodeHarness().publish('x', 'y', 'z');
     expect(node.log).toEqual(['Me 1 x', 'Me 2 y', 'Me 3 z']);
     expect(node.node.vector()).toEqual([{ identifier: 'Me', nextId: 4 }]);
   });
 
   test.each([
-    ['an empty text', ''],
-    ['a text of more bytes than a message holds', 'é'.repeat(LIMITS.messageBytes / 2 + 1)],
-  ])('%s is refused and changes nothing', (_what, text) => {
+    ['an empty message', ''],
+    ['an oversized message', 'é'.repeat(LIMITS.messageBytes / 2 + 1)],
+  ])('publish rejects %s without changing any state', (_what, text) => {
     const node = new NodeHarness({ peers: [a] });
     expect(() => node.publish(text)).toThrow(/text/);
     expect(node.log).toEqual([]);
@@ -26,13 +28,13 @@ describe('own rumors', () => {
     expect(node.takeSent()).toEqual([]);
   });
 
-  test('a text of just as many bytes as a message holds is taken', () => {
+  test('publish accepts a message of exactly the maximum size', () => {
     expect(new NodeHarness().publish('é'.repeat(LIMITS.messageBytes / 2)).log).toHaveLength(1);
   });
 });
 
-describe('rumors of others', () => {
-  test('the next of its origin is stored, with the peer that brought it', () => {
+describe('receiving rumors', () => {
+  test("an origin's next rumor is stored with the peer that delivered it", () => {
     const node = new NodeHarness().receive(a, rumor('Ann', 1, 'x'));
     expect(node.log).toEqual(['Ann 1 x']);
     expect(node.node.log.at(0).receivedFrom).toBe(a);
@@ -40,13 +42,13 @@ describe('rumors of others', () => {
     expect(node.node.nextId('Ann')).toBe(2);
   });
 
-  test('one that is known already is told as old and stored no second time', () => {
+  test('a duplicate rumor is reported as not new and is stored only once', () => {
     const node = new NodeHarness().receive(a, rumor('Ann', 1, 'x')).receive(b, rumor('Ann', 1, 'x'));
     expect(node.takeEvents('rumor').map(({ isNew }) => isNew)).toEqual([true, false]);
     expect(node.log).toEqual(['Ann 1 x']);
   });
 
-  test('one that is not the next of its origin is not stored and moves no id', () => {
+  test('an out-of-order rumor is not logged and does not advance the version vector', () => {
     const node = new NodeHarness().receive(a, rumor('Ann', 2, 'y'), rumor('Bob', 3, 'z'));
     expect(node.log).toEqual([]);
     expect(node.node.nextId('Ann')).toBe(1);
@@ -54,7 +56,7 @@ describe('rumors of others', () => {
     expect(node.takeEvents('rumor').map(({ isNew }) => isNew)).toEqual([false, false]);
   });
 
-  test('held ones enter in order as soon as the gap is filled', () => {
+  test('buffered rumors are logged in order as soon as the gap is filled', () => {
     const node = new NodeHarness()
       .receive(a, rumor('Ann', 3, 'z'))
       .receive(b, rumor('Ann', 2, 'y'))
@@ -63,21 +65,21 @@ describe('rumors of others', () => {
     expect(node.node.log.at(1).receivedFrom).toBe(b);
   });
 
-  test('the vector lists origins in the order of their first appearance', () => {
+  test('the version vector lists origins in order of first appearance', () => {
     const node = new NodeHarness()
       .receive(a, rumor('Zoe', 1, 'x'))
       .receive(a, rumor('Ann', 1, 'x'), rumor('Zoe', 2, 'y'));
     expect(node.node.vector()).toEqual(vector('Zoe', 3, 'Ann', 2).want);
   });
 
-  test('the same id with another text: the first is kept, the collision is told', () => {
+  test('a rumor with a known ID and a different payload emits a collision and does not replace the original', () => {
     const node = new NodeHarness().receive(a, rumor('Ann', 1, 'first')).receive(b, rumor('Ann', 1, 'second'));
     expect(node.log).toEqual(['Ann 1 first']);
     expect(node.takeEvents('collision')).toMatchObject([{ from: b, rumor: { text: 'second' } }]);
     expect(node.receive(b, rumor('Ann', 1, 'first')).takeEvents('collision')).toEqual([]);
   });
 
-  test('id 0, an id that no Status could count and a name that is none are dropped, and the sender is no neighbor for it', () => {
+  test('a rumor with an invalid ID or origin is dropped, and its sender is not added as a peer', () => {
     const none = [
       rumor('Ann', 0, 'x'),
       rumor('Ann', 2 ** 32 - 1, 'x'),
@@ -90,12 +92,12 @@ describe('rumors of others', () => {
     expect(node.takeSent()).toEqual([]);
   });
 
-  test('an id far above the next is dropped and not held', () => {
+  test('a rumor beyond the reorder window is dropped', () => {
     const node = new NodeHarness().receive(a, rumor('Ann', LIMITS.reorderWindow + 2, 'x'));
     expect(dropsOf(node)).toEqual(['out-of-window']);
   });
 
-  test('what is held is bounded: the longest held goes first', () => {
+  test('the reorder buffer evicts its oldest rumor when it reaches its count limit', () => {
     const node = new NodeHarness();
     node.receive(a, rumor('Old', 2, 'late'));
     for (let at = 0; at < LIMITS.bufferedRumors; at++)
@@ -107,13 +109,13 @@ describe('rumors of others', () => {
 });
 
 describe('route rumors', () => {
-  test('hold their id, are counted in Status and are not in the log', () => {
+  test('a route rumor consumes an ID but is not logged', () => {
     const node = new NodeHarness().receive(a, rumor('Ann', 1, ''), rumor('Ann', 2, 'x'));
     expect(node.log).toEqual(['Ann 2 x']);
     expect(node.node.nextId('Ann')).toBe(3);
   });
 
-  test('a text that comes under the id of one replaces it, as a new entry of the log', () => {
+  test('a message with the ID of a stored route rumor replaces it and is logged', () => {
     const node = new NodeHarness().receive(a, rumor('Ann', 1, ''), rumor('Ann', 1, 'x'));
     expect(node.log).toEqual(['Ann 1 x']);
     expect(node.takeEvents('rumor').map(({ isNew }) => isNew)).toEqual([true, true]);
@@ -123,21 +125,21 @@ describe('route rumors', () => {
 
 const signed = (signature: number) => rumor('Ann', 2, 'hello', Uint8Array.of(signature));
 
-test('a rumor that comes again keeps its first sender, and waits for another second', () => {
+test('a duplicate of a buffered rumor renews its timeout and keeps the original sender', () => {
   const buffer = new ReorderBuffer(1_000);
   buffer.put(signed(1), a, 0);
   buffer.put(signed(1), b, 900);
   expect(buffer.take('Ann', 2, 1_800)).toMatchObject({ from: a });
 });
 
-test('one that has waited for longer is dropped', () => {
+test('a buffered rumor expires after one second', () => {
   const buffer = new ReorderBuffer(1_000);
   buffer.put(signed(1), a, 0);
   expect(buffer.take('Ann', 2, 1_001)).toBeUndefined();
   expect(buffer.size).toBe(0);
 });
 
-test('an origin that has started again and gives an id to the same text signs it anew: the newer rumor waits', () => {
+test('a buffered rumor is replaced by a copy with the same ID and a new signature', () => {
   const buffer = new ReorderBuffer(1_000);
   buffer.put(signed(1), a, 0);
   buffer.put(signed(2), b, 10);
@@ -147,8 +149,8 @@ test('an origin that has started again and gives an id to the same text signs it
 const LARGE = 'x'.repeat(65_000);
 const bundles = status([], ALL_ORIGINS, Capability.bundles);
 
-describe('the log', () => {
-  test('forgets the oldest when its texts take too much, and says what it forgot', () => {
+describe('log eviction', () => {
+  test('the log evicts and reports its oldest entries when it exceeds its byte limit', () => {
     const gone: number[] = [];
     const log = new Log(1_000, 100, { onForgotten: ({ id }) => gone.push(id) });
     for (let id = 0; id < 10; id++) log.append(rumorEntry('Ann', id, 'x'.repeat(30)));
@@ -156,7 +158,7 @@ describe('the log', () => {
     expect(gone).toEqual([0, 1, 2, 3, 4, 5, 6]);
   });
 
-  test('keeps the last entry, however large', () => {
+  test('the log keeps its newest entry even if that entry exceeds the byte limit', () => {
     const log = new Log(1_000, 100);
     log.append(rumorEntry('Ann', 0, 'x'));
     log.append(rumorEntry('Ann', 1, LARGE));
@@ -164,13 +166,13 @@ describe('the log', () => {
     expect(log.oldest).toBe(1);
   });
 
-  test('counts what is kept of a rumor beside its text', () => {
+  test("a rumor's raw bytes count toward the byte limit of the log", () => {
     const node = new NodeHarness({ memory: 8_000_000 });
     for (let id = 1; id <= 30; id++) node.receive(a, rumor('Ann', id, 'x', new Uint8Array(60_000)));
     expect(node.node.log.end - node.node.log.oldest).toBe(16);
   });
 
-  test('what has left it is not sent any more, what it holds is', () => {
+  test('a node serves the rumors in its log but not the evicted ones', () => {
     const node = new NodeHarness({ peers: [b], settings: { coin: 0 }, memory: 8_000_000 });
     const count = 30;
     for (let id = 1; id <= count; id++) node.receive(b, rumor('Ann', id, LARGE));
@@ -181,7 +183,7 @@ describe('the log', () => {
   });
 });
 
-test('what is held out of order is bounded in bytes: the longest held goes first', () => {
+test('the reorder buffer evicts its oldest rumor when it reaches its byte limit', () => {
   const node = new NodeHarness();
   const count = Math.floor(LIMITS.bufferedRumorBytes / LARGE.length);
   for (let at = 0; at <= count; at++) node.receive(a, rumor(`N${at}`, 2, LARGE));
@@ -189,8 +191,8 @@ test('what is held out of order is bounded in bytes: the longest held goes first
   expect([node.node.nextId('N0'), node.node.nextId(`N${count}`)]).toEqual([2, 3]);
 });
 
-describe('new origins', () => {
-  /** How many of many invented origins a node takes from a peer. */
+describe('origin limits', () => {
+  /** Sends route rumors for `count` fake origins and returns how many origins the node accepted. */
   function taken(node: NodeHarness, from: typeof a, names: string, count: number): number {
     const before = node.node.vector().length;
     for (let at = 0; at < count; at++) node.node.receive(rumor(`${names} ${at}`, 1, ''), from);
@@ -198,7 +200,7 @@ describe('new origins', () => {
     return node.node.vector().length - before;
   }
 
-  test('of one peer that nobody named fill half of the learned peers’ room at the most, and leave the named ones theirs', () => {
+  test('one discovered peer can use at most half of the shared origin quota, and configured peers are unaffected', () => {
     const node = new NodeHarness({ peers: [a] });
     const half = LIMITS.discoveredPeerOrigins / 2;
     expect(taken(node, b, 'b', LIMITS.discoveredPeerOrigins)).toBe(half);
@@ -206,11 +208,11 @@ describe('new origins', () => {
     expect(taken(node, a, 'a', LIMITS.discoveredPeerOrigins)).toBe(LIMITS.discoveredPeerOrigins);
   });
 
-  test('may come from anybody where the user has named nobody', () => {
+  test('the origin quota for discovered peers does not apply if no peers are configured', () => {
     expect(taken(new NodeHarness(), b, 'b', LIMITS.discoveredPeerOrigins)).toBe(LIMITS.discoveredPeerOrigins);
   });
 
-  test('without room are not asked for, and called held to a peer that reads differences', () => {
+  test('an origin over the quota is not requested and is reported as received to a peer that supports bundles', () => {
     const node = new NodeHarness({ peers: [a], settings: { extensions: 1, ackDelay: 0 } });
     taken(node, b, 'b', LIMITS.discoveredPeerOrigins);
     node.receive(b, bundles).takeSent();
@@ -224,7 +226,7 @@ describe('new origins', () => {
     expect(node.takeEvents('dropped').at(-1)).toMatchObject({ reason: 'origins-full', from: b });
   });
 
-  test('without room are acknowledged to others once in a while, or they would be sent for ever', () => {
+  test('rumors of an origin over the quota are acknowledged at a limited rate to a peer without bundle support', () => {
     const node = new NodeHarness({ peers: [a] });
     taken(node, b, 'b', LIMITS.discoveredPeerOrigins);
     node.node.endTurn();

@@ -1,3 +1,5 @@
+// Tests a node with a persistent log: write-ahead ordering, full disks and the state after a restart.
+
 import { describe, expect, test } from 'vitest';
 import { SaveGate } from '../../src/core/node/save-gate.js';
 import { PeersterError } from '../../src/core/protocol/errors.js';
@@ -20,7 +22,7 @@ const FULL = new PeersterError('DISK_FAILED', 'full');
 const open = (storage: SavedLog, settings = {}): NodeHarness =>
   new NodeHarness({ peers: [a, b], settings: { coin: 0, ...settings }, storage });
 
-test('a rumor of the node itself leaves once it is saved', () => {
+test('a published rumor is sent only after it is durable', () => {
   const log = new SavedLog();
   const node = open(log).publish('mine');
   expect(node.takeSent()).toEqual([]);
@@ -28,7 +30,7 @@ test('a rumor of the node itself leaves once it is saved', () => {
   expect(node.takeRumors().map((sent) => formatRumor(sent.rumor))).toEqual(['Me 1']);
 });
 
-test('readers see a message once it is saved', () => {
+test('a received message becomes visible to readers only after it is durable', () => {
   const log = new SavedLog();
   const node = open(log).receive(a, rumor('Ann', 1, 'x'));
   expect(node.log).toEqual([]);
@@ -36,7 +38,7 @@ test('readers see a message once it is saved', () => {
   expect(node.log).toEqual(['Ann 1 x']);
 });
 
-test('on a full disk a node publishes nothing and takes what others say, until too much waits: then it answers only to what it holds', () => {
+test('a node with a full disk rejects publishing and accepts new rumors only until its write backlog is full', () => {
   const log = new SavedLog();
   const node = open(log).receive(a, rumor('Ann', 1, 'x'));
   log.full = FULL;
@@ -51,7 +53,7 @@ test('on a full disk a node publishes nothing and takes what others say, until t
   expect(node.takeSent()).toMatchObject([{ packet: { kind: 'status' }, to: a }]);
 });
 
-test('a private message leaves once it is saved', () => {
+test('a private message is sent only after it is durable', () => {
   const log = new SavedLog();
   const node = open(log)
     .receive(a, rumor('Ann', 1, 'x'))
@@ -63,7 +65,7 @@ test('a private message leaves once it is saved', () => {
   expect(node.takePackets('private')).toHaveLength(1);
 });
 
-test('a restarted node goes on with its positions and ids', () => {
+test('a restarted node continues with its previous log positions and IDs', () => {
   const log = new SavedLog();
   open(log)
     .publish('one')
@@ -75,7 +77,7 @@ test('a restarted node goes on with its positions and ids', () => {
   expect(node.node.vector().map(({ identifier, nextId }) => `${identifier} ${nextId}`)).toEqual(['Me 3', 'Ann 4']);
 });
 
-test('an own route rumor uses up its id after a restart, too', () => {
+test('the ID of a published route rumor is not reused after a restart', () => {
   const log = new SavedLog();
   open(log, { routeRumorInterval: 1_000 });
   expect(log.lines).toEqual(['Me 1']);
@@ -83,7 +85,7 @@ test('an own route rumor uses up its id after a restart, too', () => {
   expect(open(next).publish('text').node.nextId('Me')).toBe(3);
 });
 
-test('it knows its routes and its learned peers, and trusts them', () => {
+test('a restarted node restores its routes and treats its restored peers as validated', () => {
   const origins = [{ name: 'Bob', nextId: 4, nextHop: b }];
   const { node } = new NodeHarness({
     storage: new SavedLog({ entries: [rumorEntry('Ann', 1, 'x', a)], origins, peers: [a, b] }),
@@ -99,7 +101,7 @@ test('it knows its routes and its learned peers, and trusts them', () => {
   ]);
 });
 
-test('it waits for a Status before its first own id, and goes on above what others hold', () => {
+test('a restarted node waits for a Status and continues after the highest ID that its peers have', () => {
   const log = new SavedLog({ entries: [rumorEntry('Me', 1, 'old')] });
   const node = open(log, { idRecoveryTimeout: 200 });
   expect(node.node.isSettled).toBe(false);
@@ -111,16 +113,16 @@ test('it waits for a Status before its first own id, and goes on above what othe
   expect(node.log).toEqual(['Me 1 old', 'Me 2 lost', 'Me 3 too', 'Me 4 new']);
 });
 
-describe('a node whose log ends below the ids that it has used', () => {
+describe('a node whose log is missing IDs that it has used', () => {
   const log = () => new SavedLog({ entries: [rumorEntry('Me', 1, 'old')], nextOwnId: 4 });
 
-  test('goes on above them at once where it has no peers', () => {
+  test('a node without peers immediately skips the IDs that are missing from its log', () => {
     const node = new NodeHarness({ storage: log() }).publish('new');
     expect(node.node.vector()).toMatchObject([{ identifier: 'Me', nextId: 5 }]);
     expect(node.node.log.at(1)).toMatchObject({ id: 4, text: 'new' });
   });
 
-  test('gives its peers time to send the texts that it lacks', () => {
+  test('a node waits for its peers to send the messages that are missing from its log', () => {
     const storage = log();
     const node = open(storage, { idRecoveryTimeout: 200 });
     node.wait(1_000).receive(a, vector('Me', 4), rumor('Me', 2, 'lost'), rumor('Me', 3, 'too'));
@@ -129,7 +131,7 @@ describe('a node whose log ends below the ids that it has used', () => {
     expect(node.log).toEqual(['Me 1 old', 'Me 2 lost', 'Me 3 too', 'Me 4 new']);
   });
 
-  test('does not wait for ever for texts that nobody has', () => {
+  test('a node stops waiting for lost messages after 5 s', () => {
     const node = open(log(), { idRecoveryTimeout: 200 }).receive(a, vector('Me', 2)).wait(4_900);
     expect(node.node.isSettled).toBe(false);
     node.wait(100).publish('new');
@@ -137,30 +139,30 @@ describe('a node whose log ends below the ids that it has used', () => {
   });
 });
 
-test('a node whose log may lack its newest texts gives its peers more time to say what they hold', () => {
+test('a node with possible data loss waits 5 s for its peers before it assigns IDs', () => {
   const node = open(new SavedLog({ isDoubtful: true }), { idRecoveryTimeout: 200 }).wait(4_900);
   expect([node.node.isSettled, node.wait(100).node.isSettled]).toEqual([false, true]);
 });
 
-test('another text under one of its ids shows that its log is not the last one', () => {
+test("a collision with one of the node's own IDs is reported to the persistent log", () => {
   const log = new SavedLog({ entries: [rumorEntry('Me', 1, 'mine')] });
   open(log).receive(a, rumor('Me', 1, 'other'));
   expect(log.conflicts).toBe(1);
 });
 
-test('texts that the disk keeps no longer are not asked for again', () => {
+test('a restarted node does not request messages that were evicted from disk', () => {
   const node = open(new SavedLog({ start: 7, nextIds: new Map([['Ann', 5]]) }));
   node.receive(a, vector('Ann', 5));
   expect(node.node.nextId('Ann')).toBe(5);
   expect(node.node.log.oldest).toBe(7);
 });
 
-describe('the log of an earlier run', () => {
+describe('restored logs', () => {
   const entry = (id: number, text = `text ${id}`) => rumorEntry('Ann', id, text, a);
   const open = (...entries: readonly Entry[]) =>
     new NodeHarness({ settings: { coin: 0 }, storage: new SavedLog({ entries }) });
 
-  /** What a peer gets that holds Ann's rumors below an id. */
+  /** Returns the rumors that the node sends to a peer whose next ID for Ann is `nextId`. */
   const sentTo = (node: NodeHarness, nextId: number) =>
     node
       .skip()
@@ -168,28 +170,28 @@ describe('the log of an earlier run', () => {
       .takeRumors()
       .map((sent) => `${sent.rumor.id} ${sent.rumor.text}`);
 
-  test('a peer gets the texts of an earlier run, and those that came since', () => {
+  test('a node serves both restored and newly received messages', () => {
     const node = open(entry(1), entry(2)).receive(a, rumor('Ann', 3, 'new'));
     expect(sentTo(node, 1)).toEqual(['1 text 1', '2 text 2', '3 new']);
     expect(sentTo(open(entry(1), entry(2)), 2)).toEqual(['2 text 2']);
   });
 
-  test('a text takes the id of a route rumor of an earlier run', () => {
+  test('a message can replace a route rumor from a previous run', () => {
     const node = open(entry(1), entry(4)).receive(a, rumor('Ann', 2, 'late'));
     expect(node.node.log.at(2)).toMatchObject({ id: 2, text: 'late' });
     expect(sentTo(node, 1)).toEqual(['1 text 1', '2 late', '3 ', '4 text 4']);
   });
 
-  test('texts of an earlier run are in the order of their ids, also where one came late', () => {
+  test('restored messages are served in ID order even if they were logged out of order', () => {
     expect(sentTo(open(entry(1), entry(4), entry(2)), 1)).toEqual(['1 text 1', '2 text 2', '3 ', '4 text 4']);
   });
 
-  test('another text under an id of an earlier run is a collision', () => {
+  test('a rumor that has the ID of a restored message and a different payload is a collision', () => {
     const node = open(entry(1), entry(2)).receive(b, rumor('Ann', 1, 'text 1'), rumor('Ann', 2, 'other'));
     expect(node.takeEvents('collision')).toMatchObject([{ rumor: { id: 2, text: 'other' } }]);
   });
 
-  test('entries of an earlier run are evicted first, and in the order of the log', () => {
+  test('restored entries are evicted first, in log order', () => {
     const gone: number[] = [];
     const log = new Log(3, 1_000, { onForgotten: ({ id }) => gone.push(id) });
     log.restore(restoreEntries(10, [entry(1), { ...entry(2, 'to Bob'), kind: 'private' }, entry(3), entry(4)]));
@@ -200,7 +202,7 @@ describe('the log of an earlier run', () => {
     expect(() => log.at(14)).toThrow('the oldest available offset is 16');
   });
 
-  test('what is evicted of an earlier run is not sent any more', () => {
+  test('a node does not serve restored messages after they are evicted', () => {
     const long = 'x'.repeat(60_000);
     const node = new NodeHarness({ memory: 8_000_000, storage: new SavedLog({ entries: [entry(1), entry(2, long)] }) });
     for (let id = 3; id <= 18; id++) node.receive(a, rumor('Ann', id, long));
@@ -210,10 +212,10 @@ describe('the log of an earlier run', () => {
   });
 });
 
-describe('what waits until it is saved', () => {
+describe('DurabilityGate', () => {
   const treeOf = (origin: string): Packet => treeStatus([{ origin, nextId: 2, age: 0, isWanted: true, hops: 1 }]);
 
-  /** Packets that show an id of the node "Me" or bring a text of it, or may do so. */
+  /** Packets that reveal, or may reveal, an ID or a message of the node "Me". */
   const OWN: readonly Packet[] = [
     rumor('Me', 1, 'x'),
     privateMessage('Me', 0, 'x', 'Ann', 10),
@@ -234,7 +236,7 @@ describe('what waits until it is saved', () => {
 
   const ENTRY = rumorEntry('Me', 1, 'x');
 
-  test('whatever shows an id or a text of the node waits until that is saved, and nothing else does', () => {
+  test("only packets that reveal the node's own IDs or messages wait for the log to sync", () => {
     const log = new SavedLog();
     const { gate, sent } = openGate(log);
     gate.append(ENTRY, undefined);
@@ -244,7 +246,7 @@ describe('what waits until it is saved', () => {
     expect(sent).toEqual([...OTHERS, ...OWN]);
   });
 
-  test('while the disk is full, a Status leaves without the ids that are not saved, and nothing else is kept for later', () => {
+  test('while the disk is full, Statuses omit unsynced IDs and other affected packets are dropped', () => {
     const log = new SavedLog();
     const { gate, sent } = openGate(log);
     gate.append({ ...ENTRY, id: 4 }, undefined);
@@ -255,7 +257,7 @@ describe('what waits until it is saved', () => {
     expect(sent).toHaveLength(2);
   });
 
-  test('a packet waits for the messages before it, and for no later one', () => {
+  test('a delayed packet waits only for the messages that were appended before it', () => {
     const saves: (() => void)[] = [];
     const log = {
       savedEnd: 0,

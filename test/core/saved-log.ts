@@ -1,3 +1,5 @@
+// An in-memory fake of the persistent log, which lets tests control when writes become durable.
+
 import type { PeersterError } from '../../src/core/protocol/errors.js';
 import {
   type DurableLog,
@@ -9,16 +11,16 @@ import {
   type RestoredState,
 } from '../../src/core/rumors/log.js';
 
-/** `raw`: as `Rumor.raw`. */
+/** A log entry together with the raw bytes of its rumor (see `Rumor.raw`). */
 type SavedEntry = Entry & { readonly raw?: Uint8Array | undefined };
 
 interface SavedState extends Omit<RestoredState, 'entries'> {
-  /** The position of the first entry. */
+  /** Log position of the first entry. */
   readonly start: number;
   readonly entries: readonly SavedEntry[];
 }
 
-/** A log on a disk that saves when the test says so. */
+/** A fake persistent log. Appended entries become durable when the test calls `sync`. */
 export class SavedLog implements DurableLog, OpenedLog {
   readonly log = this;
   readonly restored: RestoredState;
@@ -71,12 +73,12 @@ export class SavedLog implements DurableLog, OpenedLog {
     for (const act of waiting) act();
   }
 
-  /** `Ann 1 text` each. */
+  /** The appended entries, each formatted as `Ann 1 text`. */
   get lines(): readonly string[] {
     return this.appended.map(({ origin, id, text }) => `${origin} ${id} ${text}`.trimEnd());
   }
 
-  /** What the next run gets. `changes`: what happens to the disk meanwhile. */
+  /** Returns the log that the node would open after a restart. `changes` simulates modifications to the disk. */
   restart(changes: Partial<SavedState> = {}): SavedLog {
     const { state, appended } = this;
     const entries = [...(state.entries ?? []), ...appended.filter(({ text }) => text !== '')];
@@ -84,7 +86,7 @@ export class SavedLog implements DurableLog, OpenedLog {
   }
 }
 
-/** A rumor as a log holds it. `receivedFrom`: none for one of the node itself. */
+/** Builds the log entry for a rumor. Omit `receivedFrom` for a rumor that the node published itself. */
 export function rumorEntry(origin: string, id: number, text: string, receivedFrom?: Entry['receivedFrom']): Entry {
   return { kind: 'rumor', origin, id, text, destination: undefined, receivedFrom, at: 0 };
 }

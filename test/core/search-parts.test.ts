@@ -1,3 +1,5 @@
+// Tests the pure functions behind file search: keyword matching, budget splitting and result collection.
+
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { fingerprint } from '../../src/core/hashing/fingerprint.js';
@@ -7,7 +9,7 @@ import { Random } from '../../src/core/protocol/random.js';
 import { collectResults, matchesKeywords, splitBudget } from '../../src/core/search/search-requests.js';
 import { encode } from '../../src/wire/codec.js';
 
-describe('a keyword', () => {
+describe('matchesKeywords', () => {
   test.each([
     ['file.txt', 'le.t', true],
     ['file.txt', 'LE', false],
@@ -21,11 +23,11 @@ describe('a keyword', () => {
     ['aba', 'ab*ba', false],
     ['a.b', 'a?b', false],
     ['a[b', '[', true],
-  ])('of %s, %s: %s', (name, keyword, is) => {
+  ])('matching the file name %s against the keyword %s returns %s', (name, keyword, is) => {
     expect(matchesKeywords(name, ['nothing', keyword])).toBe(is);
   });
 
-  test('matches as the regular expression does that it stands for', () => {
+  test('a wildcard keyword matches the same names as the equivalent regular expression', () => {
     const text = fc.string({ unit: fc.constantFrom('a', 'b', '*', '.'), maxLength: 8 });
     fc.assert(
       fc.property(text, text, (name, keyword) => {
@@ -38,15 +40,15 @@ describe('a keyword', () => {
     );
   });
 
-  test('full of wildcards takes no time', () => {
+  test('a keyword with thousands of wildcards does not cause catastrophic backtracking', () => {
     expect(matchesKeywords('a'.repeat(10_000), [`${'a*'.repeat(4_000)}b`])).toBe(false);
   });
 });
 
-describe('the shares of a budget', () => {
+describe('splitBudget', () => {
   const budget = fc.oneof(fc.nat(100), fc.maxSafeNat());
 
-  test('are one less than it together, differ by one at the most, and are none below', () => {
+  test('budget shares are non-negative, differ by at most 1 and sum to the budget minus 1', () => {
     fc.assert(
       fc.property(budget, fc.integer({ min: 1, max: 40 }), fc.nat(), (whole, neighbors, seed) => {
         const all = splitBudget(whole, neighbors, new Random(seed));
@@ -58,11 +60,11 @@ describe('the shares of a budget', () => {
     );
   });
 
-  test('go to nobody where there is no neighbor', () => {
+  test('splitBudget returns no shares if there are no neighbors', () => {
     expect(splitBudget(10, 0, new Random(1))).toEqual([]);
   });
 
-  test('give what cannot be split evenly to random ones, each as often as the others', () => {
+  test('splitBudget assigns the remainder to neighbors uniformly at random', () => {
     const random = new Random(1);
     const counts = [0, 0, 0, 0];
     for (let draw = 0; draw < 4_000; draw++)
@@ -71,7 +73,7 @@ describe('the shares of a budget', () => {
   });
 });
 
-describe('the results for a search', () => {
+describe('collectResults', () => {
   const file = (name: string, chunks: number, of = chunks) => ({
     name,
     metahash: 'c3'.repeat(32),
@@ -80,7 +82,7 @@ describe('the results for a search', () => {
     isTree: false,
   });
 
-  test('are the files that match and of which there is something, with the chunks that there are', () => {
+  test('search results list the matching files that have at least one chunk, with their chunk maps', () => {
     const own = [file('one', 3), file('two', 1, 4), file('three', 2), file('none of it', 0, 5)];
     const [list] = [...collectResults({ own }, ['one', 'tw', 'none'], 8_000)].map(({ results }) => results);
     expect(list?.map(({ fileName, chunkMap, chunkCount }) => [fileName, chunkMap, chunkCount])).toEqual([
@@ -91,7 +93,7 @@ describe('the results for a search', () => {
     expect([...collectResults({ own }, ['nothing'], 8_000)]).toEqual([]);
   });
 
-  test('of files above 2 MiB stand apart, where only nodes that know them look', () => {
+  test('search results list files above 2 MiB in the separate trees field', () => {
     const own = [file('one', 3), { ...file('two', 2), isTree: true }];
     const [list] = [...collectResults({ own }, ['o'], 8_000)];
     expect([list?.results.map(({ fileName }) => fileName), list?.trees.map(({ fileName }) => fileName)]).toEqual([
@@ -100,7 +102,7 @@ describe('the results for a search', () => {
     ]);
   });
 
-  test('go in as many lists as it takes for each to fit a reply', () => {
+  test('search results are split into batches that each fit in one reply', () => {
     const own = Array.from({ length: 300 }, (_, at) => file(`file ${at} ${'é'.repeat(at % 90)}`, 1 + (at % 256), 256));
     const lists = [...collectResults({ own }, ['file'], 8_000)].map(({ results }) => results);
     expect(lists.flat()).toHaveLength(300);
@@ -110,7 +112,7 @@ describe('the results for a search', () => {
   });
 });
 
-test('fingerprints differ where texts do, and are whole numbers of 53 bits', () => {
+test('distinct strings have distinct fingerprints, which are non-negative 53-bit integers', () => {
   const texts = Array.from({ length: 20_000 }, (_, at) => `text ${at}${'x'.repeat(at % 7)}`);
   const prints = texts.map((text) => fingerprint(text));
   expect(new Set(prints).size).toBe(texts.length);

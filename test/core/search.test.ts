@@ -1,3 +1,5 @@
+// Tests starting, answering and forwarding file searches (section Q of docs/protocol.md).
+
 import { describe, expect, test } from 'vitest';
 import { fromHex } from '../../src/core/hashing/hash.js';
 import { LIMITS } from '../../src/core/protocol/limits.js';
@@ -13,14 +15,14 @@ const [X, Y] = [hash('a1'), hash('b2')];
 
 const search = (node: NodeHarness, keywords: readonly string[], budget = 0) =>
   node.run(({ services }) => services.searches.start(keywords, budget));
-/** A node with one peer that has begun to search for "f", and that search. */
+/** Starts a search for "f" on a node with one peer. Returns the node and the search. */
 function searching(budget = 0) {
   const node = new NodeHarness({ peers: [a] });
   return { node, one: search(node, ['f'], budget) };
 }
 const asked = (node: NodeHarness) => node.takePackets('searchRequest');
 const budgets = (node: NodeHarness) => asked(node).map(({ packet }) => packet.budget);
-/** `node` has these chunks of a file of so many. */
+/** Builds a search reply in which `node` has the given chunks of a file with `count` chunks. */
 const reply = (node: string, name: string, metahash: string, chunks: readonly number[], count: number) =>
   searchReply(node, 'Me', 5, [searchResult(name, bytesOf(metahash), chunks, count)]);
 const lines = (node: NodeHarness) =>
@@ -32,8 +34,8 @@ const lines = (node: NodeHarness) =>
         : 'finished',
     );
 
-describe('a search without a budget', () => {
-  test('asks with 2, then twice as many every second up to 32, less 1 for itself, and ends after that', () => {
+describe('searches without a budget', () => {
+  test('a search without a budget doubles its budget every second from 2 to 32 and then ends', () => {
     const { node, one } = searching();
     const rounds = [budgets(node)];
     for (let second = 1; second <= 4; second++) rounds.push(budgets(node.wait(999)), budgets(node.wait(1)));
@@ -44,7 +46,7 @@ describe('a search without a budget', () => {
     expect(lines(node)).toEqual([]);
   });
 
-  test('asks no more once there are 2 full matches, and says so once', () => {
+  test('a search stops sending requests after two full matches and reports completion once', () => {
     const { node, one } = searching();
     node.receive(a, reply('Ann', 'f1', X, [1, 2], 2));
     expect(one.endReason).toBeUndefined();
@@ -58,8 +60,8 @@ describe('a search without a budget', () => {
   });
 });
 
-describe('a search with a budget', () => {
-  test('asks in one round, with its rest split evenly over the neighbors', () => {
+describe('searches with a budget', () => {
+  test('a search with a budget sends one round and splits the budget evenly among the neighbors', () => {
     const node = new NodeHarness({ peers: [a, b, c] });
     search(node, ['f'], 10);
     expect(
@@ -72,7 +74,7 @@ describe('a search with a budget', () => {
     expect(budgets(node.wait(60_000))).toEqual([]);
   });
 
-  test('of 1 asks nobody, and with few to give asks as many as that', () => {
+  test('a search with a small budget contacts only as many neighbors as the budget minus 1', () => {
     const node = new NodeHarness({ peers: [a, b, c] });
     search(node, ['f'], 1);
     expect(budgets(node)).toEqual([]);
@@ -80,30 +82,30 @@ describe('a search with a budget', () => {
     expect(budgets(node)).toEqual([1, 1]);
   });
 
-  test('finishes like any other when there are 2 full matches', () => {
+  test('a search with a budget finishes after two full matches', () => {
     const { node } = searching(5);
     node.receive(a, reply('Ann', 'f1', X, [1], 1), reply('Ann', 'f2', Y, [1], 1));
     expect(lines(node)).toEqual(['f1 at Ann: 1', 'f2 at Ann: 1', 'finished']);
   });
 });
 
-describe('a full match', () => {
+describe('full matches', () => {
   const fulls = (...replies: readonly ReturnType<typeof reply>[]) => {
     const { node, one } = searching();
     node.receive(a, ...replies);
     return one.fullMatchCount;
   };
 
-  test('is a file at a node that has all its chunks, counted once whatever names it has there', () => {
+  test('a complete file counts as one full match per node, even under several names', () => {
     expect(fulls(reply('Ann', 'f1', X, [1, 2], 2), reply('Ann', 'f2', X, [1, 2], 2))).toBe(1);
     expect(fulls(reply('Ann', 'f1', X, [1, 2], 2), reply('Ann', 'f2', Y, [1, 2], 2))).toBe(2);
   });
 
-  test('is no part of a file', () => {
+  test('a partial file is not a full match', () => {
     expect(fulls(reply('Ann', 'f1', X, [1, 3], 3))).toBe(0);
   });
 
-  test('counts one for a file that is complete only over several nodes', () => {
+  test('a file whose chunks are spread over several nodes counts as one full match', () => {
     expect(fulls(reply('Ann', 'f1', X, [1, 3], 3), reply('Bob', 'f1', X, [2, 3], 3))).toBe(1);
     expect(
       fulls(reply('Ann', 'f1', X, [1, 3], 3), reply('Bob', 'f1', X, [2, 3], 3), reply('Cid', 'f1', X, [1, 2, 3], 3)),
@@ -111,21 +113,21 @@ describe('a full match', () => {
   });
 });
 
-describe('a reply', () => {
-  test('is told of once for a file at a node, and again only if its chunks changed', () => {
+describe('search replies', () => {
+  test('a match is reported once per file and node, and again only if its chunks change', () => {
     const { node } = searching();
     const first = reply('Ann', 'f1', X, [2, 1], 3);
     node.receive(a, first, first, reply('Ann', 'f1', X, [1, 2, 3], 3), reply('Bob', 'f1', X, [1], 3));
     expect(lines(node)).toEqual(['f1 at Ann: 1,2', 'f1 at Ann: 1,2,3', 'f1 at Bob: 1']);
   });
 
-  test('whose chunk map holds 0 counts from 0', () => {
+  test('a chunk map that contains 0 is interpreted as zero-based', () => {
     const { node } = searching();
     node.receive(a, reply('Ann', 'f1', X, [0, 1, 2], 3));
     expect(lines(node)).toEqual(['f1 at Ann: 1,2,3']);
   });
 
-  test('that comes after the end is told of and remembered, and finishes the search if it makes 2', () => {
+  test('a late reply is still reported and indexed, and can finish an exhausted search', () => {
     const { node, one } = searching(5);
     node.receive(a, reply('Ann', 'f1', X, [1], 1)).wait(60_000);
     expect(one.endReason).toBe('exhausted');
@@ -134,7 +136,7 @@ describe('a reply', () => {
     expect(node.node.services.matchIndex.holders(X)).toMatchObject([{ node: 'Ann' }, { node: 'Bob', chunks: [1] }]);
   });
 
-  test('is of each search that its file matches, and told of once', () => {
+  test('a reply is added to every matching search but reported only once', () => {
     const node = new NodeHarness({ peers: [a] });
     const [one, two, other] = [search(node, ['f']), search(node, ['1']), search(node, ['z'])];
     node.receive(a, reply('Ann', 'f1', X, [1], 1));
@@ -142,7 +144,7 @@ describe('a reply', () => {
     expect(lines(node)).toEqual(['f1 at Ann: 1']);
   });
 
-  test('is of the search that goes on, not of an earlier one for the same: each finishes once at the most', () => {
+  test('a reply is added to the active search instead of an ended search with the same keywords', () => {
     const { node, one: early } = searching(5);
     node.receive(a, reply('Ann', 'f1', X, [1], 1)).wait(60_000);
     const late = search(node, ['f'], 5);
@@ -151,39 +153,39 @@ describe('a reply', () => {
     expect(lines(node)).toEqual(['f1 at Ann: 1', 'f1 at Ann: 1', 'f1 at Bob: 1', 'finished']);
   });
 
-  test('to a file that matches no search by our rules is of the last one: others may match by theirs', () => {
+  test('a reply that matches no search is added to the most recent search', () => {
     const node = new NodeHarness({ peers: [a] });
     const [one, two] = [search(node, ['f']), search(node, ['g'])];
     node.receive(a, reply('Ann', 'F.G', X, [1], 1));
     expect([one.matches.length, two.matches.length]).toEqual([0, 1]);
   });
 
-  test('without any search was not asked for: nothing is told or remembered', () => {
+  test('a reply is dropped as unsolicited if the node has no searches', () => {
     const node = new NodeHarness({ peers: [a] }).receive(a, reply('Ann', 'f1', X, [1], 1));
     expect(dropsOf(node)).toEqual(['unsolicited']);
     expect(node.node.services.matchIndex.holders(X)).toEqual([]);
   });
 
   test.each([
-    ['a hash of another length', searchResult('f', new Uint8Array(31), [1], 1)],
-    ['no name', searchResult('', bytesOf(X), [1], 1)],
-    ['a name that no file can have', searchResult('f'.repeat(LIMITS.nameBytes + 1), bytesOf(X), [1], 1)],
+    ['a hash of the wrong length', searchResult('f', new Uint8Array(31), [1], 1)],
+    ['an empty file name', searchResult('', bytesOf(X), [1], 1)],
+    ['an oversized file name', searchResult('f'.repeat(LIMITS.nameBytes + 1), bytesOf(X), [1], 1)],
     ['no chunks', searchResult('f', bytesOf(X), [], 1)],
-    ['only chunks beyond its end', searchResult('f', bytesOf(X), [2, 3], 1)],
-    ['a map without end', searchResult('f', bytesOf(X), new Array<number>(LIMITS.chunkMapEntries + 1).fill(1), 1)],
-  ])('with %s tells of nothing', (_what, result) => {
+    ['only out-of-range chunks', searchResult('f', bytesOf(X), [2, 3], 1)],
+    ['an oversized chunk map', searchResult('f', bytesOf(X), new Array<number>(LIMITS.chunkMapEntries + 1).fill(1), 1)],
+  ])('a search result with %s is ignored', (_what, result) => {
     const { node } = searching();
     expect(lines(node.receive(a, searchReply('Ann', 'Me', 5, [result])))).toEqual([]);
   });
 
-  test('for somebody else goes on its way with one less, as a private message does', () => {
+  test('a search reply for another node is forwarded with a decremented hop limit', () => {
     const node = new NodeHarness().receive(b, rumor('Bob', 1, 'x')).skip();
     const other = searchReply('Ann', 'Bob', 4, [searchResult('f', bytesOf(X), [1], 1)]);
     expect(node.receive(a, other).takeSent()).toEqual([{ packet: { ...other, hopLimit: 3 }, to: b }]);
   });
 
   test.each([1, LIMITS.chunkMapEntries])(
-    'keeps no more matches of %i chunks than the bound, the newest ones',
+    'the match index evicts its oldest matches when it is full (%i chunks per file)',
     (chunkCount) => {
       const { node } = searching();
       const chunks = Array.from({ length: chunkCount }, (_, at) => at + 1);
@@ -197,8 +199,8 @@ describe('a reply', () => {
   );
 });
 
-describe('a search that is canceled', () => {
-  test('asks no more, tells of nothing, and cannot be canceled again', () => {
+describe('canceling searches', () => {
+  test('a canceled search sends no requests, reports no matches and cannot be canceled again', () => {
     const { node, one } = searching();
     const cancel = () => node.run(({ services }) => services.searches.cancel(one.id));
     expect([cancel(), cancel()]).toEqual([true, false]);
@@ -209,7 +211,7 @@ describe('a search that is canceled', () => {
   });
 });
 
-describe('a search is refused', () => {
+describe('starting searches', () => {
   test.each([
     [[], 0],
     [['', ''], 0],
@@ -217,19 +219,19 @@ describe('a search is refused', () => {
     [['f'], -1],
     [['f'], 1.5],
     [['f'], 2 ** 53],
-  ])('for keywords %j and budget %d', (keywords, budget) => {
+  ])('a search with keywords %j and budget %d fails with INVALID_REQUEST', (keywords, budget) => {
     const node = new NodeHarness({ peers: [a] });
     expect(() => search(node, keywords, budget)).toThrow(expect.objectContaining({ code: 'INVALID_REQUEST' }));
     expect(node.takeSent()).toEqual([]);
   });
 
-  test('in simple mode', () => {
+  test('a search fails with INVALID_STATE in simple mode', () => {
     expect(() => search(new NodeHarness({ simple: true }), ['f'])).toThrow(
       expect.objectContaining({ code: 'INVALID_STATE' }),
     );
   });
 
-  test('when as many are going on as there may be; one that is over makes room', () => {
+  test('a search fails with TOO_MANY_SEARCHES until an active search ends', () => {
     const node = new NodeHarness({ peers: [a] });
     for (let count = 0; count < LIMITS.searches; count++) search(node, [`f${count}`]);
     expect(() => search(node, ['one more'])).toThrow(expect.objectContaining({ code: 'TOO_MANY_SEARCHES' }));
@@ -239,11 +241,11 @@ describe('a search is refused', () => {
   });
 });
 
-describe("others' search requests", () => {
+describe('forwarding search requests', () => {
   const request = (origin: string, budget: number, ...keywords: readonly string[]) =>
     searchRequest(origin, budget, keywords);
 
-  test('go on to all neighbors but the sender, with the rest of their budget', () => {
+  test('a search request is forwarded with its remaining budget to all neighbors except the sender', () => {
     const node = new NodeHarness({ peers: [a, b, c] }).receive(a, request('Ann', 5, 'f', 'g'));
     expect(asked(node).map(({ packet: { origin, budget, keywords }, to }) => [to, origin, budget, keywords])).toEqual([
       [b, 'Ann', 2, ['f', 'g']],
@@ -251,7 +253,7 @@ describe("others' search requests", () => {
     ]);
   });
 
-  test('go on from a node that answers, too', () => {
+  test('a node forwards a search request even if it has a match', () => {
     const disk = new MemoryDisk(() => {}, nativeSha256);
     const node = new NodeHarness({ peers: [a, b], fileHost: () => disk });
     node.run(({ services }) => services.files.share(disk.index('f', Uint8Array.of(1))));
@@ -262,7 +264,7 @@ describe("others' search requests", () => {
     ]);
   });
 
-  test('leave no share to a stranger that may be sent nothing: anybody can invent any number of them', () => {
+  test('an unvalidated peer with no send budget gets no share of the search budget', () => {
     const node = new NodeHarness({ peers: [a, b], settings: { amplificationLimit: 1 } }).receive(
       c,
       rumor('Carl', 1, 'x'),
@@ -273,11 +275,11 @@ describe("others' search requests", () => {
     ]);
   });
 
-  test.each([0, 1])('of budget %d go no further, and do not wrap round', (budget) => {
+  test.each([0, 1])('a search request with budget %d is not forwarded', (budget) => {
     expect(asked(new NodeHarness({ peers: [a, b] }).receive(a, request('Ann', budget, 'f')))).toEqual([]);
   });
 
-  test('that come again within half a second by any way are dropped, and taken after that', () => {
+  test('a duplicate search request is dropped for 500 ms and accepted afterward', () => {
     const node = new NodeHarness({ peers: [a, b] }).receive(a, request('Ann', 5, 'f'));
     expect(budgets(node)).toEqual([4]);
     node.wait(300).receive(b, request('Ann', 9, 'f'));
@@ -286,7 +288,7 @@ describe("others' search requests", () => {
     expect(budgets(node.wait(1).receive(a, request('Ann', 5, 'f')))).toEqual([4]);
   });
 
-  test('with other keywords or of another origin are others, whatever the keywords hold', () => {
+  test('search requests with different origins or keyword lists are not duplicates', () => {
     const node = new NodeHarness({ peers: [a, b] }).receive(
       a,
       request('Ann', 2, 'f'),
@@ -297,27 +299,28 @@ describe("others' search requests", () => {
     expect(budgets(node)).toEqual([1, 1, 1, 1, 1]);
   });
 
-  test('of this node itself that come back are dropped', () => {
+  test('a node drops its own search request when it comes back', () => {
     const node = new NodeHarness({ peers: [a, b] }).receive(a, request('Me', 5, 'f'));
     expect([asked(node), dropsOf(node)]).toEqual([[], ['duplicate']]);
   });
 
-  test('without an origin are dropped', () => {
+  test('a search request with an empty origin is dropped', () => {
     expect(dropsOf(new NodeHarness({ peers: [a, b] }).receive(a, request('', 5, 'f')))).toEqual(['bad-name']);
   });
 
-  test('in any number from one neighbor are taken at the rate for that, and those of others besides', () => {
+  test('search requests are rate-limited separately for each neighbor', () => {
     const node = new NodeHarness({ peers: [a, b, c], settings: { searchRate: 10 } });
     for (let count = 0; count < 20; count++) node.receive(a, request(`Ann${count}`, 3, 'f'));
     expect(budgets(node)).toHaveLength(20);
     expect(dropsOf(node)).toEqual(new Array(10).fill('busy'));
     expect(budgets(node.receive(b, request('Bob', 3, 'f')))).toHaveLength(2);
-    expect(budgets(node.receive(c, request('Ann19', 3, 'f')))).toHaveLength(2); // what was too much from one is taken from another
+    // A request that was rate-limited from one neighbor is still accepted from another.
+    expect(budgets(node.receive(c, request('Ann19', 3, 'f')))).toHaveLength(2);
     for (let ms = 0; ms < 1_000; ms += 25) node.wait(25).receive(a, request(`Ann later ${ms}`, 3, 'f'));
     expect(budgets(node)).toHaveLength(20);
   });
 
-  test('are remembered within bounds', () => {
+  test('the cache of recent search requests evicts its oldest entry when it is full', () => {
     const node = new NodeHarness({ settings: { searchRate: 1_000_000 } });
     for (let count = 0; count <= LIMITS.recentSearchRequests; count++) node.receive(a, request(`n${count}`, 3, 'f'));
     node.takeEvents();

@@ -1,3 +1,5 @@
+// Tests signed rumors: verification, key binding, signed series and fork detection (section K of docs/protocol.md).
+
 import { describe, expect, test } from 'vitest';
 import { LIMITS } from '../../src/core/protocol/limits.js';
 import {
@@ -25,7 +27,7 @@ import { SavedLog } from './saved-log.js';
 const [a, b] = [peer(1), peer(2)];
 const keys = new EmulatedSignatures(1);
 
-/** An origin that signs, in a test's hands. */
+/** A test-controlled origin that signs its rumors. */
 class Signer {
   readonly signatures: Signatures;
   private last: Rumor | undefined;
@@ -37,7 +39,7 @@ class Signer {
     this.signatures = keys.open(name).signatures;
   }
 
-  /** The next rumor: after the last text, or after another one. */
+  /** Signs a rumor that is chained to `after`, which defaults to the last signed message. */
   sign(id: number, text: string, after = this.last): Rumor {
     const { signatures, runId } = this;
     const previousHash = after === undefined ? new Uint8Array(0) : signatures.hash(after);
@@ -47,7 +49,7 @@ class Signer {
     return signed;
   }
 
-  /** Its memory is lost. */
+  /** Simulates a restart in which the origin loses its log. */
   restart(): this {
     this.runId++;
     this.last = undefined;
@@ -58,14 +60,14 @@ class Signer {
 const checking = ({ settings, ...options }: NodeHarnessOptions = {}) =>
   new NodeHarness({ peers: [a, b], signing: keys.open, settings: { signatures: 1, coin: 0, ...settings }, ...options });
 
-describe('a node that checks signatures', () => {
-  test('takes what is signed, and what comes of names that have never signed', () => {
+describe('signature verification', () => {
+  test('a node accepts signed rumors, and unsigned rumors from origins that have never signed', () => {
     const ann = new Signer('Ann');
     const node = checking().receive(a, ann.sign(1, 'x'), ann.sign(2, 'y'), rumor('Bob', 1, 'plain'));
     expect(node.log.toSorted()).toEqual(['Ann 1 x', 'Ann 2 y', 'Bob 1 plain']);
   });
 
-  test('verifies one signature for a run that came in one turn, and refuses only what is forged in it', () => {
+  test('a node rejects only the forged rumor in a batch of signed rumors', () => {
     const ann = new Signer('Ann');
     const [first, second] = [ann.sign(1, 'x'), ann.sign(2, 'y')];
     const forged = new Signer('Eve').sign(3, 'z');
@@ -74,7 +76,7 @@ describe('a node that checks signatures', () => {
     expect(dropsOf(node)).toEqual(['forged']);
   });
 
-  test('takes a run in any order, from several peers', () => {
+  test('a node accepts signed rumors that arrive out of order from several peers', () => {
     const ann = new Signer('Ann');
     const run = Array.from({ length: 6 }, (_, at) => ann.sign(at + 1, `text ${at + 1}`));
     const node = checking()
@@ -84,7 +86,7 @@ describe('a node that checks signatures', () => {
     expect(node.log).toEqual(run.map(({ id, text }) => `Ann ${id} ${text}`));
   });
 
-  test('shows nobody a rumor that it refuses, and answers it', () => {
+  test('a rumor that fails verification is acknowledged but emits no rumor event', () => {
     const ann = new Signer('Ann');
     const node = checking().receive(a, ann.sign(1, 'x')).skip();
     node.receive(b, rumor('Ann', 2, 'forged'));
@@ -92,7 +94,7 @@ describe('a node that checks signatures', () => {
     expect(node.takeStatuses()).toMatchObject([{ to: b }]);
   });
 
-  test('binds a name to its first key', () => {
+  test('a node binds an origin to its first key and rejects rumors with another key', () => {
     const [ann, other] = [new Signer('Ann'), new EmulatedSignatures(2).open('Ann').signatures];
     const node = checking().receive(a, ann.sign(1, 'x'));
     const key = Uint8Array.from(other.key, (byte) => byte ^ 1);
@@ -109,7 +111,7 @@ describe('a node that checks signatures', () => {
     expect(dropsOf(node)).toEqual(['forged']);
   });
 
-  test('refuses what somebody else has signed who shows the key of its origin: all know that key', () => {
+  test("a node rejects a rumor that names the origin's public key but was signed with another key", () => {
     const [ann, eve] = [new Signer('Ann'), new EmulatedSignatures(2).open('Ann').signatures];
     const first = ann.sign(1, 'x');
     const forged = { runId: 1, previousId: 1, previousHash: ann.signatures.hash(first), key: ann.signatures.key };
@@ -118,7 +120,7 @@ describe('a node that checks signatures', () => {
     expect([node.log, dropsOf(node)]).toEqual([['Ann 1 x'], ['forged']]);
   });
 
-  test('still hears an origin that does not sign after somebody has signed in its name, and binds nobody else to that key', () => {
+  test('a signed rumor cannot take over an origin that has published unsigned messages', () => {
     const forged = new Signer('Bob').sign(2, 'I am Bob');
     const node = checking()
       .receive(a, rumor('Bob', 1, 'one'))
@@ -130,7 +132,7 @@ describe('a node that checks signatures', () => {
     expect(node.takeRumors()[0]?.rumor).toEqual(rumor('Bob', 2, 'I am Bob'));
   });
 
-  test('takes only names of its list, if it has one', () => {
+  test('a node with a key list accepts rumors only from the listed origins', () => {
     const [ann, eve] = [new Signer('Ann'), new Signer('Eve')];
     const list = new Map(['Me', 'Ann'].map((name) => [name, keys.open(name).signatures.key]));
     const node = checking({ peers: [a], signing: (name) => ({ ...keys.open(name), keys: list }) });
@@ -139,7 +141,7 @@ describe('a node that checks signatures', () => {
     expect(dropsOf(node).toSorted()).toEqual(['forged', 'unsigned']);
   });
 
-  test('knows from a signature that missing ids are those of route rumors, and passes the last one on as it came', () => {
+  test('a signature implies the missing route rumors, and the last route rumor is forwarded with its signature', () => {
     const ann = new Signer('Ann');
     const node = checking().receive(a, ann.sign(1, 'x'), ann.sign(7, 'y'));
     const route = ann.sign(9, '');
@@ -148,7 +150,7 @@ describe('a node that checks signatures', () => {
     expect(node.takeRumors()[0]).toEqual({ rumor: route, to: peer(3) });
   });
 
-  test('waits for a text that is missing', () => {
+  test('a signed rumor is buffered until the preceding message arrives', () => {
     const ann = new Signer('Ann');
     const [first, second, third] = [ann.sign(1, 'x'), ann.sign(2, 'y'), ann.sign(3, 'z')];
     const node = checking().receive(a, first, third);
@@ -157,13 +159,13 @@ describe('a node that checks signatures', () => {
   });
 });
 
-describe('texts of one turn', () => {
+describe('signed series', () => {
   const signing = (name: string) => ({ ...keys.open(name), isHistoryKnown: true });
   const signsOnce = () => checking({ name: 'Ann', peers: [a], signing, settings: { sendWindow: 1_000 } });
   const { signatures } = keys.open('Ann');
   const texts = (node: NodeHarness) => node.log.map((line) => line.slice('Ann '.length));
 
-  test('have one signature, and each is taken as the next', () => {
+  test('messages published in one event-loop iteration share one signature and are accepted in any order', () => {
     const series = publishRumors(signsOnce(), 'x', 'y', 'z');
     expect(series.map((each) => signatures.read(each) !== undefined)).toEqual([true, false, false]);
     const node = checking();
@@ -172,12 +174,12 @@ describe('texts of one turn', () => {
     expect(texts(checking().receive(a, ...series.toReversed()))).toEqual(['1 x', '2 y', '3 z']);
   });
 
-  test('have another signature where they are very many', () => {
+  test('a signed series starts a new signature after 256 messages', () => {
     const series = publishRumors(signsOnce(), ...Array.from({ length: 300 }, () => 'x'));
     expect(series.flatMap((each) => (signatures.read(each) === undefined ? [] : [each.id]))).toEqual([1, 257]);
   });
 
-  test('are a chain with those of other turns, also over a route rumor', () => {
+  test('consecutive signed series form one hash chain, even across a route rumor', () => {
     const ann = signsOnce();
     const [first, second] = [publishRumors(ann, 'x', 'y'), publishRumors(ann, 'z')];
     ann.run((node) => node.issueRoute());
@@ -189,7 +191,7 @@ describe('texts of one turn', () => {
     expect(dropsOf(node)).toEqual([]);
   });
 
-  test('cannot be replaced, left out or followed by others', () => {
+  test('messages in a signed series cannot be replaced, skipped or appended', () => {
     const [x, y, z] = publishRumors(signsOnce(), 'x', 'y', 'z') as [Rumor, Rumor, Rumor];
     const other = publishRumors(signsOnce(), 'x', 'not y', 'z');
     const node = checking()
@@ -202,7 +204,7 @@ describe('texts of one turn', () => {
     expect(dropsOf(node)).toEqual(['forged']);
   });
 
-  test('are not followed by one without a signature, in the same turn or kept from before', () => {
+  test('an unsigned rumor that follows a signed series is rejected, whichever arrives first', () => {
     const [x] = publishRumors(signsOnce(), 'x') as [Rumor];
     const plain = rumor('Ann', 2, 'plain');
     for (const node of [checking().receive(a, x, plain), checking().receive(b, plain).receive(a, x)]) {
@@ -211,7 +213,7 @@ describe('texts of one turn', () => {
     }
   });
 
-  test('show a fork, whether the first or a later one is another', () => {
+  test('a signed rumor that contradicts a series is a fork, even before the original message arrives', () => {
     const series = publishRumors(signsOnce(), 'x', 'y');
     const [x, y] = series as [Rumor, Rumor];
     const { runId, key } = signatures.read(x) as RumorSignature;
@@ -230,7 +232,7 @@ describe('texts of one turn', () => {
     }
   });
 
-  test('can be checked from the middle on by a node that has started again, whether it holds the others or has noted what follows', () => {
+  test('a restarted node can verify the rest of a series from its log or from the stored next hash', () => {
     const [x, y, z] = publishRumors(signsOnce(), 'x', 'y', 'z') as [Rumor, Rumor, Rumor];
     const log = new SavedLog();
     const open = (storage: SavedLog) => checking({ storage });
@@ -246,14 +248,14 @@ describe('texts of one turn', () => {
     expect([dropsOf(evicted), evicted.node.nextId('Ann')]).toEqual([[], 4]);
   });
 
-  test('are signed one by one where the node may have forgotten what it has signed before', () => {
+  test('a node that may have lost its history signs each message separately', () => {
     const node = checking({ name: 'Ann' }).publish('x', 'y');
     expect(node.takeRumors().map((sent) => signatures.read(sent.rumor) !== undefined)).toEqual([true, true]);
   });
 });
 
-describe('an origin that contradicts itself', () => {
-  test('has forked: the first text is kept, what follows the second is refused, and that is reported once', () => {
+describe('fork detection', () => {
+  test('a fork is reported once, and the node keeps the first branch and rejects the second', () => {
     const ann = new Signer('Ann');
     const first = ann.sign(1, 'x');
     const node = checking().receive(a, first, ann.sign(2, 'y'));
@@ -264,7 +266,7 @@ describe('an origin that contradicts itself', () => {
     expect(node.node.signing?.forkedOrigins).toEqual(['Ann']);
   });
 
-  test('has lost its memory, if it signs in another run: what it says next is taken', () => {
+  test('a conflicting rumor with a new run ID is not a fork, and later rumors are accepted', () => {
     const ann = new Signer('Ann');
     const node = checking().receive(a, ann.sign(1, 'x'));
     ann.restart();
@@ -275,9 +277,9 @@ describe('an origin that contradicts itself', () => {
   });
 
   test.each([
-    ['a text', (ann: Signer) => ann.sign(1, 'x')],
-    ['a route rumor whose signature is lost', () => rumor('Ann', 1, '')],
-  ])('has lost its memory, also where route rumors show it first to a node that holds %s', (_, held) => {
+    ['a signed message', (ann: Signer) => ann.sign(1, 'x')],
+    ['an unsigned route rumor', () => rumor('Ann', 1, '')],
+  ])('a node that has %s accepts a restarted origin whose next rumors are route rumors', (_, held) => {
     const ann = new Signer('Ann');
     const node = checking().receive(a, held(ann));
     ann.restart();
@@ -290,8 +292,8 @@ describe('an origin that contradicts itself', () => {
   });
 });
 
-describe('the rumors of a node that signs', () => {
-  test('are a chain that goes on after it has lost its memory', () => {
+describe('signing rumors', () => {
+  test('a node that has lost its log continues its hash chain from the rumors that its peers return', () => {
     const said = publishRumors(checking({ name: 'Ann' }), 'x', 'y');
     const [next] = publishRumors(checking({ name: 'Ann' }).receive(a, ...said), 'z') as [Rumor];
     const { signatures } = keys.open('Ann');
@@ -299,27 +301,27 @@ describe('the rumors of a node that signs', () => {
     expect(checking().receive(b, ...said, next).log).toEqual(['Ann 1 x', 'Ann 2 y', 'Ann 3 z']);
   });
 
-  test('are passed on whole by a node that checks nothing', () => {
+  test('a node without signature verification forwards signed rumors unchanged', () => {
     const said = new Signer('Ann').sign(1, 'x');
     const node = new NodeHarness({ peers: [a, b] }).receive(a, said);
     expect(node.takeRumors()).toMatchObject([{ rumor: { raw: said.raw }, to: b }]);
   });
 
-  test('cannot be those of simple mode', () => {
+  test('signatures cannot be enabled in simple mode', () => {
     expect(() => new NodeHarness({ simple: true, signing: keys.open, settings: { signatures: 1 } })).toThrow(
       'simple mode',
     );
   });
 });
 
-describe('ids that only a signature shows to be those of route rumors', () => {
+describe('route rumors implied by a signature', () => {
   const c = peer(3);
   const open = (storage = new SavedLog()) =>
     checking({ storage, settings: { extensions: 1, sendWindow: 1_024, catchUpThreshold: 1_000_000 } });
   const sign = (name: string, id: number) => new Signer(name).sign(id, 'x');
   const far = sign('Far', LIMITS.maxRumorId);
 
-  test('are sent one by one where they are few; else their origin is withheld from peers that check none, and holds up no other', () => {
+  test('a peer without signatures receives short runs of implied route rumors, but long runs are withheld', () => {
     const node = open()
       .receive(a, far, sign('Ann', 3), rumor('Bob', 1, 'x'))
       .skip()
@@ -328,7 +330,7 @@ describe('ids that only a signature shows to be those of route rumors', () => {
     expect(node.node.withheld).toEqual({ origin: 'Far', peer: c });
   });
 
-  test('are left out for a peer that checks signatures: it gets the rumor that has one', () => {
+  test('a peer that verifies signatures receives only the signed rumor, not the implied route rumors', () => {
     const node = open()
       .receive(a, far)
       .skip()
@@ -337,13 +339,13 @@ describe('ids that only a signature shows to be those of route rumors', () => {
     expect(node.node.withheld).toBeUndefined();
   });
 
-  test('stay withheld after a restart', () => {
+  test('a long run of implied route rumors stays withheld after a restart', () => {
     const log = new SavedLog();
     open(log).receive(a, far);
     expect(rumorsOf(open(log.restart()).receive(c, vector()))).toEqual([]);
   });
 
-  test('are few over all origins', () => {
+  test('the limit on implied route rumors applies across all origins', () => {
     const node = open();
     for (let at = 0; at < 100; at++) node.receive(a, sign(`gap ${at}`, 201));
     const isOffered = (at: number) =>

@@ -1,4 +1,5 @@
-// What a peer refuses, or what somebody claims to lack, must not keep others from their texts: a node and its neighbors, all real ones, a ms apart.
+// Tests that undeliverable rumors and expensive Statuses cannot starve a peer of new messages. Most tests run a star of
+// real nodes with 1 ms of link latency.
 import { describe, expect, test } from 'vitest';
 import { type Packet, type Rumor, rumor } from '../../src/core/protocol/packet.js';
 import { encodedSize } from '../../src/wire/codec.js';
@@ -7,14 +8,14 @@ import { NodeHarness, type NodeHarnessOptions, peer, peers, vector } from './nod
 
 const [HUB, SOURCE] = [peer(100), peer(99)];
 
-/** A text each of so many origins. */
+/** Returns one rumor for each of `count` origins. */
 function texts(count: number, text = 'x', ending = ''): Rumor[] {
   return Array.from({ length: count }, (_, at) => rumor(`origin ${at}${ending}`, 1, text));
 }
 
 interface StarOptions {
   readonly settings?: NodeHarnessOptions['settings'];
-  /** Bytes that a leaf may take. */
+  /** Memory budget of each leaf, in bytes. */
   readonly memory?: number;
   readonly isLost?: (packet: Packet) => boolean;
   readonly seed?: number;
@@ -23,7 +24,7 @@ interface StarOptions {
 class Star {
   readonly hub: NodeHarness;
   readonly leaves: readonly NodeHarness[];
-  /** Nothing passes either way. */
+  /** Whether all links are down in both directions. */
   isCut = false;
   private readonly isLost: (packet: Packet) => boolean;
 
@@ -57,7 +58,7 @@ class Star {
     return this;
   }
 
-  /** How many of so many texts of the hub its first leaf gets. */
+  /** Publishes `published` messages at the hub and returns the total number of hub messages at the first leaf. */
   countDelivered(published: number): number {
     for (let time = 0; time < published; time++) {
       this.hub.publish('hello');
@@ -68,25 +69,28 @@ class Star {
   }
 }
 
-describe('a neighbor on the plain wire gets new texts', () => {
-  test.each([1, 2, 3, 4])('though others are too large for the way there, seed %i', (seed) => {
-    const star = new Star(1, {
-      settings: { extensions: 0 },
-      isLost: (packet) => encodedSize(packet) > 10_000,
-      seed,
-    }).run(3_000);
-    star.hub.receive(SOURCE, ...texts(16, 'x'.repeat(20_000)));
-    expect(star.countDelivered(20)).toBe(20);
-  });
+describe('a neighbor without extensions', () => {
+  test.each([1, 2, 3, 4])(
+    'a neighbor receives new messages even if other rumors are too large for the path (seed %i)',
+    (seed) => {
+      const star = new Star(1, {
+        settings: { extensions: 0 },
+        isLost: (packet) => encodedSize(packet) > 10_000,
+        seed,
+      }).run(3_000);
+      star.hub.receive(SOURCE, ...texts(16, 'x'.repeat(20_000)));
+      expect(star.countDelivered(20)).toBe(20);
+    },
+  );
 
-  test('though its table of origins is full', () => {
+  test('a neighbor with a full origin table still receives new messages from known origins', () => {
     const star = new Star(1, { settings: { extensions: 0 }, memory: 8_000_000 }).run(2_000);
     expect(star.countDelivered(1)).toBe(1);
     star.hub.receive(SOURCE, ...texts(1_000));
     expect(star.run(10_000).countDelivered(20)).toBe(21);
   });
 
-  test('within a round of Statuses, though it refuses most origins, and many others lack everything', () => {
+  test('a neighbor with a full origin table catches up within one period even if many other peers are behind', () => {
     const star = new Star(1, { settings: { extensions: 0, coin: 0 }, memory: 8_000_000 }).run(2_000);
     expect(star.countDelivered(1)).toBe(1);
     star.hub.receive(SOURCE, ...texts(1_000));
@@ -99,7 +103,7 @@ describe('a neighbor on the plain wire gets new texts', () => {
     }
   });
 
-  test('though its vector does not fit a Status', () => {
+  test('a neighbor receives new messages even if its version vector does not fit in a Status', () => {
     const star = new Star(1, { settings: { extensions: 0, coin: 0 } });
     const [leaf, known] = [star.leaves[0] as NodeHarness, texts(3_000, 'x', ' with a longer name')];
     star.hub
@@ -115,21 +119,18 @@ describe('a neighbor on the plain wire gets new texts', () => {
   });
 });
 
-test.each([1_000, 1_500, 3_000])(
-  'a neighbor that was away for %i ms has refused nothing, and gets its texts at once',
-  (outage) => {
-    const star = new Star(1).run(3_000);
-    for (let time = 0; time < 20; time++) star.hub.publish('before');
-    star.run(2_000);
-    for (let time = 0; time < 10; time++) star.hub.publish('during');
-    star.isCut = true;
-    star.run(outage).isCut = false;
-    const hasAll = () => star.leaves[0]?.node.nextId('hub') === star.hub.node.nextId('hub');
-    expect(star.run(1_500, hasAll) && hasAll()).toBe(true);
-  },
-);
+test.each([1_000, 1_500, 3_000])('a neighbor catches up promptly after an outage of %i ms', (outage) => {
+  const star = new Star(1).run(3_000);
+  for (let time = 0; time < 20; time++) star.hub.publish('before');
+  star.run(2_000);
+  for (let time = 0; time < 10; time++) star.hub.publish('during');
+  star.isCut = true;
+  star.run(outage).isCut = false;
+  const hasAll = () => star.leaves[0]?.node.nextId('hub') === star.hub.node.nextId('hub');
+  expect(star.run(1_500, hasAll) && hasAll()).toBe(true);
+});
 
-test('a text that replaces a route rumor reaches all neighbors, also where they are many and have just got other texts', () => {
+test('a message that replaces a route rumor reaches all 70 neighbors of a busy node', () => {
   const star = new Star(70).run(3_000);
   star.hub.receive(SOURCE, rumor('Ref', 1, ''), ...[1, 2, 3, 4, 5, 6].map((id) => rumor('Bob', id, 'x')));
   star.run(3_000);
@@ -139,7 +140,7 @@ test('a text that replaces a route rumor reaches all neighbors, also where they 
   expect(star.leaves.filter((leaf) => leaf.log.includes('Ref 1 text'))).toHaveLength(70);
 });
 
-test('a peer that catches up on thousands of origins costs a look at the first ones at a time', () => {
+test('catch-up on thousands of origins examines only a few origins at a time', () => {
   const star = new Star(1).run(3_000);
   star.hub
     .receive(SOURCE, ...texts(4_000, 'x'.repeat(1_000)))
@@ -151,7 +152,7 @@ test('a peer that catches up on thousands of origins costs a look at the first o
   expect(countCalls('skipVouched', () => void star.run(200))).toBeLessThan(20_000);
 });
 
-test('what a hundred Statuses make a node compare hardly depends on how many ports they come from', () => {
+test('Statuses from 100 different ports cost less than twice as much to compare as from one port', () => {
   const node = new NodeHarness({ peers: [SOURCE], settings: { coin: 0 } }).receive(SOURCE, ...texts(16_000));
   const cost = (portOf: (at: number) => number): number => {
     node.wait(300).skip();

@@ -1,3 +1,5 @@
+// Tests the tree dissemination strategy at a single node (X12 to X17 in docs/protocol.md).
+
 import { describe, expect, test } from 'vitest';
 import { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strategies.js';
 import type { Peer } from '../../src/core/protocol/context.js';
@@ -17,43 +19,43 @@ import { NodeHarness, peer, peers, rumorsOf } from './node-harness.js';
 const [a, b, c] = [peer(1), peer(2), peer(3)];
 const KNOWS_TREES = status([], ALL_ORIGINS, Capability.bundles | Capability.trees);
 
-/** A node whose neighbors know trees. */
+/** Returns a node that uses the tree strategy and whose neighbors all support trees. */
 function inTree(...neighbors: readonly Peer[]): NodeHarness {
   const node = new NodeHarness({ strategy: BUILT_IN_STRATEGIES.tree, peers: neighbors, settings: { extensions: 1 } });
   for (const neighbor of neighbors) node.receive(neighbor, KNOWS_TREES);
   return node.skip();
 }
 
-/** What a neighbor says of one origin. */
+/** Builds a packet with one tree entry. */
 function says(origin: string, nextId: number, isWanted = false, age = 0, hops = 0) {
   return treeStatus([{ origin, nextId, age, isWanted, hops }]);
 }
 
-/** The entries that were sent, as `Ann 2 wanted of 1`. */
+/** Returns the tree entries that were sent, formatted as `Ann 2 wanted from 1` or `Ann 2 advertised to 1`. */
 function told(node: NodeHarness): readonly string[] {
   const format = ({ origin, nextId, isWanted }: TreeEntry, to: Peer) =>
-    `${origin} ${nextId} ${isWanted ? 'wanted of' : 'told to'} ${to.port}`;
+    `${origin} ${nextId} ${isWanted ? 'wanted from' : 'advertised to'} ${to.port}`;
   return node
     .takeSent()
     .flatMap(({ packet, to }) => (packet.kind === 'tree' ? packet.entries.map((entry) => format(entry, to)) : []));
 }
 
-/** The neighbors that were sent a rumor, or an entry. */
+/** Returns the neighbors that were sent a rumor or a tree entry. */
 function reachedBy(node: NodeHarness): ReadonlySet<Peer> {
   return new Set(
     node.takeSent().flatMap(({ packet, to }) => (packet.kind === 'rumor' || packet.kind === 'tree' ? [to] : [])),
   );
 }
 
-/** The packets sent that no node could read. */
+/** Returns the sent packets that fail to decode after encoding. */
 function unreadable(node: NodeHarness): readonly Packet[] {
   return node
     .takeSent()
     .flatMap(({ packet }) => (typeof decode(encode(packet, 'course'), 'course') === 'string' ? [packet] : []));
 }
 
-describe('a rumor in a tree', () => {
-  test('of our own goes to every neighbor at once, and later only to those that want it from here', () => {
+describe('the tree strategy', () => {
+  test('an origin sends its first rumor to all neighbors and later rumors only to subscribers', () => {
     const node = inTree(a, b, c);
     expect(rumorsOf(node.publish('x'))).toEqual(['Me 1 to 1', 'Me 1 to 2', 'Me 1 to 3']);
     node
@@ -63,14 +65,14 @@ describe('a rumor in a tree', () => {
     expect(rumorsOf(node.publish('y'))).toEqual(['Me 2 to 1', 'Me 2 to 3']);
   });
 
-  test('that comes just as its unknown origin is asked for is shown by one entry', () => {
+  test("a node sends only one tree entry if an origin's first rumor arrives while a request is queued", () => {
     const node = inTree(a).receive(a, says('Ann', 2));
-    expect(told(node.receive(a, rumor('Ann', 1, 'x')))).toEqual(['Ann 2 wanted of 1']);
+    expect(told(node.receive(a, rumor('Ann', 1, 'x')))).toEqual(['Ann 2 wanted from 1']);
   });
 
-  // The parent and 14 others have their states in bits.
+  // The queues of the parent and the next 14 neighbors use the bitmap, so test both sides of that boundary.
   test.each([1, 14, 15, 20])(
-    'is shown once to the last of %i neighbors, unless that one has shown to hold as much',
+    'a rumor is advertised once to the last of %i neighbors, unless that neighbor is up to date',
     (count) => {
       const [parent, last] = [peer(99), peer(count)];
       const node = inTree(parent, ...Array.from({ length: count }, (_, at) => peer(at + 1)));
@@ -82,11 +84,11 @@ describe('a rumor in a tree', () => {
       expect(toldToLast()).toEqual([]);
       node.receive(parent, rumor('Ann', 4, 'x')).receive(last, says('Ann', 5));
       for (const id of [5, 6]) node.receive(parent, rumor('Ann', id, 'x'));
-      expect(toldToLast()).toEqual([`Ann 7 told to ${count}`]);
+      expect(toldToLast()).toEqual([`Ann 7 advertised to ${count}`]);
     },
   );
 
-  test('goes on to those that want it from here; the others are told of it, late and together', () => {
+  test('a rumor is pushed to subscribers and advertised to other neighbors in a delayed batch', () => {
     const node = inTree(a, b, c)
       .receive(a, rumor('Ann', 1, 'x'))
       .wait(1_000);
@@ -99,10 +101,10 @@ describe('a rumor in a tree', () => {
       'Ann 2 to 2',
       'Ann 3 to 2',
     ]);
-    expect(told(node.wait(1_000)).toSorted()).toEqual(['Ann 4 told to 3', 'Ann 4 wanted of 1']);
+    expect(told(node.wait(1_000)).toSorted()).toEqual(['Ann 4 advertised to 3', 'Ann 4 wanted from 1']);
   });
 
-  test('that is the first of its origin goes to everybody near the origin, and far away to nobody: there others have brought it', () => {
+  test("an origin's first rumor is pushed to all neighbors near the origin and to none far from it", () => {
     const node = inTree(a, b, c);
     const meet = (origin: string, hops: number) =>
       rumorsOf(node.skip().receive(a, rumor(origin, 1, 'x'), says(origin, 2, false, 0, hops)));
@@ -111,12 +113,12 @@ describe('a rumor in a tree', () => {
     expect(meet('Bob', 6)).toEqual([]);
   });
 
-  test('is announced to every neighbor that may have no other one, however many they are', () => {
+  test('a rumor is announced to all 100 neighbors if they may have no other source', () => {
     const neighbors = peers(100);
     expect(reachedBy(inTree(...neighbors).receive(a, rumor('Ann', 1, 'x')))).toEqual(new Set(neighbors.slice(1)));
   });
 
-  test('is announced also to neighbors that get others from nodes behind them, for only this node links them with the rest', () => {
+  test('a rumor is announced to neighbors whose only known sources are in their own subtrees', () => {
     const neighbors = peers(40);
     const node = inTree(...neighbors);
     for (const each of neighbors)
@@ -125,34 +127,34 @@ describe('a rumor in a tree', () => {
     expect(reachedBy(node.receive(a, rumor('Ann', 1, 'x')))).toEqual(new Set(neighbors.slice(1)));
   });
 
-  test('is asked for where a neighbor tells of it whose capabilities are not known yet', () => {
+  test('a node requests a rumor that a neighbor with unknown capabilities advertises', () => {
     const node = new NodeHarness({
       strategy: BUILT_IN_STRATEGIES.tree,
       peers: [a],
       settings: { extensions: 1 },
     }).skip();
-    expect(told(node.receive(a, says('Ann', 2)).wait(1))).toEqual(['Ann 1 wanted of 1']);
+    expect(told(node.receive(a, says('Ann', 2)).wait(1))).toEqual(['Ann 1 wanted from 1']);
   });
 
-  test('is wanted of the neighbor that brought it together with its first entries', () => {
+  test('a node subscribes to a neighbor that sends a rumor together with its first tree entries', () => {
     const node = new NodeHarness({
       strategy: BUILT_IN_STRATEGIES.tree,
       peers: [a],
       settings: { extensions: 1 },
     }).skip();
     expect(told(node.receive(a, rumor('Ann', 1, 'x'), says('Ann', 2, false, 0, 1), KNOWS_TREES).wait(1_000))).toEqual([
-      'Ann 2 wanted of 1',
+      'Ann 2 wanted from 1',
     ]);
   });
 
-  test('is wanted of the neighbor that brought it first, and not of the next one', () => {
+  test('a node subscribes to the neighbor that delivered a rumor first and not to the second', () => {
     const node = inTree(a, b)
       .receive(a, rumor('Ann', 1, 'x'))
       .receive(b, rumor('Ann', 1, 'x'));
-    expect(told(node.wait(1_000))).toEqual(expect.arrayContaining(['Ann 2 wanted of 1', 'Ann 2 told to 2']));
+    expect(told(node.wait(1_000))).toEqual(expect.arrayContaining(['Ann 2 wanted from 1', 'Ann 2 advertised to 2']));
   });
 
-  test('is wanted of the quicker neighbor whichever of a hundred it is', () => {
+  test('a node subscribes to the fastest of 100 neighbors', () => {
     const neighbors = peers(100);
     const node = inTree(...neighbors)
       .wait(1_000)
@@ -161,11 +163,11 @@ describe('a rumor in a tree', () => {
       .skip();
     for (const { port } of neighbors.slice(1))
       node.receive(neighbors[port - 1] as Peer, says('Ann', 2, false, port === 100 ? 400 : 0));
-    expect(told(node.wait(1_000))).toContain('Ann 2 wanted of 100');
+    expect(told(node.wait(1_000))).toContain('Ann 2 wanted from 100');
   });
 
   test.each([2, 50])(
-    'is wanted of another neighbor as soon as that one would have brought it earlier: the last of %i',
+    'a node subscribes to the last of %i neighbors as soon as that neighbor would have been faster',
     (count) => {
       const node = inTree(...peers(count))
         .wait(1_000)
@@ -173,39 +175,39 @@ describe('a rumor in a tree', () => {
         .wait(300)
         .skip();
       expect(told(node.receive(peer(count), says('Ann', 2, false, 400)).wait(300))).toContain(
-        `Ann 2 wanted of ${count}`,
+        `Ann 2 wanted from ${count}`,
       );
     },
   );
 
-  test('is wanted of a neighbor that knows trees, though another brought it first', () => {
+  test('a node subscribes to a neighbor with tree support even if a neighbor without it was faster', () => {
     const node = inTree(a)
       .receive(b, status([]), rumor('Ann', 1, 'x'))
       .receive(a, rumor('Ann', 1, 'x'));
-    expect(told(node.wait(1_000))).toContain('Ann 2 wanted of 1');
+    expect(told(node.wait(1_000))).toContain('Ann 2 wanted from 1');
   });
 
-  test('that only others have is asked for: first of one, then of the next', () => {
+  test('a node requests an advertised rumor from one neighbor and then retries with the next', () => {
     const node = inTree(a, b).receive(a, says('Ann', 2)).receive(b, says('Ann', 2));
-    expect(told(node.wait(0))).toEqual(['Ann 1 wanted of 1']);
-    expect(told(node.wait(300))).toEqual(['Ann 1 wanted of 2']);
+    expect(told(node.wait(0))).toEqual(['Ann 1 wanted from 1']);
+    expect(told(node.wait(300))).toEqual(['Ann 1 wanted from 2']);
   });
 
-  test('that was lost is asked for as soon as a later one shows the gap', () => {
+  test('a node requests a lost rumor when a later rumor reveals the gap', () => {
     const node = inTree(a, b)
       .receive(a, rumor('Ann', 1, 'x'))
       .wait(1_000)
       .skip();
-    expect(told(node.receive(a, rumor('Ann', 3, 'z')).wait(50))).toContain('Ann 2 wanted of 1');
+    expect(told(node.receive(a, rumor('Ann', 3, 'z')).wait(50))).toContain('Ann 2 wanted from 1');
   });
 
-  test('that comes with many others is acknowledged at once, for the sender has no more than a window of them under way', () => {
+  test("a node acknowledges a burst of rumors immediately so that the sender's window does not fill up", () => {
     const node = inTree(a, b);
     node.receive(a, ...Array.from({ length: 150 }, (_, index) => rumor('Ann', index + 1, 'x')));
-    expect(told(node)).toContain('Ann 151 wanted of 1');
+    expect(told(node)).toContain('Ann 151 wanted from 1');
   });
 
-  test('that one neighbor brings now and the other then is wanted of both, but under load of one: there it only waits for its turn', () => {
+  test('a node subscribes to two neighbors that alternate in delivering rumors, but only to one under load', () => {
     const bring = (every: number) => {
       const node = inTree(a, b);
       for (let id = 1; id <= 100; id++) node.receive(id % 2 === 0 ? a : b, rumor('Ann', id, 'x')).wait(every);
@@ -220,7 +222,7 @@ describe('a rumor in a tree', () => {
     expect(new Set(bring(0).map((entry) => entry.at(-1))).size).toBe(1);
   });
 
-  test('goes under load to a former parent that wants it now, though nothing was noted of what that one holds', () => {
+  test('a node under load pushes rumors to a former parent that has since subscribed', () => {
     const node = inTree(a, b, c);
     for (let id = 1; id <= 100; id++) node.receive(a, rumor('Ann', id, 'x'));
     node
@@ -235,20 +237,20 @@ describe('a rumor in a tree', () => {
     expect(wanted(102)).toEqual([a, b]);
   });
 
-  test('that comes back to its origin is not wanted there', () => {
+  test('an origin does not subscribe to its own rumors', () => {
     const node = inTree(a, b)
       .publish('x')
       .skip()
       .receive(a, rumor('Me', 1, 'x'));
-    expect(told(node.wait(1_000))).toEqual(['Me 2 told to 1']);
+    expect(told(node.wait(1_000))).toEqual(['Me 2 advertised to 1']);
   });
 
-  test('that somebody asks for is sent from the first one that it lacks', () => {
+  test('a new subscriber receives rumors starting at its first missing ID', () => {
     const node = inTree(a, b).publish('x', 'y').receive(a, says('Me', 3)).wait(2_000).skip();
     expect(rumorsOf(node.receive(b, says('Me', 2, true)))).toEqual(['Me 2 to 2']);
   });
 
-  test('of our own goes to neighbors that have never been heard, too: they may not know this node, and then never ask', () => {
+  test('an origin sends its rumor to all neighbors that have never sent a packet', () => {
     const unmet = peers(12);
     const node = new NodeHarness({
       strategy: BUILT_IN_STRATEGIES.tree,
@@ -258,14 +260,14 @@ describe('a rumor in a tree', () => {
     expect(new Set(rumorsOf(node.publish('x'))).size).toBe(12);
   });
 
-  test('is mongered to a peer that does not know trees, and acknowledged by a Status', () => {
+  test('a peer without tree support receives rumors by mongering and is acknowledged with a Status', () => {
     const node = inTree(a).receive(b, status([])).skip();
     expect(rumorsOf(node.publish('x'))).toEqual(['Me 1 to 1', 'Me 1 to 2']);
     expect(node.receive(b, rumor('Bob', 1, 'x')).takeStatuses()).toMatchObject([{ to: b }]);
   });
 });
 
-test('entries of a node on trees can be read after months in which their origin was silent', () => {
+test('tree entries remain decodable after an origin has been silent for 100 days', () => {
   const node = inTree(a)
     .receive(a, rumor('Ann', 1, 'x'))
     .wait(100 * 24 * 3_600_000)
@@ -275,8 +277,8 @@ test('entries of a node on trees can be read after months in which their origin 
   expect(unreadable(node)).toEqual([]);
 });
 
-describe('in a tree, a neighbor that is removed', () => {
-  test('is the parent no longer, though it had only brought rumors and said nothing of trees', () => {
+describe('removing a neighbor from a tree', () => {
+  test('a removed neighbor stops being the parent even if it never sent tree entries', () => {
     const node = inTree(a, b)
       .receive(a, rumor('Ann', 1, 'x'))
       .wait(1_000);
@@ -286,10 +288,10 @@ describe('in a tree, a neighbor that is removed', () => {
       .receive(a, KNOWS_TREES)
       .receive(b, rumor('Ann', 2, 'y'))
       .wait(1_000);
-    expect(told(node)).toContain('Ann 3 wanted of 2');
+    expect(told(node)).toContain('Ann 3 wanted from 2');
   });
 
-  test('is not asked for what it had shown to hold', () => {
+  test('a node does not request missing rumors from a removed neighbor', () => {
     const node = inTree(a, b).receive(a, rumor('Ann', 2, 'y'));
     node.node.removePeer(a);
     const sent = node.skip().wait(5_000).takeSent();
@@ -297,8 +299,8 @@ describe('in a tree, a neighbor that is removed', () => {
   });
 });
 
-describe('in a tree, a hostile neighbor', () => {
-  test('that claims to hold the rumors of names that it invents is asked a bounded number of times', () => {
+describe('malicious neighbors in a tree', () => {
+  test('a node sends a bounded number of requests for fake origins that a neighbor advertises', () => {
     const node = inTree(a);
     for (let from = 0; from < 10_000; from += 100)
       node.receive(
@@ -319,15 +321,15 @@ describe('in a tree, a hostile neighbor', () => {
     expect(node.node.vector()).toEqual([]);
   });
 
-  test('that has one entry queued and canceled without end fills no memory: the queue leaves early', () => {
+  test('the entry queue is flushed early if a neighbor causes endless additions and cancellations', () => {
     const node = inTree(a, b)
       .receive(b, rumor('Ann', 1, 'x'))
       .skip();
     for (let round = 1; round < LIMITS.origins; round++) node.receive(a, KNOWS_TREES, says('Ann', 2));
-    expect(told(node.receive(a, KNOWS_TREES))).toContain('Ann 2 told to 1');
+    expect(told(node.receive(a, KNOWS_TREES))).toContain('Ann 2 advertised to 1');
   });
 
-  test('that invents names without end keeps no neighbor from being asked for what it has', () => {
+  test('a flood of fake origins does not prevent requests to honest neighbors', () => {
     const node = inTree(a, b).receive(b, rumor('Ann', 1, 'x'));
     const invented = Array.from({ length: 5_000 }, (_, at) => ({
       origin: `x${at}`,
@@ -338,25 +340,25 @@ describe('in a tree, a hostile neighbor', () => {
     }));
     node.receive(a, treeStatus(invented)).skip();
     expect(told(node.receive(b, says('Ann', 3), says('Bob', 2)).wait(100))).toEqual(
-      expect.arrayContaining(['Ann 2 wanted of 2', 'Bob 1 wanted of 2']),
+      expect.arrayContaining(['Ann 2 wanted from 2', 'Bob 1 wanted from 2']),
     );
   });
 
-  test('that claims any distance from an origin spoils no datagram of this node', () => {
+  test('an extreme hop count from a neighbor does not make outgoing packets undecodable', () => {
     const node = inTree(a, b).receive(a, rumor('Ann', 1, 'x'), says('Ann', 2, false, 0, 2 ** 32 - 1));
     expect(unreadable(node)).toEqual([]);
   });
 
-  test('that claims to have been first is tried, and takes the place of no other before it has brought a rumor', () => {
+  test('a neighbor that claims to be faster replaces the parent only after it delivers a rumor first', () => {
     const node = inTree(a, b).receive(b, rumor('Ann', 1, 'x'));
     const entries: string[] = [];
     for (let id = 2; id < 12; id++) {
       entries.push(...told(node.receive(a, says('Ann', id, false, 500)).wait(500)));
       node.receive(b, rumor('Ann', id, 'x'));
     }
-    expect(entries).toContain('Ann 2 wanted of 1');
-    expect(entries.filter((entry) => entry.endsWith('told to 2'))).toEqual([]);
+    expect(entries).toContain('Ann 2 wanted from 1');
+    expect(entries.filter((entry) => entry.endsWith('advertised to 2'))).toEqual([]);
     node.receive(a, rumor('Ann', 12, 'x')).receive(b, rumor('Ann', 12, 'x'));
-    expect(told(node.wait(500))).toEqual(expect.arrayContaining(['Ann 13 wanted of 1', 'Ann 13 told to 2']));
+    expect(told(node.wait(500))).toEqual(expect.arrayContaining(['Ann 13 wanted from 1', 'Ann 13 advertised to 2']));
   });
 });

@@ -1,3 +1,9 @@
+// Acknowledgment of received rumors (G5, L5 and X5 in docs/protocol.md).
+//
+// A node acknowledges rumors by sending a Status. All rumors that arrive from one peer in one event-loop iteration
+// share one Status. Under load, the Status may be delayed to cover more rumors, like a delayed ACK in TCP. For peers
+// that support bundles, the Status may list only the affected origins instead of the full version vector.
+
 import { LinkedMap } from '../collections.js';
 import { LIMITS } from '../protocol/limits.js';
 import { Capability, type Rumor, type Want, want } from '../protocol/packet.js';
@@ -8,16 +14,16 @@ import { MAX_WANTS } from '../rumors/vector.js';
 import { CHEAP_STATUS_BYTES, type Parts, statusBytesFor, wholeVector } from './dissemination.js';
 import type { PeerSessions } from './session.js';
 
-/**
- * The Statuses that answer rumors: one per peer and turn. A peer that reads bundles sends many at a time and reads differences,
- * so its Status may wait a little for more and names only the origins concerned.
- */
+/** Collects the pending acknowledgments of one node and sends them when they are due. */
 export class Acknowledgments implements Timer {
   private readonly pending = new LinkedMap<Peer, PendingAck>();
   deadline = 0;
   isArmed = false;
   next: Timer | undefined = undefined;
-  /** When peers that read no differences last got a Status; only where the vector is large. */
+  /**
+   * Time of the last acknowledgment to each peer without bundle support, in milliseconds. Recorded only when
+   * `mayAcknowledge` applies its rate limit.
+   */
   private acknowledgedAt: Map<Peer, number> | undefined = undefined;
 
   constructor(
@@ -25,7 +31,7 @@ export class Acknowledgments implements Timer {
     private readonly sessions: PeerSessions,
   ) {}
 
-  /** A rumor came from the peer. */
+  /** Records that a rumor from the peer needs an acknowledgment. */
   add(peer: Peer, rumor: Rumor, isNew: boolean): void {
     const pending = this.pending.get(peer) ?? this.pending.add(new PendingAck(peer));
     pending.rumorCount++;
@@ -35,7 +41,7 @@ export class Acknowledgments implements Timer {
     else this.addUnknownOrigin(pending, rumor);
   }
 
-  /** Sends the Statuses that are due; the others wait for the timer. */
+  /** Sends the acknowledgments that are due and arms the timer for the delayed ones. */
   endTurn(): void {
     if (this.pending.size === 0) return;
     const { now } = this.parts.context;
@@ -51,14 +57,17 @@ export class Acknowledgments implements Timer {
     this.endTurn();
   }
 
-  /** The peer has gone: nothing is pending for it. */
+  /** Discards the pending acknowledgment and the rate limit state of a removed peer. */
   forget(peer: Peer): void {
     const pending = this.pending.get(peer);
     if (pending !== undefined) this.pending.delete(pending);
     this.acknowledgedAt?.delete(peer);
   }
 
-  /** An origin that is still unknown after its first rumor was refused: there is no room for it. */
+  /**
+   * Records a rumor whose origin is not in the origin table. If the rumor has ID 1, it was rejected because the table
+   * is full.
+   */
   private addUnknownOrigin(pending: PendingAck, { origin, id }: Rumor): void {
     if (id === 1) pending.refusedCount++;
     pending.unknownWants ??= [];
@@ -75,8 +84,10 @@ export class Acknowledgments implements Timer {
   }
 
   /**
-   * Under load a peer that reads bundles expects the delay. Others wait only for rumors that were known here: another peer brings these anyway, and the delay
-   * makes the sender send fewer of them. With few rumors it would only hold them up, for the sender flips its coin when it is answered.
+   * Returns whether the acknowledgment may be delayed, which is allowed only under load. Peers that support bundles
+   * expect the delay. For other peers, only duplicates are acknowledged late, which slows down a sender whose rumors
+   * arrive by another path anyway. Without load, a delay would only slow down dissemination, because the sender waits
+   * for the acknowledgment before it flips its coin.
    */
   private isDelayAllowed(pending: PendingAck): boolean {
     return this.sessions.isLoaded && (!pending.hasNewRumor || this.parts.peers.can(pending.peer, Capability.bundles));
@@ -90,10 +101,15 @@ export class Acknowledgments implements Timer {
   }
 
   /**
-   * Each Status that shows a lack draws a rumor from a Go node, which draws a Status: two such rounds with one peer bring the same rumors
-   * twice, for ever, and a large vector makes that dear. So what is old is not acknowledged again at once: one of the rounds ends. A
-   * vector that does not fit is taken for the whole and draws what is left out of it, and one without room draws what it refuses:
-   * these would go round without end, and old rumors are acknowledged once in a while.
+   * Rate-limits acknowledgments to a peer that does not support bundles. Returns whether a Status may be sent now.
+   *
+   * A Go node responds to each Status that shows a gap by sending a rumor, which triggers another Status. If two such
+   * exchanges with one peer overlap, every rumor arrives twice indefinitely, which is expensive with a large version
+   * vector. Skipping the acknowledgment of a duplicate ends one of the exchanges.
+   *
+   * Two other exchanges would never end, so they use the longer interval `ackTimeout`. A peer mistakes a truncated
+   * version vector for a complete one and resends the omitted origins. A peer also keeps resending the rumors that this
+   * node rejects because its origin table is full.
    */
   private mayAcknowledge({ peer, refusedCount, rumorCount, hasNewRumor }: PendingAck, now: number): boolean {
     const bytes = statusBytesFor(this.parts, peer);
@@ -112,8 +128,11 @@ export class Acknowledgments implements Timer {
   }
 
   /**
-   * A whole vector is anti-entropy as well: it shows each of the two what it lacks, and takes one datagram, too. Under load everybody lacks
-   * something that is on its way, and the entries concerned are enough. Of a large vector those go with them that have changed last.
+   * Sends an acknowledgment to a peer that supports bundles.
+   *
+   * The full version vector is preferred because it also takes one datagram and doubles as anti-entropy. Under load,
+   * most gaps are rumors that are still in transit, so only the affected origins are listed. If the version vector is
+   * large, the Status lists the affected origins and the origins that changed recently.
    */
   private acknowledgeExtended(pending: PendingAck): void {
     const { vector, context } = this.parts;
@@ -137,23 +156,29 @@ export class Acknowledgments implements Timer {
   }
 }
 
-/** Ms for which a change of a large vector goes with each acknowledgment. */
+/** How long a changed entry of a large version vector is included in every acknowledgment, in milliseconds. */
 const RECENT_MS = 1_000;
 
-/** A Status that is still to be sent for rumors of one peer. */
+/** An acknowledgment that has not been sent yet. It covers one or more rumors from a single peer. */
 class PendingAck {
   previous: PendingAck | undefined = undefined;
   next: PendingAck | undefined = undefined;
-  /** Entries for origins not known here, for a peer that reads differences. A refused rumor is listed as held, or it would come again. */
+  /**
+   * Status entries for origins that are not in the origin table, used for peers that support bundles. A rejected rumor
+   * is reported as received so that the peer does not retransmit it.
+   */
   unknownWants: Want[] | undefined = undefined;
   rumorCount = 0;
-  /** How many of them found no room. */
+  /** Number of rumors that were rejected because the origin table is full. */
   refusedCount = 0;
-  /** One of them was new. */
+  /** Whether at least one of the rumors was new to this node. */
   hasNewRumor = false;
-  /** When the Status is due at the latest: ms; −1 while that is not decided. */
+  /** Deadline for sending the Status, in milliseconds, or -1 if the Status has not been delayed. */
   dueAt = -1;
-  /** Origins of these rumors: mostly one, and a Set costs more than all the rest. */
+  /**
+   * Origin of the first rumor. It is stored separately because there is usually only one origin, and allocating a Set
+   * would dominate the cost of this object.
+   */
   private firstOrigin: Origin | undefined = undefined;
   private otherOrigins: Set<Origin> | undefined = undefined;
 
@@ -171,12 +196,12 @@ class PendingAck {
     }
   }
 
-  /** The only origin, if there is just one and it is known. */
+  /** The origin of the rumors if they all have the same known origin, and otherwise undefined. */
   get onlyOrigin(): Origin | undefined {
     return this.otherOrigins === undefined && this.unknownWants === undefined ? this.firstOrigin : undefined;
   }
 
-  /** In the order in which they were first touched. */
+  /** The known origins of the rumors, in the order in which they were added. */
   get origins(): readonly Origin[] {
     if (this.firstOrigin === undefined) return [];
     return this.otherOrigins === undefined ? [this.firstOrigin] : [this.firstOrigin, ...this.otherOrigins];

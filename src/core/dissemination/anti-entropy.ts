@@ -1,3 +1,10 @@
+// Anti-entropy (Demers et al. 1987, "Epidemic algorithms for replicated database maintenance"). See section A and X18
+// to X20 in docs/protocol.md.
+//
+// `AntiEntropy` periodically sends the version vector to a random peer, which repairs any gaps that the dissemination
+// strategy left. A large version vector is compared by range-based set reconciliation instead (Meyer 2022, "Range-based
+// set reconciliation"). `Reconciliation` implements that exchange, and `VectorFingerprinter` computes its fingerprints.
+
 import { fingerprint } from '../hashing/fingerprint.js';
 import { QUESTION_BYTES } from '../peers/strangers.js';
 import type { Peer } from '../protocol/context.js';
@@ -15,14 +22,19 @@ import { indexAfter } from '../rumors/vector.js';
 import { type Dissemination, type Parts, wholeVector } from './dissemination.js';
 
 /**
- * Anti-entropy: sends this node's vector to a random peer every period, which finds whatever mongering missed. It draws from the node's own
- * random generator, not from a fork, because every node has anti-entropy and a generator takes memory a million times.
+ * The periodic timer that sends this node's version vector to a random peer.
+ *
+ * The timer uses the node's random number generator instead of a fork. Every node runs anti-entropy, so an additional
+ * generator would use significant memory in a network of a million nodes.
  */
 export class AntiEntropy implements Timer {
   deadline = 0;
   isArmed = false;
   next: Timer | undefined = undefined;
-  /** Not picked twice in a row: of two neighbors, each gets the vector within two periods. */
+  /**
+   * The peer that was chosen in the previous period. It is skipped in the next period, so that each of two neighbors
+   * receives the version vector within two periods.
+   */
   private lastPeer: Peer | undefined = undefined;
 
   constructor(
@@ -52,8 +64,11 @@ export class AntiEntropy implements Timer {
   }
 
   /**
-   * Sends the vector to a peer: as a fingerprint, where it is large and the peer reads that. Then asks for lost texts. A peer that reads no parts of vectors gets
-   * only the question, which is a whole one.
+   * Sends the version vector to a peer, or only its fingerprint if the vector is large and the peer supports
+   * fingerprints.
+   *
+   * If the log has lost messages, this method also requests them. For a peer without bundle support, that request is
+   * itself a full version vector, so no other Status is sent.
    */
   sendVector(peer: Peer): void {
     const { context, peers, vector, rumors } = this.parts;
@@ -68,30 +83,37 @@ export class AntiEntropy implements Timer {
   }
 }
 
+/** The parts of `Node` that anti-entropy uses. */
 interface MaintainedNode {
-  /** Undefined while there is nothing to spread. */
+  /** The dissemination strategy, or undefined if the node has not needed it yet. */
   readonly dissemination: Dissemination | undefined;
   readonly reconciliation: Reconciliation;
 }
 
-/** Bytes of a vector that is as well sent whole: a datagram that every link carries in one piece. */
+/**
+ * Maximum size of a version vector that is sent in full instead of as a fingerprint, in bytes. A datagram of this size
+ * is not fragmented on common links.
+ */
 const SMALL_VECTOR_BYTES = 1_200;
 
-/** Names `after < name <= upTo`; without `upTo`, all after `after`. */
+/** The origin names for which `after < name <= upTo`. If `upTo` is undefined, the range has no upper bound. */
 interface NameRange {
   readonly after: string;
   readonly upTo: string | undefined;
 }
 
 /**
- * Compares large vectors in few bytes (range-based set reconciliation: Meyer 2022). A node sends the fingerprint of its vector. Where a peer has
- * another one, it answers with those of parts of it, and so on in turn, until the parts are small enough to be listed in an ordinary Status.
+ * Compares large version vectors with little traffic by range-based set reconciliation (Meyer 2022).
  *
- * Invariant: an answer speaks of smaller ranges than what it answers, so an exchange ends.
+ * A node sends the fingerprint of its version vector. If the peer's fingerprint differs, the peer replies with the
+ * fingerprints of subranges. The two nodes alternate until the differing ranges are small enough to be listed in an
+ * ordinary Status.
+ *
+ * Invariant: each reply covers smaller ranges than the packet that triggered it, so every exchange terminates.
  */
 export class Reconciliation {
   private readonly sums: VectorSums;
-  /** What each peer has cost in this period, in bytes of answers. */
+  /** Bytes of reply budget that each peer has used in the current period. */
   private readonly costs = new Map<Peer, number>();
   private periodEndsAt = 0;
 
@@ -99,7 +121,7 @@ export class Reconciliation {
     this.sums = new VectorSums(parts.rumors);
   }
 
-  /** Sends the fingerprint of the whole vector. */
+  /** Starts an exchange by sending the fingerprint of the full version vector. */
   start(peer: Peer): void {
     const { context, vector } = this.parts;
     const salt = context.random.next();
@@ -108,8 +130,12 @@ export class Reconciliation {
   }
 
   /**
-   * Answers the fingerprints of a peer where they differ from this node's. Returns whether all are the same. Any new salt makes this node hash its
-   * whole vector, so nothing is compared for a peer that has had its share of this period, nor for a stranger.
+   * Compares a peer's fingerprints with this node's and replies for the ranges that differ.
+   *
+   * Each new salt forces this node to hash its entire version vector. The comparison is therefore skipped for an
+   * unvalidated peer and for a peer that has used up its budget for this period.
+   *
+   * @returns True if the fingerprints were compared and all of them match.
    */
   compare({ salt, ranges }: Fingerprints, from: Peer): boolean {
     if (this.parts.peers.isStranger(from) || this.bytesLeft(from) <= 0) return false;
@@ -124,7 +150,10 @@ export class Reconciliation {
     return false;
   }
 
-  /** Not always the same ranges come first: some differences stay, and must not use up the share of the others. */
+  /**
+   * Rotates the ranges by a random offset, so that permanent differences cannot use up the reply budget before the
+   * other ranges are reached.
+   */
   private rotate(ranges: readonly NameRange[]): readonly NameRange[] {
     if (ranges.length === 1) return ranges;
     const first = this.parts.context.random.below(ranges.length);
@@ -143,7 +172,7 @@ export class Reconciliation {
     for (const range of small) if (!this.list(range, to)) return;
   }
 
-  /** Sends this node's entries of a range. Returns false where that was too much. */
+  /** Sends this node's version vector entries for a range. Returns false if the peer's budget ran out first. */
   private list({ after, upTo }: NameRange, to: Peer): boolean {
     const part = this.parts.vector.part(after, upTo, this.parts.settings.maxStatusPartBytes);
     if (!this.send(part, to)) return false;
@@ -151,7 +180,7 @@ export class Reconciliation {
     return end === undefined || end === upTo || this.list({ after: end, upTo }, to);
   }
 
-  /** Parts of about the same number of this node's origins. */
+  /** Splits a range into subranges that contain about the same number of this node's origins. */
   private split({ after, upTo }: NameRange, { from, to }: IndexRange, salt: number): readonly RangeFingerprint[] {
     const { sorted } = this.parts.rumors;
     const indexOf = (part: number): number => from + Math.floor((part * (to - from)) / FAN_OUT);
@@ -167,7 +196,7 @@ export class Reconciliation {
     return { after, upTo, fingerprint: this.sums.fingerprint(indices, salt) };
   }
 
-  /** Returns false where the peer has had its share. */
+  /** Sends a reply and charges it to the peer's budget. Returns false if the reply was not sent. */
   private send(answer: Status, to: Peer): boolean {
     const { outbox } = this.parts.context;
     if (this.bytesLeft(to) <= 0 || !outbox.send(answer, to)) return false;
@@ -189,7 +218,7 @@ export class Reconciliation {
   }
 }
 
-/** Adds a range to a list, and joins it with the one before where it follows on it. */
+/** Appends a range to a list, merging it with the last range if the two are adjacent. */
 function addRange(ranges: NameRange[], range: NameRange): void {
   const last = ranges[ranges.length - 1];
   if (last !== undefined && last.upTo === range.after)
@@ -197,38 +226,45 @@ function addRange(ranges: NameRange[], range: NameRange): void {
   else ranges.push(range);
 }
 
-/** Origins up to which a range is listed: about a kilobyte, where fingerprints of its parts would take a third of one and another round. */
+/**
+ * Maximum number of origins in a range that is listed instead of split. Listing takes about 1 KB, whereas splitting
+ * takes a third of that plus another round trip.
+ */
 const MOST_LISTED = 64;
 
-/** Parts of a range that is larger. */
+/** Number of subranges into which a large range is split. */
 const FAN_OUT = 16;
 
-/** Of one Status; with the longest names they just fit a datagram. */
+/**
+ * Maximum number of fingerprints in one Status. This many just fit in a datagram if all names have the maximum length.
+ */
 const MOST_FINGERPRINTS = 224;
 
-/** Parts of a vector that a peer can draw in a period, by whatever fingerprints. */
+/** Reply budget of one peer per period, as a multiple of `maxStatusPartBytes`. */
 const PARTS_PER_PERIOD = 2;
 
-/** Bytes that a comparison and the smallest answer count as: many small datagrams are a burden, too. */
+/** Minimum charge for a comparison or a reply, in bytes. The minimum accounts for the cost of many small datagrams. */
 const LEAST_COST = 500;
 
-/** The rumors of a node, as far as their vector goes. */
+/** The view of a node's version vector that `VectorFingerprinter` needs. */
 interface VectorSource {
-  /** In code-unit order of their names. */
+  /** The origins, sorted by name in UTF-16 code unit order. */
   readonly sorted: readonly Origin[];
-  /** Grows with every change of the vector. */
+  /** Counter that increases whenever the version vector changes. */
   readonly version: number;
 }
 
-/** Indices of the first origin of a range and of the one after its last. */
+/** A half-open range `[from, to)` of indices into the sorted origins. */
 interface IndexRange {
   readonly from: number;
   readonly to: number;
 }
 
 /**
- * Fingerprints of ranges of a vector. The sums of the hashes of the first n entries are kept until the vector or the salt changes, and a range
- * is the difference of two of them.
+ * Computes fingerprints for ranges of a version vector.
+ *
+ * The class caches prefix sums of the entry hashes until the vector or the salt changes. The fingerprint of a range is
+ * the difference of two prefix sums.
  */
 export class VectorSums {
   private sums = new Float64Array(1);
@@ -237,7 +273,7 @@ export class VectorSums {
 
   constructor(private readonly source: VectorSource) {}
 
-  /** Of this node's origins, those with `after < name <= upTo`. */
+  /** Returns the index range of the origins for which `after < name <= upTo`. */
   find(after: string, upTo: string | undefined): IndexRange {
     const { sorted } = this.source;
     const from = indexAfter(sorted, after);
@@ -263,12 +299,15 @@ export class VectorSums {
   }
 }
 
-/** An origin of which nothing is held stands in no vector. */
+/** Hashes one version vector entry. An origin without rumors hashes to 0 because it does not appear in the vector. */
 function hashOf({ name, nextId }: Origin, salt: number): number {
   return nextId > 1 ? fingerprint(name, salt, salt ^ nextId) : 0;
 }
 
-/** Fingerprints are below this; so is every number on the way to them, because larger ones are not exact. */
+/**
+ * Modulus of the fingerprint arithmetic. Intermediate results must also stay below 2^53, because larger integers are
+ * not exact in JavaScript.
+ */
 const MODULUS = 2 ** 53;
 
 function add(a: number, b: number): number {

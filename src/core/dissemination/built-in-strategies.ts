@@ -1,3 +1,6 @@
+// The registry of built-in dissemination strategies, and the factory interface that built-in and custom strategies
+// share.
+
 import { invalidRequest } from '../protocol/errors.js';
 import { Capability } from '../protocol/packet.js';
 import { suggestSpelling } from '../protocol/spelling.js';
@@ -6,23 +9,32 @@ import { Mongering } from './mongering.js';
 import type { RecordMeasure } from './strategy-context.js';
 import { Tree } from './tree.js';
 
-/** Creates a `Dissemination` for each node of a network. */
+/** Describes a dissemination strategy and creates one `Dissemination` instance per node. */
 export interface DisseminationFactory {
-  /** By which users choose it: a name, or the path of a module. Undefined: a function of the program that the node is part of. */
+  /**
+   * The name or module path by which users select the strategy. Undefined for a strategy that the embedding program
+   * passes as a function.
+   */
   readonly name?: string;
-  /** Bits of `Capability` that a node with this strategy has beside those of all nodes. */
+  /** The `Capability` bits that a node with this strategy announces in addition to the standard ones. */
   readonly capabilities?: number;
-  /** The strategy exists from the start of a node on, and not only when there is something to spread: of a large network, most nodes are idle. */
+  /**
+   * Whether the strategy is created when the node starts. By default, it is created on first use, because most nodes of
+   * a large network are idle.
+   */
   readonly isMadeAtStart?: boolean;
-  /** It gets rumors as they come. Others get those of an origin in the order of their ids. */
+  /**
+   * Whether the strategy receives rumors in arrival order. By default, it receives the rumors of each origin in ID
+   * order.
+   */
   readonly takesAnyOrder?: boolean;
-  /** Simple mode: a node has no rumors, and this strategy nothing to do. */
+  /** Whether this entry selects simple mode, in which the node has no rumors and the strategy is never used. */
   readonly isSimple?: boolean;
-  /** `record` gets what a user's strategy records. */
+  /** Creates the strategy for one node. `record` receives the metrics that a custom strategy records. */
   readonly create: (parts: Parts, record?: RecordMeasure) => Dissemination;
 }
 
-/** The strategies that come with Peerster, by the names under which users choose them. */
+/** The built-in dissemination strategies, keyed by the names that users select. */
 export const BUILT_IN_STRATEGIES = {
   mongering: { name: 'mongering', capabilities: 0, create: (parts) => new Mongering(parts) },
   tree: { name: 'tree', capabilities: Capability.trees, create: (parts) => new Tree(parts) },
@@ -31,15 +43,22 @@ export const BUILT_IN_STRATEGIES = {
 
 type StrategyName = keyof typeof BUILT_IN_STRATEGIES;
 
-/** The strategy for users who choose none and expect that messages arrive. The program `peerster node` mongers instead, as the course has it. */
+/**
+ * The default strategy, which favors reliable delivery. The `peerster node` command defaults to mongering instead, as
+ * the EPFL course (CS-438) requires.
+ */
 export const DEFAULT_STRATEGY: StrategyName = 'tree';
 
-/** Whether users choose a strategy that comes with Peerster by this name; any other is the path of a module. */
+/** Returns whether `name` is the name of a built-in strategy. */
 export function isStrategyName(name: string): name is StrategyName {
   return Object.hasOwn(BUILT_IN_STRATEGIES, name);
 }
 
-/** Returns the name of a strategy, or the path of a module, as it is. Throws INVALID_REQUEST for anything else. */
+/**
+ * Validates a strategy name or module path and returns it unchanged.
+ *
+ * @throws PeersterError with code INVALID_REQUEST if `text` is neither a built-in strategy nor a path.
+ */
 export function checkStrategyName(text: string): string {
   if (isStrategyName(text) || /[./\\]/.test(text)) return text;
   const names = Object.keys(BUILT_IN_STRATEGIES);

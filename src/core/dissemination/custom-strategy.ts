@@ -1,3 +1,8 @@
+// Adapts a user-defined `Strategy` to the internal `Dissemination` interface.
+//
+// A custom strategy decides only which peers receive a rumor. The node still acknowledges rumors and repairs packet
+// loss. If anti-entropy is disabled, all repairs are disabled too, so that the strategy can be measured in isolation.
+
 import { fingerprint } from '../hashing/fingerprint.js';
 import type { Peer } from '../protocol/context.js';
 import { invalidRequest, type PeersterError } from '../protocol/errors.js';
@@ -12,17 +17,14 @@ import { type RecordMeasure, type RunStrategy, StrategyContextView, StrategyMess
 
 interface CustomStrategyOptions {
   readonly create: StrategyFactory;
-  /** 32 bits. Nodes whose strategies have the same hash exchange messages. */
+  /** The 32-bit hash that identifies the strategy. Only nodes with the same hash exchange strategy messages. */
   readonly hash: number;
   readonly parameters: StrategyParameters;
   readonly takesAnyOrder?: boolean;
   readonly run: RunStrategy;
 }
 
-/**
- * A dissemination strategy of the user's own at one node. The strategy decides to whom rumors go; acknowledgments and repairs are the node's, whatever the strategy
- * does. Without anti-entropy there are no repairs, so that the strategy can be measured alone.
- */
+/** Runs a custom strategy at one node by forwarding the node's events to the strategy's callbacks. */
 class CustomStrategy extends Replicator implements Dissemination {
   private readonly messages: StrategyMessages;
   private readonly node: StrategyContextView;
@@ -92,7 +94,7 @@ class CustomStrategy extends Replicator implements Dissemination {
     super.tidy();
   }
 
-  /** A rumor that was not acknowledged is for anti-entropy to repair. */
+  /** Does nothing, because custom strategies leave unacknowledged rumors to anti-entropy. */
   flip(): void {}
 
   private get isAlone(): boolean {
@@ -107,7 +109,7 @@ class CustomStrategy extends Replicator implements Dissemination {
 
 const NO_REPAIRS: StatusPolicy = { isServed: () => true, onAhead: () => true };
 
-/** Makes a user's strategy for each node of a network. */
+/** Returns a factory that creates an instance of a custom strategy for each node. */
 export function customStrategyFactory(options: CustomStrategyOptions): DisseminationFactory {
   const { hash, takesAnyOrder = false } = options;
   return {
@@ -118,7 +120,10 @@ export function customStrategyFactory(options: CustomStrategyOptions): Dissemina
   };
 }
 
-/** The same for a function. What it throws is thrown in the step of the node. Functions of the same text are the same strategy. */
+/**
+ * Returns a factory for a custom strategy that is passed as a function. Exceptions from the strategy propagate to the
+ * caller of the node. Two functions with the same source text count as the same strategy.
+ */
 export function factoryOfFunction(create: StrategyFactory): DisseminationFactory {
   const createChecked: StrategyFactory = (node) => checkStrategy(create(node), 'strategy');
   return customStrategyFactory({
@@ -129,12 +134,12 @@ export function factoryOfFunction(create: StrategyFactory): DisseminationFactory
   });
 }
 
-/** The hash by which nodes know that they have the same strategy, of its source. */
+/** Hashes the source code of a strategy. Nodes compare these hashes to detect that they run the same strategy. */
 export function strategyHash(source: string): number {
   return fingerprint(source) >>> 0;
 }
 
-/** All methods of a strategy: the compiler checks that none is missing. */
+/** The names of all `Strategy` callbacks. The `satisfies` clause makes the compiler check that the list is complete. */
 const METHODS = Object.keys({
   onRumor: true,
   onDuplicate: true,
@@ -144,8 +149,12 @@ const METHODS = Object.keys({
 } satisfies { [Method in keyof Required<Strategy>]: true });
 
 /**
- * Throws INVALID_REQUEST for what is no strategy, and for a method with another name: it would never be called, and nothing would show it.
- * `source`: where the strategy is from.
+ * Validates the object that a strategy factory returned. Misspelled callbacks are rejected because they would otherwise
+ * be ignored silently.
+ *
+ * @param source Where the strategy was defined, for use in error messages.
+ * @throws PeersterError with code INVALID_REQUEST if `strategy` is not an object, is a promise or has an unknown
+ *   callback.
  */
 export function checkStrategy(strategy: Strategy | undefined, source: string): Strategy {
   if (typeof strategy !== 'object' || strategy === null) throw notStrategy(source, String(strategy));

@@ -1,3 +1,8 @@
+// The interface between a node and its dissemination strategy, and helpers that all strategies share.
+//
+// `Node` calls a `Dissemination` for every rumor and Status. The implementations are `Mongering`, `Tree` and
+// `CustomStrategy`. They access the rest of the node through `NodeParts`.
+
 import { NOTHING } from '../collections.js';
 import type { Peers } from '../peers/peers.js';
 import { QUESTION_BYTES } from '../peers/strangers.js';
@@ -8,41 +13,54 @@ import type { Origin } from '../rumors/origin.js';
 import type { Rumors } from '../rumors/rumors.js';
 import type { Vector } from '../rumors/vector.js';
 
-/** The parts of a node that spread rumors. */
+/** The components of a node that dissemination strategies and other services depend on. */
 export interface Parts {
   readonly context: Context;
   readonly settings: Settings;
   readonly peers: Peers;
   readonly rumors: Rumors;
   readonly vector: Vector;
-  /** What a peer can do that has not shown it yet. Undefined where only the peer itself can say that. */
+  /**
+   * Returns the capabilities of a peer that has not announced them yet. Undefined if the host has no such information.
+   */
   readonly capabilitiesOf: ((peer: Peer) => number | undefined) | undefined;
-  /** Undefined where a strategy cannot choose its neighbors. */
+  /** Opens and closes links to other nodes. Undefined if the host does not let strategies choose their neighbors. */
   readonly connections: Connections | undefined;
 }
 
-/** The vector as a Status for a peer of any kind; where not all of it fits, these origins first. */
+/**
+ * Returns the version vector as a Status that any peer can read. If the vector must be truncated, the origins in
+ * `first` take priority.
+ */
 export function wholeVector(parts: Parts, peer: Peer, first: readonly Origin[] = NOTHING): Status {
   return parts.vector.whole(first, statusBytesFor(parts, peer), parts.peers.dialect(peer) === 'reference');
 }
 
-/** The same with a question (X11), which a peer that reads extensions answers at once: so it shows its capabilities. Other programs skip it. */
+/**
+ * Returns the version vector as a Status with an address challenge (X11). A peer that supports extensions replies
+ * immediately and thereby announces its capabilities. Other implementations ignore the challenge.
+ */
 export function questionFor(parts: Parts, peer: Peer): Status {
   return { ...wholeVector(parts, peer), challenge: parts.peers.challengeFor(peer) ?? QUESTION };
 }
 
-/** One past the last id of an origin that a peer can take which holds all below `from`. */
+/** Returns the exclusive upper bound of the origin's IDs that can be sent to a peer whose next ID is `from`. */
 export function endFor({ peers }: Parts, origin: Origin, from: number, peer: Peer): number {
   return origin.endFor(from, peers.dialect(peer), peers.can(peer, Capability.signatures));
 }
 
-/** Any number but 0: what matters is what else the answer says. */
+/**
+ * Challenge that is used only to trigger a reply. Any nonzero value works, because the echoed number is not checked.
+ */
 export const QUESTION = 1;
 
-/** Bytes up to which a Status may be sent for every rumor. */
+/** Maximum size of a Status that is cheap enough to send in response to every rumor, in bytes. */
 export const CHEAP_STATUS_BYTES = 4_096;
 
-/** Bytes that the entries of a Status for a peer may take. To a stranger another Status or a short rumor can still follow. */
+/**
+ * Returns the number of bytes available for the entries of a Status to a peer. For an unvalidated peer, the result
+ * reserves part of the budget for another Status or a short rumor, if possible.
+ */
 export function statusBytesFor({ settings, peers }: Parts, peer: Peer): number {
   const room = peers.roomFor(peer) - STATUS_HEADER_BYTES;
   return Math.min(
@@ -52,8 +70,11 @@ export function statusBytesFor({ settings, peers }: Parts, peer: Peer): number {
 }
 
 /**
- * A stranger lacks a rumor, and may not get it yet. It answers a Status that shows the origin, as every node does, and each answer pays for more than that. So
- * it is sent as many as the rumor takes, or as it has paid for. With a long name there would be no gain.
+ * Sends small Statuses to an unvalidated peer whose amplification budget is too low for a rumor that it is missing.
+ *
+ * Every node replies to a Status that shows a missing origin, and each reply adds more to the budget than the Status
+ * costs. Probes are sent until the expected replies cover the rumor or the budget runs out. Nothing is sent if the
+ * origin's name is so long that a probe would cost more than it gains.
  */
 export function askStranger({ context, peers, vector }: Parts, peer: Peer, rumor: Rumor, { want }: Origin): void {
   const question = vector.alone(want);
@@ -61,40 +82,60 @@ export function askStranger({ context, peers, vector }: Parts, peer: Peer, rumor
   while (!peers.willPayFor(rumor, peer) && context.outbox.send(question, peer));
 }
 
-/** Bytes of a Status beside its entries, at the most. */
+/** Maximum size of a Status without its entries, in bytes. */
 const STATUS_HEADER_BYTES = 16;
 
 /**
- * A dissemination strategy at one node: decides which rumors go to which peers, and when. The node calls it in the step in which something happens, and
- * the strategy sends through the outbox. Users write a `Strategy`, which a `CustomStrategy` makes one of these.
+ * A dissemination strategy at one node. It decides which rumors are sent to which peers, and when.
+ *
+ * The node calls these methods synchronously as events occur, and the strategy sends packets through the outbox. Users
+ * implement the simpler `Strategy` interface, which `CustomStrategy` adapts to this one.
  */
 export interface Dissemination {
-  /** Rumors that were sent to a peer again before it had acknowledged them. */
+  /** Number of times that a rumor was resent to a peer that had not acknowledged it yet. */
   readonly retransmissionCount: number;
-  /** A rumor was issued here. */
+  /** Called when this node publishes a rumor. */
   onOwn(rumor: Rumor): void;
-  /** A new rumor came from a peer. */
+  /** Called when a new rumor arrives from a peer. */
   onNew(rumor: Rumor, from: Peer): void;
-  /** A text came under the id of a route rumor. No vector shows which peers lack it: with the route rumor they hold the id. */
+  /**
+   * Called when a message replaces a route rumor with the same ID. Version vectors cannot show which peers are missing
+   * the message, because the route rumor already occupies the ID.
+   */
   onReplaced(rumor: Rumor, from: Peer): void;
-  /** A rumor came that is known, buffered or refused: there is nothing to spread, but the sender waits for an acknowledgment. */
+  /**
+   * Called for a duplicate, buffered or rejected rumor. The rumor is not forwarded, but its sender expects an
+   * acknowledgment.
+   */
   onKnown(rumor: Rumor, from: Peer): void;
-  /** Sends a rumor to all peers, of many to some, whichever the strategy would choose. */
+  /** Offers a rumor to all peers, up to a limit, regardless of the strategy's own choice of peers. */
   offerToAll(rumor: Rumor, except?: Peer): void;
-  /** A vector came. */
+  /** Called when a Status arrives from a peer. */
   onStatus(status: Status, from: Peer): void;
-  /** Tree entries came. */
+  /** Called when tree entries arrive from a peer. */
   onTreeStatus?(status: TreeStatus, from: Peer): void;
-  /** A strategy of a user's own has sent this. Returns whether it is for this strategy. */
+  /**
+   * Called when a message from a peer's custom strategy arrives. Returns whether the message is addressed to this
+   * strategy.
+   */
   onStrategyMessage?(message: StrategyMessage, from: Peer): boolean;
-  /** A peer is no neighbor any more: drop all state of it. */
+  /** Called when a peer is removed. The strategy must discard all state for that peer. */
   onRemoved(peer: Peer): void;
-  /** The turn is over: acknowledge what came in it. */
+  /** Called at the end of an event-loop iteration to acknowledge the rumors that arrived during the iteration. */
   endTurn(): void;
-  /** Called about once a second: drop state that has not been used for long. */
+  /**
+   * Discards state that has been idle for a long time. Called once per anti-entropy period, and never if anti-entropy
+   * is disabled.
+   */
   tidy(): void;
-  /** Whether a peer was sent the whole vector since then (ms) without having asked for it: then anti-entropy need not send it. */
+  /**
+   * Returns whether the strategy has sent the full version vector unsolicited at or after `since` (in milliseconds). If
+   * so, anti-entropy skips the current period.
+   */
   hasSentVectorSince?(since: number): boolean;
-  /** A configured peer that does not answer. Anti-entropy sends to it too, so that it is up to date soon after its return. */
+  /**
+   * Returns a configured peer that has stopped responding, if any. Anti-entropy also sends to this peer, so that the
+   * peer catches up soon after it returns.
+   */
   missed(): Peer | undefined;
 }

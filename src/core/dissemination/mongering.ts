@@ -1,3 +1,14 @@
+// Rumor mongering, as specified by the EPFL course (CS-438). This is the "blind, coin" variant in Demers et al. 1987,
+// "Epidemic algorithms for replicated database maintenance". See "Gossip" in docs/protocol.md.
+//
+// A node sends each new rumor to a random peer. When the peer acknowledges the rumor or the acknowledgment times out,
+// the node flips a coin. On heads, the node sends the rumor to another peer. On tails, the node stops mongering the
+// rumor and sends an early Status to a few neighbors that may have missed it (see `EarlyStatuses`). Anti-entropy
+// repairs any remaining gaps. Delivery to a single peer is implemented in session.ts.
+//
+// Invariant: `flipCoin` is called once for each rumor in flight, when a Status acknowledges the rumor or the
+// acknowledgment times out.
+
 import { NOTHING, withAnother } from '../collections.js';
 import type { Peer } from '../protocol/context.js';
 import { Capability, type Rumor, type Status } from '../protocol/packet.js';
@@ -8,27 +19,25 @@ import { CHEAP_STATUS_BYTES, type Dissemination, type Parts, wholeVector } from 
 import { Replicator, type StatusPolicy } from './replicator.js';
 
 /**
- * Rumor mongering (Demers et al. 1987, "Epidemic algorithms for replicated database maintenance", blind coin) by the course's
- * rules: protocol.md, "Gossip".
+ * The rumor mongering dissemination strategy at one node. `Tree` also uses this class for peers that do not support
+ * trees.
  *
- * A new rumor goes to a random peer. Once that has acknowledged it, or has not in time, this node flips a coin: with heads the rumor goes to another
- * peer, and with tails its mongering ends here. Then a few neighbors that may have been left out get an early Status (`EarlyStatuses`). What is still
- * missing somewhere is found by anti-entropy. How a rumor gets to a single peer is told in `session.ts`.
- *
- * Invariant: for each rumor in flight one coin is flipped: when a Status covers it, or when the time for that is over.
- *
- * It extends the replicator because a large network has one of each for every node that spreads something: apart they take a tenth more time.
+ * This class extends `Replicator` instead of containing one to save an object per node. With separate objects, large
+ * simulated networks run about 10% slower.
  */
 export class Mongering extends Replicator implements Dissemination {
   private coin: Random | undefined = undefined;
   private earlyStatuses: EarlyStatuses | undefined = undefined;
-  /** When the whole vector was last sent early: ms; −1 for never. */
+  /** Time of the last early Status that carried the full version vector, in milliseconds, or -1 if there was none. */
   private vectorSentAt = -1;
 
   constructor(
     parts: Parts,
     private readonly only?: MongeringPeers,
-    /** A rumor that was not acknowledged goes on to another peer without a coin, until somebody acknowledges it: the rule of the course since 2021. */
+    /**
+     * If true, a rumor whose acknowledgment times out is forwarded to another peer without a coin flip. The EPFL course
+     * (CS-438) has required this behavior since 2021.
+     */
     private readonly isPersistent = false,
   ) {
     super(parts);
@@ -60,7 +69,7 @@ export class Mongering extends Replicator implements Dissemination {
     this.sessions.closeIfIdle(from);
   }
 
-  /** Sends a new rumor to its first peers. */
+  /** Starts mongering a new rumor by offering it to up to `fanOut` random peers other than `except`. */
   spread(rumor: Rumor, except: Peer | undefined): void {
     const first = this.pick(except);
     if (first === undefined) return;
@@ -68,7 +77,10 @@ export class Mongering extends Replicator implements Dissemination {
     if (this.parts.settings.fanOut > 1) this.spreadToMore(rumor, except, first);
   }
 
-  /** Sends to further peers, each a different one. A draw of the same peer is repeated, up to a limit: there may be too few peers. */
+  /**
+   * Offers the rumor to additional distinct peers until `fanOut` peers have been chosen. The number of random draws is
+   * limited because the node may have fewer than `fanOut` eligible peers.
+   */
   private spreadToMore(rumor: Rumor, except: Peer | undefined, first: Peer): void {
     const { fanOut } = this.parts.settings;
     const reached = new Set<Peer | undefined>([first]);
@@ -84,7 +96,10 @@ export class Mongering extends Replicator implements Dissemination {
     return this.only === undefined ? this.parts.peers.pick(except) : this.only.pick(except);
   }
 
-  /** Flips the coin after an acknowledgment or a timeout. Heads: the rumor goes to another peer. Tails: this node stops spreading it. */
+  /**
+   * Flips the coin for a rumor after peer `after` has acknowledged the rumor or timed out. On heads, the rumor is
+   * offered to another random peer. On tails, or if the rumor cannot be sent, this node stops mongering the rumor.
+   */
   flip(rumor: Rumor, after: Peer, isAcknowledged = false): void {
     if (this.only?.hasUnmet === false && !this.only.includes(after)) return;
     this.coin ??= this.parts.context.random.fork('coin');
@@ -104,7 +119,10 @@ export class Mongering extends Replicator implements Dissemination {
     return this.vectorSentAt >= 0 && this.vectorSentAt >= since;
   }
 
-  /** Many rumors come at the moment, and neighbors lack what is on its way to them. */
+  /**
+   * Whether this node is accepting rumors at a high rate. Under load, most gaps at neighbors are rumors that are still
+   * in transit.
+   */
   get isLoaded(): boolean {
     return this.sessions.isLoaded;
   }
@@ -117,21 +135,22 @@ export class Mongering extends Replicator implements Dissemination {
     );
   }
 
-  /** A peer was sent the whole vector early. */
+  /** Records that an early Status carried the full version vector. */
   onVectorSent(): void {
     this.vectorSentAt = this.parts.context.now;
   }
 
-  /** The round of early Statuses is over. */
+  /** Called when the current round of early Statuses is complete. */
   onRoundEnd(): void {
     this.earlyStatuses = undefined;
   }
 
-  /** The mongering of a rumor has ended here. */
+  /** Schedules early Statuses after this node has stopped mongering a rumor. */
   private onEnded(rumor: Rumor): void {
     const { antiEntropy, earlyStatusDelay } = this.parts.settings;
     if (antiEntropy === 0 || earlyStatusDelay === 0) return;
-    if (this.isLoaded && this.earlyStatuses !== undefined) return; // it waits for the end of the load
+    // The current round is already waiting for the load to end.
+    if (this.isLoaded && this.earlyStatuses !== undefined) return;
     const entry = this.parts.rumors.recentEntry(rumor);
     if (entry === undefined) return;
     this.earlyStatuses ??= new EarlyStatuses(this.parts, this);
@@ -139,40 +158,49 @@ export class Mongering extends Replicator implements Dissemination {
   }
 }
 
-/** The peers that a node mongers to, where those are not all. */
+/** Restricts mongering to a subset of a node's peers. */
 export interface MongeringPeers {
   includes(peer: Peer): boolean;
-  /** Whether nothing was heard yet of some. With its first acknowledgment a peer may cease to be one of these, and mongering must go on to the others. */
+  /**
+   * Whether some peers have not announced their capabilities yet. Such a peer may leave the subset with its first
+   * acknowledgment, and mongering must then continue with the remaining peers.
+   */
   readonly hasUnmet: boolean;
-  /** A random one other than `except`; undefined where there is none. */
+  /** Returns a random peer of the subset other than `except`, or undefined if none was found. */
   pick(except: Peer | undefined): Peer | undefined;
-  /** See `SessionStrategy`; of any peer. */
+  /** Implements `SessionStrategy.ackDelayOf` for all peers, including peers outside the subset. */
   ackDelayOf(peer: Peer): number;
 }
 
 /**
- * A round of early Statuses. Mongering leaves some neighbors out, and the next Status of anti-entropy may be a second away. So once the
- * mongering of a rumor has ended here, a few neighbors that have sent nothing since the rumor came get a Status: one after the other, so that a
- * rumor or a Status of theirs saves some of them.
+ * One round of early Statuses (A4 in docs/protocol.md).
+ *
+ * Mongering misses some neighbors, and the next anti-entropy exchange may be a second away. When a node stops mongering
+ * a rumor, it therefore sends a Status to a few neighbors that have sent no gossip since the rumor arrived. The
+ * Statuses are sent one at a time, so that a neighbor can be skipped if it sends gossip in the meantime.
  */
 class EarlyStatuses implements Timer {
   deadline = 0;
   isArmed = false;
   next: Timer | undefined = undefined;
-  /** Neighbors heard after that time know what ended here: ms. */
+  /**
+   * Arrival time of the newest rumor of this round, in milliseconds. Neighbors that have sent gossip after this time
+   * are skipped.
+   */
   private since = -1;
-  /** Who brought the last rumor that ended here, at that very time. */
+  /** The peer that delivered the newest rumor of this round. This peer needs no Status. */
   private bringer: Peer | undefined = undefined;
-  /** Who had a turn since no new rumor came. */
+  /** The neighbors that have already been handled since the newest rumor arrived. */
   private done: readonly Peer[] = NOTHING;
-  /** When the first of them got a Status: ms; −1 for none yet. */
+  /** Time at which the first neighbor in `visited` was sent a Status, in milliseconds, or -1 if none was sent. */
   private startedAt = -1;
-  /** The longest wait between two Statuses: ms. */
+  /** Maximum delay between two Statuses, in milliseconds. */
   private pause = 0;
-  /** The place of the next neighbor, and how many are still to be looked at. */
+  /** Position of the next neighbor to examine, modulo the number of peers. */
   private at: number;
+  /** Number of neighbors that remain to be examined. */
   private left = 0;
-  /** How many may still get a Status. */
+  /** Number of Statuses that may still be sent in this round. */
   private allowance = 0;
 
   constructor(
@@ -182,11 +210,11 @@ class EarlyStatuses implements Timer {
     this.at = parts.context.random.below(Math.max(1, parts.peers.count));
   }
 
-  /** The mongering of a rumor has ended here. */
+  /** Adds a rumor that this node has stopped mongering, and renews the budget of the round. */
   add({ at, receivedFrom }: Entry): void {
     const { context, peers, settings } = this.parts;
     if (this.startedAt >= 0 && at > this.startedAt) {
-      this.done = NOTHING; // their Statuses do not show this rumor
+      this.done = NOTHING; // The earlier Statuses did not include this rumor.
       this.startedAt = -1;
     }
     if (at > this.since) {
@@ -195,7 +223,7 @@ class EarlyStatuses implements Timer {
     }
     this.left = Math.min(peers.count, MOST_LOOKED_AT);
     this.allowance = MOST_STATUSES;
-    // Others need as long as this node did, and may reach a neighbor in that time.
+    // Other nodes need about as long to monger the rumor as this node did, and may reach a neighbor in that time.
     this.pause = Math.max(settings.earlyStatusDelay, Math.min(context.now - at, LONGEST_PAUSE));
     if (!this.isArmed) this.wait();
   }
@@ -212,7 +240,10 @@ class EarlyStatuses implements Timer {
     this.wait();
   }
 
-  /** Under load all lack what is on its way to them. Who was heard says little then: afterward everybody may lack something. */
+  /**
+   * Postpones the round while the node is under load, when most gaps are rumors in transit. After the load ends, any
+   * neighbor may be missing rumors, even a neighbor that sent gossip during the load.
+   */
   private postpone(now: number): void {
     this.since = now + LOAD_PAUSE;
     this.bringer = undefined;
@@ -224,7 +255,7 @@ class EarlyStatuses implements Timer {
     timers.arm(this, now + Math.ceil(random.fraction() * this.pause));
   }
 
-  /** The next neighbor that may lack something. */
+  /** Returns the next neighbor that may be missing a rumor of this round, or undefined if none is left. */
   private nextPeer(): Peer | undefined {
     const { peers } = this.parts;
     for (; this.left > 0 && peers.count > 0; this.left--, this.at++) {
@@ -240,7 +271,10 @@ class EarlyStatuses implements Timer {
     return undefined;
   }
 
-  /** Sends the vector, or what has changed of a large one. A peer that reads no parts is left to anti-entropy then. */
+  /**
+   * Sends the version vector, or only its recently changed entries if it is large. Returns whether a Status was sent.
+   * If the vector is large and the peer cannot read partial vectors, the peer is left to anti-entropy.
+   */
   private send(peer: Peer): boolean {
     const { context, peers, rumors, vector } = this.parts;
     if (vector.fits(CHEAP_STATUS_BYTES)) {
@@ -254,14 +288,14 @@ class EarlyStatuses implements Timer {
   }
 }
 
-/** Neighbors that get a Status for one rumor. More of them where one of these asks for it. */
+/** Maximum number of early Statuses after a rumor is added to the round. */
 const MOST_STATUSES = 2;
 
-/** Neighbors that are looked at for one rumor. */
+/** Maximum number of neighbors to examine after a rumor is added to the round. */
 const MOST_LOOKED_AT = 64;
 
-/** Ms. */
+/** Upper bound for the adaptive delay between two early Statuses, in milliseconds. */
 const LONGEST_PAUSE = 100;
 
-/** Ms after which it is looked again whether the load is over. */
+/** Interval between checks of whether the load has ended, in milliseconds. */
 const LOAD_PAUSE = 100;

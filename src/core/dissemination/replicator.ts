@@ -1,3 +1,12 @@
+// Status handling that all dissemination strategies share (G5 to G17 in docs/protocol.md).
+//
+// `Replicator` acknowledges incoming rumors and compares each incoming Status with the local version vector. The
+// comparison (`VectorComparison`) yields the rumors that the Status acknowledges, the rumors to send because the peer
+// is missing them, and the rumors to request because this node is missing them. `UnlistedOrigins` limits the CPU time
+// that small Statuses can consume.
+//
+// Invariant: a node replies to a Status with another Status only if the reply makes progress.
+
 import { NOTHING, withAnother } from '../collections.js';
 import type { Peer } from '../protocol/context.js';
 import { LIMITS } from '../protocol/limits.js';
@@ -9,24 +18,24 @@ import { Acknowledgments } from './acknowledgments.js';
 import { askStranger, endFor, type Parts, wholeVector } from './dissemination.js';
 import { type PeerSession, PeerSessions, type SessionStrategy } from './session.js';
 
-/** The part of a dissemination strategy that does by itself what else the answer to a Status does. */
+/** Lets a dissemination strategy override the default repair actions for a Status. */
 export interface StatusPolicy {
-  /** Whether the peer gets the rumors that it lacks of an origin without an answer to its Status. */
+  /**
+   * Returns whether the peer receives its missing rumors of `origin` some other way, so that they need not be sent now.
+   */
   isServed(origin: Origin, peer: Peer): boolean;
-  /** The peer holds more than this node: `ahead` has this node's next ids. Returns whether the strategy asks for it. */
+  /**
+   * Called if the peer has rumors that this node is missing. `ahead` contains this node's next IDs for those origins.
+   * Returns true to suppress the default request.
+   */
   onAhead(ahead: readonly Want[], peer: Peer): boolean;
 }
 
-/**
- * What every dissemination strategy does with peers, whichever rumors go to whom first: it acknowledges the rumors that come, and answers Statuses. A Status
- * shows what it acknowledges, what the peer lacks, which is sent, and what this node lacks, which is asked for.
- *
- * Invariant: a Status is answered by a Status only where that makes progress.
- */
+/** Base class for dissemination strategies. It acknowledges rumors and repairs the gaps that Statuses reveal. */
 export abstract class Replicator implements SessionStrategy {
   readonly sessions: PeerSessions;
   private readonly acknowledgments: Acknowledgments;
-  /** Undefined until there are many origins. */
+  /** Limits comparison work. Created once the node has more than `MAX_FULLY_COMPARED_ORIGINS` origins. */
   private unlisted: UnlistedOrigins | undefined = undefined;
 
   constructor(protected readonly parts: Parts) {
@@ -34,22 +43,27 @@ export abstract class Replicator implements SessionStrategy {
     this.acknowledgments = new Acknowledgments(parts, this.sessions);
   }
 
-  /** See `Dissemination`. */
   get retransmissionCount(): number {
     return this.sessions.retransmissionCount;
   }
 
-  /** A rumor was not acknowledged in time. */
+  /** Called when the acknowledgment of a rumor that was sent to peer `after` times out. */
   abstract flip(rumor: Rumor, after: Peer): void;
 
-  /** Acknowledges a rumor. Under load, notes that the sender holds it and all before it of that origin. */
+  /**
+   * Schedules the acknowledgment of a rumor. Under load, also records that the sender has this rumor and all earlier
+   * rumors of its origin.
+   */
   onReceived(rumor: Rumor, from: Peer, isNew: boolean): void {
     this.acknowledgments.add(from, rumor, isNew);
     if (this.sessions.isLoaded) this.sessions.noteHeld(rumor, from);
     else if (isNew) this.sessions.onBrought(from);
   }
 
-  /** For a text that replaced a route rumor: no vector shows which peers lack it. */
+  /**
+   * Sends a rumor to all validated peers immediately. Used for a message that replaced a route rumor, because version
+   * vectors cannot show which peers are missing that message.
+   */
   protected sendToAll(rumor: Rumor, except: Peer): void {
     const { validated } = this.parts.peers;
     for (let at = 0; at < validated.length; at++) {
@@ -58,7 +72,7 @@ export abstract class Replicator implements SessionStrategy {
     }
   }
 
-  /** For a text that several are to hold soon. */
+  /** Offers a rumor to the first `MAX_OFFERED_PEERS` peers, so that it is replicated quickly. */
   offerToAll(rumor: Rumor, except?: Peer): void {
     for (let at = 0; at < Math.min(this.parts.peers.count, MAX_OFFERED_PEERS); at++) {
       const peer = this.parts.peers.at(at);
@@ -79,17 +93,23 @@ export abstract class Replicator implements SessionStrategy {
     this.sessions.tidy();
   }
 
-  /** A configured peer that does not answer. */
+  /** Returns a configured peer that has stopped responding, if any. */
   missed(): Peer | undefined {
     return this.sessions.findMissed();
   }
 
-  /** Sends what a Status shows to be missing, either way, but for what `policy` sees to. Returns the rumors that it acknowledges. */
+  /**
+   * Processes a Status by sending and requesting missing rumors, except for the cases that `policy` handles. Returns
+   * the rumors that the Status acknowledges.
+   */
   protected answer(status: Status, from: Peer, policy: StatusPolicy | undefined): readonly Rumor[] {
     return status.route ? this.acknowledgeRoute(status.route, from) : this.compare(status, from, policy);
   }
 
-  /** A reference node's acknowledgment of a route rumor: it holds the origin's name and no vector. */
+  /**
+   * Processes a reference node's acknowledgment of a route rumor, which contains only the origin's name (D4). Returns
+   * the acknowledged rumors.
+   */
   private acknowledgeRoute(name: string, from: Peer): readonly Rumor[] {
     const acknowledged: Rumor[] = [];
     const session = this.sessions.getOrOpen(from);
@@ -130,16 +150,19 @@ export abstract class Replicator implements SessionStrategy {
     return acknowledged;
   }
 
-  /** Whether a peer has to catch up. A new one that is met in a burst has not: what it lacks is the burst itself. */
+  /**
+   * Returns whether a peer is far enough behind to need rate-limited catch-up. A peer that first appears under load
+   * does not qualify, because it is probably missing only the current burst.
+   */
   private lacksMuch({ behindCount }: VectorComparison, wasMissing: boolean): boolean {
     return behindCount > this.parts.settings.catchUpThreshold && (wasMissing || !this.sessions.isLoaded);
   }
 
-  /** Returns the rumors that are acknowledged. */
+  /** Updates the session from a Status and returns the rumors that the Status acknowledges. */
   private onHeard(session: PeerSession, comparison: VectorComparison): readonly Rumor[] {
     session.onHeard(this.parts.context.now);
     const { want } = comparison.status;
-    // From the shorter side: a small Status must not cost a walk through thousands of origins.
+    // Iterate over the shorter list, so that a small Status does not cause a scan of thousands of origins.
     if (want.length < session.progress.size) return this.acknowledgeListed(session, comparison);
     let acknowledged: readonly Rumor[] = NOTHING;
     for (let progress = session.progress.first; progress !== undefined; progress = progress.next) {
@@ -175,7 +198,11 @@ export abstract class Replicator implements SessionStrategy {
     }
   }
 
-  /** Where no place is left, an origin that the peer has listed takes that of any other: the peer may refuse those, as its table of origins is full. */
+  /**
+   * Queues an origin on which the peer is behind. If the queue is full, a random origin is evicted. Only origins that
+   * the peer listed can cause an eviction. They take priority because a peer with a full origin table may reject the
+   * others.
+   */
   private addBehind(session: PeerSession, { origin, from }: Lack, maxBehind: number): void {
     const progress = session.progressOf(origin, 1);
     progress.nextId = from;
@@ -196,15 +223,19 @@ export abstract class Replicator implements SessionStrategy {
       this.defer(session);
   }
 
-  /** The peer holds rumors that this node lacks. */
+  /** Requests the rumors that the peer has and this node is missing, unless `policy` handles them. */
   private handleAhead(session: PeerSession, comparison: VectorComparison, policy: StatusPolicy | undefined): void {
     if (policy?.onAhead(comparison.ahead, session.peer)) return;
-    // A peer that reads bundles acknowledges by differences, which would not show again what it holds and we lack.
+    // A peer that supports bundles sends partial Statuses as acknowledgments, which would not reveal these gaps again.
     const isDone = session.behind.length === 0 || session.state === 'catch-up';
     if (isDone || this.parts.peers.can(session.peer, Capability.bundles)) this.requestMissing(session, comparison);
   }
 
-  /** A stranger may not get any of what it lacks yet. A peer that reads extensions is asked for its address instead. */
+  /**
+   * Handles an unvalidated peer whose budget is too low for any of its missing rumors. Clears the queue and probes the
+   * peer to raise its budget. A peer that supports bundles receives an address challenge instead (see
+   * `Node.checkAddress`).
+   */
   private defer(session: PeerSession): void {
     const { origin, nextId } = session.behind.reduce((a, b) => (b.origin.name.length < a.origin.name.length ? b : a));
     const missing = origin.get(nextId);
@@ -214,8 +245,11 @@ export abstract class Replicator implements SessionStrategy {
   }
 
   /**
-   * Asks a peer for what we lack of its vector. Limited, because anybody can claim to hold more. But who holds nothing is a stranger there, and answers each
-   * question of `askStranger`.
+   * Requests the rumors that this node is missing from a peer. Requests are rate-limited because any sender can claim
+   * to be ahead.
+   *
+   * A node without rumors is exempt from the limit when it replies to a partial Status. The peer has not validated such
+   * a node yet, and needs a reply to every probe (see `probeUnvalidatedPeer`).
    */
   private requestMissing(session: PeerSession, comparison: VectorComparison): void {
     const { now, outbox } = this.parts.context;
@@ -235,8 +269,9 @@ export abstract class Replicator implements SessionStrategy {
   }
 
   /**
-   * Announces once to a peer that reads bundles that this node does too, or it would acknowledge rumors one by one. A stranger gets a rumor
-   * instead: by its acknowledgment it is a stranger no longer.
+   * Announces this node's capabilities once to a peer that supports bundles. Otherwise the peer would acknowledge
+   * rumors one by one. Unvalidated peers are skipped because their budget is better spent on a rumor, whose
+   * acknowledgment validates them.
    */
   private announceCapabilities(peer: Peer): void {
     if (
@@ -248,7 +283,7 @@ export abstract class Replicator implements SessionStrategy {
     this.parts.context.outbox.send(this.parts.vector.only([]), peer);
   }
 
-  /** Neither side lacks anything, and no rumor is acknowledged by that. */
+  /** Emits an `in-sync` event and returns an empty list of acknowledged rumors. */
   private emitInSync(peer: Peer): readonly Rumor[] {
     const { outbox } = this.parts.context;
     if (outbox.wants('in-sync')) outbox.emit({ kind: 'in-sync', with: peer });
@@ -256,26 +291,26 @@ export abstract class Replicator implements SessionStrategy {
   }
 }
 
-/** Up to here all origins are compared that a Status does not list. */
+/** Maximum number of origins for which every Status is compared in full, without a budget. */
 const MANY_ORIGINS = 1_024;
-/** Of more, those that are compared in any case. */
+/** Number of unlisted origins that are compared even if the peer's comparison budget is exhausted. */
 const SOME_ORIGINS = 512;
-/** ms in which a peer may have as many compared as there are. */
+/** Interval at which comparison budgets are renewed, in milliseconds. A peer's budget covers one full comparison. */
 const SHARE_PERIOD = 250;
-/** How many times as many all learned peers together may have compared. */
+/** Comparison budget that all discovered peers share, as a multiple of the budget of one peer. */
 const SHARES_OF_LEARNED = 4;
 
-/** Origins that are compared though a Status does not list them. */
+/** The origins to compare even though a Status does not list them. */
 interface Unlisted {
   readonly origins: readonly Origin[];
   readonly isAll: boolean;
 }
 
 interface Share {
-  /** How many may still be compared in this period, which began at `renewedAt`, ms. */
+  /** Number of origins that may still be compared in the period that started at `renewedAt` (in milliseconds). */
   left: number;
   renewedAt: number;
-  /** Where the next ones begin where not all are compared. */
+  /** Index of the origin at which the next partial comparison starts. */
   next: number;
 }
 
@@ -284,8 +319,11 @@ function originsIn(sorted: readonly Origin[], after: string, upTo: string | unde
 }
 
 /**
- * Which of many origins that a Status does not list are compared. It may have a few bytes and come again and again, so each peer has a share of this work, and
- * all learned ones together have one, too. Then only some are compared, and with each Status others.
+ * Limits the work of comparing origins that a Status does not list.
+ *
+ * A Status of a few bytes can force a comparison with every known origin, and a peer can repeat that Status at a high
+ * rate. Each peer therefore has a budget, and all discovered peers also share a common budget. If a budget is
+ * exhausted, only a sample of the origins is compared, and the sample changes with each Status.
  */
 class UnlistedOrigins {
   private readonly shares = new Map<Peer, Share>();
@@ -293,7 +331,7 @@ class UnlistedOrigins {
 
   constructor(private readonly parts: Parts) {}
 
-  /** Undefined: all, those that were known first before the others. */
+  /** Returns the origins to compare, or undefined if all origins should be compared in order of first appearance. */
   choose(scope: Scope, from: Peer): Unlisted | undefined {
     const { rumors, context } = this.parts;
     const range = scope.kind === 'range' ? originsIn(rumors.sorted, scope.after, scope.upTo) : undefined;
@@ -306,7 +344,7 @@ class UnlistedOrigins {
     return { origins: Array.from({ length: SOME_ORIGINS }, (_, step) => at(first + step)), isAll: false };
   }
 
-  /** Whether the shares allow so many comparisons. */
+  /** Deducts `count` comparisons from the applicable budgets if they allow it. Returns whether they did. */
   private spend(count: number, share: Share, from: Peer): boolean {
     const { peers } = this.parts;
     const shares = peers.isConfigured(from) ? [share] : [share, this.renew(this.learned, SHARES_OF_LEARNED)];
@@ -331,48 +369,60 @@ class UnlistedOrigins {
   }
 }
 
-/** Origins on which a peer may be behind at a time; its next Status shows the rest. */
+/** Maximum number of origins that are queued for one lagging peer. The peer's next Status reveals the rest. */
 const MAX_BEHIND = 4_096;
 
-/** The same where sessions are many, and for strangers: anybody can claim, from any number of addresses, to lack everything. */
+/**
+ * Lower queue limit for unvalidated peers and for nodes with many sessions. An attacker can claim to be missing
+ * everything from any number of addresses.
+ */
 const MAX_BEHIND_OF_MANY = 64;
 const MANY_SESSIONS = 128;
 
-/** Entries from which on a Status may have had no room for others. The peer may hold what it does not list, so the rest begins anywhere. */
+/**
+ * Number of entries at which a Status may have been truncated. The peer may then have origins that it did not list, so
+ * this node starts sending the unlisted origins at a random position.
+ */
 const LONG_LIST = 128;
 
-/** Peers that are offered a text whatever the dissemination strategy does. */
+/** Maximum number of peers that `offerToAll` offers a rumor to. */
 const MAX_OFFERED_PEERS = 64;
 
-/** An origin of which a peer lacks something, with the first id that it lacks. */
+/** An origin on which a peer is behind, and the first ID that the peer is missing. */
 interface Lack {
   readonly origin: Origin;
   readonly from: number;
 }
 
-/** The differences between a peer's vector and that of this node. */
+/** The differences between a peer's version vector and this node's version vector. */
 class VectorComparison {
-  /** How many of this node's origins the Status listed. */
+  /** Number of this node's origins that the Status lists. */
   listedCount = 0;
-  /** First those that the Status listed. */
+  /** The origins on which the peer is behind. Origins that the Status lists come first. */
   behind: readonly Lack[] = NOTHING;
-  /** Entries of our vector for origins of which we lack something. */
+  /** This node's version vector entries for the origins on which the peer is ahead. */
   ahead: readonly Want[] = NOTHING;
-  /** Where those in `behind` begin that the Status did not list. */
+  /** Index in `behind` of the first origin that the Status does not list. */
   readonly unlistedFrom: number = 0;
-  /** How many rumors the peer lacks over all origins. */
+  /** Total number of rumors that the peer is missing. */
   behindCount = 0;
-  /** One of which the peer lacks something, and cannot be sent it: see `Origin.vouched`. */
+  /**
+   * An origin whose missing rumors cannot be sent to this peer, because a signature implies too many route rumors
+   * (K14).
+   */
   withheld: Origin | undefined = undefined;
-  /** The Status speaks of the origins in it only. */
+  /** Whether the Status covers only the origins that it lists. */
   readonly isOfListed: boolean;
-  /** Of many origins only some were compared. */
+  /** Whether only a sample of the unlisted origins was compared. */
   readonly isPartial: boolean;
   private readonly stamp = ++comparisonCount;
-  /** The peer has sent the very vector of this node: in emulated networks it is one object wherever it is the same. */
+  /**
+   * Whether the Status contains this node's own version vector object. In emulated networks, nodes with equal vectors
+   * usually share one object.
+   */
   private readonly isSame: boolean;
 
-  /** `unlisted`: which origins are compared though the Status does not list them; undefined: all. */
+  /** @param unlisted The origins to compare even though the Status does not list them, or undefined for all origins. */
   constructor(
     private readonly parts: Parts,
     readonly status: Status,
@@ -391,18 +441,21 @@ class VectorComparison {
       for (const origin of rumors.origins) if (isWithin(status.scope, origin.name)) this.addUnlisted(origin);
   }
 
-  /** Neither side lacks anything. */
+  /** Whether the comparison found no missing rumors on either side. */
   get isEqual(): boolean {
     return this.behind.length === 0 && this.ahead.length === 0;
   }
 
-  /** The peer's next id of one of this node's origins; undefined where the Status does not list it. */
+  /** Returns the peer's next ID for an origin, or undefined if the Status does not list the origin. */
   nextIdOf(origin: Origin): number | undefined {
     if (this.isSame) return origin.nextId;
     return origin.stamp === this.stamp ? origin.statedNextId : undefined;
   }
 
-  /** `place`: of the entry in the Status. Most nodes have met the origins in the same order. */
+  /**
+   * Compares one Status entry. Its position `index` serves as a lookup hint, because most nodes learn origins in the
+   * same order.
+   */
   private compareOrigin({ identifier: name, nextId }: Want, place: number): void {
     const { rumors } = this.parts;
     const near = rumors.origins[place];
@@ -438,7 +491,10 @@ class VectorComparison {
   }
 }
 
-/** So each comparison has a number that no other one of this process has: the origins that it meets are marked by it. Nothing else depends on it. */
+/**
+ * Source of unique stamps with which a comparison marks the origins that it has visited. The value does not affect
+ * behavior, so this global state does not break determinism.
+ */
 let comparisonCount = 0;
 
 function isWithin(scope: Scope, name: string): boolean {

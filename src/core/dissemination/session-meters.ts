@@ -1,8 +1,9 @@
+// Measurements for flow control: the node's load (`LoadMeter`), send rates (`Pacer`) and each peer's round-trip time
+// (`RttEstimator`).
+
 import type { Origin } from '../rumors/origin.js';
 
-// What sessions measure: how much a node accepts, how fast it may send, and how long a peer takes to answer.
-
-/** A counter of events in the last 100 to 200 ms. It counts in slices of time, so that recording is cheap. */
+/** Counts the events of the last 100 to 200 ms. Events are counted in fixed time slices so that recording is cheap. */
 export class LoadMeter {
   private sliceStart = LONG_AGO;
   private count = 0;
@@ -26,15 +27,15 @@ export class LoadMeter {
   }
 }
 
-/** Before any time that there is; a whole number, unlike −Infinity, needs no object of its own. */
+/** A time before any real timestamp. V8 stores a small integer inline, whereas -Infinity would need a heap object. */
 const LONG_AGO = -1_000_000;
 
 const SLICE_MS = 100;
 
-/** Within one to two slices. */
+/** Number of events in the current and previous slices at which the load counts as high. */
 const HIGH_COUNT = 64;
 
-/** A rate limit in units a second, with at most `burst` ms of them at once. */
+/** A rate limiter that allows `perSecond` units per second and accumulates at most `burst` milliseconds of credit. */
 export class Pacer {
   private nextAt = Number.NEGATIVE_INFINITY;
 
@@ -43,7 +44,7 @@ export class Pacer {
     private readonly burst: number,
   ) {}
 
-  /** Ms at which something may be sent again. */
+  /** Earliest time at which the next send is allowed, in milliseconds. */
   get readyAt(): number {
     return this.nextAt;
   }
@@ -58,24 +59,30 @@ export class Pacer {
 }
 
 /**
- * An estimate of the round trip from a rumor to its Status, in ms, as in TCP (RFC 6298). One rumor is timed at a time, and none across a
- * retransmission (Karn's rule): its Status may answer either copy, or have waited for the one that was lost. Retransmissions make
- * the wait longer until there is a sample, or a round trip longer than the wait would never be timed.
+ * Estimates the round-trip time (RTT) from a rumor to its acknowledgment, in milliseconds. Based on RFC 6298.
+ *
+ * One rumor is timed at a time. A retransmission cancels the measurement (Karn's algorithm), because the Status may
+ * acknowledge either copy or may have been delayed by the lost rumor. Until the first sample, retransmissions increase
+ * the timeout. Otherwise an RTT above the initial timeout could never be measured.
  */
 export class RttEstimator {
   private smoothed = -1;
   private variation = 0;
-  /** Added to the wait until the next sample, and until when no more is added: ms. */
+  /** Time that is added to the initial timeout until the next sample, in milliseconds. */
   private backoff = 0;
+  /** Time until which further retransmissions do not increase the backoff, in milliseconds. */
   private backoffUntil = 0;
-  /** Waits with a retransmission since the last sample. */
+  /** Number of timeout periods with a retransmission since the last sample. */
   private waitsWithoutSample = 0;
   private timedOrigin: Origin | undefined = undefined;
   private isStuck = false;
   private timedId = 0;
   private timedAt = 0;
 
-  /** A Status came without progress: an earlier rumor is missing, and those in flight wait for it. */
+  /**
+   * Suspends timing after a Status that shows no progress. The rumors in flight are then blocked by an earlier missing
+   * rumor.
+   */
   onStuck(): void {
     this.timedOrigin = undefined;
     this.isStuck = true;
@@ -90,7 +97,10 @@ export class RttEstimator {
     }
   }
 
-  /** The peer holds everything of this origin below `nextId`. After `longest` ms a rumor counts as lost, so that is no sample. */
+  /**
+   * Takes a sample if the timed rumor belongs to `origin` and its ID is below `nextId`. A sample above `maxRtt`
+   * milliseconds is discarded because the rumor counts as lost by then.
+   */
   onAcknowledged(origin: Origin, nextId: number, now: number, longest: number): void {
     this.isStuck = false;
     if (this.timedOrigin !== origin || this.timedId >= nextId) return;
@@ -99,14 +109,15 @@ export class RttEstimator {
     if (now - this.timedAt <= longest) this.sample(now - this.timedAt);
   }
 
-  /** Ms after which a rumor counts as lost. */
+  /** Returns the retransmission timeout, in milliseconds. */
   timeout(min: number, initial: number): number {
     return this.smoothed < 0 ? initial + this.backoff : Math.max(min, this.smoothed + 4 * this.variation);
   }
 
   /**
-   * Before the first sample each retransmission doubles the wait (those within one wait count once). Afterward losses do not slow
-   * things down; but many of them without a sample mean that the round trip has become another one.
+   * Handles a retransmission. Before the first sample, the backoff doubles at most once per timeout period. After that,
+   * losses do not increase the timeout. However, many consecutive timeouts without a sample indicate that the RTT has
+   * changed, so the estimate is reset.
    */
   private increaseBackoff(now: number, max: number): void {
     this.timedOrigin = undefined;
@@ -118,8 +129,9 @@ export class RttEstimator {
   }
 
   /**
-   * A sample may be too long (the rumor was lost and another peer brought it later) but never too short: so a shorter one counts
-   * for much, and a longer one for little and for no more than twice what was expected.
+   * Adds an RTT sample. A sample can be too high, for example if the rumor was lost and another peer delivered it
+   * later, but never too low. Low samples therefore have more weight, and high samples are capped at about twice the
+   * current estimate.
    */
   private sample(ms: number): void {
     if (this.smoothed < 0) {
@@ -134,5 +146,5 @@ export class RttEstimator {
   }
 }
 
-/** Waits in a row without a sample after which the last ones are no longer trusted. */
+/** Maximum number of consecutive timeout periods without a sample before the RTT estimate is reset. */
 const MAX_WAITS_WITHOUT_SAMPLE = 16;

@@ -1,3 +1,34 @@
+// Per-peer delivery state, flow control and retransmission. See "Sending under load" in docs/protocol.md.
+//
+// The state has three levels:
+//
+// - `Progress` (per peer and origin) stores the first ID that the peer may be missing and the IDs in flight, which have
+//   been sent but not acknowledged.
+// - `PeerSession` (per peer) stores the progress for all origins, the queue of origins on which the peer is behind, and
+//   the session state.
+// - `PeerSessions` (per node) owns all sessions, enforces the send window and the rate limits, and runs a single timer.
+//
+// A session is in one of three states, similar to `Progress` in etcd's Raft library:
+//
+// - `replicate`: The peer is responsive. New rumors are sent immediately if the window has space, followed by the
+//   rumors that the peer is missing.
+// - `catch-up`: The peer was absent and is far behind. Missing rumors are sent at `catchUpRate` until the peer is up to
+//   date.
+// - `silent`: The peer has not responded for `ackTimeout`. Missing rumors are not queued, because the peer's next
+//   Status will reveal them.
+//
+// A dissemination strategy offers a rumor to a peer. The rumor is sent immediately if the window has space. Otherwise
+// its origin is queued. A Status acknowledges all IDs below its next ID and reveals what the peer is still missing. If
+// no Status arrives while several rumors are outstanding, the timer retransmits the first rumor in flight after a
+// timeout that is based on the round-trip time. After `ackTimeout`, the session abandons the rumor, and the strategy
+// decides whether to send the rumor to another peer.
+//
+// Invariant: a rumor in flight is not resent to the same peer before its retransmission is due. The exceptions use
+// `sendImmediately`: rumors from custom strategies and messages that replace route rumors.
+//
+// Sessions are short-lived. Without load, an idle session is closed after each Status, so that few nodes of a large
+// network have an open session at any time.
+
 import { LinkedMap, lowerBound, withAnother } from '../collections.js';
 import { Capability, type Rumor } from '../protocol/packet.js';
 import type { Peer } from '../protocol/peer.js';
@@ -6,63 +37,50 @@ import type { Origin } from '../rumors/origin.js';
 import { askStranger, endFor, type Parts } from './dissemination.js';
 import { LoadMeter, Pacer, RttEstimator } from './session-meters.js';
 
-/**
- * What a node sends to each of its peers, and when: one state machine in three layers.
- *
- * - `Progress`, for a peer and an origin: the first id that the peer may lack, and the ids in flight to it (sent, and not yet acknowledged).
- * - `PeerSession`, for a peer: its progress on all origins, in which order the missing rumors go, and one of three states.
- * - `PeerSessions`, for a node: all sessions, the window and the rates that they keep to, and one timer.
- *
- * The state of a session, as raft's Progress has it for a follower:
- *
- * - `replicate`: the peer answers. New rumors go to it at once while the window has room, and what it lacks after them.
- * - `catch-up`: the peer was away and lacks much. What it lacks goes to it at `catchUpRate`, until it is behind on nothing.
- * - `silent`: the peer left rumors unanswered for `ackTimeout`. What it lacks is not queued: its next Status will show that.
- *
- * A dissemination strategy offers a rumor to a peer. It leaves at once if the window has room; if not, the peer is behind on its origin from then on. A Status
- * acknowledges all ids below its own, and shows what the peer still lacks. Where none comes, the timer sends the first rumor in flight again on the scale
- * of the round trip, and after `ackTimeout` gives up on it: the coin decides whether it goes to somebody else.
- *
- * Must hold: a rumor in flight is not sent to the same peer again before its retransmission is due, but for those that
- * a user's own strategy sends, and for texts that replace route rumors.
- *
- * May surprise: an idle session is closed after every Status. Of a million nodes, few then have a session.
- */
 type SessionState = 'replicate' | 'catch-up' | 'silent';
 
-/** The exchange between a node and one peer: the progress by origin, and what concerns all origins. Transitions are the methods that begin with `on`. */
+/** The state of rumor delivery to one peer. The methods whose names start with `on` are the state transitions. */
 export class PeerSession {
   previous: PeerSession | undefined = undefined;
   next: PeerSession | undefined = undefined;
-  /** On the origins of which something has gone either way. */
+  /** The progress for each origin whose rumors have been exchanged with the peer. */
   readonly progress = new LinkedMap<Origin, Progress>();
   readonly rtt = new RttEstimator();
-  /** Progress on the origins on which the peer is behind, in the order in which it goes; some may have caught up meanwhile. */
+  /** Send queue of the origins on which the peer is behind. It may contain origins that have caught up since. */
   behind: Progress[] = [];
-  /** Rumors in flight over all origins. */
+  /** Number of rumors in flight, summed over all origins. */
   inFlightCount = 0;
-  /** When the first of them was sent after there were none: ms. */
+  /** Time at which `inFlightCount` last rose from zero, in milliseconds. */
   inFlightSince = 0;
   state: SessionState = 'replicate';
-  /** Only `catchUpRate` keeps the next rumor back. */
+  /** Whether the next rumor is blocked only by `catchUpRate`. */
   isWaitingForPacer = false;
-  /** How often that was so. */
+  /** Number of times that sending has paused because of `catchUpRate`. */
   pauseCount = 0;
-  /** The timer checks this session. */
+  /** Whether this session is in the list that the retransmission timer checks. */
   isTracked = false;
-  /** The most rumors that were in flight at once. */
+  /** Highest value that `inFlightCount` has reached. */
   maxInFlight = 0;
-  /** When the last Status with a vector came: ms; −1 for none yet. */
+  /** Time of the peer's last Status with a version vector, in milliseconds, or -1 if there was none. */
   heardAt = -1;
-  /** When the first thing was sent that nothing has been heard after: ms; −1 for none. Sending it again does not move it. */
+  /**
+   * Time of the first send since the peer's last Status, in milliseconds, or -1 if nothing is awaiting a response.
+   * Retransmissions do not change this time.
+   */
   unansweredSince = -1;
-  /** Retransmissions since the last Status. */
+  /** Number of retransmission probes since the peer's last Status. */
   probeCount = 0;
-  /** When the peer was last asked for what this node lacks: ms; −1 for never. */
+  /**
+   * Time at which this node last requested missing rumors from the peer, in milliseconds, or -1 if the next request is
+   * not rate-limited.
+   */
   requestedAt = -1;
-  /** When something was last sent or heard: ms. */
+  /** Time of the last activity in either direction, in milliseconds. */
   lastUsedAt = 0;
-  /** A list of all progress with rumors in flight: the timer looks at few of many origins. Some may have none any more, and leave it then. */
+  /**
+   * Head of a linked list of the origins with rumors in flight, which saves the timer a scan of all origins. Origins
+   * without rumors in flight are removed lazily.
+   */
   private firstFlying: Progress | undefined = undefined;
 
   constructor(readonly peer: Peer) {}
@@ -71,37 +89,40 @@ export class PeerSession {
     return this.peer;
   }
 
-  /** A Status came. */
+  /** Records that a Status has arrived from the peer. */
   onHeard(now: number): void {
     this.heardAt = this.lastUsedAt = now;
     this.probeCount = 0;
     this.unansweredSince = -1;
   }
 
-  /** No Status came within `ackTimeout`. */
+  /** Marks the session as silent because no Status arrived within `ackTimeout`. */
   onUnanswered(): void {
     this.state = 'silent';
     this.clearBehind();
     this.unansweredSince = -1;
   }
 
-  /** A first Status came after an absence. What was in flight to a silent peer is lost. */
+  /** Handles the peer's first Status after an absence. Rumors in flight to a silent peer are considered lost. */
   onReturned(lacksMuch: boolean): void {
     if (this.state === 'silent') for (const progress of this.progress) this.inFlightCount -= progress.clearInFlight();
     this.state = lacksMuch ? 'catch-up' : 'replicate';
   }
 
-  /** Any other Status came. */
+  /** Handles a Status from a peer that was not absent. */
   onAnswered(): void {
     if (this.state === 'silent') this.state = 'replicate';
   }
 
-  /** The peer is behind on nothing. */
+  /** Ends catch-up because the peer has no missing rumors left. */
   onUpToDate(): void {
     this.state = 'replicate';
   }
 
-  /** `isNew`: it goes before all that is old, or a peer that catches up on thousands of origins hears news last. */
+  /**
+   * Queues an origin on which the peer is behind. If `isNew` is true, the origin goes to the front of the queue, so
+   * that new rumors do not wait for a catch-up on thousands of origins.
+   */
   addBehind(progress: Progress, isNew: boolean): void {
     progress.isBehind = true;
     if (progress.isQueued) return;
@@ -110,38 +131,44 @@ export class PeerSession {
     else this.behind.push(progress);
   }
 
-  /** Leaves what the peer lacks of one origin to its next Status. */
+  /** Removes one origin from the send queue. The peer's next Status will reveal the gap again. */
   dropBehind(at: number): void {
     const [progress] = this.behind.splice(at, 1) as [Progress];
     progress.isBehind = progress.isQueued = false;
     if (progress.inFlightCount === 0) this.progress.delete(progress);
   }
 
-  /** The same of all origins. */
+  /** Empties the send queue. The peer's next Status will reveal the gaps again. */
   clearBehind(): void {
     for (const progress of this.behind) progress.isBehind = progress.isQueued = false;
     this.behind = [];
   }
 
-  /** Takes the lowest id of an origin out of flight, and returns its rumor if that is still held. There must be one. */
+  /**
+   * Removes the origin's lowest in-flight ID and returns its rumor, or undefined if the rumor is no longer stored. The
+   * origin must have a rumor in flight.
+   */
   land(progress: Progress): Rumor | undefined {
     this.inFlightCount--;
     return progress.origin.get(progress.shift());
   }
 
-  /** Whether several rumors were in flight at once: a loss among them is repaired on the scale of the round trip. */
+  /**
+   * Whether this session has had several rumors in flight at once. Busy sessions retransmit after a timeout that is
+   * based on the round-trip time.
+   */
   get isBusy(): boolean {
     return this.maxInFlight >= BUSY_FROM;
   }
 
-  /** Nothing is in flight, and nothing waits to be sent. */
+  /** Whether no rumors are in flight or queued. */
   get isIdle(): boolean {
     return this.inFlightCount === 0 && this.behind.length === 0;
   }
 
   /**
-   * Returns the earliest time at which the first rumor in flight of an origin was last sent: ms; Infinity when nothing is in flight. On the way, what has
-   * nothing in flight any more leaves the list.
+   * Returns the earliest send time among the first in-flight rumors of all origins, in milliseconds, or Infinity if
+   * nothing is in flight. As a side effect, removes origins without rumors in flight from the in-flight list.
    */
   findOldestSentAt(): number {
     let oldest = Number.POSITIVE_INFINITY;
@@ -158,7 +185,7 @@ export class PeerSession {
     return oldest;
   }
 
-  /** A rumor was sent that was not in flight. */
+  /** Records that a rumor was sent that was not already in flight. */
   onFirstSent(progress: Progress): void {
     this.maxInFlight = Math.max(this.maxInFlight, ++this.inFlightCount);
     if (!progress.isFlying) this.addFlying(progress);
@@ -170,23 +197,23 @@ export class PeerSession {
     this.firstFlying = progress;
   }
 
-  /** On an origin; undefined where nothing of it has gone either way. */
+  /** Returns the progress for an origin, or undefined if this session does not track the origin. */
   find(origin: Origin | undefined): Progress | undefined {
     return origin && this.progress.get(origin);
   }
 
-  /** Whether a rumor of an origin was sent, or is to be, that the peer has not acknowledged. */
+  /** Returns whether any rumor of the origin is in flight to the peer or queued for it. */
   isOwed(origin: Origin | undefined): boolean {
     const progress = this.find(origin);
     return progress !== undefined && (progress.inFlightCount > 0 || progress.isBehind);
   }
 
-  /** `nextId`: for an origin of which nothing has gone either way yet. */
+  /** Returns the progress for an origin. If there is none, creates it with the given `nextId`. */
   progressOf(origin: Origin, nextId: number): Progress {
     return this.progress.get(origin) ?? this.progress.add(new Progress(origin, nextId));
   }
 
-  /** Forgets where the peer is up to date, if origins are many: all that is kept takes memory. */
+  /** Frees the progress of up-to-date origins if the session tracks more than `MAX_RETAINED_ORIGINS` origins. */
   tidy(): void {
     if (this.progress.size <= KEPT_PROGRESS) return;
     for (const progress of this.progress)
@@ -194,38 +221,49 @@ export class PeerSession {
   }
 }
 
-/** Rumors in flight to one peer that make the session a busy one. */
+/** Number of rumors in flight at which a session counts as busy. */
 const BUSY_FROM = 4;
 
-/** Origins on which a peer is behind that are looked at though nothing may be sent to it now; of thousands the others wait until something may. */
+/**
+ * Number of queued origins that `sendBehind` examines even when sending is blocked. Later origins are skipped until
+ * sending is possible, because the queue can contain thousands.
+ */
 const FIRST_BEHIND = 64;
 
-/** Pauses of the pacer, each after one to eight rumors, after which it is another origin's turn. */
+/**
+ * Number of pacer pauses after which catch-up moves on to the next origin. One to eight rumors are sent between two
+ * pauses.
+ */
 const PAUSES_OF_TURN = 128;
 
-/** Origins up to which their progress stays. */
+/** Maximum number of origins that a session tracks without pruning. */
 const KEPT_PROGRESS = 64;
 
-/** What sessions ask of their dissemination strategy. */
+/** The callbacks that sessions need from the dissemination strategy. */
 export interface SessionStrategy {
-  /** Decides whether a rumor goes on to another peer. */
+  /** Decides whether to send a rumor to another peer after its acknowledgment has timed out. */
   flip(rumor: Rumor, after: Peer): void;
-  /** Ms for which a peer gathers acknowledgments: nothing is sent again before that (`max_ack_delay` in RFC 9002). */
+  /**
+   * Returns how long the peer may delay acknowledgments, in milliseconds. The delay is added to the minimum
+   * retransmission timeout, like `max_ack_delay` in RFC 9002.
+   */
   ackDelayOf?(peer: Peer): number;
 }
 
 /**
- * The open sessions of a node, by peer, with flow control (protocol.md, "Sending under load") and the retransmission timer: a bounded window for each
- * peer, and rate limits for peers that are catching up and for what a peer holds already.
+ * The open sessions of one node, with flow control and the retransmission timer.
+ *
+ * Each peer has a bounded send window. Separate rate limits apply to catch-up traffic and to rumors that a peer is
+ * known to have already.
  */
 export class PeerSessions implements Timer {
   private readonly sessions = new LinkedMap<Peer, PeerSession>();
   deadline = 0;
   isArmed = false;
   next: Timer | undefined = undefined;
-  /** Rumors that were sent to a peer again before it had acknowledged them. */
+  /** Number of times that a rumor was resent to a peer that had not acknowledged it yet. */
   retransmissionCount = 0;
-  /** The sessions that the timer checks: those with something in flight or to be sent. */
+  /** The sessions that the timer checks because they have rumors in flight or queued. */
   private tracked: PeerSession[] = [];
   private readonly load = new LoadMeter();
   private catchUpPacer: Pacer | undefined = undefined;
@@ -236,7 +274,7 @@ export class PeerSessions implements Timer {
     private readonly strategy: SessionStrategy,
   ) {}
 
-  /** How many are open. */
+  /** Number of open sessions. */
   get count(): number {
     return this.sessions.size;
   }
@@ -245,32 +283,35 @@ export class PeerSessions implements Timer {
     return this.sessions.get(peer);
   }
 
-  /** Whether this node accepts many rumors at the moment. */
+  /** Whether this node is currently accepting rumors at a high rate. */
   get isLoaded(): boolean {
     return this.load.isHigh(this.parts.context.now);
   }
 
-  /** This node has accepted a rumor. */
+  /** Counts an accepted rumor toward the node's load. */
   onAccepted(): void {
     this.load.record(this.parts.context.now);
   }
 
-  // Opening and closing.
+  // Opening and closing sessions.
 
-  /** The session with a peer, opened if there is none. */
+  /** Returns the session with a peer, opening a new session if necessary. */
   getOrOpen(peer: Peer): PeerSession {
     const session = this.sessions.get(peer) ?? this.sessions.add(new PeerSession(peer));
     session.lastUsedAt = this.parts.context.now;
     return session;
   }
 
-  /** The peer has gone. */
+  /** Closes the session of a removed peer. */
   remove(peer: Peer): void {
     const session = this.get(peer);
     if (session !== undefined) this.close(session);
   }
 
-  /** Closes a session with nothing in flight, unless load is high. */
+  /**
+   * Closes the peer's session if it is idle. The session stays open if it is busy, if the node is under load, or if it
+   * is still needed to rate-limit requests.
+   */
   closeIfIdle(peer: Peer): void {
     const session = this.get(peer);
     if (session === undefined || !session.isIdle || session.isBusy || this.isLoaded) return;
@@ -280,7 +321,7 @@ export class PeerSessions implements Timer {
     if (!hasRequested) this.close(session);
   }
 
-  /** Closes sessions that have not been used for long, and shortens the others. */
+  /** Closes sessions that have been idle for a long time and prunes the others. */
   tidy(): void {
     const { now } = this.parts.context;
     for (let session = this.sessions.first; session !== undefined; session = session.next) {
@@ -290,7 +331,7 @@ export class PeerSessions implements Timer {
     }
   }
 
-  /** A configured peer that is silent. */
+  /** Returns a configured peer whose session is silent, if any. */
   findMissed(): Peer | undefined {
     for (let session = this.sessions.first; session !== undefined; session = session.next)
       if (session.state === 'silent' && this.parts.peers.isConfigured(session.peer)) return session.peer;
@@ -302,11 +343,15 @@ export class PeerSessions implements Timer {
     this.sessions.delete(session);
   }
 
-  // Sending.
+  // Sending rumors.
 
   /**
-   * Sends a rumor to a peer, or queues it when the window is full. Of those that its vector shows it to hold only a few a second go. Returns whether it was sent.
-   * `announce`: the peer is to get it whoever brought it here.
+   * Sends a rumor to a peer, or queues the rumor if the window is full. Rumors that the peer is known to have are
+   * limited to `redundantRate`.
+   *
+   * @param announce True for a new rumor, and false for a repetition after a coin flip. A repetition is sent at a lower
+   *   priority, and counts as redundant if the peer delivered the rumor or has sent gossip since.
+   * @returns Whether the rumor was sent now.
    */
   offer(rumor: Rumor, to: Peer, announce: boolean): boolean {
     const { context, rumors, settings } = this.parts;
@@ -321,7 +366,8 @@ export class PeerSessions implements Timer {
       return false;
     this.track(session);
     if (!(announce ? this.hasRoom(session) : this.mayRepeat(session))) {
-      // A silent peer's next Status will show what it lacks; a queue for it would fill its window again after each timeout.
+      // Do not queue rumors for a silent peer, because the queue would refill the window after every timeout. The
+      // peer's next Status will reveal what it is missing.
       if (progress.nextId <= rumor.id && session.state !== 'silent') session.addBehind(progress, true);
       return false;
     }
@@ -331,7 +377,10 @@ export class PeerSessions implements Timer {
     return isSent;
   }
 
-  /** Sends a rumor to a peer, whatever is in flight. Returns false where a stranger may not get it. */
+  /**
+   * Sends a rumor to a peer, ignoring the send window. Returns false if the origin is unknown or the amplification
+   * limit blocks the packet.
+   */
   sendAtOnce(rumor: Rumor, to: Peer): boolean {
     const origin = this.parts.rumors.find(rumor.origin);
     if (origin === undefined) return false;
@@ -342,14 +391,14 @@ export class PeerSessions implements Timer {
     return isSent;
   }
 
-  /** Sends what a peer lacks, as far as window and rate allow, and the rest later. */
+  /** Sends as many of the peer's missing rumors as the window and rate limit allow, and schedules the rest. */
   sendMissing(session: PeerSession): void {
     this.track(session);
     this.sendBehind(session);
     this.schedule(session);
   }
 
-  /** Sends a rumor and emits the event. Returns false where a stranger may not get it. */
+  /** Sends a rumor and emits a `mongering` event. Returns false if the amplification limit blocks the packet. */
   private monger(session: PeerSession, progress: Progress, rumor: Rumor): boolean {
     const { outbox } = this.parts.context;
     if (!this.send(session, progress, rumor)) return false;
@@ -357,7 +406,7 @@ export class PeerSessions implements Timer {
     return true;
   }
 
-  /** The same without the event. */
+  /** Sends a rumor and records it as in flight. Returns false if the amplification limit blocks the packet. */
   private send(session: PeerSession, progress: Progress, rumor: Rumor): boolean {
     const { now, outbox } = this.parts.context;
     if (!outbox.send(rumor, session.peer)) return false;
@@ -373,7 +422,10 @@ export class PeerSessions implements Timer {
     return true;
   }
 
-  /** From the first id that the peer lacks on, origin by origin. At `catchUpRate` one with very many rumors would hold up the others: they take turns. */
+  /**
+   * Sends missing rumors origin by origin, starting at the first missing ID. During catch-up, the queue is rotated
+   * periodically so that an origin with many rumors does not starve the others.
+   */
   private sendBehind(session: PeerSession): void {
     let kept = 0;
     session.isWaitingForPacer = false;
@@ -415,7 +467,10 @@ export class PeerSessions implements Timer {
     }
   }
 
-  /** A signed rumor goes before the route rumors that it vouches for, which are not kept with signatures: a peer that checks these takes no others. */
+  /**
+   * Sends one missing rumor. A route rumor is preceded by the signed rumor that vouches for it (K10). Route rumors are
+   * stored without signatures, so a peer that verifies signatures would otherwise reject them.
+   */
   private sendMissingRumor(session: PeerSession, progress: Progress, rumor: Rumor): boolean {
     const voucher = progress.origin.voucherOf(rumor);
     const lostBefore = this.parts.context.now - this.retransmitTimeout(session);
@@ -425,13 +480,16 @@ export class PeerSessions implements Timer {
     return true;
   }
 
-  // What may be sent now.
+  // Flow control.
 
   private hasRoom(session: PeerSession): boolean {
     return session.inFlightCount < this.windowOf(session);
   }
 
-  /** The same for a rumor that the coin passes on: under load it waits for a Status that shows that the peer lacks it. */
+  /**
+   * Returns whether a rumor may be sent after a coin flip. Under load, this is allowed only if nothing is in flight to
+   * the peer.
+   */
   private mayRepeat(session: PeerSession): boolean {
     return session.inFlightCount === 0 || (this.hasRoom(session) && !this.isLoaded);
   }
@@ -442,7 +500,10 @@ export class PeerSessions implements Timer {
     return settings.signatures === 0 ? settings.bundleWindow : Math.ceil(settings.bundleWindow * SIGNED_SHARE);
   }
 
-  /** What is missing before a rumor in flight goes even when the window is full: everything in flight may be waiting for it. */
+  /**
+   * Returns whether a missing rumor may exceed the send window. This applies to rumors that fill a gap, because the
+   * rumors in flight may all be blocked by that gap.
+   */
   private isUrgent(session: PeerSession, progress: Progress, id: number): boolean {
     return (
       (id === progress.nextId || id < progress.lastInFlightId) &&
@@ -450,14 +511,19 @@ export class PeerSessions implements Timer {
     );
   }
 
-  /** The last quarter is for origins of which the peer holds something: it may refuse the others, as its table of origins is full. */
+  /**
+   * Returns the extended window for urgent rumors. The last quarter is reserved for origins that the peer already
+   * knows, because a peer with a full origin table may reject new origins.
+   */
   private urgentWindowOf(session: PeerSession, { nextId }: Progress): number {
     return (nextId > 1 ? 2 : 1.5) * this.windowOf(session);
   }
 
   /**
-   * Whether a peer has been sent the same rumor again and again and still lacks it: it may be too large for the way there. Then that origin
-   * rests for a while, and the peer gets the others.
+   * Returns whether sending is suspended for this origin, and starts a suspension if necessary (L9).
+   *
+   * If a peer is still missing a rumor after repeated retransmissions, the datagram may be too large for the path. The
+   * origin is then suspended for a while, so that it does not block other origins.
    */
   private isRefused(session: PeerSession, progress: Progress): boolean {
     const { now } = this.parts.context;
@@ -471,8 +537,8 @@ export class PeerSessions implements Timer {
   }
 
   /**
-   * Whether other neighbors are bringing the peer up to date. Under load several see the same lack at the same time; this node then waits
-   * until the peer's progress stops.
+   * Returns whether other neighbors are already sending this origin's rumors to the peer. Under load, several nodes see
+   * the same gap at once, so this node waits until the peer stops making progress.
    */
   private isFedByOthers(session: PeerSession, progress: Progress): boolean {
     const { now } = this.parts.context;
@@ -490,7 +556,7 @@ export class PeerSessions implements Timer {
     return entry !== undefined && (entry.receivedFrom === peer || !this.parts.peers.mayLack(peer, entry.at));
   }
 
-  /** Whether a copy for a peer that holds the rumor already may be sent now. Under load these are left out first. */
+  /** Returns whether the rate limit allows sending a rumor that the peer already has, and consumes one unit if so. */
   private allowsRedundant(): boolean {
     const { now } = this.parts.context;
     this.redundantPacer ??= new Pacer(this.parts.settings.redundantRate, 250);
@@ -499,21 +565,24 @@ export class PeerSessions implements Timer {
     return true;
   }
 
-  /** The rate limit for peers that are catching up. */
+  /** The rate limiter that all peers in the `catch-up` state share. */
   private get catchUp(): Pacer {
     this.catchUpPacer ??= new Pacer(this.parts.settings.catchUpRate, 20);
     return this.catchUpPacer;
   }
 
-  /** Datagrams that a rumor takes: a part of one where several share it. */
+  /** Returns the cost of a rumor in datagrams. The cost is a fraction if the rumor can share a bundle. */
   private costOf(rumor: Rumor, session: PeerSession): number {
     if (!this.parts.peers.can(session.peer, Capability.bundles)) return 1;
     return Math.min(1, (rumor.text.length + rumor.origin.length + 16) / this.parts.settings.maxBundleBytes);
   }
 
-  // What peers hold.
+  // Tracking the rumors that peers have.
 
-  /** A Status shows that a peer holds all rumors of an origin below `nextId`. Returns `earlier` with what was in flight of them. */
+  /**
+   * Records that the peer has all rumors of an origin below `nextId`. Returns `earlier` with the newly acknowledged
+   * rumors appended.
+   */
   acknowledge(session: PeerSession, progress: Progress, nextId: number, earlier: readonly Rumor[]): readonly Rumor[] {
     const { origin } = progress;
     const { now } = this.parts.context;
@@ -533,7 +602,10 @@ export class PeerSessions implements Timer {
     return acknowledged;
   }
 
-  /** A peer has brought a rumor, and so holds it and all before it of that origin, unless its strategy takes rumors in any order. */
+  /**
+   * Records that the sender of a rumor also has all earlier rumors of that origin. Does nothing if the strategy
+   * forwards rumors out of order.
+   */
   noteHeld({ origin: name, id }: Rumor, by: Peer): void {
     const origin = this.parts.rumors.find(name);
     if (origin === undefined || this.parts.rumors.areSpreadInAnyOrder) return;
@@ -541,15 +613,15 @@ export class PeerSessions implements Timer {
     if (progress.nextId <= id) progress.nextId = id + 1;
   }
 
-  /** A peer has brought what this node lacked, so that it may be asked for more at once. */
+  /** Resets the request rate limit for a peer that has just delivered a new rumor (G15). */
   onBrought(peer: Peer): void {
     const session = this.get(peer);
     if (session !== undefined) session.requestedAt = -1;
   }
 
-  // The timer: what was lost.
+  // Timeouts and retransmission.
 
-  /** Adds a session to those that the timer checks. */
+  /** Adds a session to the list that the timer checks. */
   private track(session: PeerSession): void {
     if (session.isTracked) return;
     session.isTracked = true;
@@ -565,7 +637,7 @@ export class PeerSessions implements Timer {
     if (tracked.length === 0) this.parts.context.timers.disarm(this);
   }
 
-  /** Arms the timer for a session, unless it fires soon enough anyway. */
+  /** Arms the timer for a session's next deadline, unless the timer already fires early enough. */
   private schedule(session: PeerSession): void {
     const { now } = this.parts.context;
     if (this.isArmed && this.deadline <= this.earliestDueAt(session)) return;
@@ -573,7 +645,10 @@ export class PeerSessions implements Timer {
     if (!this.isArmed || due < this.deadline) this.parts.context.timers.arm(this, Math.max(due, now));
   }
 
-  /** Not later than the session is due, and found without a look at all that is in flight: this is asked for every rumor. */
+  /**
+   * Returns a lower bound for the session's next deadline. This method runs for every rumor, so it avoids scanning the
+   * rumors in flight.
+   */
   private earliestDueAt(session: PeerSession): number {
     if (session.isWaitingForPacer) return this.parts.context.now;
     return Math.min(
@@ -598,7 +673,10 @@ export class PeerSessions implements Timer {
     if (!session.isIdle) this.track(session);
   }
 
-  /** Flips the coin for rumors sent too long ago. A peer that sent nothing since is silent. */
+  /**
+   * Abandons rumors that have been in flight for `ackTimeout` and flips the coin for each. If the peer has not
+   * responded in that time, marks the session as silent and abandons all rumors in flight.
+   */
   private expire(session: PeerSession, now: number): void {
     const longAgo = now - this.parts.settings.ackTimeout;
     const isUnanswered = session.unansweredSince >= 0 && session.unansweredSince <= longAgo;
@@ -619,7 +697,10 @@ export class PeerSessions implements Timer {
     else if (this.probeAt(session) <= now) this.probe(session, now);
   }
 
-  /** Sends the first rumor in flight again: the Status that answers it shows what the peer holds. */
+  /**
+   * Retransmits the first rumor in flight to trigger a Status from the peer. If nothing is in flight, sends queued
+   * rumors instead.
+   */
   private probe(session: PeerSession, now: number): void {
     session.probeCount++;
     for (const progress of session.progress) {
@@ -631,7 +712,7 @@ export class PeerSessions implements Timer {
     this.sendBehind(session);
   }
 
-  /** Ms after which a rumor in flight is sent again. */
+  /** Returns the time after which a rumor in flight is retransmitted, in milliseconds. */
   private retransmitTimeout(session: PeerSession): number {
     const { minRetransmitTimeout, initialRetransmitTimeout, ackTimeout } = this.parts.settings;
     return Math.min(
@@ -643,7 +724,7 @@ export class PeerSessions implements Timer {
     );
   }
 
-  /** Ms at which the next probe is due: the wait doubles with each. */
+  /** Returns the time of the next probe, in milliseconds. The interval doubles with each unanswered probe. */
   private probeAt(session: PeerSession): number {
     const since = Math.max(
       session.heardAt,
@@ -652,15 +733,15 @@ export class PeerSessions implements Timer {
     return since + this.retransmitTimeout(session) * 2 ** session.probeCount;
   }
 
-  /** Ms at which `resume` has something to do; Infinity for never. */
+  /** Returns the time at which `resume` must next run, in milliseconds, or Infinity if it is not needed. */
   private resumeAt(session: PeerSession): number {
     if (!this.mayStall(session)) return Number.POSITIVE_INFINITY;
     return session.isWaitingForPacer ? Math.min(this.probeAt(session), this.catchUp.readyAt) : this.probeAt(session);
   }
 
   /**
-   * Whether a lost datagram would delay more than a single rumor. For one rumor the coin's timeout is soon enough; and a stranger is sent nothing
-   * twice.
+   * Returns whether a lost datagram could delay more than one rumor, in which case the session retransmits early. For a
+   * single rumor, `ackTimeout` is fast enough. Unvalidated peers are never probed.
    */
   private mayStall(session: PeerSession): boolean {
     if (this.parts.peers.isStranger(session.peer)) return false;
@@ -674,50 +755,63 @@ export class PeerSessions implements Timer {
   }
 }
 
-/** Times that a rumor is sent again at least, over `ackTimeout` or longer, before its origin rests. */
+/** Minimum number of retransmissions before an origin is suspended. They must also span at least `ackTimeout`. */
 const MOST_REPETITIONS = 3;
-/** How long, in periods of `ackTimeout`: not longer, since the way there may work again. */
+/** Duration of an origin's suspension, as a multiple of `ackTimeout`. It is short because the path may recover. */
 const REST = 3;
 
-/** Ms without use after which a session is closed. */
+/** Idle time after which a session is closed, in milliseconds. */
 const IDLE_MS = 5_000;
 
-/** The same for a silent peer: for so long anti-entropy sends to it. */
+/**
+ * Idle time after which a silent session is closed, in milliseconds. Until then, anti-entropy may send the peer
+ * additional Statuses.
+ */
 const SILENT_IDLE_MS = 60_000;
 
-/** Of the window, where rumors are signed: they take more than twice as many datagrams, and those in flight must fit the peer's receive buffer. */
+/**
+ * Fraction of `bundleWindow` that is used when rumors are signed. Signed rumors need more than twice as many datagrams,
+ * and all datagrams in flight must fit in the peer's receive buffer.
+ */
 const SIGNED_SHARE = 0.4;
 
 /**
- * The progress of one peer on one origin: what it is known to hold, and what is in flight to it.
+ * The delivery progress of one origin to one peer: the IDs that the peer has and the IDs in flight.
  *
- * Invariant: `later` from `head` on are ids above `firstId`, ascending, each followed by the time at which it was last sent.
+ * Invariant: from index `head` on, `later` contains pairs of an ID and its last send time. The IDs are ascending and
+ * greater than `firstId`.
  */
 class Progress {
   previous: Progress | undefined = undefined;
   next: Progress | undefined = undefined;
-  /** The first id that the peer may lack, by its Statuses and rumors. */
+  /** The first ID that the peer may be missing, based on the Statuses and rumors that the peer has sent. */
   nextId: number;
-  /** The peer lacks something that has not been sent yet. */
+  /** Whether the peer is known to be missing rumors of this origin. */
   isBehind = false;
-  /** It is in the list `behind` of its session; the peer may have caught up since. */
+  /** Whether this object is in the session's `behind` queue. The peer may have caught up since it was queued. */
   isQueued = false;
-  /** When the peer was last seen to get this origin's rumors mostly from others: ms; −1 for never. */
+  /**
+   * Last time at which the peer acknowledged rumors that came mostly from other nodes, in milliseconds, or -1 if never.
+   */
   fedByOthersAt = -1;
-  /** How often the first rumor that the peer lacks was sent again. */
+  /** Number of times that the peer's first missing rumor has been retransmitted without progress. */
   repetitions = 0;
-  /** Ms: since when that has been so. */
+  /** Time of the first retransmission that `repetitions` counts, in milliseconds. */
   repeatedSince = 0;
-  /** Ms: until when nothing of this origin is sent. See `isRefused`. */
+  /** Time until which this origin's missing rumors are not sent, in milliseconds. See `isSuspended`. */
   restsUntil = 0;
-  /** It is in the list `firstFlying` of its session, and the next one there. */
+  /** Whether this object is in the session's in-flight list, which `nextInFlight` links. */
   isFlying = false;
   nextFlying: Progress | undefined = undefined;
   inFlightCount = 0;
-  /** The lowest id in flight, which is mostly the only one and then needs no array; 0 for none. And when it was last sent. */
+  /**
+   * The lowest ID in flight, or 0 if there is none. It is stored outside `later` because usually only one ID is in
+   * flight.
+   */
   private firstId = 0;
+  /** Last send time of `firstId`, in milliseconds. */
   private firstAt = 0;
-  /** The others; undefined for none. */
+  /** The other IDs in flight, each followed by its last send time. Undefined if there are none. */
   private later: number[] | undefined = undefined;
   private head = 0;
 
@@ -732,32 +826,32 @@ class Progress {
     return this.origin;
   }
 
-  /** The peer has got something. */
+  /** Resets the retransmission count and ends any suspension because the peer has made progress. */
   onGained(): void {
     this.repetitions = this.restsUntil = 0;
   }
 
-  /** The first rumor that the peer lacks was sent again. */
+  /** Counts a retransmission of the first rumor that the peer is missing. */
   onRepeated(now: number): void {
     if (this.repetitions++ === 0) this.repeatedSince = now;
   }
 
-  /** The highest id in flight; 0 when there is none. */
+  /** The highest ID in flight, or 0 if there is none. */
   get lastInFlightId(): number {
     return this.later === undefined ? this.firstId : (this.later[this.later.length - 2] as number);
   }
 
-  /** The lowest id in flight; Infinity when there is none. */
+  /** The lowest ID in flight, or Infinity if there is none. */
   get firstInFlightId(): number {
     return this.inFlightCount === 0 ? Number.POSITIVE_INFINITY : this.firstId;
   }
 
-  /** When the lowest id in flight was last sent; Infinity when there is none. */
+  /** Last send time of the lowest ID in flight, in milliseconds, or Infinity if nothing is in flight. */
   get firstSentAt(): number {
     return this.inFlightCount === 0 ? Number.POSITIVE_INFINITY : this.firstAt;
   }
 
-  /** When an id in flight was last sent; −Infinity if it is not in flight. */
+  /** Returns the last send time of an ID, in milliseconds, or -Infinity if the ID is not in flight. */
   sentAt(id: number): number {
     const { later } = this;
     if (id === this.firstId) return this.firstAt;
@@ -766,7 +860,7 @@ class Progress {
     return at < later.length && later[at] === id ? (later[at + 1] as number) : Number.NEGATIVE_INFINITY;
   }
 
-  /** Notes that an id is sent now. Returns when it was last sent; −Infinity if it was not in flight. */
+  /** Records that an ID was just sent. Returns its previous send time, or -Infinity if the ID was not in flight. */
   markSent(id: number, now: number): number {
     const sentBefore = this.sentAt(id);
     if (id > this.firstInFlightId) this.putLater(id, now);
@@ -779,7 +873,7 @@ class Progress {
     return sentBefore;
   }
 
-  /** Takes the lowest id out of flight. There must be one. */
+  /** Removes and returns the lowest ID in flight. At least one ID must be in flight. */
   shift(): number {
     const { firstId, later } = this;
     this.inFlightCount--;
@@ -793,7 +887,7 @@ class Progress {
     return firstId;
   }
 
-  /** Takes everything out of flight. Returns how many that were. */
+  /** Removes all IDs in flight and returns how many there were. */
   clearInFlight(): number {
     const { inFlightCount } = this;
     this.inFlightCount = this.firstId = this.head = 0;
@@ -810,7 +904,7 @@ class Progress {
     else later.splice(at, 0, id, sentAt);
   }
 
-  /** Place of the first id in `later` that is at least `id`. */
+  /** Returns the index in `later` of the first ID that is at least `id`. */
   private lowerBound(later: readonly number[], id: number): number {
     return this.lastInFlightId < id ? later.length : this.search(later, id);
   }
@@ -820,5 +914,5 @@ class Progress {
   }
 }
 
-/** Numbers at the front of the list of ids in flight that are cut off. */
+/** Minimum number of consumed elements at the front of `later` before the array is compacted. */
 const COMPACT_FROM = 128;

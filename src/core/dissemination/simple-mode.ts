@@ -1,23 +1,27 @@
+// Simple mode (section S of docs/protocol.md). The node floods every message to all neighbors without IDs,
+// acknowledgments or duplicate detection. Flooding terminates only on topologies such as trees and rings.
+
 import type { Peers } from '../peers/peers.js';
 import type { Context, Peer } from '../protocol/context.js';
 import { LIMITS } from '../protocol/limits.js';
 import { type SimpleMessage, simple } from '../protocol/packet.js';
 import type { Log } from '../rumors/log.js';
 
-/** Simple mode (section S of docs/protocol.md): every text goes to every neighbor, without memory. Meant for trees and rings. */
+/** Publishes and relays messages for a node in simple mode. */
 export class SimpleMode {
   constructor(
     private readonly context: Context,
     private readonly peers: Peers,
     private readonly log: Log,
-    /** Our address as others should write it. */
+    /** This node's gossip address, which is sent as the relay address of each message. */
     private readonly address: string,
   ) {}
 
-  /** Returns the position of the text in the log. */
+  /** Sends a message to all neighbors and returns its position in the log. */
   publish(text: string): number {
     const message = simple(this.context.name, this.address, text);
-    const position = this.record(message, undefined); // first: what is not saved yet must not leave
+    // Append to the log first, so that `DurabilityGate` delays the packets until the message is durable.
+    const position = this.record(message, undefined);
     this.forward(message, undefined);
     return position;
   }
@@ -25,8 +29,8 @@ export class SimpleMode {
   receive(message: SimpleMessage, from: Peer): void {
     const { outbox, name } = this.context;
     if (outbox.wants('simple')) outbox.emit({ kind: 'simple', message, from });
-    this.peers.trust(from); // nothing is ever acknowledged in this mode
-    // Our own message that came back round a ring goes no further and is in the log already.
+    this.peers.trust(from); // Simple mode has no acknowledgments that could validate the peer.
+    // A message from this node has traveled around a ring. It is already in the log and must not be forwarded.
     if (message.originalName === name) return;
     this.record(message, from);
     this.forward(simple(message.originalName, this.address, message.contents), from);

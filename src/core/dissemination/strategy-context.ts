@@ -1,3 +1,6 @@
+// The runtime support for custom strategies. `StrategyContextView` implements the public `StrategyContext` API,
+// `StrategyMessages` delivers messages between strategies, and `StrategyTimers` runs the strategy's timers.
+
 import { lowerBound } from '../collections.js';
 import { formatAddress } from '../protocol/address.js';
 import type { Context, Peer, PeerList } from '../protocol/context.js';
@@ -8,9 +11,10 @@ import type { Timer } from '../protocol/timers.js';
 import { type Parts, questionFor } from './dissemination.js';
 import type { PerPeer, StrategyContext, StrategyParameters } from './strategy.js';
 
-/** Runs code of the strategy. What it throws may end there. */
+/** Runs a callback of a custom strategy. The runner may catch exceptions that the callback throws. */
 export type RunStrategy = (act: () => void) => void;
 
+/** Receives a metric value that the custom strategy of a node has recorded. */
 export type RecordMeasure = (node: string, name: string, value: number) => void;
 
 interface StrategyContextViewOptions {
@@ -21,7 +25,7 @@ interface StrategyContextViewOptions {
   readonly record?: RecordMeasure | undefined;
 }
 
-/** What a dissemination strategy of the user's own sees of its node, and the state that it keeps there. */
+/** The `StrategyContext` of one node. It also owns the strategy's timers and per-peer values. */
 export class StrategyContextView implements StrategyContext {
   readonly random: Random;
   private readonly timers: StrategyTimers;
@@ -83,7 +87,8 @@ export class StrategyContextView implements StrategyContext {
   }
 
   sendMessage(content: Uint8Array, to: Peer): boolean {
-    const copy = new Uint8Array(checkContent(content)); // the strategy may use its own again, and a Buffer's `slice` copies nothing
+    // Copy the bytes because the strategy may reuse its buffer. `slice` would not copy a Node.js Buffer.
+    const copy = new Uint8Array(checkContent(content));
     return this.options.messages.send(copy, checkPeer(to));
   }
 
@@ -105,13 +110,13 @@ export class StrategyContextView implements StrategyContext {
     return values;
   }
 
-  /** Drops what is kept of a peer. */
+  /** Deletes the strategy's per-peer values for a removed peer. */
   forget(peer: Peer): void {
     for (const values of this.values) values.forget(peer);
   }
 }
 
-/** The values that a strategy keeps for neighbors; those of others are not kept. */
+/** Stores one strategy-defined value per neighbor. Values for peers that are not neighbors are discarded. */
 class PeerValues<T> implements PerPeer<T> {
   private readonly values = new Map<Peer, T>();
 
@@ -136,26 +141,33 @@ class PeerValues<T> implements PerPeer<T> {
   }
 }
 
-/** Messages for a peer that has not shown yet which strategy it has. */
+/** Messages that are queued until a peer announces which strategy it runs. */
 interface WaitingMessages {
   readonly askedAt: number;
   readonly contents: Uint8Array[];
 }
 
 /**
- * Sends the messages of a strategy to the same strategy at other nodes. Where the host does not know the strategy of a peer and no Status of it has come, the first message goes
- * with a question for one, and those after it wait for the answer.
+ * Sends a custom strategy's messages to the same strategy at other nodes (X21 to X23).
+ *
+ * If the peer's strategy is unknown, the first message is sent together with a challenge that requests the peer's
+ * capabilities. Further messages are queued until the peer replies.
  */
 export class StrategyMessages {
   private readonly waiting = new Map<Peer, WaitingMessages>();
 
-  /** `strategy`: the hash of the strategy. */
+  /** @param strategy The hash that identifies the strategy. */
   constructor(
     private readonly parts: Parts,
     private readonly strategy: number,
   ) {}
 
-  /** Returns false for a peer that does not have the strategy. Throws RangeError for too many bytes. */
+  /**
+   * Sends or queues a message. Returns false if the message cannot be sent, for example because the peer runs a
+   * different strategy.
+   *
+   * @throws RangeError if the message exceeds `LIMITS.strategyMessageBytes`.
+   */
   send(content: Uint8Array, to: Peer): boolean {
     const { peers, vector } = this.parts;
     if (content.length > LIMITS.strategyMessageBytes)
@@ -170,7 +182,7 @@ export class StrategyMessages {
     return true;
   }
 
-  /** Sends what has waited for peers that have shown their strategies in this turn. */
+  /** Sends the queued messages for peers that have announced their capabilities in this event-loop iteration. */
   endTurn(): void {
     for (const [peer, { contents }] of this.waiting) {
       if (!this.parts.peers.hasShownDialect(peer)) continue;
@@ -179,7 +191,7 @@ export class StrategyMessages {
     }
   }
 
-  /** Drops what waits for peers that do not answer. */
+  /** Discards the queued messages for peers that did not reply in time. */
   tidy(): void {
     const longAgo = this.parts.context.now - PATIENCE;
     for (const [peer, { askedAt }] of this.waiting) if (askedAt < longAgo) this.waiting.delete(peer);
@@ -197,7 +209,10 @@ export class StrategyMessages {
     );
   }
 
-  /** Asks a peer for its capabilities. The first message goes along, but to a stranger: others could make this node send that to anybody. */
+  /**
+   * Requests a peer's capabilities and includes the first message. For an unvalidated peer, the message is queued
+   * instead, because an attacker could otherwise direct it at any address.
+   */
   private greet(peer: Peer, first: Uint8Array): void {
     const { context, peers } = this.parts;
     const question = questionFor(this.parts, peer);
@@ -207,32 +222,37 @@ export class StrategyMessages {
   }
 }
 
-/** Ms for which messages wait for an answer. */
+/** How long queued messages wait for a peer to announce its capabilities, in milliseconds. */
 const PATIENCE = 1_000;
 
 interface PlannedAction {
-  /** ms of the node's time. */
+  /** Time of the next call on the node's clock, in milliseconds. */
   at: number;
-  /** ms between two calls; undefined: it is called once. */
+  /** Interval between calls, in milliseconds, or undefined for a one-shot timer. */
   readonly period: number | undefined;
   readonly run: () => void;
 }
 
-/** The timers of a strategy: one of the node's, however many there are. They end with the node. */
+/** Multiplexes all timers of a custom strategy onto one node timer. The timers stop when the node stops. */
 class StrategyTimers implements Timer {
   deadline = 0;
   isArmed = false;
   next: Timer | undefined = undefined;
-  /** The next one last; equal times in the order in which they were planned. */
+  /** Scheduled actions, sorted so that the next action is last. Actions with equal times run in scheduling order. */
   private readonly planned: PlannedAction[] = [];
 
   constructor(private readonly context: Context) {}
 
-  /** Returns what cancels it. Throws RangeError for what is no time. */
+  /**
+   * Schedules an action and returns a function that cancels it.
+   *
+   * @throws RangeError if `ms` is negative or not finite.
+   */
   plan(ms: number, isPeriodic: boolean, run: () => void): () => void {
     if (!(ms >= 0 && ms < Number.POSITIVE_INFINITY))
       throw new RangeError(`invalid timer delay ${ms}: must be a finite, non-negative number of milliseconds`);
-    const wait = Math.max(1, Math.ceil(ms)); // after 0 ms the same turn would go on for ever
+    // Wait at least 1 ms, because a timer that reschedules itself with no delay would never let the clock advance.
+    const wait = Math.max(1, Math.ceil(ms));
     const action = { at: this.context.now + wait, period: isPeriodic ? wait : undefined, run };
     this.insert(action);
     this.arm();
@@ -251,7 +271,7 @@ class StrategyTimers implements Timer {
     }
   }
 
-  /** A node that was paused does not make up for the calls that it missed. */
+  /** Reschedules a periodic action, skipping any calls that were missed while the node was paused. */
   private repeat(action: PlannedAction, period: number, now: number): void {
     action.at += period * (Math.floor((now - action.at) / period) + 1);
     this.insert(action);
@@ -274,8 +294,10 @@ class StrategyTimers implements Timer {
 }
 
 /**
- * Checks of what a user's strategy hands to its node. Nothing checks the types of its module when it is loaded, and packets are sent after the call: an error would
- * not show the line any more. All throw TypeError.
+ * Validates a peer that a custom strategy passed to the node. This function and the following checks throw a TypeError.
+ *
+ * Strategy modules are not type-checked when they are loaded. Packets are encoded after the call returns, so without
+ * these checks the stack trace would not point to the faulty line.
  */
 function checkPeer(peer: Peer | undefined): Peer {
   if (typeof peer?.port === 'number') return peer;

@@ -1,71 +1,101 @@
+// The public API for custom dissemination strategies. A user writes a `StrategyFactory`, which receives a
+// `StrategyContext` and returns the callbacks of a `Strategy`.
+
 import type { Peer, PeerList } from '../protocol/context.js';
 import type { Rumor, Status } from '../protocol/packet.js';
 import type { Random } from '../protocol/random.js';
 
 /**
- * A dissemination strategy of the user's own: what it does when something happens at its node. Every method may be left out. The node itself stores and
- * acknowledges rumors and repairs losses.
+ * The callbacks of a custom dissemination strategy. All callbacks are optional. The node itself stores and acknowledges
+ * rumors and repairs packet loss.
+ *
+ * @example
+ * ```ts
+ * const flood: StrategyFactory = (node) => ({
+ *   onRumor(rumor, from) {
+ *     for (const peer of node.peers) if (peer !== from) node.send(rumor, peer);
+ *   },
+ * });
+ * ```
  */
 export interface Strategy {
-  /** A rumor is new to the node: a peer brought it, or it was published here, and `from` is undefined. */
+  /** Called for each new rumor. `from` is the peer that sent the rumor, or undefined if this node published it. */
   onRumor?(rumor: Rumor, from: Peer | undefined): void;
-  /** A peer brought a rumor that the node holds already. */
+  /** Called when a peer sends a rumor that this node already has. */
   onDuplicate?(rumor: Rumor, from: Peer): void;
-  /** The same strategy at a peer has sent this by `sendMessage`. Check it: anybody can send such bytes. */
+  /**
+   * Called when the same strategy at a peer calls `sendMessage`. Validate `content`, because it is not authenticated.
+   */
   onMessage?(content: Uint8Array, from: Peer): void;
-  /** A peer has shown what it holds. The node answers by itself. */
+  /** Called when a peer sends a Status. The node replies to the Status automatically. */
   onStatus?(status: Status, from: Peer): void;
-  /** A peer is no neighbor any more. What `perPeer` keeps of it is gone. */
+  /** Called after a neighbor has been removed. Its `perPeer` values have already been deleted. */
   onPeerRemoved?(peer: Peer): void;
 }
 
-/** Values of parameters, by their names. */
+/** The parameter values of a custom strategy, keyed by name. */
 export type StrategyParameters = Readonly<Record<string, number | string | boolean>>;
 
-/** Creates the strategy of one node, when the node starts. */
+/** Creates the strategy for one node. Called once when the node starts. */
 export type StrategyFactory<Parameters = StrategyParameters> = (node: StrategyContext<Parameters>) => Strategy;
 
-/** A node as its dissemination strategy sees it. */
+/** The API through which a custom strategy observes and controls its node. */
 export interface StrategyContext<Parameters = StrategyParameters> {
   readonly name: string;
-  /** The address of this node, which others can `connect` to: a text for messages. */
+  /** This node's address. Send it in a strategy message so that other nodes can `connect` to this node. */
   readonly address: string;
-  /** What the user has chosen, and otherwise what the module exports as `parameters`. */
+  /** The configured parameter values. The module's exported `parameters` provide the defaults. */
   readonly parameters: Parameters;
-  /** ms; virtual ones in an emulated network. Stands still while a method of the strategy runs. */
+  /** Current time in milliseconds, which is virtual time in an emulated network. It is constant during a callback. */
   readonly now: number;
-  /** Random numbers that depend on the seed of the run alone; `fork(name)` makes independent ones. */
+  /**
+   * Random number generator that is determined by the run's seed. Use `fork(name)` to create independent generators.
+   */
   readonly random: Random;
-  /** The neighbors. */
+  /** The node's current neighbors. */
   readonly peers: PeerList;
-  /** A random neighbor other than `except`; undefined where there is none. */
+  /** Returns a random neighbor other than `except`, or undefined if there is none. */
   randomPeer(except?: Peer): Peer | undefined;
-  /** The address of a peer, for messages to others. */
+  /** Returns a peer's address, which can be sent to other nodes and passed to `connect`. */
   addressOf(peer: Peer): string;
   /**
-   * Makes the node at an address a neighbor, whoever has told of it, and returns it. Undefined for this node itself, and for what is no address: anybody can
-   * send such texts.
+   * Adds the node at an address as a neighbor and returns the peer. Returns undefined if the address is invalid or
+   * belongs to this node, so it is safe to pass addresses from untrusted messages.
    */
   connect(address: string): Peer | undefined;
-  /** Lets a neighbor go. It is one again when it sends something. */
+  /** Removes a neighbor. The peer becomes a neighbor again if it sends another packet. */
   disconnect(peer: Peer): void;
-  /** A rumor that the node holds. */
+  /** Returns the stored rumor with this origin and ID, or undefined if the node does not have it. */
   rumor(origin: string, id: number): Rumor | undefined;
-  /** Sends a rumor. Returns false where it is not sent: to a peer that is no neighbor, or has not yet shown that it is at its address. */
+  /**
+   * Sends a rumor to a peer. Returns false if the peer is not a neighbor, or if the peer is unvalidated and the
+   * amplification limit blocks the packet.
+   */
   send(rumor: Rumor, to: Peer): boolean;
-  /** Sends up to 1,024 bytes to the same strategy at a peer. Returns false for a peer that has another strategy. */
+  /**
+   * Sends up to 1,024 bytes to the same strategy at a peer. Returns false if the message cannot be sent, for example
+   * because the peer runs a different strategy.
+   *
+   * @throws RangeError if `content` is too large.
+   */
   sendMessage(content: Uint8Array, to: Peer): boolean;
-  /** Calls an action once, after so many ms. Returns what cancels it. */
+  /** Calls `action` once after `ms` milliseconds. Returns a function that cancels the timer. */
   after(ms: number, action: () => void): () => void;
-  /** Calls an action every so many ms. Returns what ends that. */
+  /** Calls `action` every `ms` milliseconds. Returns a function that cancels the timer. */
   every(ms: number, action: () => void): () => void;
-  /** Records a measure of the strategy's own, as `view_size`, when its value has changed. Reports of networks show it over all nodes. */
+  /**
+   * Records the current value of a custom metric, for example `view_size`. Call this method whenever the value changes.
+   * Network reports aggregate the metric over all nodes.
+   */
   record(name: string, value: number): void;
-  /** Keeps a value for each neighbor until it is removed. `create` makes the first one. */
+  /**
+   * Creates a store with one value per neighbor. `create` returns the initial value for a peer. The value is deleted
+   * when the peer is removed.
+   */
   perPeer<T>(create: (peer: Peer) => T): PerPeer<T>;
 }
 
-/** A value for each neighbor. */
+/** A store with one value per neighbor, created by `StrategyContext.perPeer`. */
 export interface PerPeer<T> {
   get(peer: Peer): T;
   set(peer: Peer, value: T): void;

@@ -1,29 +1,43 @@
+// Per-origin state of the tree strategy (see tree.ts).
+//
+// `ParentChoice` selects the neighbors from which this node receives an origin's rumors. `Branch` adds the
+// subscriptions of the neighbors to which this node forwards those rumors.
+
 import type { Peer } from '../protocol/context.js';
 import type { Origin } from '../rumors/origin.js';
 
 /**
- * The neighbors that send a node the rumors of one origin: the parent, which brings them first, and extra parents where links lose much. The
- * entries of the others show when they would have brought a rumor. One that would have been quicker is tried: it sends the next rumor as well, and
- * becomes the parent only by being first. So no claim can cut a node off.
+ * Selects the neighbors that send this node the rumors of one origin (X15).
+ *
+ * The parent is the neighbor that delivers rumors first. Extra parents are added on lossy links. The tree entries of
+ * the other neighbors show when those neighbors would have delivered a rumor. A neighbor that would have been faster is
+ * put on trial: it also sends the next rumor, and becomes the parent only if its copy arrives first. A false claim
+ * therefore cannot disconnect a node from the tree.
  */
 class ParentChoice {
   private parent: Peer | undefined = undefined;
   private extraParents: readonly Peer[] = NOBODY;
-  /** Rumors of this origin that came. */
+  /** Number of new rumors received from this origin. */
   private count = 0;
   private lastId = 0;
-  /** Ms at which the last one came first or would have come first, and by whom. */
+  /**
+   * Earliest time at which any neighbor delivered, or could have delivered, the latest rumor, in milliseconds. That
+   * neighbor is stored in `earliest`.
+   */
   private earliestAt = 0;
   private earliest: Peer | undefined = undefined;
-  /** Ms at which the parent brought it or would have brought it; NaN for not yet. */
+  /** Time at which the parent delivered, or could have delivered, the latest rumor, in milliseconds. NaN if unknown. */
   private parentAt = Number.NaN;
   private hasParentBrought = false;
-  /** The neighbor that would have been quicker than the parent: for how many rumors in a row, and the id of the last of them. */
+  /**
+   * A neighbor that would have been faster than the parent. `lead` counts the rumors for which it was faster, and
+   * `lastLeadId` is the ID of the last such rumor.
+   */
   private rival: Peer | undefined = undefined;
   private lead = 0;
   private lastLeadId = 0;
 
-  /** Ms since the last rumor came, or could have. */
+  /** Returns the time since the latest rumor arrived or could have arrived, in milliseconds. */
   ageAt(now: number): number {
     return Math.min(LONGEST_AGE, Math.max(0, Math.round(now - this.earliestAt)));
   }
@@ -32,21 +46,27 @@ class ParentChoice {
     return peer === this.parent || this.isTried(peer) || this.extraParents.includes(peer);
   }
 
-  /** Makes a neighbor the parent where there is none, and returns whether that was so. The first rumor may have come from a peer without trees. */
+  /**
+   * Makes the peer the parent if there is no parent yet, and returns whether it did. The parent can be unset because
+   * the first rumor came from a peer that does not support trees.
+   */
   adopt(peer: Peer): boolean {
     if (this.parent !== undefined) return false;
     this.parent = peer;
     return true;
   }
 
-  /** This node's own rumor. */
+  /** Records that this node has published a rumor. */
   onOwn(now: number): void {
     this.earliestAt = now;
   }
 
   /**
-   * A rumor came for the first time. Returns whether the parent had brought the one before it; undefined for the first rumors, which come by
-   * chance. `from`: undefined for a neighbor that does not know trees, and so brings the next one only by chance.
+   * Records the first arrival of a rumor.
+   *
+   * @param from The sender, or undefined if the sender does not support trees and therefore cannot be a parent.
+   * @returns Whether the parent delivered the previous rumor, or undefined for the origin's first rumors, which arrive
+   *   by random paths.
    */
   onNew(id: number, from: Peer | undefined, now: number): boolean | undefined {
     const outcome = this.count >= CHANCE_RUMORS ? this.hasParentBrought : undefined;
@@ -60,7 +80,10 @@ class ParentChoice {
     return outcome;
   }
 
-  /** A rumor came, for the first time or again. Returns as `compare`. */
+  /**
+   * Records that a neighbor delivered a rumor, whether new or duplicate. Returns a neighbor whose trial starts now, if
+   * any.
+   */
   onBrought(id: number, from: Peer, now: number): Peer | undefined {
     this.parent ??= from;
     if (id === this.lastId && id > this.lastLeadId && this.isTried(from)) this.endTrial(from);
@@ -68,7 +91,10 @@ class ParentChoice {
     return this.compare(id, from, now);
   }
 
-  /** A neighbor brought a rumor at this time, or would have brought it. Returns the neighbor to be tried from now on, if there is one. */
+  /**
+   * Records the time at which a neighbor delivered, or could have delivered, a rumor. Returns a neighbor whose trial
+   * starts now, if any.
+   */
   compare(id: number, from: Peer, at: number): Peer | undefined {
     if (id !== this.lastId) return undefined;
     if (from === this.parent) this.parentAt = at;
@@ -82,7 +108,7 @@ class ParentChoice {
     return this.noteLead(earliest, id) ? earliest : undefined;
   }
 
-  /** Tries a neighbor: it is to send all rumors after `id`. */
+  /** Puts a neighbor on trial as the parent, so that it is asked to send all rumors after `id`. */
   try(peer: Peer, id: number): void {
     if (peer === this.parent) return;
     this.rival = peer;
@@ -90,7 +116,10 @@ class ParentChoice {
     this.lastLeadId = id;
   }
 
-  /** Adds an extra parent, where there are fewer than `most`. Returns whether it was added. */
+  /**
+   * Adds an extra parent if there are fewer than `limit`, and drops any beyond `limit`. Returns whether the peer was
+   * added.
+   */
   addExtra(peer: Peer, most: number): boolean {
     if (this.extraParents.length > most) this.extraParents = this.extraParents.slice(0, most);
     if (this.extraParents.length === most || this.isChosen(peer)) return false;
@@ -109,7 +138,10 @@ class ParentChoice {
     return peer === this.rival && this.lead >= MIN_LEAD;
   }
 
-  /** The neighbor on trial brought a rumor: it is the parent from now on if the parent had not. */
+  /**
+   * Ends the trial of a neighbor that has delivered a rumor. The neighbor becomes the parent if its copy arrived before
+   * the parent's.
+   */
   private endTrial(peer: Peer): void {
     this.rival = undefined;
     if (this.hasParentBrought) return;
@@ -117,7 +149,10 @@ class ParentChoice {
     this.extraParents = without(this.extraParents, peer);
   }
 
-  /** Returns whether the neighbor has now been quicker often enough to be tried: a delay that varies must not change the tree each time. */
+  /**
+   * Counts a rumor for which the neighbor was faster than the parent, and returns whether its trial should start.
+   * Requiring several such rumors prevents jitter from constantly changing the tree.
+   */
   private noteLead(peer: Peer, id: number): boolean {
     if (this.rival !== peer) this.lead = this.count > FIRST_RUMORS ? 0 : MIN_LEAD - 1;
     else if (this.lastLeadId === id) return false;
@@ -128,15 +163,20 @@ class ParentChoice {
 }
 
 /**
- * A node's place in the tree of one origin: which neighbors send it the rumors, and which it sends them to. It extends the choice of parents because each
- * rumor and entry needs both, and would wait for two objects (docs/decisions/large-networks.md).
+ * This node's position in the tree of one origin: its parents and its subscribed children.
+ *
+ * This class extends `ParentChoice` instead of containing one because every rumor and tree entry needs both, and a
+ * second object would cost another cache miss (see docs/decisions/large-networks.md).
  */
 export class Branch extends ParentChoice {
-  /** Links between the origin and this node, by the way that the first rumor took; 0: not known. */
+  /** Number of hops from the origin to this node along the path of the first rumor, or 0 if unknown. */
   hops = 0;
-  /** Kept by `EntryQueue`: two bits for each of the first neighbors. */
+  /** Queue states that `EntryQueue` maintains, with two bits for each of the first `MAX_BITMAP_QUEUES` neighbors. */
   entryStates = 0;
-  /** The neighbors that have said what they want: first those that want the rumors from this node, then those that get them elsewhere. */
+  /**
+   * The neighbors that have stated a preference. The first `childCount` neighbors want the origin's rumors from this
+   * node, and the others receive them elsewhere.
+   */
   private wishers: readonly Peer[] = NOBODY;
   private childCount = 0;
 
@@ -144,7 +184,10 @@ export class Branch extends ParentChoice {
     super();
   }
 
-  /** Whether a neighbor wants the rumors from this node; undefined: it has not said. */
+  /**
+   * Returns whether a neighbor wants the origin's rumors from this node, or undefined if it has not stated a
+   * preference.
+   */
   wish(peer: Peer): boolean | undefined {
     const at = this.wishers.indexOf(peer);
     return at < 0 ? undefined : at < this.childCount;
@@ -173,17 +216,17 @@ function without(peers: readonly Peer[], peer: Peer): readonly Peer[] {
 
 const NOBODY: readonly Peer[] = [];
 
-/** Ms, the most that an entry can have: 49 days. */
+/** Maximum age that a tree entry can encode, in milliseconds (about 49 days). */
 const LONGEST_AGE = 2 ** 32 - 1;
 
-/** Ms by which another neighbor must be quicker. */
+/** Margin by which a neighbor must beat the parent to count as faster, in milliseconds. */
 const MARGIN = 1;
 
-/** Rumors of an origin that come by chance: who brings these shows nothing of losses. */
+/** Number of initial rumors per origin that arrive by random paths and are excluded from the loss estimate. */
 const CHANCE_RUMORS = 2;
 
-/** Rumors of an origin during which a quicker neighbor is tried at once. */
+/** Number of initial rumors per origin during which a faster neighbor is put on trial immediately. */
 const FIRST_RUMORS = 6;
 
-/** Rumors in a row on which a neighbor must be quicker afterward. */
+/** Number of rumors for which the same neighbor must be faster than the parent before its trial starts. */
 const MIN_LEAD = 3;

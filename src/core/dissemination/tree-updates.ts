@@ -1,3 +1,9 @@
+// The timers of the tree strategy (see tree.ts).
+//
+// `TreeUpdates` batches the tree entries for each neighbor, which correspond to Plumtree's lazy push. `MissingRumors`
+// requests rumors that a neighbor has advertised but the parent has not delivered, which corresponds to Plumtree's
+// graft.
+
 import { NOTHING, withAnother } from '../collections.js';
 import type { Context, Peer } from '../protocol/context.js';
 import { LIMITS } from '../protocol/limits.js';
@@ -7,35 +13,35 @@ import type { Timer } from '../protocol/timers.js';
 import type { Rumors } from '../rumors/rumors.js';
 import type { Branch } from './tree-branch.js';
 
-/** The origin of an entry: its branch, or its name while it has none. */
+/** Identifies the origin of a tree entry by its branch, or by its name if the origin has no branch yet. */
 export type Subject = Branch | string;
 
-/** Makes the entry on an origin for one peer, as it is at that moment. */
+/** Builds the current tree entry about an origin for one peer. */
 type Describe = (subject: Subject, peer: Peer) => TreeEntry;
 
-/** What one peer is to be sent. */
+/** The tree entries that are waiting to be sent to one peer. */
 interface PeerUpdates {
   readonly peer: Peer;
   readonly queue: EntryQueue;
-  /** Rumors of the peer that they acknowledge soon. */
+  /** Number of the peer's rumors that the queued entries acknowledge. Counted only under load. */
   rumorCount: number;
-  /** Ms; Infinity while nothing waits. */
+  /** Time at which the entries must be sent, in milliseconds, or Infinity if nothing is scheduled. */
   dueAt: number;
-  /** When it last got entries: ms. */
+  /** Time at which entries were last sent to the peer, in milliseconds. */
   sentAt: number;
 }
 
-/** A queue of tree entries for neighbors. They leave many at a time: late, or with the next rumor for a neighbor. */
+/** Batches tree entries for each neighbor. A batch is sent after a delay or together with the next rumor. */
 export class TreeUpdates implements Timer {
   deadline = 0;
   isArmed = false;
   next: Timer | undefined = undefined;
   private readonly byPeer = new Map<Peer, PeerUpdates>();
-  /** Those that have a time: of ten thousand neighbors, few at a moment. */
+  /** The peers that have a scheduled send. This set stays small even if the node has thousands of neighbors. */
   private readonly waiting = new Set<PeerUpdates>();
-  /** Ms at which the first entries are due; Infinity for never. */
+  /** Earliest `dueAt` of any peer, in milliseconds, or Infinity if nothing is scheduled. */
   private nextDueAt = Number.POSITIVE_INFINITY;
-  /** Queues that were made so far. */
+  /** Number of entry queues created so far, which is also the index of the next queue. */
   private queueCount = 0;
 
   constructor(
@@ -44,29 +50,39 @@ export class TreeUpdates implements Timer {
     private readonly describe: Describe,
   ) {}
 
-  /** Adds the entry on an origin. `isAwaited`: the peer has sent rumors of this origin, or is to send some. */
+  /**
+   * Queues a tree entry for a peer. `isAwaited` marks an entry that `cancel` must not remove, for example an
+   * acknowledgment or a subscription.
+   */
   add(peer: Peer, branch: Branch, isAwaited: boolean): void {
     const updates = this.updatesFor(peer);
     updates.queue.add(branch, isAwaited);
     this.hasten(updates, Math.max(this.context.now + ACK_DELAY, updates.sentAt + this.settings.treeUpdateInterval));
-    if (updates.queue.length >= LIMITS.origins) this.hasten(updates, this.context.now); // a peer can have one origin canceled and added without end
+    // Flush a long queue, because a peer can cause the same origin to be canceled and added indefinitely.
+    if (updates.queue.length >= LIMITS.origins) this.hasten(updates, this.context.now);
   }
 
-  /** What waits for the peer acknowledges one more of its rumors, and leaves soon: under load its window is full long before the next update. */
+  /**
+   * Counts one more rumor that the queued entries acknowledge, and schedules them early. Under load, the peer's send
+   * window would fill up long before the next regular update.
+   */
   acknowledgeSoon(peer: Peer): void {
     const updates = this.updatesFor(peer);
     const isHalfFull = ++updates.rumorCount * 4 >= this.settings.bundleWindow;
     this.hasten(updates, this.context.now + (isHalfFull ? 0 : ACK_DELAY));
   }
 
-  /** Adds it, and all that waits for the peer leaves at the end of this turn. */
+  /** Queues a tree entry and sends the peer's whole queue at the end of this event-loop iteration. */
   addAtOnce(peer: Peer, subject: Subject): void {
     const updates = this.updatesFor(peer);
     updates.queue.add(subject, true);
     this.hasten(updates, this.context.now);
   }
 
-  /** Rumors go to this peer in this turn: the entries for it go with them, unless it has got some a moment ago. With all rumors they would make these a third slower. */
+  /**
+   * Piggybacks the queued entries on rumors that are sent to the peer in this event-loop iteration, unless entries were
+   * sent recently. Attaching entries to every rumor would make dissemination about a third slower.
+   */
   expedite(peer: Peer): void {
     const { now } = this.context;
     const updates = this.byPeer.get(peer);
@@ -74,14 +90,15 @@ export class TreeUpdates implements Timer {
       this.hasten(updates, now);
   }
 
-  /** The peer holds as much as this node: it needs no entry, unless it waits for one. */
+  /** Removes a queued entry because the peer is already up to date. Awaited entries stay in the queue. */
   cancel(peer: Peer, branch: Branch): void {
     this.byPeer.get(peer)?.queue.cancel(branch);
   }
 
   forget(peer: Peer): void {
     const updates = this.byPeer.get(peer);
-    if (updates === undefined) return; // as of strangers, which come and go with every datagram
+    // This is the common case for unvalidated peers, which can change with every datagram.
+    if (updates === undefined) return;
     this.waiting.delete(updates);
     this.byPeer.delete(peer);
   }
@@ -93,7 +110,7 @@ export class TreeUpdates implements Timer {
       timers.arm(this, this.nextDueAt);
   }
 
-  /** The turn ends after this, and what is due leaves with it. */
+  /** Does nothing. The timer only wakes the node, and `endIteration` then sends the entries that are due. */
   fire(): void {}
 
   private updatesFor(peer: Peer): PeerUpdates {
@@ -137,56 +154,60 @@ export class TreeUpdates implements Timer {
   }
 }
 
-/** Ms for which what acknowledges rumors waits for more of it. */
+/** How long a tree entry that acknowledges rumors is delayed to allow batching, in milliseconds. */
 export const ACK_DELAY = 40;
 
-/** Ms between entries for one peer, where they could go with rumors. */
+/** Minimum interval between batches of tree entries that are piggybacked on rumors to one peer, in milliseconds. */
 const LEAST_PAUSE = 100;
 
-/** Entries of one packet; with the longest names they just fit a datagram. */
+/** Maximum number of tree entries per packet. This many just fit in a datagram if all names have the maximum length. */
 const MOST_ENTRIES = 240;
 
-/** The states of an origin in a queue. */
+/** Queue state of an origin that has no pending entry. */
 const NOT_QUEUED = 0;
-/** Its entry is left out where the peer turns out to hold as much. */
+/** Queue state of an entry that can be canceled if the peer turns out to be up to date. */
 const OPTIONAL = 1;
-/** The peer waits for its entry. */
+/** Queue state of an entry that the peer is waiting for. */
 const AWAITED = 2;
 
-/** Queues whose states fit `Branch.entryStates`: V8 keeps an integer of 30 bits without an object. */
+/** Number of queues whose two-bit states fit in `Branch.entryStates`. V8 stores a 30-bit integer without allocating. */
 const QUEUES_IN_BITS = 15;
 
 /**
- * The origins on which one neighbor is to get entries, each once, in the order in which they were added. The first queues that a node ever has keep their
- * states in the branches, which are at hand: a Map for each costs a text on sockets a few percent of its time (docs/decisions/large-networks.md).
+ * The origins for which one neighbor needs a tree entry, without duplicates and in insertion order.
+ *
+ * The first `MAX_BITMAP_QUEUES` queues of a node store their states in the branches, which are already in the CPU
+ * cache. A Map per queue adds a few percent to the cost of a message on real sockets (see
+ * docs/decisions/large-networks.md).
  */
 class EntryQueue {
-  /** What is canceled stays here. If it is added again, its last place counts. */
+  /** The queued origins, including canceled ones. If a canceled origin is added again, its last position applies. */
   private subjects: readonly Subject[] = NOTHING;
-  /** Of names, and of branches where this queue has no bits. */
+  /** Queue states that are not stored in a branch: those of plain names, and all states if this queue has no bits. */
   private states: Map<Subject, number> | undefined = undefined;
 
-  /** `index`: from 0; no other queue of the node has had it. */
+  /** @param index Zero-based queue number, which is never reused within a node. */
   constructor(private readonly index: number) {}
 
-  /** With what is canceled. */
+  /** Length of the queue, including canceled entries. */
   get length(): number {
     return this.subjects.length;
   }
 
   add(subject: Subject, isAwaited: boolean): void {
-    if (typeof subject !== 'string' && this.states?.has(subject.origin.name)) return; // it was requested before it had a branch
+    // The origin is already queued by name, because it was requested before it had a branch.
+    if (typeof subject !== 'string' && this.states?.has(subject.origin.name)) return;
     const state = this.stateOf(subject);
     if (state === NOT_QUEUED) this.subjects = withAnother(this.subjects, subject);
     if (state !== AWAITED) this.setState(subject, isAwaited ? AWAITED : OPTIONAL);
   }
 
-  /** Takes a branch out, unless it is awaited. */
+  /** Cancels the entry for a branch, unless the peer is waiting for it. */
   cancel(branch: Branch): void {
     if (this.stateOf(branch) === OPTIONAL) this.setState(branch, NOT_QUEUED);
   }
 
-  /** Empties the queue, and returns what was in it. */
+  /** Empties the queue and returns the origins that were not canceled. */
   take(): Subject[] {
     const taken: Subject[] = [];
     for (let at = this.subjects.length - 1; at >= 0; at--) {
@@ -216,7 +237,10 @@ class EntryQueue {
   }
 }
 
-/** A neighbor that holds rumors which this node lacks: all below `nextId`. `at`: ms at which it would have brought the last of them. */
+/**
+ * A neighbor that has all rumors of an origin below `nextId`, including some that this node is missing. `at` is the
+ * time at which the neighbor could have delivered the last of those rumors, in milliseconds.
+ */
 export interface RumorHolder {
   readonly peer: Peer;
   readonly nextId: number;
@@ -226,27 +250,33 @@ export interface RumorHolder {
 interface Missing {
   readonly origin: string;
   holders: readonly RumorHolder[];
-  /** The holders that were asked in this round. Once all were asked, another round begins. */
+  /** The peers that have been asked in the current round. A new round starts after all holders have been asked. */
   asked: readonly Peer[];
   requests: number;
   dueAt: number;
 }
 
-/** Rumors that neighbors hold and that have not come. After a short wait one of these neighbors is asked for them, then the next. */
+/**
+ * Tracks rumors that neighbors have advertised but that have not arrived. After a timeout, the rumors are requested
+ * from one neighbor at a time (X16).
+ */
 export class MissingRumors implements Timer {
   deadline = 0;
   isArmed = false;
   next: Timer | undefined = undefined;
   private readonly byOrigin = new Map<string, Missing>();
 
-  /** `request`: asks a holder for what it has of an origin. */
+  /** @param request Asks a neighbor to send its rumors of an origin. */
   constructor(
     private readonly context: Context,
     private readonly rumors: Rumors,
     private readonly request: (origin: string, holder: RumorHolder) => void,
   ) {}
 
-  /** `patience`: ms beyond the holder's time for which the rumors may still come by themselves. */
+  /**
+   * Records a neighbor that has missing rumors. They are requested if they have not arrived `timeout` milliseconds
+   * after `holder.at`.
+   */
   add(origin: string, holder: RumorHolder, patience: number): void {
     const dueAt = Math.max(this.context.now, holder.at + patience);
     let missing = this.byOrigin.get(origin);
@@ -260,7 +290,7 @@ export class MissingRumors implements Timer {
     if (!this.isArmed || missing.dueAt < this.deadline) this.context.timers.arm(this, missing.dueAt);
   }
 
-  /** The rumor has come. Returns the holders whose last rumor it is: they would have brought it, too. */
+  /** Records that a rumor has arrived. Returns the neighbors that had advertised it as their latest rumor. */
   remove(origin: string, id: number): readonly RumorHolder[] {
     const missing = this.byOrigin.get(origin);
     if (missing === undefined) return NO_HOLDERS;
@@ -301,14 +331,17 @@ export class MissingRumors implements Timer {
 
 const NO_HOLDERS: readonly RumorHolder[] = [];
 
-/** Origins whose rumors may be waited for. Anybody can invent names: those of further origins are asked for at once, and only once. */
+/**
+ * Maximum number of origins whose missing rumors are tracked. The limit protects against forged names. Rumors of
+ * further origins are requested immediately, without retries.
+ */
 const MOST_ORIGINS = 4_096;
 
-/** Neighbors that are remembered for the rumors of one origin: many more than are asked. */
+/** Maximum number of holders that are tracked per origin. This is well above the number of requests. */
 const MOST_HOLDERS = 64;
 
-/** Requests for the rumors of one origin; then they are left to anti-entropy. */
+/** Number of retries per origin, after which the missing rumors are left to anti-entropy. */
 const MOST_REQUESTS = 8;
 
-/** Ms after which the next holder is asked. */
+/** Time to wait before requesting missing rumors from the next holder, in milliseconds. */
 const RETRY = 250;

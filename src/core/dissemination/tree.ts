@@ -1,3 +1,18 @@
+// The tree dissemination strategy, based on Plumtree (Leitão et al. 2007, "Epidemic broadcast trees"). See X12 to X17
+// in docs/protocol.md.
+//
+// Each origin has its own spanning tree. One neighbor, the parent, forwards the origin's rumors to this node as soon as
+// they arrive (eager push). The other neighbors send delayed batches of tree entries that advertise which rumors they
+// have (lazy push).
+//
+// For each origin (`Branch`), a neighbor has either subscribed, unsubscribed or not stated a preference yet. Neighbors
+// without a preference receive rumors at random (`FirstRumors`), so only the first rumors of an origin depend on
+// randomness. Rumors that a neighbor advertises but the parent does not deliver are requested after a timeout
+// (`MissingRumors`). Peers that do not support trees are served by rumor mongering.
+//
+// Invariant: a node has either subscribed to a parent or requests the rumors that it is missing. A tree can be
+// suboptimal, but it does not stay disconnected for long.
+
 import type { Peers } from '../peers/peers.js';
 import type { Peer } from '../protocol/context.js';
 import {
@@ -19,31 +34,28 @@ import type { StatusPolicy } from './replicator.js';
 import { Branch } from './tree-branch.js';
 import { ACK_DELAY, MissingRumors, type RumorHolder, type Subject, TreeUpdates } from './tree-updates.js';
 
-/**
- * One tree per origin (after Plumtree: Leitão et al. 2007, "Epidemic broadcast trees"): one neighbor, the parent, sends a node the rumors of an
- * origin as soon as they come. The others send entries, late and many at a time, that show which rumors they hold. protocol.md, "Trees".
- *
- * For each origin (`Branch`) a neighbor has said that it wants the rumors from this node, or that it gets them elsewhere, or nothing yet. Only the
- * first rumors of an origin depend on chance (`FirstRumors`). What neighbors hold and the parent has not brought is asked for (`MissingRumors`).
- * Peers that do not know trees get rumors by mongering, which also keeps the sessions with all: what is in flight, lost, or queued.
- *
- * Invariant: a node has asked its parent for new rumors, or asks for those that it lacks. So a tree may be wrong, but is not broken for long.
- */
+/** The tree dissemination strategy at one node. */
 export class Tree implements Dissemination, StatusPolicy {
   private readonly mongeredPeers: MongeredPeers;
-  /** To peers that do not know trees. It keeps the sessions with all. */
+  /** Mongers rumors to peers that do not support trees. This object also owns the sessions with all peers. */
   private readonly mongering: Mongering;
   private readonly updates: TreeUpdates;
   private readonly missing: MissingRumors;
-  /** Neighbors that get from others what this node does not have from them. For the rest it may be the only way. */
+  /**
+   * Neighbors that are known to receive some origin's rumors by another path. For any other neighbor, this node may be
+   * the only link to the network.
+   */
   private readonly servedElsewhere = new Set<Peer>();
   private readonly firstRumors: FirstRumors;
   private readonly losses = new LossEstimate();
-  /** By the index of the origin. */
+  /** The branch of each origin, indexed by `Origin.index`. */
   private readonly branches: (Branch | undefined)[] = [];
-  /** Over all branches. */
+  /** Number of stored neighbor preferences, summed over all branches. */
   private wishCount = 0;
-  /** New rumors of this turn. They go on at its end: the entries that came with them show how far away their origins are. */
+  /**
+   * New rumors of the current event-loop iteration. They are forwarded at the end of the iteration, because the tree
+   * entries that arrive with them contain the distance to their origins.
+   */
   private readonly arrived: { readonly rumor: Rumor; readonly branch: Branch; readonly from: Peer }[] = [];
   private readonly random: Random;
 
@@ -79,7 +91,7 @@ export class Tree implements Dissemination, StatusPolicy {
   }
 
   onReplaced(rumor: Rumor, from: Peer): void {
-    this.mongering.onReplaced(rumor, from); // no entry shows who lacks it
+    this.mongering.onReplaced(rumor, from); // Tree entries cannot show which peers are missing the replacement.
   }
 
   onKnown(rumor: Rumor, from: Peer): void {
@@ -88,7 +100,7 @@ export class Tree implements Dissemination, StatusPolicy {
       const { now, name } = this.parts.context;
       if (branch !== undefined && rumor.origin !== name)
         this.announceTrial(branch, branch.onBrought(rumor.id, from, now));
-      this.noteHolder(rumor.origin, { peer: from, nextId: rumor.id, at: now }); // one before its turn shows a gap
+      this.noteHolder(rumor.origin, { peer: from, nextId: rumor.id, at: now }); // An out-of-order rumor reveals a gap.
     }
     this.acknowledge(rumor, branch, from, false);
   }
@@ -103,7 +115,8 @@ export class Tree implements Dissemination, StatusPolicy {
 
   onTreeStatus({ entries }: TreeStatus, from: Peer): void {
     this.parts.peers.noteCapability(from, Capability.trees);
-    if (!this.knowsTrees(from)) return this.mongering.onStatus(statusOf(entries), from); // a stranger has no place in trees
+    // Unvalidated peers cannot join trees.
+    if (!this.knowsTrees(from)) return this.mongering.onStatus(statusOf(entries), from);
     for (const entry of entries) this.onEntry(entry, from);
     const session = this.mongering.sessions.get(from);
     const answered = entries.filter(
@@ -115,7 +128,8 @@ export class Tree implements Dissemination, StatusPolicy {
   onRemoved(peer: Peer): void {
     this.mongering.onRemoved(peer);
     this.updates.forget(peer);
-    if (this.parts.peers.isStranger(peer)) return; // strangers come and go with every datagram, and have no place in trees
+    // Unvalidated peers have no tree state and can change with every datagram, so skip the scan of all branches.
+    if (this.parts.peers.isStranger(peer)) return;
     this.servedElsewhere.delete(peer);
     this.missing.forget(peer);
     for (const branch of this.branches) {
@@ -139,7 +153,10 @@ export class Tree implements Dissemination, StatusPolicy {
     return this.mongering.missed();
   }
 
-  /** After a Status of anti-entropy: what has just come here is on its way to the peer, too. If it is not, the peer will ask for it. */
+  /**
+   * Suppresses repair after an anti-entropy Status if the origin's latest rumor is recent (X17). The rumor is probably
+   * in transit to the peer. The peer receives a tree entry instead, so that it can request the rumor.
+   */
   isServed({ index }: Origin, peer: Peer): boolean {
     const branch = this.branches[index];
     if (branch === undefined || branch.ageAt(this.parts.context.now) >= UNDER_WAY) return false;
@@ -147,7 +164,7 @@ export class Tree implements Dissemination, StatusPolicy {
     return true;
   }
 
-  /** The same for rumors that this node lacks: they may be on their way here. */
+  /** Delays the request for rumors that this node is missing, because they may still be in transit (X17). */
   onAhead(ahead: readonly Want[], peer: Peer): boolean {
     const { now } = this.parts.context;
     for (const { identifier, nextId } of ahead)
@@ -169,20 +186,24 @@ export class Tree implements Dissemination, StatusPolicy {
     if (nextId === heldNextId) this.compare(branch, nextId - 1, from, at);
   }
 
-  /** Notes whether a neighbor wants the rumors of an origin from here, and how far away that origin is. */
+  /** Records a neighbor's subscription preference and the distance to the origin from a tree entry. */
   private noteWish({ isWanted, hops }: TreeEntry, branch: Branch, from: Peer): void {
     const known = branch.wish(from);
     const hasRoom = known !== undefined || this.wishCount < MOST_WISHES || this.parts.peers.isConfigured(from);
     if (known === undefined && hasRoom) this.wishCount++;
     if (known !== isWanted && hasRoom) branch.setWish(from, isWanted);
-    const isFromBehind = branch.isChosen(from); // it brings them here, and so they show no other way from here to it
+    // A parent always unsubscribes, which does not show that it has another path to the rest of the network.
+    const isFromBehind = branch.isChosen(from);
     if (!isWanted && !isFromBehind) this.servedElsewhere.add(from);
     if (branch.hops > 0 || hops === 0) return;
     branch.hops = Math.min(hops, MOST_HOPS);
     this.firstRumors.addOrigin(branch.hops);
   }
 
-  /** Notes a neighbor that may hold more of an origin: it is asked for that if it does not come. Returns the next id of this node. */
+  /**
+   * Schedules a request if a neighbor has rumors of an origin that this node is missing. Returns this node's next ID
+   * for the origin.
+   */
   private noteHolder(origin: string, holder: RumorHolder): number {
     const { rumors, settings } = this.parts;
     const heldNextId = rumors.find(origin)?.nextId ?? 1;
@@ -191,18 +212,24 @@ export class Tree implements Dissemination, StatusPolicy {
     return heldNextId;
   }
 
-  /** A neighbor would have brought a rumor at this time. */
+  /** Evaluates a neighbor as a parent, given the time at which it could have delivered a rumor. */
   private compare(branch: Branch, id: number, peer: Peer, at: number): void {
     this.announceTrial(branch, branch.compare(id, peer, at));
     if (branch.addExtra(peer, this.extraParents)) this.updates.addAtOnce(peer, branch);
   }
 
-  /** None under load: what the parent has not brought yet then waits for its turn, and is not lost. */
+  /**
+   * Number of extra parents per origin. It is 0 under load, because late rumors are then probably queued rather than
+   * lost.
+   */
   private get extraParents(): number {
     return this.mongering.sessions.isLoaded ? 0 : this.losses.extraParents;
   }
 
-  /** A neighbor that is tried as the parent gets an entry that says so, and some others one that shows that the rumors come earlier now. */
+  /**
+   * Subscribes to a neighbor whose trial as the parent has started. Some other neighbors also receive a tree entry,
+   * which shows that rumors now reach this node earlier.
+   */
   private announceTrial(branch: Branch, tried: Peer | undefined): void {
     if (tried === undefined) return;
     const { peers } = this.parts;
@@ -216,17 +243,21 @@ export class Tree implements Dissemination, StatusPolicy {
     if (rumor.origin !== this.parts.context.name) branch.addExtra(from, this.extraParents);
     this.updates.add(from, branch, true);
     if (!this.mongering.sessions.isLoaded) return;
-    // `spread` leaves out who gets the origin elsewhere, as a parent does: what that one holds need not be noted.
+    // `spread` skips unsubscribed peers such as the parent, so there is no need to track which rumors they have.
     if (branch.wish(from) !== false) this.mongering.sessions.noteHeld(rumor, from);
     this.updates.acknowledgeSoon(from);
   }
 
-  /** Sends a new rumor to the neighbors that want it, or probably lack it. Some of the others get an entry that shows it. */
+  /**
+   * Sends a new rumor to the neighbors that have subscribed or are probably missing it. Some of the other neighbors
+   * receive a tree entry that advertises the rumor.
+   */
   private spread(rumor: Rumor, branch: Branch, from: Peer | undefined): void {
     const { count, validated } = this.parts.peers;
     const first = validated.length > MOST_ADVERTISED ? this.random.below(validated.length) : 0;
     let advertised = 0;
-    let hasMongeredPeer = count > validated.length; // strangers have no place in trees
+    // Unvalidated peers cannot join trees, so they are served by mongering.
+    let hasMongeredPeer = count > validated.length;
     this.mongeredPeers.hasUnmet = false;
     for (let step = 0; step < validated.length; step++) {
       const peer = validated.at((first + step) % validated.length) as Peer;
@@ -244,12 +275,18 @@ export class Tree implements Dissemination, StatusPolicy {
     if (hasMongeredPeer) this.mongering.spread(rumor, from);
   }
 
-  /** Whether nothing shows yet if the peer knows trees. It may not know this node, and so would never ask. */
+  /**
+   * Returns whether the peer's support for trees is still unknown. Such a peer may not have this node as a neighbor, in
+   * which case it would never request a rumor.
+   */
   private isUnmet(peer: Peer): boolean {
     return !this.parts.peers.hasShownDialect(peer) && this.mongering.mayGetStatus(peer);
   }
 
-  /** `isOwn`: the rumor comes from this node, and so nobody brings it earlier. */
+  /**
+   * Returns whether to push a rumor to a neighbor. This node's own rumors (`isOwn`) go to all neighbors that have not
+   * unsubscribed, because no other path can be faster.
+   */
   private isSentTo(peer: Peer, branch: Branch, wish: boolean | undefined, isOwn: boolean): boolean {
     if (wish !== undefined) return wish;
     if (isOwn) return true;
@@ -257,14 +294,20 @@ export class Tree implements Dissemination, StatusPolicy {
     return !branch.isChosen(peer) && this.firstRumors.isSent(branch.hops, neighbors, 1 + this.extraParents);
   }
 
-  /** A neighbor that has not said what it wants learns how far away the origin is. */
+  /**
+   * Pushes a rumor to a neighbor. A neighbor without a preference also receives a tree entry with the distance to the
+   * origin.
+   */
   private send(rumor: Rumor, branch: Branch, wish: boolean | undefined, peer: Peer): void {
     this.mongering.sessions.offer(rumor, peer, true);
     if (wish === undefined) this.updates.addAtOnce(peer, branch);
     else this.updates.expedite(peer);
   }
 
-  /** A neighbor that has not said what it wants may be waiting. */
+  /**
+   * Queues a tree entry for a neighbor. A neighbor without a preference receives the entry immediately, because it may
+   * have no other source.
+   */
   private advertise(branch: Branch, wish: boolean | undefined, peer: Peer): void {
     if (wish === undefined) this.updates.addAtOnce(peer, branch);
     else this.updates.add(peer, branch, false);
@@ -282,20 +325,26 @@ export class Tree implements Dissemination, StatusPolicy {
     };
   }
 
-  /** Its first rumor may have come since the request was queued. */
+  /**
+   * Builds the tree entry for an origin that was requested by name. The origin's first rumor may have arrived since the
+   * request was queued.
+   */
   private describeRequested(origin: string, peer: Peer): TreeEntry {
     const branch = this.findBranch(origin);
     if (branch !== undefined) return this.describe(branch, peer);
     return { origin, nextId: this.parts.rumors.find(origin)?.nextId ?? 1, age: 0, isWanted: true, hops: 0 };
   }
 
-  /** Links between the origin and a neighbor that gets its rumors from here; 0: not known, or the neighbor has said what it wants. */
+  /**
+   * Returns the number of hops from the origin to a neighbor through this node. If this node is not the origin, returns
+   * 0 if the distance is unknown or the neighbor has already stated a preference.
+   */
   private hopsTo(peer: Peer, branch: Branch): number {
     if (branch.origin.name === this.parts.context.name) return FROM_ORIGIN;
     return branch.hops > 0 && branch.wish(peer) === undefined ? branch.hops + 1 : 0;
   }
 
-  /** The parent has not brought what others hold. One of these is asked for it, and tried. */
+  /** Requests rumors that the parent has not delivered from another neighbor, and puts that neighbor on trial. */
   private request(origin: string, { peer, nextId }: RumorHolder): void {
     const branch = this.findBranch(origin);
     branch?.try(peer, nextId - 1);
@@ -311,16 +360,19 @@ export class Tree implements Dissemination, StatusPolicy {
     return origin && this.branches[origin.index];
   }
 
-  /** Of an origin of which something is held. */
+  /** Returns the branch of an origin, creating it if necessary. The origin must be in the origin table. */
   private branchOf(name: string): Branch {
     const origin = this.parts.rumors.find(name) as Origin;
     return (this.branches[origin.index] ??= new Branch(origin));
   }
 }
 
-/** How entries are answered: what is not wanted comes to the peer by another way, and what this node lacks is asked for in its time. */
+/**
+ * The `StatusPolicy` for tree entries. It sends missing rumors only for subscribed origins and leaves requests to
+ * `MissingRumors`.
+ */
 class WantedOnly implements StatusPolicy {
-  /** Made once the peer lacks something, which it mostly does not. */
+  /** Names of the subscribed origins. Computed lazily because the peer is usually not missing anything. */
   private wanted: ReadonlySet<string> | undefined = undefined;
 
   constructor(private readonly entries: readonly TreeEntry[]) {}
@@ -342,24 +394,33 @@ function statusOf(entries: readonly TreeEntry[]): Status {
   );
 }
 
-/** Wishes that are remembered: any number of learned peers can have one on every origin. 8 bytes each. */
+/**
+ * Maximum number of stored neighbor preferences, at 8 bytes each. The limit is needed because every discovered peer can
+ * state a preference for every origin. Configured peers are exempt.
+ */
 const MOST_WISHES = 2_097_152;
 
-/** Ms for which a rumor may be on its way to all. */
+/** How long a rumor may take to reach all nodes before a gap counts as a loss, in milliseconds. */
 const UNDER_WAY = 500;
 
-/** The `hops` of an entry that an origin sends of itself. */
+/** The value of `hops` in the tree entries that an origin sends about itself. */
 const FROM_ORIGIN = 1;
 
-/** Anybody can claim a distance. */
+/** Upper bound for the hop count that a peer reports, because the value is untrusted. */
 const MOST_HOPS = 64;
 
-/** Neighbors that get an entry on a rumor that others bring them. Each of these sends as many, so that hardly a node hears of it from nobody. */
+/**
+ * Number of neighbors to which a rumor is advertised even though they have other sources. Every node does the same, so
+ * almost every node receives at least one advertisement.
+ */
 const MOST_ADVERTISED = 8;
 
-/** The neighbors that do not know trees, and strangers. A node on trees mongers to them. */
+/** The peers that the tree strategy serves by mongering: unvalidated peers and peers that do not support trees. */
 class MongeredPeers implements MongeringPeers {
-  /** Set with each rumor that the node spreads. */
+  /**
+   * Whether some peers have not announced their capabilities yet. `Tree` updates this flag for each rumor that it
+   * forwards.
+   */
   hasUnmet = false;
 
   constructor(private readonly peers: Peers) {}
@@ -381,28 +442,34 @@ class MongeredPeers implements MongeringPeers {
   }
 }
 
+/** Maximum number of random draws when looking for a peer that is served by mongering. */
 const MOST_DRAWS = 16;
 
 /**
- * Decides to which neighbors the first rumor of an origin goes: they have not said yet whether they want its rumors from this node. The distances of
- * the known origins show whether a rumor is still near its own, where few nodes hold it.
+ * Decides which neighbors receive an origin's first rumors, before they have subscribed or unsubscribed (X14).
+ *
+ * Near the origin, few nodes have the rumor, so it is sent to most neighbors. The distribution of the distances to
+ * known origins indicates which hop counts are near.
  */
 class FirstRumors {
-  /** Of known origins, by the number of links to them. */
+  /** Histogram of the known origins, indexed by their distance in hops. */
   private readonly counts: number[] = [];
   private total = 0;
 
   constructor(private readonly random: Random) {}
 
-  /** Notes how many links a new origin is away. */
+  /** Records the distance to a new origin, in hops. */
   addOrigin(hops: number): void {
     this.counts[hops] = (this.counts[hops] ?? 0) + 1;
     this.total++;
   }
 
   /**
-   * Whether the rumor goes to one of `neighbors`. `hops`: links that it has gone; 0 where that is not known, and then about one neighbor gets it.
-   * `copies`: how many of them a node needs where links lose much.
+   * Randomly decides whether to send the rumor to one neighbor.
+   *
+   * @param hops Number of hops that the rumor has traveled. If 0 (unknown), one neighbor receives the rumor on average.
+   * @param neighbors Number of candidate neighbors.
+   * @param copies Number of copies that each node needs, which is greater than 1 on lossy links.
    */
   isSent(hops: number, neighbors: number, copies: number): boolean {
     if (hops === 0) return this.random.chance(1 / neighbors);
@@ -410,7 +477,10 @@ class FirstRumors {
     return this.random.chance(Math.min(1, share) * Math.min(1, MOST_SENT / neighbors));
   }
 
-  /** The share of origins that are further away. About the same share of all nodes lacks a rumor that has come over so many links. */
+  /**
+   * Returns the fraction of origins that are more than `hops` hops away. This approximates the fraction of nodes that
+   * are still missing a rumor after that many hops.
+   */
   private shareBeyond(hops: number): number {
     let within = 0;
     for (let at = 1; at <= hops; at++) within += this.counts[at] ?? 0;
@@ -418,18 +488,19 @@ class FirstRumors {
   }
 }
 
-/** It goes to every neighbor while so large a share of all nodes lacks it, and to none once only a few do: these ask for it. */
+/** Fraction of nodes missing a first rumor at or above which the rumor is sent with the highest probability. */
 const MANY = 0.32;
+/** Fraction of nodes missing a first rumor at or below which the rumor is not sent. Those nodes request it instead. */
 const FEW = 0.12;
 
-/** Neighbors, on average, that get it where a node has many. */
+/** Maximum expected number of neighbors that receive a first rumor from one node. */
 const MOST_SENT = 4;
 
-/** The share while no origin is known. Later it weighs as much as so many origins. */
+/** Prior estimate for the fraction of origins that are farther away. It has the weight of `PRIOR_WEIGHT` origins. */
 const GUESS = 0.7;
 const GUESS_WEIGHT = 2;
 
-/** The share of the last rumors that parents did not bring, and how many parents a node needs therefore. */
+/** Estimates the fraction of recent rumors that parents failed to deliver, and derives the number of extra parents. */
 class LossEstimate {
   private share = 0;
   private count = 0;
@@ -439,7 +510,7 @@ class LossEstimate {
     this.share += ((isLost ? 1 : 0) - this.share) / Math.min(MEMORY, this.count + FIRST_WEIGHT);
   }
 
-  /** How many neighbors beside the parent are to bring each rumor, so that hardly one is late. */
+  /** Number of extra parents that are needed to keep the fraction of late rumors at or below `TARGET_LATE_RATE`. */
   get extraParents(): number {
     let extra = 0;
     if (this.share >= NEGLIGIBLE)
@@ -448,16 +519,16 @@ class LossEstimate {
   }
 }
 
-/** The number of last rumors. */
+/** Approximate number of recent rumors that the moving average of the loss rate covers. */
 const MEMORY = 32;
-/** The first rumors weigh as if so many had come before them: a single loss is no rate. */
+/** Number of loss-free rumors that the estimate starts with, so that one early loss does not dominate it. */
 const FIRST_WEIGHT = 4;
 
-/** A share that is left to be repaired. */
+/** Loss rate below which no extra parents are added. Such losses are repaired by requests. */
 const NEGLIGIBLE = 0.03;
 
-/** The share of rumors that all parents together may fail to bring. */
+/** Acceptable fraction of rumors that none of the parents deliver. */
 const LATE = 0.01;
 
-/** Where half of the rumors are lost, more copies would lose more. */
+/** Maximum number of extra parents. At loss rates of around 50%, more copies would only increase the loss. */
 const MOST_EXTRA = 3;

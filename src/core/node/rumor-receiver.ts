@@ -1,3 +1,12 @@
+// The receive path for rumors: verify, store, learn the route and notify the dissemination strategy.
+//
+// If signatures are enabled, signed rumors are verified in a batch at the end of the event-loop iteration (see
+// `SignedRumors`). Accepting a rumor can release later rumors from the reorder buffer. A rumor that has this node's
+// name but was not published in this run comes from a previous run or from another node with the same name.
+//
+// Nodes of the reference dialect reuse the ID of a route rumor for their next message (D5 in docs/protocol.md). Their
+// route rumors therefore update the routing table but are not stored.
+
 import type { Dissemination, Parts } from '../dissemination/dissemination.js';
 import type { Context, Peer } from '../protocol/context.js';
 import type { DropReason } from '../protocol/events.js';
@@ -8,19 +17,14 @@ import type { RumorSigner } from '../rumors/signatures.js';
 import { SignedRumors } from '../rumors/signed-rumors.js';
 import { RoutingTable } from '../unicast/routing-table.js';
 
-/**
- * Handles rumors that come: stores them, learns routes from them and spreads them. Created when the first one comes.
- *
- * With `signatures`, a rumor waits for the end of the turn, when all that have come are checked together (`SignedRumors`). One that is accepted may release
- * others, which came too early. One under this node's own name that it has not issued is of an earlier run, or of a second node of that name.
- *
- * May surprise: nodes of the reference dialect use the id of a route rumor again for a text, so that such a rumor is noted and not stored.
- */
+/** Processes the incoming rumors of one node and owns its routing table. Created on first use. */
 export class RumorReceiver {
   readonly routes: RoutingTable;
   private readonly signedRumors: SignedRumors | undefined;
   private nameConflictDetector: NameConflictDetector | undefined = undefined;
-  /** The last route rumor of which it was not clear whether it has an id of its own, and how often it has come in a row. */
+  /**
+   * The last route rumor that may have come from a reference node. `ambiguousCount` counts its consecutive arrivals.
+   */
   private doubtful: Rumor | undefined = undefined;
   private doubtfulCount = 0;
 
@@ -38,14 +42,17 @@ export class RumorReceiver {
     if (unchecked !== undefined) this.handle(unchecked, from);
   }
 
-  /** Checks the signed rumors that have come. */
+  /** Verifies the signed rumors that have arrived since the last call. */
   settle(): void {
     if (this.signedRumors?.hasArrivals !== true) return;
     this.signer?.endTurn();
     this.signedRumors.settle();
   }
 
-  /** Drops a rumor that nothing vouches for. Its sender gets an answer: it may have come by the rumor honestly. */
+  /**
+   * Drops a rumor that failed signature verification. The sender still receives an acknowledgment, because it may have
+   * forwarded the rumor in good faith.
+   */
   refuse(rumor: Rumor, from: Peer, reason: DropReason): void {
     const { outbox } = this.parts.context;
     this.node.strategy.onKnown(rumor, from);
@@ -56,8 +63,11 @@ export class RumorReceiver {
   }
 
   /**
-   * A node that begins to sign may have talked without signatures before, and have forgotten it. Others hold those texts still, and so the first own id
-   * is above them (I5). The texts are not taken: anybody can invent them.
+   * Handles a rejected rumor that has this node's name.
+   *
+   * This node may have published unsigned messages in a previous run and then lost its log. Peers still have those
+   * messages, so new IDs must start above them (I5). Only the ID is recorded, because the unsigned payload could be
+   * forged.
    */
   private refuseOwn(refused: Rumor, from: Peer, reason: DropReason): void {
     const { rumors } = this.parts;
@@ -70,7 +80,7 @@ export class RumorReceiver {
     this.detectNameConflict(refused, from);
   }
 
-  /** Handles a rumor that needs no signature, or has a valid one. */
+  /** Processes a rumor that has a valid signature or does not need one. */
   handle(rumor: Rumor, from: Peer): void {
     const reception = this.receptionOf(rumor, from);
     const { outbox } = this.parts.context;
@@ -87,8 +97,12 @@ export class RumorReceiver {
   }
 
   /**
-   * A reference node does not use up the id of its route rumor. Whoever kept it would count the id as had, and nobody could see that
-   * the text under it never came; a course node would even refuse that text. So it stays with us. One with fields of its own is of no such node.
+   * Stores a rumor and returns the result, or returns `announced` for a route rumor that may come from a reference
+   * node.
+   *
+   * A reference node reuses the ID of its route rumor. A node that stored the route rumor could not detect that the
+   * later message is missing, and a course node would reject that message. Such route rumors are therefore neither
+   * stored nor forwarded. A rumor with extension fields cannot come from a reference node.
    */
   private receptionOf(rumor: Rumor, from: Peer): Reception | 'announced' {
     const isAnnounced =
@@ -99,9 +113,12 @@ export class RumorReceiver {
   }
 
   /**
-   * A stranger that has sent no Status yet may be a reference node. A course node sends its route rumor again at once, because the
-   * acknowledgment lacks it; the fourth is taken, for those before may be copies that the network made. The first id is taken at once: course
-   * nodes open with it.
+   * Returns whether a route rumor should be ignored for now, because its sender is unvalidated, has sent no Status yet
+   * and may be a reference node.
+   *
+   * A course node resends the route rumor immediately, because the acknowledgment does not include it. The fourth copy
+   * is accepted, since earlier copies may be network duplicates. ID 1 is always accepted, because course nodes start
+   * with that route rumor.
    */
   private isDoubtful(rumor: Rumor, from: Peer): boolean {
     const { peers } = this.parts;
@@ -127,7 +144,8 @@ export class RumorReceiver {
     if (isReplacement) strategy.onReplaced(rumor, from);
     else strategy.onNew(rumor, from);
     this.checkOwnName(rumor, from, false);
-    if (isReplacement) return; // nothing waits for it, and what waits has not been checked
+    // A replacement does not advance the next ID, so it must not release buffered rumors, which may be unverified.
+    if (isReplacement) return;
     const { outbox } = this.parts.context;
     const isSpread = this.parts.rumors.areSpreadInAnyOrder;
     for (
@@ -142,7 +160,10 @@ export class RumorReceiver {
     }
   }
 
-  /** A rumor of this node's name that it has not issued is of an earlier incarnation, or of a second node of that name. */
+  /**
+   * Handles a rumor that has this node's name but was not published in this run. It comes from a previous run or from
+   * another node with the same name.
+   */
   private checkOwnName(rumor: Rumor, from: Peer, isCollision: boolean): void {
     const { sequenceRecovery } = this.node;
     if (rumor.origin !== this.parts.context.name) return;
@@ -158,14 +179,15 @@ export class RumorReceiver {
   }
 }
 
+/** The parts of `Node` that `RumorReceiver` uses. */
 interface ReceivingNode {
   readonly strategy: Dissemination;
   readonly sequenceRecovery: SequenceRecovery | undefined;
-  /** Ms of the first Status of a peer; undefined: none came. */
+  /** Time at which the first Status arrived from any peer, in milliseconds, or undefined if none has arrived. */
   readonly metAt: number | undefined;
 }
 
-/** The repetition of a doubtful route rumor that is taken. */
+/** Number of consecutive copies of an ambiguous route rumor at which the rumor is accepted. */
 const TAKEN_REPETITION = 4;
 
 function isAccepted(reception: Reception | 'announced'): reception is 'new' | 'replaced' {
@@ -173,16 +195,23 @@ function isAccepted(reception: Reception | 'announced'): reception is 'new' | 'r
 }
 
 /**
- * Tells a second node of the same name from an earlier incarnation of this one. The rumors of an earlier incarnation come soon after the
- * first peer was met, and without a long pause; those of a living node go on.
+ * Distinguishes another node with the same name from a previous run of this node (I8).
+ *
+ * Rumors from a previous run arrive soon after the first contact with a peer and without long gaps. Rumors from another
+ * running node continue to arrive later.
  */
 class NameConflictDetector {
-  /** Ms at which a rumor of an earlier incarnation came last. */
+  /** Time at which the last rumor from a previous run arrived, in milliseconds. */
   private earlierAt = 0;
 
   constructor(private readonly context: Context) {}
 
-  /** A rumor of the node's own name came that it has not issued. `metAt`: ms of the first Status of a peer; undefined: none came. */
+  /**
+   * Handles a rumor that has this node's name but was not published in this run. Emits `name-conflict` if the rumor
+   * arrives too late to come from a previous run.
+   *
+   * @param firstStatusAt Time of the first Status from any peer, in milliseconds, or undefined if none has arrived.
+   */
   onForeignRumor(rumor: Rumor, from: Peer, metAt: number | undefined): void {
     const { now, outbox } = this.context;
     const isEarlier =
@@ -192,8 +221,14 @@ class NameConflictDetector {
   }
 }
 
-/** Ms: twice the period of anti-entropy, by which what is lost comes again. */
+/**
+ * Maximum gap between two rumors from a previous run, in milliseconds. This is two default anti-entropy periods, which
+ * is enough to repair packet loss.
+ */
 const LONG_PAUSE = 2_000;
 
-/** Ms: time for some ten thousand rumors, at the rate at which peers bring one another up to date. */
+/**
+ * Maximum time to receive all rumors from a previous run, in milliseconds. This is enough for roughly ten thousand
+ * rumors at the default catch-up rate.
+ */
 const LONGEST_CATCH_UP = 30_000;

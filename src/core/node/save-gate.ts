@@ -1,3 +1,11 @@
+// Write-ahead ordering between the log and the network.
+//
+// A packet that reveals one of this node's IDs or messages is delayed until that message is durable. Otherwise the node
+// could reuse the ID after a crash. Rumors from other origins are forwarded immediately.
+//
+// If the disk is full, the delay could last for hours. Statuses are then sent without the IDs that are not durable, and
+// all other affected packets are dropped like lost datagrams. Anti-entropy delivers the rumors later.
+
 import type { Outbox, Peer } from '../protocol/context.js';
 import type { PeersterError } from '../protocol/errors.js';
 import type { Packet, Status } from '../protocol/packet.js';
@@ -8,17 +16,11 @@ interface HeldPacket {
   readonly to: Peer;
 }
 
-/**
- * The outbox of a node whose log is on a disk. A packet that shows an own id, or brings a text of this node, waits until that is saved:
- * after a crash the node would else use the id again. Rumors of others are passed on at once.
- *
- * While the disk is full that may take hours. So a Status leaves without the ids that are not saved, and all else that would wait is dropped as if the network
- * had lost it: peers get it after all by anti-entropy.
- */
+/** Wraps the persistent log and the outbox of a node, and delays packets until the messages in them are durable. */
 export class SaveGate implements DurableLog {
-  /** What waits for the newest message of this node; undefined once that is saved. */
+  /** Packets that are waiting for this node's newest message to become durable. Undefined if no message is pending. */
   private held: HeldPacket[] | undefined = undefined;
-  /** The first id of this node that is not saved, while something waits. */
+  /** The lowest ID of this node that may not be durable yet, or Infinity if no rumor is pending. */
   private unsavedId = Number.POSITIVE_INFINITY;
 
   constructor(
@@ -85,7 +87,7 @@ export class SaveGate implements DurableLog {
   }
 }
 
-/** Whether a packet shows an id of the node of this name, or brings a text of it. */
+/** Returns whether a packet may reveal an ID or a message of the named node. */
 function showsOwn(packet: Packet, name: string): boolean {
   switch (packet.kind) {
     case 'rumor':
@@ -98,7 +100,7 @@ function showsOwn(packet: Packet, name: string): boolean {
     case 'tree':
       return packet.entries.some(({ origin }) => origin === name);
     case 'strategyMessage':
-      return true; // only the strategy knows what it says
+      return true; // The content is opaque, so it could refer to any ID.
     case 'dataRequest':
     case 'dataReply':
     case 'searchRequest':

@@ -1,3 +1,6 @@
+// Wires up the services that address nodes by name (private messages, search and file sharing) and dispatches their
+// packets. Packets for other nodes are forwarded hop by hop through the `Router`.
+
 import type { Parts } from '../dissemination/dissemination.js';
 import type { OwnFile } from '../files/catalog.js';
 import type { FileHost } from '../files/file-host.js';
@@ -15,15 +18,15 @@ import { PrivateMessages } from '../unicast/private-messages.js';
 import { Router } from '../unicast/router.js';
 import type { RoutingTable } from '../unicast/routing-table.js';
 
-/** Private messages, searches and files: everything sent to one node by its name. Created on first use: most nodes only spread rumors. */
+/** The private message, search and file services of one node. Created on first use, because most nodes only gossip. */
 export class UnicastServices {
-  /** What searches found, for downloads. */
+  /** Index of search results, which downloads use to find sources. */
   readonly matchIndex = new MatchIndex();
   private readonly router: Router;
   private readonly privateMessages: PrivateMessages;
   private readonly ownSearches: Searches;
   private readonly searchRequestHandler: SearchRequestHandler;
-  /** Made when the node is told to share or to get something, or begins with chunks of an earlier run: who has no files opens no store. */
+  /** The file sharing service. Created on first use, so that a node without files does not open a chunk store. */
   private fileSharing: Files | undefined = undefined;
 
   constructor(
@@ -40,7 +43,12 @@ export class UnicastServices {
     this.searchRequestHandler = new SearchRequestHandler(context, settings, this.router, flood, this, peers);
   }
 
-  /** Sends a text to one node. Throws INVALID_TEXT, TEXT_TOO_LONG, NO_ROUTE, and DISK_FAILED while the disk of the log is full. */
+  /**
+   * Sends a private message to one node.
+   *
+   * @returns The new log entry and its position.
+   * @throws PeersterError with code INVALID_TEXT, TEXT_TOO_LONG or NO_ROUTE, or DISK_FAILED if the disk is full.
+   */
   sendPrivate(text: string, destination: string): Published {
     checkText(text);
     this.parts.rumors.log.checkRoom();
@@ -49,7 +57,7 @@ export class UnicastServices {
     return { entry: this.parts.rumors.log.at(position), position };
   }
 
-  /** Throws INVALID_STATE in simple mode. */
+  /** The searches that this node has started. Throws INVALID_STATE in simple mode. */
   get searches(): Searches {
     if (this.isSimple)
       throw new PeersterError(
@@ -59,7 +67,7 @@ export class UnicastServices {
     return this.ownSearches;
   }
 
-  /** Throws UNSUPPORTED. */
+  /** The node's shared files and downloads. Throws UNSUPPORTED if the node has no file storage. */
   get files(): Files {
     if (this.fileSharing !== undefined) return this.fileSharing;
     const { context, settings } = this.parts;
@@ -73,18 +81,18 @@ export class UnicastServices {
     return this.fileSharing;
   }
 
-  /** What others can find here. */
+  /** The local files that other nodes can find by searching. */
   get own(): Iterable<OwnFile> {
     return this.fileSharing?.own ?? [];
   }
 
   receive(packet: UnicastPacket | SearchRequest, from: Peer): void {
-    this.routes.learnReturn(packet.origin, from); // before it is answered
+    this.routes.learnReturn(packet.origin, from); // Learn the return route first, because the reply needs it.
     const reason = this.dispatch(packet, from);
     if (reason !== undefined) this.parts.context.outbox.emit({ kind: 'dropped', reason, from, bytes: 0 });
   }
 
-  /** Acts on a packet. Returns why it changed nothing, if so. */
+  /** Handles or forwards a packet. Returns the reason if the packet was dropped. */
   private dispatch(packet: UnicastPacket | SearchRequest, from: Peer): DropReason | undefined {
     if ((packet.kind === 'searchRequest' || packet.kind === 'dataRequest') && this.isAimedElsewhere(packet, from)) {
       this.checkAddress(packet.origin, from);
@@ -103,13 +111,19 @@ export class UnicastServices {
     }
   }
 
-  /** Whether the answers to a stranger's request would go to somebody else, who may not have asked for them. */
+  /**
+   * Returns whether the replies to an unvalidated peer's request would be routed to a different peer, which would allow
+   * a reflection attack (P9).
+   */
   private isAimedElsewhere({ origin }: DataRequest | SearchRequest, from: Peer): boolean {
     const { peers } = this.parts;
     return peers.isStranger(from) && this.routes.nextHop(origin) !== from;
   }
 
-  /** Sends a stranger the newest rumor of an origin, which it may hold: it is a stranger no longer once it has acknowledged it. */
+  /**
+   * Sends an origin's newest rumor to an unvalidated peer, so that the peer can validate its address by acknowledging
+   * the rumor.
+   */
   private checkAddress(origin: string, stranger: Peer): void {
     const known = this.parts.rumors.find(origin);
     const newest = known?.get(known.nextId - 1);
@@ -121,7 +135,10 @@ export class UnicastServices {
     return this.fileSharing.receive(packet, from);
   }
 
-  /** What others write in this node's own name goes to no stranger: it would pass for a request of its user, which has no limit. */
+  /**
+   * Forwards a packet toward its destination. A packet that claims this node as its origin is never forwarded to an
+   * unvalidated peer, because it would bypass the amplification limit as a request from this node's user.
+   */
   private forward(packet: UnicastPacket): DropReason | undefined {
     const { context, peers } = this.parts;
     const nextHop = this.routes.nextHop(packet.destination);

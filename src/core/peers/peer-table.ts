@@ -1,17 +1,26 @@
+// Compact storage for a node's peers. `PeerTable` is the ordered peer list, and `PeerStates` stores the state of each
+// peer. Both are optimized for memory use in emulated networks of a million nodes.
+
 import type { Peer, PeerList } from '../protocol/context.js';
 
 /**
- * The list of neighbors: configured ones first, learned ones after them.
+ * The list of a node's neighbors, with configured peers before discovered peers.
  *
- * Invariant: a peer is in the list once; one's own address is never in it.
+ * Invariant: the list contains no duplicates and never contains the node's own address.
  */
 export class PeerTable {
-  /** An array of this node's own, or a view that was handed in and stores nothing, until the first change. */
+  /**
+   * The peers, either as an array that this table owns or as a read-only view from the host. A view is replaced on the
+   * first change.
+   */
   protected list: PeerList;
   protected configured: number;
-  /** Places by peer, once there are many. */
+  /** Maps each peer to its index. Built on demand when the list is longer than `MAX_LINEAR_SEARCH_SIZE`. */
   private indexes: Map<Peer, number> | undefined = undefined;
-  /** The peer of the last `indexOf` or `at`, and its place: within one turn nearly all questions are about the same. */
+  /**
+   * The peer of the last `indexOf` or `at` call, cached with `lastIndex`. Most lookups in one event-loop iteration are
+   * for the same peer.
+   */
   private lastSought: Peer | undefined = undefined;
   private lastIndex = -1;
 
@@ -20,7 +29,7 @@ export class PeerTable {
     this.configured = this.list.length;
   }
 
-  /** Everybody, configured peers first; not to be changed by the caller. */
+  /** All peers, with configured peers first. The caller must not modify the list. */
   get all(): PeerList {
     return this.list;
   }
@@ -29,7 +38,7 @@ export class PeerTable {
     return this.list.length;
   }
 
-  /** The peer at a place of `all`, from 0. It is remembered: the next questions are mostly about it. */
+  /** Returns the peer at an index of `all`, and caches it for the lookups that usually follow. */
   at(index: number): Peer {
     this.lastIndex = index;
     return (this.lastSought = this.list.at(index) as Peer);
@@ -39,7 +48,7 @@ export class PeerTable {
     return this.configured;
   }
 
-  /** Whether a user has named the peer; everybody counts as named where the user has named nobody. */
+  /** Returns whether the peer is configured. If the node has no configured peers, every peer is trusted. */
   isNamed(peer: Peer): boolean {
     return this.configured === 0 || this.isConfigured(peer);
   }
@@ -53,7 +62,7 @@ export class PeerTable {
     return index >= 0 && index < this.configured;
   }
 
-  /** The list stores nothing: it was handed in like that, and nobody has changed it. */
+  /** Whether the list is a computed view from the host rather than an array. */
   protected get isView(): boolean {
     return !isArray(this.list);
   }
@@ -71,7 +80,7 @@ export class PeerTable {
     return this.indexes.get(peer) ?? -1;
   }
 
-  /** Called before every change. */
+  /** Returns the list as a mutable array and clears the lookup cache. Call this method before modifying the list. */
   private writableList(): Peer[] {
     this.lastSought = undefined;
     if (this.isView) this.list = [...this.list];
@@ -87,7 +96,8 @@ export class PeerTable {
   protected removeAt(index: number): void {
     this.indexes = undefined;
     const shorter = this.isView ? this.list.without?.(index) : undefined;
-    this.list = shorter ?? this.writableList().filter((_, at) => at !== index); // another list: somebody may be walking through this one
+    // Build a new list, because a caller may be iterating over the current one.
+    this.list = shorter ?? this.writableList().filter((_, at) => at !== index);
     this.lastSought = undefined;
   }
 
@@ -99,7 +109,7 @@ export class PeerTable {
   }
 }
 
-/** Peers up to which looking through the list is quicker than a Map, and smaller. */
+/** Maximum list length at which a linear search is faster than a Map lookup. */
 const LINEAR_SEARCH_MAX = 16;
 
 function isArray(list: PeerList): list is readonly Peer[] {
@@ -107,16 +117,18 @@ function isArray(list: PeerList): list is readonly Peer[] {
 }
 
 /**
- * What a node knows of the peers that it has heard from, two numbers a row: of a large network this is the most that a node keeps, and
- * objects would take four times as much. Rows are the places in the list of peers, or are dealt out one by one where most of a long list
- * will never be heard. `index`: the place in the list, −1 for none.
+ * Stores the last receive time and the state flags of each peer, as two numbers per row in one flat array.
+ *
+ * This is the largest per-node structure in a large network, and objects would use four times as much memory. In dense
+ * mode, a peer's row is its index in the peer list. In sparse mode, rows are allocated on first contact. The `index`
+ * parameters are indices into the peer list, or -1 for a peer that is not in the list.
  */
 export class PeerStates {
-  /** Per row: ms at which it was last heard, and the bits. */
+  /** Two numbers per row: the last receive time in milliseconds, followed by the state flags. */
   private readonly cells: number[];
   private readonly rowByPeer: Map<Peer, number> | undefined;
 
-  /** `isSparse`: of so many peers few will be heard. */
+  /** @param isSparse Whether only a few of the peers are expected to send packets. */
   constructor(peers: number, isSparse: boolean) {
     this.cells = isSparse ? [] : new Array<number>(2 * peers).fill(0);
     this.rowByPeer = isSparse ? new Map() : undefined;
@@ -126,13 +138,13 @@ export class PeerStates {
     return this.rowByPeer === undefined ? index : (this.rowByPeer.get(peer) ?? -1);
   }
 
-  /** What is known of it; 0: it was not heard. */
+  /** Returns the state flags of a peer, or 0 if no packet has been received from it. */
   bits(peer: Peer, index: number): number {
     const row = this.rowOf(peer, index);
     return row < 0 ? 0 : (this.cells[2 * row + 1] as number);
   }
 
-  /** Ms; of a peer that was heard. */
+  /** Returns the last receive time of a peer, in milliseconds. The peer's flags must be nonzero. */
   heardAt(peer: Peer, index: number): number {
     return this.cells[2 * this.rowOf(peer, index)] as number;
   }
@@ -144,19 +156,19 @@ export class PeerStates {
     this.cells[2 * row + 1] = bits;
   }
 
-  /** A peer comes into the list at a place; what is known of it goes with it. */
+  /** Inserts a row for a peer that was added at `index`. `state` is the result of `remove`, or empty for a new peer. */
   insert(index: number, state: readonly number[]): void {
     if (this.rowByPeer === undefined) this.cells.splice(2 * index, 0, state[0] ?? 0, state[1] ?? 0);
   }
 
-  /** A peer leaves the list. Returns what is known of it, for `insert`. */
+  /** Removes a peer's row and returns its state for use with `insert`. In sparse mode, the state is discarded. */
   remove(peer: Peer, index: number): readonly number[] {
     if (this.rowByPeer === undefined) return this.cells.splice(2 * index, 2);
     this.rowByPeer.delete(peer);
     return [];
   }
 
-  /** Another peer takes its place in the list. */
+  /** Resets the row of a peer that another peer has replaced in the list. */
   clear(peer: Peer, index: number): void {
     if (this.rowByPeer === undefined) this.cells[2 * index + 1] = 0;
     else this.rowByPeer.delete(peer);

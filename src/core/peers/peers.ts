@@ -1,3 +1,16 @@
+// Peer membership and per-peer protocol state (section P of docs/protocol.md).
+//
+// A peer is either configured by the user or discovered from an incoming packet. Source addresses can be spoofed, so a
+// discovered peer starts unvalidated and is subject to the amplification limit (see amplification-limiter.ts).
+// Independently of that, a peer that is new or has returned from a long silence is flagged until its next Status has
+// been compared.
+//
+// Invariants:
+// - The list contains no duplicates and never contains the node's own address.
+// - Configured peers are never evicted. The list has at most `LIMITS.discoveredPeers` discovered peers.
+// - A discovered peer stays unvalidated until it acknowledges a rumor or answers a challenge, unless the host or the
+//   settings exempt it.
+
 import type { Context, Peer, PeerList } from '../protocol/context.js';
 import { PeersterError } from '../protocol/errors.js';
 import { LIMITS } from '../protocol/limits.js';
@@ -7,23 +20,14 @@ import type { Settings } from '../protocol/settings.js';
 import { PeerStates, PeerTable } from './peer-table.js';
 import { Strangers } from './strangers.js';
 
-/**
- * The neighbors, and all that is known of each: when it was heard, its dialect, its capabilities.
- *
- * A peer is configured, if the user has named it, or learned from a datagram. Anybody can write any address into one, so a learned peer begins as a stranger
- * and gets little until it has acknowledged something. Beside that a peer is new or has returned from an absence until it is brought up to date.
- *
- * Invariant 1: a peer is in the list once; one's own address is never in it.
- * Invariant 2: configured peers stay until they are removed; learned ones are at most LIMITS.discoveredPeers.
- * Invariant 3: a learned peer is a stranger until it has acknowledged something.
- */
+/** A node's neighbors, with the last receive time, dialect, capabilities and validation state of each neighbor. */
 export class Peers extends PeerTable {
-  /** None while nobody was heard. */
+  /** Per-peer state. Created when the first packet arrives. */
   private states: PeerStates | undefined = undefined;
   private random: Random | undefined = undefined;
-  /** Made with the first learned peer. */
+  /** Tracks the unvalidated peers. Created when the first peer needs validation. */
   private strangers: Strangers | undefined = undefined;
-  /** See `validated`; undefined once that changes. */
+  /** Cached value of `validated`, or undefined if it must be recomputed. */
   private validatedPeers: PeerList | undefined = undefined;
 
   constructor(
@@ -32,25 +36,33 @@ export class Peers extends PeerTable {
     private readonly isSelf: (peer: Peer) => boolean,
     configured: PeerList,
     private readonly listener: RemovalListener,
-    /** A host that knows what a peer can do knows that it is at its address, too. */
+    /** Returns a peer's capabilities if the host knows them. Such a peer needs no address validation. */
     private readonly capabilitiesOf: ((peer: Peer) => number | undefined) | undefined,
   ) {
     super(configured, isSelf);
   }
 
-  /** Takes back learned peers of an earlier run. They are no strangers: they had shown then that they are at their addresses. */
+  /**
+   * Restores the discovered peers of a previous run. They count as validated because they were validated in that run.
+   */
   restore(learned: readonly Peer[]): void {
     for (const peer of learned)
       if (!this.has(peer) && !this.isSelf(peer)) this.insertWithState(this.list.length, peer, []);
   }
 
-  /** Notes that a valid packet of `peer` came, and learns the peer if it is new. `bytes`: see `Strangers.onHeard`. */
+  /**
+   * Records a valid packet from a peer, and adds the peer if it is new. `bytes` is the size of the datagram, or 0 for
+   * all but the first packet of a datagram.
+   */
   hear(peer: Peer, packet: Packet, bytes: number): void {
     this.noteHeard(peer, packet.kind === 'rumor' || packet.kind === 'status' || packet.kind === 'tree');
     this.strangers?.onHeard(packet, bytes, peer);
   }
 
-  /** Makes a neighbor of a peer of which this node was only told. To a stranger a greeting may go, and more once it has answered. Returns false for oneself. */
+  /**
+   * Adds a peer whose address was learned indirectly. An unvalidated peer is granted the budget for one small greeting.
+   * Returns false if the address is this node's own.
+   */
   meet(peer: Peer): boolean {
     if (this.isSelf(peer)) return false;
     if (!this.has(peer)) this.addHeard(peer);
@@ -58,70 +70,85 @@ export class Peers extends PeerTable {
     return true;
   }
 
-  /** Whether nothing shows yet that the peer is where its datagrams say that they come from. */
+  /** Returns whether the peer has not yet proved that it receives packets at its address. */
   isStranger(peer: Peer): boolean {
     return this.strangers !== undefined && this.strangers.has(peer);
   }
 
-  /** All but the strangers, in the order of `all`. Kept, since whoever invents addresses makes strangers the most of all peers. */
+  /**
+   * The validated peers, in the order of `all`. The list is cached because an attacker who spoofs addresses can make
+   * unvalidated peers the majority.
+   */
   get validated(): PeerList {
     const { strangers, list } = this;
     if (strangers === undefined || strangers.count === 0) return list;
     return (this.validatedPeers ??= Array.from(list).filter((peer) => !strangers.has(peer)));
   }
 
-  /** The peer is taken to be where its datagrams say that they come from. */
+  /** Marks the peer's address as validated, which lifts the amplification limit. */
   trust(peer: Peer): void {
     if (this.strangers?.delete(peer)) this.validatedPeers = undefined;
   }
 
-  /** Whether a packet can go to a peer once that has answered all that it was asked. */
+  /** Returns whether the peer's budget will cover a packet once the peer has replied to all outstanding Statuses. */
   willPayFor(packet: Packet, peer: Peer): boolean {
     return this.strangers === undefined || this.strangers.willPayFor(packet, peer);
   }
 
-  /** The first Status of a stranger, which can be answered in full now that another one has shown that it is there; undefined: there is none such. */
+  /**
+   * If `status` is the correct response to an address challenge, lifts the peer's budget and returns its first Status,
+   * which can now be answered in full. Otherwise returns undefined.
+   */
   unansweredBefore(status: Status, from: Peer): Status | undefined {
     return this.strangers?.openBy(status, from);
   }
 
-  /** The number that a peer is to be asked to send back now; undefined for none. */
+  /** Returns the address challenge to send to a peer now, or undefined if no challenge is due. */
   challengeFor(peer: Peer): number | undefined {
     return this.strangers?.challengeFor(peer);
   }
 
-  /** Bytes that the next datagram to a peer may have; Infinity for all but strangers. */
+  /** Returns the maximum size of the next datagram to a peer, in bytes. The result is Infinity for a validated peer. */
   roomFor(peer: Peer): number {
     return this.strangers === undefined ? Number.POSITIVE_INFINITY : this.strangers.roomFor(peer);
   }
 
-  /** Charges a packet to a peer that is a stranger. Returns false where it must not go: what a stranger has sent may be answered after it had to make room for others. */
+  /**
+   * Charges a packet to the recipient's amplification budget and returns whether the packet may be sent. Packets to
+   * peers that are not in the list are blocked too, because an unvalidated peer may be evicted before it is answered.
+   */
   charge(packet: Packet, to: Peer): boolean {
     return this.strangers === undefined || (this.has(to) && this.strangers.charge(packet, to));
   }
 
-  /** Nothing was heard of it for a while (or ever) before the last packet, and nobody has brought it up to date since. */
+  /** Returns whether the peer is new or has returned from a long silence, and has not been marked as synced since. */
   wasAway(peer: Peer): boolean {
     return (this.known(peer) & (NEW | RETURNED)) !== 0;
   }
 
-  /** Whether a peer has shown nothing of its vector after that time (ms). */
+  /**
+   * Returns whether the peer may be missing rumors that arrived at time `since` (in milliseconds). This is assumed
+   * unless its last packet was gossip and arrived after that time.
+   */
   mayLack(peer: Peer, since: number): boolean {
     const heardAt = (this.known(peer) & NO_GOSSIP) === 0 ? this.lastHeard(peer) : undefined;
     return heardAt === undefined || heardAt <= since;
   }
 
-  /** It was silent for long before its last packet, although it was known: it has been away, and is not merely new. */
+  /** Returns whether a known peer has returned from a long silence and has not been marked as synced since. */
   wasMissing(peer: Peer): boolean {
     return (this.known(peer) & RETURNED) !== 0;
   }
 
-  /** It is brought up to date. */
+  /** Clears the flags that mark a peer as new or returned. */
   isBack(peer: Peer): void {
     this.note(peer, this.known(peer) & ~(NEW | RETURNED));
   }
 
-  /** Notes that a peer is shown a Status that tells our capabilities. Returns whether that is the first since its capabilities are known. */
+  /**
+   * Records that this node's capabilities are being announced to a peer. Returns true only for the first announcement
+   * to a peer that has sent a packet.
+   */
   greet(peer: Peer): boolean {
     const known = this.known(peer);
     if (known === 0 || (known & GREETED) !== 0) return false;
@@ -129,7 +156,7 @@ export class Peers extends PeerTable {
     return true;
   }
 
-  /** Reads from a Status what kind of node sent it, and whether it has received what it was sent. It was heard. */
+  /** Updates a peer's dialect, capabilities and validation state from its Status. Call `onPacket` first. */
   recognize(status: Status, from: Peer): void {
     if (this.strangers?.isAcknowledgedBy(status, from)) this.trust(from);
     const capabilities = this.settings.extensions === 0 ? 0 : status.capabilities & CAPABILITIES_MASK;
@@ -142,17 +169,17 @@ export class Peers extends PeerTable {
     );
   }
 
-  /** A peer has sent what only nodes with a capability send: its first Status may come much later. */
+  /** Records a capability that a peer has demonstrated by using it. The peer's first Status may arrive much later. */
   noteCapability(from: Peer, capability: number): void {
     if (this.settings.extensions !== 0) this.note(from, this.known(from) | (capability << CAPABILITIES_SHIFT));
   }
 
-  /** Whether a peer has announced a capability. */
+  /** Returns whether a peer has announced a capability. */
   can(peer: Peer, capability: number): boolean {
     return (this.capabilities(peer) & capability) !== 0;
   }
 
-  /** What a peer has announced in its last Status; 0: nothing. */
+  /** Returns the capability bits that a peer has announced, or 0 if there are none. */
   capabilities(peer: Peer): number {
     return this.known(peer) >>> CAPABILITIES_SHIFT;
   }
@@ -161,12 +188,16 @@ export class Peers extends PeerTable {
     return (this.known(peer) & REFERENCE) === 0 ? 'course' : 'reference';
   }
 
-  /** Whether a Status of it has come. */
+  /** Returns whether a Status from the peer has revealed its dialect and capabilities. */
   hasShownDialect(peer: Peer): boolean {
     return (this.known(peer) & (COURSE | REFERENCE)) !== 0;
   }
 
-  /** Makes a peer a configured one. One's own address is ignored: it is no peer. */
+  /**
+   * Adds a configured peer, or promotes a discovered peer. Returns undefined for this node's own address.
+   *
+   * @throws PeersterError with code TOO_MANY_PEERS if the limit of configured peers has been reached.
+   */
   add(peer: Peer): PeerInfo | undefined {
     if (this.isSelf(peer)) return undefined;
     const at = this.indexOf(peer);
@@ -197,8 +228,10 @@ export class Peers extends PeerTable {
   }
 
   /**
-   * A random peer other than `except`; undefined when there is none. Learned peers that have been silent for long are tried ever
-   * more rarely: one silent for k times the limit is taken with probability 1/k.
+   * Returns a random peer other than `except`, or undefined if there is none.
+   *
+   * Discovered peers are chosen less often the longer they are silent (P4). A peer that has been silent for k times the
+   * idle limit is accepted with probability 1/k.
    */
   pick(except: Peer | undefined): Peer | undefined {
     const { list } = this;
@@ -215,7 +248,7 @@ export class Peers extends PeerTable {
     }
   }
 
-  /** A peer that is no stranger, however many of these there are; the stranger itself where there is no other. */
+  /** Returns a random validated peer other than `except`, or `unvalidated` if there is no such peer. */
   private pickInsteadOf(stranger: Peer, except: Peer | undefined): Peer {
     const { validated } = this;
     const at = (this.random as Random).below(Math.max(1, validated.length));
@@ -223,8 +256,9 @@ export class Peers extends PeerTable {
   }
 
   /**
-   * From how many of the list to pick. Anybody can invent addresses, and so learned peers in any number: where they are the most, every
-   * other pick is among those that the user named.
+   * Returns the length of the list prefix to pick from. An attacker can create any number of discovered peers by
+   * spoofing addresses. If discovered peers dominate a long list, half of the picks are therefore restricted to
+   * configured peers.
    */
   private candidateCount(except: Peer | undefined): number {
     const { configured, list } = this;
@@ -240,12 +274,15 @@ export class Peers extends PeerTable {
     return silence <= limit || (this.random as Random).chance(limit / silence);
   }
 
-  /** How long a silence makes a peer one that was away: clearly more than two periods of anti-entropy. */
+  /** Silence after which a peer counts as absent, in milliseconds. It is well above two anti-entropy periods. */
   private get longSilence(): number {
     return Math.max(2_500, 2.5 * this.settings.antiEntropy);
   }
 
-  /** `isGossip`: the packet is compared with what this node holds, or answered with it. */
+  /**
+   * Updates the peer's last receive time. `isGossip` is true for rumors, Statuses and tree entries, which trigger a
+   * comparison of version vectors.
+   */
   private noteHeard(peer: Peer, isGossip: boolean): void {
     const { states, context } = this;
     const index = this.indexOf(peer);
@@ -274,7 +311,10 @@ export class Peers extends PeerTable {
     if (outbox.wants('peer-discovered')) outbox.emit({ kind: 'peer-discovered', peer });
   }
 
-  /** In its very place, because whoever invents addresses makes this happen with every datagram. Returns the peer that is dropped. */
+  /**
+   * Evicts the discovered peer that has been silent the longest, and returns it. The new peer takes the same index to
+   * avoid shifting the list, because spoofed addresses can cause an eviction with every datagram.
+   */
   private replaceLongestSilent(peer: Peer): Peer {
     const { list } = this;
     let longestSilent = this.configured;
@@ -298,17 +338,17 @@ export class Peers extends PeerTable {
     if (this.context.outbox.wants('peer-removed')) this.context.outbox.emit({ kind: 'peer-removed', peer });
   }
 
-  /** Ms; undefined if it was never heard. */
+  /** Returns the peer's last receive time, in milliseconds, or undefined if it has never sent a packet. */
   private lastHeard(peer: Peer, at = this.indexOf(peer)): number | undefined {
     return this.states === undefined || this.states.bits(peer, at) === 0 ? undefined : this.states.heardAt(peer, at);
   }
 
-  /** What is known of a peer, as bits; 0 of one that was not heard. */
+  /** Returns the peer's state flags, or 0 if it has never sent a packet. */
   private known(peer: Peer): number {
     return this.states === undefined ? 0 : this.states.bits(peer, this.indexOf(peer));
   }
 
-  /** Notes what is known of a peer that was heard. */
+  /** Sets the peer's state flags. Does nothing if the peer has never sent a packet. */
   private note(peer: Peer, bits: number): void {
     const known = this.known(peer);
     if (known !== 0 && known !== bits) this.states?.set(peer, this.indexOf(peer), this.lastHeard(peer) as number, bits);
@@ -332,41 +372,42 @@ export class Peers extends PeerTable {
   }
 }
 
-/** Who keeps state of peers, and drops it with them. */
+/** A component that stores per-peer state and must discard it when a peer is removed. */
 interface RemovalListener {
-  /** A peer has left the list. `isStranger` still holds of it. */
+  /** Called after a peer has left the list. During this call, `isUnvalidated` still returns the peer's last state. */
   onRemoved(peer: Peer): void;
 }
 
+/** A snapshot of the state of one peer. */
 export interface PeerInfo {
   readonly peer: Peer;
   readonly configured: boolean;
-  /** Monotonic ms; undefined: never. */
+  /** Monotonic time of the last packet from the peer, in milliseconds, or undefined if there was none. */
   readonly heardAt: number | undefined;
-  /** undefined until a Status of it was seen. */
+  /** The peer's packet dialect, or undefined until the peer has sent a Status. */
   readonly dialect: Dialect | undefined;
   readonly capabilities: number;
 }
 
-/** Draws of silent peers in a row after which one is taken all the same. */
+/** Maximum number of rejected draws in `pick`, after which a silent peer is accepted anyway. */
 const MAX_SILENT_DRAWS = 16;
 
-/** Peers up to which it does not matter who named them. */
+/** Maximum number of peers for which `pick` never favors configured peers. */
 const UNBIASED_UP_TO = 64;
 
-/** Peers of a view from which on most will never be heard. */
+/** Maximum length of a peer list view that uses dense state. In a longer view, most peers never send a packet. */
 const SPARSE_ABOVE = 64;
 
-/** What is known of a peer beside when it was heard. Its capabilities are above these bits. */
+/** The first of the peer state flags. The peer's capabilities are stored in the bits above these flags. */
 const HEARD = 1;
 const NEW = 2;
 const RETURNED = 4;
-/** It was shown this node's capabilities. */
+/** Flag that is set once this node has announced its capabilities to the peer. */
 const GREETED = 8;
 const COURSE = 16;
 const REFERENCE = 32;
-/** The last packet was no gossip. */
+/** Flag that is set if the peer's last packet was not a rumor, Status or tree packet. */
 const NO_GOSSIP = 64;
 const CAPABILITIES_SHIFT = 8;
-/** The capabilities that are kept; those above are of nobody that this node knows how to talk to. */
+/** The capability bits that are stored. This implementation does not use the higher bits. */
 const CAPABILITIES_MASK = 0x7f_ffff;

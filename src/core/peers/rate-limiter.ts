@@ -1,13 +1,16 @@
 import type { Peer } from '../protocol/context.js';
 import { LIMITS } from '../protocol/limits.js';
 
-/** The answers that a neighbor may still get, as of a time. */
+/** The token bucket of one peer. `tokens` is the balance at time `at`, in milliseconds. */
 interface TokenBucket {
   tokens: number;
   at: number;
 }
 
-/** A rate limit for each neighbor: so many answers a second, and at most `burst` at once (token buckets). */
+/**
+ * A token bucket rate limiter with one bucket per peer. Each bucket refills at `perSecond` tokens per second and stores
+ * at most `burst` tokens. If there are too many buckets, the oldest bucket is evicted.
+ */
 export class RateLimiter {
   private readonly buckets = new Map<Peer, TokenBucket>();
 
@@ -16,7 +19,7 @@ export class RateLimiter {
     private readonly burst: number,
   ) {}
 
-  /** Whether one more is allowed now; it is counted then. */
+  /** Takes one token from the peer's bucket. Returns false if no token is available. */
   tryAcquire(peer: Peer, now: number): boolean {
     const bucket = this.buckets.get(peer) ?? this.addBucket(peer, now);
     bucket.tokens = Math.min(this.burst, bucket.tokens + ((now - bucket.at) * this.perSecond) / 1_000);

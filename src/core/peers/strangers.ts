@@ -1,3 +1,15 @@
+// Address validation and the anti-amplification limit, modeled on QUIC (RFC 9000, section 8). See P7 and P8 in
+// docs/protocol.md.
+//
+// An attacker can spoof a victim's address to direct a node's replies at the victim. An unvalidated peer therefore
+// receives at most `amplificationLimit` times the bytes that it has sent. The peer becomes validated by acknowledging a
+// rumor or by echoing a challenge. An empty Status earns enough budget for a short rumor, or for a Status that lists
+// one origin that the peer is missing. The peer replies to that Status too, which earns more budget.
+//
+// There are two exceptions, each with a rate limit that all unvalidated peers share. A file block may be sent in reply
+// to a request, because a peer that only downloads never acknowledges a rumor. A small greeting may be sent to an
+// address that a custom strategy connects to.
+
 import type { Context, Peer } from '../protocol/context.js';
 import { HEADER_BYTES, LIMITS } from '../protocol/limits.js';
 import type { Packet, Rumor, Status } from '../protocol/packet.js';
@@ -6,38 +18,33 @@ import type { Random } from '../protocol/random.js';
 import type { Settings } from '../protocol/settings.js';
 import { RateLimiter } from './rate-limiter.js';
 
-/** What one stranger may still be sent, and what it can acknowledge. */
+/** The send budget and validation state of one unvalidated peer. */
 interface Allowance {
-  /** That its datagrams have paid for, headers included. */
+  /** Remaining send budget, in bytes, including IP and UDP headers. */
   bytes: number;
-  /** Ms at which its last datagram came. */
+  /** Time of the last datagram from the peer, in milliseconds. */
   heardAt: number;
-  /** Statuses sent to it since then, or before, that it has not answered. */
+  /** Number of Statuses sent to the peer that it has not answered yet. */
   questions: number;
-  /** Whether it was sent a rumor since then, which every node answers. */
+  /** Whether a rumor has been sent to the peer since its last datagram. Every node must acknowledge a rumor. */
   owesAnswer: boolean;
-  /** Blocks that it has asked for, each in a datagram, and that have not gone beyond these bytes. */
+  /** Number of block replies that may still exceed the budget. Each datagram with a block request adds one. */
   requests: number;
   /**
-   * The first one that came, if it is small: it is answered once the stranger is validated. A node that has lost its memory may have used an id again since, and
-   * must hear of the text that others have there.
+   * The peer's first small Status, which is answered in full once the peer responds to a challenge. A peer that has
+   * lost its log may have reused an ID in the meantime, and must receive the message that other nodes store under that
+   * ID.
    */
   status: Status | undefined;
-  /** The last rumors that were sent to it: others may have left before the first is acknowledged. */
+  /** The last rumors sent to the peer. Several are stored because more may be sent before the first is acknowledged. */
   readonly rumors: Rumor[];
-  /** The number that it was asked to send back, and the ms at which it was asked last; 0 and −∞ before that. */
+  /** The number that the peer must echo, or 0 if none has been chosen yet. */
   challenge: number;
+  /** Time at which the last challenge was sent, in milliseconds, or -Infinity if none was sent. */
   askedAt: number;
 }
 
-/**
- * The peers whose addresses are not validated: learned ones that have acknowledged nothing yet. Anybody can write another's address into a
- * datagram, and the answers then hit that one. So a stranger gets at most `amplificationLimit` times the bytes that came from it (the anti-amplification limit
- * of QUIC: RFC 9000, section 8). An empty Status pays for a short rumor, which it acknowledges, or for a Status with one origin that it lacks. It answers that
- * one too, which pays for more.
- *
- * One thing goes beyond that: the block that a request names. A peer that only downloads acknowledges nothing. All strangers together have a limit of these.
- */
+/** Tracks a node's unvalidated peers and limits the traffic that is sent to them. */
 export class Strangers {
   private readonly allowances = new Map<Peer, Allowance>();
   private readonly blocks = new RateLimiter(LIMITS.unvalidatedBlockRate, LIMITS.unvalidatedBlockRate * BURST);
@@ -68,8 +75,8 @@ export class Strangers {
   }
 
   /**
-   * Somebody has told of a stranger, which so can be sent a small datagram though none has come from it. Whoever tells of one victim under many addresses
-   * gets no more than all greetings of a second.
+   * Grants an unvalidated peer the budget for one small datagram, even if the peer has sent nothing. Greetings share
+   * one rate limit, so an attacker gains nothing by advertising many addresses of the same victim.
    */
   allowGreeting(peer: Peer): void {
     const allowance = this.allowances.get(peer);
@@ -86,12 +93,15 @@ export class Strangers {
     return this.allowances.size;
   }
 
-  /** It is validated, or a peer no longer. Returns whether it was a stranger. */
+  /** Stops tracking a peer that was validated or removed. Returns whether the peer was unvalidated. */
   delete(peer: Peer): boolean {
     return this.allowances.delete(peer);
   }
 
-  /** A packet came from a peer. `bytes`: of its datagram; 0 where another packet of that has come before. */
+  /**
+   * Credits a received packet to the sender's budget. `bytes` is the size of the datagram, or 0 for all but the first
+   * packet of a datagram.
+   */
   onHeard(packet: Packet, bytes: number, from: Peer): void {
     const allowance = this.allowances.get(from);
     if (allowance === undefined || bytes === 0) return;
@@ -108,7 +118,10 @@ export class Strangers {
       allowance.status ??= packet;
   }
 
-  /** If a Status answers the question for its address, nothing limits a stranger any more, and its first Status is returned. */
+  /**
+   * If `answer` echoes the peer's challenge, makes the budget unlimited and returns the peer's first Status. Otherwise
+   * returns undefined.
+   */
   openBy(answer: Status, from: Peer): Status | undefined {
     const allowance = this.allowances.get(from);
     if (allowance === undefined || answer.response === undefined || !this.isAcknowledgedBy(answer, from))
@@ -117,7 +130,7 @@ export class Strangers {
     return allowance.status;
   }
 
-  /** Whether a stranger will have paid for a packet once it has answered all that it was asked. */
+  /** Returns whether the peer's budget will cover a packet once the peer has replied to all outstanding Statuses. */
   willPayFor(packet: Packet, peer: Peer): boolean {
     const allowance = this.allowances.get(peer);
     if (allowance === undefined) return true;
@@ -125,18 +138,24 @@ export class Strangers {
     return allowance.bytes + answers >= this.context.outbox.sizeOf(packet) + HEADER_BYTES;
   }
 
-  /** Bytes that the next datagram to a peer may have; Infinity for one that is no stranger. */
+  /** Returns the maximum size of the next datagram to a peer, in bytes. The result is Infinity for a validated peer. */
   roomFor(peer: Peer): number {
     const allowance = this.allowances.get(peer);
     return allowance === undefined ? Number.POSITIVE_INFINITY : Math.max(0, allowance.bytes - HEADER_BYTES);
   }
 
-  /** Whether a peer may be sent something unasked. Not while it leaves a rumor unanswered, or one large datagram would make many texts late for others. */
+  /**
+   * Returns whether the peer may be chosen for unsolicited gossip. A peer with an unacknowledged rumor is skipped.
+   * Otherwise one large spoofed datagram could attract many rumors and delay their delivery to real peers.
+   */
   isWorthTrying(peer: Peer): boolean {
     return this.allowances.get(peer)?.owesAnswer !== true && this.roomFor(peer) >= QUESTION_BYTES;
   }
 
-  /** Takes what a packet costs from the allowance of its receiver. Returns false where that is too little: the packet must not go then. */
+  /**
+   * Deducts a packet from the recipient's budget. Returns false if the budget is too low, in which case the packet must
+   * not be sent.
+   */
   charge(packet: Packet, to: Peer): boolean {
     const allowance = this.allowances.get(to);
     if (allowance === undefined) return true;
@@ -150,7 +169,7 @@ export class Strangers {
     return true;
   }
 
-  /** Whether a packet is a block that a stranger has asked for by its hash, and may go though it is larger than what was paid for. */
+  /** Returns whether a packet is a requested file block that may exceed the budget, and consumes one request if so. */
   private isAskedBlock(packet: Packet, allowance: Allowance): boolean {
     if (packet.kind !== 'dataReply' || packet.more.length > 0 || allowance.requests === 0) return false;
     if (!this.blocks.tryAcquire(NO_PEER, this.context.now)) return false;
@@ -159,8 +178,8 @@ export class Strangers {
   }
 
   /**
-   * The number that a peer is to be asked to send back now: from 1, and the same each time, so that a late answer counts. Undefined for one
-   * that is no stranger or has just been asked.
+   * Returns the nonzero challenge to send to a peer. The value is the same on every attempt, so that a late response
+   * still counts. Returns undefined if the peer is validated or was challenged less than `ackTimeout` ago.
    */
   challengeFor(peer: Peer): number | undefined {
     const { now } = this.context;
@@ -172,8 +191,9 @@ export class Strangers {
   }
 
   /**
-   * Whether a Status shows that something arrived at the peer: it has the number that was asked back, or acknowledges a rumor. A vector
-   * that claims more than that rumor is no sign: whoever sees no answers would claim as much as there may be.
+   * Returns whether a Status proves that the peer received a packet, by echoing the challenge or acknowledging a recent
+   * rumor. The next ID must match exactly, because an attacker who cannot see the replies could simply claim a very
+   * high ID.
    */
   isAcknowledgedBy({ response, route, want }: Status, from: Peer): boolean {
     const allowance = this.allowances.get(from);
@@ -187,23 +207,28 @@ export class Strangers {
   }
 }
 
-/** Of a Status with one origin, at the most: an answer pays for more than that, whatever it says. */
+/**
+ * Maximum size of a probe, which is a Status with one origin, in bytes. Any reply earns more budget than a probe costs.
+ */
 export const QUESTION_BYTES = 44;
 
-/** The first datagram to a peer of which a node was only told, with its headers. */
+/** Budget for the first datagram to an address that was learned indirectly, in bytes, including headers. */
 const GREETING_BYTES = 100;
 
-/** An empty Status. */
+/** Size of the smallest possible reply, which is an empty Status, in bytes. */
 const LEAST_ANSWER_BYTES = 2;
 
-/** Bytes of a Status that is kept: one datagram of every link. */
+/**
+ * Maximum size of a Status that is stored until validation, in bytes. A datagram of this size is not fragmented on
+ * common links.
+ */
 const SMALL_STATUS_BYTES = 1_200;
 
-/** Of the last rumors sent to a stranger. */
+/** Number of recently sent rumors whose acknowledgment can validate a peer. */
 const REMEMBERED_RUMORS = 8;
 
-/** Seconds whose blocks may go at once: with `unvalidatedBlockRate` that is a file of 2 MiB. */
+/** Burst size of the block rate limit, in seconds. At `unvalidatedBlockRate`, one burst covers a 2 MiB file. */
 const BURST = 4;
 
-/** The largest uint32. */
+/** Maximum challenge value, which is the largest unsigned 32-bit integer. */
 const LAST_CHALLENGE = 2 ** 32 - 1;

@@ -1,3 +1,5 @@
+// Tests metahashes and the hash trees of files larger than 2 MiB (F1, F2 and F12 to F16 in docs/protocol.md).
+
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { readHashBlock } from '../../../src/core/files/blocks.js';
@@ -32,29 +34,32 @@ function indexed(size: number, byteAt: (at: number) => number): { metahash: stri
   return { metahash: toHex(indexer.finish().metahash), blocks };
 }
 
-describe('what names a file', () => {
+describe('metahashes', () => {
   test.each([1, CHUNK - 1, CHUNK, CHUNK + 1, 65_536, 2 * MiB])(
-    'of %i bytes is the hash of its chunk hashes, as in the course',
+    'the metahash of a %i-byte file is the hash of its chunk hashes, as the course specifies',
     (size) => {
       const bytes = seededBytes(size);
       expect(indexed(size, (at) => bytes[at] as number).metahash).toBe(courseMetahash(bytes));
     },
   );
 
-  test.each(VECTORS)('above 2 MiB is a tree block: $about', ({ size, metahash, block }) => {
-    const { metahash: made, blocks } = indexed(size, (at) => at % 251);
-    expect(made).toBe(metahash);
-    expect(toHex(blocks.get(metahash) as Uint8Array)).toBe(block);
-  });
+  test.each(VECTORS)(
+    'the root tree block of a file above 2 MiB matches the test vector: $about',
+    ({ size, metahash, block }) => {
+      const { metahash: made, blocks } = indexed(size, (at) => at % 251);
+      expect(made).toBe(metahash);
+      expect(toHex(blocks.get(metahash) as Uint8Array)).toBe(block);
+    },
+  );
 
-  test('above 2 MiB can be taken for a metafile by nobody: its length is no multiple of 32', () => {
+  test('a tree block cannot be mistaken for a metafile because its length is not a multiple of 32', () => {
     for (const size of [2 * MiB + 1, 3 * MiB]) {
       const { metahash, blocks } = indexed(size, (at) => at & 0xff);
       expect((blocks.get(metahash) as Uint8Array).length % 32).toBe(16);
     }
   });
 
-  test('of 1 GiB is a tree of two levels, read block by block', () => {
+  test('the two-level hash tree of a 1 GiB file can be read block by block', () => {
     const blocks = new Map<string, Uint8Array>();
     let count = 0;
     const counting = (): Uint8Array => {
@@ -85,7 +90,7 @@ describe('what names a file', () => {
     expect([...blocks.values()].every(({ length }) => length <= CHUNK)).toBe(true);
   });
 
-  test('is not another block in the place of one of the tree', () => {
+  test('readHashBlock rejects a block whose level or size does not match its parent', () => {
     const { metahash, blocks } = indexed(5 * MiB, (at) => at & 0xff);
     const root = blocks.get(metahash) as Uint8Array;
     expect(readHashBlock(root, { level: 1, size: 5 * MiB })).toMatchObject({ level: 1, count: 3 });
@@ -104,16 +109,16 @@ const large = searchResult('film', new Uint8Array(32).fill(2), [1, 2], 2);
 const answer = (results: readonly SearchResult[], trees?: readonly SearchResult[]) =>
   searchReply('Ann', 'Bob', 9, results, trees);
 
-describe('a file above 2 MiB', () => {
-  test('is told to a neighbor that knows what it is', () => {
+describe('search results for files above 2 MiB', () => {
+  test('results for large files are forwarded to a neighbor that supports hash trees', () => {
     expect(passedOn(answer([small], [large]), 1)).toEqual([searchReply('Ann', 'Bob', 8, [small], [large])]);
   });
 
-  test('is not told to one that does not: only the other files are', () => {
+  test('results for large files are removed from a reply to a neighbor without hash tree support', () => {
     expect(passedOn(answer([small], [large]), 0)).toEqual([searchReply('Ann', 'Bob', 8, [small])]);
   });
 
-  test('is not told by an empty answer either, while one that came empty goes on as it is', () => {
+  test('a search reply that becomes empty is dropped, but a reply that arrived empty is forwarded', () => {
     expect(passedOn(answer([], [large]), 0)).toEqual([]);
     expect(passedOn(answer([]), 0)).toEqual([searchReply('Ann', 'Bob', 8, [])]);
   });

@@ -1,3 +1,5 @@
+// Tests file downloads: block verification, the request window, retries, source selection and resumption.
+
 import { describe, expect, test, vi } from 'vitest';
 import { fromHex } from '../../../src/core/hashing/hash.js';
 import { PeersterError } from '../../../src/core/protocol/errors.js';
@@ -11,16 +13,16 @@ const MiB = 1_048_576;
 
 const bytesOfHash = (hash: string): Uint8Array => fromHex(hash) as Uint8Array;
 
-/** A stage that has begun to get a file of `bytes` from Bob, and Bob. */
+/** Shares a file at Bob and starts downloading it. Returns both harnesses, the metahash and the download. */
 function begun(bytes: Uint8Array, from: readonly string[] = ['Bob'], harness = new FilesHarness()) {
   const bob = new FilesHarness();
   const metahash = bob.share('film', bytes);
   return { harness, bob, metahash, download: harness.files.download(metahash, 'copy', from) };
 }
 
-describe('a download', () => {
+describe('downloads', () => {
   test.each([1, CHUNK - 1, CHUNK, CHUNK + 1, 2 * CHUNK, 2 * MiB, 2 * MiB + 1])(
-    'of %i bytes brings every byte',
+    'a download of %i bytes reproduces the file exactly',
     (size) => {
       const { harness, bob, download } = begun(seededBytes(size));
       transferAll(harness, bob);
@@ -29,34 +31,35 @@ describe('a download', () => {
     },
   );
 
-  test('brings every byte of a file whose chunks are all the same', () => {
+  test('a download completes if all chunks of the file are identical', () => {
     const { harness, bob, download } = begun(new Uint8Array(300 * CHUNK));
     transferAll(harness, bob);
     expect([download.state, harness.disk.results.get('copy')?.length]).toEqual(['done', 300 * CHUNK]);
   });
 
-  test('asks for its metafile first, then for sixteen chunks at once', () => {
+  test('a download requests the metafile first and then a full window of chunks', () => {
     const { harness, bob, metahash } = begun(seededBytes(100 * CHUNK));
     const [first, ...others] = harness.takeRequests();
     expect([first?.destination, first?.hopLimit, others]).toEqual(['Bob', 10, []]);
     expect(first?.hashValue).toEqual(bytesOfHash(metahash));
     harness.replyFrom(bob, bytesOfHash(metahash));
-    expect(harness.takeRequests()).toHaveLength(17); // what came made the window one wider
+    expect(harness.takeRequests()).toHaveLength(17); // The metafile reply increased the window from 16 to 17.
   });
 
-  test('asks together for what it may ask for at a time, in requests that fit every link', () => {
+  test('a download batches block requests with at most 32 hashes per packet', () => {
     const { harness, bob, metahash } = begun(
       seededBytes(300 * CHUNK),
       ['Bob'],
       new FilesHarness({ downloadWindow: 100 }),
     );
     transferAll(harness, bob);
-    expect(harness.requestSizes.slice(0, 3)).toEqual([1, 1, 18]); // a tree block, a metafile, and a window that both made wider
+    // The requests are for the tree block, a metafile, and a window of 16 that the two replies increased by 2.
+    expect(harness.requestSizes.slice(0, 3)).toEqual([1, 1, 18]);
     expect(Math.max(...harness.requestSizes)).toBeLessThanOrEqual(32);
     expect(harness.files.find(metahash)?.isComplete).toBe(true);
   });
 
-  test('takes every block of an answer with several, and reads no more than seven', () => {
+  test('a download accepts at most seven blocks from one reply', () => {
     const { harness, bob, metahash, download } = begun(seededBytes(12 * CHUNK));
     harness.replyFrom(bob, bytesOfHash(metahash));
     const [first, ...more] = Array.from({ length: 9 }, (_, at) => {
@@ -67,7 +70,7 @@ describe('a download', () => {
     expect(download.file?.chunkMap).toEqual([1, 2, 3, 4, 5, 6, 7]);
   });
 
-  test('allows seven blocks in an answer after 64 without a loss, and one again from a loss on', () => {
+  test('a download allows seven blocks per reply after 64 replies without loss, and one block after a loss', () => {
     const { harness, bob } = begun(seededBytes(400 * CHUNK));
     const waiting: DataRequest[] = [];
     const allowed = (answers: number): number => {
@@ -79,11 +82,11 @@ describe('a download', () => {
       return waiting.at(-1)?.blocksPerReply as number;
     };
     expect([allowed(60), allowed(20)]).toEqual([1, 7]);
-    waiting.shift(); // it is lost, and many that were asked for later come
+    waiting.shift(); // Drop one request. The replies to later requests reveal the loss.
     expect([allowed(50), allowed(60), allowed(80)]).toEqual([1, 1, 7]);
   });
 
-  test('takes a long silence for one loss: seven blocks share an answer again soon after it', () => {
+  test('a download counts a long outage as one loss and soon allows seven blocks per reply again', () => {
     const { harness, bob } = begun(seededBytes(400 * CHUNK));
     const allowed = (answers: number): number => {
       let last = 0;
@@ -97,11 +100,11 @@ describe('a download', () => {
     };
     expect(allowed(100)).toBe(7);
     harness.wait(30_000);
-    harness.takeRequests(); // asked again and again, in vain
+    harness.takeRequests(); // Discard the retries that were sent during the outage.
     expect(allowed(200)).toBe(7);
   });
 
-  test('takes a reply only if its hash is the one asked for', () => {
+  test('a download rejects replies with corrupt or unrequested data', () => {
     const { harness, metahash, download } = begun(seededBytes(1));
     harness.takeRequests();
     expect(harness.reply(bytesOfHash(metahash), seededBytes(32))).toBe('bad-data');
@@ -109,14 +112,14 @@ describe('a download', () => {
     expect([harness.disk.lengthOf(metahash), download.chunkCount]).toEqual([-1, undefined]);
   });
 
-  test('takes no block that is larger than a chunk', () => {
+  test('a download rejects a block that is larger than a chunk', () => {
     const harness = new FilesHarness();
     const large = nativeSha256(seededBytes(CHUNK + 32));
     harness.files.download(Buffer.from(large).toString('hex'), 'copy', ['Bob']);
     expect(harness.reply(large, seededBytes(CHUNK + 32))).toBe('bad-data');
   });
 
-  test('changes nothing by a last reply that comes twice', () => {
+  test('a duplicate of the last reply does not affect a finished download', () => {
     const { harness, bob, download } = begun(seededBytes(2 * CHUNK));
     transferAll(harness, bob);
     expect(harness.takeEvents('reconstructed')).toHaveLength(1);
@@ -127,11 +130,11 @@ describe('a download', () => {
 
   test.each([
     ['an empty metafile', new Uint8Array(0), 'the metafile is empty'],
-    ['a metafile that is not made of hashes', seededBytes(33), 'invalid metafile size of 33 bytes'],
-    ['a tree that claims more than a file may have', tree(1, 2 ** 40), 'size 1099511627776 bytes'],
-    ['a tree that names fewer metafiles than its size needs', tree(1, 5 * MiB), 'does not match its declared size'],
-    ['a tree of a file that needs none', tree(1, 5), 'does not match its declared size'],
-  ])('of %s ends with a reason', (_, metafile, why) => {
+    ['a metafile whose size is not a multiple of 32', seededBytes(33), 'invalid metafile size of 33 bytes'],
+    ['a hash tree that exceeds the maximum file size', tree(1, 2 ** 40), 'size 1099511627776 bytes'],
+    ['a hash tree with too few metafiles for its size', tree(1, 5 * MiB), 'does not match its declared size'],
+    ['a hash tree for a file that is too small to need one', tree(1, 5), 'does not match its declared size'],
+  ])('a download of %s fails with CORRUPT_FILE', (_, metafile, why) => {
     const harness = new FilesHarness();
     const hash = nativeSha256(metafile);
     const download = harness.files.download(Buffer.from(hash).toString('hex'), 'copy', ['Bob']);
@@ -140,7 +143,7 @@ describe('a download', () => {
     expect(download.error?.message).toContain(why);
   });
 
-  test('asks again ever later, tells of it once, and gives up after a minute without anything new', () => {
+  test('a download retries with backoff, reports the request once and fails after 60 s without progress', () => {
     const { harness, download } = begun(seededBytes(1));
     const asked: number[] = [];
     for (; download.state === 'running' && harness.now < 100_000; harness.wait(10))
@@ -157,7 +160,7 @@ describe('a download', () => {
     ]);
   });
 
-  test('goes on for as long as something comes, however slowly', () => {
+  test('a slow download does not time out while it is making progress', () => {
     const { harness, bob, download } = begun(seededBytes(3 * CHUNK));
     const isTaken = ({ hashValue }: DataRequest): boolean => harness.replyFrom(bob, hashValue) === undefined;
     for (let answers = 0; answers < 4; answers++) {
@@ -167,7 +170,7 @@ describe('a download', () => {
     expect(download.state).toBe('done');
   });
 
-  test('that cannot be written has failed with the reason, and leaves no half file', () => {
+  test('a download that cannot be written fails with the disk error and discards the partial file', () => {
     const { harness, bob, download } = begun(seededBytes(2 * CHUNK));
     const abandon = vi.spyOn(harness.disk, 'abandon');
     vi.spyOn(harness.disk, 'assemble').mockReturnValue();
@@ -178,7 +181,7 @@ describe('a download', () => {
     expect(abandon).toHaveBeenCalledWith(download.order.id);
   });
 
-  test('tries a missing route again until it gives up, and searches for it', () => {
+  test('a download without a route searches for the file and continues once a route exists', () => {
     const harness = new FilesHarness();
     harness.unreachable.add('Bob');
     const { bob, download } = begun(seededBytes(1), ['Bob'], harness);
@@ -191,7 +194,7 @@ describe('a download', () => {
     expect(download.state).toBe('done');
   });
 
-  test('turns to another source where one is silent, and asks the silent one for nothing more', () => {
+  test('a download switches to another source and sends few requests to an unresponsive one', () => {
     const { harness, bob, download } = begun(seededBytes(200 * CHUNK), ['Nobody', 'Bob']);
     let inVain = 0;
     const waiting: Uint8Array[] = [];
@@ -206,7 +209,7 @@ describe('a download', () => {
     expect(inVain).toBeLessThan(40);
   });
 
-  test('asks a source for several blocks together, once a quarter of the window is free', () => {
+  test('a download sends the next batch of requests when a quarter of the window is free', () => {
     const { harness, bob, metahash } = begun(seededBytes(40 * CHUNK));
     const answer = (hashValue: Uint8Array): number => {
       harness.replyFrom(bob, hashValue);
@@ -217,10 +220,10 @@ describe('a download', () => {
     const hashes = Array.from({ length: 12 }, (_, at) =>
       nativeSha256(seededBytes(40 * CHUNK).subarray(at * CHUNK, (at + 1) * CHUNK)),
     );
-    expect(hashes.map(answer)).toEqual([0, 0, 6, 0, 0, 6, 0, 0, 0, 8, 0, 0]); // each answer makes the window one wider
+    expect(hashes.map(answer)).toEqual([0, 0, 6, 0, 0, 6, 0, 0, 0, 8, 0, 0]); // Each reply increases the window by one.
   });
 
-  test('asks each node only for chunks that a search found there', () => {
+  test('a download requests from each node only the chunks that a search found there', () => {
     const harness = new FilesHarness();
     harness.holders = [
       { node: 'Odd', chunks: [1, 3] },
@@ -239,7 +242,7 @@ describe('a download', () => {
     expect(of('Odd')).toEqual([1, 3]);
   });
 
-  test('goes on from the chunks that an earlier one has got', () => {
+  test('a restarted download reuses the chunks of a canceled download', () => {
     const { harness, bob, metahash, download } = begun(seededBytes(40 * CHUNK));
     const asked = [...harness.takeRequests()];
     for (let answers = 0; answers < 20; answers++) {
@@ -259,7 +262,7 @@ describe('a download', () => {
     expect(again.state).toBe('done');
   });
 
-  test('of a name that leads elsewhere is saved under its base name; names that are none are refused', () => {
+  test('a download strips directories from the file name and rejects invalid names', () => {
     const harness = new FilesHarness();
     expect(harness.files.download('ab'.repeat(32), '../../etc/passwd', ['Bob']).order.name).toBe('passwd');
     expect(harness.files.download('cd'.repeat(32), String.raw`..\..\boot.ini`, ['Bob']).order.name).toBe('boot.ini');
@@ -269,7 +272,7 @@ describe('a download', () => {
       });
   });
 
-  test('needs a hash of 64 hex digits and somebody to ask', () => {
+  test('a download requires a 64-digit hexadecimal metahash and a source other than the node itself', () => {
     const harness = new FilesHarness();
     for (const hash of ['', 'xyz', 'zz'.repeat(32), `${'ab'.repeat(32)}00`])
       expect(refusalOf(() => harness.files.download(hash, 'copy', ['Bob']))).toMatchObject({ code: 'INVALID_REQUEST' });
@@ -280,7 +283,7 @@ describe('a download', () => {
   });
 });
 
-/** A tree block with one hash. */
+/** Builds a tree block that contains one hash. */
 function tree(level: number, size: number): Uint8Array {
   const bytes = Buffer.alloc(48);
   bytes.set([0x50, 0x65, 0x65, 0x72, 1, level]);

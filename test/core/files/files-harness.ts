@@ -1,3 +1,5 @@
+// Test harness for the file sharing service, isolated from the rest of the node.
+
 import { Files } from '../../../src/core/files/files.js';
 import type { Holder } from '../../../src/core/files/request-scheduler.js';
 import type { Context, Peer } from '../../../src/core/protocol/context.js';
@@ -19,16 +21,16 @@ import { MemoryDisk } from '../../../src/testbed/engines/emulated/disks.js';
 import { nativeSha256 } from '../../support/bytes.js';
 import { NodeHarness, peer } from '../node-harness.js';
 
-/** The files of one node, its clock, its disk and its routes in the hands of the test. */
+/** Runs one `Files` service with a manual clock, an in-memory disk and routes that the test controls. */
 export class FilesHarness {
   readonly files: Files;
   readonly disk = new MemoryDisk((answer) => void this.diskAnswers.push(answer), nativeSha256);
-  /** How many blocks each request asked for. */
+  /** Number of blocks in each request that was sent. */
   readonly requestSizes: number[] = [];
-  /** Nodes to which there is no route. */
+  /** Names of the nodes to which there is no route. */
   readonly unreachable = new Set<string>();
   holders: readonly Holder[] = [];
-  /** Metahashes that were searched for. */
+  /** The metahashes that the service has searched for. */
   readonly sought: string[] = [];
   now = 0;
   private readonly timers = new Timers();
@@ -62,7 +64,7 @@ export class FilesHarness {
     );
   }
 
-  /** Shares a file; returns its metahash. */
+  /** Shares a file and returns its metahash. */
   share(name: string, bytes: Uint8Array): string {
     return this.files.share(this.disk.index(name, bytes)).metahash;
   }
@@ -81,7 +83,7 @@ export class FilesHarness {
     return this.receive(dataReply(origin, 'Me', 5, hashValue, data));
   }
 
-  /** Receives the block that `sharer` answers when it is asked for it. */
+  /** Requests a block from `sharer` and delivers the reply to this harness. */
   replyFrom(sharer: FilesHarness, hashValue: Uint8Array, origin = 'Bob'): DropReason | undefined {
     sharer.request(hashValue);
     return this.reply(hashValue, sharer.takeReplies()[0]?.data as Uint8Array, origin);
@@ -97,7 +99,7 @@ export class FilesHarness {
     this.now = until;
   }
 
-  /** What was asked for since the last call. */
+  /** Returns the block requests sent since the last call, with one request per block. */
   takeRequests(): readonly DataRequest[] {
     return this.takeSent().filter((packet) => packet.kind === 'dataRequest');
   }
@@ -106,20 +108,20 @@ export class FilesHarness {
     return this.takeSent().filter((packet) => packet.kind === 'dataReply');
   }
 
-  /** Events of a kind since the last call. */
+  /** Returns the events of one kind since the last call and discards all other events. */
   takeEvents<K extends NodeEvent['kind']>(kind: K): readonly Extract<NodeEvent, { kind: K }>[] {
     const { events } = this;
     this.events = [];
     return events.filter((event): event is Extract<NodeEvent, { kind: K }> => event.kind === kind);
   }
 
-  /** Lets the disk answer. */
+  /** Runs all pending disk callbacks. */
   answerDisk(): void {
     for (let answer = this.diskAnswers.shift(); answer !== undefined; answer = this.diskAnswers.shift())
       answer(this.files);
   }
 
-  /** Block by block, and how many were asked for together. */
+  /** Records a batched request as one request per block, along with the size of the batch. */
   private recordRequest({ origin, destination, hopLimit, hashValue, more, blocksPerReply }: DataRequest): void {
     for (const hash of [hashValue, ...more])
       this.sent.push(dataRequest(origin, destination, hopLimit, hash, [], blocksPerReply));
@@ -140,7 +142,7 @@ export class FilesHarness {
   }
 }
 
-/** Answers every request of the stage with what another one has, until it asks for nothing more. */
+/** Answers the downloader's requests with the sharer's blocks until the downloader sends no more requests. */
 export function transferAll(downloader: FilesHarness, sharer: FilesHarness): void {
   for (let requests = downloader.takeRequests(); requests.length > 0; requests = downloader.takeRequests())
     for (const { hashValue } of requests) {
@@ -149,7 +151,10 @@ export function transferAll(downloader: FilesHarness, sharer: FilesHarness): voi
     }
 }
 
-/** What goes on to Bob, whose Status announces these capabilities, of a packet from Ann. */
+/**
+ * Returns the packets that a node forwards when it receives `packet` from Ann. The next hop, Bob, announces the given
+ * capabilities.
+ */
 export function passedOn(packet: Packet, capabilities: number): readonly Packet[] {
   const [ann, bob] = [peer(1), peer(2)];
   const harness = new NodeHarness({ peers: [ann, bob], settings: { extensions: 1 } });

@@ -1,3 +1,5 @@
+// Tests how a node serves and forwards requests for file blocks (section F of docs/protocol.md).
+
 import { describe, expect, test } from 'vitest';
 import { fromHex } from '../../../src/core/hashing/hash.js';
 import { Capability, type DataBlock, dataReply, dataRequest, rumor } from '../../../src/core/protocol/packet.js';
@@ -8,8 +10,8 @@ import { FilesHarness, passedOn, transferAll } from './files-harness.js';
 const CHUNK = 8_192;
 const [ann, bob] = [peer(1), peer(2)];
 
-describe('a node that is asked for blocks', () => {
-  test('lives on without any files, answers nothing and counts the request', () => {
+describe('serving file blocks', () => {
+  test('a node without files drops block requests and replies without responding', () => {
     const harness = new NodeHarness({ peers: [ann, bob] }).receive(bob, rumor('Bob', 1, 'hello')).skip();
     harness.receive(bob, dataRequest('Bob', 'Me', 5, nativeSha256(seededBytes(1))));
     harness.receive(bob, dataReply('Bob', 'Me', 5, nativeSha256(seededBytes(1)), seededBytes(1)));
@@ -17,7 +19,7 @@ describe('a node that is asked for blocks', () => {
     expect(harness.takeSent()).toEqual([]);
   });
 
-  test('does not pass on what has no hops left, and takes one off of the rest', () => {
+  test('a node decrements the hop limit of forwarded data packets and drops them at 0', () => {
     const harness = new NodeHarness({ peers: [ann, bob] }).receive(bob, rumor('Bob', 1, 'hello')).skip();
     for (const hops of [0, 1]) {
       harness.receive(ann, dataRequest('Ann', 'Bob', hops, nativeSha256(seededBytes(1))));
@@ -30,7 +32,7 @@ describe('a node that is asked for blocks', () => {
     ]);
   });
 
-  test('answers with the block, whole, and with ten hops', () => {
+  test('a node replies to a block request with the complete block and a hop limit of 10', () => {
     const harness = new FilesHarness();
     const metahash = fromHex(harness.share('film', seededBytes(CHUNK + 1))) as Uint8Array;
     const last = seededBytes(CHUNK + 1).subarray(CHUNK);
@@ -40,7 +42,7 @@ describe('a node that is asked for blocks', () => {
     expect(chunk).toEqual(dataReply('Me', 'Bob', 10, nativeSha256(last), last));
   });
 
-  test('says nothing to a request for what it does not have, or for what is no hash', () => {
+  test('a node does not reply to a request for an unknown block or a malformed hash', () => {
     const harness = new FilesHarness();
     harness.share('film', seededBytes(1));
     expect(harness.request(nativeSha256(seededBytes(5)))).toBe('not-found');
@@ -48,7 +50,7 @@ describe('a node that is asked for blocks', () => {
     expect(harness.takeReplies()).toEqual([]);
   });
 
-  test('answers block by block a request for several, up to 32, but for those that it does not have', () => {
+  test('a node replies to at most 32 blocks of a batched request and skips unknown blocks', () => {
     const harness = new FilesHarness();
     harness.share('film', seededBytes(40 * CHUNK));
     const hashes = Array.from({ length: 40 }, (_, at) =>
@@ -63,13 +65,13 @@ describe('a node that is asked for blocks', () => {
     expect(harness.takeReplies()).toHaveLength(32);
   });
 
-  test('answers with as many blocks in one datagram as the request allows, up to seven', () => {
+  test('a node puts as many blocks in one reply as the request allows, up to seven', () => {
     const harness = new FilesHarness();
     harness.share('film', seededBytes(20 * CHUNK));
     const hashes = Array.from({ length: 20 }, (_, at) =>
       nativeSha256(seededBytes(20 * CHUNK).subarray(at * CHUNK, (at + 1) * CHUNK)),
     );
-    harness.request(hashes[0] as Uint8Array); // what is near it is at hand from now on
+    harness.request(hashes[0] as Uint8Array); // This request loads the neighboring blocks into the cache.
     harness.takeReplies();
     const sizes = (blocksPerReply: number) => {
       harness.receive(dataRequest('Bob', 'Me', 5, hashes[0] as Uint8Array, hashes.slice(1), blocksPerReply));
@@ -82,7 +84,7 @@ describe('a node that is asked for blocks', () => {
     expect(sizes(0)).toHaveLength(20);
   });
 
-  test('passes on an answer with several blocks as it is where the next node reads it, and block by block where it does not', () => {
+  test('a node splits a multi-block reply only if the next hop does not support bundles', () => {
     const [first, ...more] = [1, 2, 3].map((byte) => ({
       hashValue: nativeSha256(seededBytes(byte)),
       data: seededBytes(byte),
@@ -96,14 +98,14 @@ describe('a node that is asked for blocks', () => {
     );
   });
 
-  test('passes on a request for several blocks as it is where the next node reads it, and block by block where it does not', () => {
+  test('a node splits a multi-block request only if the next hop does not support bundles', () => {
     const hashes = [1, 2, 3].map((byte) => new Uint8Array(32).fill(byte)) as [Uint8Array, Uint8Array, Uint8Array];
     const packet = dataRequest('Ann', 'Bob', 5, hashes[0], hashes.slice(1));
     expect(passedOn(packet, Capability.bundles)).toEqual([dataRequest('Ann', 'Bob', 4, hashes[0], hashes.slice(1))]);
     expect(passedOn(packet, 0)).toEqual(hashes.map((hash) => dataRequest('Ann', 'Bob', 4, hash)));
   });
 
-  test('gives a neighbor so many blocks a second and no more', () => {
+  test('a node limits the blocks that it serves to one neighbor to uploadRate', () => {
     const harness = new FilesHarness({ uploadRate: 100 });
     harness.share('film', seededBytes(1));
     const answered = (tries: number) =>
@@ -116,7 +118,7 @@ describe('a node that is asked for blocks', () => {
     expect(answered(50)).toHaveLength(5);
   });
 
-  test('gives on what it has got of an unfinished download, and tells which chunks those are', () => {
+  test('a node advertises and serves the chunks of an unfinished download', () => {
     const [sharer, harness, third] = [new FilesHarness(), new FilesHarness(), new FilesHarness()];
     const metahash = sharer.share('film', seededBytes(4 * CHUNK));
     harness.files.download(metahash, 'copy', ['Bob']);
@@ -132,7 +134,7 @@ describe('a node that is asked for blocks', () => {
     expect(third.files.find(metahash)?.chunkMap).toEqual([2]);
   });
 
-  test('tells of a file above 2 MiB by its parts', () => {
+  test('the chunk map of a file above 2 MiB counts parts instead of chunks', () => {
     const harness = new FilesHarness();
     const metahash = harness.share('film', seededBytes(5 * 1_048_576));
     expect(harness.files.find(metahash)).toMatchObject({ isTree: true, chunkMap: [1, 2, 3], fullMapLength: 3 });
