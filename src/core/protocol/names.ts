@@ -4,9 +4,6 @@
 // display. Unicode can also encode one letter in several ways: keyboards produce `é` as one code point (NFC), while
 // macOS file names use two (NFD). Names are never normalized on the wire or when they identify a node.
 
-// How names of nodes and files are shown to people, and found when people type them. Anybody can choose a name that looks like another one, and the same letters
-// can be written in two ways: `é` is one character on a keyboard (NFC), and two in the files of a Mac (NFD). On the wire and as identities names stay as they are.
-
 /** Matches printable ASCII words separated by single spaces. Such names need no escaping or normalization. */
 const PLAIN = /^[!-~]+(?: [!-~]+)*$/;
 
