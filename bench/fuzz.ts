@@ -7,11 +7,11 @@ import type { Socket } from 'node:dgram';
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fromHex } from '../src/core/hashing/hash.js';
-import { HEADER_BYTES } from '../src/core/protocol/limits.js';
+import { IP_UDP_HEADER_BYTES } from '../src/core/protocol/limits.js';
 import { rumor } from '../src/core/protocol/packet.js';
 import { Ed25519, generateKey } from '../src/node/ed25519.js';
 import { bundle, encode } from '../src/wire/codec.js';
-import { RumorSignatures } from '../src/wire/rumor-signatures.js';
+import { ProtobufSignatureScheme } from '../src/wire/rumor-signatures.js';
 import {
   answerChallenge,
   PACKET_KINDS,
@@ -44,14 +44,14 @@ class Sender {
     readonly isStranger: boolean,
   ) {
     socket.on('message', (bytes, { port }) => {
-      this.drawn += bytes.length + HEADER_BYTES;
+      this.drawn += bytes.length + IP_UDP_HEADER_BYTES;
       const answer = isStranger ? undefined : answerChallenge(bytes);
       if (answer !== undefined) this.send(answer, port);
     });
   }
 
   send(bytes: Uint8Array, port: number): void {
-    this.sent += bytes.length + HEADER_BYTES;
+    this.sent += bytes.length + IP_UDP_HEADER_BYTES;
     this.socket.send(bytes, port, '127.0.0.1');
   }
 }
@@ -95,7 +95,7 @@ async function open(
 
 const opened = await Promise.all(NAMES.map((name, at) => open(name, ports[at] as number, TEXTS)));
 const nodes = opened.map(({ node }) => node);
-const signatures = new RumorSignatures(new Ed25519(generateKey()));
+const signatures = new ProtobufSignatureScheme(new Ed25519(generateKey()));
 const fuzzer = new PacketFuzzer(SEED, NAMES, fromHex((opened[0] as { file: string }).file) as Uint8Array, signatures);
 const [strangers, insiders] = [await openSenders(STRANGERS, true), await openSenders(INSIDERS, false)];
 

@@ -11,6 +11,6 @@ export const VERSION: string = typeof PEERSTER_VERSION === 'string' ? PEERSTER_V
 export const COMMIT = typeof PEERSTER_COMMIT === 'string' ? PEERSTER_COMMIT : undefined;
 
 /** Formats a version and commit for `peerster --version` and for reports. */
-export function versionInWords(version: string, commit: string | undefined): string {
+export function formatVersion(version: string, commit: string | undefined): string {
   return commit === undefined ? version : `${version} (commit ${commit})`;
 }

@@ -1,9 +1,9 @@
 import type { BUILT_IN_STRATEGIES } from '../core/dissemination/built-in-strategies.js';
 import type { StrategyFactory } from '../core/dissemination/strategy.js';
-import type { OwnFile } from '../core/files/catalog.js';
+import type { LocalFile } from '../core/files/catalog.js';
 import { formatAddress } from '../core/protocol/address.js';
 import type { EventKind, Match, NodeEvent } from '../core/protocol/events.js';
-import type { Entry, EntryKind, Log } from '../core/rumors/log.js';
+import type { LogEntry, LogEntryKind, MessageLog } from '../core/rumors/log.js';
 import { awaitVector, ChangeNotifier } from '../node/control/change-notifier.js';
 import { cancelDownload, followDownload, followSearch, type TransferProgress } from '../node/control/follow-files.js';
 import type { NodeControl } from '../node/control/node-control.js';
@@ -188,7 +188,11 @@ export class EmbeddedNode implements AsyncDisposable {
   }
 
   /** It holds nothing but its position, so a slow reader lags; one that lags behind what the log keeps gets RESUME_TOKEN_EXPIRED. */
-  private async *follow(log: Log, start: number, signal: AbortSignal | undefined): AsyncGenerator<Message, void> {
+  private async *follow(
+    log: MessageLog,
+    start: number,
+    signal: AbortSignal | undefined,
+  ): AsyncGenerator<Message, void> {
     const waiter = this.notifier.register(signal);
     try {
       for (let position = start; signal?.aborted !== true; ) {
@@ -201,7 +205,7 @@ export class EmbeddedNode implements AsyncDisposable {
     }
   }
 
-  private messageAt(log: Log, position: number): Message {
+  private messageAt(log: MessageLog, position: number): Message {
     return messageOf(log.at(position), position, (at) => this.udp.wallTime(at));
   }
 
@@ -291,7 +295,7 @@ export class NodeFiles {
 
   /** What it has, in order of appearance: what it shares, what is and was downloaded. */
   list(): readonly FileSummary[] {
-    return this.control.query(({ files }) => [...files.own].map(summaryOf));
+    return this.control.query(({ files }) => [...files.localFiles].map(summaryOf));
   }
 
   /**
@@ -318,12 +322,12 @@ export class NodeFiles {
   ): AsyncGenerator<TransferProgress, FileSummary> {
     const sources = typeof from === 'string' ? [from] : from;
     const download = this.control.command(({ files, routes }) =>
-      files.download(metahash, as, routes.destinationsCalled(sources)),
+      files.download(metahash, as, routes.resolveDestinations(sources)),
     );
     yield* followDownload(this.control, this.notifier, download, signal);
     signal?.throwIfAborted();
     if (download.error !== undefined) throw download.error;
-    return summaryOf(download.file as OwnFile);
+    return summaryOf(download.file as LocalFile);
   }
 
   /** Ends a download; its chunks are kept. Throws UNKNOWN_FILE where none of this metahash is running. */
@@ -337,7 +341,7 @@ export class NodeFiles {
   }
 }
 
-function summaryOf({ name, metahash, size, chunkCount, storedChunkCount }: OwnFile): FileSummary {
+function summaryOf({ name, metahash, size, chunkCount, storedChunkCount }: LocalFile): FileSummary {
   return { name, metahash, size, chunkCount, storedChunkCount };
 }
 
@@ -349,7 +353,7 @@ async function* singlePiece(data: Uint8Array): AsyncGenerator<Uint8Array> {
 export interface Message {
   /** Its place in the log, from 1. */
   readonly offset: number;
-  readonly kind: EntryKind;
+  readonly kind: LogEntryKind;
   /** Name of the node that published it. */
   readonly origin: string;
   /** From 1; 0 in simple mode and for a private message. */
@@ -363,7 +367,7 @@ export interface Message {
   readonly time: Date;
 }
 
-function messageOf(entry: Entry, position: number, wallTime: (at: number) => number): Message {
+function messageOf(entry: LogEntry, position: number, wallTime: (at: number) => number): Message {
   const { kind, origin, id, text, destination, receivedFrom } = entry;
   const time = new Date(wallTime(entry.at));
   return {

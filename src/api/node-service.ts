@@ -1,6 +1,6 @@
 import type { CallContext } from 'nice-grpc-common';
 import { fingerprint } from '../core/hashing/fingerprint.js';
-import type { Node, Published } from '../core/node.js';
+import type { Node, PositionedEntry } from '../core/node.js';
 import type {
   NodeServiceDefinition,
   SendMessageRequest,
@@ -148,7 +148,7 @@ class MessageSender {
     const { storage } = control;
     await control.ready(signal);
     const { entry, position } = control.command((node) => {
-      const publish = (): Published =>
+      const publish = (): PositionedEntry =>
         destination === '' ? node.publish(text) : node.services.sendPrivate(text, destination);
       return storage === undefined || request === undefined ? publish() : storage.withRequest(request, publish);
     });

@@ -1,4 +1,4 @@
-import type { Log } from '../core/rumors/log.js';
+import type { MessageLog } from '../core/rumors/log.js';
 import { type NodeMessage, type NodeServiceDefinition, WatchRumorsResponse } from '../gen/peerster/v1/node.js';
 import { ChangeNotifier } from '../node/control/change-notifier.js';
 import type { NodeControl, ReadonlyNodeControl } from '../node/control/node-control.js';
@@ -19,7 +19,7 @@ export type NodeMethod<Name extends keyof NodeHandlers, Context = ServiceContext
 
 /** What the methods of one node's service share. */
 export class ServiceContext<Control extends ReadonlyNodeControl = NodeControl> {
-  readonly log: Log;
+  readonly log: MessageLog;
   readonly notifier: ChangeNotifier;
   private readonly cache: CachedResponse[] = [];
   readonly wallTime = (at: number): number => this.control.wallTime(at);

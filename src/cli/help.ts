@@ -1,5 +1,5 @@
 import { suggestSpelling } from '../core/protocol/spelling.js';
-import { COMMIT, VERSION, versionInWords } from '../version.js';
+import { COMMIT, formatVersion, VERSION } from '../version.js';
 import type { Io } from './io.js';
 
 /** Commands and their summaries by help heading. Every invocation loads this module, so keep its imports small. */
@@ -114,7 +114,7 @@ export function tryFastPath(argv: readonly string[], io: Pick<Io, 'out' | 'err'>
     return 0;
   }
   if (name === 'version' || /^--?(v|version)$/.test(name)) {
-    io.out(`${versionInWords(VERSION, COMMIT)}\n`);
+    io.out(`${formatVersion(VERSION, COMMIT)}\n`);
     return 0;
   }
   return undefined;

@@ -1,6 +1,6 @@
 // The program `peerster`: finds the command by its name, loads only that one, and makes every error a line and an exit status.
 import { PeersterError } from '../core/protocol/errors.js';
-import { shownText } from '../core/protocol/names.js';
+import { escapeInvisibleCharacters } from '../core/protocol/names.js';
 import { type CommandName, tryFastPath, unknownCommand } from './help.js';
 import { type Command, ExitError, ExplainedError, type Io, UsageError } from './io.js';
 
@@ -72,5 +72,5 @@ function reportError(name: string, error: unknown, io: Io): number {
 
 /** Errors name what users and the network have named. */
 function toOneLine(message: string): string {
-  return shownText(message.trim().replaceAll('\n', ' '));
+  return escapeInvisibleCharacters(message.trim().replaceAll('\n', ' '));
 }

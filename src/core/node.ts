@@ -19,7 +19,7 @@ import type { Dissemination, Parts } from './dissemination/dissemination.js';
 import { Replication } from './dissemination/replication.js';
 import { SimpleMode } from './dissemination/simple-mode.js';
 import type { FileHost } from './files/file-host.js';
-import type { Files } from './files/files.js';
+import type { FileSharing } from './files/files.js';
 import { RumorReceiver } from './node/rumor-receiver.js';
 import { SaveGate } from './node/save-gate.js';
 import { UnicastServices } from './node/unicast-services.js';
@@ -30,7 +30,7 @@ import type { DropReason, EventKind, NodeEvent } from './protocol/events.js';
 import { LIMITS } from './protocol/limits.js';
 import { memoryLimits } from './protocol/memory-limits.js';
 import {
-  addressCheck,
+  addressValidationStatus,
   Capability,
   type Dialect,
   type Packet,
@@ -39,19 +39,27 @@ import {
   want,
 } from './protocol/packet.js';
 import type { Random } from './protocol/random.js';
-import { checkSettingsOfSimpleMode, type Settings } from './protocol/settings.js';
+import { type Settings, validateSimpleModeSettings } from './protocol/settings.js';
 import { Timers } from './protocol/timers.js';
-import { checkText, validatePacket } from './protocol/validity.js';
-import type { DurableLog, Log, Losses, OpenedLog, Published, RestoredOrigin, RestoredState } from './rumors/log.js';
+import { validateMessageText, validatePacket } from './protocol/validity.js';
+import type {
+  DataLossScope,
+  DurableLog,
+  MessageLog,
+  OpenedLog,
+  PositionedEntry,
+  RestoredOrigin,
+  RestoredState,
+} from './rumors/log.js';
 import type { Origin } from './rumors/origin.js';
-import { Rumors, type Withheld } from './rumors/rumors.js';
+import { RumorStore, type WithheldOrigin } from './rumors/rumors.js';
 import { SequenceRecovery } from './rumors/sequence-recovery.js';
 import { RumorSigner, type SigningOptions } from './rumors/signatures.js';
-import { Vector } from './rumors/vector.js';
-import { RouteRumors, type RoutingTable } from './unicast/routing-table.js';
+import { LocalVersionVector } from './rumors/vector.js';
+import { RouteRumorTimer, type RoutingTable } from './unicast/routing-table.js';
 
 export type { PeerInfo } from './peers/peers.js';
-export type { Published } from './rumors/log.js';
+export type { PositionedEntry } from './rumors/log.js';
 
 /**
  * A gossip node without I/O. The host drives it with packets, commands and the current time.
@@ -78,7 +86,7 @@ export class Node {
   private readonly simpleMode: SimpleMode | undefined;
   private rumorReceiver: RumorReceiver | undefined = undefined;
   private unicastServices: UnicastServices | undefined = undefined;
-  private routeRumors: RouteRumors | undefined = undefined;
+  private routeRumors: RouteRumorTimer | undefined = undefined;
   private readonly strategyFactory: DisseminationFactory;
   private readonly fileHost: NodeOptions['fileHost'];
   private readonly signer: RumorSigner | undefined = undefined;
@@ -90,7 +98,7 @@ export class Node {
     this.parts = new NodeParts(options, this.strategyFactory, this);
     this.simpleMode = simple ? new SimpleMode(this.parts, this.parts.peers, this.log, options.address) : undefined;
     this.fileHost = options.fileHost;
-    if (simple) checkSettingsOfSimpleMode(settings);
+    if (simple) validateSimpleModeSettings(settings);
     if (settings.signatures === 1) this.signer = this.makeSigner(options);
     const mustWait = !simple && this.parts.peers.count > 0;
     this.sequenceRecovery = new SequenceRecovery(
@@ -99,7 +107,7 @@ export class Node {
       {
         mustWait,
         nextOwnId: options.storage?.restored.nextOwnId ?? 1,
-        isDoubtful: options.storage?.restored.isDoubtful ?? false,
+        mayHaveLostData: options.storage?.restored.mayHaveLostData ?? false,
       },
       this,
     );
@@ -122,7 +130,7 @@ export class Node {
   }
 
   /** The log of all messages that this node has accepted, in order. */
-  get log(): Log {
+  get log(): MessageLog {
     return this.parts.rumors.log;
   }
 
@@ -159,7 +167,7 @@ export class Node {
   /**
    * Which origins have messages that the log has lost and that are being requested from peers, or undefined if none.
    */
-  get losses(): Losses | undefined {
+  get losses(): DataLossScope | undefined {
     return this.parts.rumors.losses;
   }
 
@@ -194,9 +202,9 @@ export class Node {
     const reason = validatePacket(packet);
     if (reason !== undefined) return this.drop(reason, from);
     this.parts.peers.hear(from, packet, bytes);
-    this.routeRumors?.onHeard();
+    this.routeRumors?.onPacketReceived();
     if ((packet.kind === 'simple') !== this.simple) return this.drop('wrong-mode', from);
-    if (this.log.durable?.isOverfull === true && this.isNews(packet)) return this.drop('busy', from);
+    if (this.log.durable?.isBacklogFull === true && this.isNews(packet)) return this.drop('busy', from);
     if (packet.kind === 'rumor') return this.receiver.receive(packet, from);
     this.checkSignatures();
     switch (packet.kind) {
@@ -232,7 +240,7 @@ export class Node {
   endTurn(): void {
     this.checkSignatures();
     this.dissemination?.endTurn();
-    this.signer?.endTurn();
+    this.signer?.flush();
   }
 
   /**
@@ -241,9 +249,9 @@ export class Node {
    * @returns The new log entry and its position.
    * @throws PeersterError with code INVALID_TEXT, TEXT_TOO_LONG or IDS_EXHAUSTED, or DISK_FAILED if the disk is full.
    */
-  publish(text: string): Published {
-    checkText(text);
-    this.log.checkRoom();
+  publish(text: string): PositionedEntry {
+    validateMessageText(text);
+    this.log.checkDiskSpace();
     const { outbox } = this.parts;
     if (outbox.wants('client')) outbox.emit({ kind: 'client', text, destination: undefined });
     if (this.simpleMode !== undefined) return this.entryAt(this.simpleMode.publish(text));
@@ -251,12 +259,12 @@ export class Node {
   }
 
   /** The node's shared files and downloads. Throws UNSUPPORTED if the node has no file storage. */
-  get files(): Files {
+  get files(): FileSharing {
     return this.services.files;
   }
 
   /** The first origin that had to be withheld from a peer (K14) and that peer, or undefined if there is none. */
-  get withheld(): Withheld | undefined {
+  get withheld(): WithheldOrigin | undefined {
     return this.parts.rumors.withheld;
   }
 
@@ -306,7 +314,7 @@ export class Node {
     const isLacking = (origin: Origin): boolean =>
       chains !== undefined &&
       (chains.hasLostKey(origin) || (chains.keyOf(origin.name) !== undefined && !isKeyNoted(origin.name)));
-    return this.parts.rumors.listBeyondLog(isLacking).map(({ name, storedNextId, nextHop }) => ({
+    return this.parts.rumors.listOriginsToPersist(isLacking).map(({ name, storedNextId, nextHop }) => ({
       name,
       nextId: storedNextId,
       nextHop,
@@ -392,13 +400,13 @@ export class Node {
   private makeSigner({ name, signing, storage }: NodeOptions): RumorSigner {
     if (signing === undefined)
       throw new PeersterError('UNSUPPORTED', 'cannot enable signatures: this node has no signing key');
-    if (this.parts.rumors.areSpreadInAnyOrder)
+    if (this.parts.rumors.spreadsOutOfOrder)
       throw invalidSetting(
         'signatures=1 requires in-order delivery, but the dissemination strategy accepts rumors in any order',
       );
     const signer = new RumorSigner(name, this.parts.random, this.parts.rumors, signing(name));
     for (const origin of storage?.restored.origins ?? [])
-      signer.chains.restore(origin, this.parts.rumors.find(origin.name)?.lastText);
+      signer.chains.restore(origin, this.parts.rumors.find(origin.name)?.lastMessage);
     return signer;
   }
 
@@ -424,7 +432,7 @@ export class Node {
   }
 
   private startRouteRumors(period: number): void {
-    this.routeRumors = new RouteRumors(this.parts, period, this);
+    this.routeRumors = new RouteRumorTimer(this.parts, period, this);
     this.issueRoute();
   }
 
@@ -471,13 +479,13 @@ export class Node {
     if (status.challenge !== undefined && vector.capabilities !== 0) outbox.send(this.answerTo(status), from);
     const question =
       peers.isStranger(from) && peers.can(from, Capability.bundles) ? peers.challengeFor(from) : undefined;
-    if (question !== undefined) outbox.send(addressCheck(question, undefined, vector.capabilities), from);
+    if (question !== undefined) outbox.send(addressValidationStatus(question, undefined, vector.capabilities), from);
   }
 
   private answerTo({ challenge, want: asked, scope }: Status): Status {
     const held =
       scope.kind === 'listed' ? asked.map(({ identifier }) => want(identifier, this.nextId(identifier))) : [];
-    return { ...addressCheck(undefined, challenge, this.parts.vector.capabilities), want: held };
+    return { ...addressValidationStatus(undefined, challenge, this.parts.vector.capabilities), want: held };
   }
 
   /** Reports that this node and the peer are in sync because neither has any rumors. */
@@ -487,7 +495,7 @@ export class Node {
     if (outbox.wants('in-sync')) outbox.emit({ kind: 'in-sync', with: peer });
   }
 
-  private entryAt(position: number): Published {
+  private entryAt(position: number): PositionedEntry {
     return { entry: this.log.at(position), position };
   }
 
@@ -538,8 +546,8 @@ class NodeParts extends Timers implements Context, Parts, GuardedOutbox {
   readonly random: Random;
   readonly settings: Settings;
   readonly peers: Peers;
-  readonly rumors: Rumors;
-  readonly vector: Vector;
+  readonly rumors: RumorStore;
+  readonly vector: LocalVersionVector;
   readonly capabilitiesOf: Parts['capabilitiesOf'];
   readonly connections: Connections | undefined;
   private readonly host: Outbox;
@@ -562,9 +570,9 @@ class NodeParts extends Timers implements Context, Parts, GuardedOutbox {
     this.capabilitiesOf = options.capabilitiesOf;
     this.connections = options.connections;
     this.peers = new Peers(this, options.settings, options.isSelf, options.peers, listener, options.capabilitiesOf);
-    this.rumors = new Rumors(this, this.peers, memoryLimits(options.memory), takesAnyOrder);
+    this.rumors = new RumorStore(this, this.peers, memoryLimits(options.memory), takesAnyOrder);
     const { extensions, signatures } = options.settings;
-    this.vector = new Vector(
+    this.vector = new LocalVersionVector(
       this.rumors,
       extensions === 0 ? 0 : Capability.bundles | capabilities | (signatures * Capability.signatures),
     );

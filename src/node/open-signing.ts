@@ -2,11 +2,11 @@
 import { createPrivateKey, type KeyObject } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { areEqual, fromHex, toHex } from '../core/hashing/hash.js';
+import { bytesEqual, fromHex, toHex } from '../core/hashing/hash.js';
 import { invalidRequest, PeersterError } from '../core/protocol/errors.js';
-import { checkName } from '../core/protocol/node-name.js';
+import { validateName } from '../core/protocol/node-name.js';
 import type { SigningOptions } from '../core/rumors/signatures.js';
-import { RumorSignatures } from '../wire/rumor-signatures.js';
+import { ProtobufSignatureScheme } from '../wire/rumor-signatures.js';
 import { Ed25519, generateKey, publicKeyOf } from './ed25519.js';
 import { fileVersion } from './storage/blobs/stored-file.js';
 import { createFile } from './storage/partial-files.js';
@@ -41,7 +41,7 @@ export function openSigning(name: string, files: SigningFiles, history: SigningH
   if (keys !== undefined) checkOwnKey(name, host.key, keys, files.trustedKeys as string);
   const isHistoryWhole = isNewKey || (history?.signingKey !== undefined && !history.isNewIncarnation);
   const isLostWithKey = files.key === undefined; // the log lies beside the key, or neither is kept
-  return { signatures: new RumorSignatures(host), keys, isHistoryKnown: isHistoryWhole && isLostWithKey };
+  return { signatures: new ProtobufSignatureScheme(host), keys, isHistoryKnown: isHistoryWhole && isLostWithKey };
 }
 
 /** Others drop in silence what a name signs with another key than before. No new one is made in place of one that is missing. */
@@ -56,7 +56,7 @@ function checkSameKey(name: string, path: string, signingKey: string): void {
 /** Nobody would take the rumors of a node that the list does not know. */
 function checkOwnKey(name: string, key: Uint8Array, keys: KeyList, path: string): void {
   const listed = keys.get(name);
-  if (listed !== undefined && areEqual(listed, key)) return;
+  if (listed !== undefined && bytesEqual(listed, key)) return;
   const what =
     listed === undefined
       ? `has no key for "${name}"`
@@ -148,7 +148,7 @@ export function parseKeyList(text: string, path: string): KeyList {
       throw invalidRequest(`${where}: expected a public key (64 hex digits), a space and a node name`);
     if (keys.has(name))
       throw invalidRequest(`${where}: duplicate key for "${name}"; each node must have exactly one key`);
-    keys.set(checkName(name), key);
+    keys.set(validateName(name), key);
   }
   return keys;
 }

@@ -12,7 +12,7 @@
 // A rumor with unknown fields keeps its original encoding and is forwarded unchanged. All calls share one reader and
 // one scratch buffer, which is safe because the codec is synchronous.
 
-import { areEqual } from '../core/hashing/hash.js';
+import { bytesEqual } from '../core/hashing/hash.js';
 import type { DropReason } from '../core/protocol/events.js';
 import { LIMITS } from '../core/protocol/limits.js';
 import {
@@ -26,13 +26,13 @@ import {
   treeStatus,
 } from '../core/protocol/packet.js';
 import {
-  DATA_REPLY,
-  DATA_REQUEST,
-  PRIVATE,
-  SEARCH_REPLY,
-  SEARCH_REQUEST,
-  SIMPLE,
-  STRATEGY_MESSAGE,
+  DATA_REPLY_FORMAT,
+  DATA_REQUEST_FORMAT,
+  PRIVATE_MESSAGE_FORMATS,
+  SEARCH_REPLY_FORMAT,
+  SEARCH_REQUEST_FORMAT,
+  SIMPLE_MESSAGE_FORMAT,
+  STRATEGY_MESSAGE_FORMAT,
 } from './message-format.js';
 import {
   bytesFieldSize,
@@ -45,10 +45,10 @@ import {
   writeTextField,
   writeUintField,
 } from './protobuf.js';
-import { readStatus, sizeOfList, writeStatus } from './status-message.js';
+import { plainStatusSize, readStatus, writeStatus } from './status-message.js';
 
 /** The GossipPacket field number of each packet kind (proto/peerster/v1/gossip.proto). */
-export const FIELD_OF = {
+export const PACKET_FIELD_NUMBERS = {
   simple: 1,
   rumor: 2,
   status: 3,
@@ -68,9 +68,9 @@ const GREETED_TAG = 0xaa;
 /** Bit mask of the known GossipPacket fields. Bit n is set if field n exists. */
 const FIELDS =
   0b1_1111_1110 |
-  (1 << FIELD_OF.bundle) |
-  (1 << FIELD_OF.tree) |
-  (1 << FIELD_OF.strategyMessage) |
+  (1 << PACKET_FIELD_NUMBERS.bundle) |
+  (1 << PACKET_FIELD_NUMBERS.tree) |
+  (1 << PACKET_FIELD_NUMBERS.strategyMessage) |
   (1 << (GREETED_TAG >>> 3));
 
 const reader = new ProtobufReader();
@@ -79,9 +79,9 @@ const reader = new ProtobufReader();
  * Size of the buffers that small datagrams share, in bytes. The size is modest because one retained datagram keeps its
  * whole slab alive.
  */
-const SLAB = 16_384;
-const SMALL = SLAB / 8;
-let slab = new Uint8Array(SLAB);
+const SLAB_BYTES = 16_384;
+const MAX_SLAB_DATAGRAM_BYTES = SLAB_BYTES / 8;
+let slab = new Uint8Array(SLAB_BYTES);
 let slabUsed = 0;
 
 /**
@@ -98,15 +98,15 @@ export function decode(bytes: Uint8Array, dialect: Dialect): Packet | Bundle | D
   reader.open(bytes, 0, bytes.length);
   let field = 0;
   let messages = 0;
-  let at = 0;
+  let offset = 0;
   let end = 0;
   let greeted: Uint8Array | undefined;
-  while (reader.at < reader.end) {
+  while (reader.offset < reader.end) {
     const tag = reader.tag();
     if (tag === GREETED_TAG) greeted = reader.view();
     else if ((tag & 7) === WireType.bytes && isMessageField(tag >>> 3)) {
       const outer = reader.enter();
-      at = reader.at;
+      offset = reader.offset;
       end = reader.end;
       field = tag >>> 3;
       messages++;
@@ -115,12 +115,12 @@ export function decode(bytes: Uint8Array, dialect: Dialect): Packet | Bundle | D
   }
   if (reader.malformed) return 'malformed';
   if (messages !== 1) return messages === 0 && bytes.length > 0 ? 'unknown-kind' : 'bad-message-count';
-  reader.open(bytes, at, end);
+  reader.open(bytes, offset, end);
   const packet = readMessage(field, dialect);
   if (reader.malformed || greeted === undefined || typeof packet === 'string' || packet.kind !== 'status')
     return reader.malformed ? 'malformed' : packet;
   reader.open(greeted, 0, greeted.length);
-  const { strategy, content } = STRATEGY_MESSAGE.read(reader);
+  const { strategy, content } = STRATEGY_MESSAGE_FORMAT.read(reader);
   return reader.malformed ? 'malformed' : strategyMessage(strategy, content, packet);
 }
 
@@ -131,7 +131,7 @@ export function hasOnlyMessage(bytes: Uint8Array): boolean {
   reader.open(bytes, 0, bytes.length);
   if ((reader.tag() & 7) !== WireType.bytes) return false;
   reader.leave(reader.enter());
-  return reader.exact && reader.at === bytes.length;
+  return reader.exact && reader.offset === bytes.length;
 }
 
 function isMessageField(field: number): boolean {
@@ -140,28 +140,28 @@ function isMessageField(field: number): boolean {
 
 function readMessage(field: number, dialect: Dialect): Packet | Bundle | DropReason {
   switch (field) {
-    case FIELD_OF.rumor:
+    case PACKET_FIELD_NUMBERS.rumor:
       return readRumor(reader);
-    case FIELD_OF.status:
+    case PACKET_FIELD_NUMBERS.status:
       return readStatus(reader);
-    case FIELD_OF.bundle:
+    case PACKET_FIELD_NUMBERS.bundle:
       return readBundle(reader);
-    case FIELD_OF.tree:
+    case PACKET_FIELD_NUMBERS.tree:
       return readTreeStatus(reader);
-    case FIELD_OF.strategyMessage:
-      return STRATEGY_MESSAGE.read(reader);
-    case FIELD_OF.simple:
-      return SIMPLE.read(reader);
-    case FIELD_OF.private:
-      return PRIVATE[dialect].read(reader);
-    case FIELD_OF.dataRequest:
-      return DATA_REQUEST.read(reader);
-    case FIELD_OF.dataReply:
-      return DATA_REPLY.read(reader);
-    case FIELD_OF.searchRequest:
-      return SEARCH_REQUEST.read(reader);
+    case PACKET_FIELD_NUMBERS.strategyMessage:
+      return STRATEGY_MESSAGE_FORMAT.read(reader);
+    case PACKET_FIELD_NUMBERS.simple:
+      return SIMPLE_MESSAGE_FORMAT.read(reader);
+    case PACKET_FIELD_NUMBERS.private:
+      return PRIVATE_MESSAGE_FORMATS[dialect].read(reader);
+    case PACKET_FIELD_NUMBERS.dataRequest:
+      return DATA_REQUEST_FORMAT.read(reader);
+    case PACKET_FIELD_NUMBERS.dataReply:
+      return DATA_REPLY_FORMAT.read(reader);
+    case PACKET_FIELD_NUMBERS.searchRequest:
+      return SEARCH_REQUEST_FORMAT.read(reader);
     default:
-      return SEARCH_REPLY.read(reader);
+      return SEARCH_REPLY_FORMAT.read(reader);
   }
 }
 
@@ -174,56 +174,56 @@ const scratch = new Uint8Array(8 * LIMITS.datagramBytes);
 /** Returns the size of the encoded packet, in bytes. */
 export function encodedSize(packet: Packet | Bundle): number {
   if (packet.kind === 'rumor') return rumorSizeInBundle(packet);
-  const size = packet.kind === 'status' ? sizeOfList(packet) : undefined;
+  const size = packet.kind === 'status' ? plainStatusSize(packet) : undefined;
   return size === undefined ? writePacket(packet, 'course', 0) : bytesFieldSize(size);
 }
 
 /** Encodes a packet into `scratch` at `offset` and returns the end offset. */
-function writePacket(packet: Packet | Bundle, dialect: Dialect, at: number): number {
+function writePacket(packet: Packet | Bundle, dialect: Dialect, offset: number): number {
   const greeting = packet.kind === 'strategyMessage' ? packet.greeting : undefined;
-  const start = greeting === undefined ? at : writePacket(greeting, dialect, at);
+  const start = greeting === undefined ? offset : writePacket(greeting, dialect, offset);
   const body = openField(
     scratch,
     start,
-    greeting === undefined ? (FIELD_OF[packet.kind] << 3) | WireType.bytes : GREETED_TAG,
+    greeting === undefined ? (PACKET_FIELD_NUMBERS[packet.kind] << 3) | WireType.bytes : GREETED_TAG,
   );
   return closeField(scratch, body, writeBody(packet, dialect, scratch, body));
 }
 
-function writeBody(packet: Packet | Bundle, dialect: Dialect, target: Uint8Array, at: number): number {
+function writeBody(packet: Packet | Bundle, dialect: Dialect, target: Uint8Array, offset: number): number {
   switch (packet.kind) {
     case 'rumor':
-      return writeRumor(packet, target, at);
+      return writeRumor(packet, target, offset);
     case 'status':
-      return writeStatus(packet, target, at);
+      return writeStatus(packet, target, offset);
     case 'bundle':
-      return writeBundle(packet, target, at);
+      return writeBundle(packet, target, offset);
     case 'tree':
-      return writeTreeStatus(packet, target, at);
+      return writeTreeStatus(packet, target, offset);
     case 'strategyMessage':
-      return STRATEGY_MESSAGE.write(packet, target, at);
+      return STRATEGY_MESSAGE_FORMAT.write(packet, target, offset);
     case 'simple':
-      return SIMPLE.write(packet, target, at);
+      return SIMPLE_MESSAGE_FORMAT.write(packet, target, offset);
     case 'private':
-      return PRIVATE[dialect].write(packet, target, at);
+      return PRIVATE_MESSAGE_FORMATS[dialect].write(packet, target, offset);
     case 'dataRequest':
-      return DATA_REQUEST.write(packet, target, at);
+      return DATA_REQUEST_FORMAT.write(packet, target, offset);
     case 'dataReply':
-      return DATA_REPLY.write(packet, target, at);
+      return DATA_REPLY_FORMAT.write(packet, target, offset);
     case 'searchRequest':
-      return SEARCH_REQUEST.write(packet, target, at);
+      return SEARCH_REQUEST_FORMAT.write(packet, target, offset);
     case 'searchReply':
     default:
-      return SEARCH_REPLY.write(packet, target, at);
+      return SEARCH_REPLY_FORMAT.write(packet, target, offset);
   }
 }
 
 /** Encodes a packet as a datagram. The returned bytes are never overwritten, so the caller may retain them. */
 export function encode(packet: Packet | Bundle, dialect: Dialect): Uint8Array {
   const size = writePacket(packet, dialect, 0);
-  if (size > SMALL) return scratch.slice(0, size);
+  if (size > MAX_SLAB_DATAGRAM_BYTES) return scratch.slice(0, size);
   const bytes = allocateFromSlab(size);
-  for (let at = 0; at < size; at++) bytes[at] = scratch[at] as number;
+  for (let offset = 0; offset < size; offset++) bytes[offset] = scratch[offset] as number;
   return bytes;
 }
 
@@ -233,7 +233,7 @@ export function encode(packet: Packet | Bundle, dialect: Dialect): Uint8Array {
  */
 function allocateFromSlab(size: number): Uint8Array {
   if (size > slab.length - slabUsed) {
-    slab = new Uint8Array(SLAB);
+    slab = new Uint8Array(SLAB_BYTES);
     slabUsed = 0;
   }
   slabUsed += size;
@@ -256,33 +256,33 @@ export const SIGNATURE_TAGS = {
   signature: 0xaa,
 } as const;
 /** The three tags of a canonically encoded rumor, in order, packed into one number. */
-const ORDER = 0x0a101a;
+const CANONICAL_TAG_ORDER = 0x0a101a;
 
 /**
  * Reads a RumorMessage. The original bytes are kept if re-encoding would change them, so that the rumor can be
  * forwarded unchanged.
  */
 function readRumor(reader: ProtobufReader): Rumor {
-  const start = reader.at;
+  const start = reader.offset;
   reader.exact = true;
   let origin = '';
   let id = 0;
   let text = '';
   let order = 0;
-  while (reader.at < reader.end) {
+  while (reader.offset < reader.end) {
     const tag = reader.tag();
     order = (order << 8) | tag;
     if (tag === RUMOR_ORIGIN) origin = reader.name();
     else if (tag === RUMOR_ID) id = reader.uint32();
     else if (tag === RUMOR_TEXT) text = reader.text();
-    else passSignatureField(reader, tag);
+    else skipSignatureField(reader, tag);
   }
-  if (reader.malformed || (reader.exact && order === ORDER)) return rumor(origin, id, text);
+  if (reader.malformed || (reader.exact && order === CANONICAL_TAG_ORDER)) return rumor(origin, id, text);
   return withRawBytes(rumor(origin, id, text), reader.bytes.subarray(start, reader.end));
 }
 
 /** Validates and skips a signature field or an unknown field. The field is preserved in `Rumor.raw`. */
-function passSignatureField(reader: ProtobufReader, tag: number): void {
+function skipSignatureField(reader: ProtobufReader, tag: number): void {
   const { runId, previousId, previousHash, key, nextHash, signature } = SIGNATURE_TAGS;
   reader.exact = false;
   if (tag === runId || tag === previousId) reader.uint32();
@@ -298,7 +298,7 @@ function isWrittenAs(read: Rumor, received: Uint8Array): boolean {
   if (size !== received.length) return false;
   const written = new Uint8Array(size);
   writeRumor(read, written, 0);
-  return areEqual(written, received);
+  return bytesEqual(written, received);
 }
 
 export function rumorSize(message: Rumor): number {
@@ -306,12 +306,12 @@ export function rumorSize(message: Rumor): number {
   return textFieldSize(message.origin) + uintFieldSize(message.id) + textFieldSize(message.text);
 }
 
-export function writeRumor(message: Rumor, target: Uint8Array, at: number): number {
+export function writeRumor(message: Rumor, target: Uint8Array, offset: number): number {
   if (message.raw !== undefined) {
-    target.set(message.raw, at);
-    return at + message.raw.length;
+    target.set(message.raw, offset);
+    return offset + message.raw.length;
   }
-  let end = writeTextField(target, at, RUMOR_ORIGIN, message.origin);
+  let end = writeTextField(target, offset, RUMOR_ORIGIN, message.origin);
   end = writeUintField(target, end, RUMOR_ID, message.id);
   return writeTextField(target, end, RUMOR_TEXT, message.text);
 }
@@ -338,7 +338,7 @@ const BUNDLE_KNOWN = 0b110;
 function readBundle(reader: ProtobufReader): Bundle {
   const rumors: Rumor[] = [];
   let tree: TreeStatus | undefined;
-  while (reader.at < reader.end) {
+  while (reader.offset < reader.end) {
     const tag = reader.tag();
     if (tag === BUNDLE_RUMORS) {
       const outer = reader.enter();
@@ -358,8 +358,8 @@ export function rumorSizeInBundle(rumor: Rumor): number {
   return bytesFieldSize(rumorSize(rumor));
 }
 
-function writeBundle({ rumors, tree }: Bundle, target: Uint8Array, at: number): number {
-  let end = at;
+function writeBundle({ rumors, tree }: Bundle, target: Uint8Array, offset: number): number {
+  let end = offset;
   for (let i = 0; i < rumors.length; i++) {
     const body = openField(target, end, BUNDLE_RUMORS);
     end = closeField(target, body, writeRumor(rumors[i] as Rumor, target, body));
@@ -394,7 +394,7 @@ const ENTRY_KNOWN = 0b11_1110;
 
 function readTreeStatus(reader: ProtobufReader): TreeStatus {
   const entries: TreeEntry[] = [];
-  while (reader.at < reader.end) {
+  while (reader.offset < reader.end) {
     const tag = reader.tag();
     if (tag === TREE_ENTRIES) entries.push(readEntry(reader));
     else reader.skip(tag, TREE_KNOWN);
@@ -409,7 +409,7 @@ function readEntry(reader: ProtobufReader): TreeEntry {
   let age = 0;
   let isWanted = false;
   let hops = 0;
-  while (reader.at < reader.end) {
+  while (reader.offset < reader.end) {
     const tag = reader.tag();
     if (tag === ENTRY_ORIGIN) origin = reader.name();
     else if (tag === ENTRY_NEXT_ID) nextId = reader.uint32();
@@ -422,8 +422,8 @@ function readEntry(reader: ProtobufReader): TreeEntry {
   return { origin, nextId, age, isWanted, hops };
 }
 
-function writeTreeStatus({ entries }: TreeStatus, target: Uint8Array, at: number): number {
-  let end = at;
+function writeTreeStatus({ entries }: TreeStatus, target: Uint8Array, offset: number): number {
+  let end = offset;
   for (const entry of entries) {
     const body = openField(target, end, TREE_ENTRIES);
     end = closeField(target, body, writeEntry(entry, target, body));
@@ -431,8 +431,8 @@ function writeTreeStatus({ entries }: TreeStatus, target: Uint8Array, at: number
   return end;
 }
 
-function writeEntry({ origin, nextId, age, isWanted, hops }: TreeEntry, target: Uint8Array, at: number): number {
-  let end = writeTextField(target, at, ENTRY_ORIGIN, origin);
+function writeEntry({ origin, nextId, age, isWanted, hops }: TreeEntry, target: Uint8Array, offset: number): number {
+  let end = writeTextField(target, offset, ENTRY_ORIGIN, origin);
   end = writeUintField(target, end, ENTRY_NEXT_ID, nextId);
   end = writeUintField(target, end, AGE, age);
   if (isWanted) end = writeUintField(target, end, IS_WANTED, 1);

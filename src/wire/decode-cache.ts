@@ -1,7 +1,7 @@
 // A direct-mapped cache of decoded datagrams for the emulator, in which many nodes receive identical datagrams. Packets
 // are immutable, so all nodes can share one object per rumor or Status.
 
-import { areEqual } from '../core/hashing/hash.js';
+import { bytesEqual } from '../core/hashing/hash.js';
 import type { DropReason } from '../core/protocol/events.js';
 import type { Dialect, Packet } from '../core/protocol/packet.js';
 import { type Bundle, decode } from './codec.js';
@@ -30,7 +30,7 @@ export class DecodeCache {
     if (bytes.length > MAX_BYTES) return decode(bytes, dialect);
     const slot = slotOf(bytes);
     const known = this.slots[slot];
-    if (known !== undefined && areEqual(known.bytes, bytes)) return known.packet;
+    if (known !== undefined && bytesEqual(known.bytes, bytes)) return known.packet;
     const packet = decode(bytes, dialect);
     // Other packet kinds are not cached because they depend on the dialect or rarely repeat.
     if (typeof packet !== 'string' && (packet.kind === 'rumor' || packet.kind === 'status'))
@@ -43,6 +43,7 @@ function slotOf(bytes: Uint8Array): number {
   const { length } = bytes;
   const step = length <= SAMPLES ? 1 : Math.floor(length / SAMPLES);
   let hash = length;
-  for (let at = length - 1; at >= 0; at -= step) hash = Math.imul(hash ^ (bytes[at] as number), 0x01000193);
+  for (let offset = length - 1; offset >= 0; offset -= step)
+    hash = Math.imul(hash ^ (bytes[offset] as number), 0x01000193);
   return (hash ^ (hash >>> 15)) & (SLOTS - 1);
 }

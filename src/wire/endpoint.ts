@@ -18,7 +18,7 @@ import {
   rumorSizeInBundle,
   unbundle,
 } from './codec.js';
-import { countedKind, type PacketCounters } from './packet-counters.js';
+import { counterLabelOf, type PacketCounters } from './packet-counters.js';
 
 /** Wraps a `Node` with the codec, a send queue and packet counters, so that the host deals only with datagrams. */
 export class Endpoint implements Outbox {
@@ -38,14 +38,14 @@ export class Endpoint implements Outbox {
     if (this.options.isSelf(from)) return this.drop('own-address', from, bytes.length);
     const packet = decode(bytes, this.node.peerDialect(from));
     if (typeof packet === 'string') return this.drop(packet, from, bytes.length);
-    this.options.counters.countIn(countedKind(packet), bytes.length);
-    if (packet.kind === 'rumor') this.sendQueue.noteReceived(packet, bytes);
+    this.options.counters.countIn(counterLabelOf(packet), bytes.length);
+    if (packet.kind === 'rumor') this.sendQueue.cacheReceived(packet, bytes);
     this.node.at(now);
     receiveDatagram(this.node, packet, from, bytes.length);
   }
 
   /** Advances the node to `now`, runs `command` and returns its result. */
-  act<T>(now: number, command: (node: Node) => T): T {
+  execute<T>(now: number, command: (node: Node) => T): T {
     return command(this.node.at(now));
   }
 
@@ -92,7 +92,7 @@ export class Endpoint implements Outbox {
  */
 export function receiveDatagram(node: Node, datagram: Packet | Bundle, from: Peer, bytes: number): void {
   if (datagram.kind !== 'bundle' && datagram.kind !== 'strategyMessage') return node.receive(datagram, from, bytes);
-  for (const [at, packet] of unbundle(datagram).entries()) node.receive(packet, from, at === 0 ? bytes : 0);
+  for (const [index, packet] of unbundle(datagram).entries()) node.receive(packet, from, index === 0 ? bytes : 0);
 }
 
 /** The services that an `Endpoint` requires from its host. */
@@ -121,7 +121,7 @@ interface DatagramSender {
  * Collects the outgoing packets of one event-loop iteration. On flush, packets that cannot be bundled are sent first,
  * in their original order, followed by the bundles for each peer.
  */
-export class TurnQueue {
+export class BundlingQueue {
   /**
    * The queued packets, of which the first `count` are valid. Truncating the array would cost more than refilling it.
    */
@@ -139,18 +139,19 @@ export class TurnQueue {
     this.count = 0;
     if (count === 1) return send(packets[0] as Packet, peers[0] as Peer);
     let left = 0;
-    for (let at = 0; at < count; at++) {
-      const packet = packets[at] as Packet;
-      const to = peers[at] as Peer;
-      const mayShare = packet.kind === 'tree' || (packet.kind === 'rumor' && node.peerCan(to, Capability.bundles));
-      if (!mayShare) send(packet, to);
+    for (let index = 0; index < count; index++) {
+      const packet = packets[index] as Packet;
+      const to = peers[index] as Peer;
+      const canBundle = packet.kind === 'tree' || (packet.kind === 'rumor' && node.peerCan(to, Capability.bundles));
+      if (!canBundle) send(packet, to);
       else {
         packets[left] = packet;
         peers[left++] = to;
       }
     }
-    if (areApart(peers, left)) for (let at = 0; at < left; at++) send(packets[at] as Packet, peers[at] as Peer);
-    else sendTogether(packets.slice(0, left) as (Rumor | TreeStatus)[], peers, node.settings.maxBundleBytes, send);
+    if (areDistinct(peers, left))
+      for (let index = 0; index < left; index++) send(packets[index] as Packet, peers[index] as Peer);
+    else sendBundled(packets.slice(0, left) as (Rumor | TreeStatus)[], peers, node.settings.maxBundleBytes, send);
   }
 }
 
@@ -158,17 +159,17 @@ export class TurnQueue {
  * Returns whether the first `count` peers are all different, so that nothing can be bundled. The check is quadratic, so
  * it returns false for long lists.
  */
-function areApart(peers: readonly Peer[], count: number): boolean {
-  if (count > FEW_PACKETS) return false;
-  for (let at = 1; at < count; at++) if (peers.lastIndexOf(peers[at] as Peer, at - 1) >= 0) return false;
+function areDistinct(peers: readonly Peer[], count: number): boolean {
+  if (count > MAX_DISTINCT_CHECK_PEERS) return false;
+  for (let index = 1; index < count; index++) if (peers.lastIndexOf(peers[index] as Peer, index - 1) >= 0) return false;
   return true;
 }
 
-const FEW_PACKETS = 8;
+const MAX_DISTINCT_CHECK_PEERS = 8;
 
 /** Queues outgoing packets in a `BundlingQueue`, then encodes, counts and sends them. */
 export class SendQueue {
-  private readonly queue = new TurnQueue();
+  private readonly queue = new BundlingQueue();
   /**
    * The most recently encoded packet or received rumor. Caching its bytes avoids encoding a packet once per recipient.
    * Status packets have a separate cache entry.
@@ -196,7 +197,7 @@ export class SendQueue {
    * Caches a received rumor's datagram, so that the rumor can be forwarded without re-encoding. Datagrams with extra
    * fields are not cached, because those fields must not be forwarded.
    */
-  noteReceived(rumor: Rumor, datagram: Uint8Array): void {
+  cacheReceived(rumor: Rumor, datagram: Uint8Array): void {
     if (!hasOnlyMessage(datagram)) return;
     this.lastPacket = rumor;
     this.lastPacketBytes = datagram;
@@ -208,7 +209,7 @@ export class SendQueue {
   }
 
   private send(packet: Packet | Bundle, bytes: Uint8Array, to: Peer): void {
-    this.counters.countOut(countedKind(packet), bytes.length);
+    this.counters.countOut(counterLabelOf(packet), bytes.length);
     this.host.send(bytes, to);
   }
 
@@ -232,25 +233,25 @@ export function isDataPacket({ kind }: Packet): boolean {
 }
 
 /** The queued packets for one peer that may be combined into bundles. */
-export interface Batch {
+export interface PeerBatch {
   readonly rumors: Rumor[];
   /** The tree packets. Only the first of them may be bundled with rumors. */
   readonly trees: TreeStatus[];
 }
 
 /** Groups packets by peer and sends each group in as few datagrams as `maxBytes` allows. */
-function sendTogether(
+function sendBundled(
   packets: readonly (Rumor | TreeStatus)[],
   peers: readonly Peer[],
-  most: number,
+  maxBytes: number,
   send: (datagram: Packet | Bundle, to: Peer) => void,
 ): void {
-  const batches = new Map<Peer, Batch>();
-  for (const [at, packet] of packets.entries()) addToBatch(batches, packet, peers[at] as Peer);
-  for (const [to, batch] of batches) sendBatch(batch, most, (datagram) => send(datagram, to));
+  const batches = new Map<Peer, PeerBatch>();
+  for (const [index, packet] of packets.entries()) addToBatch(batches, packet, peers[index] as Peer);
+  for (const [to, batch] of batches) sendBatch(batch, maxBytes, (datagram) => send(datagram, to));
 }
 
-function addToBatch(batches: Map<Peer, Batch>, packet: Rumor | TreeStatus, to: Peer): void {
+function addToBatch(batches: Map<Peer, PeerBatch>, packet: Rumor | TreeStatus, to: Peer): void {
   let batch = batches.get(to);
   if (batch === undefined) batches.set(to, (batch = { rumors: [], trees: [] }));
   if (packet.kind === 'tree') batch.trees.push(packet);
@@ -261,28 +262,32 @@ function addToBatch(batches: Map<Peer, Batch>, packet: Rumor | TreeStatus, to: P
  * Splits a batch into datagrams of up to about `maxBytes` bytes. A datagram with a single packet is not wrapped in a
  * bundle.
  */
-export function sendBatch({ rumors, trees }: Batch, most: number, send: (datagram: Packet | Bundle) => void): void {
+export function sendBatch(
+  { rumors, trees }: PeerBatch,
+  maxBytes: number,
+  send: (datagram: Packet | Bundle) => void,
+): void {
   // In the common case of a single packet, no sizes need to be computed.
   if (rumors.length + trees.length === 1) return send((rumors[0] ?? trees[0]) as Packet);
   let from = 0;
   let bytes = 0;
-  for (let at = 0; at < rumors.length; at++) {
-    const size = rumorSizeInBundle(rumors[at] as Rumor);
-    if (at > from && bytes + size > most) {
-      send(together(rumors.slice(from, at), undefined));
-      from = at;
+  for (let index = 0; index < rumors.length; index++) {
+    const size = rumorSizeInBundle(rumors[index] as Rumor);
+    if (index > from && bytes + size > maxBytes) {
+      send(bundleIfNeeded(rumors.slice(from, index), undefined));
+      from = index;
       bytes = 0;
     }
     bytes += size;
   }
   const rest = from === 0 ? rumors : rumors.slice(from);
   const [tree, ...more] = trees;
-  const isTreeAlone = tree !== undefined && (rest.length === 0 || bytes + encodedSize(tree) > most);
-  if (rest.length > 0) send(together(rest, isTreeAlone ? undefined : tree));
+  const isTreeAlone = tree !== undefined && (rest.length === 0 || bytes + encodedSize(tree) > maxBytes);
+  if (rest.length > 0) send(bundleIfNeeded(rest, isTreeAlone ? undefined : tree));
   if (isTreeAlone) send(tree);
   more.forEach(send);
 }
 
-function together(rumors: readonly Rumor[], tree: TreeStatus | undefined): Packet | Bundle {
+function bundleIfNeeded(rumors: readonly Rumor[], tree: TreeStatus | undefined): Packet | Bundle {
   return rumors.length === 1 && tree === undefined ? (rumors[0] as Rumor) : bundle(rumors, tree);
 }

@@ -4,7 +4,7 @@ import type { Dialect } from '../core/protocol/packet.js';
 
 /** The type of a field, which is either a scalar type, a list of numbers or the name of a nested message. */
 type FieldKind = 'text' | 'uint32' | 'uint53' | 'bool' | 'bytes' | 'numbers' | MessageName;
-export type MessageName = keyof typeof SCHEMA;
+export type MessageName = keyof typeof GOSSIP_SCHEMA;
 
 export interface KnownField {
   readonly name: string;
@@ -21,7 +21,7 @@ const REQUEST = {
 } as const;
 
 /** The fields of every message in proto/peerster/v1/gossip.proto. A test checks that the names and numbers match. */
-export const SCHEMA = {
+export const GOSSIP_SCHEMA = {
   GossipPacket: {
     1: ['simple', 'SimpleMessage'],
     2: ['rumor', 'RumorMessage'],
@@ -99,14 +99,15 @@ export const SCHEMA = {
 } as const;
 
 /** The fields of a PrivateMessage in the reference dialect, which swaps the text and the destination. */
-const REFERENCE_PRIVATE: Fields = { ...SCHEMA.PrivateMessage, 3: ['destination', 'text'], 4: ['text', 'text'] };
+const REFERENCE_PRIVATE: Fields = { ...GOSSIP_SCHEMA.PrivateMessage, 3: ['destination', 'text'], 4: ['text', 'text'] };
 
 export function findField(message: MessageName, fieldNumber: number, dialect: Dialect): KnownField | undefined {
-  const fields: Fields = message === 'PrivateMessage' && dialect === 'reference' ? REFERENCE_PRIVATE : SCHEMA[message];
+  const fields: Fields =
+    message === 'PrivateMessage' && dialect === 'reference' ? REFERENCE_PRIVATE : GOSSIP_SCHEMA[message];
   const found = Object.hasOwn(fields, fieldNumber) ? fields[fieldNumber] : undefined;
   return found && { name: found[0], kind: found[1] };
 }
 
 export function isMessageName(kind: FieldKind): kind is MessageName {
-  return Object.hasOwn(SCHEMA, kind);
+  return Object.hasOwn(GOSSIP_SCHEMA, kind);
 }

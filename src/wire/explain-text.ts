@@ -3,17 +3,17 @@
 import { type ExplainedField, type Explanation, explain, type FieldValue } from './explain.js';
 import { describeJsonMessage, type JsonPacket, parseJsonPacket } from './json-packets.js';
 
-const SINCE_2021 = 'JSON packet (EPFL course, 2021 and later)';
+const JSON_PACKET_LABEL = 'JSON packet (EPFL course, 2021 and later)';
 
 /** Returns a one-line summary of a datagram. */
 export function describeDatagram(bytes: Uint8Array): string {
   const json = parseJsonPacket(bytes);
-  if (json !== undefined) return `${SINCE_2021}: ${shortened(describeJsonMessage(json.Msg))}`;
+  if (json !== undefined) return `${JSON_PACKET_LABEL}: ${truncate(describeJsonMessage(json.Msg))}`;
   return bytes.length === 0 ? 'empty datagram' : formatDatagramSummary(explain(bytes, 'course'));
 }
 
 /** Maximum number of characters of a string or hex value to show in a summary. */
-const SHOWN = 40;
+const MAX_SUMMARY_CHARS = 40;
 
 /**
  * Formats a datagram on one line, for example `rumor { origin "A", id 1, text "Hello" }`, followed by any drop reason.
@@ -29,15 +29,15 @@ function fieldSummary({ name, number, value }: ExplainedField): string {
 }
 
 function valueSummary(value: FieldValue): string {
-  if ('text' in value) return JSON.stringify(shortened(value.text)) + (value.utf8 ? '' : ' (not UTF-8)');
+  if ('text' in value) return JSON.stringify(truncate(value.text)) + (value.utf8 ? '' : ' (not UTF-8)');
   if ('number' in value) return String(value.number);
   if ('numbers' in value) return `[${value.numbers.join(', ')}]`;
-  if ('hex' in value) return value.hex === '' ? '(empty)' : shortened(value.hex);
+  if ('hex' in value) return value.hex === '' ? '(empty)' : truncate(value.hex);
   return value.fields.length === 0 ? '{}' : `{ ${value.fields.map(fieldSummary).join(', ')} }`;
 }
 
-function shortened(text: string): string {
-  return text.length > SHOWN ? `${text.slice(0, SHOWN)}… (${text.length})` : text;
+function truncate(text: string): string {
+  return text.length > MAX_SUMMARY_CHARS ? `${text.slice(0, MAX_SUMMARY_CHARS)}… (${text.length})` : text;
 }
 
 /**
@@ -55,9 +55,9 @@ export function formatExplanation(explanation: Explanation): readonly string[] {
 }
 
 function jsonLines({ Header: { Source, RelayedBy, Destination }, Msg }: JsonPacket): readonly string[] {
-  const way = `from ${Source} to ${Destination}${RelayedBy === Source ? '' : `, relayed by ${RelayedBy}`}`;
+  const route = `from ${Source} to ${Destination}${RelayedBy === Source ? '' : `, relayed by ${RelayedBy}`}`;
   return [
-    `${SINCE_2021}, ${way}`,
+    `${JSON_PACKET_LABEL}, ${route}`,
     `  ${describeJsonMessage(Msg)}`,
     'dropped: malformed: the 2018 and 2019 protocol requires protobuf packets',
   ];

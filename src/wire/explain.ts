@@ -1,7 +1,7 @@
 // Breaks a datagram down into its fields, for `peerster decode` and other diagnostics. Unlike the codec, the parser in
 // this file records byte offsets and reports where and why a datagram is malformed.
 
-import { areEqual, toHex } from '../core/hashing/hash.js';
+import { bytesEqual, toHex } from '../core/hashing/hash.js';
 import type { DropReason } from '../core/protocol/events.js';
 import { LIMITS } from '../core/protocol/limits.js';
 import type { Dialect, Packet } from '../core/protocol/packet.js';
@@ -43,7 +43,7 @@ export function explain(bytes: Uint8Array, dialect: Dialect): Explanation {
   return {
     bytes: bytes.length,
     fields,
-    dialect: dialect,
+    dialect,
     senderDialect: status === undefined ? null : status.route === undefined ? 'course' : 'reference',
     capabilities: status?.capabilities ?? 0,
     disposition: dispositionOf(packet, fields, parser, bytes.length),
@@ -57,24 +57,29 @@ function dispositionOf(
   parser: DatagramParser,
   bytes: number,
 ): Disposition {
-  const where = parser.failure === undefined ? '' : `at byte ${parser.failure.offset}: ${parser.failure.what}`;
+  const parseError = parser.failure === undefined ? '' : `at byte ${parser.failure.offset}: ${parser.failure.message}`;
   if (typeof packet === 'string')
-    return { dropped: true, reason: packet, message: whyUnread(packet, fields, where, bytes) };
-  const fault = packet.kind === 'bundle' ? undefined : validatePacket(packet);
-  if (fault === undefined) return { dropped: false, kind: packet.kind };
-  return { dropped: true, reason: fault, message: WHY_REFUSED[fault] ?? '' };
+    return { dropped: true, reason: packet, message: describeDecodeError(packet, fields, parseError, bytes) };
+  const reason = packet.kind === 'bundle' ? undefined : validatePacket(packet);
+  if (reason === undefined) return { dropped: false, kind: packet.kind };
+  return { dropped: true, reason, message: VALIDATION_MESSAGES[reason] ?? '' };
 }
 
-const WHY_REFUSED: Partial<Record<DropReason, string>> = {
+const VALIDATION_MESSAGES: Partial<Record<DropReason, string>> = {
   'bad-id': `rumor IDs must be between 1 and ${LIMITS.maxRumorId}`,
   oversize: `a strategy message must be at most ${LIMITS.strategyMessageBytes} bytes long`,
   'bad-name': `a name must be 1 to ${LIMITS.nameBytes} bytes long`,
 };
 
-function whyUnread(reason: DropReason, fields: readonly ExplainedField[], where: string, bytes: number): string {
+function describeDecodeError(
+  reason: DropReason,
+  fields: readonly ExplainedField[],
+  parseError: string,
+  bytes: number,
+): string {
   const messages = fields.filter((field) => 'message' in field.value).map((field) => field.name);
   if (reason === 'oversize') return `${bytes} bytes exceeds the UDP datagram limit of ${LIMITS.datagramBytes} bytes`;
-  if (reason === 'malformed') return where;
+  if (reason === 'malformed') return parseError;
   if (reason === 'bad-status') return 'a Status must not specify both a range and a list of origins';
   if (reason === 'unknown-kind')
     return `the packet contains only unknown fields: ${fields.map((field) => field.number).join(', ')}`;
@@ -112,7 +117,7 @@ export type FieldValue =
 class ParseFailure {
   constructor(
     readonly offset: number,
-    readonly what: string,
+    readonly message: string,
   ) {}
 }
 
@@ -124,9 +129,9 @@ const WIRE_TYPE_NAMES: readonly (WireTypeName | undefined)[] = [
   undefined,
   'fixed32',
 ];
-const UINT32 = 2n ** 32n - 1n;
-const UINT53 = BigInt(Number.MAX_SAFE_INTEGER);
-const UINT64 = 2n ** 64n - 1n;
+const MAX_UINT32 = 2n ** 32n - 1n;
+const MAX_UINT53 = BigInt(Number.MAX_SAFE_INTEGER);
+const MAX_UINT64 = 2n ** 64n - 1n;
 
 /**
  * A slow protobuf parser that records every field. It implements the codec's rules independently, so that tests can
@@ -134,7 +139,7 @@ const UINT64 = 2n ** 64n - 1n;
  */
 class DatagramParser {
   failure: ParseFailure | undefined;
-  private at = 0;
+  private position = 0;
 
   constructor(
     private readonly bytes: Uint8Array,
@@ -148,7 +153,7 @@ class DatagramParser {
 
   private fields(message: MessageName, end: number): readonly ExplainedField[] {
     const fields: ExplainedField[] = [];
-    while (this.at < end && this.failure === undefined) {
+    while (this.position < end && this.failure === undefined) {
       const field = this.field(message, end);
       if (field !== undefined) fields.push(field);
     }
@@ -156,8 +161,8 @@ class DatagramParser {
   }
 
   private field(message: MessageName, end: number): ExplainedField | undefined {
-    const offset = this.at;
-    const tag = Number(this.varint(end, UINT32, 'a tag'));
+    const offset = this.position;
+    const tag = Number(this.varint(end, MAX_UINT32, 'a tag'));
     const number = Math.floor(tag / 8);
     const wireType = WIRE_TYPE_NAMES[tag % 8];
     if (this.failure !== undefined) return undefined;
@@ -165,7 +170,7 @@ class DatagramParser {
     if (wireType === undefined) return this.fail(offset, `unsupported wire type ${tag % 8}`);
     const known = findField(message, number, this.dialect);
     const value = this.value(known, wireType, end, offset);
-    return value && { offset, bytes: this.at - offset, number, name: known?.name ?? null, wireType, value };
+    return value && { offset, bytes: this.position - offset, number, name: known?.name ?? null, wireType, value };
   }
 
   private value(
@@ -183,58 +188,63 @@ class DatagramParser {
   }
 
   private number(known: KnownField | undefined, end: number): FieldValue | undefined {
-    const max = known === undefined ? UINT64 : known.kind === 'uint32' || known.kind === 'bool' ? UINT32 : UINT53;
+    const max =
+      known === undefined ? MAX_UINT64 : known.kind === 'uint32' || known.kind === 'bool' ? MAX_UINT32 : MAX_UINT53;
     const number = toNumber(this.varint(end, max, known?.name ?? 'a number'));
     if (this.failure !== undefined) return undefined;
     return known?.kind === 'numbers' ? { numbers: [number] } : { number };
   }
 
   private delimited(known: KnownField | undefined, end: number): FieldValue | undefined {
-    const offset = this.at;
-    const length = Number(this.varint(end, UINT32, 'a length'));
+    const offset = this.position;
+    const length = Number(this.varint(end, MAX_UINT32, 'a length'));
     if (this.failure !== undefined) return undefined;
-    const left = end - this.at;
+    const left = end - this.position;
     if (length > left)
       return this.fail(
         offset,
         `${known?.name ?? 'a field'} declares a length of ${length} bytes, but only ${left} remain`,
       );
-    return this.body(known, this.at + length);
+    return this.body(known, this.position + length);
   }
 
   private body(known: KnownField | undefined, end: number): FieldValue {
     if (known !== undefined && isMessageName(known.kind))
       return { message: known.kind, fields: this.fields(known.kind, end) };
     if (known?.kind === 'numbers') return this.numbers(known.name, end);
-    const body = this.bytes.subarray(this.at, end);
-    this.at = end;
+    const body = this.bytes.subarray(this.position, end);
+    this.position = end;
     return known?.kind === 'text' ? readUtf8(body) : { hex: toHex(body) };
   }
 
   private numbers(name: string, end: number): FieldValue {
     const numbers: (number | string)[] = [];
-    while (this.at < end && this.failure === undefined) numbers.push(toNumber(this.varint(end, UINT53, name)));
+    while (this.position < end && this.failure === undefined)
+      numbers.push(toNumber(this.varint(end, MAX_UINT53, name)));
     return { numbers };
   }
 
   private fixed(length: number, end: number): FieldValue | undefined {
-    if (length > end - this.at)
-      return this.fail(this.at, `a fixed-width field requires ${length} bytes, but only ${end - this.at} remain`);
-    this.at += length;
-    return { hex: toHex(this.bytes.subarray(this.at - length, this.at)) };
+    if (length > end - this.position)
+      return this.fail(
+        this.position,
+        `a fixed-width field requires ${length} bytes, but only ${end - this.position} remain`,
+      );
+    this.position += length;
+    return { hex: toHex(this.bytes.subarray(this.position - length, this.position)) };
   }
 
   private varint(end: number, max: bigint, what: string): bigint {
-    const offset = this.at;
+    const offset = this.position;
     let value = 0n;
-    for (let i = 0n; i < 10n && this.at < end; i++) {
-      const byte = BigInt(this.bytes[this.at++] as number);
+    for (let i = 0n; i < 10n && this.position < end; i++) {
+      const byte = BigInt(this.bytes[this.position++] as number);
       value |= (byte & 0x7fn) << (7n * i);
       if (byte > 0x7fn) continue;
       if (value > max) this.fail(offset, `${what} is out of range: ${value} (maximum: ${max})`);
       return value;
     }
-    this.fail(offset, this.at < end ? `${what} is longer than the 10-byte varint limit` : `${what} is truncated`);
+    this.fail(offset, this.position < end ? `${what} is longer than the 10-byte varint limit` : `${what} is truncated`);
     return 0n;
   }
 
@@ -254,11 +264,11 @@ function expectedWireType(known: KnownField): WireTypeName {
 }
 
 function toNumber(value: bigint): number | string {
-  return value <= UINT53 ? Number(value) : String(value);
+  return value <= MAX_UINT53 ? Number(value) : String(value);
 }
 
 function readUtf8(body: Uint8Array): FieldValue {
   const text = new TextDecoder('utf-8', { ignoreBOM: true }).decode(body);
   const again = new TextEncoder().encode(text);
-  return { text, utf8: areEqual(again, body) };
+  return { text, utf8: bytesEqual(again, body) };
 }

@@ -60,20 +60,20 @@ export function parseJsonPacket(
 }
 
 /** Returns the rumors in a packet, skipping malformed rumors that contain no message. */
-export function rumorsOf({ Msg: { Type, Payload } }: Pick<JsonPacket, 'Msg'>): readonly JsonRumor[] {
+export function extractJsonRumors({ Msg: { Type, Payload } }: Pick<JsonPacket, 'Msg'>): readonly JsonRumor[] {
   const rumors: unknown = Type === 'rumor' ? Payload?.Rumors : undefined;
   return Array.isArray(rumors) ? rumors.filter((rumor: JsonRumor | null) => typeof rumor?.Msg?.Type === 'string') : [];
 }
 
 /** Returns the message inside a private message, or undefined if `address` is not among the recipients. */
-export function openPrivate({ Type, Payload }: JsonMessage, address: string): JsonMessage | undefined {
+export function unwrapPrivateMessage({ Type, Payload }: JsonMessage, address: string): JsonMessage | undefined {
   const { Recipients, Msg } = ((Type === 'private' && Payload) || {}) as Partial<PrivatePayload>;
   return Recipients?.[address] === undefined ? undefined : Msg;
 }
 
 /** Formats a message on one line, for example `rumor { 3 from 127.0.0.1:4001: chat {"Message":"hi"} }`. */
 export function describeJsonMessage(message: JsonMessage): string {
-  const rumors = rumorsOf({ Msg: message });
+  const rumors = extractJsonRumors({ Msg: message });
   if (rumors.length === 0) return `${message.Type} ${JSON.stringify(message.Payload ?? {})}`;
   return `rumor { ${rumors.map(({ Origin, Sequence, Msg }) => `${Sequence} from ${Origin}: ${describeJsonMessage(Msg)}`).join(', ')} }`;
 }

@@ -11,11 +11,11 @@ import {
   dataRequest,
   type PrivateMessage,
   privateMessage,
-  type Scope,
   type SearchReply,
   type SearchRequest,
   type SearchResult,
   type SimpleMessage,
+  type StatusScope,
   type StrategyMessage,
   searchReply,
   searchRequest,
@@ -41,7 +41,7 @@ interface Field<T> {
   readonly tags: readonly [number, ...number[]];
   /** Reads one occurrence of the field. `before` is the value so far, which repeated fields append to. */
   read(reader: ProtobufReader, before: T, tag: number): T;
-  write(target: Uint8Array, at: number, tag: number, value: T): number;
+  write(target: Uint8Array, offset: number, tag: number, value: T): number;
 }
 
 /** Maps each property of a packet to its field. `greeting` is excluded because it is encoded as a separate message. */
@@ -68,7 +68,7 @@ class MessageFormat<M extends object> {
 
   read(reader: ProtobufReader): M {
     const message = { ...this.empty } as Record<string, unknown>;
-    while (reader.at < reader.end) {
+    while (reader.offset < reader.end) {
       const tag = reader.tag();
       const named = this.byTag.get(tag);
       if (named === undefined) reader.skip(tag, this.known);
@@ -77,8 +77,8 @@ class MessageFormat<M extends object> {
     return message as M;
   }
 
-  write(message: M, target: Uint8Array, at: number): number {
-    let end = at;
+  write(message: M, target: Uint8Array, offset: number): number {
+    let end = offset;
     for (const [property, field] of this.fields)
       end = field.write(target, end, field.tags[0], message[property as keyof M]);
     return end;
@@ -125,12 +125,12 @@ const numbers = (number: number): Field<readonly number[]> => ({
     if (tag === number * 8) return append(before, reader.uint53());
     let read = before;
     const outer = reader.enter();
-    while (reader.at < reader.end) read = append(read, reader.uint53());
+    while (reader.offset < reader.end) read = append(read, reader.uint53());
     reader.leave(outer);
     return read;
   },
-  write(target, at, tag, values) {
-    const body = openField(target, at, tag);
+  write(target, offset, tag, values) {
+    const body = openField(target, offset, tag);
     let end = body;
     for (const value of values) end = writeVarint(target, end, value);
     return closeField(target, body, end);
@@ -145,18 +145,18 @@ const message = <M extends object>(number: number, format: MessageFormat<M>): Fi
     reader.leave(outer);
     return read;
   },
-  write(target, at, tag, value) {
-    const body = openField(target, at, tag);
+  write(target, offset, tag, value) {
+    const body = openField(target, offset, tag);
     return closeField(target, body, format.write(value, target, body));
   },
 });
 
 /** Defines a repeated field. */
-const each = <T>(field: Field<T>): Field<readonly T[]> => ({
+const repeated = <T>(field: Field<T>): Field<readonly T[]> => ({
   tags: field.tags,
   read: (reader, before, tag) => append(before, field.read(reader, undefined as T, tag)),
-  write(target, at, tag, values) {
-    let end = at;
+  write(target, offset, tag, values) {
+    let end = offset;
     for (const value of values) end = field.write(target, end, tag, value);
     return end;
   },
@@ -169,12 +169,12 @@ function append<T>(list: readonly T[], value: T): readonly T[] {
   return list;
 }
 
-const NOTHING: Uint8Array = new Uint8Array(0);
+const EMPTY_BYTES: Uint8Array = new Uint8Array(0);
 
 /** The range of origins that a partial Status covers. */
-export type StatusRange = Extract<Scope, { kind: 'range' }>;
+export type StatusRange = Extract<StatusScope, { kind: 'range' }>;
 
-export const STATUS_RANGE: Field<StatusRange | undefined> = message(
+export const STATUS_RANGE_FIELD: Field<StatusRange | undefined> = message(
   17,
   new MessageFormat<StatusRange>(
     { kind: 'range', after: '', upTo: undefined },
@@ -182,13 +182,13 @@ export const STATUS_RANGE: Field<StatusRange | undefined> = message(
       after: name(1),
       upTo: {
         ...name(2),
-        write: (target, at, tag, upTo) => (upTo === undefined ? at : writeTextField(target, at, tag, upTo)),
+        write: (target, offset, tag, upTo) => (upTo === undefined ? offset : writeTextField(target, offset, tag, upTo)),
       },
     },
   ),
 );
 
-export const SIMPLE = new MessageFormat<SimpleMessage>(simple('', '', ''), {
+export const SIMPLE_MESSAGE_FORMAT = new MessageFormat<SimpleMessage>(simple('', '', ''), {
   originalName: name(1),
   relayPeerAddr: name(2),
   contents: text(3),
@@ -198,7 +198,7 @@ export const SIMPLE = new MessageFormat<SimpleMessage>(simple('', '', ''), {
  * The PrivateMessage format of each dialect. The course dialect has the text in field 3 and the destination in field 4,
  * and the reference dialect swaps them. The packet itself does not reveal its dialect.
  */
-export const PRIVATE: Readonly<Record<Dialect, MessageFormat<PrivateMessage>>> = {
+export const PRIVATE_MESSAGE_FORMATS: Readonly<Record<Dialect, MessageFormat<PrivateMessage>>> = {
   course: new MessageFormat(privateMessage('', 0, '', '', 0), {
     origin: name(1),
     id: uint32(2),
@@ -215,59 +215,59 @@ export const PRIVATE: Readonly<Record<Dialect, MessageFormat<PrivateMessage>>> =
   }),
 };
 
-export const STRATEGY_MESSAGE = new MessageFormat<StrategyMessage>(strategyMessage(0, NOTHING), {
+export const STRATEGY_MESSAGE_FORMAT = new MessageFormat<StrategyMessage>(strategyMessage(0, EMPTY_BYTES), {
   strategy: uint32(1),
   content: bytes(2),
 });
 
 const REQUEST = { origin: name(1), destination: name(2), hopLimit: uint32(3), hashValue: bytes(4) };
 
-export const DATA_REQUEST = new MessageFormat<DataRequest>(dataRequest('', '', 0, NOTHING), {
+export const DATA_REQUEST_FORMAT = new MessageFormat<DataRequest>(dataRequest('', '', 0, EMPTY_BYTES), {
   ...REQUEST,
-  more: each(bytes(16)),
+  more: repeated(bytes(16)),
   blocksPerReply: {
     ...uint32(17),
-    write: (target, at, tag, blocks) => (blocks === 1 ? at : writeUintField(target, at, tag, blocks)),
+    write: (target, offset, tag, blocks) => (blocks === 1 ? offset : writeUintField(target, offset, tag, blocks)),
   },
 });
 
 const DATA_BLOCK = new MessageFormat<DataBlock>(
-  { hashValue: NOTHING, data: NOTHING },
+  { hashValue: EMPTY_BYTES, data: EMPTY_BYTES },
   { hashValue: bytes(1), data: block(2) },
 );
 
-export const DATA_REPLY = new MessageFormat<DataReply>(dataReply('', '', 0, NOTHING, NOTHING), {
+export const DATA_REPLY_FORMAT = new MessageFormat<DataReply>(dataReply('', '', 0, EMPTY_BYTES, EMPTY_BYTES), {
   ...REQUEST,
   data: block(5),
-  more: each({
+  more: repeated({
     ...message(16, DATA_BLOCK),
     /**
      * Computes the length first, which is cheaper than shifting 8 KiB afterward to make space for the length prefix.
      */
-    write(target, at, tag, value) {
+    write(target, offset, tag, value) {
       const size = bytesFieldSize(value.hashValue.length) + bytesFieldSize(value.data.length);
-      return DATA_BLOCK.write(value, target, writeVarint(target, writeVarint(target, at, tag), size));
+      return DATA_BLOCK.write(value, target, writeVarint(target, writeVarint(target, offset, tag), size));
     },
   }),
 });
 
-export const SEARCH_REQUEST = new MessageFormat<SearchRequest>(searchRequest('', 0, []), {
+export const SEARCH_REQUEST_FORMAT = new MessageFormat<SearchRequest>(searchRequest('', 0, []), {
   origin: name(1),
   budget: uint53(2),
-  keywords: each(text(3)),
+  keywords: repeated(text(3)),
 });
 
-const SEARCH_RESULT = new MessageFormat<SearchResult>(searchResult('', NOTHING, [], 0), {
+const SEARCH_RESULT = new MessageFormat<SearchResult>(searchResult('', EMPTY_BYTES, [], 0), {
   fileName: text(1),
   metafileHash: bytes(2),
   chunkMap: numbers(3),
   chunkCount: uint53(4),
 });
 
-export const SEARCH_REPLY = new MessageFormat<SearchReply>(searchReply('', '', 0, []), {
+export const SEARCH_REPLY_FORMAT = new MessageFormat<SearchReply>(searchReply('', '', 0, []), {
   origin: name(1),
   destination: name(2),
   hopLimit: uint32(3),
-  results: each(message(4, SEARCH_RESULT)),
-  trees: each(message(16, SEARCH_RESULT)),
+  results: repeated(message(4, SEARCH_RESULT)),
+  trees: repeated(message(16, SEARCH_RESULT)),
 });

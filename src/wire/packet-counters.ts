@@ -4,7 +4,7 @@ import { DROP_REASONS, type DropReason } from '../core/protocol/events.js';
 import type { Packet } from '../core/protocol/packet.js';
 
 /** The counter label for each packet kind. */
-export const COUNTED_AS = {
+export const COUNTER_LABELS = {
   simple: 'simple',
   rumor: 'rumor',
   status: 'status',
@@ -22,12 +22,12 @@ export const COUNTED_AS = {
  * Returns the counter label for a packet. The two most frequent kinds bypass the table, because a property lookup with
  * a varying key is slow.
  */
-export function countedKind({ kind }: { readonly kind: keyof typeof COUNTED_AS }): CountedKind {
-  return kind === 'status' || kind === 'rumor' ? kind : COUNTED_AS[kind];
+export function counterLabelOf({ kind }: { readonly kind: keyof typeof COUNTER_LABELS }): CounterLabel {
+  return kind === 'status' || kind === 'rumor' ? kind : COUNTER_LABELS[kind];
 }
 
-export type CountedKind = (typeof COUNTED_AS)[keyof typeof COUNTED_AS];
-export const COUNTED_KINDS: readonly CountedKind[] = Object.values(COUNTED_AS);
+export type CounterLabel = (typeof COUNTER_LABELS)[keyof typeof COUNTER_LABELS];
+export const ALL_COUNTER_LABELS: readonly CounterLabel[] = Object.values(COUNTER_LABELS);
 
 interface KindCounters {
   packetsIn: number;
@@ -36,9 +36,9 @@ interface KindCounters {
   bytesOut: number;
 }
 
-const NONE: Readonly<KindCounters> = { packetsIn: 0, bytesIn: 0, packetsOut: 0, bytesOut: 0 };
-const NO_PACKETS = Object.fromEntries(COUNTED_KINDS.map((kind) => [kind, NONE])) as Readonly<
-  Record<CountedKind, KindCounters>
+const ZERO_COUNTERS: Readonly<KindCounters> = { packetsIn: 0, bytesIn: 0, packetsOut: 0, bytesOut: 0 };
+const NO_PACKETS = Object.fromEntries(ALL_COUNTER_LABELS.map((kind) => [kind, ZERO_COUNTERS])) as Readonly<
+  Record<CounterLabel, KindCounters>
 >;
 const NO_DROPS = Object.fromEntries(DROP_REASONS.map((reason) => [reason, 0])) as Readonly<Record<DropReason, number>>;
 
@@ -47,16 +47,16 @@ const NO_DROPS = Object.fromEntries(DROP_REASONS.map((reason) => [reason, 0])) a
  * network may have thousands of these counters.
  */
 export class PacketCounters {
-  readonly byKind: Readonly<Record<CountedKind, KindCounters>> = { ...NO_PACKETS };
+  readonly byKind: Readonly<Record<CounterLabel, KindCounters>> = { ...NO_PACKETS };
   readonly drops: Readonly<Record<DropReason, number>> = { ...NO_DROPS };
 
-  countIn(kind: CountedKind, bytes: number): void {
+  countIn(kind: CounterLabel, bytes: number): void {
     const counters = this.countersOf(kind);
     counters.packetsIn++;
     counters.bytesIn += bytes;
   }
 
-  countOut(kind: CountedKind, bytes: number): void {
+  countOut(kind: CounterLabel, bytes: number): void {
     const counters = this.countersOf(kind);
     counters.packetsOut++;
     counters.bytesOut += bytes;
@@ -66,8 +66,10 @@ export class PacketCounters {
     (this.drops as Record<DropReason, number>)[reason]++;
   }
 
-  private countersOf(kind: CountedKind): KindCounters {
+  private countersOf(kind: CounterLabel): KindCounters {
     const known = this.byKind[kind];
-    return known === NONE ? ((this.byKind as Record<CountedKind, KindCounters>)[kind] = { ...NONE }) : known;
+    return known === ZERO_COUNTERS
+      ? ((this.byKind as Record<CounterLabel, KindCounters>)[kind] = { ...ZERO_COUNTERS })
+      : known;
   }
 }

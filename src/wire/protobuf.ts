@@ -9,7 +9,7 @@ import { utf8Length } from '../core/protocol/utf8.js';
 /** The protobuf wire types that a datagram may use. Groups (types 3 and 4) are not supported. */
 export const WireType = { varint: 0, fixed64: 1, bytes: 2, fixed32: 5 } as const;
 
-const UINT32 = 0xffff_ffff;
+const MAX_UINT32 = 0xffff_ffff;
 
 /**
  * A reusable protobuf reader that never throws. The first error sets `malformed` and moves to the end of the input,
@@ -17,7 +17,7 @@ const UINT32 = 0xffff_ffff;
  */
 export class ProtobufReader {
   bytes: Uint8Array = new Uint8Array(0);
-  at = 0;
+  offset = 0;
   end = 0;
   malformed = false;
   /**
@@ -27,9 +27,9 @@ export class ProtobufReader {
   exact = true;
 
   /** Resets the reader to read `bytes` from `offset` to `end`. */
-  open(bytes: Uint8Array, at: number, end: number): void {
+  open(bytes: Uint8Array, offset: number, end: number): void {
     this.bytes = bytes;
-    this.at = at;
+    this.offset = offset;
     this.end = end;
     this.malformed = false;
     this.exact = true;
@@ -46,14 +46,14 @@ export class ProtobufReader {
    * Reads a uint32. Larger values are malformed. The Go codec would truncate them, but no implementation writes them.
    */
   uint32(): number {
-    if (this.at < this.end) {
-      const byte = this.bytes[this.at] as number;
+    if (this.offset < this.end) {
+      const byte = this.bytes[this.offset] as number;
       if (byte < 0x80) {
-        this.at++;
+        this.offset++;
         return byte;
       }
     }
-    return this.varint(UINT32);
+    return this.varint(MAX_UINT32);
   }
 
   /** Reads a uint64. Values above 2⁵³−1 are malformed because a JavaScript number cannot represent them exactly. */
@@ -67,21 +67,21 @@ export class ProtobufReader {
   enter(): number {
     const outer = this.end;
     const length = this.uint32();
-    if (length > outer - this.at) this.fail();
-    else if (!this.malformed) this.end = this.at + length;
+    if (length > outer - this.offset) this.fail();
+    else if (!this.malformed) this.end = this.offset + length;
     return outer;
   }
 
   /** Skips the rest of the current length-delimited value and returns to the enclosing message. */
   leave(outer: number): void {
     if (this.malformed) return;
-    this.at = this.end;
+    this.offset = this.end;
     this.end = outer;
   }
 
   text(): string {
     const outer = this.enter();
-    const text = readText(this.bytes, this.at, this.end);
+    const text = readText(this.bytes, this.offset, this.end);
     if (text.includes('\ufffd')) this.exact = false;
     this.leave(outer);
     return text;
@@ -90,7 +90,7 @@ export class ProtobufReader {
   /** Reads a string that is likely to repeat, such as a node name, and interns it. */
   name(): string {
     const outer = this.enter();
-    const name = readName(this.bytes, this.at, this.end);
+    const name = readName(this.bytes, this.offset, this.end);
     if (name.includes('\ufffd')) this.exact = false;
     this.leave(outer);
     return name;
@@ -99,7 +99,7 @@ export class ProtobufReader {
   /** Reads a bytes field and returns a copy, which stays valid if the datagram's buffer is reused. */
   copy(): Uint8Array {
     const outer = this.enter();
-    const copy = new Uint8Array(this.bytes.subarray(this.at, this.end));
+    const copy = new Uint8Array(this.bytes.subarray(this.offset, this.end));
     this.leave(outer);
     return copy;
   }
@@ -107,7 +107,7 @@ export class ProtobufReader {
   /** Reads a bytes field without copying. The result shares memory with the datagram. */
   view(): Uint8Array {
     const outer = this.enter();
-    const view = new Uint8Array(this.bytes.buffer, this.bytes.byteOffset + this.at, this.end - this.at);
+    const view = new Uint8Array(this.bytes.buffer, this.bytes.byteOffset + this.offset, this.end - this.offset);
     this.leave(outer);
     return view;
   }
@@ -128,15 +128,15 @@ export class ProtobufReader {
   }
 
   private advance(length: number): void {
-    if (length > this.end - this.at) this.fail();
-    else this.at += length;
+    if (length > this.end - this.offset) this.fail();
+    else this.offset += length;
   }
 
   /** Reads a varint of at most `max`. As in Go, varints are limited to 10 bytes and 64 bits. */
   private varint(max: number): number {
     let value = 0;
-    for (let i = 0, scale = 1; i < 10 && this.at < this.end; i++, scale *= 128) {
-      const byte = this.bytes[this.at++] as number;
+    for (let i = 0, scale = 1; i < 10 && this.offset < this.end; i++, scale *= 128) {
+      const byte = this.bytes[this.offset++] as number;
       value += (byte & 0x7f) * scale;
       if (byte > 0x7f) continue;
       if (byte === 0 && i > 0) this.exact = false;
@@ -147,7 +147,7 @@ export class ProtobufReader {
 
   private fail(): number {
     this.malformed = true;
-    this.at = this.end;
+    this.offset = this.end;
     return 0;
   }
 }
@@ -162,8 +162,8 @@ export function varintSize(value: number): number {
 }
 
 /** Writes a varint and returns the end offset. `value` must be an integer from 0 to 2⁵³−1. */
-export function writeVarint(target: Uint8Array, at: number, value: number): number {
-  let end = at;
+export function writeVarint(target: Uint8Array, offset: number, value: number): number {
+  let end = offset;
   let rest = value;
   for (; rest > 0xffff_ffff; rest = Math.floor(rest / 128)) target[end++] = (rest % 128) | 0x80;
   for (; rest > 0x7f; rest >>>= 7) target[end++] = (rest & 0x7f) | 0x80;
@@ -176,8 +176,8 @@ export function uintFieldSize(value: number): number {
   return 1 + varintSize(value);
 }
 
-export function writeUintField(target: Uint8Array, at: number, tag: number, value: number): number {
-  return writeVarint(target, writeVarint(target, at, tag), value);
+export function writeUintField(target: Uint8Array, offset: number, tag: number, value: number): number {
+  return writeVarint(target, writeVarint(target, offset, tag), value);
 }
 
 /** Returns the encoded size of a length-delimited field with a one-byte tag and `length` bytes of content. */
@@ -189,22 +189,22 @@ export function textFieldSize(text: string): number {
   return bytesFieldSize(textSize(text));
 }
 
-export function writeBytesField(target: Uint8Array, at: number, tag: number, bytes: Uint8Array): number {
-  const body = writeVarint(target, writeVarint(target, at, tag), bytes.length);
+export function writeBytesField(target: Uint8Array, offset: number, tag: number, bytes: Uint8Array): number {
+  const body = writeVarint(target, writeVarint(target, offset, tag), bytes.length);
   target.set(bytes, body);
   return body + bytes.length;
 }
 
-export function writeTextField(target: Uint8Array, at: number, tag: number, text: string): number {
-  const body = openField(target, at, tag);
+export function writeTextField(target: Uint8Array, offset: number, tag: number, text: string): number {
+  const body = openField(target, offset, tag);
   return closeField(target, body, writeText(target, body, text));
 }
 
 /**
  * Starts a length-delimited field and reserves one byte for its length. Returns the offset at which the body starts.
  */
-export function openField(target: Uint8Array, at: number, tag: number): number {
-  return writeVarint(target, at, tag) + 1;
+export function openField(target: Uint8Array, offset: number, tag: number): number {
+  return writeVarint(target, offset, tag) + 1;
 }
 
 /**
@@ -230,11 +230,11 @@ export function closeField(target: Uint8Array, body: number, end: number): numbe
 const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
 const encoder = new TextEncoder();
 
-const SHORT_READ = 12;
-const SHORT_WRITE = 24;
+const MAX_LOOP_READ_BYTES = 12;
+const MAX_LOOP_WRITE_CHARS = 24;
 
 /** Maximum length of an interned name, in bytes. */
-const NAME_BYTES = 32;
+const MAX_CACHED_NAME_BYTES = 32;
 const NAME_SLOTS = 2_048;
 
 /**
@@ -246,12 +246,12 @@ const nameCache: string[] = Array.from({ length: NAME_SLOTS }, () => '');
 const scratch = new Uint8Array(3 * LIMITS.messageBytes);
 
 /** Decodes the UTF-8 bytes from `offset` to `end`. Invalid sequences become U+FFFD. */
-function readText(bytes: Uint8Array, at: number, end: number): string {
-  if (end - at > SHORT_READ) return decoder.decode(bytes.subarray(at, end));
+function readText(bytes: Uint8Array, offset: number, end: number): string {
+  if (end - offset > MAX_LOOP_READ_BYTES) return decoder.decode(bytes.subarray(offset, end));
   let text = '';
-  for (let i = at; i < end; i++) {
+  for (let i = offset; i < end; i++) {
     const byte = bytes[i] as number;
-    if (byte > 0x7f) return decoder.decode(bytes.subarray(at, end));
+    if (byte > 0x7f) return decoder.decode(bytes.subarray(offset, end));
     text += String.fromCharCode(byte);
   }
   return text;
@@ -261,22 +261,22 @@ function readText(bytes: Uint8Array, at: number, end: number): string {
  * Decodes a string like `readText`, but returns the same object for repeated names, which speeds up comparing and
  * hashing.
  */
-function readName(bytes: Uint8Array, at: number, end: number): string {
-  if (end - at > NAME_BYTES) return readText(bytes, at, end);
-  let hash = end - at;
-  for (let i = at; i < end; i++) hash = Math.imul(hash ^ (bytes[i] as number), 0x01000193);
+function readName(bytes: Uint8Array, offset: number, end: number): string {
+  if (end - offset > MAX_CACHED_NAME_BYTES) return readText(bytes, offset, end);
+  let hash = end - offset;
+  for (let i = offset; i < end; i++) hash = Math.imul(hash ^ (bytes[i] as number), 0x01000193);
   const slot = (hash ^ (hash >>> 15)) & (NAME_SLOTS - 1);
   const known = nameCache[slot] as string;
-  if (isText(known, bytes, at, end)) return known;
-  const name = readText(bytes, at, end);
-  if (name.length === end - at) nameCache[slot] = name;
+  if (isText(known, bytes, offset, end)) return known;
+  const name = readText(bytes, offset, end);
+  if (name.length === end - offset) nameCache[slot] = name;
   return name;
 }
 
-function isText(text: string, bytes: Uint8Array, at: number, end: number): boolean {
-  if (text.length !== end - at) return false;
+function isText(text: string, bytes: Uint8Array, offset: number, end: number): boolean {
+  if (text.length !== end - offset) return false;
   for (let i = 0; i < text.length; i++) {
-    if (text.charCodeAt(i) !== bytes[at + i]) return false;
+    if (text.charCodeAt(i) !== bytes[offset + i]) return false;
   }
   return true;
 }
@@ -285,17 +285,18 @@ function isText(text: string, bytes: Uint8Array, at: number, end: number): boole
  * Returns the UTF-8 length of `text` in bytes. An unpaired surrogate counts as U+FFFD, which replaces it when encoded.
  */
 export function textSize(text: string): number {
-  if (text.length > SHORT_WRITE && text.length * 3 <= scratch.length) return encoder.encodeInto(text, scratch).written;
+  if (text.length > MAX_LOOP_WRITE_CHARS && text.length * 3 <= scratch.length)
+    return encoder.encodeInto(text, scratch).written;
   return utf8Length(text);
 }
 
 /** Writes `text` as UTF-8 and returns the end offset. */
-function writeText(target: Uint8Array, at: number, text: string): number {
-  if (text.length > SHORT_WRITE) return at + encoder.encodeInto(text, target.subarray(at)).written;
+function writeText(target: Uint8Array, offset: number, text: string): number {
+  if (text.length > MAX_LOOP_WRITE_CHARS) return offset + encoder.encodeInto(text, target.subarray(offset)).written;
   for (let i = 0; i < text.length; i++) {
     const unit = text.charCodeAt(i);
-    if (unit > 0x7f) return at + encoder.encodeInto(text, target.subarray(at)).written;
-    target[at + i] = unit;
+    if (unit > 0x7f) return offset + encoder.encodeInto(text, target.subarray(offset)).written;
+    target[offset + i] = unit;
   }
-  return at + text.length;
+  return offset + text.length;
 }

@@ -6,7 +6,7 @@
 
 import { HASH_BYTES } from '../core/hashing/hash.js';
 import { rumor as plainRumor, type Rumor } from '../core/protocol/packet.js';
-import { NO_HASH, type RumorSignature, type Signatures } from '../core/rumors/signatures.js';
+import { NO_HASH, type RumorSignature, type SignatureScheme } from '../core/rumors/signatures.js';
 import { rumorSize, SIGNATURE_TAGS as TAGS, writeRumor } from './codec.js';
 import { bytesFieldSize, ProtobufReader, uintFieldSize, writeBytesField, writeUintField } from './protobuf.js';
 
@@ -23,7 +23,7 @@ export interface SignatureHost {
 }
 
 /** Implements `SignatureScheme` on the protobuf encoding of rumors, using the host's cryptographic primitives. */
-export class RumorSignatures implements Signatures {
+export class ProtobufSignatureScheme implements SignatureScheme {
   constructor(private readonly host: SignatureHost) {}
 
   get key(): Uint8Array {
@@ -41,8 +41,8 @@ export class RumorSignatures implements Signatures {
   }
 
   completeSeries(series: readonly Rumor[]): void {
-    for (let at = series.length - 1; at > 0; at--)
-      this.nextHash(series[at - 1] as Rumor)?.set(this.hash(series[at] as Rumor));
+    for (let offset = series.length - 1; offset > 0; offset--)
+      this.nextHash(series[offset - 1] as Rumor)?.set(this.hash(series[offset] as Rumor));
     const first = series[0]?.raw;
     if (first !== undefined) signatureBytes(first).set(this.host.sign(signedBytes(first)));
   }
@@ -87,9 +87,10 @@ export function signatureBytes(raw: Uint8Array): Uint8Array {
 /** Returns a writable view of a rumor's `next_hash` value, or undefined if the rumor has no such field. */
 export function nextHashBytes(raw: Uint8Array): Uint8Array | undefined {
   const end = endsWithSignature(raw) ? raw.length - SIGNATURE_FIELD_BYTES : raw.length;
-  const at = end - NEXT_HASH_FIELD_BYTES;
-  const isThere = at > 0 && raw[at] === TAGS.nextHash && raw[at + 1] === 1 && raw[at + 2] === HASH_BYTES;
-  return isThere ? raw.subarray(at + 3, end) : undefined;
+  const offset = end - NEXT_HASH_FIELD_BYTES;
+  const isPresent =
+    offset > 0 && raw[offset] === TAGS.nextHash && raw[offset + 1] === 1 && raw[offset + 2] === HASH_BYTES;
+  return isPresent ? raw.subarray(offset + 3, end) : undefined;
 }
 
 /**
@@ -102,7 +103,7 @@ export function readRumorSignature({ id, raw }: Pick<Rumor, 'id' | 'raw'>): Rumo
   let [runId, previousId] = [0, id - 1];
   let previousHash: Uint8Array = NO_HASH;
   let key: Uint8Array = NO_HASH;
-  while (reader.at < reader.end) {
+  while (reader.offset < reader.end) {
     const tag = reader.tag();
     if (tag === TAGS.runId) runId = reader.uint32();
     else if (tag === TAGS.previousId) previousId = reader.uint32();
@@ -117,13 +118,13 @@ export function readRumorSignature({ id, raw }: Pick<Rumor, 'id' | 'raw'>): Rumo
 }
 
 function endsWithSignature(raw: Uint8Array): boolean {
-  const at = raw.length - SIGNATURE_FIELD_BYTES;
+  const offset = raw.length - SIGNATURE_FIELD_BYTES;
   return (
-    at > 0 &&
-    raw[at] === TAGS.signature &&
-    raw[at + 1] === 1 &&
-    raw[at + 2] === SIGNATURE_BYTES &&
-    isStartOfField(raw, at)
+    offset > 0 &&
+    raw[offset] === TAGS.signature &&
+    raw[offset + 1] === 1 &&
+    raw[offset + 2] === SIGNATURE_BYTES &&
+    isStartOfField(raw, offset)
   );
 }
 
@@ -131,9 +132,9 @@ function endsWithSignature(raw: Uint8Array): boolean {
  * Returns whether a field starts at `offset`. The check is needed because a payload can contain bytes that look like a
  * field.
  */
-function isStartOfField(raw: Uint8Array, at: number): boolean {
-  reader.open(raw, 0, at);
-  while (reader.at < reader.end) reader.skip(reader.tag(), 0);
+function isStartOfField(raw: Uint8Array, offset: number): boolean {
+  reader.open(raw, 0, offset);
+  while (reader.offset < reader.end) reader.skip(reader.tag(), 0);
   return !reader.malformed;
 }
 

@@ -6,12 +6,12 @@ import {
   type Fingerprints,
   LISTED_ORIGINS,
   type RangeFingerprint,
-  type Scope,
   type Status,
+  type StatusScope,
   type Want,
   want,
 } from '../core/protocol/packet.js';
-import { STATUS_RANGE, type StatusRange } from './message-format.js';
+import { STATUS_RANGE_FIELD, type StatusRange } from './message-format.js';
 import {
   bytesFieldSize,
   closeField,
@@ -28,7 +28,7 @@ const WANT = 0x0a;
 const ROUTE = 0x12;
 /** Tag of the first extension field. Extension fields are numbered from 16 and have two-byte tags. */
 const CAPABILITIES = 0x80;
-const [RANGE] = STATUS_RANGE.tags;
+const [RANGE] = STATUS_RANGE_FIELD.tags;
 const LISTED_ONLY = 0x90;
 const CHALLENGE = 0x98;
 const RESPONSE = 0xa0;
@@ -51,12 +51,12 @@ export function readStatus(reader: ProtobufReader): Status | DropReason {
   let challenge: number | undefined;
   let response: number | undefined;
   let fingerprints: Fingerprints | undefined;
-  while (reader.at < reader.end) {
+  while (reader.offset < reader.end) {
     const tag = reader.tag();
     if (tag === WANT) wants.push(readWant(reader));
     else if (tag === ROUTE) route = reader.name();
     else if (tag === CAPABILITIES) capabilities = reader.uint32();
-    else if (tag === RANGE) range = STATUS_RANGE.read(reader, range, tag);
+    else if (tag === RANGE) range = STATUS_RANGE_FIELD.read(reader, range, tag);
     else if (tag === LISTED_ONLY) listed = reader.uint32() !== 0;
     else if (tag === CHALLENGE) challenge = reader.uint32() || undefined;
     else if (tag === RESPONSE) response = reader.uint32() || undefined;
@@ -72,7 +72,7 @@ function readWant(reader: ProtobufReader): Want {
   const outer = reader.enter();
   let identifier = '';
   let nextId = 0;
-  while (reader.at < reader.end) {
+  while (reader.offset < reader.end) {
     const tag = reader.tag();
     if (tag === IDENTIFIER) identifier = reader.name();
     else if (tag === NEXT_ID) nextId = reader.uint32();
@@ -86,7 +86,7 @@ function readWant(reader: ProtobufReader): Want {
  * Returns the encoded size of a plain Status without encoding it, because the emulator measures millions of these.
  * Returns undefined if the Status has a route, range, challenge, response or fingerprints.
  */
-export function sizeOfList({
+export function plainStatusSize({
   want: wants,
   route,
   capabilities,
@@ -104,7 +104,7 @@ export function sizeOfList({
   )
     return undefined;
   let size = (capabilities === 0 ? 0 : 1 + uintFieldSize(capabilities)) + (scope.kind === 'listed' ? 3 : 0);
-  for (let at = 0; at < wants.length; at++) size += wantSize(wants[at] as Want);
+  for (let offset = 0; offset < wants.length; offset++) size += wantSize(wants[offset] as Want);
   return size;
 }
 
@@ -113,8 +113,8 @@ function wantSize({ identifier, nextId }: Want): number {
   return bytesFieldSize(2 + varintSize(name) + name + varintSize(nextId));
 }
 
-export function writeStatus(message: Status, target: Uint8Array, at: number): number {
-  let end = at;
+export function writeStatus(message: Status, target: Uint8Array, offset: number): number {
+  let end = offset;
   for (let i = 0; i < message.want.length; i++) end = writeWant(message.want[i] as Want, target, end);
   if (message.route !== undefined) end = writeTextField(target, end, ROUTE, message.route);
   if (message.capabilities !== 0) end = writeUintField(target, end, CAPABILITIES, message.capabilities);
@@ -126,15 +126,15 @@ export function writeStatus(message: Status, target: Uint8Array, at: number): nu
   return closeField(target, body, writeFingerprints(message.fingerprints, target, body));
 }
 
-function writeWant(entry: Want, target: Uint8Array, at: number): number {
-  const body = openField(target, at, WANT);
+function writeWant(entry: Want, target: Uint8Array, offset: number): number {
+  const body = openField(target, offset, WANT);
   const end = writeTextField(target, body, IDENTIFIER, entry.identifier);
   return closeField(target, body, writeUintField(target, end, NEXT_ID, entry.nextId));
 }
 
-function writeScope(scope: Scope, target: Uint8Array, at: number): number {
-  if (scope.kind === 'listed') return writeUintField(target, at, LISTED_ONLY, 1);
-  return scope.kind === 'all' ? at : STATUS_RANGE.write(target, at, RANGE, scope);
+function writeScope(scope: StatusScope, target: Uint8Array, offset: number): number {
+  if (scope.kind === 'listed') return writeUintField(target, offset, LISTED_ONLY, 1);
+  return scope.kind === 'all' ? offset : STATUS_RANGE_FIELD.write(target, offset, RANGE, scope);
 }
 
 const SALT = 0x08;
@@ -150,7 +150,7 @@ function readFingerprints(reader: ProtobufReader): Fingerprints {
   const outer = reader.enter();
   const ranges: RangeFingerprint[] = [];
   let salt = 0;
-  while (reader.at < reader.end) {
+  while (reader.offset < reader.end) {
     const tag = reader.tag();
     if (tag === SALT) salt = reader.uint32();
     else if (tag === RANGES) ranges.push(readFingerprint(reader, endOf(ranges[ranges.length - 1])));
@@ -161,12 +161,12 @@ function readFingerprints(reader: ProtobufReader): Fingerprints {
 }
 
 /** Reads a RangeFingerprint. `defaultAfter` is the lower bound to use if the `after` field is absent. */
-function readFingerprint(reader: ProtobufReader, expected: string): RangeFingerprint {
+function readFingerprint(reader: ProtobufReader, defaultAfter: string): RangeFingerprint {
   const outer = reader.enter();
-  let after = expected;
+  let after = defaultAfter;
   let upTo: string | undefined;
   let fingerprint = 0;
-  while (reader.at < reader.end) {
+  while (reader.offset < reader.end) {
     const tag = reader.tag();
     if (tag === PRINT_AFTER) after = reader.name();
     else if (tag === PRINT_UP_TO) upTo = reader.name();
@@ -185,8 +185,8 @@ function endOf(range: RangeFingerprint | undefined): string {
   return range?.upTo ?? '';
 }
 
-function writeFingerprints({ salt, ranges }: Fingerprints, target: Uint8Array, at: number): number {
-  let end = writeUintField(target, at, SALT, salt);
+function writeFingerprints({ salt, ranges }: Fingerprints, target: Uint8Array, offset: number): number {
+  let end = writeUintField(target, offset, SALT, salt);
   for (let index = 0; index < ranges.length; index++) {
     const body = openField(target, end, RANGES);
     end = closeField(
@@ -200,11 +200,11 @@ function writeFingerprints({ salt, ranges }: Fingerprints, target: Uint8Array, a
 
 function writeFingerprint(
   { after, upTo, fingerprint }: RangeFingerprint,
-  expected: string,
+  defaultAfter: string,
   target: Uint8Array,
-  at: number,
+  offset: number,
 ): number {
-  let end = after === expected ? at : writeTextField(target, at, PRINT_AFTER, after);
+  let end = after === defaultAfter ? offset : writeTextField(target, offset, PRINT_AFTER, after);
   if (upTo !== undefined) end = writeTextField(target, end, PRINT_UP_TO, upTo);
   return writeUintField(target, end, FINGERPRINT, fingerprint);
 }

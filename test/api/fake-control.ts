@@ -1,18 +1,18 @@
 import { setImmediate } from 'node:timers/promises';
-import { Node, type PeerInfo, type Published } from '../../src/core/node.js';
+import { Node, type PeerInfo, type PositionedEntry } from '../../src/core/node.js';
 import type { Peer } from '../../src/core/protocol/context.js';
 import { PeersterError } from '../../src/core/protocol/errors.js';
 import type { EventKind, NodeEvent } from '../../src/core/protocol/events.js';
 import { Random } from '../../src/core/protocol/random.js';
 import { DEFAULT_SETTINGS } from '../../src/core/protocol/settings.js';
-import { type Entry, Log } from '../../src/core/rumors/log.js';
+import { type LogEntry, MessageLog } from '../../src/core/rumors/log.js';
 import type { FileControl, NodeControl } from '../../src/node/control/node-control.js';
 import { SYSTEM_CLOCK } from '../../src/node/udp/system-clock.js';
 import { PacketCounters } from '../../src/wire/packet-counters.js';
 
 /** What a test wants to be different. */
 interface FakeControlOptions {
-  readonly log?: Log;
+  readonly log?: MessageLog;
   readonly incarnation?: string;
   /** Whether own ids may be issued from the start. */
   readonly settled?: boolean;
@@ -29,7 +29,7 @@ export class FakeControl implements NodeControl {
     content: () => unsupported(),
   };
   sendErrorCount = 0;
-  readonly log: Log;
+  readonly log: MessageLog;
   private readonly nextIds = new Map<string, number>();
   private readonly peers = new Map<string, PeerInfo>();
   private readonly addresses = new Map<string, Peer>();
@@ -39,7 +39,7 @@ export class FakeControl implements NodeControl {
   private mayIssueIds: boolean;
   private acceptedAt = 0;
 
-  constructor({ log = new Log(), incarnation = 'first-run', settled = true }: FakeControlOptions = {}) {
+  constructor({ log = new MessageLog(), incarnation = 'first-run', settled = true }: FakeControlOptions = {}) {
     this.log = log;
     this.info = {
       name: 'ann',
@@ -66,7 +66,7 @@ export class FakeControl implements NodeControl {
   }
 
   /** A rumor comes from another node (or, without `receivedFrom`, is published here). */
-  accept(origin: string, text: string, via?: Peer, kind: Entry['kind'] = 'rumor'): Published {
+  accept(origin: string, text: string, via?: Peer, kind: LogEntry['kind'] = 'rumor'): PositionedEntry {
     const id = this.nextIds.get(origin) ?? 1;
     this.nextIds.set(origin, id + 1);
     const entry = { kind, origin, id, text, destination: undefined, receivedFrom: via, at: ++this.acceptedAt };
@@ -160,7 +160,7 @@ export class FakeControl implements NodeControl {
     };
   }
 
-  private publish(text: string): Published {
+  private publish(text: string): PositionedEntry {
     if (text === '') throw new PeersterError('INVALID_TEXT', 'the text is empty');
     if (Buffer.byteLength(text) > 8_192) throw new PeersterError('TEXT_TOO_LONG', 'the text is longer than 8192 bytes');
     return this.accept('ann', text);

@@ -1,6 +1,6 @@
 import { Status } from 'nice-grpc';
 import { expect, test } from 'vitest';
-import { Log } from '../../src/core/rumors/log.js';
+import { MessageLog } from '../../src/core/rumors/log.js';
 import { type ListMessagesRequest, MessageKind } from '../../src/gen/peerster/v1/node.js';
 import { FakeControl } from './fake-control.js';
 import { callError, type NodeClient, startTestServer } from './test-server.js';
@@ -112,7 +112,7 @@ test('newest_first finds the private messages among many rumors', async () => {
 });
 
 test('newest_first ends where older messages are no longer kept', async () => {
-  const control = filled(10, { log: new Log(10) });
+  const control = filled(10, { log: new MessageLog(10) });
   const { client } = await startTestServer(control);
   const { nextPageToken: pageToken } = await client.listMessages({ pageSize: 8, newestFirst: true });
   for (let i = 0; i < 8; i++) control.accept('bob', 'more');
@@ -178,7 +178,7 @@ test.each([
 });
 
 test('a page that is no longer kept is OUT_OF_RANGE and the error has the oldest position', async () => {
-  const control = filled(10, { log: new Log(10) });
+  const control = filled(10, { log: new MessageLog(10) });
   const { client } = await startTestServer(control);
   const { nextPageToken: pageToken } = await client.listMessages({ pageSize: 2 });
   for (let i = 0; i < 8; i++) control.accept('bob', 'more');

@@ -2,7 +2,7 @@ import * as fc from 'fast-check';
 import { Status } from 'nice-grpc';
 import { expect, test } from 'vitest';
 import { positionOf } from '../../src/api/messages/resume-token.js';
-import { Log } from '../../src/core/rumors/log.js';
+import { MessageLog } from '../../src/core/rumors/log.js';
 import { MessageKind, type Node } from '../../src/gen/peerster/v1/node.js';
 import { FakeControl } from './fake-control.js';
 import { callError, collect, messagesOf, startTestServer, stepReader } from './test-server.js';
@@ -126,7 +126,7 @@ test.each([
 });
 
 test('where what follows is no longer kept, it is OUT_OF_RANGE and the error has the number of the oldest message', async () => {
-  const control = new FakeControl({ log: new Log(10) });
+  const control = new FakeControl({ log: new MessageLog(10) });
   const { client } = await startTestServer(control);
   const { resumeToken } = (await client.getNode({})).node as Node;
   for (let i = 0; i < 40; i++) control.accept('bob', 'x');
@@ -138,7 +138,7 @@ test('where what follows is no longer kept, it is OUT_OF_RANGE and the error has
 });
 
 test('a watcher that falls behind what is kept is told so', async () => {
-  const control = new FakeControl({ log: new Log(2_000) });
+  const control = new FakeControl({ log: new MessageLog(2_000) });
   const { client } = await startTestServer(control);
   const watch = stepReader(client.watchRumors({}));
   await watch.next();

@@ -9,15 +9,15 @@ import {
 import type { Strategy, StrategyContext, StrategyFactory } from '../../src/core/dissemination/strategy.js';
 import type { Peer } from '../../src/core/protocol/context.js';
 import type { NodeEvent } from '../../src/core/protocol/events.js';
-import { HEADER_BYTES, LIMITS } from '../../src/core/protocol/limits.js';
+import { IP_UDP_HEADER_BYTES, LIMITS } from '../../src/core/protocol/limits.js';
 import {
-  addressCheck,
+  addressValidationStatus,
   Capability,
-  capabilitiesOfStrategy,
   type Rumor,
   rumor,
   type Status,
   simple,
+  strategyCapabilityBits,
   strategyMessage,
 } from '../../src/core/protocol/packet.js';
 import type { Settings } from '../../src/core/protocol/settings.js';
@@ -422,14 +422,14 @@ describe('strategy messages', () => {
     node.run(tell);
     const greetings = node.takeSent();
     expect(greetings).toHaveLength(LIMITS.unvalidatedGreetingRate);
-    for (const { packet } of greetings) expect(encodedSize(packet) + HEADER_BYTES).toBeLessThanOrEqual(100);
+    for (const { packet } of greetings) expect(encodedSize(packet) + IP_UDP_HEADER_BYTES).toBeLessThanOrEqual(100);
     const [{ packet, to }] = greetings as [{ packet: Status; to: Peer }];
     node.receive(
       to,
-      addressCheck(
+      addressValidationStatus(
         undefined,
         packet.challenge,
-        capabilitiesOfStrategy(strategyHash(create.toString())) | Capability.bundles,
+        strategyCapabilityBits(strategyHash(create.toString())) | Capability.bundles,
       ),
     );
     expect(node.takeSent().map((each) => [each.packet.kind, each.to])).toContainEqual(['strategyMessage', to]);

@@ -5,12 +5,12 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { LinkedMap } from '../../src/core/collections.js';
 import { VectorSums } from '../../src/core/dissemination/anti-entropy.js';
-import { checkName } from '../../src/core/protocol/node-name.js';
+import { validateName } from '../../src/core/protocol/node-name.js';
 import { Random } from '../../src/core/protocol/random.js';
 import { DEFAULT_SETTINGS, SETTING_DEFINITIONS, SETTING_NAMES, settings } from '../../src/core/protocol/settings.js';
 import { type Timer, Timers } from '../../src/core/protocol/timers.js';
 import { utf8Length } from '../../src/core/protocol/utf8.js';
-import { Log } from '../../src/core/rumors/log.js';
+import { MessageLog } from '../../src/core/rumors/log.js';
 import { Origin } from '../../src/core/rumors/origin.js';
 import { decode } from '../../src/wire/codec.js';
 import { refusalOf } from '../support/refusal.js';
@@ -22,7 +22,7 @@ describe('Log', () => {
   test('the log assigns consecutive positions from 0 and evicts the oldest entries when it is full', () => {
     fc.assert(
       fc.property(fc.integer({ min: 1, max: 20 }), fc.integer({ min: 0, max: 100 }), (capacity, count) => {
-        const log = new Log(capacity);
+        const log = new MessageLog(capacity);
         for (let id = 0; id < count; id++) expect(log.append(rumorEntry('Ann', id, 'x'))).toBe(id);
         expect(log.end).toBe(count);
         expect(log.oldest).toBe(Math.max(0, count - capacity));
@@ -34,7 +34,7 @@ describe('Log', () => {
   test('the log finds private messages among rumors in both directions, even after eviction', () => {
     fc.assert(
       fc.property(fc.integer({ min: 1, max: 30 }), fc.array(fc.boolean(), { maxLength: 100 }), (capacity, kinds) => {
-        const log = new Log(capacity);
+        const log = new MessageLog(capacity);
         kinds.forEach((isPrivate, id) =>
           log.append({ ...rumorEntry('Ann', id, 'x'), kind: isPrivate ? 'private' : 'rumor' }),
         );
@@ -51,7 +51,7 @@ describe('Log', () => {
   });
 
   test('reading an evicted or future log position fails with the valid offset in the error details', () => {
-    const log = new Log(2);
+    const log = new MessageLog(2);
     for (let id = 0; id < 5; id++) log.append(rumorEntry('Ann', id, 'x'));
     expect(() => log.at(2)).toThrow(
       expect.objectContaining({ code: 'RESUME_TOKEN_EXPIRED', metadata: { oldestOffset: '4' } }),
@@ -253,7 +253,7 @@ describe('checkName', () => {
   test.each(['A', 'node-1', 'Zoë', '名前', 'two words', 'a,b', 'n'.repeat(255)])(
     'checkName accepts the node name %j',
     (name) => {
-      expect(checkName(name)).toBe(name);
+      expect(validateName(name)).toBe(name);
     },
   );
 
@@ -269,7 +269,7 @@ describe('checkName', () => {
     ['ë'.repeat(128), '255 bytes'],
     ['\ud800', 'well-formed'],
   ])('checkName rejects the node name %j', (name, words) => {
-    const { code, message } = refusalOf(() => checkName(name));
+    const { code, message } = refusalOf(() => validateName(name));
     expect(code).toBe('INVALID_NAME');
     expect(message).toContain(words);
     expect(message).not.toMatch(/[\p{Cc}\u2028]/u);
@@ -277,5 +277,7 @@ describe('checkName', () => {
 });
 
 test('checkName shows an example if a JavaScript caller omits the name', () => {
-  expect(() => checkName(undefined as unknown as string)).toThrow("a node name is required, for example name: 'alice'");
+  expect(() => validateName(undefined as unknown as string)).toThrow(
+    "a node name is required, for example name: 'alice'",
+  );
 });

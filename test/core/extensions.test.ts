@@ -6,8 +6,8 @@ import {
   fingerprintStatus,
   LISTED_ORIGINS,
   rumor,
-  type Scope,
   type Status,
+  type StatusScope,
   status,
   want,
 } from '../../src/core/protocol/packet.js';
@@ -15,7 +15,7 @@ import { formatRumor, NodeHarness, peer, vector } from './node-harness.js';
 
 const [a, b] = [peer(1), peer(2)];
 /** Builds a Status from a peer that supports bundles. */
-const ours = (scope: Scope | undefined, ...entries: readonly (string | number)[]) =>
+const ours = (scope: StatusScope | undefined, ...entries: readonly (string | number)[]) =>
   status(vector(...entries).want, scope, Capability.bundles);
 
 /** Returns a node with extensions enabled that has received Ann's rumors 1 to 3 and Bob's rumor 1 from `b`. */
@@ -42,7 +42,7 @@ describe('capabilities', () => {
 });
 
 describe('partial Statuses', () => {
-  const drawn = (scope: Scope, ...entries: readonly (string | number)[]) =>
+  const drawn = (scope: StatusScope, ...entries: readonly (string | number)[]) =>
     knowing()
       .receive(a, ours(scope, ...entries))
       .takeRumors()

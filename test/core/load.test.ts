@@ -32,7 +32,7 @@ describe('sending under load', () => {
 
     test('a small Status is compared with only a sample of the origins, and later Statuses cover the rest', () => {
       const node = rich({ amplificationLimit: 3 });
-      expect(countCalls('endFor', () => node.receive(peer(3), vector()))).toBeLessThan(1_000);
+      expect(countCalls('sendableEnd', () => node.receive(peer(3), vector()))).toBeLessThan(1_000);
       const held = new Set<string>();
       for (let round = 0; round < 300 && held.size < 1_200; round++) {
         for (const got of node.takeRumors()) held.add(got.rumor.origin);
@@ -44,12 +44,12 @@ describe('sending under load', () => {
     test("a Status with a reversed range does not replenish the sender's comparison budget", () => {
       const node = rich().receive(a, vector());
       const reversed = status([], { kind: 'range', after: 'z', upTo: 'a' });
-      expect(countCalls('endFor', () => node.receive(a, reversed, vector()))).toBeLessThan(1_000);
+      expect(countCalls('sendableEnd', () => node.receive(a, reversed, vector()))).toBeLessThan(1_000);
     });
 
     test("a node stops scanning a lagging peer's origins when the send window is full", () => {
       const node = rich();
-      expect(countCalls('skipVouched', () => node.receive(a, vector()))).toBeLessThan(200);
+      expect(countCalls('skipImplied', () => node.receive(a, vector()))).toBeLessThan(200);
     });
   });
 

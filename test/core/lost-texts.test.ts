@@ -166,9 +166,9 @@ describe.each([{ extensions: 1 }, { extensions: 0 }])('a node with a damaged log
 test('a recovered message is not discarded as a signed route rumor when the next rumor is appended', () => {
   const [origin, raw] = [new Origin('Me', undefined, 0), new Uint8Array(8)];
   origin.append(rumor('Me', 1, '', raw));
-  origin.passRouteRumors(3);
-  origin.findLost(2);
+  origin.skipRouteRumors(3);
+  origin.markLost(2);
   origin.recover(rumor('Me', 2, 'found', raw));
   origin.append(rumor('Me', 3, 'new', raw));
-  expect(origin.textsFrom(1).map(({ text }) => text)).toEqual(['found', 'new']);
+  expect(origin.messagesFrom(1).map(({ text }) => text)).toEqual(['found', 'new']);
 });

@@ -1,7 +1,7 @@
 // Tests the safe display of untrusted names and the matching of names across Unicode normalization forms.
 
 import { describe, expect, test } from 'vitest';
-import { findSpelling, shownName, shownText } from '../../src/core/protocol/names.js';
+import { escapeInvisibleCharacters, escapeName, findEquivalentName } from '../../src/core/protocol/names.js';
 import { rumor } from '../../src/core/protocol/packet.js';
 import { matchesKeywords } from '../../src/core/search/search-requests.js';
 import { NodeHarness, peer } from './node-harness.js';
@@ -23,7 +23,7 @@ describe('displaying names', () => {
     '👨‍👩‍👧 ❤️',
     'a  b',
   ])('an unambiguous name is displayed unchanged: %s', (name) => {
-    expect(shownName(name)).toBe(name);
+    expect(escapeName(name)).toBe(name);
   });
 
   test.each([
@@ -41,19 +41,21 @@ describe('displaying names', () => {
     ['\u212aate', '\\u212aate'],
     ['\u0441\u043e\u0440 2', '\\u0441\\u043e\\u0440 2'],
   ])('invisible and look-alike characters in a name are escaped: %s', (name, shown) => {
-    expect(shownName(name)).toBe(shown);
+    expect(escapeName(name)).toBe(shown);
   });
 });
 
 test('free text may mix alphabets, and only its invisible characters are escaped', () => {
-  expect(shownText('cannot open "данные с диска" of ali\u200bce')).toBe('cannot open "данные с диска" of ali\\u200bce');
+  expect(escapeInvisibleCharacters('cannot open "данные с диска" of ali\u200bce')).toBe(
+    'cannot open "данные с диска" of ali\\u200bce',
+  );
 });
 
 describe('Unicode normalization of names', () => {
   test('a name matches another normalization form only if the match is unique', () => {
-    expect(findSpelling(NFC, ['Rene', NFD])).toBe(NFD);
-    expect(findSpelling(NFC, ['Rene'])).toBeUndefined();
-    expect(findSpelling('\u1e69', ['s\u0323\u0307', 's\u0307\u0323'])).toBeUndefined();
+    expect(findEquivalentName(NFC, ['Rene', NFD])).toBe(NFD);
+    expect(findEquivalentName(NFC, ['Rene'])).toBeUndefined();
+    expect(findEquivalentName('\u1e69', ['s\u0323\u0307', 's\u0307\u0323'])).toBeUndefined();
   });
 
   test("a private message uses the destination's normalization form and prefers an exact match", () => {

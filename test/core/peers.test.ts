@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { LIMITS } from '../../src/core/protocol/limits.js';
 import {
   ALL_ORIGINS,
-  addressCheck,
+  addressValidationStatus,
   Capability,
   dataReply,
   dataRequest,
@@ -279,7 +279,7 @@ describe('the amplification limit', () => {
       const node = guarded({ extensions: 1 }).receive(stranger, { ...bundles, want: vector('Ann', 21).want });
       const challenge = node.takeStatuses()[0]?.status.challenge ?? 0;
       expect(challenge).toBeGreaterThan(0);
-      node.wait(1).receive(stranger, addressCheck(undefined, answer(challenge), Capability.bundles));
+      node.wait(1).receive(stranger, addressValidationStatus(undefined, answer(challenge), Capability.bundles));
       return sentTo(node.wait(1).skip().receive(stranger, bundles));
     }
 
@@ -295,7 +295,7 @@ describe('the amplification limit', () => {
   test('a node echoes an address challenge', () => {
     const node = new NodeHarness({ peers: [friend], settings: { extensions: 1 } }).receive(
       friend,
-      addressCheck(7, undefined, Capability.bundles),
+      addressValidationStatus(7, undefined, Capability.bundles),
     );
     expect(node.takeStatuses()).toMatchObject([{ to: friend, status: { response: 7, want: [] } }]);
   });

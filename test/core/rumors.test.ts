@@ -3,7 +3,7 @@
 import { describe, expect, test } from 'vitest';
 import { LIMITS } from '../../src/core/protocol/limits.js';
 import { ALL_ORIGINS, Capability, rumor, status } from '../../src/core/protocol/packet.js';
-import { Log } from '../../src/core/rumors/log.js';
+import { MessageLog } from '../../src/core/rumors/log.js';
 import { ReorderBuffer } from '../../src/core/rumors/rumors.js';
 import { dropsOf, NodeHarness, peer, vector } from './node-harness.js';
 import { rumorEntry } from './saved-log.js';
@@ -152,14 +152,14 @@ const bundles = status([], ALL_ORIGINS, Capability.bundles);
 describe('log eviction', () => {
   test('the log evicts and reports its oldest entries when it exceeds its byte limit', () => {
     const gone: number[] = [];
-    const log = new Log(1_000, 100, { onForgotten: ({ id }) => gone.push(id) });
+    const log = new MessageLog(1_000, 100, { onEvicted: ({ id }) => gone.push(id) });
     for (let id = 0; id < 10; id++) log.append(rumorEntry('Ann', id, 'x'.repeat(30)));
     expect(log.oldest).toBe(7);
     expect(gone).toEqual([0, 1, 2, 3, 4, 5, 6]);
   });
 
   test('the log keeps its newest entry even if that entry exceeds the byte limit', () => {
-    const log = new Log(1_000, 100);
+    const log = new MessageLog(1_000, 100);
     log.append(rumorEntry('Ann', 0, 'x'));
     log.append(rumorEntry('Ann', 1, LARGE));
     expect(log.at(1).text).toBe(LARGE);

@@ -13,7 +13,7 @@ import {
   strategyMessage,
   treeStatus,
 } from '../../src/core/protocol/packet.js';
-import { type DurableLog, type Entry, Log } from '../../src/core/rumors/log.js';
+import { type DurableLog, type LogEntry, MessageLog } from '../../src/core/rumors/log.js';
 import { formatRumor, NodeHarness, peer, vector } from './node-harness.js';
 import { restoreEntries, rumorEntry, SavedLog } from './saved-log.js';
 
@@ -46,7 +46,7 @@ test('a node with a full disk rejects publishing and accepts new rumors only unt
   expect(() => node.run((core) => core.services.sendPrivate('mine', 'Ann'))).toThrow(FULL);
   node.run((core) => core.issueRoute());
   node.receive(a, rumor('Ann', 2, 'y'));
-  log.isOverfull = true;
+  log.isBacklogFull = true;
   node.skip().receive(a, rumor('Ann', 3, 'z'));
   expect([node.takeSent(), node.node.nextId('Ann'), node.node.nextId('Me')]).toEqual([[], 3, 1]);
   node.receive(a, rumor('Ann', 2, 'y'));
@@ -140,7 +140,7 @@ describe('a node whose log is missing IDs that it has used', () => {
 });
 
 test('a node with possible data loss waits 5 s for its peers before it assigns IDs', () => {
-  const node = open(new SavedLog({ isDoubtful: true }), { idRecoveryTimeout: 200 }).wait(4_900);
+  const node = open(new SavedLog({ mayHaveLostData: true }), { idRecoveryTimeout: 200 }).wait(4_900);
   expect([node.node.isSettled, node.wait(100).node.isSettled]).toEqual([false, true]);
 });
 
@@ -159,7 +159,7 @@ test('a restarted node does not request messages that were evicted from disk', (
 
 describe('restored logs', () => {
   const entry = (id: number, text = `text ${id}`) => rumorEntry('Ann', id, text, a);
-  const open = (...entries: readonly Entry[]) =>
+  const open = (...entries: readonly LogEntry[]) =>
     new NodeHarness({ settings: { coin: 0 }, storage: new SavedLog({ entries }) });
 
   /** Returns the rumors that the node sends to a peer whose next ID for Ann is `nextId`. */
@@ -193,7 +193,7 @@ describe('restored logs', () => {
 
   test('restored entries are evicted first, in log order', () => {
     const gone: number[] = [];
-    const log = new Log(3, 1_000, { onForgotten: ({ id }) => gone.push(id) });
+    const log = new MessageLog(3, 1_000, { onEvicted: ({ id }) => gone.push(id) });
     log.restore(restoreEntries(10, [entry(1), { ...entry(2, 'to Bob'), kind: 'private' }, entry(3), entry(4)]));
     expect([log.oldest, log.next, log.at(11).text, log.seek(0, 'private')]).toEqual([11, 14, 'to Bob', 11]);
     for (let id = 5; id <= 8; id++) log.append(entry(id));
@@ -264,7 +264,7 @@ describe('DurabilityGate', () => {
       append() {},
       whenSaved: (act: () => void) => void saves.push(act),
       onConflict() {},
-      onVouched() {},
+      persistImpliedRange() {},
     };
     const { gate, sent } = openGate(log);
     const [first, second, third] = [1, 2, 3].map((id) => rumor('Me', id, 'x')) as [Packet, Packet, Packet];

@@ -3,8 +3,8 @@
 import type { PeersterError } from '../../src/core/protocol/errors.js';
 import {
   type DurableLog,
-  type Entry,
   type IdRange,
+  type LogEntry,
   type OpenedLog,
   RestoredEntries,
   type RestoredOrigin,
@@ -12,7 +12,7 @@ import {
 } from '../../src/core/rumors/log.js';
 
 /** A log entry together with the raw bytes of its rumor (see `Rumor.raw`). */
-type SavedEntry = Entry & { readonly raw?: Uint8Array | undefined };
+type SavedEntry = LogEntry & { readonly raw?: Uint8Array | undefined };
 
 interface SavedState extends Omit<RestoredState, 'entries'> {
   /** Log position of the first entry. */
@@ -26,7 +26,7 @@ export class SavedLog implements DurableLog, OpenedLog {
   readonly restored: RestoredState;
   savedEnd: number;
   full: PeersterError | undefined;
-  isOverfull = false;
+  isBacklogFull = false;
   conflicts = 0;
   private readonly vouched: RestoredOrigin[] = [];
   private readonly appended: SavedEntry[] = [];
@@ -41,15 +41,23 @@ export class SavedLog implements DurableLog, OpenedLog {
       origins = [],
       peers = [],
       nextOwnId,
-      isDoubtful = false,
+      mayHaveLostData: isDoubtful = false,
       losses,
     } = state;
-    this.restored = { nextIds, entries: restoreEntries(start, entries), origins, peers, nextOwnId, isDoubtful, losses };
+    this.restored = {
+      nextIds,
+      entries: restoreEntries(start, entries),
+      origins,
+      peers,
+      nextOwnId,
+      mayHaveLostData: isDoubtful,
+      losses,
+    };
     this.end = this.restored.entries.end;
     this.savedEnd = this.end;
   }
 
-  append(entry: Entry, raw?: Uint8Array): void {
+  append(entry: LogEntry, raw?: Uint8Array): void {
     this.appended.push({ ...entry, raw });
     if (entry.text !== '') this.end++;
   }
@@ -62,8 +70,8 @@ export class SavedLog implements DurableLog, OpenedLog {
     this.conflicts++;
   }
 
-  onVouched(name: string, vouched: IdRange): void {
-    this.vouched.push({ name, nextId: 1, nextHop: undefined, vouched });
+  persistImpliedRange(name: string, vouched: IdRange): void {
+    this.vouched.push({ name, nextId: 1, nextHop: undefined, impliedRange: vouched });
   }
 
   save(): void {
@@ -87,7 +95,12 @@ export class SavedLog implements DurableLog, OpenedLog {
 }
 
 /** Builds the log entry for a rumor. Omit `receivedFrom` for a rumor that the node published itself. */
-export function rumorEntry(origin: string, id: number, text: string, receivedFrom?: Entry['receivedFrom']): Entry {
+export function rumorEntry(
+  origin: string,
+  id: number,
+  text: string,
+  receivedFrom?: LogEntry['receivedFrom'],
+): LogEntry {
   return { kind: 'rumor', origin, id, text, destination: undefined, receivedFrom, at: 0 };
 }
 

@@ -84,18 +84,18 @@ describe('collectResults', () => {
 
   test('search results list the matching files that have at least one chunk, with their chunk maps', () => {
     const own = [file('one', 3), file('two', 1, 4), file('three', 2), file('none of it', 0, 5)];
-    const [list] = [...collectResults({ own }, ['one', 'tw', 'none'], 8_000)].map(({ results }) => results);
+    const [list] = [...collectResults({ localFiles: own }, ['one', 'tw', 'none'], 8_000)].map(({ results }) => results);
     expect(list?.map(({ fileName, chunkMap, chunkCount }) => [fileName, chunkMap, chunkCount])).toEqual([
       ['one', [1, 2, 3], 3],
       ['two', [1], 4],
     ]);
     expect(toHex(list?.[0]?.metafileHash as Uint8Array)).toBe('c3'.repeat(32));
-    expect([...collectResults({ own }, ['nothing'], 8_000)]).toEqual([]);
+    expect([...collectResults({ localFiles: own }, ['nothing'], 8_000)]).toEqual([]);
   });
 
   test('search results list files above 2 MiB in the separate trees field', () => {
     const own = [file('one', 3), { ...file('two', 2), isTree: true }];
-    const [list] = [...collectResults({ own }, ['o'], 8_000)];
+    const [list] = [...collectResults({ localFiles: own }, ['o'], 8_000)];
     expect([list?.results.map(({ fileName }) => fileName), list?.trees.map(({ fileName }) => fileName)]).toEqual([
       ['one'],
       ['two'],
@@ -104,7 +104,7 @@ describe('collectResults', () => {
 
   test('search results are split into batches that each fit in one reply', () => {
     const own = Array.from({ length: 300 }, (_, at) => file(`file ${at} ${'é'.repeat(at % 90)}`, 1 + (at % 256), 256));
-    const lists = [...collectResults({ own }, ['file'], 8_000)].map(({ results }) => results);
+    const lists = [...collectResults({ localFiles: own }, ['file'], 8_000)].map(({ results }) => results);
     expect(lists.flat()).toHaveLength(300);
     expect(lists.length).toBeGreaterThan(5);
     for (const list of lists)

@@ -11,7 +11,7 @@ import {
   status,
   want,
 } from '../../src/core/protocol/packet.js';
-import type { RumorSignature, Signatures } from '../../src/core/rumors/signatures.js';
+import type { RumorSignature, SignatureScheme } from '../../src/core/rumors/signatures.js';
 import { EmulatedSignatures } from '../../src/testbed/engines/emulated/node-options.js';
 import {
   dropsOf,
@@ -29,7 +29,7 @@ const keys = new EmulatedSignatures(1);
 
 /** A test-controlled origin that signs its rumors. */
 class Signer {
-  readonly signatures: Signatures;
+  readonly signatures: SignatureScheme;
   private last: Rumor | undefined;
 
   constructor(

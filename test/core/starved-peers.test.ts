@@ -149,14 +149,14 @@ test('catch-up on thousands of origins examines only a few origins at a time', (
   const [leaf] = star.leaves as [NodeHarness];
   leaf.wait(60_000).skip();
   star.run(2_000, () => leaf.log.length > 0);
-  expect(countCalls('skipVouched', () => void star.run(200))).toBeLessThan(20_000);
+  expect(countCalls('skipImplied', () => void star.run(200))).toBeLessThan(20_000);
 });
 
 test('Statuses from 100 different ports cost less than twice as much to compare as from one port', () => {
   const node = new NodeHarness({ peers: [SOURCE], settings: { coin: 0 } }).receive(SOURCE, ...texts(16_000));
   const cost = (portOf: (at: number) => number): number => {
     node.wait(300).skip();
-    return countCalls('endFor', () => {
+    return countCalls('sendableEnd', () => {
       for (let at = 0; at < 100; at++) node.receive(peer(portOf(at)), vector('origin 0', 2));
     });
   };

@@ -15,7 +15,7 @@ export const CORE = [
   [
     'unknown-origin-of-a-status-is-overlooked',
     'dissemination/replicator.ts',
-    'if (nextId > 1 && rumors.hasRoomFor(this.from) && utf8Length(name) <= LIMITS.nameBytes)\n        this.addAhead(want(name, 1));',
+    'if (nextId > 1 && rumors.hasOriginQuota(this.from) && utf8Length(name) <= LIMITS.nameBytes)\n        this.addAhead(want(name, 1));',
     '',
   ],
   [
@@ -27,13 +27,13 @@ export const CORE = [
   [
     'lost-texts-pass-for-route-rumors',
     'rumors/origin.ts',
-    'this.lost = first < to ? { from: first, to } : undefined;',
+    'this.lostRange = first < to ? { from: first, to } : undefined;',
     '',
   ],
   [
     'others-get-route-rumors-for-lost-texts',
     'rumors/origin.ts',
-    'if (lost === undefined || from >= lost.to || this.passesLost) return end;',
+    'if (lost === undefined || from >= lost.to || this.sendsPlaceholders) return end;',
     'return end;',
   ],
   [
@@ -159,12 +159,12 @@ export const CORE = [
     'rumor.id < nextId) return this.receiveOld(',
     'rumor.id < nextId - 1) return this.receiveOld(',
   ],
-  ['later-text-of-a-taken-id-wins', 'rumors/rumors.ts', "if (held.text !== '') {", 'if (rumor === held) {'],
+  ['later-text-of-a-taken-id-wins', 'rumors/rumors.ts', "if (stored.text !== '') {", 'if (rumor === stored) {'],
   [
     'held-rumors-are-never-released',
     'rumors/rumors.ts',
-    '    this.accept(origin, due.rumor, due.from);\n    if (this.areSpreadInAnyOrder)',
-    '    return undefined;\n    if (this.areSpreadInAnyOrder)',
+    'this.accept(origin, due.rumor, due.from);\n    if (this.spreadsOutOfOrder)',
+    '    return undefined;\n    if (this.spreadsOutOfOrder)',
   ],
   [
     'route-rumors-enter-the-log',
@@ -219,7 +219,7 @@ export const CORE = [
     'if (isAccepted(reception)) return this.accept(',
     "if (reception === 'buffered') this.routes.learn(rumor, from);\n    if (isAccepted(reception)) return this.accept(",
   ],
-  ['request-shows-no-way-back', 'node/unicast-services.ts', 'this.routes.learnReturn(packet.origin, from);', ''],
+  ['request-shows-no-way-back', 'node/unicast-services.ts', 'this.routes.learnReturnRoute(packet.origin, from);', ''],
   [
     'forged-packet-diverts-a-return-route',
     'unicast/routing-table.ts',
@@ -229,20 +229,20 @@ export const CORE = [
   [
     'route-rumors-begin-before-anybody-is-heard',
     'unicast/routing-table.ts',
-    'private isAlone = true;',
-    'private isAlone = (this.context.timers.arm(this, this.context.now + this.period), true);',
+    'private isAwaitingFirstPacket = true;',
+    'private isAwaitingFirstPacket = (this.context.timers.arm(this, this.context.now + this.intervalMs), true);',
   ],
   [
     'route-rumors-come-once',
     'unicast/routing-table.ts',
-    'this.context.timers.arm(this, now + this.period);\n    this.issuer',
+    'this.context.timers.arm(this, now + this.intervalMs);\n    this.issuer',
     'this.issuer',
   ],
   [
     'route-rumors-start-with-the-first-peer',
     'node.ts',
-    'this.routeRumors = new RouteRumors(this.parts, period, this);\n    this.issueRoute();',
-    'this.routeRumors = new RouteRumors(this.parts, period, this);',
+    'this.routeRumors = new RouteRumorTimer(this.parts, period, this);\n    this.issueRoute();',
+    'this.routeRumors = new RouteRumorTimer(this.parts, period, this);',
   ],
   ['hop-limit-wraps-round', 'unicast/router.ts', "if (packet.hopLimit <= 0) return 'hop-limit';", ''],
   [
@@ -251,9 +251,14 @@ export const CORE = [
     'destination, this.settings.hopLimit))',
     'destination, this.settings.hopLimit + 1))',
   ],
-  ['relay-keeps-the-hop-limit', 'unicast/router.ts', 'this.mostHops) - 1, nextHop)', 'this.mostHops), nextHop)'],
+  ['relay-keeps-the-hop-limit', 'unicast/router.ts', 'this.maxHops) - 1, nextHop)', 'this.maxHops), nextHop)'],
   ['last-hop-is-dropped', 'unicast/router.ts', 'packet.hopLimit <= 0', 'packet.hopLimit <= 1'],
-  ['id-of-a-private-message-is-told-to-everybody', 'unicast/router.ts', 'knowsExtensions ? packet.id : 0', 'packet.id'],
+  [
+    'id-of-a-private-message-is-told-to-everybody',
+    'unicast/router.ts',
+    'supportsExtensions ? packet.id : 0',
+    'packet.id',
+  ],
   ['copies-are-delivered', 'unicast/private-messages.ts', 'if (this.seen.has(key)) return true;', ''],
   ['messages-without-id-are-copies', 'unicast/private-messages.ts', 'if (id === 0) return false;', ''],
   [
@@ -298,14 +303,14 @@ export const CORE = [
   [
     'repeated-requests-are-taken',
     'search/search-requests.ts',
-    'if (before !== undefined && now - before < this.window) return true;',
+    'if (before !== undefined && now - before < this.windowMs) return true;',
     '',
   ],
   [
     'repeated-requests-lengthen-the-window',
     'search/search-requests.ts',
-    'if (before !== undefined && now - before < this.window) return true;\n    this.takenAt.delete(key);\n    this.takenAt.set(key, now);',
-    'this.takenAt.delete(key);\n    this.takenAt.set(key, now);\n    if (before !== undefined && now - before < this.window) return true;',
+    'if (before !== undefined && now - before < this.windowMs) return true;\n    this.acceptedAt.delete(key);\n    this.acceptedAt.set(key, now);',
+    'this.acceptedAt.delete(key);\n    this.acceptedAt.set(key, now);\n    if (before !== undefined && now - before < this.windowMs) return true;',
   ],
   ['keywords-run-together', 'search/search-requests.ts', "join('\\0')", "join(',')"],
   ['own-request-is-taken', 'search/search-requests.ts', "if (request.origin === name) return 'duplicate';", ''],
@@ -371,7 +376,7 @@ export const CORE = [
   [
     'chunks-are-not-checked',
     'files/files.ts',
-    "if (data.length > CHUNK_BYTES || !areEqual(this.host.sha256(data), hashValue)) return 'bad-data';",
+    "if (data.length > CHUNK_BYTES || !bytesEqual(this.host.sha256(data), hashValue)) return 'bad-data';",
     "if (data.length > CHUNK_BYTES) return 'bad-data';",
   ],
   ['empty-metafile-is-a-file', 'files/blocks.ts', "if (count === 0) return 'the metafile is empty';", ''],
@@ -416,8 +421,8 @@ export const CORE = [
   [
     'silent-source-is-asked-like-any-other',
     'files/request-scheduler.ts',
-    'return this.timeoutsInRow >= SILENT_AFTER;',
-    'return this.timeoutsInRow < 0;',
+    'return this.consecutiveTimeouts >= UNRESPONSIVE_AFTER_TIMEOUTS;',
+    'return this.consecutiveTimeouts < 0;',
   ],
   [
     'tree-names-what-it-likes',
@@ -425,12 +430,12 @@ export const CORE = [
     'return block.level === expected.level && block.size === expected.size\n    ? block',
     'return block.level >= 0 ? block',
   ],
-  ['trees-are-told-to-everybody', 'unicast/router.ts', 'knowsExtensions ? packet.trees : []', 'packet.trees'],
-  ['name-belongs-to-any-key', 'rumors/signatures.ts', ': areEqual(known, key);', ': known.length === key.length;'],
+  ['trees-are-told-to-everybody', 'unicast/router.ts', 'supportsExtensions ? packet.trees : []', 'packet.trees'],
+  ['name-belongs-to-any-key', 'rumors/signatures.ts', ': bytesEqual(known, key);', ': known.length === key.length;'],
   [
     'second-history-of-a-run-is-taken',
     'rumors/signatures.ts',
-    'return this.nextHashOf(name) !== undefined || !areEqual(previousHash, this.signedHash(chain));',
+    'return this.nextHashOf(name) !== undefined || !bytesEqual(previousHash, this.signedHash(chain));',
     'return previousHash === undefined;',
   ],
   [
@@ -455,7 +460,7 @@ export const CORE = [
   [
     'one-signature-stands-for-any-number-of-texts',
     'rumors/signatures.ts',
-    ' && this.series.length < LONGEST_SERIES',
+    '&& this.series.length < MAX_SERIES_LENGTH',
     '',
   ],
   ['silent-sources-have-a-corrupt-file', 'files/download.ts', "fail('SOURCES_UNRESPONSIVE',", "fail('CORRUPT_FILE',"],
@@ -474,7 +479,7 @@ export const CORE = [
   [
     'failed-download-keeps-its-half-file',
     'files/download.ts',
-    "if (state === 'failed') this.shared.host.abandon(this.order.id);",
+    "if (state === 'failed') this.shared.host.abandon(this.spec.id);",
     '',
   ],
   [
@@ -536,7 +541,7 @@ export const CORE = [
   [
     'doubtful-log-waits-no-longer',
     'rumors/sequence-recovery.ts',
-    'this.isBehind || start.isDoubtful ?',
+    'this.isBehind || start.mayHaveLostData ?',
     'this.isBehind ?',
   ],
   ['deleted-value-is-found-among-many', 'collections.ts', 'this.byKey?.delete(key);', 'void key;'],

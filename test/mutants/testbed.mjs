@@ -10,8 +10,8 @@ export const TESTBED = [
   [
     'headers-count-once-a-delivery',
     'recording/network-report.ts',
-    'bytes + packets * HEADER_BYTES',
-    'bytes + HEADER_BYTES',
+    'bytes + packets * IP_UDP_HEADER_BYTES',
+    'bytes + IP_UDP_HEADER_BYTES',
   ],
   ['acknowledgments-count-as-the-strategies', 'recording/link-history.ts', "  'status',\n", ''],
   [

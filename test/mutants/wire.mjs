@@ -49,10 +49,15 @@ export const WIRE = [
     "if (isDataPacket(packet)) this.send(packet, encode(packet, 'course'), to);\n    else this.queue.add(packet, to);",
     'this.queue.add(packet, to);',
   ],
-  ['rumor-is-lost-where-a-datagram-is-full', 'endpoint.ts', 'from = at;', 'from = at + 1;'],
-  ['bundle-is-longer-than-allowed', 'endpoint.ts', 'bytes + size > most', 'bytes > most'],
+  ['rumor-is-lost-where-a-datagram-is-full', 'endpoint.ts', 'from = index;', 'from = index + 1;'],
+  ['bundle-is-longer-than-allowed', 'endpoint.ts', 'bytes + size > maxBytes', 'bytes > maxBytes'],
   ['tree-is-lost-beside-a-full-datagram', 'endpoint.ts', 'if (isTreeAlone) send(tree);', ''],
-  ['sent-datagrams-are-written-over', 'codec.ts', 'slab = new Uint8Array(SLAB);\n    slabUsed = 0;', 'slabUsed = 0;'],
+  [
+    'sent-datagrams-are-written-over',
+    'codec.ts',
+    'slab = new Uint8Array(SLAB_BYTES);\n    slabUsed = 0;',
+    'slabUsed = 0;',
+  ],
   [
     'status-of-a-reference-node-looks-like-one-of-the-course',
     'status-message.ts',
@@ -62,8 +67,8 @@ export const WIRE = [
   [
     'series-is-signed-before-it-is-whole',
     'rumor-signatures.ts',
-    'for (let at = series.length - 1; at > 0; at--)',
-    'for (let at = 1; at < series.length; at++)',
+    'for (let offset = series.length - 1; offset > 0; offset--)',
+    'for (let offset = 1; offset < series.length; offset++)',
   ],
   [
     'chain-may-leave-out-the-text-before',
@@ -74,7 +79,7 @@ export const WIRE = [
   [
     'datagram-is-taken-for-another-of-its-length',
     'decode-cache.ts',
-    'areEqual(known.bytes, bytes)',
+    'bytesEqual(known.bytes, bytes)',
     'known.bytes.length === bytes.length',
   ],
   [

@@ -63,7 +63,7 @@ class Run {
     }
     for (const heal of this.heals) heal();
     for (let node = 0; node < this.simulator.size; node++) this.simulator.startNode(node, 'kept');
-    this.simulator.runUntil(() => this.downloads.every(({ download }) => download.isOver), 600_000);
+    this.simulator.runUntil(() => this.downloads.every(({ download }) => download.hasEnded), 600_000);
   }
 
   private node(): number {

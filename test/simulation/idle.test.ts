@@ -1,6 +1,6 @@
 import { beforeAll, describe, expect, test } from 'vitest';
 import { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strategies.js';
-import { HEADER_BYTES } from '../../src/core/protocol/limits.js';
+import { IP_UDP_HEADER_BYTES } from '../../src/core/protocol/limits.js';
 import { rumor } from '../../src/core/protocol/packet.js';
 import { bundle, encode } from '../../src/wire/codec.js';
 import { cut } from '../support/cut.js';
@@ -28,7 +28,7 @@ function give(network: MemoryNetwork, node: MemoryNode, id: number, from: number
 
 function bytesOut(nodes: readonly MemoryNode[]): number {
   const counters = nodes.flatMap((node) => Object.values(node.counters.byKind));
-  return counters.reduce((sum, { bytesOut: bytes, packetsOut }) => sum + bytes + packetsOut * HEADER_BYTES, 0);
+  return counters.reduce((sum, { bytesOut: bytes, packetsOut }) => sum + bytes + packetsOut * IP_UDP_HEADER_BYTES, 0);
 }
 
 function areInSync(nodes: readonly MemoryNode[]): boolean {

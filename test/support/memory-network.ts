@@ -1,5 +1,5 @@
-import type { Files } from '../../src/core/files/files.js';
-import type { Node, NodeOptions, Published } from '../../src/core/node.js';
+import type { FileSharing } from '../../src/core/files/files.js';
+import type { Node, NodeOptions, PositionedEntry } from '../../src/core/node.js';
 import type { Peer } from '../../src/core/protocol/context.js';
 import type { NodeEvent } from '../../src/core/protocol/events.js';
 import { LIMITS } from '../../src/core/protocol/limits.js';
@@ -154,12 +154,12 @@ export class MemoryNode {
 
   /** Runs a command as a step of the node. */
   command<T>(act: (node: Node) => T): T {
-    const value = this.endpoint.act(this.network.now, act);
+    const value = this.endpoint.execute(this.network.now, act);
     this.scheduleFlush();
     return value;
   }
 
-  publish(text: string): Published {
+  publish(text: string): PositionedEntry {
     return this.command((node) => node.publish(text));
   }
 
@@ -231,7 +231,7 @@ export class MemoryNode {
     });
   }
 
-  private runLater(command: (files: Files) => void): void {
+  private runLater(command: (files: FileSharing) => void): void {
     this.network.queue.put(
       this.network.now,
       () => void (this.isStopped || this.command(({ files }) => command(files))),

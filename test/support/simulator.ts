@@ -1,5 +1,5 @@
 import type { DisseminationFactory } from '../../src/core/dissemination/built-in-strategies.js';
-import type { Node, Published } from '../../src/core/node.js';
+import type { Node, PositionedEntry } from '../../src/core/node.js';
 import type { Settings } from '../../src/core/protocol/settings.js';
 import type { Digest } from '../../src/testbed/engines/digest.js';
 import { EmulatedNetwork } from '../../src/testbed/engines/emulated/emulated-network.js';
@@ -7,7 +7,7 @@ import type { Datagram } from '../../src/testbed/engines/emulated/emulated-node.
 import type { NetworkObserver } from '../../src/testbed/engines/network-observer.js';
 import { type LinkBehavior, type LinkRule, PASS } from '../../src/testbed/scenario/links/link-rule.js';
 import type { Links } from '../../src/testbed/scenario/topology/links.js';
-import { type CountedKind, PacketCounters } from '../../src/wire/packet-counters.js';
+import { type CounterLabel, PacketCounters } from '../../src/wire/packet-counters.js';
 
 export interface SimulatorOptions {
   readonly links: Links;
@@ -54,7 +54,7 @@ export class Simulator {
       createObservers: () => ({ datagramObservers: encoded === true ? [{}] : [] }),
     });
     this.network.observe({
-      onPacket: (_at, _from, _to, kind, bytes) => this.counters.countOut(kind as CountedKind, bytes),
+      onPacket: (_at, _from, _to, kind, bytes) => this.counters.countOut(kind as CounterLabel, bytes),
     });
     if (options.observer !== undefined) this.network.observe(options.observer);
     this.watchDepartures(options.onDeparture);
@@ -93,7 +93,7 @@ export class Simulator {
     return this.network.act(node, command);
   }
 
-  publish(node: number, text: string): Published {
+  publish(node: number, text: string): PositionedEntry {
     return this.act(node, (at) => at.publish(text));
   }
 

@@ -8,13 +8,13 @@ import { GossipPacket } from '../../src/gen/peerster/v1/gossip.js';
 import { type Bundle, decode, encode, encodedSize } from '../../src/wire/codec.js';
 import { type ExplainedField, explain } from '../../src/wire/explain.js';
 import { anyPacket, dialect } from './support/arbitrary.js';
-import { generatedOf } from './support/generated.js';
-import { goValueOf } from './support/go-value.js';
+import { toGeneratedPacket } from './support/generated.js';
+import { toGoValue } from './support/go-value.js';
 import { fromHex } from './support/hex.js';
 import { decodeVectors, dialectOf, encodeVectors, extensionVectors } from './support/vectors.js';
 
 /** Asserts that `check` passes for random packets in both dialects. */
-function always(check: (packet: Packet | Bundle, form: Dialect) => void): void {
+function forAllPackets(check: (packet: Packet | Bundle, form: Dialect) => void): void {
   fc.assert(
     fc.property(anyPacket, dialect, (packet, form) => {
       check(packet, form);
@@ -25,32 +25,32 @@ function always(check: (packet: Packet | Bundle, form: Dialect) => void): void {
 
 describe('encode', () => {
   test('decode returns the original packet for every encoded packet', () => {
-    always((packet, form) => expect(decode(encode(packet, form), form)).toEqual(packet));
+    forAllPackets((packet, form) => expect(decode(encode(packet, form), form)).toEqual(packet));
   });
 
   test('encodedSize equals the length of the encoded packet', () => {
-    always((packet, form) => expect(encodedSize(packet)).toBe(encode(packet, form).length));
+    forAllPackets((packet, form) => expect(encodedSize(packet)).toBe(encode(packet, form).length));
   });
 
   test('encode produces the same bytes as the generated protobuf code', () => {
-    always((packet, form) => {
+    forAllPackets((packet, form) => {
       // The Go codec writes an empty packed list, but the generated code omits it.
       fc.pre(
         packet.kind !== 'searchReply' ||
           [...packet.results, ...packet.trees].every((result) => result.chunkMap.length > 0),
       );
-      const generated = GossipPacket.encode(generatedOf(packet, form)).finish();
+      const generated = GossipPacket.encode(toGeneratedPacket(packet, form)).finish();
       expect(toHex(encode(packet, form))).toBe(toHex(generated));
     });
   });
 
   test('encode writes fields in ascending order, because Go nodes ignore out-of-order fields', () => {
-    always((packet, form) => expectAscending(explain(encode(packet, form), form).fields));
+    forAllPackets((packet, form) => expectAscending(explain(encode(packet, form), form).fields));
   });
 
   test('encode does not overwrite the datagrams that it returned earlier', () => {
     const seen: { readonly bytes: Uint8Array; readonly hex: string }[] = [];
-    always((packet, form) => {
+    forAllPackets((packet, form) => {
       const bytes = encode(packet, form);
       seen.push({ bytes, hex: toHex(bytes) });
     });
@@ -109,7 +109,7 @@ describe('Go codec test vectors', () => {
   test.each(packets)('the codec decodes and re-encodes the Go vector $name exactly', (vector) => {
     const packet = decode(fromHex(vector.hex), dialectOf(vector));
     if (typeof packet === 'string') throw new Error(packet);
-    expect(goValueOf(packet, dialectOf(vector))).toEqual(vector.value);
+    expect(toGoValue(packet, dialectOf(vector))).toEqual(vector.value);
     expect(toHex(encode(packet, dialectOf(vector)))).toBe(vector.hex);
     expect(encodedSize(packet)).toBe(vector.hex.length / 2);
   });
@@ -123,7 +123,7 @@ describe('Go codec test vectors', () => {
     (vector) => {
       const packet = decode(fromHex(vector.hex), dialectOf(vector));
       if (typeof packet === 'string') throw new Error(packet);
-      expect(goValueOf(packet, dialectOf(vector))).toEqual(vector.go_codec.value);
+      expect(toGoValue(packet, dialectOf(vector))).toEqual(vector.go_codec.value);
     },
   );
 
@@ -141,7 +141,7 @@ describe('extension test vectors', () => {
     ({ hex, value }) => {
       const packet = decode(fromHex(hex), 'course');
       if (typeof packet === 'string') throw new Error(packet);
-      expect(generatedOf(packet, 'course')).toEqual(GossipPacket.fromJSON(value));
+      expect(toGeneratedPacket(packet, 'course')).toEqual(GossipPacket.fromJSON(value));
       expect(toHex(encode(packet, 'course'))).toBe(hex);
     },
   );

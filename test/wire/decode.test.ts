@@ -228,28 +228,28 @@ const cachedPacket = fc.oneof(
 
 describe('DecodeCache', () => {
   test('DecodeCache returns the same result as decode, even for corrupted datagrams', () => {
-    const readings = new DecodeCache();
+    const cache = new DecodeCache();
     fc.assert(
       fc.property(cachedPacket, fc.array(fc.tuple(fc.nat(100), fc.nat(255)), { maxLength: 3 }), (written, flips) => {
         const bytes = new Uint8Array(encode(written, 'course'));
         for (const [at, bits] of flips) bytes[at % bytes.length]! ^= bits;
-        for (let twice = 0; twice < 2; twice++) expect(readings.read(bytes, 'course')).toEqual(decode(bytes, 'course'));
+        for (let twice = 0; twice < 2; twice++) expect(cache.read(bytes, 'course')).toEqual(decode(bytes, 'course'));
       }),
       { numRuns: 500 },
     );
   });
 
   test('DecodeCache distinguishes datagrams that differ in any single byte', () => {
-    const readings = new DecodeCache();
+    const cache = new DecodeCache();
     for (let at = 0; at < 100; at++) {
       const sent = rumor('A', 1, `${'x'.repeat(at)}y${'x'.repeat(99 - at)}`);
-      expect(readings.read(encode(sent, 'course'), 'course')).toEqual(sent);
+      expect(cache.read(encode(sent, 'course'), 'course')).toEqual(sent);
     }
   });
 
   test('DecodeCache returns the same object for a repeated rumor', () => {
-    const readings = new DecodeCache();
-    const read = () => readings.read(encode(rumor('A', 1, 'a text that many nodes keep'), 'course'), 'course');
+    const cache = new DecodeCache();
+    const read = () => cache.read(encode(rumor('A', 1, 'a text that many nodes keep'), 'course'), 'course');
     expect(read()).toBe(read());
   });
 });

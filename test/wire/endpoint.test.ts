@@ -92,13 +92,13 @@ test.each([
 ])(
   'SendQueue forwards only the canonical rumor from a datagram with %s, re-encoding it only if necessary',
   (_, hex) => {
-    const [came, sent] = [fromHex(hex), [] as Uint8Array[]];
+    const [received, sent] = [fromHex(hex), [] as Uint8Array[]];
     const queue = new SendQueue({ send: (bytes) => sent.push(bytes) }, new PacketCounters());
-    const packet = decode(came, 'course') as Rumor;
-    queue.noteReceived(packet, came);
+    const packet = decode(received, 'course') as Rumor;
+    queue.cacheReceived(packet, received);
     queue.add(packet, { host: '', port: 1 });
     queue.flush({} as Node);
-    expect([sent.map(toHex), sent[0] === came]).toEqual([[RUMOR], hex === RUMOR]);
+    expect([sent.map(toHex), sent[0] === received]).toEqual([[RUMOR], hex === RUMOR]);
   },
 );
 

@@ -7,7 +7,7 @@ import { privateMessage, rumor, searchRequest, status } from '../../src/core/pro
 import { Random } from '../../src/core/protocol/random.js';
 import { decode, encode } from '../../src/wire/codec.js';
 import { explain } from '../../src/wire/explain.js';
-import { SCHEMA } from '../../src/wire/explain-schema.js';
+import { GOSSIP_SCHEMA } from '../../src/wire/explain-schema.js';
 import { formatExplanation } from '../../src/wire/explain-text.js';
 import { dropsOf, NodeHarness, peer } from '../core/node-harness.js';
 import { field, fromHex } from './support/hex.js';
@@ -132,8 +132,8 @@ describe('consistency of explain with the node and the codec', () => {
       privateMessage('', 0, 'x', 'n', 3),
     ]) {
       const node = new NodeHarness({ name: 'n', settings: { extensions: 1 } }).receive(peer(1), packet);
-      const said = explain(encode(packet, 'course'), 'course').disposition;
-      expect(said.dropped ? [said.reason] : []).toEqual(dropsOf(node));
+      const disposition = explain(encode(packet, 'course'), 'course').disposition;
+      expect(disposition.dropped ? [disposition.reason] : []).toEqual(dropsOf(node));
     }
   });
 
@@ -143,9 +143,10 @@ describe('consistency of explain with the node and the codec', () => {
     for (let i = 0; i < 5_000; i++) {
       const bytes = mutate(datagrams[random.below(datagrams.length)] as Uint8Array, random);
       const packet = decode(bytes, 'course');
-      const said = explain(bytes, 'course').disposition;
-      const placed = said.dropped && said.reason === 'malformed' && said.message.startsWith('at byte ');
-      if (placed !== (packet === 'malformed')) contradictions.push(toHex(bytes));
+      const disposition = explain(bytes, 'course').disposition;
+      const hasOffset =
+        disposition.dropped && disposition.reason === 'malformed' && disposition.message.startsWith('at byte ');
+      if (hasOffset !== (packet === 'malformed')) contradictions.push(toHex(bytes));
     }
     expect(contradictions).toEqual([]);
   });
@@ -158,7 +159,7 @@ describe('GOSSIP_SCHEMA', () => {
       name,
       numbersOf(body as string),
     ]);
-    const table = Object.entries(SCHEMA).map(([name, fields]) => [
+    const table = Object.entries(GOSSIP_SCHEMA).map(([name, fields]) => [
       name,
       Object.fromEntries(Object.entries(fields).map(([n, [field]]) => [n, field])),
     ]);

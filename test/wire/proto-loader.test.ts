@@ -9,7 +9,7 @@ import { type Bundle, decode, encode } from '../../src/wire/codec.js';
 import { ROOT } from '../architecture/sources.js';
 import { replay, seeds } from '../support/seeds.js';
 import { anyPacket, dialect } from './support/arbitrary.js';
-import { generatedOf } from './support/generated.js';
+import { toGeneratedPacket } from './support/generated.js';
 import { fromHex } from './support/hex.js';
 import { extensionVectors } from './support/vectors.js';
 
@@ -30,11 +30,11 @@ function toLoaderValue(value: unknown): unknown {
 
 function expectLoaderToDecode(packet: Packet | Bundle, form: Dialect): void {
   const decoded = GossipPacket.deserialize(Buffer.from(encode(packet, form)));
-  expect(decoded).toEqual(toLoaderValue(generatedOf(packet, form)));
+  expect(decoded).toEqual(toLoaderValue(toGeneratedPacket(packet, form)));
 }
 
 function expectCodecToDecode(packet: Packet | Bundle, form: Dialect): void {
-  const datagram = GossipPacket.serialize(toLoaderValue(generatedOf(packet, form)));
+  const datagram = GossipPacket.serialize(toLoaderValue(toGeneratedPacket(packet, form)));
   expect(decode(new Uint8Array(datagram), form)).toEqual(packet);
 }
 

@@ -8,7 +8,7 @@ import { verifyEd25519 } from '../../src/node/ed25519.js';
 import { decode, encode } from '../../src/wire/codec.js';
 import {
   nextHashBytes,
-  RumorSignatures,
+  ProtobufSignatureScheme,
   readRumorSignature,
   signatureBytes,
   signedBytes,
@@ -92,7 +92,7 @@ test.each([
 
 test('completeSeries links each rumor to the hash of the next rumor and signs the first', () => {
   const sign = (bytes: Uint8Array): Uint8Array => Uint8Array.from([...sha256(bytes), ...KEY]);
-  const signatures = new RumorSignatures({
+  const signatures = new ProtobufSignatureScheme({
     key: KEY,
     sign,
     verify: (bytes, signature) => toHex(sign(bytes)) === toHex(signature),

@@ -1,11 +1,11 @@
 import { toTimestamp } from '../../../clients/typescript/src/durations.js';
 import { formatAddress } from '../../core/protocol/address.js';
 import { invalidRequest } from '../../core/protocol/errors.js';
-import type { Entry, EntryKind } from '../../core/rumors/log.js';
+import type { LogEntry, LogEntryKind } from '../../core/rumors/log.js';
 import { type MessageFilter, MessageKind, type NodeMessage } from '../../gen/peerster/v1/node.js';
 import { toWord } from './enums.js';
 
-const KINDS: Readonly<Record<EntryKind, MessageKind>> = {
+const KINDS: Readonly<Record<LogEntryKind, MessageKind>> = {
   rumor: MessageKind.MESSAGE_KIND_RUMOR,
   simple: MessageKind.MESSAGE_KIND_SIMPLE,
   private: MessageKind.MESSAGE_KIND_PRIVATE,
@@ -16,7 +16,7 @@ const KINDS: Readonly<Record<EntryKind, MessageKind>> = {
  * `epoch`: of its id.
  */
 export function toMessage(
-  entry: Entry,
+  entry: LogEntry,
   position: number,
   wallTime: (at: number) => number,
   resumeToken: string,
@@ -38,13 +38,13 @@ export function toMessage(
 }
 
 /** An estimate of a message's encoded bytes; texts outside ASCII may take three times as many. */
-export function roughBytes(entry: Entry): number {
+export function roughBytes(entry: LogEntry): number {
   return entry.text.length + entry.origin.length + 48;
 }
 
 /** A filter of log entries. Each field that is undefined allows all. */
 export interface EntryFilter {
-  readonly kind: EntryKind | undefined;
+  readonly kind: LogEntryKind | undefined;
   readonly origin: string | undefined;
   /** The origin or the destination of a private message. */
   readonly conversation: string | undefined;
@@ -65,15 +65,15 @@ export function toEntryFilter(filter: MessageFilter | undefined): EntryFilter {
   };
 }
 
-export function matchesFilter(entry: Entry, { kind, origin, conversation }: EntryFilter): boolean {
+export function matchesFilter(entry: LogEntry, { kind, origin, conversation }: EntryFilter): boolean {
   if (kind !== undefined && entry.kind !== kind) return false;
   if (origin !== undefined && entry.origin !== origin) return false;
   return conversation === undefined || entry.origin === conversation || entry.destination === conversation;
 }
 
-function toKind(wanted: MessageKind): EntryKind | undefined {
+function toKind(wanted: MessageKind): LogEntryKind | undefined {
   const kind = toWord(MessageKind, wanted);
   if (kind === '')
     throw invalidRequest(`invalid filter.kind value ${wanted}: must be 1 (rumor), 2 (simple) or 3 (private)`);
-  return kind === 'unspecified' ? undefined : (kind as EntryKind);
+  return kind === 'unspecified' ? undefined : (kind as LogEntryKind);
 }

@@ -1,6 +1,6 @@
 import { fingerprint } from '../../core/hashing/fingerprint.js';
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
-import type { Entry } from '../../core/rumors/log.js';
+import type { LogEntry } from '../../core/rumors/log.js';
 
 /** Entries numbered without gaps: what the log of a node and the events of a network have in common. */
 interface NumberedLog {
@@ -106,7 +106,7 @@ const NOT_KEPT = 0;
 /** 30 bits of an entry. The beginning of its text is enough, since rumors have an id of their own. */
 function checksumAt(log: NumberedLog, position: number): number {
   if (position < log.oldest) return NOT_KEPT;
-  const { origin = '', id = 0, text = '' } = log.at(position) as Partial<Entry>;
+  const { origin = '', id = 0, text = '' } = log.at(position) as Partial<LogEntry>;
   return mix(mix(id, origin, origin.length), text, 24) >>> 2 || 1;
 }
 

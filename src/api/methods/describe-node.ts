@@ -12,7 +12,7 @@ import {
   SyncMode,
 } from '../../gen/peerster/v1/node.js';
 import type { NodeControl, ReadonlyNodeControl, StorageControl } from '../../node/control/node-control.js';
-import { COUNTED_KINDS, type PacketCounters } from '../../wire/packet-counters.js';
+import { ALL_COUNTER_LABELS, type PacketCounters } from '../../wire/packet-counters.js';
 import { toEnum } from '../messages/enums.js';
 import { toVersionVectorEntry } from '../messages/event-messages.js';
 import { encodeResumeToken } from '../messages/resume-token.js';
@@ -73,7 +73,7 @@ export function countersOf(counters: PacketCounters, sendErrorCount: number, los
 }
 
 function packetCounts(counters: PacketCounters): PacketCount[] {
-  return COUNTED_KINDS.map((kind) => ({ kind, tally: counters.byKind[kind] }))
+  return ALL_COUNTER_LABELS.map((kind) => ({ kind, tally: counters.byKind[kind] }))
     .filter(({ tally }) => tally.packetsIn > 0 || tally.packetsOut > 0)
     .map(({ kind, tally }) => ({
       kind,

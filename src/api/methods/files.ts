@@ -1,6 +1,6 @@
 // The methods of a node for files: sharing, reading, searching and downloading.
 import type { CallContext } from 'nice-grpc-common';
-import type { OwnFile } from '../../core/files/catalog.js';
+import type { LocalFile } from '../../core/files/catalog.js';
 import type { Download } from '../../core/files/download.js';
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
 import type { Search } from '../../core/search/searches.js';
@@ -17,7 +17,7 @@ import { toMatch, toSearchEndReason } from '../messages/event-messages.js';
 import { pageOf } from '../messages/pages.js';
 import type { NodeMethod, ServiceContext } from '../service-context.js';
 
-function toFile({ name, metahash, size = 0, chunkCount, storedChunkCount }: OwnFile): NodeFile {
+function toFile({ name, metahash, size = 0, chunkCount, storedChunkCount }: LocalFile): NodeFile {
   return {
     name,
     metahash,
@@ -46,7 +46,7 @@ export function checkPathScope(content: ShareFileRequest['content'], call: CallC
 }
 
 export const listFiles: NodeMethod<'listFiles'> = ({ control }, request) => {
-  const all = control.query(({ files }) => [...files.own]);
+  const all = control.query(({ files }) => [...files.localFiles]);
   const { page, nextPageToken } = pageOf(all, request, `files of ${control.info.name}`);
   return { files: page.map(toFile), nextPageToken };
 };
@@ -77,17 +77,17 @@ export function contentOf({ done, value }: IteratorResult<ShareFileRequest>): Sh
 /** The end of the call is not that of the download. Throws why the download failed, and CLOSED. */
 export const downloadFile: NodeMethod<'downloadFile'> = async function* (context, request, { signal }) {
   const download = context.control.command(({ files, routes }) =>
-    files.download(request.metahash, request.name, routes.destinationsCalled(request.sources)),
+    files.download(request.metahash, request.name, routes.resolveDestinations(request.sources)),
   );
-  yield { event: { $case: 'started', value: { name: download.order.name } } };
+  yield { event: { $case: 'started', value: { name: download.spec.name } } };
   for await (const progress of followDownload(context.control, context.notifier, download, signal))
     yield { event: { $case: 'progress', value: toProgress(progress) } };
-  if (download.isOver) yield resultOf(download);
+  if (download.hasEnded) yield resultOf(download);
 };
 
 function resultOf({ error, file }: Download): DownloadFileResponse {
   if (error !== undefined) throw error;
-  return { event: { $case: 'file', value: toFile(file as OwnFile) } };
+  return { event: { $case: 'file', value: toFile(file as LocalFile) } };
 }
 
 function toProgress({

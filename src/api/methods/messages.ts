@@ -3,7 +3,7 @@ import { setImmediate } from 'node:timers/promises';
 import type { CallContext } from 'nice-grpc-common';
 import { invalidRequest } from '../../core/protocol/errors.js';
 import { LIMITS } from '../../core/protocol/limits.js';
-import type { Log } from '../../core/rumors/log.js';
+import type { MessageLog } from '../../core/rumors/log.js';
 import type { Duration } from '../../gen/google/protobuf/duration.js';
 import type {
   ListMessagesRequest,
@@ -76,7 +76,7 @@ interface Portion {
 
 /** The positions of entries that match, from one on, and where to read on: everything before it matches, or is among them. Throws RESUME_TOKEN_EXPIRED. */
 function readLog(
-  log: Log,
+  log: MessageLog,
   start: number,
   filter: EntryFilter,
   most: Portion,

@@ -6,7 +6,7 @@ import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import type { Node } from '../../../clients/typescript/src/node.js';
 import { formatBytes } from '../../core/format.js';
-import { shownName } from '../../core/protocol/names.js';
+import { escapeName } from '../../core/protocol/names.js';
 import {
   type DownloadProgress,
   NodeFile,
@@ -81,7 +81,7 @@ async function shareFile(file: string, flags: ShareFlags, io: Io): Promise<void>
     return node.share(flags.as ?? basename(file), withProgress(bytes, size, io));
   });
   if (flags.json) io.out(formatJsonMessage(NodeFile, shared));
-  else io.out(`shared ${shownName(shared.name)} with metahash\n${shared.metahash}\n`);
+  else io.out(`shared ${escapeName(shared.name)} with metahash\n${shared.metahash}\n`);
 }
 
 /** Fails for what cannot be shared before the node is called. */
@@ -159,7 +159,7 @@ async function runDownload(metahash: string, flags: DownloadFlags, io: Io): Prom
 }
 
 function formatDownloaded({ name, sizeBytes }: NodeFile, { output = '-' }: DownloadFlags): string {
-  return `downloaded ${shownName(name)} (${formatBytes(Number(sizeBytes))})${output === '-' ? '' : ` and copied it to ${output}`}\n`;
+  return `downloaded ${escapeName(name)} (${formatBytes(Number(sizeBytes))})${output === '-' ? '' : ` and copied it to ${output}`}\n`;
 }
 
 async function download(node: Node, metahash: string, { as, from }: DownloadFlags, io: Io): Promise<NodeFile> {
@@ -228,7 +228,7 @@ async function search(keywords: string[], { json, budget = '0', ...to }: SearchF
 
 function formatMatch({ fileName, node, metahash, chunks, chunkCount }: SearchMatch): string {
   const part = BigInt(chunks.length) === chunkCount ? 'complete' : `${chunks.length} of ${chunkCount} chunks`;
-  return `${metahash}  ${shownName(fileName)}  at ${shownName(node)}: ${part}\n`;
+  return `${metahash}  ${escapeName(fileName)}  at ${escapeName(node)}: ${part}\n`;
 }
 
 function formatEnd({ reason: verdict, fullMatchCount }: SearchEnded): string {

@@ -5,7 +5,7 @@ import { fromTimestamp } from '../../../clients/typescript/src/durations.js';
 import { CallError } from '../../../clients/typescript/src/errors.js';
 import type { Node } from '../../../clients/typescript/src/node.js';
 import { toEnum, toWord } from '../../api/messages/enums.js';
-import { shownName } from '../../core/protocol/names.js';
+import { escapeName } from '../../core/protocol/names.js';
 import {
   type MessageFilter,
   MessageKind,
@@ -99,9 +99,9 @@ export function formatMessageJson(message: NodeMessage): string {
 /** A message as a line of text. */
 function formatMessage(message: NodeMessage): string {
   const { origin, id, text, destination, node } = message;
-  const where = node === '' ? '' : `${shownName(node)}  `; // one of all nodes of a network
-  const to = destination === '' ? '' : ` to ${shownName(destination)}`;
-  return `${printable(`${formatTimeOfDay(message)}  ${where}${shownName(origin)}${id === 0 ? '' : ` ${id}`}${to}: ${text}`)}\n`;
+  const where = node === '' ? '' : `${escapeName(node)}  `; // one of all nodes of a network
+  const to = destination === '' ? '' : ` to ${escapeName(destination)}`;
+  return `${printable(`${formatTimeOfDay(message)}  ${where}${escapeName(origin)}${id === 0 ? '' : ` ${id}`}${to}: ${text}`)}\n`;
 }
 
 /** The time of day, UTC, to the millisecond. */
@@ -155,10 +155,10 @@ async function sendText(argument: string, flags: SendFlags, io: Io): Promise<voi
   const sent = (node: Node) => node.send(text, { to: flags.to, requestId, minReplicas: flags.minReplicas });
   const answer = await withNode(flags, (node) => sent(node).catch((error: unknown) => throwWait(error, requestId)));
   if (flags.json) io.out(formatJsonMessage(SendMessageResponse, answer));
-  else if (flags.to) io.out(`sent to ${shownName(flags.to)} as a private message from ${shownName(answer.origin)}\n`);
+  else if (flags.to) io.out(`sent to ${escapeName(flags.to)} as a private message from ${escapeName(answer.origin)}\n`);
   else
     io.out(
-      `published as ${answer.id === 0 ? 'a simple message' : `rumor ${answer.id}`} from ${shownName(answer.origin)}\n`,
+      `published as ${answer.id === 0 ? 'a simple message' : `rumor ${answer.id}`} from ${escapeName(answer.origin)}\n`,
     );
 }
 

@@ -4,7 +4,7 @@ import type { Node } from '../../../clients/typescript/src/node.js';
 import { toWord } from '../../api/messages/enums.js';
 import { positionOf } from '../../api/messages/resume-token.js';
 import { formatBytes, formatNumber } from '../../core/format.js';
-import { shownName } from '../../core/protocol/names.js';
+import { escapeName } from '../../core/protocol/names.js';
 import {
   GetVersionVectorResponse,
   Node as NodeInfo,
@@ -106,7 +106,7 @@ function formatSummary({ info, uptimeSeconds, peerCount, routeCount, messageCoun
     ['Routes', formatNumber(routeCount)],
     ['Messages', formatNumber(messageCount)],
   ];
-  return rows.map(([label, value]) => `${`${label}:`.padEnd(17)}${value === '' ? '-' : shownName(value)}\n`).join('');
+  return rows.map(([label, value]) => `${`${label}:`.padEnd(17)}${value === '' ? '-' : escapeName(value)}\n`).join('');
 }
 
 function formatVersionVector(entries: readonly VersionVectorEntry[]): string {

@@ -7,7 +7,7 @@ import type { ListeningServer } from '../../api/server/listen.js';
 import { isStrategyName } from '../../core/dissemination/built-in-strategies.js';
 import { formatAddress } from '../../core/protocol/address.js';
 import { PeersterError } from '../../core/protocol/errors.js';
-import { describeIdleSetting, findIdleSettings } from '../../core/protocol/settings.js';
+import { describeUnusedSetting, findUnusedSettings } from '../../core/protocol/settings.js';
 import { createEventLogger, loggedKinds } from '../../node/logging/event-logger.js';
 import { formatJsonLine, lineFields } from '../../node/logging/json-line.js';
 import { LineFormatter, PRINTED_KINDS } from '../../node/logging/line-formatter.js';
@@ -314,8 +314,8 @@ function formatReady(name: string, facts: object, output: Output): string {
 /** Settings of other strategies than the node's are not refused: a network gives its settings to all its nodes. */
 function warnOfIdleSettings({ strategy, settings }: NodeArguments, logger: Logger): void {
   const { path } = parseStrategyReference(strategy);
-  for (const idle of findIdleSettings(settings, [path])) {
+  for (const idle of findUnusedSettings(settings, [path])) {
     const advice = `; to pass a parameter to a custom strategy, append it to the path: -strategy='${path}?${idle.name}=${settings[idle.name]}'`;
-    logger.log('warn', describeIdleSetting(idle) + (isStrategyName(strategy) ? '' : advice));
+    logger.log('warn', describeUnusedSetting(idle) + (isStrategyName(strategy) ? '' : advice));
   }
 }

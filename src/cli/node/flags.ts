@@ -5,7 +5,7 @@ import { resolve } from 'node:path';
 import { type MetricsAddress, parseMetricsAddress } from '../../api/metrics/metrics-server.js';
 import { type BindOptions, readOrigins } from '../../api/server/bind.js';
 import { checkStrategyName, isStrategyName } from '../../core/dissemination/built-in-strategies.js';
-import { checkSettingsOfStrategy, SETTING_NAMES } from '../../core/protocol/settings.js';
+import { SETTING_NAMES, validateStrategySettings } from '../../core/protocol/settings.js';
 import { DURATION_UNITS, parseQuantity, SIZE_UNITS, type Units } from '../../core/units.js';
 import { LOG_FORMATS, LOG_LEVELS, type LogFormat, type LogLevel } from '../../node/logging/log-options.js';
 import { SYNC_MODES } from '../../node/storage/log/log-disk.js';
@@ -355,7 +355,7 @@ function parseStrategy(values: FlagValues): string {
   if (!isStrategyName(checked)) return mapStrategyPath(checked, resolve);
   if (!isTyped)
     withUsageErrors(() =>
-      checkSettingsOfStrategy(
+      validateStrategySettings(
         parseSettings(values.list('set')),
         checked,
         (needed) => `by default; add -strategy=${needed}`,

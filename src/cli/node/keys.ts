@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { Command as Parser } from 'commander';
 import { formatCount } from '../../core/format.js';
 import { toHex } from '../../core/hashing/hash.js';
-import { checkName } from '../../core/protocol/node-name.js';
+import { validateName } from '../../core/protocol/node-name.js';
 import { publicKeyOf } from '../../node/ed25519.js';
 import { formatKey, openKeyFile, readKeyList } from '../../node/open-signing.js';
 import { commanderCommand } from '../commander-command.js';
@@ -31,7 +31,7 @@ export const keysCommand = commanderCommand((io) =>
 );
 
 function makeKeys(directory: string, names: readonly string[], io: Io): void {
-  withUsageErrors(() => names.forEach((name) => checkName(name)));
+  withUsageErrors(() => names.forEach((name) => validateName(name)));
   const list = join(directory, 'trusted-keys');
   const keys = new Map(existsSync(list) ? readKeyList(list) : []);
   for (const name of names) {

@@ -10,7 +10,7 @@ import { Capability, type Rumor, type Want, want } from '../protocol/packet.js';
 import type { Peer } from '../protocol/peer.js';
 import type { Timer } from '../protocol/timers.js';
 import type { Origin } from '../rumors/origin.js';
-import { MAX_WANTS } from '../rumors/vector.js';
+import { MAX_STATUS_ENTRIES } from '../rumors/vector.js';
 import { CHEAP_STATUS_BYTES, type Parts, statusBytesFor, wholeVector } from './dissemination.js';
 import type { PeerSessions } from './session.js';
 
@@ -145,12 +145,14 @@ export class Acknowledgments implements Timer {
   private sendDifference(pending: PendingAck): void {
     const { peer, unknownWants, onlyOrigin } = pending;
     if (onlyOrigin !== undefined)
-      return void this.parts.context.outbox.send(this.parts.vector.alone(onlyOrigin.want), peer);
+      return void this.parts.context.outbox.send(this.parts.vector.withEntry(onlyOrigin.want), peer);
     const wants = pending.origins.map((origin) => origin.want);
     if (unknownWants !== undefined) wants.push(...unknownWants);
-    for (let from = 0; from < wants.length; from += MAX_WANTS)
+    for (let from = 0; from < wants.length; from += MAX_STATUS_ENTRIES)
       this.parts.context.outbox.send(
-        this.parts.vector.only(wants.length <= MAX_WANTS ? wants : wants.slice(from, from + MAX_WANTS)),
+        this.parts.vector.withEntries(
+          wants.length <= MAX_STATUS_ENTRIES ? wants : wants.slice(from, from + MAX_STATUS_ENTRIES),
+        ),
         peer,
       );
   }

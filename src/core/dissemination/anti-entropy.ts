@@ -73,13 +73,13 @@ export class AntiEntropy implements Timer {
   sendVector(peer: Peer): void {
     const { context, peers, vector, rumors } = this.parts;
     if (peers.roomFor(peer) < QUESTION_BYTES) return;
-    const lost = rumors.pickLost();
+    const lost = rumors.pickOriginsToRepair();
     const readsParts = peers.can(peer, Capability.bundles);
     if (readsParts && !vector.fits(SMALL_VECTOR_BYTES)) this.node.reconciliation.start(peer);
     else if (readsParts || lost.length === 0) context.outbox.send(wholeVector(this.parts, peer), peer);
     if (lost.length === 0) return;
-    const asked = readsParts ? vector.only(lost.map(({ want }) => want)) : wholeVector(this.parts, peer, lost);
-    context.outbox.send(rumors.askForLost(asked), peer);
+    const asked = readsParts ? vector.withEntries(lost.map(({ want }) => want)) : wholeVector(this.parts, peer, lost);
+    context.outbox.send(rumors.rewindToLostIds(asked), peer);
   }
 }
 

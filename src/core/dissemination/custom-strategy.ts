@@ -6,7 +6,7 @@
 import { fingerprint } from '../hashing/fingerprint.js';
 import type { Peer } from '../protocol/context.js';
 import { invalidRequest, type PeersterError } from '../protocol/errors.js';
-import { capabilitiesOfStrategy, type Rumor, type Status, type StrategyMessage } from '../protocol/packet.js';
+import { type Rumor, type Status, type StrategyMessage, strategyCapabilityBits } from '../protocol/packet.js';
 import { suggestSpelling } from '../protocol/spelling.js';
 import type { DisseminationFactory } from './built-in-strategies.js';
 import type { Dissemination, Parts } from './dissemination.js';
@@ -113,7 +113,7 @@ const NO_REPAIRS: StatusPolicy = { isServed: () => true, onAhead: () => true };
 export function customStrategyFactory(options: CustomStrategyOptions): DisseminationFactory {
   const { hash, takesAnyOrder = false } = options;
   return {
-    capabilities: capabilitiesOfStrategy(hash),
+    capabilities: strategyCapabilityBits(hash),
     isMadeAtStart: true,
     takesAnyOrder,
     create: (parts, record) => new CustomStrategy(parts, options, record),

@@ -10,16 +10,16 @@ import type { Connections, Context, Peer } from '../protocol/context.js';
 import { Capability, type Rumor, type Status, type StrategyMessage, type TreeStatus } from '../protocol/packet.js';
 import type { Settings } from '../protocol/settings.js';
 import type { Origin } from '../rumors/origin.js';
-import type { Rumors } from '../rumors/rumors.js';
-import type { Vector } from '../rumors/vector.js';
+import type { RumorStore } from '../rumors/rumors.js';
+import type { LocalVersionVector } from '../rumors/vector.js';
 
 /** The components of a node that dissemination strategies and other services depend on. */
 export interface Parts {
   readonly context: Context;
   readonly settings: Settings;
   readonly peers: Peers;
-  readonly rumors: Rumors;
-  readonly vector: Vector;
+  readonly rumors: RumorStore;
+  readonly vector: LocalVersionVector;
   /**
    * Returns the capabilities of a peer that has not announced them yet. Undefined if the host has no such information.
    */
@@ -33,7 +33,7 @@ export interface Parts {
  * `first` take priority.
  */
 export function wholeVector(parts: Parts, peer: Peer, first: readonly Origin[] = NOTHING): Status {
-  return parts.vector.whole(first, statusBytesFor(parts, peer), parts.peers.dialect(peer) === 'reference');
+  return parts.vector.toSingleStatus(first, statusBytesFor(parts, peer), parts.peers.dialect(peer) === 'reference');
 }
 
 /**
@@ -46,7 +46,7 @@ export function questionFor(parts: Parts, peer: Peer): Status {
 
 /** Returns the exclusive upper bound of the origin's IDs that can be sent to a peer whose next ID is `from`. */
 export function endFor({ peers }: Parts, origin: Origin, from: number, peer: Peer): number {
-  return origin.endFor(from, peers.dialect(peer), peers.can(peer, Capability.signatures));
+  return origin.sendableEnd(from, peers.dialect(peer), peers.can(peer, Capability.signatures));
 }
 
 /**
@@ -77,7 +77,7 @@ export function statusBytesFor({ settings, peers }: Parts, peer: Peer): number {
  * origin's name is so long that a probe would cost more than it gains.
  */
 export function askStranger({ context, peers, vector }: Parts, peer: Peer, rumor: Rumor, { want }: Origin): void {
-  const question = vector.alone(want);
+  const question = vector.withEntry(want);
   if (context.outbox.sizeOf(question) > QUESTION_BYTES) return;
   while (!peers.willPayFor(rumor, peer) && context.outbox.send(question, peer));
 }

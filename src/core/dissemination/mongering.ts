@@ -14,7 +14,7 @@ import type { Peer } from '../protocol/context.js';
 import { Capability, type Rumor, type Status } from '../protocol/packet.js';
 import type { Random } from '../protocol/random.js';
 import type { Timer } from '../protocol/timers.js';
-import type { Entry } from '../rumors/log.js';
+import type { LogEntry } from '../rumors/log.js';
 import { CHEAP_STATUS_BYTES, type Dissemination, type Parts, wholeVector } from './dissemination.js';
 import { Replicator, type StatusPolicy } from './replicator.js';
 
@@ -211,7 +211,7 @@ class EarlyStatuses implements Timer {
   }
 
   /** Adds a rumor that this node has stopped mongering, and renews the budget of the round. */
-  add({ at, receivedFrom }: Entry): void {
+  add({ at, receivedFrom }: LogEntry): void {
     const { context, peers, settings } = this.parts;
     if (this.startedAt >= 0 && at > this.startedAt) {
       this.done = NOTHING; // The earlier Statuses did not include this rumor.
@@ -284,7 +284,7 @@ class EarlyStatuses implements Timer {
     }
     if (!peers.can(peer, Capability.bundles)) return false;
     const recent = Array.from(rumors.recentOrigins(this.since), ({ want }) => want);
-    return recent.length > 0 && context.outbox.send(vector.only(recent), peer);
+    return recent.length > 0 && context.outbox.send(vector.withEntries(recent), peer);
   }
 }
 

@@ -91,7 +91,7 @@ export class Replication implements Timer {
    */
   private ask(id: number): void {
     const { peers, vector, context } = this.parts;
-    const question = { ...vector.alone(want(context.name, this.node.nextId(context.name))), challenge: QUESTION };
+    const question = { ...vector.withEntry(want(context.name, this.node.nextId(context.name))), challenge: QUESTION };
     for (let at = 0; at < peers.count; at++) {
       const peer = peers.at(at);
       const isUnmet = !peers.hasShownDialect(peer); // The reply reveals whether the peer supports polling.

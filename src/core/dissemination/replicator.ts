@@ -10,10 +10,10 @@
 import { NOTHING, withAnother } from '../collections.js';
 import type { Peer } from '../protocol/context.js';
 import { LIMITS } from '../protocol/limits.js';
-import { Capability, type Rumor, type Scope, type Status, type Want, want } from '../protocol/packet.js';
+import { Capability, type Rumor, type Status, type StatusScope, type Want, want } from '../protocol/packet.js';
 import { utf8Length } from '../protocol/utf8.js';
 import type { Origin } from '../rumors/origin.js';
-import { indexAfter, MAX_WANTS } from '../rumors/vector.js';
+import { indexAfter, MAX_STATUS_ENTRIES } from '../rumors/vector.js';
 import { Acknowledgments } from './acknowledgments.js';
 import { askStranger, endFor, type Parts, wholeVector } from './dissemination.js';
 import { type PeerSession, PeerSessions, type SessionStrategy } from './session.js';
@@ -131,7 +131,7 @@ export abstract class Replicator implements SessionStrategy {
       ? (this.unlisted ??= new UnlistedOrigins(this.parts)).choose(status.scope, from)
       : undefined;
     const existing = this.sessions.get(from);
-    if (existing === undefined && unlisted === undefined && vector.isWhole(status) && !peers.wasAway(from))
+    if (existing === undefined && unlisted === undefined && vector.isFullVector(status) && !peers.wasAway(from))
       return this.emitInSync(from);
     const comparison = new VectorComparison(this.parts, status, from, unlisted);
     if (comparison.withheld !== undefined) rumors.withheld ??= { origin: comparison.withheld.name, peer: from };
@@ -260,7 +260,8 @@ export abstract class Replicator implements SessionStrategy {
   }
 
   private buildRequest(peer: Peer, { ahead, status }: VectorComparison): Status {
-    if (this.parts.peers.can(peer, Capability.bundles)) return this.parts.vector.only(ahead.slice(0, MAX_WANTS));
+    if (this.parts.peers.can(peer, Capability.bundles))
+      return this.parts.vector.withEntries(ahead.slice(0, MAX_STATUS_ENTRIES));
     return wholeVector(
       this.parts,
       peer,
@@ -280,7 +281,7 @@ export abstract class Replicator implements SessionStrategy {
       !this.parts.peers.greet(peer)
     )
       return;
-    this.parts.context.outbox.send(this.parts.vector.only([]), peer);
+    this.parts.context.outbox.send(this.parts.vector.withEntries([]), peer);
   }
 
   /** Emits an `in-sync` event and returns an empty list of acknowledged rumors. */
@@ -332,7 +333,7 @@ class UnlistedOrigins {
   constructor(private readonly parts: Parts) {}
 
   /** Returns the origins to compare, or undefined if all origins should be compared in order of first appearance. */
-  choose(scope: Scope, from: Peer): Unlisted | undefined {
+  choose(scope: StatusScope, from: Peer): Unlisted | undefined {
     const { rumors, context } = this.parts;
     const range = scope.kind === 'range' ? originsIn(rumors.sorted, scope.after, scope.upTo) : undefined;
     const count = range?.length ?? rumors.origins.length;
@@ -432,7 +433,7 @@ class VectorComparison {
     const { rumors, vector } = parts;
     this.isPartial = unlisted?.isAll === false;
     this.isOfListed = status.scope.kind === 'listed';
-    this.isSame = vector.isWhole(status);
+    this.isSame = vector.isFullVector(status);
     if (this.isSame) return;
     for (let at = 0; at < status.want.length; at++) this.compareOrigin(status.want[at] as Want, at);
     this.unlistedFrom = this.behind.length;
@@ -449,7 +450,7 @@ class VectorComparison {
   /** Returns the peer's next ID for an origin, or undefined if the Status does not list the origin. */
   nextIdOf(origin: Origin): number | undefined {
     if (this.isSame) return origin.nextId;
-    return origin.stamp === this.stamp ? origin.statedNextId : undefined;
+    return origin.comparisonId === this.stamp ? origin.reportedNextId : undefined;
   }
 
   /**
@@ -461,13 +462,13 @@ class VectorComparison {
     const near = rumors.origins[place];
     const origin = near?.name === name ? near : rumors.find(name);
     if (origin === undefined) {
-      if (nextId > 1 && rumors.hasRoomFor(this.from) && utf8Length(name) <= LIMITS.nameBytes)
+      if (nextId > 1 && rumors.hasOriginQuota(this.from) && utf8Length(name) <= LIMITS.nameBytes)
         this.addAhead(want(name, 1));
       return;
     }
-    if (origin.stamp === this.stamp) return;
-    origin.stamp = this.stamp;
-    origin.statedNextId = nextId;
+    if (origin.comparisonId === this.stamp) return;
+    origin.comparisonId = this.stamp;
+    origin.reportedNextId = nextId;
     this.listedCount++;
     if (nextId > origin.nextId) this.addAhead(origin.want);
     else if (nextId < origin.nextId) this.addBehind(origin, nextId);
@@ -478,16 +479,16 @@ class VectorComparison {
   }
 
   private addUnlisted(origin: Origin): void {
-    if (origin.stamp !== this.stamp) this.addBehind(origin, 1);
+    if (origin.comparisonId !== this.stamp) this.addBehind(origin, 1);
   }
 
   private addBehind(origin: Origin, lacked: number): void {
     const from = Math.max(lacked, 1);
     const count = endFor(this.parts, origin, from, this.from) - from;
-    if (count <= 0 && origin.vouched !== undefined && from < origin.vouched.to) this.withheld = origin;
-    if (count <= 0 || from < origin.keptFrom) return;
+    if (count <= 0 && origin.impliedRange !== undefined && from < origin.impliedRange.to) this.withheld = origin;
+    if (count <= 0 || from < origin.firstRetainedId) return;
     this.behind = withAnother(this.behind, { origin, from });
-    this.behindCount += origin.vouched === undefined ? count : 1;
+    this.behindCount += origin.impliedRange === undefined ? count : 1;
   }
 }
 
@@ -497,6 +498,6 @@ class VectorComparison {
  */
 let comparisonCount = 0;
 
-function isWithin(scope: Scope, name: string): boolean {
+function isWithin(scope: StatusScope, name: string): boolean {
   return scope.kind !== 'range' || (name > scope.after && (scope.upTo === undefined || name <= scope.upTo));
 }

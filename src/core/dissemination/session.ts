@@ -358,7 +358,10 @@ export class PeerSessions implements Timer {
     const origin = rumors.find(rumor.origin);
     if (origin === undefined) return false;
     const session = this.getOrOpen(to);
-    if (origin.vouched !== undefined && rumor.id >= endFor(this.parts, origin, session.find(origin)?.nextId ?? 1, to))
+    if (
+      origin.impliedRange !== undefined &&
+      rumor.id >= endFor(this.parts, origin, session.find(origin)?.nextId ?? 1, to)
+    )
       return false;
     const progress = session.progressOf(origin, rumor.id);
     if (progress.sentAt(rumor.id) > context.now - settings.ackTimeout) return false;
@@ -449,11 +452,11 @@ export class PeerSessions implements Timer {
     const end = endFor(this.parts, progress.origin, progress.nextId, session.peer);
     const lostBefore = now - this.retransmitTimeout(session);
     if (this.isFedByOthers(session, progress) || this.isRefused(session, progress)) return;
-    if (progress.nextId >= end || progress.nextId < progress.origin.keptFrom) progress.isBehind = false;
+    if (progress.nextId >= end || progress.nextId < progress.origin.firstRetainedId) progress.isBehind = false;
     for (
-      let id = progress.origin.skipVouched(progress.nextId);
+      let id = progress.origin.skipImplied(progress.nextId);
       id < end && progress.isBehind;
-      id = progress.origin.skipVouched(id + 1)
+      id = progress.origin.skipImplied(id + 1)
     ) {
       const sentAt = progress.sentAt(id);
       if (sentAt > lostBefore) continue;
@@ -472,7 +475,7 @@ export class PeerSessions implements Timer {
    * stored without signatures, so a peer that verifies signatures would otherwise reject them.
    */
   private sendMissingRumor(session: PeerSession, progress: Progress, rumor: Rumor): boolean {
-    const voucher = progress.origin.voucherOf(rumor);
+    const voucher = progress.origin.findCoveringRumor(rumor);
     const lostBefore = this.parts.context.now - this.retransmitTimeout(session);
     if (voucher !== undefined && progress.sentAt(voucher.id) <= lostBefore) this.monger(session, progress, voucher);
     if (!this.monger(session, progress, rumor)) return false;
@@ -608,7 +611,7 @@ export class PeerSessions implements Timer {
    */
   noteHeld({ origin: name, id }: Rumor, by: Peer): void {
     const origin = this.parts.rumors.find(name);
-    if (origin === undefined || this.parts.rumors.areSpreadInAnyOrder) return;
+    if (origin === undefined || this.parts.rumors.spreadsOutOfOrder) return;
     const progress = this.getOrOpen(by).progressOf(origin, 1);
     if (progress.nextId <= id) progress.nextId = id + 1;
   }

@@ -5,14 +5,14 @@ import type { Peers } from '../peers/peers.js';
 import type { Context, Peer } from '../protocol/context.js';
 import { LIMITS } from '../protocol/limits.js';
 import { type SimpleMessage, simple } from '../protocol/packet.js';
-import type { Log } from '../rumors/log.js';
+import type { MessageLog } from '../rumors/log.js';
 
 /** Publishes and relays messages for a node in simple mode. */
 export class SimpleMode {
   constructor(
     private readonly context: Context,
     private readonly peers: Peers,
-    private readonly log: Log,
+    private readonly log: MessageLog,
     /** This node's gossip address, which is sent as the relay address of each message. */
     private readonly address: string,
   ) {}

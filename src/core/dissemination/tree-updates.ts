@@ -10,7 +10,7 @@ import { LIMITS } from '../protocol/limits.js';
 import { type TreeEntry, treeStatus } from '../protocol/packet.js';
 import type { Settings } from '../protocol/settings.js';
 import type { Timer } from '../protocol/timers.js';
-import type { Rumors } from '../rumors/rumors.js';
+import type { RumorStore } from '../rumors/rumors.js';
 import type { Branch } from './tree-branch.js';
 
 /** Identifies the origin of a tree entry by its branch, or by its name if the origin has no branch yet. */
@@ -269,7 +269,7 @@ export class MissingRumors implements Timer {
   /** @param request Asks a neighbor to send its rumors of an origin. */
   constructor(
     private readonly context: Context,
-    private readonly rumors: Rumors,
+    private readonly rumors: RumorStore,
     private readonly request: (origin: string, holder: RumorHolder) => void,
   ) {}
 

@@ -207,7 +207,7 @@ export class Tree implements Dissemination, StatusPolicy {
   private noteHolder(origin: string, holder: RumorHolder): number {
     const { rumors, settings } = this.parts;
     const heldNextId = rumors.find(origin)?.nextId ?? 1;
-    const isMissing = holder.nextId > heldNextId && (heldNextId > 1 || rumors.hasRoomFor(holder.peer));
+    const isMissing = holder.nextId > heldNextId && (heldNextId > 1 || rumors.hasOriginQuota(holder.peer));
     if (isMissing) this.missing.add(origin, holder, heldNextId === 1 ? 0 : settings.treeGraftTimeout);
     return heldNextId;
   }

@@ -8,7 +8,7 @@ import { utf8Length } from '../protocol/utf8.js';
  * @throws PeersterError with code INVALID_FILE if the result is empty, too long, `.` or `..`, or has control
  *   characters.
  */
-export function baseName(name: string): string {
+export function sanitizeFileName(name: string): string {
   const base = name.slice(Math.max(name.lastIndexOf('/'), name.lastIndexOf('\\')) + 1);
   if (base === '' || base === '.' || base === '..' || /\p{Cc}/u.test(base) || utf8Length(base) > LIMITS.nameBytes) {
     const shown = name.slice(0, 80).replace(/\p{Cc}/gu, '?');

@@ -11,9 +11,9 @@ import { LIMITS } from '../protocol/limits.js';
 /** Size of every chunk except the last chunk of a file, in bytes. This is also the maximum size of any block. */
 export const CHUNK_BYTES = 8_192;
 /** Maximum number of chunk hashes in a metafile. */
-export const METAFILE_CHUNKS = CHUNK_BYTES / HASH_BYTES;
+export const MAX_METAFILE_CHUNKS = CHUNK_BYTES / HASH_BYTES;
 /** Size of the largest file that a single metafile covers, in bytes. */
-const METAFILE_COVERED_BYTES = METAFILE_CHUNKS * CHUNK_BYTES;
+const METAFILE_COVERED_BYTES = MAX_METAFILE_CHUNKS * CHUNK_BYTES;
 
 /**
  * Size of a tree block's header, in bytes. Because of the header, the length of a tree block is never a multiple of 32.
@@ -24,7 +24,7 @@ const HEADER_BYTES = 16;
 /** Prefix of every tree block: the ASCII string "Peer", followed by the format version. */
 const MAGIC = [0x50, 0x65, 0x65, 0x72, 1] as const;
 /** Maximum number of hashes in a tree block. */
-const TREE_CHILDREN = Math.floor((CHUNK_BYTES - HEADER_BYTES) / HASH_BYTES);
+const MAX_TREE_CHILDREN = Math.floor((CHUNK_BYTES - HEADER_BYTES) / HASH_BYTES);
 
 /**
  * A parsed metafile (level 0, which lists chunks) or tree block (level 1 or higher, which lists blocks one level down).
@@ -36,7 +36,7 @@ export interface HashBlock {
    */
   readonly size: number | undefined;
   readonly count: number;
-  hash(at: number): Uint8Array;
+  hash(index: number): Uint8Array;
 }
 
 /** The level and size that a block must have according to its parent in the hash tree. */
@@ -47,18 +47,18 @@ export interface ExpectedBlock {
 
 /** Returns the number of file bytes that a full block at `level` covers. */
 export function coveredBytes(level: number): number {
-  return METAFILE_COVERED_BYTES * TREE_CHILDREN ** level;
+  return METAFILE_COVERED_BYTES * MAX_TREE_CHILDREN ** level;
 }
 
 /** Returns the maximum number of hashes in a block at `level`. */
 export function maxChildren(level: number): number {
-  return level === 0 ? METAFILE_CHUNKS : TREE_CHILDREN;
+  return level === 0 ? MAX_METAFILE_CHUNKS : MAX_TREE_CHILDREN;
 }
 
 /** Returns the level and size that the child at `index` of a tree block must have. */
-export function expectedChild(block: HashBlock, at: number): ExpectedBlock {
+export function expectedChild(block: HashBlock, index: number): ExpectedBlock {
   const level = block.level - 1;
-  const size = Math.min(coveredBytes(level), (block.size as number) - at * coveredBytes(level));
+  const size = Math.min(coveredBytes(level), (block.size as number) - index * coveredBytes(level));
   return { level, size };
 }
 
@@ -89,7 +89,7 @@ export function writeTreeBlock(level: number, size: number, hashes: Uint8Array):
 }
 
 function isTreeBlock(bytes: Uint8Array): boolean {
-  return bytes.length % HASH_BYTES === HEADER_BYTES && MAGIC.every((byte, at) => bytes[at] === byte);
+  return bytes.length % HASH_BYTES === HEADER_BYTES && MAGIC.every((byte, index) => bytes[index] === byte);
 }
 
 function readMetafile(bytes: Uint8Array, size: number | undefined): HashBlock | string {
@@ -109,7 +109,11 @@ function readTreeBlock(bytes: Uint8Array): HashBlock | string {
   if (level < 1 || size > LIMITS.fileBytes)
     return `invalid hash tree block: level ${level}, size ${size} bytes (maximum file size: ${LIMITS.fileBytes} bytes)`;
   const count = (bytes.length - HEADER_BYTES) / HASH_BYTES;
-  if (size <= coveredBytes(level - 1) || Math.ceil(size / coveredBytes(level - 1)) !== count || count > TREE_CHILDREN)
+  if (
+    size <= coveredBytes(level - 1) ||
+    Math.ceil(size / coveredBytes(level - 1)) !== count ||
+    count > MAX_TREE_CHILDREN
+  )
     return 'the number of hashes in a hash tree block does not match its declared size';
   return createHashBlock(level, size, bytes, HEADER_BYTES);
 }
@@ -119,6 +123,6 @@ function createHashBlock(level: number, size: number | undefined, bytes: Uint8Ar
     level,
     size,
     count: (bytes.length - header) / HASH_BYTES,
-    hash: (at) => bytes.subarray(header + at * HASH_BYTES, header + (at + 1) * HASH_BYTES),
+    hash: (index) => bytes.subarray(header + index * HASH_BYTES, header + (index + 1) * HASH_BYTES),
   };
 }

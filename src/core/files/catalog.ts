@@ -3,10 +3,10 @@
 
 import { PeersterError } from '../protocol/errors.js';
 import { LIMITS } from '../protocol/limits.js';
-import { METAFILE_CHUNKS } from './blocks.js';
+import { MAX_METAFILE_CHUNKS } from './blocks.js';
 
 /** A file that this node stores completely or in part. */
-export class OwnFile {
+export class LocalFile {
   /** One bit per chunk, set if the chunk is stored. Undefined once the file is complete. */
   private bitfield: Uint8Array | undefined;
   private presentCount: number;
@@ -26,12 +26,12 @@ export class OwnFile {
     this.presentCount = isComplete ? chunkCount : 0;
   }
 
-  static complete(name: string, metahash: string, chunkCount: number, size: number): OwnFile {
-    return new OwnFile(name, metahash, chunkCount, size, chunkCount > METAFILE_CHUNKS, true);
+  static complete(name: string, metahash: string, chunkCount: number, size: number): LocalFile {
+    return new LocalFile(name, metahash, chunkCount, size, chunkCount > MAX_METAFILE_CHUNKS, true);
   }
 
-  static partial(name: string, metahash: string, chunkCount: number, size: number | undefined): OwnFile {
-    return new OwnFile(name, metahash, chunkCount, size, chunkCount > METAFILE_CHUNKS, false);
+  static partial(name: string, metahash: string, chunkCount: number, size: number | undefined): LocalFile {
+    return new LocalFile(name, metahash, chunkCount, size, chunkCount > MAX_METAFILE_CHUNKS, false);
   }
 
   get storedChunkCount(): number {
@@ -66,27 +66,27 @@ export class OwnFile {
 
   /** Number of entries in the chunk map of the complete file. */
   get fullMapLength(): number {
-    return this.isTree ? Math.ceil(this.chunkCount / METAFILE_CHUNKS) : this.chunkCount;
+    return this.isTree ? Math.ceil(this.chunkCount / MAX_METAFILE_CHUNKS) : this.chunkCount;
   }
 
   private hasUnit(unit: number): boolean {
     if (!this.isTree) return this.has(unit);
-    const end = Math.min((unit + 1) * METAFILE_CHUNKS, this.chunkCount);
-    for (let chunk = unit * METAFILE_CHUNKS; chunk < end; chunk++) if (!this.has(chunk)) return false;
+    const end = Math.min((unit + 1) * MAX_METAFILE_CHUNKS, this.chunkCount);
+    for (let chunk = unit * MAX_METAFILE_CHUNKS; chunk < end; chunk++) if (!this.has(chunk)) return false;
     return true;
   }
 }
 
 /** A node's shared, downloading and downloaded files, in insertion order. File names are unique. */
-export class Catalog {
-  private readonly byName = new Map<string, OwnFile>();
+export class FileCatalog {
+  private readonly byName = new Map<string, LocalFile>();
 
-  get all(): Iterable<OwnFile> {
+  get all(): Iterable<LocalFile> {
     return this.byName.values();
   }
 
-  find(metahash: string): OwnFile | undefined {
-    let partial: OwnFile | undefined;
+  find(metahash: string): LocalFile | undefined {
+    let partial: LocalFile | undefined;
     for (const file of this.byName.values()) {
       if (file.metahash !== metahash) continue;
       if (file.isComplete) return file;
@@ -96,7 +96,7 @@ export class Catalog {
   }
 
   /** Adds a file, replacing any file with the same name. Throws TOO_MANY_FILES if the catalog is full. */
-  put(file: OwnFile): OwnFile {
+  put(file: LocalFile): LocalFile {
     if (!this.byName.has(file.name) && this.byName.size >= LIMITS.sharedFiles)
       throw new PeersterError(
         'TOO_MANY_FILES',

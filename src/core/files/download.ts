@@ -9,14 +9,14 @@
 
 import { PeersterError } from '../protocol/errors.js';
 import { CHUNK_BYTES } from './blocks.js';
-import { OwnFile } from './catalog.js';
+import { LocalFile } from './catalog.js';
 import { type FilePart, HashTree } from './hash-tree.js';
 import {
   type BlockReceiver,
   type BlockRequest,
   type BlockTarget,
   type DownloadContext,
-  type DownloadOrder,
+  type DownloadSpec,
   RequestScheduler,
 } from './request-scheduler.js';
 
@@ -30,7 +30,7 @@ const MAX_PARTS = 8;
  * Maximum number of hash blocks to load in one step. Without this limit, a resumed download would block the node while
  * it scans all the parts that are already stored.
  */
-const PARTS_PER_STEP = 4;
+const MAX_HASH_BLOCKS_PER_STEP = 4;
 
 /** Downloads one file from one or more sources. */
 export class Download implements BlockReceiver {
@@ -38,7 +38,7 @@ export class Download implements BlockReceiver {
   /** The cause of the failure, if the state is `failed`. */
   error: PeersterError | undefined = undefined;
   /** The file's catalog entry. Undefined until the root of the hash tree has been loaded. */
-  file: OwnFile | undefined = undefined;
+  file: LocalFile | undefined = undefined;
   receivedBytes = 0;
   readonly scheduler: RequestScheduler;
   private readonly hashTree: HashTree;
@@ -48,10 +48,10 @@ export class Download implements BlockReceiver {
 
   constructor(
     private readonly shared: DownloadContext,
-    readonly order: DownloadOrder,
+    readonly spec: DownloadSpec,
   ) {
-    this.hashTree = new HashTree(order.hash);
-    this.scheduler = new RequestScheduler(shared, order, this);
+    this.hashTree = new HashTree(spec.hash);
+    this.scheduler = new RequestScheduler(shared, spec, this);
     this.progressAt = shared.context.now;
   }
 
@@ -63,7 +63,7 @@ export class Download implements BlockReceiver {
     return this.hashTree.size ?? this.file?.size;
   }
 
-  get isOver(): boolean {
+  get hasEnded(): boolean {
     return this.state === 'done' || this.state === 'failed';
   }
 
@@ -92,20 +92,20 @@ export class Download implements BlockReceiver {
     this.loadHashBlocks();
     if (this.state !== 'running') return;
     if (this.hashTree.isComplete) return this.assemble();
-    this.scheduler.send((suits) => this.nextChunkRequest(suits));
+    this.scheduler.send((filter) => this.nextChunkRequest(filter));
   }
 
-  onBlock({ part, at }: BlockTarget, bytes: Uint8Array): void {
+  onBlock({ part, index }: BlockTarget, bytes: Uint8Array): void {
     if (this.state !== 'running') return;
     this.progressAt = this.shared.context.now;
-    if (part !== undefined) return this.addChunk(part, at, bytes.length);
+    if (part !== undefined) return this.addChunk(part, index, bytes.length);
     this.isHashBlockPending = false;
     this.addHashBlock(bytes);
   }
 
-  onAbandoned({ part, at }: BlockTarget): void {
+  onAbandoned({ part, index }: BlockTarget): void {
     if (part === undefined) this.isHashBlockPending = false;
-    else part.markMissing(at);
+    else part.markMissing(index);
     this.resumeAt = this.shared.context.now;
   }
 
@@ -120,46 +120,46 @@ export class Download implements BlockReceiver {
   onAssembled(sizeOrError: number | PeersterError): void {
     if (this.state !== 'assembling') return;
     if (typeof sizeOrError !== 'number') return this.end('failed', sizeOrError);
-    const file = this.file as OwnFile;
+    const file = this.file as LocalFile;
     file.size = sizeOrError;
     this.end('done', undefined);
     const { outbox } = this.shared.context;
     if (outbox.wants('reconstructed'))
-      outbox.emit({ kind: 'reconstructed', file: this.order.name, metahash: this.order.metahash });
+      outbox.emit({ kind: 'reconstructed', file: this.spec.name, metahash: this.spec.metahash });
   }
 
   cancel(): void {
-    if (!this.isOver) this.fail('DOWNLOAD_CANCELED', `the download of ${this.order.name} was canceled`);
+    if (!this.hasEnded) this.fail('DOWNLOAD_CANCELED', `the download of ${this.spec.name} was canceled`);
   }
 
-  fail(code: PeersterError['code'], why: string): void {
-    const had =
+  fail(code: PeersterError['code'], reason: string): void {
+    const progress =
       this.file === undefined
         ? ''
         : `; ${this.file.storedChunkCount} of ${this.file.chunkCount} chunks are stored; start the download again to resume`;
-    this.end('failed', new PeersterError(code, `${why}${had}`));
+    this.end('failed', new PeersterError(code, `${reason}${progress}`));
   }
 
   private end(state: 'done' | 'failed', error: PeersterError | undefined): void {
     this.state = state;
     this.error = error;
     this.scheduler.abandon();
-    this.shared.running.delete(this.order.metahash);
-    if (state === 'failed') this.shared.host.abandon(this.order.id);
+    this.shared.running.delete(this.spec.metahash);
+    if (state === 'failed') this.shared.host.abandon(this.spec.id);
     const { outbox } = this.shared.context;
     if (error === undefined || !outbox.wants('download-failed')) return;
-    const { name, metahash } = this.order;
+    const { name, metahash } = this.spec;
     outbox.emit({ kind: 'download-failed', file: name, metahash, code: error.code, message: error.message });
   }
 
   private timeoutMessage(): string {
     const seconds = this.shared.settings.downloadIdleTimeout / 1_000;
-    return `timed out after ${seconds} s waiting for data for ${this.order.name}: ${this.scheduler.stallReason}`;
+    return `timed out after ${seconds} s waiting for data for ${this.spec.name}: ${this.scheduler.stallReason}`;
   }
 
   private assemble(): void {
     this.state = 'assembling';
-    const { id, metahash, name } = this.order;
+    const { id, metahash, name } = this.spec;
     this.shared.host.assemble({ id, metahash, name });
   }
 
@@ -168,7 +168,7 @@ export class Download implements BlockReceiver {
     for (let opened = 0; !this.isHashBlockPending && this.needsHashBlock; opened++) {
       const next = this.hashTree.nextBlock();
       if (next === undefined) return;
-      if (opened === PARTS_PER_STEP) return void (this.resumeAt = this.shared.context.now + 1);
+      if (opened === MAX_HASH_BLOCKS_PER_STEP) return void (this.resumeAt = this.shared.context.now + 1);
       const bytes =
         this.shared.host.lengthOf(next.key) < 0
           ? this.requestHashBlock(next.hash, next.key)
@@ -187,7 +187,7 @@ export class Download implements BlockReceiver {
 
   private requestHashBlock(hash: Uint8Array, key: string): undefined {
     this.isHashBlockPending = true;
-    this.scheduler.requestFirst({ receiver: this, part: undefined, at: 0 }, hash, key);
+    this.scheduler.requestFirst({ receiver: this, part: undefined, index: 0 }, hash, key);
   }
 
   private readFromStore(key: string): Uint8Array | undefined {
@@ -204,7 +204,7 @@ export class Download implements BlockReceiver {
     const before = this.hashTree.parts.length;
     const error = this.hashTree.addBlock(new Uint8Array(bytes));
     if (error !== undefined) {
-      this.fail('CORRUPT_FILE', `cannot download ${this.order.name}: ${error}`);
+      this.fail('CORRUPT_FILE', `cannot download ${this.spec.name}: ${error}`);
       return false;
     }
     this.file ??= this.findOrAddFile();
@@ -212,45 +212,45 @@ export class Download implements BlockReceiver {
     return this.state === 'running';
   }
 
-  private findOrAddFile(): OwnFile {
-    const { name, metahash } = this.order;
+  private findOrAddFile(): LocalFile {
+    const { name, metahash } = this.spec;
     const known = this.shared.catalog.find(metahash);
     if (known?.name === name) return known;
     return this.shared.catalog.put(
-      OwnFile.partial(name, metahash, this.hashTree.chunkCount as number, this.hashTree.size),
+      LocalFile.partial(name, metahash, this.hashTree.chunkCount as number, this.hashTree.size),
     );
   }
 
   private findStoredChunks(part: FilePart): void {
-    for (let at = 0; at < part.count && this.state === 'running'; at++) {
-      const length = this.shared.host.lengthOf(part.keys[at] as string);
-      if (length >= 0) this.addChunk(part, at, length);
+    for (let index = 0; index < part.count && this.state === 'running'; index++) {
+      const length = this.shared.host.lengthOf(part.keys[index] as string);
+      if (length >= 0) this.addChunk(part, index, length);
     }
   }
 
-  private addChunk(part: FilePart, at: number, length: number): void {
-    if (!part.markPresent(at)) return;
-    const expectedLength = part.lengthOf(at);
+  private addChunk(part: FilePart, index: number, length: number): void {
+    if (!part.markPresent(index)) return;
+    const expectedLength = part.lengthOf(index);
     if (length > CHUNK_BYTES || (expectedLength !== undefined && expectedLength !== length))
       return this.fail(
         'CORRUPT_FILE',
-        `cannot download ${this.order.name}: the length of a chunk does not match the hash tree`,
+        `cannot download ${this.spec.name}: the length of a chunk does not match the hash tree`,
       );
     this.receivedBytes += length;
-    this.file?.addChunk(part.firstChunk + at);
+    this.file?.addChunk(part.firstChunk + index);
     if (part.isComplete) this.finishPart(part);
   }
 
   private finishPart(part: FilePart): void {
     this.hashTree.removePart(part);
-    this.shared.host.addChunks({ id: this.order.id, at: part.firstChunk * CHUNK_BYTES, keys: part.keys });
+    this.shared.host.addChunks({ id: this.spec.id, offset: part.firstChunk * CHUNK_BYTES, keys: part.keys });
   }
 
   /** Creates a request for the next missing chunk that passes the filter and has not been requested yet. */
-  private nextChunkRequest(suits: (chunk: number) => boolean): BlockRequest | undefined {
+  private nextChunkRequest(filter: (chunk: number) => boolean): BlockRequest | undefined {
     for (const part of [...this.hashTree.parts])
-      for (let at = part.nextMissing(suits); at >= 0; at = part.nextMissing(suits)) {
-        const request = this.requestChunk(part, at);
+      for (let index = part.nextMissing(filter); index >= 0; index = part.nextMissing(filter)) {
+        const request = this.requestChunk(part, index);
         if (request !== undefined) return request;
       }
     return undefined;
@@ -260,14 +260,14 @@ export class Download implements BlockReceiver {
    * Creates a request for a chunk. Returns undefined if the block is already stored or requested, which can happen
    * because identical chunks share one block.
    */
-  private requestChunk(part: FilePart, at: number): BlockRequest | undefined {
-    const key = part.keys[at] as string;
+  private requestChunk(part: FilePart, index: number): BlockRequest | undefined {
+    const key = part.keys[index] as string;
     const length = this.shared.host.lengthOf(key);
     if (length >= 0) {
-      this.addChunk(part, at, length);
+      this.addChunk(part, index, length);
       return undefined;
     }
-    part.markRequested(at);
-    return this.scheduler.addRequest({ receiver: this, part, at }, part.hash(at), key);
+    part.markRequested(index);
+    return this.scheduler.addRequest({ receiver: this, part, index }, part.hash(index), key);
   }
 }

@@ -6,13 +6,13 @@ export interface ChunkRange {
   /** ID of the download. */
   readonly id: number;
   /** Byte offset of the first chunk in the file. */
-  readonly at: number;
+  readonly offset: number;
   /** Hashes of the chunks, in hex. */
   readonly keys: readonly string[];
 }
 
 /** A request to assemble a downloaded file from its chunks. */
-export interface Assembly {
+export interface AssemblyRequest {
   /** ID of the download, which the host passes back to `FileSharing.onAssembled`. */
   readonly id: number;
   readonly metahash: string;
@@ -36,19 +36,19 @@ export interface FileHost {
    */
   read(id: number, hash: string): Uint8Array | undefined;
   /** Stores a copy of a block, because `bytes` may point into a datagram. The block counts as stored immediately. */
-  keep(hash: string, bytes: Uint8Array): void;
+  put(hash: string, bytes: Uint8Array): void;
   /**
    * Whether the store accepts more blocks. If false, too many writes are pending, and the host calls
    * `FileSharing.onDrain` once they have drained.
    */
-  readonly hasRoom: boolean;
+  readonly hasCapacity: boolean;
   /**
    * Reports that a range of chunks is stored, so that the host can write the output file while the download continues.
    * Every chunk is reported before `assemble` is called.
    */
   addChunks(range: ChunkRange): void;
   /** Creates the output file of a complete download. The host reports the result to `FileSharing.onAssembled`. */
-  assemble(assembly: Assembly): void;
+  assemble(assembly: AssemblyRequest): void;
   /** Reports that a download has failed or was canceled, so that the host can discard the partial output. */
   abandon(id: number): void;
 }

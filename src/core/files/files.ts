@@ -4,7 +4,7 @@
 // `FileSharing` owns the catalog and the active downloads, and verifies the hash of every received block.
 // `DataRequestHandler` serves blocks to other nodes.
 
-import { areEqual, fromHex, HASH_BYTES, toHex } from '../hashing/hash.js';
+import { bytesEqual, fromHex, HASH_BYTES, toHex } from '../hashing/hash.js';
 import { RateLimiter } from '../peers/rate-limiter.js';
 import type { Context, PacketRouter, Peer } from '../protocol/context.js';
 import { PeersterError } from '../protocol/errors.js';
@@ -13,12 +13,12 @@ import { LIMITS } from '../protocol/limits.js';
 import { type DataBlock, type DataReply, type DataRequest, dataReply } from '../protocol/packet.js';
 import type { Settings } from '../protocol/settings.js';
 import type { Timer } from '../protocol/timers.js';
-import { baseName } from './base-name.js';
+import { sanitizeFileName } from './base-name.js';
 import { CHUNK_BYTES } from './blocks.js';
-import { Catalog, OwnFile } from './catalog.js';
+import { FileCatalog, LocalFile } from './catalog.js';
 import { Download } from './download.js';
 import { type FileHost, PendingReads } from './file-host.js';
-import type { BlockReceiver, BlockRequest, DownloadContext, HolderFinder } from './request-scheduler.js';
+import type { BlockReceiver, BlockRequest, DownloadContext, FileLocator } from './request-scheduler.js';
 
 /** Describes a file whose blocks are all in the block store. */
 export interface SharedFile {
@@ -33,7 +33,7 @@ export interface SharedFile {
  * Shares, serves and downloads files for one node. The `FileHost` reports its results by calling `onRead`, `onDrain`,
  * `onAssembled` and `onFailure`.
  */
-export class Files implements Timer {
+export class FileSharing implements Timer {
   deadline = 0;
   isArmed = false;
   next: Timer | undefined = undefined;
@@ -47,28 +47,28 @@ export class Files implements Timer {
     settings: Settings,
     private readonly host: FileHost,
     router: PacketRouter,
-    finder: HolderFinder,
+    finder: FileLocator,
   ) {
     const reads = new PendingReads(host);
     this.requestHandler = new DataRequestHandler(context, settings, host, reads, router);
-    const catalog = new Catalog();
+    const catalog = new FileCatalog();
     const requests = new Map<string, BlockRequest>();
     this.shared = { context, settings, host, reads, router, finder, catalog, requests, running: this.downloads };
   }
 
   /** The complete and partial files on this node, in the order in which they were added. */
-  get own(): Iterable<OwnFile> {
+  get localFiles(): Iterable<LocalFile> {
     return this.shared.catalog.all;
   }
 
   /** Looks up a file by its metahash (64 lowercase hex digits), preferring a complete copy. */
-  find(metahash: string): OwnFile | undefined {
+  find(metahash: string): LocalFile | undefined {
     return this.shared.catalog.find(metahash);
   }
 
   /** Adds a file to the catalog, so that other nodes can find it. Throws TOO_MANY_FILES if the catalog is full. */
-  share({ name, metahash, chunkCount, size }: SharedFile): OwnFile {
-    return this.shared.catalog.put(OwnFile.complete(name, metahash, chunkCount, size));
+  share({ name, metahash, chunkCount, size }: SharedFile): LocalFile {
+    return this.shared.catalog.put(LocalFile.complete(name, metahash, chunkCount, size));
   }
 
   /**
@@ -82,12 +82,12 @@ export class Files implements Timer {
   download(metahash: string, name: string, from: readonly string[]): Download {
     const hash = fromHex(metahash);
     if (hash === undefined) throw new PeersterError('INVALID_REQUEST', 'invalid metahash: must be 64 hex digits');
-    const order = { id: ++this.lastId, name: baseName(name), metahash: toHex(hash), hash, from };
-    const running = this.downloads.get(order.metahash);
-    if (running !== undefined) return joinDownload(running, order.name);
-    const download = new Download(this.shared, order);
+    const spec = { id: ++this.lastId, name: sanitizeFileName(name), metahash: toHex(hash), hash, from };
+    const running = this.downloads.get(spec.metahash);
+    if (running !== undefined) return joinDownload(running, spec.name);
+    const download = new Download(this.shared, spec);
     this.checkStart(download);
-    this.downloads.set(order.metahash, download);
+    this.downloads.set(spec.metahash, download);
     download.advance();
     this.rearm();
     return download;
@@ -116,19 +116,19 @@ export class Files implements Timer {
     this.rearm();
   }
 
-  onRoom(): void {
+  onDrain(): void {
     for (const download of [...this.running]) download.advance();
     this.rearm();
   }
 
   /** Completes a download. `sizeOrError` is the size of the assembled file in bytes, or the error that occurred. */
   onAssembled(id: number, sizeOrError: number | PeersterError): void {
-    for (const download of [...this.running]) if (download.order.id === id) download.onAssembled(sizeOrError);
+    for (const download of [...this.running]) if (download.spec.id === id) download.onAssembled(sizeOrError);
   }
 
   /** Fails all active downloads because the block store can no longer read or write blocks. */
-  onFailure(why: string): void {
-    for (const download of [...this.running]) download.fail('DISK_FAILED', why);
+  onFailure(reason: string): void {
+    for (const download of [...this.running]) download.fail('DISK_FAILED', reason);
   }
 
   fire(): void {
@@ -138,16 +138,16 @@ export class Files implements Timer {
 
   private receiveReply(reply: DataReply): DropReason | undefined {
     const receivers = new Set<BlockReceiver>();
-    let reason = this.takeBlock(reply, reply.origin, receivers);
+    let reason = this.acceptBlock(reply, reply.origin, receivers);
     for (const block of reply.more.slice(0, LIMITS.blocksPerReply - 1))
-      reason = this.takeBlock(block, reply.origin, receivers) ?? reason;
+      reason = this.acceptBlock(block, reply.origin, receivers) ?? reason;
     for (const receiver of receivers) receiver.advance();
     this.rearm();
     return reason;
   }
 
   /** Verifies and stores a requested block, and adds the downloads that were waiting for the block to `receivers`. */
-  private takeBlock(
+  private acceptBlock(
     { hashValue, data }: DataBlock,
     origin: string,
     receivers: Set<BlockReceiver>,
@@ -155,8 +155,8 @@ export class Files implements Timer {
     const key = toHex(hashValue);
     const request = this.shared.requests.get(key);
     if (request === undefined) return 'unsolicited';
-    if (data.length > CHUNK_BYTES || !areEqual(this.host.sha256(data), hashValue)) return 'bad-data';
-    this.host.keep(key, data);
+    if (data.length > CHUNK_BYTES || !bytesEqual(this.host.sha256(data), hashValue)) return 'bad-data';
+    this.host.put(key, data);
     request.scheduler.onBlock(request, data, origin);
     for (const { receiver } of request.targets) receivers.add(receiver);
     return undefined;
@@ -168,7 +168,7 @@ export class Files implements Timer {
         'TOO_MANY_FILES',
         `too many concurrent downloads (limit: ${LIMITS.concurrentDownloads}); wait for a download to finish`,
       );
-    const { metahash, name } = download.order;
+    const { metahash, name } = download.spec;
     if (download.scheduler.sources.length > 0 || this.find(metahash)?.isComplete === true) return;
     throw new PeersterError(
       'NO_SOURCE',
@@ -184,7 +184,7 @@ export class Files implements Timer {
 }
 
 function joinDownload(running: Download, name: string): Download {
-  const { name: known } = running.order;
+  const { name: known } = running.spec;
   if (known === name) return running;
   throw new PeersterError(
     'INVALID_STATE',
@@ -213,10 +213,10 @@ class DataRequestHandler {
     const blocks: DataBlock[] = [];
     let reason = this.serve(request, request.hashValue, from, blocks);
     for (const hash of request.more.slice(0, LIMITS.blocksPerRequest - 1)) {
-      if (blocks.length >= maxBlocks) reason = this.answer(request.origin, blocks.splice(0)) ?? reason;
+      if (blocks.length >= maxBlocks) reason = this.reply(request.origin, blocks.splice(0)) ?? reason;
       reason = this.serve(request, hash, from, blocks) ?? reason;
     }
-    return this.answer(request.origin, blocks) ?? reason;
+    return this.reply(request.origin, blocks) ?? reason;
   }
 
   /** Appends the requested block to `blocks`. If the read is asynchronous, the block is sent later in its own reply. */
@@ -233,13 +233,13 @@ class DataRequestHandler {
       return 'busy';
     const data = this.reads.read(key, {
       // The callback captures only the origin and the hash, because the whole request may be large.
-      onRead: (bytes) => void (bytes !== undefined && this.answer(origin, [{ hashValue, data: bytes }])),
+      onRead: (bytes) => void (bytes !== undefined && this.reply(origin, [{ hashValue, data: bytes }])),
     });
     if (data !== undefined) blocks.push({ hashValue, data });
     return undefined;
   }
 
-  private answer(origin: string, [first, ...more]: readonly DataBlock[]): DropReason | undefined {
+  private reply(origin: string, [first, ...more]: readonly DataBlock[]): DropReason | undefined {
     if (first === undefined) return undefined;
     const hopOrReason = this.router.send(
       dataReply(this.context.name, origin, this.settings.hopLimit, first.hashValue, first.data, more),

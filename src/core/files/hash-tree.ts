@@ -51,18 +51,18 @@ export class FilePart {
   }
 
   /** Returns the required length of a chunk in bytes, or undefined if the file size is unknown. */
-  lengthOf(at: number): number | undefined {
+  lengthOf(index: number): number | undefined {
     const { size } = this.block;
-    return size === undefined ? undefined : Math.min(CHUNK_BYTES, size - at * CHUNK_BYTES);
+    return size === undefined ? undefined : Math.min(CHUNK_BYTES, size - index * CHUNK_BYTES);
   }
 
-  hash(at: number): Uint8Array {
-    return this.block.hash(at);
+  hash(index: number): Uint8Array {
+    return this.block.hash(index);
   }
 
   /** The chunk hashes in hex. The list is cached because each hash is looked up several times. */
   get keys(): readonly string[] {
-    this.hex ??= Array.from({ length: this.count }, (_, at) => toHex(this.hash(at)));
+    this.hex ??= Array.from({ length: this.count }, (_, index) => toHex(this.hash(index)));
     return this.hex;
   }
 
@@ -70,28 +70,28 @@ export class FilePart {
    * Returns the index within this part of the first missing chunk that passes `filter`, or -1 if there is none. The
    * filter receives the chunk's index within the file.
    */
-  nextMissing(suits: (chunk: number) => boolean): number {
+  nextMissing(filter: (chunk: number) => boolean): number {
     if (this.isFullyRequested) return -1;
-    for (let at = this.cursor; at < this.count; at++)
-      if (this.states[at] === MISSING && suits(this.firstChunk + at)) return at;
+    for (let index = this.cursor; index < this.count; index++)
+      if (this.states[index] === MISSING && filter(this.firstChunk + index)) return index;
     return -1;
   }
 
-  markRequested(at: number): void {
-    this.states[at] = REQUESTED;
+  markRequested(index: number): void {
+    this.states[index] = REQUESTED;
   }
 
   /** Marks a requested chunk as missing again after its request was abandoned. */
-  markMissing(at: number): void {
-    if (this.states[at] !== REQUESTED) return;
-    this.states[at] = MISSING;
-    this.cursor = Math.min(this.cursor, at);
+  markMissing(index: number): void {
+    if (this.states[index] !== REQUESTED) return;
+    this.states[index] = MISSING;
+    this.cursor = Math.min(this.cursor, index);
   }
 
   /** Marks a chunk as present. Returns false if the chunk was already present. */
-  markPresent(at: number): boolean {
-    if (this.states[at] === PRESENT) return false;
-    this.states[at] = PRESENT;
+  markPresent(index: number): boolean {
+    if (this.states[index] === PRESENT) return false;
+    this.states[index] = PRESENT;
     this.missingCount--;
     return true;
   }
@@ -202,7 +202,7 @@ interface IndexedFile {
  * Builds a file's metafile from its chunks, or a tree of metafiles if the file is larger than 2 MiB. The builder keeps
  * only one unfinished block per level in memory.
  */
-export class Indexer {
+export class HashTreeBuilder {
   private readonly levels: Level[] = [];
   private size = 0;
   private chunkCount = 0;
@@ -210,7 +210,7 @@ export class Indexer {
   /** @param storeBlock Called with every finished metafile and tree block, and its hash. */
   constructor(
     private readonly sha256: (bytes: Uint8Array) => Uint8Array,
-    private readonly keep: (hash: Uint8Array, block: Uint8Array) => void,
+    private readonly storeBlock: (hash: Uint8Array, block: Uint8Array) => void,
   ) {}
 
   /** Adds the next chunk of the file and returns the chunk's hash. */
@@ -245,7 +245,7 @@ export class Indexer {
     const hashes = open.hashes.slice(0, open.count * HASH_BYTES);
     const block = level === 0 ? hashes : writeTreeBlock(level, open.size, hashes);
     const hash = this.sha256(block);
-    this.keep(hash, block);
+    this.storeBlock(hash, block);
     const { size } = open;
     open.count = open.size = 0;
     if (!isRoot) this.put(level + 1, hash, size);

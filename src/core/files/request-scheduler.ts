@@ -10,13 +10,13 @@ import type { Context, PacketRouter } from '../protocol/context.js';
 import { LIMITS } from '../protocol/limits.js';
 import { dataRequest } from '../protocol/packet.js';
 import type { Settings } from '../protocol/settings.js';
-import { METAFILE_CHUNKS } from './blocks.js';
-import type { Catalog } from './catalog.js';
+import { MAX_METAFILE_CHUNKS } from './blocks.js';
+import type { FileCatalog } from './catalog.js';
 import type { FileHost, PendingReads } from './file-host.js';
 import type { FilePart } from './hash-tree.js';
 
 /** The parameters of a download. */
-export interface DownloadOrder {
+export interface DownloadSpec {
   readonly id: number;
   /** Name of the output file, without directories. */
   readonly name: string;
@@ -34,9 +34,9 @@ interface ScheduledDownload extends BlockReceiver {
 }
 
 /** Delay before retrying a source to which there was no route, in milliseconds. */
-const ROUTE_RETRY = 250;
+const ROUTE_RETRY_MS = 250;
 /** Interval at which a download with no requests in flight checks for new sources, in milliseconds. */
-const LOOKUP_INTERVAL = 1_000;
+const LOOKUP_INTERVAL_MS = 1_000;
 
 /** Schedules the block requests of one download across its sources, and retries lost requests. */
 export class RequestScheduler {
@@ -46,7 +46,7 @@ export class RequestScheduler {
 
   constructor(
     private readonly shared: DownloadContext,
-    private readonly order: DownloadOrder,
+    private readonly spec: DownloadSpec,
     private readonly download: ScheduledDownload,
   ) {
     this.updateSources();
@@ -60,14 +60,14 @@ export class RequestScheduler {
       if (source.blockedUntil > now) earliest = Math.min(earliest, source.blockedUntil);
       for (const request of source.inflight) if (request.dueAt < earliest) earliest = request.dueAt;
     }
-    return earliest === Number.POSITIVE_INFINITY ? now + LOOKUP_INTERVAL : earliest;
+    return earliest === Number.POSITIVE_INFINITY ? now + LOOKUP_INTERVAL_MS : earliest;
   }
 
   /** A human-readable explanation of why no blocks are arriving. */
   get stallReason(): string {
     if (this.sources.length === 0) return 'no node is known to have the file';
     const { now } = this.shared.context;
-    const blocked = this.sources.filter((source) => source.blockedUntil >= now - ROUTE_RETRY);
+    const blocked = this.sources.filter((source) => source.blockedUntil >= now - ROUTE_RETRY_MS);
     if (blocked.length === this.sources.length) return `no route to ${joinNames(blocked)}`;
     return `no reply from ${joinNames(this.sources)} to requests for the missing blocks`;
   }
@@ -96,12 +96,16 @@ export class RequestScheduler {
    *
    * @param nextRequest Creates a request for an unrequested chunk that passes the filter, if there is such a chunk.
    */
-  send(nextRequest: (suits: ChunkFilter) => BlockRequest | undefined): void {
+  send(nextRequest: (filter: ChunkFilter) => BlockRequest | undefined): void {
     const { context, host } = this.shared;
-    if (!host.hasRoom) return;
+    if (!host.hasCapacity) return;
     for (const source of this.sources)
-      for (let room = source.usableWindow(context.now); room > 0; room = source.usableWindow(context.now)) {
-        const requests = this.takeRequests(Math.min(room, LIMITS.blocksPerRequest), source, nextRequest);
+      for (
+        let available = source.usableWindow(context.now);
+        available > 0;
+        available = source.usableWindow(context.now)
+      ) {
+        const requests = this.takeRequests(Math.min(available, LIMITS.blocksPerRequest), source, nextRequest);
         if (requests.length === 0 || !this.sendRequest(requests, source)) break;
       }
   }
@@ -118,9 +122,9 @@ export class RequestScheduler {
     const queued = this.queue.indexOf(request);
     if (queued >= 0) this.queue.splice(queued, 1);
     const source = this.sources.find(({ name }) => name === from);
-    const asked = this.sources.find(({ name }) => name === request.source);
-    (source ?? asked)?.onHeard(); // A late reply may come from a source other than the most recently requested source.
-    if (asked !== undefined) this.queue.push(...asked.onAnswer(request, context.now));
+    const lastRequested = this.sources.find(({ name }) => name === request.source);
+    (source ?? lastRequested)?.markResponsive(); // A late reply may come from a source other than the most recently requested source.
+    if (lastRequested !== undefined) this.queue.push(...lastRequested.onReply(request, context.now));
     if (source !== undefined) source.blocksReceived++;
     for (const target of request.targets) target.receiver.onBlock(target, bytes);
   }
@@ -138,14 +142,14 @@ export class RequestScheduler {
   }
 
   private updateSources(): void {
-    const { from, metahash } = this.order;
+    const { from, metahash } = this.spec;
     const holders =
       from.length > 0 ? from.map((node) => ({ node, chunks: undefined })) : this.shared.finder.holders(metahash);
     for (const holder of holders) {
       if (holder.node === this.shared.context.name) continue;
       let source = this.sources.find(({ name }) => name === holder.node);
       if (source === undefined) this.sources.push((source = new Source(holder.node, this.shared.settings)));
-      source.learn(holder);
+      source.updateChunks(holder);
     }
   }
 
@@ -153,12 +157,12 @@ export class RequestScheduler {
   private takeRequests(
     count: number,
     source: Source,
-    nextRequest: (suits: ChunkFilter) => BlockRequest | undefined,
+    nextRequest: (filter: ChunkFilter) => BlockRequest | undefined,
   ): readonly BlockRequest[] {
     const requests: BlockRequest[] = [];
-    const suits = (chunk: number): boolean => this.mayRequestFrom(source, chunk);
+    const filter = (chunk: number): boolean => this.mayRequestFrom(source, chunk);
     while (requests.length < count) {
-      const request = this.takeQueued(source) ?? nextRequest(suits);
+      const request = this.takeQueued(source) ?? nextRequest(filter);
       if (request === undefined) break;
       requests.push(request);
     }
@@ -166,8 +170,8 @@ export class RequestScheduler {
   }
 
   private takeQueued(source: Source): BlockRequest | undefined {
-    const at = this.queue.findIndex((request) => this.mayRetryAt(source, request));
-    return at < 0 ? undefined : this.queue.splice(at, 1)[0];
+    const index = this.queue.findIndex((request) => this.mayRetryAt(source, request));
+    return index < 0 ? undefined : this.queue.splice(index, 1)[0];
   }
 
   private mayRetryAt(source: Source, request: BlockRequest): boolean {
@@ -175,7 +179,7 @@ export class RequestScheduler {
     if (chunk !== undefined && !this.mayRequestFrom(source, chunk)) return false;
     if (!request.wasSentTo(source.name)) return true;
     return !this.sources.some(
-      (other) => !other.isSilent && !request.wasSentTo(other.name) && this.sourceHas(other, chunk),
+      (other) => !other.isUnresponsive && !request.wasSentTo(other.name) && this.sourceHas(other, chunk),
     );
   }
 
@@ -185,11 +189,13 @@ export class RequestScheduler {
    */
   private mayRequestFrom(source: Source, chunk: number): boolean {
     if (!this.sourceHas(source, chunk)) return false;
-    return !source.isSilent || !this.sources.some((other) => !other.isSilent && this.sourceHas(other, chunk));
+    return (
+      !source.isUnresponsive || !this.sources.some((other) => !other.isUnresponsive && this.sourceHas(other, chunk))
+    );
   }
 
   private sourceHas(source: Source, chunk: number | undefined): boolean {
-    return chunk === undefined || source.has(chunk, (this.download.chunkCount ?? 0) > METAFILE_CHUNKS);
+    return chunk === undefined || source.has(chunk, (this.download.chunkCount ?? 0) > MAX_METAFILE_CHUNKS);
   }
 
   /** Requests one or more blocks in a single DataRequest. Returns whether the packet was sent. */
@@ -200,8 +206,8 @@ export class RequestScheduler {
       dataRequest(context.name, source.name, settings.hopLimit, first as Uint8Array, more, source.blocksPerReply),
     );
     if (typeof hopOrReason === 'string') {
-      source.onNoRoute(context.now + ROUTE_RETRY);
-      this.shared.finder.seek(this.order.metahash);
+      source.onNoRoute(context.now + ROUTE_RETRY_MS);
+      this.shared.finder.searchByMetahash(this.spec.metahash);
       this.queue.unshift(...requests);
       return false;
     }
@@ -216,11 +222,11 @@ export class RequestScheduler {
   private emitDownloading(request: BlockRequest, source: Source): void {
     const { outbox } = this.shared.context;
     const chunk = request.chunk === undefined ? 0 : request.chunk + 1;
-    if ((chunk === 0 && request.key !== this.order.metahash) || !outbox.wants('downloading')) return;
+    if ((chunk === 0 && request.key !== this.spec.metahash) || !outbox.wants('downloading')) return;
     outbox.emit({
       kind: 'downloading',
-      file: this.order.name,
-      metahash: this.order.metahash,
+      file: this.spec.name,
+      metahash: this.spec.metahash,
       chunk,
       from: source.name,
     });
@@ -232,7 +238,7 @@ function joinNames(sources: readonly Source[]): string {
 }
 
 /** Minimum congestion window, in blocks. These 128 KiB are small enough for the buffers along the path. */
-const MIN_WINDOW = 16;
+const MIN_WINDOW_BLOCKS = 16;
 /**
  * Fraction of the window that must be free before the window is refilled. Refilling in batches keeps the source from
  * waking up separately for each request.
@@ -247,11 +253,11 @@ const REORDER_THRESHOLD = 4;
  * Initial number of blocks that must arrive without a loss before a reply may carry several blocks. Each loss doubles
  * the threshold. A loss that follows more than `BATCH_RESET_FACTOR` times the threshold resets it instead.
  */
-const BATCH_AFTER = 64;
+const INITIAL_BATCH_THRESHOLD = 64;
 const BATCH_RESET_FACTOR = 4;
 /** Number of consecutive timeouts after which a source counts as unresponsive and its window shrinks to one block. */
-const SILENT_AFTER = 3;
-const NONE: readonly BlockRequest[] = [];
+const UNRESPONSIVE_AFTER_TIMEOUTS = 3;
+const NO_REQUESTS: readonly BlockRequest[] = [];
 /** Factor by which the window shrinks after a loss. It is above 0.5 because not every loss indicates congestion. */
 const LOSS_WINDOW_FACTOR = 0.7;
 
@@ -264,15 +270,15 @@ class Source {
   readonly inflight: BlockRequest[] = [];
   /** Number of blocks that this download has received from the source. */
   blocksReceived = 0;
-  private window = MIN_WINDOW;
-  private answersSinceLoss = 0;
-  private batchAfter = BATCH_AFTER;
+  private window = MIN_WINDOW_BLOCKS;
+  private repliesSinceLoss = 0;
+  private batchThreshold = INITIAL_BATCH_THRESHOLD;
   private isFilling = true;
   private slowStartThreshold = Number.POSITIVE_INFINITY;
   private smoothedRtt = -1;
   private rttVariation = 0;
   private backOff = 1;
-  private timeoutsInRow = 0;
+  private consecutiveTimeouts = 0;
   private windowReducedAt = Number.NEGATIVE_INFINITY;
   private noRouteUntil = Number.NEGATIVE_INFINITY;
   private chunks: ReadonlySet<number> | undefined = undefined;
@@ -283,7 +289,7 @@ class Source {
   ) {}
 
   /** Replaces the set of chunks that the source is known to have. */
-  learn(holder: Holder): void {
+  updateChunks(holder: FileHolder): void {
     this.chunks = holder.chunks === undefined ? undefined : new Set(holder.chunks);
   }
 
@@ -292,11 +298,11 @@ class Source {
    * lists 2 MiB parts instead of chunks.
    */
   has(chunk: number, isTree: boolean): boolean {
-    return this.chunks === undefined || this.chunks.has(1 + (isTree ? Math.floor(chunk / METAFILE_CHUNKS) : chunk));
+    return this.chunks === undefined || this.chunks.has(1 + (isTree ? Math.floor(chunk / MAX_METAFILE_CHUNKS) : chunk));
   }
 
-  get isSilent(): boolean {
-    return this.timeoutsInRow >= SILENT_AFTER;
+  get isUnresponsive(): boolean {
+    return this.consecutiveTimeouts >= UNRESPONSIVE_AFTER_TIMEOUTS;
   }
 
   /** Time before which no requests are sent because there was no route to the source, in monotonic milliseconds. */
@@ -310,7 +316,7 @@ class Source {
    * no packet loss.
    */
   get blocksPerReply(): number {
-    return this.answersSinceLoss >= this.batchAfter ? LIMITS.blocksPerReply : 1;
+    return this.repliesSinceLoss >= this.batchThreshold ? LIMITS.blocksPerReply : 1;
   }
 
   /**
@@ -318,7 +324,7 @@ class Source {
    * size. Otherwise, the number is 0 until `REFILL_FRACTION` of the window is free.
    */
   usableWindow(now: number): number {
-    const window = this.isSilent ? 1 : Math.floor(this.window);
+    const window = this.isUnresponsive ? 1 : Math.floor(this.window);
     const free = window - this.inflight.length;
     const { blocksPerReply } = this;
     if (blocksPerReply > 1) return now >= this.noRouteUntil ? free - (free % blocksPerReply) : 0;
@@ -337,24 +343,26 @@ class Source {
   }
 
   /** Records that the source is responsive. */
-  onHeard(): void {
-    this.timeoutsInRow = 0;
+  markResponsive(): void {
+    this.consecutiveTimeouts = 0;
   }
 
   /**
    * Records the reply to a request. Returns the earlier requests that now count as lost because too many later replies
    * have overtaken them. The returned requests are no longer in flight.
    */
-  onAnswer(request: BlockRequest, now: number): readonly BlockRequest[] {
-    const at = this.inflight.indexOf(request);
-    if (at < 0) return NONE;
+  onReply(request: BlockRequest, now: number): readonly BlockRequest[] {
+    const index = this.inflight.indexOf(request);
+    if (index < 0) return NO_REQUESTS;
     if (request.attempts === 1) this.addRttSample(now - request.sentAt);
-    this.inflight.splice(at, 1);
-    this.answersSinceLoss++;
+    this.inflight.splice(index, 1);
+    this.repliesSinceLoss++;
     this.growWindow();
-    if (at === 0) return NONE;
+    if (index === 0) return NO_REQUESTS;
     const threshold = REORDER_THRESHOLD * this.blocksPerReply;
-    const lost = this.inflight.slice(0, at).filter((each) => each.chunk !== undefined && ++each.overtaken >= threshold);
+    const lost = this.inflight
+      .slice(0, index)
+      .filter((each) => each.chunk !== undefined && ++each.overtaken >= threshold);
     if (lost.length > 0) this.onLoss(lost, now);
     return lost;
   }
@@ -364,7 +372,7 @@ class Source {
     const overdue = this.inflight.filter((request) => request.dueAt <= now);
     if (overdue.length === 0) return overdue;
     if (now - this.windowReducedAt >= this.timeout(1)) {
-      this.timeoutsInRow++;
+      this.consecutiveTimeouts++;
       this.backOff = Math.min(2 * this.backOff, 64);
     }
     this.onLoss(overdue, now);
@@ -372,26 +380,28 @@ class Source {
   }
 
   drop(request: BlockRequest): void {
-    const at = this.inflight.indexOf(request);
-    if (at >= 0) this.inflight.splice(at, 1);
+    const index = this.inflight.indexOf(request);
+    if (index >= 0) this.inflight.splice(index, 1);
   }
 
   private onLoss(lost: readonly BlockRequest[], now: number): void {
     for (const request of lost) this.drop(request);
     // Consecutive timeouts with no reply in between count as a single loss.
-    if (this.answersSinceLoss > 0)
-      this.batchAfter =
-        this.answersSinceLoss > BATCH_RESET_FACTOR * this.batchAfter ? BATCH_AFTER : 2 * this.batchAfter;
-    this.answersSinceLoss = 0;
+    if (this.repliesSinceLoss > 0)
+      this.batchThreshold =
+        this.repliesSinceLoss > BATCH_RESET_FACTOR * this.batchThreshold
+          ? INITIAL_BATCH_THRESHOLD
+          : 2 * this.batchThreshold;
+    this.repliesSinceLoss = 0;
     if (now - this.windowReducedAt < Math.max(this.smoothedRtt, 1)) return;
     this.windowReducedAt = now;
-    this.window = Math.max(MIN_WINDOW, this.window * LOSS_WINDOW_FACTOR);
+    this.window = Math.max(MIN_WINDOW_BLOCKS, this.window * LOSS_WINDOW_FACTOR);
     this.slowStartThreshold = this.window;
   }
 
   private growWindow(): void {
     const step = this.window < this.slowStartThreshold ? 1 : 1 / this.window;
-    this.window = Math.min(Math.max(MIN_WINDOW, this.settings.downloadWindow), this.window + step);
+    this.window = Math.min(Math.max(MIN_WINDOW_BLOCKS, this.settings.downloadWindow), this.window + step);
   }
 
   /**
@@ -422,7 +432,7 @@ export interface BlockTarget {
   readonly receiver: BlockReceiver;
   readonly part: FilePart | undefined;
   /** Zero-based index of the chunk within the part. */
-  readonly at: number;
+  readonly index: number;
 }
 
 /** The callbacks through which a download receives its blocks. */
@@ -452,7 +462,7 @@ export class BlockRequest {
   /** Number of later requests that were answered before this request. */
   overtaken = 0;
   private readonly triedSources: string[] = [];
-  private attemptsInRow = 0;
+  private consecutiveAttempts = 0;
 
   constructor(
     readonly hash: Uint8Array,
@@ -462,8 +472,8 @@ export class BlockRequest {
 
   /** Zero-based index of the chunk within the file, or undefined if the block is a metafile or tree block. */
   get chunk(): number | undefined {
-    const { part, at } = this.targets[0] as BlockTarget;
-    return part === undefined ? undefined : part.firstChunk + at;
+    const { part, index } = this.targets[0] as BlockTarget;
+    return part === undefined ? undefined : part.firstChunk + index;
   }
 
   /** Returns whether this request has ever been sent to `source`. */
@@ -473,12 +483,12 @@ export class BlockRequest {
 
   /** Returns how many of the most recent consecutive attempts went to `source`. */
   attemptsAt(source: string): number {
-    return this.triedSources.at(-1) === source ? this.attemptsInRow : 0;
+    return this.triedSources.at(-1) === source ? this.consecutiveAttempts : 0;
   }
 
   onSent(source: string, now: number, timeout: number): void {
-    this.attemptsInRow = this.attemptsAt(source) + 1;
-    if (this.attemptsInRow === 1) this.triedSources.push(source);
+    this.consecutiveAttempts = this.attemptsAt(source) + 1;
+    if (this.consecutiveAttempts === 1) this.triedSources.push(source);
     this.source = source;
     this.sentAt = now;
     this.dueAt = now + timeout;
@@ -488,7 +498,7 @@ export class BlockRequest {
 }
 
 /** A node that has some or all chunks of a file. */
-export interface Holder {
+export interface FileHolder {
   readonly node: string;
   /**
    * One-based numbers of the chunks that the node has, or of the 2 MiB parts if the file is larger than 2 MiB.
@@ -498,10 +508,10 @@ export interface Holder {
 }
 
 /** Finds the nodes that have a file, based on search results. Metahashes are 64 lowercase hex digits. */
-export interface HolderFinder {
-  holders(metahash: string): readonly Holder[];
+export interface FileLocator {
+  holders(metahash: string): readonly FileHolder[];
   /** Starts a search for the file. Each search reply also establishes a route to its sender. */
-  seek(metahash: string): void;
+  searchByMetahash(metahash: string): void;
 }
 
 /** The state and dependencies that all downloads of a node share. */
@@ -511,8 +521,8 @@ export interface DownloadContext {
   readonly host: FileHost;
   readonly reads: PendingReads;
   readonly router: PacketRouter;
-  readonly finder: HolderFinder;
-  readonly catalog: Catalog;
+  readonly finder: FileLocator;
+  readonly catalog: FileCatalog;
   /** All outstanding requests, keyed by the block's hash in hex. */
   readonly requests: Map<string, BlockRequest>;
   /** The active downloads, keyed by metahash. */

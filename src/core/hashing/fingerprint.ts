@@ -10,8 +10,8 @@
 export function fingerprint(text: string, highSeed = 0, lowSeed = 0): number {
   let high = 0xdeadbeef ^ highSeed;
   let low = 0x41c6ce57 ^ lowSeed;
-  for (let at = 0; at < text.length; at++) {
-    const unit = text.charCodeAt(at);
+  for (let index = 0; index < text.length; index++) {
+    const unit = text.charCodeAt(index);
     high = Math.imul(high ^ unit, 2_654_435_761);
     low = Math.imul(low ^ unit, 1_597_334_677);
   }

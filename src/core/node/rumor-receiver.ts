@@ -1,7 +1,7 @@
 // The receive path for rumors: verify, store, learn the route and notify the dissemination strategy.
 //
 // If signatures are enabled, signed rumors are verified in a batch at the end of the event-loop iteration (see
-// `SignedRumors`). Accepting a rumor can release later rumors from the reorder buffer. A rumor that has this node's
+// `RumorVerifier`). Accepting a rumor can release later rumors from the reorder buffer. A rumor that has this node's
 // name but was not published in this run comes from a previous run or from another node with the same name.
 //
 // Nodes of the reference dialect reuse the ID of a route rumor for their next message (D5 in docs/protocol.md). Their
@@ -11,16 +11,16 @@ import type { Dissemination, Parts } from '../dissemination/dissemination.js';
 import type { Context, Peer } from '../protocol/context.js';
 import type { DropReason } from '../protocol/events.js';
 import { type Rumor, rumor } from '../protocol/packet.js';
-import type { Reception } from '../rumors/rumors.js';
+import type { ReceiveResult } from '../rumors/rumors.js';
 import type { SequenceRecovery } from '../rumors/sequence-recovery.js';
 import type { RumorSigner } from '../rumors/signatures.js';
-import { SignedRumors } from '../rumors/signed-rumors.js';
+import { RumorVerifier } from '../rumors/signed-rumors.js';
 import { RoutingTable } from '../unicast/routing-table.js';
 
 /** Processes the incoming rumors of one node and owns its routing table. Created on first use. */
 export class RumorReceiver {
   readonly routes: RoutingTable;
-  private readonly signedRumors: SignedRumors | undefined;
+  private readonly signedRumors: RumorVerifier | undefined;
   private nameConflictDetector: NameConflictDetector | undefined = undefined;
   /**
    * The last route rumor that may have come from a reference node. `ambiguousCount` counts its consecutive arrivals.
@@ -34,7 +34,7 @@ export class RumorReceiver {
     private readonly signer: RumorSigner | undefined,
   ) {
     this.routes = new RoutingTable(parts.context, parts.rumors, parts.peers, parts.settings.returnRouteTimeout);
-    this.signedRumors = signer && new SignedRumors(signer.options.signatures, signer.chains, parts.rumors, this);
+    this.signedRumors = signer && new RumorVerifier(signer.options.signatures, signer.chains, parts.rumors, this);
   }
 
   receive(received: Rumor, from: Peer): void {
@@ -44,9 +44,9 @@ export class RumorReceiver {
 
   /** Verifies the signed rumors that have arrived since the last call. */
   settle(): void {
-    if (this.signedRumors?.hasArrivals !== true) return;
-    this.signer?.endTurn();
-    this.signedRumors.settle();
+    if (this.signedRumors?.hasPending !== true) return;
+    this.signer?.flush();
+    this.signedRumors.verifyPending();
   }
 
   /**
@@ -104,7 +104,7 @@ export class RumorReceiver {
    * later message is missing, and a course node would reject that message. Such route rumors are therefore neither
    * stored nor forwarded. A rumor with extension fields cannot come from a reference node.
    */
-  private receptionOf(rumor: Rumor, from: Peer): Reception | 'announced' {
+  private receptionOf(rumor: Rumor, from: Peer): ReceiveResult | 'announced' {
     const isAnnounced =
       rumor.text === '' &&
       rumor.raw === undefined &&
@@ -134,7 +134,7 @@ export class RumorReceiver {
   }
 
   private learnAnnounced(rumor: Rumor, from: Peer): void {
-    const origin = this.parts.rumors.meet(rumor.origin, from);
+    const origin = this.parts.rumors.getOrAddOrigin(rumor.origin, from);
     if (origin !== undefined) this.routes.learnAnnounced(origin, rumor, from);
   }
 
@@ -147,7 +147,7 @@ export class RumorReceiver {
     // A replacement does not advance the next ID, so it must not release buffered rumors, which may be unverified.
     if (isReplacement) return;
     const { outbox } = this.parts.context;
-    const isSpread = this.parts.rumors.areSpreadInAnyOrder;
+    const isSpread = this.parts.rumors.spreadsOutOfOrder;
     for (
       let next = this.parts.rumors.release(rumor.origin);
       next !== undefined;
@@ -190,7 +190,7 @@ interface ReceivingNode {
 /** Number of consecutive copies of an ambiguous route rumor at which the rumor is accepted. */
 const TAKEN_REPETITION = 4;
 
-function isAccepted(reception: Reception | 'announced'): reception is 'new' | 'replaced' {
+function isAccepted(reception: ReceiveResult | 'announced'): reception is 'new' | 'replaced' {
   return reception === 'new' || reception === 'replaced';
 }
 

@@ -9,7 +9,7 @@
 import type { Outbox, Peer } from '../protocol/context.js';
 import type { PeersterError } from '../protocol/errors.js';
 import type { Packet, Status } from '../protocol/packet.js';
-import type { DurableLog, Entry, IdRange } from '../rumors/log.js';
+import type { DurableLog, IdRange, LogEntry } from '../rumors/log.js';
 
 interface HeldPacket {
   readonly packet: Packet;
@@ -37,11 +37,11 @@ export class SaveGate implements DurableLog {
     return this.log.full;
   }
 
-  get isOverfull(): boolean | undefined {
-    return this.log.isOverfull;
+  get isBacklogFull(): boolean | undefined {
+    return this.log.isBacklogFull;
   }
 
-  append(entry: Entry, raw: Uint8Array | undefined): void {
+  append(entry: LogEntry, raw: Uint8Array | undefined): void {
     this.log.append(entry, raw);
     if (entry.receivedFrom !== undefined) return;
     if (entry.kind === 'rumor') this.unsavedId = Math.min(this.unsavedId, entry.id);
@@ -56,8 +56,8 @@ export class SaveGate implements DurableLog {
     this.log.onConflict();
   }
 
-  onVouched(origin: string, range: IdRange): void {
-    this.log.onVouched(origin, range);
+  persistImpliedRange(origin: string, range: IdRange): void {
+    this.log.persistImpliedRange(origin, range);
   }
 
   send(packet: Packet, to: Peer): void {

@@ -2,19 +2,19 @@
 // packets. Packets for other nodes are forwarded hop by hop through the `Router`.
 
 import type { Parts } from '../dissemination/dissemination.js';
-import type { OwnFile } from '../files/catalog.js';
+import type { LocalFile } from '../files/catalog.js';
 import type { FileHost } from '../files/file-host.js';
-import { Files } from '../files/files.js';
+import { FileSharing } from '../files/files.js';
 import type { Peer } from '../protocol/context.js';
 import { PeersterError } from '../protocol/errors.js';
 import type { DropReason } from '../protocol/events.js';
 import { LIMITS } from '../protocol/limits.js';
 import type { DataReply, DataRequest, SearchRequest, UnicastPacket } from '../protocol/packet.js';
-import { checkText } from '../protocol/validity.js';
-import type { Published } from '../rumors/log.js';
-import { SearchFlood, SearchRequestHandler } from '../search/search-requests.js';
-import { MatchIndex, Searches } from '../search/searches.js';
-import { PrivateMessages } from '../unicast/private-messages.js';
+import { validateMessageText } from '../protocol/validity.js';
+import type { PositionedEntry } from '../rumors/log.js';
+import { SearchFlooder, SearchRequestHandler } from '../search/search-requests.js';
+import { MatchIndex, SearchManager } from '../search/searches.js';
+import { PrivateMessenger } from '../unicast/private-messages.js';
 import { Router } from '../unicast/router.js';
 import type { RoutingTable } from '../unicast/routing-table.js';
 
@@ -23,11 +23,11 @@ export class UnicastServices {
   /** Index of search results, which downloads use to find sources. */
   readonly matchIndex = new MatchIndex();
   private readonly router: Router;
-  private readonly privateMessages: PrivateMessages;
-  private readonly ownSearches: Searches;
+  private readonly privateMessages: PrivateMessenger;
+  private readonly ownSearches: SearchManager;
   private readonly searchRequestHandler: SearchRequestHandler;
   /** The file sharing service. Created on first use, so that a node without files does not open a chunk store. */
-  private fileSharing: Files | undefined = undefined;
+  private fileSharing: FileSharing | undefined = undefined;
 
   constructor(
     private readonly parts: Parts,
@@ -36,10 +36,10 @@ export class UnicastServices {
     private readonly isSimple: boolean,
   ) {
     const { context, settings, peers, rumors } = parts;
-    const flood = new SearchFlood(context, peers);
+    const flood = new SearchFlooder(context, peers);
     this.router = new Router(context, routes, peers, Math.max(settings.hopLimit, LIMITS.hops));
-    this.privateMessages = new PrivateMessages(context, settings, this.router, rumors.log);
-    this.ownSearches = new Searches(context, settings, flood, this.matchIndex);
+    this.privateMessages = new PrivateMessenger(context, settings, this.router, rumors.log);
+    this.ownSearches = new SearchManager(context, settings, flood, this.matchIndex);
     this.searchRequestHandler = new SearchRequestHandler(context, settings, this.router, flood, this, peers);
   }
 
@@ -49,16 +49,16 @@ export class UnicastServices {
    * @returns The new log entry and its position.
    * @throws PeersterError with code INVALID_TEXT, TEXT_TOO_LONG or NO_ROUTE, or DISK_FAILED if the disk is full.
    */
-  sendPrivate(text: string, destination: string): Published {
-    checkText(text);
-    this.parts.rumors.log.checkRoom();
-    const [called = destination] = this.routes.destinationsCalled([destination]);
+  sendPrivate(text: string, destination: string): PositionedEntry {
+    validateMessageText(text);
+    this.parts.rumors.log.checkDiskSpace();
+    const [called = destination] = this.routes.resolveDestinations([destination]);
     const position = this.privateMessages.send(text, called);
     return { entry: this.parts.rumors.log.at(position), position };
   }
 
   /** The searches that this node has started. Throws INVALID_STATE in simple mode. */
-  get searches(): Searches {
+  get searches(): SearchManager {
     if (this.isSimple)
       throw new PeersterError(
         'INVALID_STATE',
@@ -68,26 +68,26 @@ export class UnicastServices {
   }
 
   /** The node's shared files and downloads. Throws UNSUPPORTED if the node has no file storage. */
-  get files(): Files {
+  get files(): FileSharing {
     if (this.fileSharing !== undefined) return this.fileSharing;
     const { context, settings } = this.parts;
     if (this.fileHost === undefined)
       throw new PeersterError('UNSUPPORTED', 'file sharing is not available: this node has no file storage');
     const finder = {
       holders: (metahash: string) => this.matchIndex.holders(metahash),
-      seek: (metahash: string) => void (this.isSimple || this.ownSearches.seek(metahash)),
+      searchByMetahash: (metahash: string) => void (this.isSimple || this.ownSearches.searchByMetahash(metahash)),
     };
-    this.fileSharing = new Files(context, settings, this.fileHost(context.name), this.router, finder);
+    this.fileSharing = new FileSharing(context, settings, this.fileHost(context.name), this.router, finder);
     return this.fileSharing;
   }
 
   /** The local files that other nodes can find by searching. */
-  get own(): Iterable<OwnFile> {
-    return this.fileSharing?.own ?? [];
+  get localFiles(): Iterable<LocalFile> {
+    return this.fileSharing?.localFiles ?? [];
   }
 
   receive(packet: UnicastPacket | SearchRequest, from: Peer): void {
-    this.routes.learnReturn(packet.origin, from); // Learn the return route first, because the reply needs it.
+    this.routes.learnReturnRoute(packet.origin, from); // Learn the return route first, because the reply needs it.
     const reason = this.dispatch(packet, from);
     if (reason !== undefined) this.parts.context.outbox.emit({ kind: 'dropped', reason, from, bytes: 0 });
   }

@@ -11,7 +11,7 @@
 // address that a custom strategy connects to.
 
 import type { Context, Peer } from '../protocol/context.js';
-import { HEADER_BYTES, LIMITS } from '../protocol/limits.js';
+import { IP_UDP_HEADER_BYTES, LIMITS } from '../protocol/limits.js';
 import type { Packet, Rumor, Status } from '../protocol/packet.js';
 import { NO_PEER } from '../protocol/peer.js';
 import type { Random } from '../protocol/random.js';
@@ -106,8 +106,8 @@ export class Strangers {
     const allowance = this.allowances.get(from);
     if (allowance === undefined || bytes === 0) return;
     allowance.bytes = Math.min(
-      allowance.bytes + this.settings.amplificationLimit * (bytes + HEADER_BYTES),
-      LIMITS.datagramBytes + HEADER_BYTES,
+      allowance.bytes + this.settings.amplificationLimit * (bytes + IP_UDP_HEADER_BYTES),
+      LIMITS.datagramBytes + IP_UDP_HEADER_BYTES,
     );
     const isAnswer = packet.kind === 'status' && this.context.now - allowance.heardAt < this.settings.ackTimeout;
     allowance.questions = isAnswer ? Math.max(0, allowance.questions - 1) : 0;
@@ -134,14 +134,14 @@ export class Strangers {
   willPayFor(packet: Packet, peer: Peer): boolean {
     const allowance = this.allowances.get(peer);
     if (allowance === undefined) return true;
-    const answers = allowance.questions * this.settings.amplificationLimit * (LEAST_ANSWER_BYTES + HEADER_BYTES);
-    return allowance.bytes + answers >= this.context.outbox.sizeOf(packet) + HEADER_BYTES;
+    const answers = allowance.questions * this.settings.amplificationLimit * (LEAST_ANSWER_BYTES + IP_UDP_HEADER_BYTES);
+    return allowance.bytes + answers >= this.context.outbox.sizeOf(packet) + IP_UDP_HEADER_BYTES;
   }
 
   /** Returns the maximum size of the next datagram to a peer, in bytes. The result is Infinity for a validated peer. */
   roomFor(peer: Peer): number {
     const allowance = this.allowances.get(peer);
-    return allowance === undefined ? Number.POSITIVE_INFINITY : Math.max(0, allowance.bytes - HEADER_BYTES);
+    return allowance === undefined ? Number.POSITIVE_INFINITY : Math.max(0, allowance.bytes - IP_UDP_HEADER_BYTES);
   }
 
   /**
@@ -159,7 +159,7 @@ export class Strangers {
   charge(packet: Packet, to: Peer): boolean {
     const allowance = this.allowances.get(to);
     if (allowance === undefined) return true;
-    const bytes = this.context.outbox.sizeOf(packet) + HEADER_BYTES;
+    const bytes = this.context.outbox.sizeOf(packet) + IP_UDP_HEADER_BYTES;
     if (bytes <= allowance.bytes) allowance.bytes -= bytes;
     else if (!this.isAskedBlock(packet, allowance)) return false;
     allowance.owesAnswer ||= packet.kind === 'rumor';

@@ -24,7 +24,7 @@ export interface Outbox {
 /** An `Outbox` that enforces the amplification limit on packets to unvalidated peers. */
 export interface GuardedOutbox extends Outbox {
   /**
-   * Sends a packet if the limit allows, and returns whether it was sent. Requests of the local user are always sent.
+   * Sends a packet if the limit allows, and returns whether it was sent. The node's own requests are always sent.
    */
   send(packet: Packet, to: Peer): boolean;
 }

@@ -205,4 +205,4 @@ export const LIMITS = {
 } as const;
 
 /** Combined size of an IPv4 header and a UDP header, in bytes. */
-export const HEADER_BYTES = 28;
+export const IP_UDP_HEADER_BYTES = 28;

@@ -5,10 +5,10 @@
 // macOS file names use two (NFD). Names are never normalized on the wire or when they identify a node.
 
 /** Matches printable ASCII words separated by single spaces. Such names need no escaping or normalization. */
-const PLAIN = /^[!-~]+(?: [!-~]+)*$/;
+const PLAIN_ASCII = /^[!-~]+(?: [!-~]+)*$/;
 
 /** Matches characters that are invisible or that look like an ordinary space. */
-const UNSEEN = new RegExp(
+const INVISIBLE = new RegExp(
   [
     /(?!\u200d|\ufe0f)[\p{Default_Ignorable_Code_Point}\p{Cf}]/u, // Zero-width characters and bidirectional controls.
     // The variation selector U+FE0F and the zero-width joiner U+200D are allowed only as part of an emoji.
@@ -24,7 +24,8 @@ const UNSEEN = new RegExp(
 const WORDS = /[\p{L}\p{M}\p{N}]+/gu;
 const LATIN = /\p{Script=Latin}/u;
 /** Matches letters of scripts that contain homoglyphs of Latin letters. */
-const OTHERS = /[\p{Script=Cyrillic}\p{Script=Greek}\p{Script=Armenian}\p{Script=Cherokee}\p{Script=Coptic}]/gu;
+const CONFUSABLE_SCRIPTS =
+  /[\p{Script=Cyrillic}\p{Script=Greek}\p{Script=Armenian}\p{Script=Cherokee}\p{Script=Coptic}]/gu;
 /**
  * Matches words made only of digits and of Cyrillic or Greek letters that look like Latin letters. The pattern is a
  * string because the build must be pure ASCII and the bundler does not escape regular expression literals.
@@ -34,7 +35,7 @@ const LOOKALIKES = new RegExp('^[асеһіјӏорԛѕԝхуАВСЕНІЈКМ�
 /**
  * Matches fullwidth, mathematical and letterlike forms of Latin characters, which are normal only in East Asian text.
  */
-const OTHER_FORMS = /[\uff01-\uff5e\u{1d400}-\u{1d7ff}]|(?=\p{L})[\u2100-\u214f]/gu;
+const LATIN_VARIANTS = /[\uff01-\uff5e\u{1d400}-\u{1d7ff}]|(?=\p{L})[\u2100-\u214f]/gu;
 const EAST_ASIAN = /[\p{Script=Han}\p{Script=Hiragana}\p{Script=Katakana}\p{Script=Hangul}]/u;
 
 /**
@@ -44,24 +45,24 @@ const EAST_ASIAN = /[\p{Script=Han}\p{Script=Hiragana}\p{Script=Katakana}\p{Scri
  * also escapes words that only look Latin, unless other words show that the name really is in another script. Ordinary
  * names are returned unchanged.
  */
-export function shownName(name: string): string {
-  if (PLAIN.test(name)) return name;
-  const seen = shownText(name);
-  const looksLatin = (seen.match(WORDS) ?? []).every((word) => LATIN.test(word) || LOOKALIKES.test(word));
-  const marked = seen.replace(WORDS, (word) =>
-    LATIN.test(word) || looksLatin ? word.replace(OTHERS, escapeCharacter) : word,
+export function escapeName(name: string): string {
+  if (PLAIN_ASCII.test(name)) return name;
+  const visible = escapeInvisibleCharacters(name);
+  const looksLatin = (visible.match(WORDS) ?? []).every((word) => LATIN.test(word) || LOOKALIKES.test(word));
+  const marked = visible.replace(WORDS, (word) =>
+    LATIN.test(word) || looksLatin ? word.replace(CONFUSABLE_SCRIPTS, escapeCharacter) : word,
   );
-  return EAST_ASIAN.test(name) ? marked : marked.replace(OTHER_FORMS, escapeCharacter);
+  return EAST_ASIAN.test(name) ? marked : marked.replace(LATIN_VARIANTS, escapeCharacter);
 }
 
 /**
  * Escapes invisible characters and bidirectional controls in text that contains names. Homoglyphs are not escaped,
  * because a sentence may legitimately mix scripts.
  */
-export function shownText(text: string): string {
-  return PLAIN.test(text)
+export function escapeInvisibleCharacters(text: string): string {
+  return PLAIN_ASCII.test(text)
     ? text
-    : text.replace(UNSEEN, (characters) => Array.from(characters, escapeCharacter).join(''));
+    : text.replace(INVISIBLE, (characters) => Array.from(characters, escapeCharacter).join(''));
 }
 
 /**
@@ -77,12 +78,12 @@ export function escapeCharacter(character: string): string {
  * Returns the name that equals `typed` after Unicode normalization. Returns undefined if no name or several names
  * match, or if `typed` is plain ASCII.
  */
-export function findSpelling(typed: string, names: Iterable<string>): string | undefined {
-  if (PLAIN.test(typed)) return undefined;
-  const letters = typed.normalize();
+export function findEquivalentName(typed: string, names: Iterable<string>): string | undefined {
+  if (PLAIN_ASCII.test(typed)) return undefined;
+  const normalized = typed.normalize();
   let found: string | undefined;
   for (const name of names) {
-    if (name.normalize() !== letters) continue;
+    if (name.normalize() !== normalized) continue;
     if (found !== undefined) return undefined;
     found = name;
   }

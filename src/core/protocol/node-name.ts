@@ -14,27 +14,27 @@ const UNPRINTABLE = /[\p{Cc}\u2028\u2029]/gu;
  * @param owner The kind of object that is named, for the error message.
  * @throws PeersterError with code INVALID_NAME.
  */
-export function checkName(name: string, owner = 'node'): string {
+export function validateName(name: string, owner = 'node'): string {
   if (typeof name !== 'string')
     // JavaScript callers can omit the name despite its type.
     throw new PeersterError('INVALID_NAME', `a ${owner} name is required, for example name: 'alice'`);
-  const problem = problemWith(name);
+  const problem = findNameError(name);
   if (problem === undefined) return name;
   const shown = name.slice(0, 80).replace(UNPRINTABLE, '?');
   throw new PeersterError('INVALID_NAME', `invalid ${owner} name "${shown}": ${problem}`);
 }
 
 /** Validates the name of a testbed node like `validateName`, and also rejects the wildcard `*`. */
-export function checkNameInNetwork(name: string): string {
+export function validateTestbedNodeName(name: string): string {
   if (name === '*')
     throw new PeersterError(
       'INVALID_NAME',
       'invalid node name "*": reserved as the wildcard for all nodes in a network',
     );
-  return checkName(name);
+  return validateName(name);
 }
 
-function problemWith(name: string): string | undefined {
+function findNameError(name: string): string | undefined {
   if (name === '') return 'must not be empty';
   if (name.search(UNPRINTABLE) >= 0) return 'must not contain control characters or line breaks';
   if (/\p{Cs}/u.test(name)) return 'must be well-formed Unicode';

@@ -47,7 +47,7 @@ export interface Want {
 }
 
 /** The set of origins that a Status covers. The receiver does not compare origins outside the scope. */
-export type Scope =
+export type StatusScope =
   /** All origins. The sender has no rumors of any origin that is not listed. */
   | { readonly kind: 'all' }
   /** The origins with `after < name <= upTo` in UTF-16 code unit order. Used to split a large version vector. */
@@ -77,7 +77,7 @@ export interface Fingerprints {
 export interface Status {
   readonly kind: 'status';
   readonly want: readonly Want[];
-  readonly scope: Scope;
+  readonly scope: StatusScope;
   /** The `Capability` bits that the sender announces, or 0 if the sender supports no extensions. */
   readonly capabilities: number;
   /** Field 2, which only the reference dialect sets. A non-empty value acknowledges a route rumor of that origin. */
@@ -211,11 +211,11 @@ export const Capability = {
 } as const;
 
 /** The capability bits that identify the sender's custom strategy. These bits are 0 for a built-in strategy. */
-const STRATEGY_NUMBER = 0x7f_ff00;
+const STRATEGY_ID_MASK = 0x7f_ff00;
 
 /** Returns the capability bits that announce the custom strategy with this hash. The result is never 0. */
-export function capabilitiesOfStrategy(hash: number): number {
-  return (hash << 8) & STRATEGY_NUMBER || STRATEGY_NUMBER;
+export function strategyCapabilityBits(hash: number): number {
+  return (hash << 8) & STRATEGY_ID_MASK || STRATEGY_ID_MASK;
 }
 
 /**
@@ -223,14 +223,14 @@ export function capabilitiesOfStrategy(hash: number): number {
  * capabilities contain only 15 bits of the hash. Strategy messages carry the full hash.
  */
 export function announcesStrategy(capabilities: number, hash: number): boolean {
-  return (capabilities & STRATEGY_NUMBER) === capabilitiesOfStrategy(hash);
+  return (capabilities & STRATEGY_ID_MASK) === strategyCapabilityBits(hash);
 }
 
 /** The packet encoding that a peer uses. The two families of Go implementations number some fields differently. */
 export type Dialect = 'course' | 'reference';
 
-export const ALL_ORIGINS: Scope = { kind: 'all' };
-export const LISTED_ORIGINS: Scope = { kind: 'listed' };
+export const ALL_ORIGINS: StatusScope = { kind: 'all' };
+export const LISTED_ORIGINS: StatusScope = { kind: 'listed' };
 
 export function simple(originalName: string, relayPeerAddr: string, contents: string): SimpleMessage {
   return { kind: 'simple', originalName, relayPeerAddr, contents };
@@ -260,7 +260,12 @@ export function want(identifier: string, nextId: number): Want {
 const WANT_CACHE_SIZE = 1_024;
 const wantCache: (Want | undefined)[] = new Array<Want | undefined>(WANT_CACHE_SIZE).fill(undefined);
 
-export function status(want: readonly Want[], scope: Scope = ALL_ORIGINS, capabilities = 0, route?: string): Status {
+export function status(
+  want: readonly Want[],
+  scope: StatusScope = ALL_ORIGINS,
+  capabilities = 0,
+  route?: string,
+): Status {
   return {
     kind: 'status',
     want,
@@ -274,7 +279,7 @@ export function status(want: readonly Want[], scope: Scope = ALL_ORIGINS, capabi
 }
 
 /** Creates a Status that covers no origins and only carries an address validation challenge or response. */
-export function addressCheck(
+export function addressValidationStatus(
   challenge: number | undefined,
   response: number | undefined,
   capabilities: number,
@@ -367,6 +372,6 @@ const NO_RESULTS: readonly SearchResult[] = [];
  * Returns whether a packet is a Status with a version vector, as opposed to a reference node's acknowledgment of a
  * route rumor.
  */
-export function isVector(packet: Packet): packet is Status {
+export function hasVersionVector(packet: Packet): packet is Status {
   return packet.kind === 'status' && (packet.route === undefined || packet.route === '');
 }

@@ -475,34 +475,34 @@ export function settings(changes: Partial<Record<string, number>>): Settings {
 }
 
 /** Throws INVALID_SETTING if the settings enable signatures, which simple mode does not support. */
-export function checkSettingsOfSimpleMode({ signatures }: Partial<Settings>): void {
+export function validateSimpleModeSettings({ signatures }: Partial<Settings>): void {
   if (signatures === 1)
     throw invalidSetting('signatures=1 is not supported in simple mode, which has no rumors to sign');
 }
 
 /** A setting that the user specified but that has no effect, because no node uses the strategy that it applies to. */
-export interface IdleSetting {
+export interface UnusedSetting {
   readonly name: SettingName;
   /** The strategy that the setting applies to. */
-  readonly needed: string;
+  readonly requiredStrategy: string;
   /** The strategies that the nodes use. */
   readonly strategies: readonly string[];
 }
 
-export function findIdleSettings(
+export function findUnusedSettings(
   changes: Partial<Record<string, number>>,
   strategies: readonly string[],
-): IdleSetting[] {
+): UnusedSetting[] {
   return SETTING_NAMES.flatMap((name) => {
-    const { strategy: needed }: SettingDefinition = SETTING_DEFINITIONS[name];
-    return changes[name] === undefined || needed === undefined || strategies.includes(needed)
+    const { strategy: requiredStrategy }: SettingDefinition = SETTING_DEFINITIONS[name];
+    return changes[name] === undefined || requiredStrategy === undefined || strategies.includes(requiredStrategy)
       ? []
-      : [{ name, needed, strategies }];
+      : [{ name, requiredStrategy, strategies }];
   });
 }
 
-export function describeIdleSetting({ name, needed, strategies }: IdleSetting): string {
-  return `setting ${name} applies only to the ${needed} strategy, but nodes use ${strategies.join(' and ')}`;
+export function describeUnusedSetting({ name, requiredStrategy, strategies }: UnusedSetting): string {
+  return `setting ${name} applies only to the ${requiredStrategy} strategy, but nodes use ${strategies.join(' and ')}`;
 }
 
 /**
@@ -511,13 +511,13 @@ export function describeIdleSetting({ name, needed, strategies }: IdleSetting): 
  * @param strategy The default strategy, which is in effect because the user did not choose a strategy.
  * @param advise Returns the end of the error message, which explains how to select the required strategy.
  */
-export function checkSettingsOfStrategy(
+export function validateStrategySettings(
   changes: Partial<Record<string, number>>,
   strategy: string,
-  advise = (needed: string) => `by default; add strategy: ${needed}`,
+  advise = (requiredStrategy: string) => `by default; add strategy: ${requiredStrategy}`,
 ): void {
-  const idle = findIdleSettings(changes, [strategy]).find(
+  const unused = findUnusedSettings(changes, [strategy]).find(
     ({ name }) => changes[name] !== SETTING_DEFINITIONS[name].default,
   );
-  if (idle !== undefined) throw invalidSetting(`${describeIdleSetting(idle)} ${advise(idle.needed)}`);
+  if (unused !== undefined) throw invalidSetting(`${describeUnusedSetting(unused)} ${advise(unused.requiredStrategy)}`);
 }

@@ -1,12 +1,12 @@
 /** Maximum length of a word for which a correction is suggested. Computing the edit distance takes quadratic time. */
-const LONGEST_WORD = 64;
+const MAX_WORD_LENGTH = 64;
 
 /**
  * Returns the candidate closest to a misspelled word, ignoring case. Returns undefined unless the edit distance is at
  * most 2 and less than half the candidate's length.
  */
 export function suggestSpelling<T extends string>(word: string, candidates: readonly T[]): T | undefined {
-  if (word.length > LONGEST_WORD) return undefined;
+  if (word.length > MAX_WORD_LENGTH) return undefined;
   const near = candidates.filter((candidate) => Math.abs(candidate.length - word.length) <= 2);
   const ranked = near.map((candidate) => ({
     candidate,

@@ -38,14 +38,14 @@ export class Timers {
     let after = this.first;
     for (; after !== undefined && after.deadline <= deadline; after = after.next) before = after;
     timer.next = after;
-    if (before === undefined) this.lead(timer);
+    if (before === undefined) this.setFirst(timer);
     else before.next = timer;
   }
 
   disarm(timer: Timer): void {
     if (!timer.isArmed) return;
     timer.isArmed = false;
-    if (this.first === timer) this.lead(timer.next);
+    if (this.first === timer) this.setFirst(timer.next);
     else {
       let before = this.first;
       while (before !== undefined && before.next !== timer) before = before.next;
@@ -60,23 +60,23 @@ export class Timers {
   }
 
   /** Returns the deadline of the earliest timer that satisfies `predicate`, or Infinity if there is none. */
-  deadlineOf(isMeant: (timer: Timer) => boolean): number {
+  deadlineOf(predicate: (timer: Timer) => boolean): number {
     let timer = this.first;
-    while (timer !== undefined && !isMeant(timer)) timer = timer.next;
+    while (timer !== undefined && !predicate(timer)) timer = timer.next;
     return timer?.deadline ?? Number.POSITIVE_INFINITY;
   }
 
   /** Fires all expired timers in order, including timers that the callbacks arm for `now` or earlier. */
   fire(now: number): void {
     for (let due = this.first; due !== undefined && this.earliest <= now; due = this.first) {
-      this.lead(due.next);
+      this.setFirst(due.next);
       due.next = undefined;
       due.isArmed = false;
       due.fire(now);
     }
   }
 
-  private lead(timer: Timer | undefined): void {
+  private setFirst(timer: Timer | undefined): void {
     this.first = timer;
     if (timer !== undefined) this.earliest = timer.deadline;
   }

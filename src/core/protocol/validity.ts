@@ -13,20 +13,20 @@ export function validatePacket(packet: Packet): DropReason | undefined {
   switch (packet.kind) {
     case 'rumor':
       if (packet.id < 1 || packet.id > LIMITS.maxRumorId) return 'bad-id';
-      return isName(packet.origin) ? undefined : 'bad-name';
+      return isValidName(packet.origin) ? undefined : 'bad-name';
     case 'private':
     case 'dataRequest':
     case 'dataReply':
     case 'searchReply':
-      return isName(packet.origin) && isName(packet.destination) ? undefined : 'bad-name';
+      return isValidName(packet.origin) && isValidName(packet.destination) ? undefined : 'bad-name';
     case 'searchRequest':
-      return isName(packet.origin) ? undefined : 'bad-name';
+      return isValidName(packet.origin) ? undefined : 'bad-name';
     case 'status':
-      return packet.fingerprints?.ranges.every(hasNames) === false ? 'bad-name' : undefined;
+      return packet.fingerprints?.ranges.every(hasValidBounds) === false ? 'bad-name' : undefined;
     case 'simple':
       return utf8Length(packet.originalName) <= LIMITS.nameBytes ? undefined : 'bad-name';
     case 'tree':
-      return packet.entries.every(({ origin }) => isName(origin)) ? undefined : 'bad-name';
+      return packet.entries.every(({ origin }) => isValidName(origin)) ? undefined : 'bad-name';
     case 'strategyMessage':
       return packet.content.length > LIMITS.strategyMessageBytes ? 'oversize' : undefined;
   }
@@ -35,16 +35,16 @@ export function validatePacket(packet: Packet): DropReason | undefined {
 /**
  * Returns whether both bounds of a range fit the name length limit. The limit matters because replies echo the bounds.
  */
-function hasNames({ after, upTo }: RangeFingerprint): boolean {
+function hasValidBounds({ after, upTo }: RangeFingerprint): boolean {
   return utf8Length(after) <= LIMITS.nameBytes && (upTo === undefined || utf8Length(upTo) <= LIMITS.nameBytes);
 }
 
-function isName(name: string): boolean {
+function isValidName(name: string): boolean {
   return name !== '' && utf8Length(name) <= LIMITS.nameBytes;
 }
 
 /** Validates a message payload. Throws INVALID_TEXT if it is empty or malformed, or TEXT_TOO_LONG if it is too long. */
-export function checkText(text: string): void {
+export function validateMessageText(text: string): void {
   if (text === '')
     throw new PeersterError('INVALID_TEXT', 'message text must not be empty (empty text is reserved for route rumors)');
   if (/\p{Cs}/u.test(text))

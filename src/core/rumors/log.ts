@@ -14,18 +14,18 @@ import { LIMITS } from '../protocol/limits.js';
 import { type Rumor, rumor } from '../protocol/packet.js';
 
 /** The bounded, append-only log of the messages that a node has accepted. */
-export class Log {
+export class MessageLog {
   /** The persistent copy of the log, or undefined if the log exists only in memory. */
   durable: DurableLog | undefined = undefined;
   /** Position of the oldest entry that has not been evicted. */
   oldest = 0;
-  private entries: Entry[] = [];
+  private entries: LogEntry[] = [];
   /** Position of `entries[0]`. Evicted entries stay in the array as placeholders until they make up half of it. */
   private firstPosition = 0;
   /** The entries from before the restart, which precede `entries`. Undefined once all of them have been evicted. */
   private restored: RestoredEntries | undefined = undefined;
   /** Index of the private messages, which are rare compared with rumors and can be listed separately. */
-  private privatePositions: Positions | undefined = undefined;
+  private privatePositions: PositionIndex | undefined = undefined;
   /** Approximate size of the retained payloads and original encodings, in bytes. Each character counts as one byte. */
   bytes = 0;
   /** Additional bytes that count toward the capacity for entries with an original encoding, keyed by position. */
@@ -50,7 +50,7 @@ export class Log {
   /**
    * Throws DISK_FAILED if the disk is full, so that the node does not publish a message that may never be persisted.
    */
-  checkRoom(): void {
+  checkDiskSpace(): void {
     if (this.durable?.full !== undefined) throw this.durable.full;
   }
 
@@ -60,20 +60,20 @@ export class Log {
     this.oldest = restored.start;
     this.firstPosition = restored.end;
     this.bytes = restored.bytes;
-    for (const position of restored.privatePositions) (this.privatePositions ??= new Positions()).add(position);
-    this.forgetSurplus();
+    for (const position of restored.privatePositions) (this.privatePositions ??= new PositionIndex()).add(position);
+    this.evictExcess();
   }
 
   /** Appends an entry and returns its position. `raw` is the rumor's original encoding, if it must be preserved. */
-  append(entry: Entry, raw?: Uint8Array): number {
+  append(entry: LogEntry, raw?: Uint8Array): number {
     const position = this.next;
-    const extraBytes = raw === undefined ? 0 : raw.length + RAW_OVERHEAD;
+    const extraBytes = raw === undefined ? 0 : raw.length + RAW_OVERHEAD_BYTES;
     this.durable?.append(entry, raw);
     if (extraBytes > 0) (this.extraBytes ??= new Map()).set(position, extraBytes);
     this.entries = withAnother(this.entries, entry);
     this.bytes += entry.text.length + extraBytes;
-    if (entry.kind === 'private') (this.privatePositions ??= new Positions()).add(position);
-    this.forgetSurplus();
+    if (entry.kind === 'private') (this.privatePositions ??= new PositionIndex()).add(position);
+    this.evictExcess();
     return position;
   }
 
@@ -82,7 +82,7 @@ export class Log {
    * private messages are indexed, so for other kinds the result is `position`. Returns `end` if no private message
    * follows.
    */
-  seek(position: number, kind: EntryKind | undefined): number {
+  seek(position: number, kind: LogEntryKind | undefined): number {
     return kind === 'private' ? Math.min(this.privatePositions?.from(position) ?? this.end, this.end) : position;
   }
 
@@ -91,7 +91,7 @@ export class Log {
    * private messages are indexed, so for other kinds the result is `position`. Returns `oldest - 1` if no private
    * message precedes.
    */
-  seekBack(position: number, kind: EntryKind | undefined): number {
+  seekBack(position: number, kind: LogEntryKind | undefined): number {
     return kind === 'private' ? Math.max(this.privatePositions?.upTo(position) ?? -1, this.oldest - 1) : position;
   }
 
@@ -101,7 +101,7 @@ export class Log {
    * @throws PeersterError with code RESUME_TOKEN_EXPIRED and metadata `oldestOffset` if the entry was evicted.
    * @throws PeersterError with code OFFSET_OUT_OF_RANGE and metadata `endOffset` if the entry does not exist yet.
    */
-  at(position: number): Entry {
+  at(position: number): LogEntry {
     if (position < this.oldest) {
       throw new PeersterError(
         'RESUME_TOKEN_EXPIRED',
@@ -125,29 +125,29 @@ export class Log {
   }
 
   /** Evicts the oldest entries until the log is within its limits. The newest entry is never evicted. */
-  private forgetSurplus(): void {
+  private evictExcess(): void {
     const newest = this.next - 1;
     while (newest - this.oldest >= this.capacity || (this.bytes > this.byteCapacity && newest > this.oldest)) {
       const position = this.oldest++;
       const entry = this.restored === undefined ? this.takeEntry(position) : this.takeRestored(this.restored, position);
-      if (entry.kind === 'private') this.privatePositions?.forget(position);
-      this.listener?.onForgotten(entry);
+      if (entry.kind === 'private') this.privatePositions?.discardBelow(position);
+      this.listener?.onEvicted(entry);
     }
   }
 
-  private takeEntry(position: number): Entry {
-    const forgottenCount = this.oldest - this.firstPosition;
-    const entry = this.entries[forgottenCount - 1] as Entry;
+  private takeEntry(position: number): LogEntry {
+    const evictedCount = this.oldest - this.firstPosition;
+    const entry = this.entries[evictedCount - 1] as LogEntry;
     this.bytes -= entry.text.length + (this.extraBytes?.get(position) ?? 0);
     this.extraBytes?.delete(position);
-    this.entries[forgottenCount - 1] = FORGOTTEN;
-    if (forgottenCount * 2 < this.entries.length) return entry;
-    this.entries = this.entries.slice(forgottenCount);
+    this.entries[evictedCount - 1] = EVICTED_ENTRY;
+    if (evictedCount * 2 < this.entries.length) return entry;
+    this.entries = this.entries.slice(evictedCount);
     this.firstPosition = this.oldest;
     return entry;
   }
 
-  private takeRestored(restored: RestoredEntries, position: number): Entry {
+  private takeRestored(restored: RestoredEntries, position: number): LogEntry {
     const entry = restored.at(position);
     this.bytes -= entry.size;
     restored.release(this.oldest);
@@ -156,16 +156,16 @@ export class Log {
   }
 }
 
-export type EntryKind = 'rumor' | 'simple' | 'private';
+export type LogEntryKind = 'rumor' | 'simple' | 'private';
 
 interface EvictionListener {
   /** Called after an entry has been evicted from the log. */
-  onForgotten(entry: Entry): void;
+  onEvicted(entry: LogEntry): void;
 }
 
 /** A message that the node has accepted into its log. */
-export interface Entry {
-  readonly kind: EntryKind;
+export interface LogEntry {
+  readonly kind: LogEntryKind;
   readonly origin: string;
   /** The rumor ID, or 0 for private and simple messages. */
   readonly id: number;
@@ -179,8 +179,8 @@ export interface Entry {
 }
 
 /** A log entry together with its position in the log. */
-export interface Published {
-  readonly entry: Entry;
+export interface PositionedEntry {
+  readonly entry: LogEntry;
   readonly position: number;
 }
 
@@ -200,33 +200,33 @@ export interface DurableLog {
    */
   readonly full?: PeersterError | undefined;
   /** Whether the backlog of writes to a full disk is so large that the node must drop all new messages. */
-  readonly isOverfull?: boolean | undefined;
+  readonly isBacklogFull?: boolean | undefined;
   /**
    * Persists an entry at the next position. A route rumor of this node, which has an empty payload, takes no position
    * and only records that its ID has been used.
    *
    * @param raw The rumor's original encoding (`Rumor.raw`), if any.
    */
-  append(entry: Entry, raw: Uint8Array | undefined): void;
+  append(entry: LogEntry, raw: Uint8Array | undefined): void;
   /**
    * Calls `callback` once all entries appended so far are persisted. Callbacks run in order, as a step of the node. No
    * callback runs after a write has failed.
    */
-  whenSaved(act: () => void): void;
+  whenSaved(callback: () => void): void;
   /**
    * Reports that a peer has a different message under one of this node's IDs. The node must have used the ID earlier,
    * with a different log.
    */
   onConflict(): void;
   /** Persists an origin's range of implied route rumors (`Origin.impliedRange`). */
-  onVouched(origin: string, range: IdRange): void;
+  persistImpliedRange(origin: string, range: IdRange): void;
 }
 
 /** Estimated memory overhead of storing a rumor's original encoding, in bytes. The overhead can exceed the payload. */
-const RAW_OVERHEAD = 256;
+const RAW_OVERHEAD_BYTES = 256;
 
 /** Placeholder for an evicted entry, which allows the original entry to be garbage-collected. */
-const FORGOTTEN: Entry = {
+const EVICTED_ENTRY: LogEntry = {
   kind: 'rumor',
   origin: '',
   id: 0,
@@ -237,7 +237,7 @@ const FORGOTTEN: Entry = {
 };
 
 /** A sorted index of the positions of one kind of log entry. */
-class Positions {
+class PositionIndex {
   private positions: number[] = [];
 
   /** Adds a position, which must be greater than all previously added positions. */
@@ -259,9 +259,9 @@ class Positions {
    * Discards the positions below `position`. To keep the amortized cost constant, the array is trimmed only when more
    * than half of it is obsolete.
    */
-  forget(position: number): void {
-    const forgottenCount = this.indexOf(position);
-    if (forgottenCount * 2 > this.positions.length) this.positions = this.positions.slice(forgottenCount);
+  discardBelow(position: number): void {
+    const evictedCount = this.indexOf(position);
+    if (evictedCount * 2 > this.positions.length) this.positions = this.positions.slice(evictedCount);
   }
 
   private indexOf(position: number): number {
@@ -291,15 +291,15 @@ export interface RestoredState {
    */
   readonly nextOwnId?: number | undefined;
   /** Whether the newest messages may be missing from the log, for example because the log is a copy. */
-  readonly isDoubtful?: boolean;
-  readonly losses?: Losses | undefined;
+  readonly mayHaveLostData?: boolean;
+  readonly losses?: DataLossScope | undefined;
 }
 
 /**
  * The origins whose messages may have been lost. The value is `all` if corrupt parts of the log were skipped, and `own`
  * if this node has used IDs that are missing from the log.
  */
-export type Losses = 'all' | 'own';
+export type DataLossScope = 'all' | 'own';
 
 /** A half-open range of rumor IDs: `from <= id < to`. */
 export interface IdRange {
@@ -319,7 +319,7 @@ export interface RestoredOrigin {
   /** The hash that the origin's last message announced for the next rumor. Needed if that message has been evicted. */
   readonly nextHash?: Uint8Array | undefined;
   /** The origin's range of implied route rumors. See `Origin.impliedRange`. */
-  readonly vouched?: IdRange | undefined;
+  readonly impliedRange?: IdRange | undefined;
 }
 
 /** Reads restored entries from storage. */
@@ -339,7 +339,7 @@ export class RestoredEntries {
   /** The sum of `RestoredEntry.size` over all entries. */
   bytes = 0;
   /** The restored messages of each origin, in the order in which the origins first appeared. */
-  readonly textsByOrigin = new Map<string, RestoredTexts>();
+  readonly messagesByOrigin = new Map<string, RestoredMessages>();
   readonly privatePositions: number[] = [];
 
   constructor(
@@ -351,16 +351,16 @@ export class RestoredEntries {
 
   /** Adds the next entry to the index. `size` is the entry's `RestoredEntry.size`. */
   add(
-    { kind, origin, id }: { readonly kind: EntryKind; readonly origin: string; readonly id: number },
+    { kind, origin, id }: { readonly kind: LogEntryKind; readonly origin: string; readonly id: number },
     size: number,
   ): void {
     const position = this.end++;
     this.bytes += size;
     if (kind === 'private') this.privatePositions.push(position);
     if (kind !== 'rumor') return;
-    let texts = this.textsByOrigin.get(origin);
-    if (texts === undefined) this.textsByOrigin.set(origin, (texts = new RestoredTexts(this.source)));
-    texts.add(id, position);
+    let messages = this.messagesByOrigin.get(origin);
+    if (messages === undefined) this.messagesByOrigin.set(origin, (messages = new RestoredMessages(this.source)));
+    messages.add(id, position);
   }
 
   at(position: number): RestoredEntry {
@@ -373,7 +373,7 @@ export class RestoredEntries {
 }
 
 /** A log entry that was read from storage. */
-export interface RestoredEntry extends Entry {
+export interface RestoredEntry extends LogEntry {
   /** The rumor's original encoding (`Rumor.raw`), if any. */
   readonly raw: Uint8Array | undefined;
   /** Combined size of the payload and `raw`, in bytes. */
@@ -381,7 +381,7 @@ export interface RestoredEntry extends Entry {
 }
 
 /** An index of one origin's messages from before a restart. Messages are read from storage on demand. */
-export class RestoredTexts {
+export class RestoredMessages {
   /** Rumor IDs in ascending order. `positions[i]` is the log position of the rumor with ID `ids[i]`. */
   private readonly ids: number[] = [];
   private readonly positions: number[] = [];
@@ -423,13 +423,13 @@ export class RestoredTexts {
 
   /** Returns all messages whose IDs are at least `id`. */
   listFrom(id: number): Rumor[] {
-    const texts: Rumor[] = [];
-    for (let at = this.indexFrom(id); at < this.ids.length; at++) texts.push(this.readAt(at));
-    return texts;
+    const messages: Rumor[] = [];
+    for (let at = this.indexFrom(id); at < this.ids.length; at++) messages.push(this.readAt(at));
+    return messages;
   }
 
   /** The log entries of the messages with the lowest and the highest ID. */
-  get ends(): readonly [first: RestoredEntry, last: RestoredEntry] {
+  get firstAndLast(): readonly [first: RestoredEntry, last: RestoredEntry] {
     const { positions, source } = this;
     return [source.read(positions[0] as number), source.read(positions[positions.length - 1] as number)];
   }

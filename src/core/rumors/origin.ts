@@ -17,17 +17,17 @@ import { lowerBound, withAnother } from '../collections.js';
 import type { Peer } from '../protocol/context.js';
 import { LIMITS } from '../protocol/limits.js';
 import { type Dialect, type Rumor, rumor, type Want, want } from '../protocol/packet.js';
-import type { IdRange, RestoredTexts } from './log.js';
+import type { IdRange, RestoredMessages } from './log.js';
 
 /** The gap-free sequence of rumors from one origin, together with the route to that origin. */
 export class Origin {
   nextId = 1;
   /** The lowest ID that can still be sent to peers. Earlier messages have been evicted. */
-  keptFrom = 1;
+  firstRetainedId = 1;
   /** Identifies the last version vector comparison whose Status listed this origin. */
-  stamp = 0;
+  comparisonId = 0;
   /** The next ID that the peer reported for this origin in the comparison identified by `comparisonId`. */
-  statedNextId = 0;
+  reportedNextId = 0;
   /** The neighbor that delivered the newest rumor. `RoutingTable` maintains this field and `freshness`. */
   nextHop: Peer | undefined = undefined;
   freshness = 0;
@@ -37,27 +37,27 @@ export class Origin {
    * IDs of route rumors that were never received but that a signature implies. Set only if there are too many to send
    * individually.
    */
-  vouched: IdRange | undefined = undefined;
+  impliedRange: IdRange | undefined = undefined;
   /** The range in which messages may have been lost and must be requested from peers. `from` is the first such ID. */
-  lost: IdRange | undefined = undefined;
+  lostRange: IdRange | undefined = undefined;
   /**
    * Whether the node sends route rumors in place of lost messages. Only the origin itself may do so, once it has
    * published above the lost IDs. Otherwise, peers that are missing a lost message could never accept later rumors.
    */
-  passesLost = false;
-  private texts: Rumor[] = [];
+  sendsPlaceholders = false;
+  private rumors: Rumor[] = [];
   /**
    * Whether `rumors` may contain a route rumor. The flag avoids a cache miss on each append, because most origins never
    * store a route rumor.
    */
-  private hasKeptRouteRumor = false;
+  private hasStoredRouteRumor = false;
   /** The most recently appended message. Most acknowledgments refer to this message, so caching it avoids a lookup. */
   private newest: Rumor | undefined = undefined;
   private newestId = 0;
   /** The messages from before the last restart, which stay on disk. */
-  private restored: RestoredTexts | undefined = undefined;
+  private restored: RestoredMessages | undefined = undefined;
   /** Number of evicted rumors at the front of `rumors`. They are removed once they exceed half of the array. */
-  private forgottenCount = 0;
+  private evictedCount = 0;
   private cachedWant: Want | undefined = undefined;
 
   constructor(
@@ -81,8 +81,8 @@ export class Origin {
   /**
    * The next ID, ignoring trailing route rumors. Reference nodes report this value because they reuse route rumor IDs.
    */
-  get nextTextId(): number {
-    return (this.newestOfRun?.id ?? this.restored?.lastId ?? 0) + 1;
+  get nextMessageId(): number {
+    return (this.lastMessageInMemory?.id ?? this.restored?.lastId ?? 0) + 1;
   }
 
   /**
@@ -90,31 +90,31 @@ export class Origin {
    * the value excludes trailing route rumors and the node fetches them again.
    */
   get storedNextId(): number {
-    return this.texts.at(-1)?.text === '' ? Math.max(this.keptFrom, this.nextTextId) : this.nextId;
+    return this.rumors.at(-1)?.text === '' ? Math.max(this.firstRetainedId, this.nextMessageId) : this.nextId;
   }
 
   /** The newest rumor with a payload, or undefined if there is none. */
-  get lastText(): Rumor | undefined {
-    return this.newestOfRun ?? this.restored?.find(this.restored.lastId);
+  get lastMessage(): Rumor | undefined {
+    return this.lastMessageInMemory ?? this.restored?.find(this.restored.lastId);
   }
 
-  private get newestOfRun(): Rumor | undefined {
-    const last = this.texts.at(-1);
-    return last?.text === '' ? this.texts.at(-2) : last;
+  private get lastMessageInMemory(): Rumor | undefined {
+    const last = this.rumors.at(-1);
+    return last?.text === '' ? this.rumors.at(-2) : last;
   }
 
   /** Returns the rumor with this ID, or undefined if the rumor has not been received or has been evicted. */
   get(id: number): Rumor | undefined {
-    if (id >= this.nextId || id < this.keptFrom) return undefined;
-    return id === this.newestId ? this.newest : (this.textAt(id) ?? rumor(this.name, id, ''));
+    if (id >= this.nextId || id < this.firstRetainedId) return undefined;
+    return id === this.newestId ? this.newest : (this.findStored(id) ?? rumor(this.name, id, ''));
   }
 
   /** Appends a rumor, whose ID must equal `nextId`. */
   append(next: Rumor): void {
     this.removeRouteRumor();
     if (next.text !== '' || (next.raw !== undefined && next.raw.length <= LIMITS.routeRumorBytes))
-      this.insertText(this.texts.length, next);
-    if (next.text === '' && next.raw !== undefined) this.hasKeptRouteRumor = true;
+      this.insertRumor(this.rumors.length, next);
+    if (next.text === '' && next.raw !== undefined) this.hasStoredRouteRumor = true;
     if (next.text !== '') {
       this.newest = next;
       this.newestId = next.id;
@@ -123,7 +123,7 @@ export class Origin {
   }
 
   /** Advances `nextId` and treats the skipped IDs as route rumors, for example because a signature implies them. */
-  passRouteRumors(nextId: number): void {
+  skipRouteRumors(nextId: number): void {
     this.nextId = Math.max(this.nextId, nextId);
   }
 
@@ -133,30 +133,30 @@ export class Origin {
    *
    * @param checksSignatures Whether the peer verifies signatures. If false, the range also stops at `impliedRange`.
    */
-  endFor(from: number, dialect: Dialect, checksSignatures: boolean): number {
-    const { vouched, lost } = this;
-    const last = dialect === 'reference' ? this.nextTextId : this.nextId;
+  sendableEnd(from: number, dialect: Dialect, checksSignatures: boolean): number {
+    const { impliedRange: vouched, lostRange: lost } = this;
+    const last = dialect === 'reference' ? this.nextMessageId : this.nextId;
     const end = vouched === undefined || checksSignatures || from >= vouched.to ? last : Math.min(last, vouched.from);
-    if (lost === undefined || from >= lost.to || this.passesLost) return end;
+    if (lost === undefined || from >= lost.to || this.sendsPlaceholders) return end;
     const first = Math.max(from, lost.from);
-    return Math.min(end, this.firstLost(first, Math.min(lost.to, first + MOST_SEARCHED)));
+    return Math.min(end, this.firstLost(first, Math.min(lost.to, first + MAX_SCANNED_IDS)));
   }
 
   /**
    * Returns the first ID at or after `id` to send to a peer that verifies signatures. Within `impliedRange`, the result
    * is the ID of the signed rumor that implies the route rumors.
    */
-  skipVouched(id: number): number {
-    const { vouched } = this;
+  skipImplied(id: number): number {
+    const { impliedRange: vouched } = this;
     if (vouched === undefined || id < vouched.from || id >= vouched.to) return id;
-    const held = this.get(id);
-    return held === undefined || held.text !== '' ? id : (this.voucherOf(held)?.id ?? vouched.to);
+    const stored = this.get(id);
+    return stored === undefined || stored.text !== '' ? id : (this.findCoveringRumor(stored)?.id ?? vouched.to);
   }
 
   /** Marks all IDs in the given range that have no message as possibly lost. */
-  findLost(from = this.keptFrom, to = this.nextId): void {
+  markLost(from = this.firstRetainedId, to = this.nextId): void {
     const first = this.firstLost(from, to);
-    this.lost = first < to ? { from: first, to } : undefined;
+    this.lostRange = first < to ? { from: first, to } : undefined;
   }
 
   /**
@@ -164,55 +164,57 @@ export class Origin {
    * skipped because they never had a payload.
    */
   private firstLost(from: number, to: number): number {
-    const { vouched } = this;
+    const { impliedRange: vouched } = this;
     let first = from;
-    while (first < to && this.hasText(first)) first++;
-    const isVouched = vouched !== undefined && first >= vouched.from && first < vouched.to;
-    return isVouched ? this.firstLost(vouched.to, to) : first;
+    while (first < to && this.hasPayload(first)) first++;
+    const isImplied = vouched !== undefined && first >= vouched.from && first < vouched.to;
+    return isImplied ? this.firstLost(vouched.to, to) : first;
   }
 
   /** Returns whether a received rumor fills an ID whose message this node may have lost. */
   isLost({ id }: Rumor): boolean {
-    return this.lost !== undefined && id >= this.lost.from && id < this.lost.to && this.get(id)?.text === '';
+    return (
+      this.lostRange !== undefined && id >= this.lostRange.from && id < this.lostRange.to && this.get(id)?.text === ''
+    );
   }
 
   /** Restores a rumor for which `isLost` returned true. Returns whether the rumor has a payload. */
   recover(found: Rumor): boolean {
     if (found.text !== '') this.replace(found);
-    const { from, to } = this.lost as IdRange;
-    if (found.id === from) this.findLost(from + 1, to);
+    const { from, to } = this.lostRange as IdRange;
+    if (found.id === from) this.markLost(from + 1, to);
     // Start over, because the peer's route rumors may be the placeholders that this node sent for the lost messages.
-    if (this.lost === undefined && this.passesLost) this.findLost(this.keptFrom, to);
+    if (this.lostRange === undefined && this.sendsPlaceholders) this.markLost(this.firstRetainedId, to);
     return found.text !== '';
   }
 
   /** Replaces a route rumor with a message that has the same ID. Reference nodes reuse the IDs of route rumors. */
   replace(text: Rumor): void {
     if (this.restored !== undefined && text.id < this.restored.lastId) this.readRestored(this.restored);
-    if (this.texts.at(-1)?.id === text.id) this.removeRouteRumor();
-    this.insertText(this.lowerBound(text.id), text);
+    if (this.rumors.at(-1)?.id === text.id) this.removeRouteRumor();
+    this.insertRumor(this.lowerBound(text.id), text);
   }
 
   /**
    * Returns the next stored rumor after an implicit route rumor, if that next rumor has an original encoding and may
    * therefore carry a signature that covers the route rumor.
    */
-  voucherOf({ id, text, raw }: Rumor): Rumor | undefined {
+  findCoveringRumor({ id, text, raw }: Rumor): Rumor | undefined {
     if (text !== '' || raw !== undefined) return undefined;
     const { restored } = this;
     const next =
-      restored !== undefined && id < restored.lastId ? restored.findFrom(id) : this.texts[this.lowerBound(id)];
+      restored !== undefined && id < restored.lastId ? restored.findFrom(id) : this.rumors[this.lowerBound(id)];
     return next?.raw === undefined ? undefined : next;
   }
 
   /** Marks all IDs below `nextId` as accepted before the restart and since evicted. */
   skipTo(nextId: number): void {
     this.nextId = nextId;
-    this.keptFrom = nextId;
+    this.firstRetainedId = nextId;
   }
 
   /** Restores the messages from before a restart, and the route that the newest message established. */
-  restore(texts: RestoredTexts, nextHop: Peer | undefined): void {
+  restore(texts: RestoredMessages, nextHop: Peer | undefined): void {
     this.restored = texts;
     this.nextId = Math.max(this.nextId, texts.lastId + 1);
     this.restoreRoute(nextHop, 2 * texts.lastId);
@@ -231,64 +233,65 @@ export class Origin {
   }
 
   /** Evicts all messages up to and including `id`. */
-  forget(id: number): void {
-    this.keptFrom = Math.max(this.keptFrom, id + 1);
+  evictThrough(id: number): void {
+    this.firstRetainedId = Math.max(this.firstRetainedId, id + 1);
     if (id >= this.newestId) this.newest = undefined;
-    if (this.lost !== undefined && this.lost.from < this.keptFrom) this.findLost(this.keptFrom, this.lost.to);
-    if (this.restored !== undefined && this.restored.lastId < this.keptFrom) this.restored = undefined;
-    this.forgottenCount = this.lowerBound(id + 1);
-    if (this.forgottenCount * 2 <= this.texts.length) return;
-    this.texts = this.texts.slice(this.forgottenCount);
-    this.forgottenCount = 0;
+    if (this.lostRange !== undefined && this.lostRange.from < this.firstRetainedId)
+      this.markLost(this.firstRetainedId, this.lostRange.to);
+    if (this.restored !== undefined && this.restored.lastId < this.firstRetainedId) this.restored = undefined;
+    this.evictedCount = this.lowerBound(id + 1);
+    if (this.evictedCount * 2 <= this.rumors.length) return;
+    this.rumors = this.rumors.slice(this.evictedCount);
+    this.evictedCount = 0;
   }
 
   /** Returns the retained messages whose IDs are at least `id`, excluding route rumors. */
-  textsFrom(id: number): readonly Rumor[] {
-    const restored = this.restored?.listFrom(Math.max(id, this.keptFrom)) ?? [];
-    return [...restored, ...this.texts.slice(this.lowerBound(id)).filter(({ text }) => text !== '')];
+  messagesFrom(id: number): readonly Rumor[] {
+    const restored = this.restored?.listFrom(Math.max(id, this.firstRetainedId)) ?? [];
+    return [...restored, ...this.rumors.slice(this.lowerBound(id)).filter(({ text }) => text !== '')];
   }
 
   /** Loads the restored messages into memory, so that another message can be inserted among them. */
-  private readRestored(restored: RestoredTexts): void {
-    this.texts = [...restored.listFrom(this.keptFrom), ...this.texts.slice(this.forgottenCount)];
-    this.forgottenCount = 0;
+  private readRestored(restored: RestoredMessages): void {
+    this.rumors = [...restored.listFrom(this.firstRetainedId), ...this.rumors.slice(this.evictedCount)];
+    this.evictedCount = 0;
     this.restored = undefined;
   }
 
   /** Removes the last stored rumor if it is a route rumor. */
   private removeRouteRumor(): void {
-    if (this.hasKeptRouteRumor && this.texts.at(-1)?.text === '') this.texts.pop();
+    if (this.hasStoredRouteRumor && this.rumors.at(-1)?.text === '') this.rumors.pop();
   }
 
-  private insertText(at: number, text: Rumor): void {
-    if (at === this.texts.length) this.texts = withAnother(this.texts, text);
-    else this.texts.splice(at, 0, text);
+  private insertRumor(at: number, text: Rumor): void {
+    if (at === this.rumors.length) this.rumors = withAnother(this.rumors, text);
+    else this.rumors.splice(at, 0, text);
   }
 
   /** Returns whether the rumor with this ID has a payload. Evicted IDs count as having a payload. */
-  private hasText(id: number): boolean {
+  private hasPayload(id: number): boolean {
     const { restored } = this;
     return (
-      id < this.keptFrom ||
+      id < this.firstRetainedId ||
       (restored !== undefined && id <= restored.lastId ? restored.has(id) : this.get(id)?.text !== '')
     );
   }
 
-  private textAt(id: number): Rumor | undefined {
-    const fromEnd = this.texts.length - (this.nextId - id); // This index is correct unless route rumors follow the ID.
-    const guess = fromEnd < this.forgottenCount ? undefined : this.texts[fromEnd];
+  private findStored(id: number): Rumor | undefined {
+    const fromEnd = this.rumors.length - (this.nextId - id); // This index is correct unless route rumors follow the ID.
+    const guess = fromEnd < this.evictedCount ? undefined : this.rumors[fromEnd];
     if (guess !== undefined && guess.id === id) return guess;
-    const first = this.texts[this.forgottenCount];
+    const first = this.rumors[this.evictedCount];
     if (first === undefined || id < first.id) return this.restored?.find(id);
-    const found = this.texts[this.lowerBound(id)];
+    const found = this.rumors[this.lowerBound(id)];
     return found !== undefined && found.id === id ? found : undefined;
   }
 
   /** Returns the index of the first stored rumor whose ID is at least `id`. */
   private lowerBound(id: number): number {
-    return lowerBound(this.forgottenCount, this.texts.length, (index) => (this.texts[index] as Rumor).id < id);
+    return lowerBound(this.evictedCount, this.rumors.length, (index) => (this.rumors[index] as Rumor).id < id);
   }
 }
 
 /** Maximum number of IDs that one call scans for lost messages. The peer's next Status triggers the next scan. */
-const MOST_SEARCHED = 256;
+const MAX_SCANNED_IDS = 256;

@@ -11,18 +11,25 @@
 //    it.
 
 import { NOTHING, withAnother } from '../collections.js';
-import { areEqual } from '../hashing/hash.js';
+import { bytesEqual } from '../hashing/hash.js';
 import type { Context, Peer } from '../protocol/context.js';
 import { PeersterError } from '../protocol/errors.js';
 import type { DropReason } from '../protocol/events.js';
 import { LIMITS } from '../protocol/limits.js';
 import type { MemoryLimits } from '../protocol/memory-limits.js';
 import { type Rumor, rumor, type Status, want } from '../protocol/packet.js';
-import { type DurableLog, type Entry, Log, type Losses, type RestoredState, type RestoredTexts } from './log.js';
+import {
+  type DataLossScope,
+  type DurableLog,
+  type LogEntry,
+  MessageLog,
+  type RestoredMessages,
+  type RestoredState,
+} from './log.js';
 import { Origin } from './origin.js';
 
 /** Stores the rumors of all origins and accepts new rumors in ID order. */
-export class Rumors {
+export class RumorStore {
   /** The origins in order of first appearance. Callers must not modify or retain the array, which may be replaced. */
   origins: readonly Origin[] = NOTHING;
   /**
@@ -34,33 +41,33 @@ export class Rumors {
   /** A counter that increases whenever the version vector changes. */
   version = 0;
   /** The first origin that could not be sent to a peer because of its `impliedRange`. */
-  withheld: Withheld | undefined = undefined;
+  withheld: WithheldOrigin | undefined = undefined;
   /** Which origins may have lost messages, or undefined if no messages are lost. */
-  losses: Losses | undefined = undefined;
+  losses: DataLossScope | undefined = undefined;
   private reorderBuffer: ReorderBuffer | undefined = undefined;
   /** Total size of the buffered rumors that the strategy has already received out of order, in bytes. */
   private earlyBytes = 0;
-  private messageLog: Log | undefined = undefined;
+  private messageLog: MessageLog | undefined = undefined;
   private sortedCache: readonly Origin[] = NOTHING;
   /** Number of origins that each peer introduced. Created only once the table is half full and the quotas matter. */
   private countByIntroducer: Map<Peer, number> | undefined = undefined;
   /** Number of origins that discovered peers introduced. */
-  private countByLearnedPeers = 0;
+  private countByDiscoveredPeers = 0;
 
   constructor(
     private readonly context: Context,
-    private readonly peers: NamedPeers,
+    private readonly peers: ConfiguredPeers,
     private readonly limits: MemoryLimits,
     /** Whether the dissemination strategy receives rumors as they arrive instead of in ID order. */
-    readonly areSpreadInAnyOrder: boolean,
+    readonly spreadsOutOfOrder: boolean,
   ) {}
 
   find(name: string): Origin | undefined {
     if (this.lastFound?.name === name) return this.lastFound;
-    return (this.lastFound = this.byName === undefined ? this.findAmongFew(name) : this.byName.get(name));
+    return (this.lastFound = this.byName === undefined ? this.findLinear(name) : this.byName.get(name));
   }
 
-  private findAmongFew(name: string): Origin | undefined {
+  private findLinear(name: string): Origin | undefined {
     for (const origin of this.origins) if (origin.name === name) return origin;
     return undefined;
   }
@@ -73,49 +80,51 @@ export class Rumors {
     return this.sortedCache;
   }
 
-  get log(): Log {
-    this.messageLog ??= new Log(this.limits.logEntries, this.limits.logBytes, this);
+  get log(): MessageLog {
+    this.messageLog ??= new MessageLog(this.limits.logEntries, this.limits.logBytes, this);
     return this.messageLog;
   }
 
   /** Restores the state from before a restart and persists all later entries to `durable`. Must be called first. */
   restore({ nextIds, entries, origins, losses }: RestoredState, durable: DurableLog): void {
     for (const [name, nextId] of nextIds) this.restoreOrigin(name, undefined).skipTo(nextId);
-    for (const [name, texts] of entries.textsByOrigin) this.restoreTexts(name, texts);
-    for (const { name, nextId, nextHop, vouched } of origins) {
+    for (const [name, messages] of entries.messagesByOrigin) this.restoreMessages(name, messages);
+    for (const { name, nextId, nextHop, impliedRange: vouched } of origins) {
       const origin = this.restoreOrigin(name, nextHop);
       origin.continueAt(nextId, nextHop);
-      origin.vouched ??= vouched;
+      origin.impliedRange ??= vouched;
     }
     this.losses = losses;
     for (const origin of this.origins)
-      if (losses === 'all' || (losses === 'own' && origin.name === this.context.name)) origin.findLost();
+      if (losses === 'all' || (losses === 'own' && origin.name === this.context.name)) origin.markLost();
     const own = this.find(this.context.name);
     // The node already published above the lost IDs before the restart.
-    if (own !== undefined) own.passesLost = losses === 'own';
+    if (own !== undefined) own.sendsPlaceholders = losses === 'own';
     this.version++;
     this.log.restore(entries);
     this.log.durable = durable;
   }
 
   /** Returns the origins whose lost messages should be requested now. If there are many, returns a random subset. */
-  pickLost(): readonly Origin[] {
+  pickOriginsToRepair(): readonly Origin[] {
     if (this.losses === undefined) return [];
     const { random, name } = this.context;
-    const all = this.origins.filter(({ lost }) => lost !== undefined);
+    const all = this.origins.filter(({ lostRange: lost }) => lost !== undefined);
     this.losses = all.some((origin) => origin.name !== name) ? 'all' : all.length > 0 ? 'own' : undefined;
-    const due = all.filter(({ passesLost }) => !passesLost || random.chance(SHARE_OF_PASSED));
-    const first = due.length > MOST_ASKED ? random.below(due.length) : 0;
-    return [...due.slice(first), ...due.slice(0, first)].slice(0, MOST_ASKED);
+    const due = all.filter(
+      ({ sendsPlaceholders: passesLost }) => !passesLost || random.chance(PLACEHOLDER_REPAIR_PROBABILITY),
+    );
+    const first = due.length > MAX_REPAIR_ORIGINS ? random.below(due.length) : 0;
+    return [...due.slice(first), ...due.slice(0, first)].slice(0, MAX_REPAIR_ORIGINS);
   }
 
   /**
    * Returns a copy of a Status in which each origin's next ID is lowered to its first lost ID, so that peers send the
    * lost messages again.
    */
-  askForLost(vector: Status): Status {
+  rewindToLostIds(vector: Status): Status {
     const wants = vector.want.map((entry) => {
-      const lost = this.find(entry.identifier)?.lost;
+      const lost = this.find(entry.identifier)?.lostRange;
       return lost === undefined ? entry : want(entry.identifier, Math.min(entry.nextId, lost.from));
     });
     return { ...vector, want: wants };
@@ -132,7 +141,7 @@ export class Rumors {
     const plain = rumor(own.name, own.nextId, text);
     const next = signer?.sign(plain) ?? plain;
     const position = this.log.next;
-    own.passesLost = true;
+    own.sendsPlaceholders = true;
     this.accept(own, next, undefined);
     return { rumor: next, position };
   }
@@ -143,14 +152,14 @@ export class Rumors {
     const firstLost = this.find(name)?.nextId ?? 1;
     if (nextId <= firstLost) return;
     const own = this.restoreOrigin(name, undefined);
-    own.passRouteRumors(nextId);
-    own.findLost(own.lost?.from ?? firstLost);
-    own.passesLost = false;
+    own.skipRouteRumors(nextId);
+    own.markLost(own.lostRange?.from ?? firstLost);
+    own.sendsPlaceholders = false;
     this.losses ??= 'own';
     this.version++;
   }
 
-  receive(rumor: Rumor, from: Peer): Reception {
+  receive(rumor: Rumor, from: Peer): ReceiveResult {
     const origin = this.find(rumor.origin);
     const nextId = origin === undefined ? 1 : origin.nextId;
     if (rumor.id > nextId) return this.bufferRumor(rumor, nextId, from);
@@ -159,9 +168,9 @@ export class Rumors {
   }
 
   /** Returns the origin with this name, adding it if necessary. Returns undefined if `from` has exhausted its quota. */
-  meet(name: string, from: Peer): Origin | undefined {
+  getOrAddOrigin(name: string, from: Peer): Origin | undefined {
     const existing = this.find(name);
-    if (existing !== undefined || !this.hasRoomFor(from)) return existing;
+    if (existing !== undefined || !this.hasOriginQuota(from)) return existing;
     return this.admit(name, from, this.peers.isNamed(from));
   }
 
@@ -173,24 +182,25 @@ export class Rumors {
    * peers. Discovered peers share a smaller pool under the same rule, so that their forged names cannot exhaust the
    * quota that honest nodes grant each other.
    */
-  hasRoomFor(from: Peer): boolean {
+  hasOriginQuota(from: Peer): boolean {
     const isNamed = this.peers.isNamed(from);
     const free = Math.min(
       this.limits.origins - this.origins.length,
-      isNamed ? this.limits.origins : LIMITS.discoveredPeerOrigins - this.countByLearnedPeers,
+      isNamed ? this.limits.origins : LIMITS.discoveredPeerOrigins - this.countByDiscoveredPeers,
     );
-    if ((isNamed ? this.origins.length : this.countByLearnedPeers) < free) return true;
+    if ((isNamed ? this.origins.length : this.countByDiscoveredPeers) < free) return true;
     this.countByIntroducer ??= countByPeer(this.origins);
     return (this.countByIntroducer.get(from) ?? 0) < free;
   }
 
   private admit(name: string, from: Peer | undefined, isNamed: boolean): Origin {
-    if (!isNamed) this.countByLearnedPeers++;
+    if (!isNamed) this.countByDiscoveredPeers++;
     if (from !== undefined) this.countByIntroducer?.set(from, (this.countByIntroducer.get(from) ?? 0) + 1);
     const origin = new Origin(name, from, this.origins.length);
     this.origins = withAnother(this.origins, origin);
     if (this.byName !== undefined) this.byName.set(name, origin);
-    else if (this.origins.length > FEW_ORIGINS) this.byName = new Map(this.origins.map((each) => [each.name, each]));
+    else if (this.origins.length > MAX_LINEAR_SEARCH_ORIGINS)
+      this.byName = new Map(this.origins.map((each) => [each.name, each]));
     return origin;
   }
 
@@ -202,7 +212,7 @@ export class Rumors {
     const due = this.reorderBuffer.take(name, origin.nextId, this.context.now);
     if (due === undefined) return undefined;
     this.accept(origin, due.rumor, due.from);
-    if (this.areSpreadInAnyOrder) {
+    if (this.spreadsOutOfOrder) {
       origin.earlyBytes -= earlyBytes(due.rumor);
       this.earlyBytes -= earlyBytes(due.rumor);
     }
@@ -220,17 +230,17 @@ export class Rumors {
 
   /** Returns a buffered rumor that the dissemination strategy has already received out of order, if any. */
   findEarly(name: string, id: number): Rumor | undefined {
-    return this.areSpreadInAnyOrder ? this.reorderBuffer?.get(name, id) : undefined;
+    return this.spreadsOutOfOrder ? this.reorderBuffer?.get(name, id) : undefined;
   }
 
   /** Extends an origin's range of implied route rumors up to `to`, and persists the range. */
-  noteVouched(origin: Origin, to: number): void {
-    origin.vouched = { from: Math.min(origin.vouched?.from ?? origin.nextId, origin.nextId), to };
-    this.messageLog?.durable?.onVouched(origin.name, origin.vouched);
+  extendImpliedRange(origin: Origin, to: number): void {
+    origin.impliedRange = { from: Math.min(origin.impliedRange?.from ?? origin.nextId, origin.nextId), to };
+    this.messageLog?.durable?.persistImpliedRange(origin.name, origin.impliedRange);
   }
 
   /** Returns a rumor's log entry if it is among the most recent entries. Route rumors have no log entry. */
-  recentEntry({ id, origin }: Rumor): Entry | undefined {
+  recentEntry({ id, origin }: Rumor): LogEntry | undefined {
     const { log } = this;
     for (let position = log.next - 1; position >= Math.max(log.oldest, log.next - RECENT_ENTRIES); position--) {
       const entry = log.at(position);
@@ -258,35 +268,35 @@ export class Rumors {
    * Returns the remote origins whose state cannot be rebuilt from the log, because their newest rumors are route rumors
    * or were evicted, or because `needsRecord` returns true.
    */
-  listBeyondLog(isLacking: (origin: Origin) => boolean): readonly Origin[] {
+  listOriginsToPersist(needsRecord: (origin: Origin) => boolean): readonly Origin[] {
     return this.origins.filter(
-      (origin) => origin.name !== this.context.name && (origin.nextId > origin.nextTextId || isLacking(origin)),
+      (origin) => origin.name !== this.context.name && (origin.nextId > origin.nextMessageId || needsRecord(origin)),
     );
   }
 
   /** Evicts a rumor from its origin after the log has evicted it. The rumor can no longer be sent to peers. */
-  onForgotten({ kind, origin, id }: Entry): void {
-    if (kind === 'rumor') this.find(origin)?.forget(id);
+  onEvicted({ kind, origin, id }: LogEntry): void {
+    if (kind === 'rumor') this.find(origin)?.evictThrough(id);
   }
 
-  private restoreTexts(name: string, texts: RestoredTexts): void {
-    const [first, last] = texts.ends;
+  private restoreMessages(name: string, messages: RestoredMessages): void {
+    const [first, last] = messages.firstAndLast;
     const nextHop = name === this.context.name ? undefined : last.receivedFrom;
-    this.restoreOrigin(name, first.receivedFrom).restore(texts, nextHop);
+    this.restoreOrigin(name, first.receivedFrom).restore(messages, nextHop);
   }
 
   private restoreOrigin(name: string, from: Peer | undefined): Origin {
     return this.find(name) ?? this.admit(name, from, from === undefined || this.peers.isNamed(from));
   }
 
-  private receiveNext(existing: Origin | undefined, rumor: Rumor, from: Peer): Reception {
-    const origin = existing ?? this.meet(rumor.origin, from);
+  private receiveNext(existing: Origin | undefined, rumor: Rumor, from: Peer): ReceiveResult {
+    const origin = existing ?? this.getOrAddOrigin(rumor.origin, from);
     if (origin === undefined) return 'origins-full';
     this.accept(origin, rumor, from);
     return 'new';
   }
 
-  private receiveOld(origin: Origin, rumor: Rumor, from: Peer): Reception {
+  private receiveOld(origin: Origin, rumor: Rumor, from: Peer): ReceiveResult {
     if (origin.isLost(rumor)) {
       if (!origin.recover(rumor)) return 'known';
       this.record(rumor, from);
@@ -294,9 +304,9 @@ export class Rumors {
       return origin.name === this.context.name ? 'recovered' : 'known';
     }
     if (rumor.text === '') return 'known';
-    const held = origin.get(rumor.id);
-    if (held === undefined || held.text === rumor.text) return 'known';
-    if (held.text !== '') {
+    const stored = origin.get(rumor.id);
+    if (stored === undefined || stored.text === rumor.text) return 'known';
+    if (stored.text !== '') {
       if (this.context.outbox.wants('collision')) this.context.outbox.emit({ kind: 'collision', rumor, from });
       return 'collision';
     }
@@ -306,8 +316,8 @@ export class Rumors {
     return 'replaced';
   }
 
-  private bufferRumor(rumor: Rumor, nextId: number, from: Peer): Reception {
-    if (this.areSpreadInAnyOrder) return this.takeEarly(rumor, from);
+  private bufferRumor(rumor: Rumor, nextId: number, from: Peer): ReceiveResult {
+    if (this.spreadsOutOfOrder) return this.bufferEarly(rumor, from);
     if (rumor.id - nextId > LIMITS.reorderWindow) return 'out-of-window';
     this.reorderBuffer ??= new ReorderBuffer(this.limits.bufferedRumorBytes);
     this.reorderBuffer.put(rumor, from, this.context.now);
@@ -318,8 +328,8 @@ export class Rumors {
    * Buffers a rumor for a strategy that handles rumors out of order. Such rumors are never evicted, because the
    * strategy would disseminate an evicted rumor again when the next copy arrives.
    */
-  private takeEarly(rumor: Rumor, from: Peer): Reception {
-    const origin = this.meet(rumor.origin, from);
+  private bufferEarly(rumor: Rumor, from: Peer): ReceiveResult {
+    const origin = this.getOrAddOrigin(rumor.origin, from);
     if (origin === undefined) return 'origins-full';
     this.reorderBuffer ??= new ReorderBuffer(
       Number.POSITIVE_INFINITY,
@@ -347,7 +357,7 @@ export class Rumors {
     this.log.append(this.entryOf(rumor, from), rumor.raw);
   }
 
-  private entryOf({ origin, id, text }: Rumor, from: Peer | undefined): Entry {
+  private entryOf({ origin, id, text }: Rumor, from: Peer | undefined): LogEntry {
     return { kind: 'rumor', origin, id, text, destination: undefined, receivedFrom: from, at: this.context.now };
   }
 }
@@ -356,13 +366,13 @@ export class Rumors {
  * An origin whose rumors cannot be sent to a peer. The peer does not verify signatures, and a signature implies too
  * many route rumors to send individually.
  */
-export interface Withheld {
+export interface WithheldOrigin {
   readonly origin: string;
   readonly peer: Peer;
 }
 
 /** Distinguishes configured peers from discovered peers. */
-interface NamedPeers {
+interface ConfiguredPeers {
   isNamed(peer: Peer): boolean;
 }
 
@@ -378,19 +388,19 @@ interface NamedPeers {
  *
  * Any other value is the reason why the rumor was dropped.
  */
-export type Reception = 'new' | 'replaced' | 'known' | 'recovered' | 'buffered' | 'early' | DropReason;
+export type ReceiveResult = 'new' | 'replaced' | 'known' | 'recovered' | 'buffered' | 'early' | DropReason;
 
 /** Maximum number of origins in one request for lost messages, which keeps the request at about 1 kB. */
-const MOST_ASKED = 64;
+const MAX_REPAIR_ORIGINS = 64;
 
 /**
  * Probability that a request includes lost IDs that this node has already published above. The probability is low
  * because each peer may reply with a full window of rumors that this node already has.
  */
-const SHARE_OF_PASSED = 1 / 16;
+const PLACEHOLDER_REPAIR_PROBABILITY = 1 / 16;
 
 /** Maximum number of origins for which lookups use a linear search instead of a map. */
-const FEW_ORIGINS = 4;
+const MAX_LINEAR_SEARCH_ORIGINS = 4;
 
 /** Number of log entries that count as recent. This is about as many as a node accepts within a few round trips. */
 const RECENT_ENTRIES = 64;
@@ -441,7 +451,7 @@ export class ReorderBuffer {
   constructor(
     private readonly byteCapacity: number,
     private readonly capacity: number = LIMITS.bufferedRumors,
-    private readonly longestWait = LONGEST_WAIT,
+    private readonly maxAgeMs = MAX_BUFFER_AGE_MS,
   ) {}
 
   get size(): number {
@@ -466,7 +476,7 @@ export class ReorderBuffer {
   /** Removes and returns the rumor with this ID. Returns undefined if the rumor is not buffered or has expired. */
   take(origin: string, id: number, now: number): BufferedRumor | undefined {
     const buffered = this.remove(keyOf(origin, id));
-    return buffered !== undefined && now - buffered.at <= this.longestWait ? buffered : undefined;
+    return buffered !== undefined && now - buffered.at <= this.maxAgeMs ? buffered : undefined;
   }
 
   private remove(key: string): BufferedRumor | undefined {
@@ -482,13 +492,13 @@ export class ReorderBuffer {
  * Time after which a buffered rumor expires, in milliseconds. By then, any peer that has the missing earlier rumor
  * should have retransmitted it.
  */
-const LONGEST_WAIT = 1_000;
+const MAX_BUFFER_AGE_MS = 1_000;
 
 /** Returns whether two rumors have the same payload and encoding. A republished message has a different signature. */
 function isSame(one: Rumor, other: Rumor): boolean {
   return (
     one.text === other.text &&
-    (one.raw === other.raw || (one.raw !== undefined && other.raw !== undefined && areEqual(one.raw, other.raw)))
+    (one.raw === other.raw || (one.raw !== undefined && other.raw !== undefined && bytesEqual(one.raw, other.raw)))
   );
 }
 

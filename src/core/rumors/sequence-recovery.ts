@@ -14,7 +14,7 @@ import type { Context } from '../protocol/context.js';
 import type { Status } from '../protocol/packet.js';
 import type { Settings } from '../protocol/settings.js';
 import type { Timer } from '../protocol/timers.js';
-import type { Rumors } from './rumors.js';
+import type { RumorStore } from './rumors.js';
 
 interface Publisher {
   /** Publishes a message under this node's next ID. */
@@ -32,7 +32,7 @@ interface RecoveryStart {
    */
   readonly nextOwnId: number;
   /** Whether the newest messages may be missing from the log. If true, the node waits longer. */
-  readonly isDoubtful: boolean;
+  readonly mayHaveLostData: boolean;
 }
 
 /** Determines the first unused rumor ID of a node that may have restarted. */
@@ -66,7 +66,7 @@ export class SequenceRecovery implements Timer {
 
   constructor(
     private readonly context: Context & { readonly settings: Settings },
-    private readonly rumors: Rumors,
+    private readonly rumors: RumorStore,
     start: RecoveryStart,
     private readonly publisher: Publisher,
   ) {
@@ -79,7 +79,7 @@ export class SequenceRecovery implements Timer {
     else
       context.timers.arm(
         this,
-        context.now + settings.idRecoveryTimeout * (this.isBehind || start.isDoubtful ? MAX_SETTLE_TIMES : 1),
+        context.now + settings.idRecoveryTimeout * (this.isBehind || start.mayHaveLostData ? MAX_TIMEOUT_FACTOR : 1),
       );
   }
 
@@ -105,15 +105,15 @@ export class SequenceRecovery implements Timer {
   }
 
   /** Handles a peer's version vector. Only a configured peer is trusted to confirm this node's IDs. */
-  onStatus(status: Status, isNamed: boolean): void {
+  onStatus(status: Status, isConfigured: boolean): void {
     const { name, now } = this.context;
-    this.unconfirmedUntil ??= now + MAX_SETTLE_TIMES * this.context.settings.idRecoveryTimeout;
+    this.unconfirmedUntil ??= now + MAX_TIMEOUT_FACTOR * this.context.settings.idRecoveryTimeout;
     let reportedNextId = 1;
     for (const { identifier, nextId } of status.want)
       if (identifier === name && nextId > reportedNextId) reportedNextId = nextId;
     if (reportedNextId > this.claimedNextId) this.claimedNextId = reportedNextId;
     const isComplete = reportedNextId === 1 || (now > this.unconfirmedUntil && reportedNextId <= this.nextId);
-    if (isNamed && status.scope.kind === 'all' && isComplete) this.confirm();
+    if (isConfigured && status.scope.kind === 'all' && isComplete) this.confirm();
     if (!this.isSettled && !this.isBehind && status.scope.kind !== 'listed') this.settle();
   }
 
@@ -168,7 +168,7 @@ export class SequenceRecovery implements Timer {
     const { idRecoveryTimeout } = this.context.settings;
     this.context.timers.arm(
       this,
-      Math.min(this.context.now + idRecoveryTimeout, this.startedAt + MAX_SETTLE_TIMES * idRecoveryTimeout),
+      Math.min(this.context.now + idRecoveryTimeout, this.startedAt + MAX_TIMEOUT_FACTOR * idRecoveryTimeout),
     );
   }
 
@@ -180,7 +180,7 @@ export class SequenceRecovery implements Timer {
     const { now, timers } = this.context;
     const { idRecoveryTimeout } = this.context.settings;
     if (idRecoveryTimeout === 0 && !this.isBehind) return this.reissue();
-    this.reissueDeadline ??= now + MAX_SETTLE_TIMES * idRecoveryTimeout;
+    this.reissueDeadline ??= now + MAX_TIMEOUT_FACTOR * idRecoveryTimeout;
     timers.arm(this, Math.min(now + idRecoveryTimeout, this.reissueDeadline));
   }
 
@@ -191,14 +191,14 @@ export class SequenceRecovery implements Timer {
   private reissue(): void {
     const { conflictingIds, unconfirmedFrom, unconfirmedTo, earlierIds } = this;
     if (conflictingIds === undefined) return;
-    const issued = this.rumors.find(this.context.name)?.textsFrom(unconfirmedFrom) ?? [];
+    const issued = this.rumors.find(this.context.name)?.messagesFrom(unconfirmedFrom) ?? [];
     const isTaken = (id: number): boolean => conflictingIds === 'all' || conflictingIds.has(id);
-    const texts = issued.filter(({ id }) => id <= unconfirmedTo && isTaken(id) && earlierIds?.has(id) !== true);
+    const messages = issued.filter(({ id }) => id <= unconfirmedTo && isTaken(id) && earlierIds?.has(id) !== true);
     this.conflictingIds = undefined;
     this.confirm();
-    for (const { text } of texts) this.publisher.publish(text);
+    for (const { text } of messages) this.publisher.publish(text);
   }
 }
 
 /** Maximum wait for earlier rumors, and length of the confirmation period, as a multiple of `idRecoveryTimeout`. */
-const MAX_SETTLE_TIMES = 25;
+const MAX_TIMEOUT_FACTOR = 25;

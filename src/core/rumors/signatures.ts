@@ -8,12 +8,12 @@
 //
 // Unless the user provides a list of keys, a name is bound to the first key that is seen with it (trust on first use).
 
-import { areEqual } from '../hashing/hash.js';
+import { bytesEqual } from '../hashing/hash.js';
 import type { Rumor } from '../protocol/packet.js';
 import type { Random } from '../protocol/random.js';
 import type { RestoredOrigin } from './log.js';
 import type { Origin } from './origin.js';
-import type { Rumors } from './rumors.js';
+import type { RumorStore } from './rumors.js';
 
 /** The fields that a signed rumor carries in addition to its origin, ID, payload and signature bytes. */
 export interface RumorSignature {
@@ -31,7 +31,7 @@ export interface RumorSignature {
 }
 
 /** Signs and verifies the wire encoding of rumors. The host provides Ed25519 and SHA-256, or substitutes for them. */
-export interface Signatures {
+export interface SignatureScheme {
   /** This node's public key. */
   readonly key: Uint8Array;
   /** Returns a copy of the rumor that is signed with this node's key. */
@@ -58,7 +58,7 @@ export interface Signatures {
 }
 
 export interface SigningOptions {
-  readonly signatures: Signatures;
+  readonly signatures: SignatureScheme;
   /** The public keys of all accepted origins, by name. If omitted, each name is bound to the first key seen with it. */
   readonly keys?: ReadonlyMap<string, Uint8Array> | undefined;
   /**
@@ -75,14 +75,14 @@ export const NO_HASH = new Uint8Array(0);
  * Maximum number of messages that one signature covers. The limit bounds the search for the signed message after a
  * restart or a suspected fork.
  */
-const LONGEST_SERIES = 256;
+const MAX_SERIES_LENGTH = 256;
 
 /**
  * Signs this node's rumors and links them into its hash chain. No packet is sent before the event-loop iteration ends,
  * so the messages of one iteration can share a signature.
  */
 export class RumorSigner {
-  readonly chains: Chains;
+  readonly chains: SignatureChains;
   private readonly runIds: Random;
   private runId: number;
   /** The messages of the current series, whose hashes and signature have not been written yet. */
@@ -92,12 +92,12 @@ export class RumorSigner {
   constructor(
     name: string,
     random: Random,
-    origins: Rumors,
+    origins: RumorStore,
     readonly options: SigningOptions,
   ) {
     this.runIds = random.fork('run');
     this.runId = this.runIds.next();
-    this.chains = new Chains(options);
+    this.chains = new SignatureChains(options);
     this.chains.bind(name, options.signatures.key, this.runId);
     for (const origin of origins.origins) this.chains.resume(origin);
     const own = origins.find(name);
@@ -111,13 +111,13 @@ export class RumorSigner {
    */
   sign(rumor: Rumor): Rumor {
     const last = this.series[this.series.length - 1];
-    if (last !== undefined && last.id === rumor.id - 1 && rumor.text !== '' && this.series.length < LONGEST_SERIES)
+    if (last !== undefined && last.id === rumor.id - 1 && rumor.text !== '' && this.series.length < MAX_SERIES_LENGTH)
       return this.prepare(rumor, undefined);
-    this.endTurn();
+    this.flush();
     // Choose a new run ID after accepting a rumor from an earlier run (K4 in docs/protocol.md).
     if (this.chains.runIdOf(rumor.origin) !== this.runId) this.runId = this.runIds.next();
     const { signatures, isHistoryKnown } = this.options;
-    const signature = { runId: this.runId, ...this.chains.end(rumor.origin), key: signatures.key };
+    const signature = { runId: this.runId, ...this.chains.head(rumor.origin), key: signatures.key };
     if (isHistoryKnown === true && rumor.text !== '') return this.prepare(rumor, signature);
     const signed = signatures.sign(rumor, signature);
     this.chains.extend(signed, signature);
@@ -125,7 +125,7 @@ export class RumorSigner {
   }
 
   /** Completes and signs the current series. Must be called before any of its rumors is sent or compared. */
-  endTurn(): void {
+  flush(): void {
     if (this.series.length === 0) return;
     this.options.signatures.completeSeries(this.series);
     this.series = [];
@@ -158,7 +158,7 @@ interface Chain {
  * The hash chains of all signing origins. Each name is bound to its configured key, or to the key of its first accepted
  * rumor.
  */
-export class Chains {
+export class SignatureChains {
   private readonly chains = new Map<string, Chain>();
 
   constructor(private readonly options: SigningOptions) {}
@@ -176,7 +176,7 @@ export class Chains {
   /** Returns whether `key` may sign the rumors of this origin. */
   isKeyOf(name: string, key: Uint8Array): boolean {
     const known = this.chains.get(name)?.key ?? this.options.keys?.get(name);
-    return known === undefined ? this.options.keys === undefined : areEqual(known, key);
+    return known === undefined ? this.options.keys === undefined : bytesEqual(known, key);
   }
 
   /** Returns the key that this origin's hash chain is bound to, if any. */
@@ -192,7 +192,7 @@ export class Chains {
   /**
    * Binds an origin to its persisted key if no stored message has done so. The origin's next rumor may have any run ID.
    */
-  restore({ name, key, nextId, nextHash }: RestoredOrigin, lastText: Rumor | undefined): void {
+  restore({ name, key, nextId, nextHash }: RestoredOrigin, lastMessage: Rumor | undefined): void {
     if (key === undefined || this.chains.has(name) || !this.isKeyOf(name, key)) return;
     const lastId = nextHash === undefined ? 0 : nextId - 1;
     this.chains.set(name, {
@@ -204,12 +204,12 @@ export class Chains {
       next: nextHash,
       isForked: false,
     });
-    if (lastText !== undefined && this.options.signatures.nextHash(lastText) !== undefined)
-      this.extend(lastText, undefined);
+    if (lastMessage !== undefined && this.options.signatures.nextHash(lastMessage) !== undefined)
+      this.extend(lastMessage, undefined);
   }
 
   /** Returns whether the origin's last signed rumor has been evicted, so that the log no longer contains the key. */
-  hasLostKey({ name, keptFrom }: Origin): boolean {
+  hasLostKey({ name, firstRetainedId: keptFrom }: Origin): boolean {
     const chain = this.chains.get(name);
     return chain !== undefined && chain.signedId < keptFrom;
   }
@@ -236,7 +236,7 @@ export class Chains {
 
   /** Rebuilds the head of an origin's hash chain from the stored rumors. */
   resume(origin: Origin): void {
-    const last = origin.lastText;
+    const last = origin.lastMessage;
     if (last === undefined) return;
     const { signatures } = this.options;
     const signed = this.findSigned(last, origin);
@@ -249,9 +249,9 @@ export class Chains {
   }
 
   /** Returns the signed rumor that starts the series of `message`, or undefined if there is none or it was evicted. */
-  findSigned(text: Rumor, origin: Origin): Rumor | undefined {
+  findSigned(message: Rumor, origin: Origin): Rumor | undefined {
     const { signatures } = this.options;
-    for (let each: Rumor | undefined = text; each !== undefined; each = origin.get(each.id - 1)) {
+    for (let each: Rumor | undefined = message; each !== undefined; each = origin.get(each.id - 1)) {
       if (signatures.read(each) !== undefined) return each;
       if (signatures.nextHash(each) === undefined) return undefined;
     }
@@ -290,7 +290,7 @@ export class Chains {
   announces(rumor: Rumor): boolean {
     const chain = this.chains.get(rumor.origin);
     if (chain?.next === undefined || chain.lastId !== rumor.id - 1 || !this.isInSeries(rumor, undefined)) return false;
-    return areEqual(chain.next, this.options.signatures.hash(rumor));
+    return bytesEqual(chain.next, this.options.signatures.hash(rumor));
   }
 
   /**
@@ -298,11 +298,11 @@ export class Chains {
    * rumor.
    */
   isInSeries({ origin, id }: Rumor, signed: Rumor | undefined): boolean {
-    return id - (signed?.id ?? this.chains.get(origin)?.signedId ?? 0) < LONGEST_SERIES;
+    return id - (signed?.id ?? this.chains.get(origin)?.signedId ?? 0) < MAX_SERIES_LENGTH;
   }
 
   /** Returns the `previousId` and `previousHash` that the origin's next signed rumor must contain. */
-  end(name: string): Pick<RumorSignature, 'previousId' | 'previousHash'> {
+  head(name: string): Pick<RumorSignature, 'previousId' | 'previousHash'> {
     const chain = this.chains.get(name);
     return { previousId: chain?.lastId ?? 0, previousHash: chain === undefined ? NO_HASH : this.signedHash(chain) };
   }
@@ -313,7 +313,7 @@ export class Chains {
   contradicts(name: string, { runId, previousHash }: RumorSignature): boolean {
     const chain = this.chains.get(name);
     if (chain === undefined || chain.runId !== runId) return false;
-    return this.nextHashOf(name) !== undefined || !areEqual(previousHash, this.signedHash(chain));
+    return this.nextHashOf(name) !== undefined || !bytesEqual(previousHash, this.signedHash(chain));
   }
 
   /** Marks an origin as forked. Returns false if the origin was already marked or has no chain. */

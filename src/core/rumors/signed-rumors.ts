@@ -7,14 +7,14 @@
 // Invariant: a rumor is accepted only if all of its bytes are authenticated, so any peer that has the preceding rumors
 // can verify it too.
 
-import { areEqual } from '../hashing/hash.js';
+import { bytesEqual } from '../hashing/hash.js';
 import type { DropReason } from '../protocol/events.js';
 import { LIMITS } from '../protocol/limits.js';
 import { type Rumor, rumor } from '../protocol/packet.js';
 import type { Peer } from '../protocol/peer.js';
 import type { Origin } from './origin.js';
-import type { Rumors } from './rumors.js';
-import type { Chains, RumorSignature, Signatures } from './signatures.js';
+import type { RumorStore } from './rumors.js';
+import type { RumorSignature, SignatureChains, SignatureScheme } from './signatures.js';
 
 /** A received rumor that is waiting for verification. */
 interface Arrival {
@@ -30,16 +30,16 @@ interface RumorHandler {
 }
 
 /** Verifies received rumors in batches and passes them to a `RumorHandler`. */
-export class SignedRumors {
+export class RumorVerifier {
   /** The rumors received in the current event-loop iteration, by origin. */
   private arrivals = new Map<string, Arrival[]>();
   /** Remaining budget for implied route rumors. See `LIMITS.impliedRouteRumors`. */
-  private vouchedIds: number = LIMITS.impliedRouteRumors;
+  private impliedIdBudget: number = LIMITS.impliedRouteRumors;
 
   constructor(
-    private readonly signatures: Signatures,
-    private readonly chains: Chains,
-    private readonly rumors: Rumors,
+    private readonly signatures: SignatureScheme,
+    private readonly chains: SignatureChains,
+    private readonly rumors: RumorStore,
     private readonly handler: RumorHandler,
   ) {}
 
@@ -54,7 +54,7 @@ export class SignedRumors {
     const signature = this.signatures.read(received);
     if (!this.chains.mustBeSigned(received.origin)) {
       if (signature === undefined) return received;
-      if (this.rumors.find(received.origin)?.lastText !== undefined)
+      if (this.rumors.find(received.origin)?.lastMessage !== undefined)
         return rumor(received.origin, received.id, received.text);
     }
     const arrival = { rumor: received, from, signature };
@@ -64,12 +64,12 @@ export class SignedRumors {
     return undefined;
   }
 
-  get hasArrivals(): boolean {
+  get hasPending(): boolean {
     return this.arrivals.size > 0;
   }
 
   /** Verifies all queued rumors. */
-  settle(): void {
+  verifyPending(): void {
     const { arrivals } = this;
     this.arrivals = new Map();
     for (let rest of arrivals.values()) {
@@ -80,7 +80,7 @@ export class SignedRumors {
   /** Verifies one origin's rumors in order, up to the end of the first linked batch. Returns the remaining rumors. */
   private checkAll(arrivals: readonly Arrival[]): Arrival[] {
     const nextId = this.rumors.find((arrivals[0] as Arrival).rumor.origin)?.nextId ?? 1;
-    for (const [at, arrival] of arrivals.entries()) {
+    for (const [index, arrival] of arrivals.entries()) {
       const { rumor, from, signature } = arrival;
       if (rumor.id < nextId) this.checkOld(arrival);
       else if (signature === undefined && this.signatures.nextHash(rumor) === undefined)
@@ -88,7 +88,7 @@ export class SignedRumors {
       else if (signature === undefined && rumor.id === nextId && !this.chains.announces(rumor))
         this.refuse(arrival, 'forged');
       else if ((signature?.previousId ?? rumor.id - 1) < nextId)
-        return this.checkSeries([arrival], arrivals.slice(at + 1));
+        return this.checkSeries([arrival], arrivals.slice(index + 1));
       else this.handler.handle(rumor, from); // An earlier message is missing, so the handler only buffers this rumor.
     }
     return [];
@@ -131,12 +131,12 @@ export class SignedRumors {
       const nextHash = this.chains.isInSeries(rumor, signed?.rumor) ? signatures.nextHash(last) : undefined;
       // A rumor without this field may have no original encoding to hash.
       const isLink = signatures.nextHash(rumor) !== undefined;
-      return isLink && nextHash !== undefined && areEqual(nextHash, signatures.hash(rumor));
+      return isLink && nextHash !== undefined && bytesEqual(nextHash, signatures.hash(rumor));
     }
     return (
       signed?.signature !== undefined &&
-      areEqual(signature.key, signed.signature.key) &&
-      areEqual(signature.previousHash, signatures.hash(signed.rumor))
+      bytesEqual(signature.key, signed.signature.key) &&
+      bytesEqual(signature.previousHash, signatures.hash(signed.rumor))
     );
   }
 
@@ -158,18 +158,18 @@ export class SignedRumors {
    * If no signature is valid, only the rumors that the stored chain announced remain.
    */
   private refuseForged(series: Arrival[]): void {
-    for (let at = series.length - 1; at >= 0; at--) {
-      const each = series[at] as Arrival;
+    for (let index = series.length - 1; index >= 0; index--) {
+      const each = series[index] as Arrival;
       if (each.signature === undefined) continue;
       if (this.isGenuine(each)) return;
-      series.splice(at).forEach((forged) => this.refuse(forged, 'forged'));
+      series.splice(index).forEach((forged) => this.refuse(forged, 'forged'));
     }
   }
 
   private accept({ rumor, from, signature }: Arrival): void {
-    const origin = this.rumors.meet(rumor.origin, from);
+    const origin = this.rumors.getOrAddOrigin(rumor.origin, from);
     if (origin === undefined) return this.handler.refuse(rumor, from, 'origins-full');
-    this.passRouteRumors(origin, rumor.id);
+    this.skipRouteRumors(origin, rumor.id);
     this.link(rumor, signature);
     this.handler.handle(rumor, from);
   }
@@ -178,12 +178,12 @@ export class SignedRumors {
    * Advances an origin to `id`, treating the skipped IDs as route rumors. One datagram can imply any number of route
    * rumors, so a gap that exceeds the budget is recorded as a range and is not sent rumor by rumor.
    */
-  private passRouteRumors(origin: Origin, id: number): void {
-    const passed = Math.max(0, id - origin.nextId);
-    this.vouchedIds = Math.min(LIMITS.impliedRouteRumors, this.vouchedIds + IDS_PER_RUMOR);
-    if (passed <= this.vouchedIds) this.vouchedIds -= passed;
-    else this.rumors.noteVouched(origin, id);
-    origin.passRouteRumors(id);
+  private skipRouteRumors(origin: Origin, id: number): void {
+    const skipped = Math.max(0, id - origin.nextId);
+    this.impliedIdBudget = Math.min(LIMITS.impliedRouteRumors, this.impliedIdBudget + IDS_PER_RUMOR);
+    if (skipped <= this.impliedIdBudget) this.impliedIdBudget -= skipped;
+    else this.rumors.extendImpliedRange(origin, id);
+    origin.skipRouteRumors(id);
   }
 
   /** Makes an accepted rumor the head of its origin's hash chain. */
@@ -199,24 +199,25 @@ export class SignedRumors {
   private checkOld(arrival: Arrival): void {
     const { rumor, from, signature } = arrival;
     const origin = this.rumors.find(rumor.origin);
-    const held = origin?.get(rumor.id);
-    if (origin === undefined || held === undefined || held.text === rumor.text) return this.handler.handle(rumor, from);
-    const isLost = origin.isLost(rumor) && (this.isGenuine(arrival) || this.isNamedBefore(rumor, origin));
+    const stored = origin?.get(rumor.id);
+    if (origin === undefined || stored === undefined || stored.text === rumor.text)
+      return this.handler.handle(rumor, from);
+    const isLost = origin.isLost(rumor) && (this.isGenuine(arrival) || this.isAnnouncedByPredecessor(rumor, origin));
     if (isLost) return this.handler.handle(rumor, from);
     if (signature === undefined) return this.refuse(arrival, 'unsigned');
     if (!this.isGenuine(arrival)) return this.refuse(arrival, 'forged');
-    const signed = this.chains.findSigned(origin.voucherOf(held) ?? held, origin);
+    const signed = this.chains.findSigned(origin.findCoveringRumor(stored) ?? stored, origin);
     if (signed !== undefined && this.signatures.read(signed)?.runId === signature.runId)
       return this.refuse(arrival, 'forked');
-    if (held.text === '') this.link(rumor, signature); // The message replaces a route rumor.
+    if (stored.text === '') this.link(rumor, signature); // The message replaces a route rumor.
     this.handler.handle(rumor, from);
   }
 
   /** Returns whether the stored predecessor of a rumor announces the rumor's hash. */
-  private isNamedBefore(rumor: Rumor, origin: Origin): boolean {
+  private isAnnouncedByPredecessor(rumor: Rumor, origin: Origin): boolean {
     const before = origin.get(rumor.id - 1);
     const hash = before && this.signatures.nextHash(before);
-    return hash !== undefined && areEqual(hash, this.signatures.hash(rumor));
+    return hash !== undefined && bytesEqual(hash, this.signatures.hash(rumor));
   }
 
   private isGenuine({ rumor, signature }: Arrival): boolean {
@@ -240,6 +241,7 @@ function lastOf(series: readonly Arrival[]): Arrival {
 }
 
 function lastSigned(series: readonly Arrival[]): Arrival | undefined {
-  for (let at = series.length - 1; at >= 0; at--) if (series[at]?.signature !== undefined) return series[at];
+  for (let index = series.length - 1; index >= 0; index--)
+    if (series[index]?.signature !== undefined) return series[index];
   return undefined;
 }

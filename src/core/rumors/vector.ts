@@ -5,29 +5,37 @@
 // emulated networks, and let the codec and the receiver recognize an unchanged Status by identity.
 
 import { lowerBound } from '../collections.js';
-import { ALL_ORIGINS, LISTED_ORIGINS, type Scope, type Status, status, type Want, want } from '../protocol/packet.js';
+import {
+  ALL_ORIGINS,
+  LISTED_ORIGINS,
+  type Status,
+  type StatusScope,
+  status,
+  type Want,
+  want,
+} from '../protocol/packet.js';
 import { utf8Length } from '../protocol/utf8.js';
 import type { Origin } from './origin.js';
-import type { Rumors } from './rumors.js';
+import type { RumorStore } from './rumors.js';
 
 /**
  * Presents a node's version vector (the next ID of each origin) as Status packets. The full Status stays the same
  * object until the vector changes, so its encoding can be cached too.
  */
-export class Vector {
+export class LocalVersionVector {
   private fullStatus: Status | undefined = undefined;
   private fullVersion = -1;
   private fullBytes = 0;
 
   constructor(
-    private readonly rumors: Rumors,
+    private readonly rumors: RumorStore,
     readonly capabilities: number,
   ) {}
 
   /** Returns a Status with every origin that has rumors, in order of first appearance. */
   all(): Status {
     if (this.fullStatus === undefined || this.fullVersion !== this.rumors.version) {
-      ({ status: this.fullStatus, bytes: this.fullBytes } = wholeOf(this.rumors, this.capabilities));
+      ({ status: this.fullStatus, bytes: this.fullBytes } = getFullStatus(this.rumors, this.capabilities));
       this.fullVersion = this.rumors.version;
     }
     return this.fullStatus;
@@ -37,7 +45,7 @@ export class Vector {
    * Returns whether a Status shares its entry array with the current full vector. This fast check mainly succeeds in
    * emulated networks.
    */
-  isWhole({ want, scope }: Status): boolean {
+  isFullVector({ want, scope }: Status): boolean {
     return want === this.fullStatus?.want && scope === ALL_ORIGINS && this.fullVersion === this.rumors.version;
   }
 
@@ -52,38 +60,39 @@ export class Vector {
    * Returns a single Status for a peer that does not support partial vectors. If the vector exceeds `bytes`, the Status
    * lists the origins in `first`, followed by as many others as fit.
    */
-  whole(first: readonly Origin[], bytes: number, isForReference: boolean): Status {
+  toSingleStatus(first: readonly Origin[], bytes: number, isForReference: boolean): Status {
     if (!isForReference && this.fits(bytes)) return this.all();
-    if (first.length > 0) return this.cut(first, bytes, isForReference);
+    if (first.length > 0) return this.truncate(first, bytes, isForReference);
     const { version } = this.rumors;
-    const isSame = lastCut.vector?.deref() === this && lastCut.version === version && lastCut.bytes === bytes;
-    if (!isSame || lastCut.isForReference !== isForReference)
-      lastCut = {
+    const isSame =
+      lastTruncated.vector?.deref() === this && lastTruncated.version === version && lastTruncated.bytes === bytes;
+    if (!isSame || lastTruncated.isForReference !== isForReference)
+      lastTruncated = {
         vector: new WeakRef(this),
         version,
         bytes,
         isForReference,
-        status: this.cut(first, bytes, isForReference),
+        status: this.truncate(first, bytes, isForReference),
       };
-    return lastCut.status;
+    return lastTruncated.status;
   }
 
-  private cut(first: readonly Origin[], bytes: number, isForReference: boolean): Status {
+  private truncate(first: readonly Origin[], bytes: number, isForReference: boolean): Status {
     if (isForReference) return this.forReference(first, bytes);
     // Mark the Status as partial in case the peer turns out to support extensions. Other peers ignore the mark.
-    return this.asMuchAsFits(first, bytes, this.capabilities === 0 ? ALL_ORIGINS : LISTED_ORIGINS);
+    return this.fillStatus(first, bytes, this.capabilities === 0 ? ALL_ORIGINS : LISTED_ORIGINS);
   }
 
   /** Returns a Status that contains only the given entries. */
-  only(wants: readonly Want[]): Status {
+  withEntries(wants: readonly Want[]): Status {
     const [first] = wants;
     return wants.length === 1 && first !== undefined
-      ? this.alone(first)
+      ? this.withEntry(first)
       : status(wants, LISTED_ORIGINS, this.capabilities);
   }
 
   /** Returns a Status that contains a single entry. */
-  alone(want: Want): Status {
+  withEntry(want: Want): Status {
     if (single.want[0] !== want || single.capabilities !== this.capabilities)
       single = status([want], this.capabilities === 0 ? ALL_ORIGINS : LISTED_ORIGINS, this.capabilities);
     return single;
@@ -94,16 +103,16 @@ export class Vector {
    * The Status lists the origins in `first`, followed by as many others as fit.
    */
   private forReference(first: readonly Origin[], bytes: number): Status {
-    return this.asMuchAsFits(first, bytes, ALL_ORIGINS, (origin) => {
-      const nextId = origin.nextTextId;
+    return this.fillStatus(first, bytes, ALL_ORIGINS, (origin) => {
+      const nextId = origin.nextMessageId;
       return nextId === origin.nextId ? origin.want : want(origin.name, nextId);
     });
   }
 
-  private asMuchAsFits(
+  private fillStatus(
     first: readonly Origin[],
     bytes: number,
-    scope: Scope,
+    scope: StatusScope,
     wantOf = (origin: Origin): Want => origin.want,
   ): Status {
     const wants: Want[] = [];
@@ -145,19 +154,25 @@ const EMPTY_STATUS = status([]);
  * Recent full Status packets of all nodes in the process, indexed by vector version. Emulated nodes often have
  * identical vectors and can share one object.
  */
-const wholes = Array.from({ length: 64 }, (): WholeStatus => ({ status: EMPTY_STATUS, bytes: 0 }));
+const fullStatusCache = Array.from({ length: 64 }, (): FullStatus => ({ status: EMPTY_STATUS, bytes: 0 }));
 let single = EMPTY_STATUS;
 /** The most recent truncated Status of any node, cached because a node often sends the same Status to many peers. */
-let lastCut: CutStatus = { vector: undefined, version: -1, bytes: 0, isForReference: false, status: EMPTY_STATUS };
+let lastTruncated: TruncatedStatus = {
+  vector: undefined,
+  version: -1,
+  bytes: 0,
+  isForReference: false,
+  status: EMPTY_STATUS,
+};
 
-interface WholeStatus {
+interface FullStatus {
   readonly status: Status;
   /** Estimated encoded size of the entries, in bytes. */
   readonly bytes: number;
 }
 
-interface CutStatus {
-  readonly vector: WeakRef<Vector> | undefined;
+interface TruncatedStatus {
+  readonly vector: WeakRef<LocalVersionVector> | undefined;
   readonly version: number;
   readonly bytes: number;
   readonly isForReference: boolean;
@@ -165,13 +180,13 @@ interface CutStatus {
 }
 
 /** Returns the full Status of a rumor store, reusing another node's Status if it is identical. */
-function wholeOf({ origins, version }: Rumors, capabilities: number): WholeStatus {
-  const place = version % wholes.length;
-  const known = wholes[place] as WholeStatus;
+function getFullStatus({ origins, version }: RumorStore, capabilities: number): FullStatus {
+  const slot = version % fullStatusCache.length;
+  const known = fullStatusCache[slot] as FullStatus;
   if (known.status.capabilities === capabilities && hasExactlyWantsOf(known.status.want, origins)) return known;
   const wants = listWants(origins);
   const bytes = wants.reduce((sum, want) => sum + sizeOfWant(want), 0);
-  return (wholes[place] = { status: status(wants, ALL_ORIGINS, capabilities), bytes });
+  return (fullStatusCache[slot] = { status: status(wants, ALL_ORIGINS, capabilities), bytes });
 }
 
 /** Returns whether `wants` consists of exactly the current entry objects of the origins that have rumors. */
@@ -197,7 +212,7 @@ function sizeOfWant({ identifier, nextId }: Want): number {
 }
 
 /** Maximum number of entries in a partial Status. This many entries fit in a datagram even with the longest names. */
-export const MAX_WANTS = 240;
+export const MAX_STATUS_ENTRIES = 240;
 
 /** Encoded size of the smallest possible version vector entry, which has a one-byte name. */
 const MIN_WANT_BYTES = 7;

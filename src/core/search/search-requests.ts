@@ -27,7 +27,7 @@ export class SearchRequestHandler {
     private readonly context: Context,
     private readonly settings: Settings,
     private readonly router: PacketRouter,
-    private readonly flood: SearchFlood,
+    private readonly flood: SearchFlooder,
     private readonly files: SearchableFiles,
     private readonly peers: Pick<Peers, 'isStranger' | 'roomFor'>,
   ) {
@@ -41,15 +41,15 @@ export class SearchRequestHandler {
     if (request.origin === name) return 'duplicate';
     // Apply the rate limit before recording the request, so that a copy from a less busy neighbor is still accepted.
     if (keywordBytes(request) > LIMITS.searchKeywordBytes || !this.rateLimiter.tryAcquire(from, now)) return 'busy';
-    if (this.recentRequests.isRepeated(request, now)) return 'duplicate';
+    if (this.recentRequests.isDuplicate(request, now)) return 'duplicate';
     this.flood.send(
       limitBudget(request, this.peers.isStranger(from) ? LIMITS.unvalidatedSearchBudget : LIMITS.searchBudget),
       from,
     );
-    return this.answer(request, from);
+    return this.reply(request, from);
   }
 
-  private answer({ origin, keywords }: SearchRequest, from: Peer): DropReason | undefined {
+  private reply({ origin, keywords }: SearchRequest, from: Peer): DropReason | undefined {
     const { hopLimit, maxSearchReplyBytes } = this.settings;
     // Use only half of the peer's byte budget, because the reply also contains the names of both nodes.
     const bytes = Math.min(maxSearchReplyBytes, this.peers.roomFor(from) / 2);
@@ -64,8 +64,8 @@ export class SearchRequestHandler {
   }
 }
 
-function limitBudget({ origin, budget, keywords }: SearchRequest, most: number): SearchRequest {
-  return searchRequest(origin, Math.min(budget, most), keywords);
+function limitBudget({ origin, budget, keywords }: SearchRequest, maxBudget: number): SearchRequest {
+  return searchRequest(origin, Math.min(budget, maxBudget), keywords);
 }
 
 function keywordBytes({ keywords }: SearchRequest): number {
@@ -74,7 +74,7 @@ function keywordBytes({ keywords }: SearchRequest): number {
 
 /** Provides the local files that search requests are matched against. */
 interface SearchableFiles {
-  readonly own: Iterable<SearchableFile>;
+  readonly localFiles: Iterable<SearchableFile>;
 }
 
 interface SearchableFile {
@@ -99,7 +99,7 @@ interface ResultBatch {
  * Yields the results for all matching files, in batches of up to about `bytes` bytes. Each batch fills one SearchReply.
  */
 export function* collectResults(
-  { own }: SearchableFiles,
+  { localFiles: own }: SearchableFiles,
   keywords: readonly string[],
   bytes: number,
 ): Generator<ResultBatch> {
@@ -108,9 +108,9 @@ export function* collectResults(
   for (const file of own) {
     const { name, metahash, fullMapLength, isTree } = file;
     // Read `chunkMap` only for matching files, because the getter rebuilds the list on each access.
-    const chunkMap = isSoughtBy(keywords, name, metahash) ? file.chunkMap : [];
+    const chunkMap = matchesSearch(keywords, name, metahash) ? file.chunkMap : [];
     if (chunkMap.length === 0) continue;
-    const size = RESULT_OVERHEAD + utf8Length(name) + chunkMap.length * (fullMapLength < 128 ? 1 : 2);
+    const size = RESULT_OVERHEAD_BYTES + utf8Length(name) + chunkMap.length * (fullMapLength < 128 ? 1 : 2);
     if (batch !== undefined && size > bytesLeft) {
       yield batch;
       batch = undefined;
@@ -129,10 +129,10 @@ export function* collectResults(
  * Encoded size of a search result without its name and chunk map, in bytes. It covers the hash, count, tags and
  * lengths.
  */
-const RESULT_OVERHEAD = 56;
+const RESULT_OVERHEAD_BYTES = 56;
 
 /** Returns whether any keyword matches a file's name or equals its metahash (64 lowercase hex digits). */
-export function isSoughtBy(keywords: readonly string[], name: string, metahash: string): boolean {
+export function matchesSearch(keywords: readonly string[], name: string, metahash: string): boolean {
   return matchesKeywords(name, keywords) || keywords.includes(metahash);
 }
 
@@ -141,14 +141,14 @@ export function isSoughtBy(keywords: readonly string[], name: string, metahash: 
  * characters, and both sides are Unicode-normalized first.
  */
 export function matchesKeywords(name: string, keywords: readonly string[]): boolean {
-  if (lastSought.keywords !== keywords)
-    lastSought = { keywords, normalized: keywords.map((keyword) => keyword.normalize()) };
-  const letters = name.normalize();
-  return lastSought.normalized.some((keyword) => contains(letters, keyword));
+  if (keywordCache.keywords !== keywords)
+    keywordCache = { keywords, normalized: keywords.map((keyword) => keyword.normalize()) };
+  const normalizedName = name.normalize();
+  return keywordCache.normalized.some((keyword) => contains(normalizedName, keyword));
 }
 
 /** The most recently normalized keywords, cached because the same keywords are matched against every file name. */
-let lastSought: Readonly<Record<'keywords' | 'normalized', readonly string[]>> = { keywords: [], normalized: [] };
+let keywordCache: Readonly<Record<'keywords' | 'normalized', readonly string[]>> = { keywords: [], normalized: [] };
 
 /**
  * Returns whether `name` contains a keyword that may include wildcards. Matching each literal piece at its earliest
@@ -169,7 +169,7 @@ function contains(name: string, keyword: string): boolean {
  * Forwards search requests to neighbors and splits the budget among them. Unvalidated peers that have nearly reached
  * their amplification limit are skipped, because an attacker can spoof any number of such peers.
  */
-export class SearchFlood {
+export class SearchFlooder {
   private random: Random | undefined = undefined;
 
   constructor(
@@ -212,24 +212,24 @@ export function splitBudget(budget: number, neighbors: number, random: Random): 
 /** Detects duplicate search requests, which occur when a request arrives over several paths. */
 class RecentRequests {
   /** Time at which each request was accepted, in milliseconds, keyed by fingerprint. The oldest request comes first. */
-  private readonly takenAt = new Map<number, number>();
+  private readonly acceptedAt = new Map<number, number>();
 
   /** @param windowMs Time during which a request with the same origin and keywords is a duplicate, in milliseconds. */
-  constructor(private readonly window: number) {}
+  constructor(private readonly windowMs: number) {}
 
   /**
    * Returns whether a request is a duplicate, and records the request if it is not. Duplicates do not extend the
    * window.
    */
-  isRepeated({ origin, keywords }: SearchRequest, now: number): boolean {
+  isDuplicate({ origin, keywords }: SearchRequest, now: number): boolean {
     const key = fingerprint([origin, ...keywords].join('\0'));
-    const before = this.takenAt.get(key);
-    if (before !== undefined && now - before < this.window) return true;
-    this.takenAt.delete(key);
-    this.takenAt.set(key, now);
-    for (const [oldest, at] of this.takenAt) {
-      if (now - at < this.window && this.takenAt.size <= LIMITS.recentSearchRequests) break;
-      this.takenAt.delete(oldest);
+    const before = this.acceptedAt.get(key);
+    if (before !== undefined && now - before < this.windowMs) return true;
+    this.acceptedAt.delete(key);
+    this.acceptedAt.set(key, now);
+    for (const [oldest, at] of this.acceptedAt) {
+      if (now - at < this.windowMs && this.acceptedAt.size <= LIMITS.recentSearchRequests) break;
+      this.acceptedAt.delete(oldest);
     }
     return false;
   }

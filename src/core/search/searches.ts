@@ -13,10 +13,10 @@ import { type SearchReply, type SearchResult, searchRequest } from '../protocol/
 import type { Settings } from '../protocol/settings.js';
 import type { Timer } from '../protocol/timers.js';
 import { utf8Length } from '../protocol/utf8.js';
-import { isSoughtBy, type SearchFlood } from './search-requests.js';
+import { matchesSearch, type SearchFlooder } from './search-requests.js';
 
 /** Runs this node's searches by sending rounds of requests and collecting the replies. */
-export class Searches implements Timer {
+export class SearchManager implements Timer {
   deadline = 0;
   isArmed = false;
   next: Timer | undefined = undefined;
@@ -27,7 +27,7 @@ export class Searches implements Timer {
   constructor(
     private readonly context: Context,
     private readonly settings: Settings,
-    private readonly flood: SearchFlood,
+    private readonly flood: SearchFlooder,
     private readonly matchIndex: MatchIndex,
   ) {}
 
@@ -40,7 +40,7 @@ export class Searches implements Timer {
   start(keywords: readonly string[], budget: number): Search {
     const nonEmpty = keywords.filter((keyword) => keyword !== '');
     checkQuery(nonEmpty, budget);
-    this.makeRoom();
+    this.ensureCapacity();
     const search = new Search(
       ++this.lastId,
       nonEmpty,
@@ -57,7 +57,7 @@ export class Searches implements Timer {
    * Starts a search for a metahash, unless such a search is running or there are too many searches. Each reply also
    * establishes a route to its sender.
    */
-  seek(metahash: string): void {
+  searchByMetahash(metahash: string): void {
     const running = this.searches.filter(({ endReason }) => endReason === undefined);
     if (running.length < LIMITS.searches && !running.some(({ keywords }) => keywords.includes(metahash)))
       this.start([metahash], 0);
@@ -116,13 +116,13 @@ export class Searches implements Timer {
 
   private addMatch(match: Match, changed: Set<Search>): void {
     this.matchIndex.put(match);
-    let isNews = false;
+    let isNew = false;
     for (const search of this.searchesFor(match)) {
-      if (!this.hasRoomForMatches() || !search.add(match)) continue;
-      isNews = true;
+      if (!this.ensureMatchCapacity() || !search.add(match)) continue;
+      isNew = true;
       changed.add(search);
     }
-    if (isNews && this.context.outbox.wants('found')) this.context.outbox.emit({ kind: 'found', match });
+    if (isNew && this.context.outbox.wants('found')) this.context.outbox.emit({ kind: 'found', match });
   }
 
   /**
@@ -132,7 +132,7 @@ export class Searches implements Timer {
    */
   private searchesFor({ fileName, metahash }: Match): readonly Search[] {
     const notCanceled = this.searches.filter(({ endReason }) => endReason !== 'canceled');
-    const matching = notCanceled.filter(({ keywords }) => isSoughtBy(keywords, fileName, metahash));
+    const matching = notCanceled.filter(({ keywords }) => matchesSearch(keywords, fileName, metahash));
     const running = matching.filter(({ endReason }) => endReason === undefined);
     return running.length > 0 ? running : (matching.length > 0 ? matching : notCanceled).slice(-1);
   }
@@ -159,8 +159,8 @@ export class Searches implements Timer {
     if (!this.isArmed || earliest !== this.deadline) this.context.timers.arm(this, earliest);
   }
 
-  private makeRoom(): void {
-    if (this.searches.length >= LIMITS.searches && !this.forgetOldest())
+  private ensureCapacity(): void {
+    if (this.searches.length >= LIMITS.searches && !this.evictOldest())
       throw new PeersterError(
         'TOO_MANY_SEARCHES',
         `too many concurrent searches (limit: ${LIMITS.searches}); wait for a search to finish, or cancel one`,
@@ -171,14 +171,14 @@ export class Searches implements Timer {
    * Evicts ended searches until all searches together store less than twice the per-search limit. Returns false if not
    * enough searches can be evicted.
    */
-  private hasRoomForMatches(): boolean {
+  private ensureMatchCapacity(): boolean {
     while (this.searches.reduce((sum, { weight }) => sum + weight, 0) >= 2 * LIMITS.searchResultChunks)
-      if (!this.forgetOldest()) return false;
+      if (!this.evictOldest()) return false;
     return true;
   }
 
   /** Evicts the oldest ended search. Returns false if all searches are still running. */
-  private forgetOldest(): boolean {
+  private evictOldest(): boolean {
     const oldest = this.searches.find(({ endReason }) => endReason !== undefined);
     if (oldest !== undefined) this.searches = this.searches.filter((search) => search !== oldest);
     return oldest !== undefined;
@@ -326,10 +326,10 @@ export class MatchIndex {
     this.weight += weightOf(match) - (replaced === undefined ? 0 : weightOf(replaced));
     this.files.delete(match.metahash);
     this.files.set(match.metahash, holders.set(match.node, match));
-    while (this.weight > LIMITS.searchResultChunks) this.forgetOldest();
+    while (this.weight > LIMITS.searchResultChunks) this.evictOldest();
   }
 
-  private forgetOldest(): void {
+  private evictOldest(): void {
     const [metahash, holders] = this.files.entries().next().value as [string, Map<string, Match>];
     this.files.delete(metahash);
     for (const match of holders.values()) this.weight -= weightOf(match);

@@ -9,7 +9,7 @@ import { LIMITS } from '../protocol/limits.js';
 import { type PrivateMessage, privateMessage } from '../protocol/packet.js';
 import type { Random } from '../protocol/random.js';
 import type { Settings } from '../protocol/settings.js';
-import type { Log } from '../rumors/log.js';
+import type { MessageLog } from '../rumors/log.js';
 
 interface MessageRouter extends PacketRouter {
   /** Returns whether a route to `destination` is known. */
@@ -17,7 +17,7 @@ interface MessageRouter extends PacketRouter {
 }
 
 /** Sends and receives the private messages of one node. */
-export class PrivateMessages {
+export class PrivateMessenger {
   private duplicates: DuplicateFilter | undefined = undefined;
   private idRandom: Random | undefined = undefined;
 
@@ -25,7 +25,7 @@ export class PrivateMessages {
     private readonly context: Context,
     private readonly settings: Settings,
     private readonly router: MessageRouter,
-    private readonly log: Log,
+    private readonly log: MessageLog,
   ) {}
 
   /** Sends a private message and returns its log position. Throws NO_ROUTE if no route to the destination is known. */
@@ -33,7 +33,7 @@ export class PrivateMessages {
     const { outbox, name, random } = this.context;
     if (outbox.wants('client')) outbox.emit({ kind: 'client', text, destination });
     this.idRandom ??= random.fork('private');
-    const id = 1 + this.idRandom.below(LAST_ID);
+    const id = 1 + this.idRandom.below(MAX_ID);
     if (!this.router.hasRoute(destination)) throw noRoute(destination, name);
     // Append to the log first, so that the packet is held back until the entry has been persisted.
     const position = this.record(name, text, destination, undefined);
@@ -67,7 +67,7 @@ export class PrivateMessages {
 }
 
 /** Upper bound of the random private message IDs. An ID only has to differ from recent IDs, even across a restart. */
-const LAST_ID = 2 ** 32 - 1;
+const MAX_ID = 2 ** 32 - 1;
 
 function noRoute(destination: string, ownName: string): PeersterError {
   const reason =

@@ -36,7 +36,7 @@ export class Router {
      * Cap on the hop limit of forwarded packets. Without it, a packet could make four billion hops in a forged routing
      * loop.
      */
-    private readonly mostHops: number,
+    private readonly maxHops: number,
   ) {}
 
   hasRoute(destination: string): boolean {
@@ -49,7 +49,7 @@ export class Router {
     const nextHop = this.nextHops.nextHop(packet.destination);
     if (nextHop === undefined) return 'no-route';
     if (hasMore(packet) && !this.peers.can(nextHop, Capability.bundles)) return this.sendOneByOne(packet);
-    const copy = this.forwardedPacket(packet, Math.min(packet.hopLimit, this.mostHops) - 1, nextHop);
+    const copy = this.forwardedPacket(packet, Math.min(packet.hopLimit, this.maxHops) - 1, nextHop);
     if (isEmptied(packet, copy)) return 'no-route';
     return this.context.outbox.send(copy, nextHop) ? nextHop : 'busy';
   }
@@ -78,10 +78,10 @@ export class Router {
    */
   private forwardedPacket(packet: UnicastPacket, hopLimit: number, to: Peer): UnicastPacket {
     const { origin, destination } = packet;
-    const knowsExtensions = this.peers.can(to, Capability.bundles);
+    const supportsExtensions = this.peers.can(to, Capability.bundles);
     switch (packet.kind) {
       case 'private':
-        return privateMessage(origin, knowsExtensions ? packet.id : 0, packet.text, destination, hopLimit);
+        return privateMessage(origin, supportsExtensions ? packet.id : 0, packet.text, destination, hopLimit);
       case 'dataRequest':
         return dataRequest(
           origin,
@@ -89,12 +89,12 @@ export class Router {
           hopLimit,
           packet.hashValue,
           packet.more,
-          knowsExtensions ? packet.blocksPerReply : 1,
+          supportsExtensions ? packet.blocksPerReply : 1,
         );
       case 'dataReply':
         return dataReply(origin, destination, hopLimit, packet.hashValue, packet.data, packet.more);
       case 'searchReply':
-        return searchReply(origin, destination, hopLimit, packet.results, knowsExtensions ? packet.trees : []);
+        return searchReply(origin, destination, hopLimit, packet.results, supportsExtensions ? packet.trees : []);
     }
   }
 }

@@ -14,7 +14,7 @@
 
 import type { Context, Peer } from '../protocol/context.js';
 import { LIMITS } from '../protocol/limits.js';
-import { findSpelling } from '../protocol/names.js';
+import { findEquivalentName } from '../protocol/names.js';
 import type { Rumor } from '../protocol/packet.js';
 import type { Timer } from '../protocol/timers.js';
 
@@ -56,7 +56,7 @@ export class RoutingTable {
     private readonly context: Context,
     private readonly entries: RoutingEntries,
     private readonly neighbors: NeighborSet,
-    private readonly returnSilence: number,
+    private readonly returnRouteTimeoutMs: number,
   ) {}
 
   /**
@@ -77,9 +77,9 @@ export class RoutingTable {
   }
 
   /** Learns a return route from a packet other than a rumor, unless a rumor has already established a route. */
-  learnReturn(origin: string, from: Peer): void {
+  learnReturnRoute(origin: string, from: Peer): void {
     if (origin === this.context.name || this.nextHopByRumor(origin) !== undefined) return;
-    this.returnRoutes ??= new ReturnRoutes(this.neighbors, this.returnSilence);
+    this.returnRoutes ??= new ReturnRoutes(this.neighbors, this.returnRouteTimeoutMs);
     this.returnRoutes.learn(origin, from, this.context.now);
   }
 
@@ -92,9 +92,9 @@ export class RoutingTable {
    * Resolves names that a user typed. A name without a route is replaced by the known destination that is equal after
    * Unicode normalization, if there is exactly one.
    */
-  destinationsCalled(names: readonly string[]): string[] {
+  resolveDestinations(names: readonly string[]): string[] {
     const known = () => this.list().map(({ destination }) => destination);
-    return names.map((name) => (this.nextHop(name) === undefined ? (findSpelling(name, known()) ?? name) : name));
+    return names.map((name) => (this.nextHop(name) === undefined ? (findEquivalentName(name, known()) ?? name) : name));
   }
 
   /** Returns the routes learned from rumors, followed by the return routes, each in order of first appearance. */
@@ -127,7 +127,7 @@ export class RoutingTable {
 interface ReturnRoute {
   nextHop: Peer;
   /** Time at which `nextHop` last delivered a packet from the destination, in monotonic milliseconds. */
-  heardAt: number;
+  lastSeenAt: number;
 }
 
 /**
@@ -140,7 +140,7 @@ class ReturnRoutes {
   /** @param idleTimeoutMs Idle time after which a route may move to another neighbor, in milliseconds. */
   constructor(
     private readonly neighbors: NeighborSet,
-    private readonly silence: number,
+    private readonly idleTimeoutMs: number,
   ) {}
 
   get destinations(): Iterable<string> {
@@ -152,11 +152,11 @@ class ReturnRoutes {
    */
   learn(origin: string, from: Peer, now: number): void {
     const route = this.routes.get(origin);
-    if (route === undefined) return this.add(origin, { nextHop: from, heardAt: now });
-    const isInUse = now - route.heardAt <= this.silence && this.neighbors.has(route.nextHop);
+    if (route === undefined) return this.add(origin, { nextHop: from, lastSeenAt: now });
+    const isInUse = now - route.lastSeenAt <= this.idleTimeoutMs && this.neighbors.has(route.nextHop);
     if (route.nextHop !== from && isInUse) return;
     route.nextHop = from;
-    route.heardAt = now;
+    route.lastSeenAt = now;
   }
 
   nextHop(destination: string): Peer | undefined {
@@ -179,27 +179,27 @@ interface Issuer {
  * Publishes periodic route rumors, from which other nodes learn a route to this node (docs/protocol.md, R2). The node
  * publishes the first route rumor at startup. The periodic timer starts when the first packet arrives from a peer.
  */
-export class RouteRumors implements Timer {
+export class RouteRumorTimer implements Timer {
   deadline = 0;
   isArmed = false;
   next: Timer | undefined = undefined;
-  private isAlone = true;
+  private isAwaitingFirstPacket = true;
 
   /** @param intervalMs Interval between route rumors, in milliseconds. Must be positive. */
   constructor(
     private readonly context: Context,
-    private readonly period: number,
+    private readonly intervalMs: number,
     private readonly issuer: Issuer,
   ) {}
 
-  onHeard(): void {
-    if (!this.isAlone) return;
-    this.isAlone = false;
-    this.context.timers.arm(this, this.context.now + this.period);
+  onPacketReceived(): void {
+    if (!this.isAwaitingFirstPacket) return;
+    this.isAwaitingFirstPacket = false;
+    this.context.timers.arm(this, this.context.now + this.intervalMs);
   }
 
   fire(now: number): void {
-    this.context.timers.arm(this, now + this.period);
+    this.context.timers.arm(this, now + this.intervalMs);
     this.issuer.issueRoute();
   }
 }

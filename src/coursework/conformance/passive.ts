@@ -5,7 +5,7 @@ import type { Packet } from '../../core/protocol/packet.js';
 import { nestedMessages, outOfOrder } from '../../testbed/checker/traffic/field-order.js';
 import { type Bundle, decode, encode } from '../../wire/codec.js';
 import { type ExplainedField, explain } from '../../wire/explain.js';
-import { SCHEMA } from '../../wire/explain-schema.js';
+import { GOSSIP_SCHEMA } from '../../wire/explain-schema.js';
 import type { Requirement } from './requirement.js';
 
 const ADDRESS = String.raw`\d+\.\d+\.\d+\.\d+:\d+`;
@@ -98,9 +98,10 @@ const OPTIONAL = new Set(['StatusPacket.route', 'SearchRequest.keywords']);
 
 function missingFields(field: ExplainedField): readonly string[] {
   return nestedMessages([field]).flatMap(({ name, fields }) =>
-    Object.entries(SCHEMA[name])
+    Object.entries(GOSSIP_SCHEMA[name])
       .filter(
-        ([number, [label, kind]]) => Number(number) < 16 && !(kind in SCHEMA) && !OPTIONAL.has(`${name}.${label}`),
+        ([number, [label, kind]]) =>
+          Number(number) < 16 && !(kind in GOSSIP_SCHEMA) && !OPTIONAL.has(`${name}.${label}`),
       )
       .filter(([number]) => !fields.some((each) => each.number === Number(number)))
       .map(([number, [label]]) => `field ${number} (${label}) of ${name} to be present`),

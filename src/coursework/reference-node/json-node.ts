@@ -7,7 +7,12 @@ import { formatAddress } from '../../core/protocol/address.js';
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
 import { openUdpNode } from '../../node/udp/open-udp-node.js';
 import type { UdpNode } from '../../node/udp/udp-node.js';
-import { type JsonMessage, type JsonPacket, openPrivate, type PrivatePayload } from '../../wire/json-packets.js';
+import {
+  type JsonMessage,
+  type JsonPacket,
+  type PrivatePayload,
+  unwrapPrivateMessage,
+} from '../../wire/json-packets.js';
 import { type FileOptions, JsonFiles } from './json-files.js';
 import { formatJson, JsonSocket, messageOf, RecentList, textOf } from './json-socket.js';
 
@@ -167,7 +172,7 @@ export class JsonNode {
     if (LISTED.test(Msg.Type)) this.processed.add(Msg);
     for (const watcher of this.watchers) watcher(packet);
     this.files.process(packet);
-    const inner = openPrivate(Msg, this.address);
+    const inner = unwrapPrivateMessage(Msg, this.address);
     if (inner !== undefined) this.process({ Header, Msg: inner });
   }
 }

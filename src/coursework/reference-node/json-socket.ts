@@ -18,12 +18,12 @@ import { peerAt, type UdpPeer } from '../../node/udp/addresses/address-book.js';
 import type { DatagramPath, OnDatagram, UdpSocket } from '../../node/udp/udp-socket.js';
 import { decode, encode } from '../../wire/codec.js';
 import {
+  extractJsonRumors,
   type JsonHeader,
   type JsonMessage,
   type JsonPacket,
-  openPrivate,
   parseJsonPacket,
-  rumorsOf,
+  unwrapPrivateMessage,
 } from '../../wire/json-packets.js';
 
 /** Nodes until 2023 take 1 off at each hop. */
@@ -116,9 +116,9 @@ export class JsonSocket implements DatagramPath {
     handPrivate(Source, 0, Msg);
     if (Msg.Type === 'rumor')
       this.unacknowledged.set(RelayedBy, [...(this.unacknowledged.get(RelayedBy) ?? []), Header]);
-    for (const { Origin, Sequence, Msg: message } of rumorsOf({ Msg })) {
+    for (const { Origin, Sequence, Msg: message } of extractJsonRumors({ Msg })) {
       hand(rumor(Origin, Sequence, textOf(message)), RelayedBy);
-      handPrivate(Origin, Sequence, openPrivate(message, this.address));
+      handPrivate(Origin, Sequence, unwrapPrivateMessage(message, this.address));
     }
   }
 }

@@ -62,7 +62,7 @@ export async function* followDownload(
   try {
     while (signal?.aborted !== true) {
       notifier.checkOpen();
-      if (download.isOver) return;
+      if (download.hasEnded) return;
       await waiter.wait();
       const progress = meter.read();
       if (progress === undefined) continue;
@@ -101,7 +101,7 @@ class ProgressMeter {
   read(): TransferProgress | undefined {
     const { download } = this;
     const elapsed = this.clock.now() - this.at;
-    if (elapsed < PROGRESS_INTERVAL / 2 && !download.isOver) return undefined;
+    if (elapsed < PROGRESS_INTERVAL / 2 && !download.hasEnded) return undefined;
     const rate = ((download.receivedBytes - this.bytes) * 1_000) / Math.max(elapsed, 1);
     this.at += elapsed;
     this.bytes = download.receivedBytes;
@@ -110,7 +110,7 @@ class ProgressMeter {
       chunkCount: download.chunkCount ?? 0,
       receivedBytes: download.receivedBytes,
       rate,
-      sources: download.scheduler.sources.map(({ name, blocksReceived, isSilent }) => ({
+      sources: download.scheduler.sources.map(({ name, blocksReceived, isUnresponsive: isSilent }) => ({
         name,
         blocks: blocksReceived,
         unresponsive: isSilent,

@@ -1,10 +1,10 @@
-import type { OwnFile } from '../../core/files/catalog.js';
+import type { LocalFile } from '../../core/files/catalog.js';
 import type { Node, PeerInfo } from '../../core/node.js';
 import type { Peer } from '../../core/protocol/context.js';
 import type { PeersterError } from '../../core/protocol/errors.js';
 import type { EventKind, NodeEvent } from '../../core/protocol/events.js';
 import type { Want } from '../../core/protocol/packet.js';
-import type { Log } from '../../core/rumors/log.js';
+import type { MessageLog } from '../../core/rumors/log.js';
 import type { Route } from '../../core/unicast/routing-table.js';
 import type { PacketCounters } from '../../wire/packet-counters.js';
 import type { SyncMode } from '../storage/log/log-disk.js';
@@ -24,7 +24,7 @@ export interface NodeInfo {
 
 /** The state of a node that can be read. */
 export interface NodeView {
-  readonly log: Log;
+  readonly log: MessageLog;
   vector(): readonly Want[];
   nextId(origin: string): number;
   listPeers(): readonly PeerInfo[];
@@ -64,9 +64,9 @@ export interface FileControl {
    * Shares a file under the node's shared directory, by its path there. Rejects with INVALID_FILE, UNKNOWN_FILE, UNREADABLE_FILE, FILE_CHANGED,
    * TOO_MANY_FILES, DISK_FAILED, UNSUPPORTED (the node has no directory).
    */
-  share(path: string): Promise<OwnFile>;
+  share(path: string): Promise<LocalFile>;
   /** Shares these bytes under a name. Rejects with INVALID_FILE, TOO_MANY_FILES, DISK_FAILED. */
-  shareBytes(name: string, pieces: AsyncIterable<Uint8Array>): Promise<OwnFile>;
+  shareBytes(name: string, pieces: AsyncIterable<Uint8Array>): Promise<LocalFile>;
   /** The bytes of a file that the node has, in pieces of up to 64 KiB. Throws UNKNOWN_FILE, INVALID_STATE; rejects with DISK_FAILED. */
   content(metahash: string): AsyncIterable<Uint8Array>;
 }

@@ -1,6 +1,6 @@
 import { formatAddress } from '../../core/protocol/address.js';
 import type { EventKind, NodeEvent } from '../../core/protocol/events.js';
-import { shownName } from '../../core/protocol/names.js';
+import { escapeName } from '../../core/protocol/names.js';
 import type { LogFacts } from './log-options.js';
 import type { Logger } from './logger.js';
 
@@ -54,7 +54,7 @@ const MINUTE = 60_000;
 const MOST_WARNED = 1_024;
 
 function refusalWarning(origin: string): string {
-  return `dropping messages from "${shownName(origin)}" that have no valid signature: the messages are forged, the origin signs with a different key or does not sign, or the origin is missing from -trusted-keys`;
+  return `dropping messages from "${escapeName(origin)}" that have no valid signature: the messages are forged, the origin signs with a different key or does not sign, or the origin is missing from -trusted-keys`;
 }
 
 const WARNINGS = {
@@ -64,7 +64,7 @@ const WARNINGS = {
 };
 
 function forkWarning({ rumor: { origin, id } }: NodeEvent & { kind: 'forked' }): string {
-  return `"${shownName(origin)}" signed two different messages with ID ${id}: the origin is equivocating or its key is compromised; keeping the first message`;
+  return `"${escapeName(origin)}" signed two different messages with ID ${id}: the origin is equivocating or its key is compromised; keeping the first message`;
 }
 
 function rumorFacts({ rumor, from }: NodeEvent & { kind: 'collision' | 'name-conflict' }, count: number): LogFacts {

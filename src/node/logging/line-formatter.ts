@@ -1,7 +1,7 @@
 import { formatAddress } from '../../core/protocol/address.js';
 import type { Peer, PeerList } from '../../core/protocol/context.js';
 import type { EventKind, NodeEvent } from '../../core/protocol/events.js';
-import { escapeCharacter, shownName } from '../../core/protocol/names.js';
+import { escapeCharacter, escapeName } from '../../core/protocol/names.js';
 import type { Status } from '../../core/protocol/packet.js';
 
 /**
@@ -56,12 +56,12 @@ const FORMATS: {
   client: ({ text, destination }, lines) =>
     destination === undefined
       ? formatLine('CLIENT MESSAGE', text) + lines.peerList()
-      : formatLine(`CLIENT MESSAGE ${text} dest ${shownName(destination)}`),
+      : formatLine(`CLIENT MESSAGE ${text} dest ${escapeName(destination)}`),
   simple: ({ from, message: { originalName, contents } }, lines) =>
-    formatLine(`SIMPLE MESSAGE origin ${shownName(originalName)} from ${lines.address(from)} contents`, contents) +
+    formatLine(`SIMPLE MESSAGE origin ${escapeName(originalName)} from ${lines.address(from)} contents`, contents) +
     lines.peerList(),
   rumor: ({ from, rumor: { origin, id, text } }, lines) =>
-    formatLine(`RUMOR origin ${shownName(origin)} from ${lines.address(from)} ID ${id} contents`, text) +
+    formatLine(`RUMOR origin ${escapeName(origin)} from ${lines.address(from)} ID ${id} contents`, text) +
     lines.peerList(),
   status: ({ from, status }, lines) =>
     formatLine(`STATUS from ${lines.address(from)}${formatVector(status)}`) + lines.peerList(),
@@ -70,17 +70,17 @@ const FORMATS: {
     heads && to !== undefined ? `FLIPPED COIN sending rumor to ${lines.address(to)}\n` : '',
   'in-sync': (event, lines) => `IN SYNC WITH ${lines.address(event.with)}\n`,
   route: ({ rumor, nextHop }, lines) =>
-    rumor.text === '' ? '' : formatLine(`DSDV ${shownName(rumor.origin)} ${lines.address(nextHop)}`),
+    rumor.text === '' ? '' : formatLine(`DSDV ${escapeName(rumor.origin)} ${lines.address(nextHop)}`),
   private: ({ message: { origin, hopLimit, text } }) =>
-    formatLine(`PRIVATE origin ${shownName(origin)} hop-limit ${hopLimit} contents`, text),
+    formatLine(`PRIVATE origin ${escapeName(origin)} hop-limit ${hopLimit} contents`, text),
   downloading: ({ file, chunk, from }) =>
     formatLine(
-      `DOWNLOADING ${chunk === 0 ? `metafile of ${shownName(file)}` : `${shownName(file)} chunk ${chunk}`} from ${shownName(from)}`,
+      `DOWNLOADING ${chunk === 0 ? `metafile of ${escapeName(file)}` : `${escapeName(file)} chunk ${chunk}`} from ${escapeName(from)}`,
     ),
-  reconstructed: ({ file }) => formatLine(`RECONSTRUCTED file ${shownName(file)}`),
+  reconstructed: ({ file }) => formatLine(`RECONSTRUCTED file ${escapeName(file)}`),
   found: ({ match: { fileName, node, metahash, chunks } }) =>
     formatLine(
-      `FOUND match ${shownName(fileName)} at ${shownName(node)} metafile=${metahash} chunks=${chunks.join(',')}`,
+      `FOUND match ${escapeName(fileName)} at ${escapeName(node)} metafile=${metahash} chunks=${chunks.join(',')}`,
     ),
   'search-finished': () => 'SEARCH FINISHED\n',
 };
@@ -114,6 +114,6 @@ export function visible(text: string): string {
 
 function formatVector(status: Status): string {
   let text = '';
-  for (const { identifier, nextId } of status.want) text += ` peer ${shownName(identifier)} nextID ${nextId}`;
+  for (const { identifier, nextId } of status.want) text += ` peer ${escapeName(identifier)} nextID ${nextId}`;
   return text;
 }

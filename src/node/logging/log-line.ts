@@ -1,4 +1,4 @@
-import { shownName } from '../../core/protocol/names.js';
+import { escapeName } from '../../core/protocol/names.js';
 import { formatJsonLine } from './json-line.js';
 import type { LogFacts, LoggerOptions, LogLevel } from './log-options.js';
 
@@ -13,7 +13,7 @@ export function formatLogLine(
   fields: LogFacts,
 ): string {
   if (format === 'json') return formatJsonLine({ node: name, level, message }, fields);
-  const pairs = Object.entries(fields).map(([key, value]) => `${key}=${shownName(String(value))}`);
+  const pairs = Object.entries(fields).map(([key, value]) => `${key}=${escapeName(String(value))}`);
   const suffix = pairs.length > 0 ? ` (${pairs.join(' ')})` : '';
-  return `${new Date().toISOString()} ${level} [${shownName(name)}] ${message}${suffix}`.replace(/\r?\n/g, ' | ');
+  return `${new Date().toISOString()} ${level} [${escapeName(name)}] ${message}${suffix}`.replace(/\r?\n/g, ' | ');
 }

@@ -1,9 +1,9 @@
 // The Prometheus metrics of a node and its process.
 import { collectDefaultMetrics } from 'prom-client';
 import { DROP_REASONS } from '../../core/protocol/events.js';
-import type { EntryKind } from '../../core/rumors/log.js';
+import type { LogEntryKind } from '../../core/rumors/log.js';
 import { VERSION } from '../../version.js';
-import { COUNTED_KINDS, type PacketCounters } from '../../wire/packet-counters.js';
+import { ALL_COUNTER_LABELS, type PacketCounters } from '../../wire/packet-counters.js';
 import type { NodeControl } from '../control/node-control.js';
 import type { MetricRegistry, Sample } from './metric-registry.js';
 
@@ -77,10 +77,10 @@ function addTraffic(metrics: MetricRegistry, control: NodeControl): void {
 }
 
 function byKind({ byKind: counters }: PacketCounters, column: (typeof TRAFFIC)[number][2]): readonly Sample[] {
-  return COUNTED_KINDS.map((kind) => ({ labels: { kind }, value: counters[kind][column] }));
+  return ALL_COUNTER_LABELS.map((kind) => ({ labels: { kind }, value: counters[kind][column] }));
 }
 
-const ENTRY_KINDS: readonly EntryKind[] = ['rumor', 'simple', 'private'];
+const ENTRY_KINDS: readonly LogEntryKind[] = ['rumor', 'simple', 'private'];
 
 function addMessages(metrics: MetricRegistry, control: NodeControl): void {
   const countAccepted = metrics.events({

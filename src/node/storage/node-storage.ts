@@ -2,7 +2,7 @@ import { toHex } from '../../core/hashing/hash.js';
 import { formatAddress } from '../../core/protocol/address.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 import { LIMITS } from '../../core/protocol/limits.js';
-import type { DurableLog, Entry, IdRange, OpenedLog, RestoredState } from '../../core/rumors/log.js';
+import type { DurableLog, IdRange, LogEntry, OpenedLog, RestoredState } from '../../core/rumors/log.js';
 import { readRumorSignature } from '../../wire/rumor-signatures.js';
 import type { MessageRequest, StorageControl, StoredAnswer } from '../control/node-control.js';
 import type { LogDisk, Progress, SyncMode } from './log/log-disk.js';
@@ -110,7 +110,7 @@ export class NodeStorage implements DurableLog, StorageControl {
     return this.store.facts.get(SIGNING_KEY);
   }
 
-  get isOverfull(): boolean {
+  get isBacklogFull(): boolean {
     return this.store.waitingBytes > MOST_WAITING_BYTES;
   }
 
@@ -137,7 +137,7 @@ export class NodeStorage implements DurableLog, StorageControl {
     this.peersTimer.start();
   }
 
-  append(entry: Entry, raw: Uint8Array | undefined): void {
+  append(entry: LogEntry, raw: Uint8Array | undefined): void {
     const { kind, origin, id, text, destination } = entry;
     const at = this.options.clock.toWall(entry.at);
     const isOwn = entry.receivedFrom === undefined;
@@ -161,7 +161,7 @@ export class NodeStorage implements DurableLog, StorageControl {
     if (facts.length > 0) this.announceSaved();
   }
 
-  onVouched(origin: string, range: IdRange): void {
+  persistImpliedRange(origin: string, range: IdRange): void {
     this.store.setFact(VOUCHED + origin, JSON.stringify(range));
   }
 

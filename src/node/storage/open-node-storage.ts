@@ -1,8 +1,8 @@
 import type { Peer } from '../../core/protocol/context.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 import {
+  type DataLossScope,
   type IdRange,
-  type Losses,
   RestoredEntries,
   type RestoredEntry,
   type RestoredOrigin,
@@ -42,7 +42,7 @@ export function openNodeStorage(disk: LogDisk, options: NodeStorageOptions): Nod
         name: key.slice(VOUCHED.length),
         nextId: 1,
         nextHop: undefined,
-        vouched: JSON.parse(value) as IdRange,
+        impliedRange: JSON.parse(value) as IdRange,
       });
   const storage = new NodeStorage(name, disk, store, neighborhood, options, {
     nextIds,
@@ -50,8 +50,8 @@ export function openNodeStorage(disk: LogDisk, options: NodeStorageOptions): Nod
     origins,
     peers: neighborhood.peersOf('learnt').map(peerOf),
     nextOwnId: progress?.nextOwnId,
-    losses: losses as Losses | undefined,
-    isDoubtful: doubt !== undefined,
+    losses: losses as DataLossScope | undefined,
+    mayHaveLostData: doubt !== undefined,
   });
   store.flush();
   return storage;

@@ -13,8 +13,8 @@ import { formatAddress } from '../../core/protocol/address.js';
 import type { Connections } from '../../core/protocol/context.js';
 import { invalidRequest } from '../../core/protocol/errors.js';
 import { memoryLimits } from '../../core/protocol/memory-limits.js';
-import { checkName } from '../../core/protocol/node-name.js';
-import { checkSettingsOfStrategy, type Settings, settings } from '../../core/protocol/settings.js';
+import { validateName } from '../../core/protocol/node-name.js';
+import { type Settings, settings, validateStrategySettings } from '../../core/protocol/settings.js';
 import type { SigningOptions } from '../../core/rumors/signatures.js';
 import type { DiagnosticReporter } from '../logging/logger.js';
 import type { SigningFiles } from '../open-signing.js';
@@ -100,10 +100,10 @@ function checkOptions(options: UdpNodeOptions) {
     signing,
   } = options;
   if (strategy === undefined)
-    checkSettingsOfStrategy(changes, DEFAULT_STRATEGY, (needed) => `by default; add strategy: '${needed}'`);
+    validateStrategySettings(changes, DEFAULT_STRATEGY, (needed) => `by default; add strategy: '${needed}'`);
   const factory = typeof strategy === 'object' ? strategy : strategyOf(strategy ?? DEFAULT_STRATEGY);
   return {
-    name: name === undefined ? undefined : checkName(name),
+    name: name === undefined ? undefined : validateName(name),
     defaultName: defaultName ?? 'node',
     isNamedByAddress: options.isNamedByAddress === true,
     sync: checkSyncMode(options.sync ?? 'always'),

@@ -110,7 +110,7 @@ export class UdpNode extends ListenedNode implements NodeControl {
     this.closing.throwIfAborted();
     if (this.backlog !== undefined) throw new PeersterError('INVALID_STATE', 'the node is paused or has crashed');
     this.flushScheduler.requestFlush();
-    return this.endpoint.act(this.clock.now(), act);
+    return this.endpoint.execute(this.clock.now(), act);
   }
 
   query<T>(read: (node: Node) => T): T {

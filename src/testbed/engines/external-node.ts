@@ -13,12 +13,12 @@ import {
   type SimpleMessage,
   simple,
 } from '../../core/protocol/packet.js';
-import { checkText } from '../../core/protocol/validity.js';
-import { Log } from '../../core/rumors/log.js';
+import { validateMessageText } from '../../core/protocol/validity.js';
+import { MessageLog } from '../../core/rumors/log.js';
 import type { Route } from '../../core/unicast/routing-table.js';
 import { type ParsedLine, parseLine } from '../../node/logging/line-reader.js';
 import { parseAddress } from '../../node/udp/addresses/address.js';
-import { countedKind, PacketCounters } from '../../wire/packet-counters.js';
+import { counterLabelOf, PacketCounters } from '../../wire/packet-counters.js';
 import type { ClientCall, ClientPlaceholder } from '../scenario/programs/commands.js';
 import type { ExternalState } from './inference/inferred-node.js';
 import type { Time } from './time.js';
@@ -89,7 +89,7 @@ export abstract class ExternalNode {
    * where its client fails or no rumor with the text leaves it, CLOSED where it ends meanwhile.
    */
   async publish(text: string): Promise<number> {
-    checkText(text);
+    validateMessageText(text);
     const { record, inferredState, network } = this;
     const { time } = network;
     const over = new AbortController();
@@ -169,7 +169,7 @@ const MOST_FILES = 65_536;
 
 /** Log, peers, routes and counters of one instance of an external node, as its traffic and its printed lines show them. */
 export class ExternalNodeRecord {
-  readonly log = new Log();
+  readonly log = new MessageLog();
   readonly counters = new PacketCounters();
   private readonly heard = new Map<Peer, number | undefined>();
   private readonly routes = new Map<string, Route>();
@@ -214,7 +214,7 @@ export class ExternalNodeRecord {
 
   /** A datagram of so many bytes brought the node a packet. `name`: its own. */
   addArrived(packet: Packet, name: string, via: Peer, at: number, bytes: number): void {
-    this.counters.countIn(countedKind(packet), bytes);
+    this.counters.countIn(counterLabelOf(packet), bytes);
     this.heardFrom(via, at);
     if (packet.kind === 'private' && packet.destination === name) this.acceptPrivate(packet, via, at);
     if (packet.kind === 'searchReply' && packet.destination === name) this.addSearchReply(packet);

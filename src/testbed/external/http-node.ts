@@ -2,8 +2,8 @@
 import { setTimeout } from 'node:timers/promises';
 import { PeersterError } from '../../core/protocol/errors.js';
 import type { Rumor } from '../../core/protocol/packet.js';
-import { checkText } from '../../core/protocol/validity.js';
-import { type JsonMessage, parseJsonPacket, rumorsOf } from '../../wire/json-packets.js';
+import { validateMessageText } from '../../core/protocol/validity.js';
+import { extractJsonRumors, type JsonMessage, parseJsonPacket } from '../../wire/json-packets.js';
 import type { ExternalNodeFacts } from '../engines/external-node.js';
 import { HeldTexts, type TextKey, type TextTable } from '../engines/inference/held-texts.js';
 import type { NodeInit } from '../engines/sockets/node-instance.js';
@@ -46,7 +46,7 @@ export class HttpInstance extends SupervisedInstance {
   }
 
   override publish(text: string): Promise<number> {
-    checkText(text);
+    validateMessageText(text);
     return this.takeTurn(() => this.broadcast(text));
   }
 
@@ -212,7 +212,7 @@ class ProcessedTexts extends HeldTexts {
   override addDatagram(bytes: Uint8Array, from: number, at: number): void {
     super.addDatagram(bytes, from, at);
     const packet = parseJsonPacket(bytes);
-    for (const { Origin, Sequence, Msg } of packet === undefined ? [] : rumorsOf(packet)) {
+    for (const { Origin, Sequence, Msg } of packet === undefined ? [] : extractJsonRumors(packet)) {
       const text = Msg.Payload?.Message;
       const isNext = Sequence === (this.lastIds.get(Origin) ?? 0) + 1; // nodes drop what is early, and get it again
       if (isNext) this.lastIds.set(Origin, Sequence);

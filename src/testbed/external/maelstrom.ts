@@ -7,7 +7,7 @@ import { setInterval } from 'node:timers/promises';
 import { formatAddress } from '../../core/protocol/address.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 import { LIMITS } from '../../core/protocol/limits.js';
-import { checkText } from '../../core/protocol/validity.js';
+import { validateMessageText } from '../../core/protocol/validity.js';
 import { UdpPeer } from '../../node/udp/addresses/address-book.js';
 import { timeoutSignal } from '../../node/udp/system-clock.js';
 import { UdpSocket } from '../../node/udp/udp-socket.js';
@@ -114,7 +114,7 @@ export class MaelstromInstance extends SupervisedInstance {
 
   /** Resolves with the id of a text once the node has acknowledged it. */
   override async publish(text: string): Promise<number> {
-    checkText(text);
+    validateMessageText(text);
     const late = timeoutSignal(this.clientTimeout);
     const isLate = new Promise<undefined>((resolve) =>
       late.addEventListener('abort', () => resolve(undefined), { once: true }),

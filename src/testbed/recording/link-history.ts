@@ -1,6 +1,6 @@
 // When each link was up, and what passed on it: datagrams and bytes, by their kind.
-import { HEADER_BYTES } from '../../core/protocol/limits.js';
-import type { CountedKind } from '../../wire/packet-counters.js';
+import { IP_UDP_HEADER_BYTES } from '../../core/protocol/limits.js';
+import type { CounterLabel } from '../../wire/packet-counters.js';
 import type { NetworkObserver } from '../engines/network-observer.js';
 import { DROP } from '../scenario/links/link-rule.js';
 import { CompleteGraph, type Links } from '../scenario/topology/links.js';
@@ -112,7 +112,7 @@ export interface Traffic {
   readonly bytes: number;
 }
 
-const OF_THE_NODE: ReadonlySet<string> = new Set<CountedKind>([
+const OF_THE_NODE: ReadonlySet<string> = new Set<CounterLabel>([
   'status',
   'private',
   'data_request',
@@ -152,7 +152,7 @@ export class TrafficLoad {
     tally.packets++;
     tally.bytes += bytes;
     this.packets[from] = (this.packets[from] ?? 0) + 1;
-    this.bytes[from] = (this.bytes[from] ?? 0) + bytes + HEADER_BYTES;
+    this.bytes[from] = (this.bytes[from] ?? 0) + bytes + IP_UDP_HEADER_BYTES;
     if (delay === DROP) this.lost++;
     this.rumors += rumors;
     if (rumors > 0 && delay !== DROP) this.payloadsArrived++;

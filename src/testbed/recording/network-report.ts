@@ -1,4 +1,4 @@
-import { HEADER_BYTES } from '../../core/protocol/limits.js';
+import { IP_UDP_HEADER_BYTES } from '../../core/protocol/limits.js';
 import { exactMs } from '../scenario/links/link-rule.js';
 import type { EngineKind } from '../scenario/scenario-node.js';
 import type { GraphMeasures } from '../scenario/topology/measures.js';
@@ -213,7 +213,7 @@ function perDelivery(load: TrafficLoad, deliveries: number): NetworkReport['perD
 export function costOf(traffic: readonly Traffic[], deliveries: number): Cost {
   const sum = (quantity: 'packets' | 'bytes') => traffic.reduce((all, kind) => all + kind[quantity], 0);
   const [packets, bytes] = [overDeliveries(sum('packets'), deliveries), overDeliveries(sum('bytes'), deliveries)];
-  return { packets, bytes, bytesWithHeaders: bytes + packets * HEADER_BYTES };
+  return { packets, bytes, bytesWithHeaders: bytes + packets * IP_UDP_HEADER_BYTES };
 }
 
 /** Also where nothing was sent, a run that delivers nothing is not a cheap one. */

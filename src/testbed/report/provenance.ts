@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { type Settings, settings } from '../../core/protocol/settings.js';
-import { COMMIT, VERSION, versionInWords } from '../../version.js';
+import { COMMIT, formatVersion, VERSION } from '../../version.js';
 import { decodeText } from '../scenario/decode-text.js';
 import type { Scenario } from '../scenario/scenario.js';
 import { findRunningProgram } from '../supervisor/built-program.js';
@@ -37,7 +37,7 @@ export function provenanceOf(
 }
 
 export function provenanceInWords({ version, commit, nodeVersion, command }: Provenance): string {
-  return `peerster ${versionInWords(version, commit)}, Node ${nodeVersion}: ${command}`;
+  return `peerster ${formatVersion(version, commit)}, Node ${nodeVersion}: ${command}`;
 }
 
 function describeProgram(): string {

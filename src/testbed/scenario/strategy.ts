@@ -1,10 +1,10 @@
 import { DEFAULT_STRATEGY, isStrategyName } from '../../core/dissemination/built-in-strategies.js';
 import { invalidSetting } from '../../core/protocol/errors.js';
 import {
-  checkSettingsOfStrategy,
-  describeIdleSetting,
-  findIdleSettings,
+  describeUnusedSetting,
+  findUnusedSettings,
   type Settings,
+  validateStrategySettings,
 } from '../../core/protocol/settings.js';
 import { addedNodes, hasExternalNodes, type Scenario } from './scenario.js';
 import { parseStrategyReference } from './strategy-reference.js';
@@ -59,12 +59,12 @@ export function settingsWithoutStrategy(scenario: Scenario): Partial<Settings>[]
 
 /** Throws INVALID_SETTING for a setting that would do nothing. With a strategy of the user's own one of its parameters may have been meant. */
 export function checkSettingsOfNodes(changes: Partial<Settings>, strategy: string): void {
-  if (isStrategyName(strategy)) return checkSettingsOfStrategy(changes, strategy);
+  if (isStrategyName(strategy)) return validateStrategySettings(changes, strategy);
   const { path } = parseStrategyReference(strategy);
-  const [idle] = findIdleSettings(changes, [path]);
+  const [idle] = findUnusedSettings(changes, [path]);
   if (idle === undefined) return;
   const advice = `set strategy.parameters.${idle.name} or pass --strategy '${path}?${idle.name}=2'`;
-  throw invalidSetting(`${describeIdleSetting(idle)}; if you meant a parameter of the custom strategy, ${advice}`);
+  throw invalidSetting(`${describeUnusedSetting(idle)}; if you meant a parameter of the custom strategy, ${advice}`);
 }
 
 /** The notes on a file, and those that depend on the dissemination strategies, which options may have chosen since it was read. Of several scenarios, each note once. */
@@ -88,9 +88,9 @@ function noteIdleSettings(scenario: Scenario): string[] {
     strategies.map((strategy) => parseStrategyReference(strategy).path);
   return parts
     .flatMap(({ settings, strategy }) =>
-      settings ? findIdleSettings(settings, pathsOf(strategy ? [strategy] : all)) : [],
+      settings ? findUnusedSettings(settings, pathsOf(strategy ? [strategy] : all)) : [],
     )
-    .map(describeIdleSetting);
+    .map(describeUnusedSetting);
 }
 
 /** A strategy of the user's own may work by its timers alone, and nothing waits for these. */

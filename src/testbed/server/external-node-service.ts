@@ -19,12 +19,12 @@ import { watchEvents } from '../../api/methods/watch-events.js';
 import type { OnPublish } from '../../api/node-service.js';
 import { IdempotencyCache } from '../../api/server/idempotency-cache.js';
 import type { NodeMethod, ReadonlyServiceContext } from '../../api/service-context.js';
-import { baseName } from '../../core/files/base-name.js';
+import { sanitizeFileName } from '../../core/files/base-name.js';
 import { CHUNK_BYTES } from '../../core/files/blocks.js';
-import { Indexer } from '../../core/files/hash-tree.js';
+import { HashTreeBuilder } from '../../core/files/hash-tree.js';
 import { fromHex, toHex } from '../../core/hashing/hash.js';
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
-import { checkText } from '../../core/protocol/validity.js';
+import { validateMessageText } from '../../core/protocol/validity.js';
 import * as api from '../../gen/peerster/v1/node.js';
 import { Waiter } from '../../node/control/change-notifier.js';
 import type { NodeView, ReadonlyNodeControl } from '../../node/control/node-control.js';
@@ -125,7 +125,7 @@ async function publish(
   onPublish: OnPublish,
 ): Promise<api.SendMessageResponse> {
   const { text, destination } = request;
-  checkText(text);
+  validateMessageText(text);
   if (text.includes('\0'))
     throw new PeersterError(
       'INVALID_TEXT',
@@ -211,10 +211,10 @@ class ExternalNodeFiles {
     checkPathScope(first, call);
     const shared = join(this.node.directory, '_SharedFiles');
     if (first?.$case === 'name')
-      await this.writeShared(join(shared, baseName(first.value)), dataOf(stream, call.signal));
+      await this.writeShared(join(shared, sanitizeFileName(first.value)), dataOf(stream, call.signal));
     else if (first?.$case !== 'path')
       throw invalidRequest('the first request must contain either a file path, or a file name followed by data');
-    const name = first.$case === 'name' ? baseName(first.value) : first.value;
+    const name = first.$case === 'name' ? sanitizeFileName(first.value) : first.value;
     const file = await this.indexFile(await resolveUnder(shared, name), name);
     if (file === undefined) throw new PeersterError('UNKNOWN_FILE', `file ${name} in ${shared} is missing or empty`);
     await this.node.callClient({ file: name });
@@ -232,7 +232,7 @@ class ExternalNodeFiles {
 
   /** The file at a path, and its metahash; undefined where there is none or an empty one. */
   async indexFile(path: string, name: string): Promise<api.NodeFile | undefined> {
-    const indexer = new Indexer(sha256, () => {});
+    const indexer = new HashTreeBuilder(sha256, () => {});
     let isEmpty = true;
     try {
       const content = (await openFile(path, name)).createReadStream();
@@ -299,7 +299,7 @@ const DOWNLOAD_SILENCE = 30_000;
 const download: NodeMethod<'downloadFile', ExternalNodeFiles> = async function* (files, request, { signal }) {
   const { node } = files;
   const metahash = request.metahash.toLowerCase();
-  const name = baseName(request.name);
+  const name = sanitizeFileName(request.name);
   checkRequest(metahash, request);
   const lines = new PrintedLines(node);
   let [last, heardAt]: [DownloadLine | undefined, number] = [undefined, performance.now()];

@@ -1,6 +1,6 @@
 import { apiError } from '../../api/api-error.js';
 import { PeersterError } from '../../core/protocol/errors.js';
-import { checkName } from '../../core/protocol/node-name.js';
+import { validateName } from '../../core/protocol/node-name.js';
 import { suggestSpelling } from '../../core/protocol/spelling.js';
 import { formatNames } from '../scenario/node-patterns.js';
 import type { EngineKind } from '../scenario/scenario-node.js';
@@ -137,7 +137,7 @@ export class Networks {
   }
 
   private checkNew(name: string): string {
-    checkName(name, 'network'); // it is printed within lines, too
+    validateName(name, 'network'); // it is printed within lines, too
     if (this.isTaken(name))
       throw new PeersterError(
         'NAME_IN_USE',

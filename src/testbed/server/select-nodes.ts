@@ -1,5 +1,5 @@
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
-import { findSpelling } from '../../core/protocol/names.js';
+import { findEquivalentName } from '../../core/protocol/names.js';
 import type { Random } from '../../core/protocol/random.js';
 import { suggestSpelling } from '../../core/protocol/spelling.js';
 import type { NodeSelection } from '../../gen/peerster/v1alpha/network.js';
@@ -14,7 +14,7 @@ const MOST_RANGES = 100;
 
 /** The number of a node that is not gone, also where its name is typed in another spelling of the same letters. Throws UNKNOWN_NODE with a suggestion. */
 export function nodeNumber(engine: Engine, name: string): number {
-  const node = engine.find(name) ?? engine.find(findSpelling(name, engine.names) ?? name);
+  const node = engine.find(name) ?? engine.find(findEquivalentName(name, engine.names) ?? name);
   if (node !== undefined && engine.state(node) !== 'removed') return node;
   if (node !== undefined) throw new PeersterError('UNKNOWN_NODE', `${name} has been removed from the network`);
   const near = suggestSpelling(name, engine.names.slice(0, MAX_NAMES_COMPARED));

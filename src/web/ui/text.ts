@@ -1,6 +1,6 @@
 import { type Timestamp, timestampDate } from '@bufbuild/protobuf/wkt';
 import { options, type VNode } from 'preact';
-import { escapeCharacter, shownName } from '../../core/protocol/names.js';
+import { escapeCharacter, escapeName } from '../../core/protocol/names.js';
 
 /** A time of a network, ms, for people: `3.25 s`, `2:05.3 min`. */
 export function formatTime(ms: number): string {
@@ -83,7 +83,7 @@ export function makeTextsReadable(): void {
     else if (typeof piece.type === 'string') {
       for (const name of READ) if (name in piece.props) piece.props[name] = toReadable(piece.props[name]);
       const { children } = piece.props;
-      if (piece.type === 'bdi' && typeof children === 'string') piece.props['children'] = shownName(children);
+      if (piece.type === 'bdi' && typeof children === 'string') piece.props['children'] = escapeName(children);
     }
   };
 }

@@ -3,7 +3,7 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { readHashBlock } from '../../../src/core/files/blocks.js';
-import { HashTree, Indexer } from '../../../src/core/files/hash-tree.js';
+import { HashTree, HashTreeBuilder } from '../../../src/core/files/hash-tree.js';
 import { toHex } from '../../../src/core/hashing/hash.js';
 import { type SearchResult, searchReply, searchResult } from '../../../src/core/protocol/packet.js';
 import { courseMetahash, nativeSha256, seededBytes } from '../../support/bytes.js';
@@ -27,7 +27,7 @@ const VECTORS = (
 
 function indexed(size: number, byteAt: (at: number) => number): { metahash: string; blocks: Map<string, Uint8Array> } {
   const blocks = new Map<string, Uint8Array>();
-  const indexer = new Indexer(nativeSha256, (hash, block) => void blocks.set(toHex(hash), block));
+  const indexer = new HashTreeBuilder(nativeSha256, (hash, block) => void blocks.set(toHex(hash), block));
   const bytes = new Uint8Array(size);
   for (let at = 0; at < size; at++) bytes[at] = byteAt(at);
   for (let at = 0; at < size; at += CHUNK) indexer.add(bytes.subarray(at, at + CHUNK));
@@ -67,7 +67,7 @@ describe('metahashes', () => {
       new DataView(hash.buffer).setUint32(0, ++count);
       return hash;
     };
-    const indexer = new Indexer(counting, (hash, block) => void blocks.set(toHex(hash), block));
+    const indexer = new HashTreeBuilder(counting, (hash, block) => void blocks.set(toHex(hash), block));
     const chunk = new Uint8Array(CHUNK);
     for (let number = 0; number < 131_072; number++) indexer.add(chunk);
     const outline = new HashTree(indexer.finish().metahash);

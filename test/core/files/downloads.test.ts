@@ -156,7 +156,7 @@ describe('downloads', () => {
       message: expect.stringContaining('no reply from Bob'),
     });
     expect(harness.takeEvents('downloading')).toEqual([
-      { kind: 'downloading', file: 'copy', metahash: download.order.metahash, chunk: 0, from: 'Bob' },
+      { kind: 'downloading', file: 'copy', metahash: download.spec.metahash, chunk: 0, from: 'Bob' },
     ]);
   });
 
@@ -178,7 +178,7 @@ describe('downloads', () => {
     const full = new PeersterError('DISK_FAILED', 'the disk is full');
     download.onAssembled(full);
     expect([download.state, download.error]).toEqual(['failed', full]);
-    expect(abandon).toHaveBeenCalledWith(download.order.id);
+    expect(abandon).toHaveBeenCalledWith(download.spec.id);
   });
 
   test('a download without a route searches for the file and continues once a route exists', () => {
@@ -187,7 +187,7 @@ describe('downloads', () => {
     const { bob, download } = begun(seededBytes(1), ['Bob'], harness);
     harness.wait(30_000);
     expect([download.state, harness.takeRequests()]).toEqual(['running', []]);
-    expect(new Set(harness.sought)).toEqual(new Set([download.order.metahash]));
+    expect(new Set(harness.sought)).toEqual(new Set([download.spec.metahash]));
     harness.unreachable.clear();
     harness.wait(250);
     transferAll(harness, bob);
@@ -198,7 +198,7 @@ describe('downloads', () => {
     const { harness, bob, download } = begun(seededBytes(200 * CHUNK), ['Nobody', 'Bob']);
     let inVain = 0;
     const waiting: Uint8Array[] = [];
-    while (!download.isOver && harness.now < 60_000) {
+    while (!download.hasEnded && harness.now < 60_000) {
       for (const { destination, hashValue } of harness.takeRequests())
         if (destination === 'Bob') waiting.push(hashValue);
         else inVain++;
@@ -264,8 +264,8 @@ describe('downloads', () => {
 
   test('a download strips directories from the file name and rejects invalid names', () => {
     const harness = new FilesHarness();
-    expect(harness.files.download('ab'.repeat(32), '../../etc/passwd', ['Bob']).order.name).toBe('passwd');
-    expect(harness.files.download('cd'.repeat(32), String.raw`..\..\boot.ini`, ['Bob']).order.name).toBe('boot.ini');
+    expect(harness.files.download('ab'.repeat(32), '../../etc/passwd', ['Bob']).spec.name).toBe('passwd');
+    expect(harness.files.download('cd'.repeat(32), String.raw`..\..\boot.ini`, ['Bob']).spec.name).toBe('boot.ini');
     for (const name of ['', '..', '../', 'a/..', 'a\0b', 'x'.repeat(256)])
       expect(refusalOf(() => harness.files.download('ef'.repeat(32), name, ['Bob']))).toMatchObject({
         code: 'INVALID_FILE',

@@ -1,7 +1,7 @@
 // Test harness for the file sharing service, isolated from the rest of the node.
 
-import { Files } from '../../../src/core/files/files.js';
-import type { Holder } from '../../../src/core/files/request-scheduler.js';
+import { FileSharing } from '../../../src/core/files/files.js';
+import type { FileHolder } from '../../../src/core/files/request-scheduler.js';
 import type { Context, Peer } from '../../../src/core/protocol/context.js';
 import type { DropReason, NodeEvent } from '../../../src/core/protocol/events.js';
 import {
@@ -21,20 +21,20 @@ import { MemoryDisk } from '../../../src/testbed/engines/emulated/disks.js';
 import { nativeSha256 } from '../../support/bytes.js';
 import { NodeHarness, peer } from '../node-harness.js';
 
-/** Runs one `Files` service with a manual clock, an in-memory disk and routes that the test controls. */
+/** Runs one `FileSharing` service with a manual clock, an in-memory disk and routes that the test controls. */
 export class FilesHarness {
-  readonly files: Files;
+  readonly files: FileSharing;
   readonly disk = new MemoryDisk((answer) => void this.diskAnswers.push(answer), nativeSha256);
   /** Number of blocks in each request that was sent. */
   readonly requestSizes: number[] = [];
   /** Names of the nodes to which there is no route. */
   readonly unreachable = new Set<string>();
-  holders: readonly Holder[] = [];
+  holders: readonly FileHolder[] = [];
   /** The metahashes that the service has searched for. */
   readonly sought: string[] = [];
   now = 0;
   private readonly timers = new Timers();
-  private readonly diskAnswers: ((files: Files) => void)[] = [];
+  private readonly diskAnswers: ((files: FileSharing) => void)[] = [];
   private sent: (DataRequest | DataReply)[] = [];
   private events: NodeEvent[] = [];
 
@@ -55,12 +55,12 @@ export class FilesHarness {
       timers: this.timers,
       outbox,
     };
-    this.files = new Files(
+    this.files = new FileSharing(
       context,
       settings(changes),
       this.disk,
       { send: (packet) => this.send(packet as DataRequest | DataReply) },
-      { holders: () => this.holders, seek: (metahash) => void this.sought.push(metahash) },
+      { holders: () => this.holders, searchByMetahash: (metahash) => void this.sought.push(metahash) },
     );
   }
 

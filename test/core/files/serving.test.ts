@@ -127,7 +127,7 @@ describe('serving file blocks', () => {
     const second = seededBytes(4 * CHUNK).subarray(CHUNK, 2 * CHUNK);
     harness.takeRequests();
     harness.reply(nativeSha256(second), second);
-    const [own] = [...harness.files.own];
+    const [own] = [...harness.files.localFiles];
     expect([own?.name, own?.chunkMap, own?.fullMapLength, own?.isComplete]).toEqual(['copy', [2], 4, false]);
     third.files.download(metahash, 'film', ['Holder']);
     transferAll(third, harness);

@@ -68,14 +68,14 @@ export const PLANTED_FAULTS = [
   planted(
     'a peer that lacks all rumors of an origin gets none of them',
     'dissemination/replicator.ts',
-    'if (count <= 0 || from < origin.keptFrom) return;',
-    'if (count <= 0 || from < origin.keptFrom || (from === 1 && acts())) return;',
+    'if (count <= 0 || from < origin.firstRetainedId) return;',
+    'if (count <= 0 || from < origin.firstRetainedId || (from === 1 && acts())) return;',
   ),
   planted(
     'a peer that lacks a single rumor does not get it',
     'dissemination/replicator.ts',
-    'if (count <= 0 || from < origin.keptFrom) return;',
-    'if (count <= 0 || from < origin.keptFrom || (count === 1 && acts())) return;',
+    'if (count <= 0 || from < origin.firstRetainedId) return;',
+    'if (count <= 0 || from < origin.firstRetainedId || (count === 1 && acts())) return;',
   ),
   planted(
     'a neighbor that is added later is ignored',

@@ -14,7 +14,7 @@ import { describe, expect, test } from 'vitest';
 import { formatAddress } from '../../../src/core/protocol/address.js';
 import type { Peer } from '../../../src/core/protocol/context.js';
 import type { NodeEvent } from '../../../src/core/protocol/events.js';
-import { shownName } from '../../../src/core/protocol/names.js';
+import { escapeName } from '../../../src/core/protocol/names.js';
 import { privateMessage, rumor, simple, status, want } from '../../../src/core/protocol/packet.js';
 import { LineFormatter } from '../../../src/node/logging/line-formatter.js';
 import { bareLine, type ParsedLine, parseLine } from '../../../src/node/logging/line-reader.js';
@@ -28,7 +28,7 @@ const text = oneof(string({ maxLength: 40, unit: 'grapheme' }), constantFrom('SE
 const someText = text.filter((each) => each !== '');
 /** As nodes may be called; words that the lines themselves are made of cannot be told from them. One that looks like another is printed as what it is. */
 const name = stringMatching(/^[\p{L}\d_.-]{1,8}( [\p{L}\d,]{1,8})?$/u).filter(
-  (each) => !/ (from|at|chunk|nextID|peer|ID)( |$)/.test(each) && shownName(each) === each,
+  (each) => !/ (from|at|chunk|nextID|peer|ID)( |$)/.test(each) && escapeName(each) === each,
 );
 const peer: Arbitrary<Peer> = record({
   host: constantFrom('127.0.0.1', '10.0.0.7', '::1', 'localhost'),

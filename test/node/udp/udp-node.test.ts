@@ -260,7 +260,7 @@ describe('a node that stands still', () => {
     await expect.poll(() => existsSync(join(directory, 'copy'))).toBe(true);
     await setImmediate();
     bob.resume();
-    await expect.poll(() => download.isOver).toBe(true);
+    await expect.poll(() => download.hasEnded).toBe(true);
     expect(download.error).toBeUndefined();
   });
 });

@@ -4,7 +4,7 @@ import {
   Capability,
   LISTED_ORIGINS,
   rumor,
-  type Scope,
+  type StatusScope,
   status,
   want,
 } from '../../../src/core/protocol/packet.js';
@@ -33,7 +33,7 @@ describe.each(CHOSEN_WIRES)(
       for (const { node } of scenario.nodes) expect(node.nextId('nobody')).toBe(1);
     });
 
-    test.each<{ what: string; scope: Scope }>([
+    test.each<{ what: string; scope: StatusScope }>([
       { what: 'whole', scope: ALL_ORIGINS },
       { what: 'a difference', scope: LISTED_ORIGINS },
       { what: 'a part', scope: { kind: 'range', after: 'a', upTo: 'z' } },

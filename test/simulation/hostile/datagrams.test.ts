@@ -52,7 +52,7 @@ class Target {
       emit: () => {},
       host: { send: () => void this.sent++, wakeAt: () => {} },
     });
-    for (const text of ['one', 'two', 'three']) this.endpoint.act(0, (node) => node.publish(text));
+    for (const text of ['one', 'two', 'three']) this.endpoint.execute(0, (node) => node.publish(text));
   }
 
   /** Fails with the datagram if it changes more than is right. */
@@ -71,7 +71,7 @@ class Target {
       (copy.equals(bytes) ? undefined : 'the datagram itself changed');
     if (wrong !== undefined) throw new Error(`${wrong}, by right ${right}: ${toHex(copy)} (${replay(SEED)})`);
     this.tally[right]++;
-    this.endpoint.act(0, (node) => node.removePeer(from));
+    this.endpoint.execute(0, (node) => node.removePeer(from));
   }
 
   private findWrong(right: Right, before: State, after: State, from: Peer, isEmpty: boolean): string | undefined {

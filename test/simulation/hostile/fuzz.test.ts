@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { fromHex } from '../../../src/core/hashing/hash.js';
-import { HEADER_BYTES } from '../../../src/core/protocol/limits.js';
+import { IP_UDP_HEADER_BYTES } from '../../../src/core/protocol/limits.js';
 import type { MemoryNode } from '../../support/memory-network.js';
 import { replay, seeds } from '../../support/seeds.js';
 import { AttackScenario } from './attack-scenario.js';
@@ -21,7 +21,7 @@ test.each(seeds(1))(
     const senders = Array.from({ length: SENDERS }, (_, at) => {
       const sender = { address: network.peer(scenario.attackerIndex(at)), isInsider: at < INSIDERS, sent: 0, drawn: 0 };
       network.attach(sender.address, (bytes, from) => {
-        sender.drawn += bytes.length + HEADER_BYTES;
+        sender.drawn += bytes.length + IP_UDP_HEADER_BYTES;
         const answer = sender.isInsider ? answerChallenge(bytes) : undefined;
         if (answer !== undefined) network.send(answer, sender.address, from);
       });
@@ -30,7 +30,7 @@ test.each(seeds(1))(
     scenario.runWhile(DATAGRAMS, 2_000, (time) => {
       const sender = fuzzer.one(time % 2 === 0 ? senders.slice(0, INSIDERS) : senders.slice(INSIDERS));
       const bytes = fuzzer.next(fuzzer.one(sender.isInsider ? PACKET_KINDS : STRANGER_KINDS), !sender.isInsider);
-      sender.sent += bytes.length + HEADER_BYTES;
+      sender.sent += bytes.length + IP_UDP_HEADER_BYTES;
       network.send(bytes, sender.address, fuzzer.one(nodes).address);
     });
     scenario.expectAllDelivered();

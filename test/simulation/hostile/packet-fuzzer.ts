@@ -1,9 +1,9 @@
 import { LIMITS } from '../../../src/core/protocol/limits.js';
-import { addressCheck, Capability, rumor } from '../../../src/core/protocol/packet.js';
+import { addressValidationStatus, Capability, rumor } from '../../../src/core/protocol/packet.js';
 import { Random } from '../../../src/core/protocol/random.js';
-import type { Signatures } from '../../../src/core/rumors/signatures.js';
+import type { SignatureScheme } from '../../../src/core/rumors/signatures.js';
 import { decode, encode } from '../../../src/wire/codec.js';
-import { isMessageName, type KnownField, type MessageName, SCHEMA } from '../../../src/wire/explain-schema.js';
+import { GOSSIP_SCHEMA, isMessageName, type KnownField, type MessageName } from '../../../src/wire/explain-schema.js';
 import {
   closeField,
   openField,
@@ -34,7 +34,7 @@ const EXTENSIONS = 16;
 
 /** The number and the message of each kind of packet, by name. */
 const PACKETS = new Map<string, { number: number; kind: MessageName }>(
-  Object.entries(SCHEMA.GossipPacket).map(([number, [name, kind]]) => [name, { number: Number(number), kind }]),
+  Object.entries(GOSSIP_SCHEMA.GossipPacket).map(([number, [name, kind]]) => [name, { number: Number(number), kind }]),
 );
 export const PACKET_KINDS = [...PACKETS.keys()];
 /** Those from strangers. The block that a request names may go to one whatever it has paid for, and so these draw more than all others. */
@@ -56,7 +56,7 @@ export class PacketFuzzer {
     seed: number,
     names: readonly string[],
     private readonly block: Uint8Array,
-    private readonly signatures: Signatures,
+    private readonly signatures: SignatureScheme,
   ) {
     this.random = new Random(seed).fork('packets');
     this.names = [...names, ...names, '', 'é', 'y'.repeat(LIMITS.nameBytes), 'z'.repeat(LIMITS.nameBytes + 1)];
@@ -76,7 +76,7 @@ export class PacketFuzzer {
 
   private writeMessage(message: MessageName, at: number): number {
     let end = at;
-    for (const [number, [name, kind]] of Object.entries(SCHEMA[message])) {
+    for (const [number, [name, kind]] of Object.entries(GOSSIP_SCHEMA[message])) {
       // Mostly one or two things of a list, and now and then as many as fit.
       const most = LISTS.has(name) ? this.random.below(3) + Math.floor(2_000 * this.random.fraction() ** 64) : 1;
       const count = this.random.chance(Number(number) < EXTENSIONS ? 0.98 : 0.3) ? most : 0;
@@ -146,5 +146,5 @@ export class PacketFuzzer {
 export function answerChallenge(bytes: Uint8Array): Uint8Array | undefined {
   const packet = decode(bytes, 'course');
   if (typeof packet === 'string' || packet.kind !== 'status' || packet.challenge === undefined) return undefined;
-  return encode(addressCheck(undefined, packet.challenge, Capability.bundles | Capability.trees), 'course');
+  return encode(addressValidationStatus(undefined, packet.challenge, Capability.bundles | Capability.trees), 'course');
 }

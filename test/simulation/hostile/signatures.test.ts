@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { type Rumor, rumor } from '../../../src/core/protocol/packet.js';
-import type { RumorSignature, Signatures } from '../../../src/core/rumors/signatures.js';
+import type { RumorSignature, SignatureScheme } from '../../../src/core/rumors/signatures.js';
 import { AttackScenario } from './attack-scenario.js';
 
 const FORGERIES = 5_000;
@@ -18,7 +18,7 @@ class SignedScenario extends AttackScenario {
     this.run(2_000);
   }
 
-  keysOf(name: string): Signatures {
+  keysOf(name: string): SignatureScheme {
     return this.network.signatures.open(name).signatures;
   }
 
@@ -38,7 +38,7 @@ class SignedScenario extends AttackScenario {
 }
 
 /** A rumor with a signature, and what else is said in it. */
-function sign(signatures: Signatures, text: Rumor, changes: Partial<RumorSignature>): Rumor {
+function sign(signatures: SignatureScheme, text: Rumor, changes: Partial<RumorSignature>): Rumor {
   const first = { runId: 7, previousId: 0, previousHash: new Uint8Array(0), key: signatures.key };
   return signatures.sign(text, { ...first, ...changes });
 }

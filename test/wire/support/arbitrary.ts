@@ -11,8 +11,8 @@ import {
   type Packet,
   privateMessage,
   rumor,
-  type Scope,
   type Status,
+  type StatusScope,
   searchReply,
   searchRequest,
   searchResult,
@@ -56,7 +56,7 @@ const wants = fc.array(
   fc.tuple(name, uint32).map((fields) => want(...fields)),
   { maxLength: 40 },
 );
-const scope: fc.Arbitrary<Scope> = fc.oneof(
+const scope: fc.Arbitrary<StatusScope> = fc.oneof(
   fc.constantFrom(ALL_ORIGINS, LISTED_ORIGINS),
   fc.record({ kind: fc.constant('range' as const), after: name, upTo: fc.option(name, { nil: undefined }) }),
 );
@@ -97,7 +97,7 @@ const extendedRequest: fc.Arbitrary<Packet> = fc
   .map((fields) => dataRequest(...fields));
 
 const blocks = fc.array(fc.record({ hashValue: bytes, data: bytes }), { maxLength: 8 });
-const answerOfSeveral: fc.Arbitrary<Packet> = fc
+const multiBlockReply: fc.Arbitrary<Packet> = fc
   .tuple(name, name, uint32, bytes, bytes, blocks)
   .map((fields) => dataReply(...fields));
 
@@ -115,7 +115,7 @@ export const anyPacket: fc.Arbitrary<Packet | Bundle> = fc.oneof(
   extendedStatus,
   fingerprints,
   extendedRequest,
-  answerOfSeveral,
+  multiBlockReply,
   extendedReply,
   bundle,
   tree,

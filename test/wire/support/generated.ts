@@ -14,15 +14,15 @@ import { nextHashBytes, readRumorSignature, signatureBytes } from '../../../src/
  * Converts a packet to a generated GossipPacket. The generated code supports only the course dialect, so the text and
  * destination of a private message are swapped for the reference dialect.
  */
-export function generatedOf(packet: Packet | Bundle, dialect: Dialect): GossipPacket {
+export function toGeneratedPacket(packet: Packet | Bundle, dialect: Dialect): GossipPacket {
   const empty = GossipPacket.fromPartial({});
   switch (packet.kind) {
     case 'simple':
-      return { ...empty, simple: without(packet) };
+      return { ...empty, simple: omitKind(packet) };
     case 'dataReply':
-      return { ...empty, dataReply: { ...without(packet), more: [...packet.more] } };
+      return { ...empty, dataReply: { ...omitKind(packet), more: [...packet.more] } };
     case 'dataRequest': {
-      const { more, blocksPerReply, ...fields } = without(packet);
+      const { more, blocksPerReply, ...fields } = omitKind(packet);
       const several = blocksPerReply === 1 ? undefined : blocksPerReply;
       return { ...empty, dataRequest: { ...fields, moreHashValues: [...more], blocksPerReply: several } };
     }
@@ -35,8 +35,8 @@ export function generatedOf(packet: Packet | Bundle, dialect: Dialect): GossipPa
         ...empty,
         private:
           dialect === 'course'
-            ? without(packet)
-            : { ...without(packet), text: packet.destination, destination: packet.text },
+            ? omitKind(packet)
+            : { ...omitKind(packet), text: packet.destination, destination: packet.text },
       };
     case 'searchRequest':
       return {
@@ -46,7 +46,7 @@ export function generatedOf(packet: Packet | Bundle, dialect: Dialect): GossipPa
     case 'searchReply':
       return {
         ...empty,
-        searchReply: { ...without(packet), results: packet.results.map(resultOf), trees: packet.trees.map(resultOf) },
+        searchReply: { ...omitKind(packet), results: packet.results.map(resultOf), trees: packet.trees.map(resultOf) },
       };
     case 'tree':
       return { ...empty, tree: treeOf(packet) };
@@ -88,7 +88,7 @@ function signatureOf(packet: Rumor): Partial<RumorMessage> {
   };
 }
 
-function without<T extends { readonly kind: string }>(packet: T): Omit<T, 'kind'> {
+function omitKind<T extends { readonly kind: string }>(packet: T): Omit<T, 'kind'> {
   const { kind: _, ...fields } = packet;
   return fields;
 }

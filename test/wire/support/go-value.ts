@@ -5,7 +5,7 @@ import type { Bundle } from '../../../src/wire/codec.js';
 type GoValue = { [name: string]: unknown };
 
 /** Converts a packet to the JSON form of the corresponding Go struct, as used in docs/wire-vectors.json. */
-export function goValueOf(packet: Packet | Bundle, dialect: Dialect): GoValue {
+export function toGoValue(packet: Packet | Bundle, dialect: Dialect): GoValue {
   switch (packet.kind) {
     case 'simple':
       return {

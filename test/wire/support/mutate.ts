@@ -25,6 +25,6 @@ export function mutate(datagram: Uint8Array, random: Random): Uint8Array {
 }
 
 function drawByte(random: Random): number {
-  const telling = [0x00, 0x01, 0x7f, 0x80, 0xff, 0x0a, 0x10, 0x12, 0x1a, 0x22];
-  return random.chance(0.5) ? (telling[random.below(telling.length)] as number) : random.below(256);
+  const significant = [0x00, 0x01, 0x7f, 0x80, 0xff, 0x0a, 0x10, 0x12, 0x1a, 0x22];
+  return random.chance(0.5) ? (significant[random.below(significant.length)] as number) : random.below(256);
 }

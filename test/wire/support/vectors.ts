@@ -2,17 +2,17 @@ import { readFileSync } from 'node:fs';
 import type { Dialect } from '../../../src/core/protocol/packet.js';
 import { fromHex } from './hex.js';
 
-interface Written {
+interface TestVector {
   readonly name: string;
   readonly dialect: string;
   readonly hex: string;
 }
 
-interface EncodeVector extends Written {
+interface EncodeVector extends TestVector {
   readonly value: object;
 }
 
-interface DecodeVector extends Written {
+interface DecodeVector extends TestVector {
   readonly note: string;
   readonly go_codec: { readonly error: string; readonly value: object };
 }
@@ -32,7 +32,7 @@ export const encodeVectors = vectors.encode;
 export const decodeVectors = vectors.decode;
 export const extensionVectors = extensions.encode;
 
-export function dialectOf(vector: Written): Dialect {
+export function dialectOf(vector: TestVector): Dialect {
   return vector.dialect === 'reference' ? 'reference' : 'course';
 }
 

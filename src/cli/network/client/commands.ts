@@ -7,7 +7,7 @@ import { named } from '../../../../clients/typescript/src/faults.js';
 import { pagesOf, readAll } from '../../../../clients/typescript/src/values.js';
 import { toEnum, toWord } from '../../../api/messages/enums.js';
 import { formatCount, formatNumber, formatPercent } from '../../../core/format.js';
-import { shownName } from '../../../core/protocol/names.js';
+import { escapeName } from '../../../core/protocol/names.js';
 import type { Duration } from '../../../gen/google/protobuf/duration.js';
 import * as api from '../../../gen/peerster/v1alpha/network.js';
 import { FAULT_DURATIONS, toKindMessage, toLinkSelectionMessage } from '../../../testbed/engines/fault-messages.js';
@@ -466,20 +466,20 @@ function formatTime(time: api.NetworkEvent['time']): string {
 }
 
 function formatEvent({ node: name, payload }: api.NetworkEvent): string {
-  const node = shownName(name);
+  const node = escapeName(name);
   switch (payload?.$case) {
     case 'packet': {
       const { receiver, kind, sizeBytes, lost, delay } = payload.value;
-      return `${node} → ${shownName(receiver)}  ${kind}, ${sizeBytes} bytes, ${lost ? 'lost' : `${Math.round(fromDuration(delay))} ms`}`;
+      return `${node} → ${escapeName(receiver)}  ${kind}, ${sizeBytes} bytes, ${lost ? 'lost' : `${Math.round(fromDuration(delay))} ms`}`;
     }
     case 'accepted':
-      return `${node} accepted rumor ${payload.value.id} from ${shownName(payload.value.origin)}${payload.value.sender === '' ? '' : ` via ${shownName(payload.value.sender)}`}`;
+      return `${node} accepted rumor ${payload.value.id} from ${escapeName(payload.value.origin)}${payload.value.sender === '' ? '' : ` via ${escapeName(payload.value.sender)}`}`;
     case 'change':
       return `${node} ${toWord(api.NodeChange, payload.value)}`;
     case 'link':
-      return `${node} and ${shownName(payload.value.peer)} ${payload.value.up ? 'linked' : 'unlinked'}`;
+      return `${node} and ${escapeName(payload.value.peer)} ${payload.value.up ? 'linked' : 'unlinked'}`;
     case 'fault':
-      return `fault ${shownName(payload.value.id)} ${payload.value.active ? 'started' : 'ended'}`;
+      return `fault ${escapeName(payload.value.id)} ${payload.value.active ? 'started' : 'ended'}`;
     case 'trace':
     case undefined:
       return node;

@@ -1,5 +1,5 @@
 import { CHUNK_BYTES } from '../../../core/files/blocks.js';
-import { isFullDisk, PeersterError } from '../../../core/protocol/errors.js';
+import { isDiskFullError, PeersterError } from '../../../core/protocol/errors.js';
 import { OpenFile, writeFullySync } from './open-file.js';
 import { type Extent, PAGE_BYTES, PAGE_SLOTS, type Volume } from './volume.js';
 
@@ -269,7 +269,7 @@ function pageOf(slot: number): number {
 }
 
 function throwUnwritable(error: Error): never {
-  const advice = isFullDisk(error) ? '; free up disk space' : '';
+  const advice = isDiskFullError(error) ? '; free up disk space' : '';
   throw new PeersterError('DISK_FAILED', `cannot write to the chunk store: ${error.message}${advice}`);
 }
 

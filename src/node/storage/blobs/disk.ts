@@ -1,11 +1,11 @@
 import { openSync, rmSync } from 'node:fs';
 import { readdir, realpath, rename } from 'node:fs/promises';
 import { basename, dirname, isAbsolute, join, relative, resolve, sep } from 'node:path';
-import type { OwnFile } from '../../../core/files/catalog.js';
-import type { Assembly, ChunkRange, FileHost } from '../../../core/files/file-host.js';
-import type { Files, SharedFile } from '../../../core/files/files.js';
+import type { LocalFile } from '../../../core/files/catalog.js';
+import type { AssemblyRequest, ChunkRange, FileHost } from '../../../core/files/file-host.js';
+import type { FileSharing, SharedFile } from '../../../core/files/files.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
-import { findSpelling } from '../../../core/protocol/names.js';
+import { findEquivalentName } from '../../../core/protocol/names.js';
 import type { FileControl } from '../../control/node-control.js';
 import { ensureDirectory } from '../ensure-directory.js';
 import { makePartialPath, removeAbandoned } from '../partial-files.js';
@@ -16,7 +16,7 @@ import { indexBytes, indexFile, readStoredFile } from './stored-file.js';
 import { type Extent, openTemporaryVolume, type Volume } from './volume.js';
 
 /** Runs an input of a node's files as one step of the node; nothing happens once the node is closing. */
-type FilesCommand = <T>(act: (files: Files) => T) => T;
+type FilesCommand = <T>(act: (files: FileSharing) => T) => T;
 
 /** The disk of a node: the store of its blocks, and the directories of its user. A nameless store is opened when it is first needed. */
 export class Disk implements FileHost, FileControl {
@@ -32,12 +32,12 @@ export class Disk implements FileHost, FileControl {
     /** Of what the data directory holds, where there is one. */
     volume: Volume | undefined,
     private readonly command: FilesCommand,
-    private readonly commandOrDefer: (act: (files: Files) => void) => void,
+    private readonly commandOrDefer: (act: (files: FileSharing) => void) => void,
   ) {
     if (volume !== undefined) this.openedStore = this.openStore(volume);
   }
 
-  get hasRoom(): boolean {
+  get hasCapacity(): boolean {
     return this.store.hasRoom;
   }
 
@@ -45,7 +45,7 @@ export class Disk implements FileHost, FileControl {
     return this.store.lengthOf(hash);
   }
 
-  keep(hash: string, bytes: Uint8Array): void {
+  put(hash: string, bytes: Uint8Array): void {
     this.store.keep(hash, bytes);
   }
 
@@ -53,14 +53,14 @@ export class Disk implements FileHost, FileControl {
     return this.store.read(hash, (bytes) => this.notifyFiles((files) => files.onRead(id, bytes)));
   }
 
-  addChunks({ id, at, keys }: ChunkRange): void {
+  addChunks({ id, offset: at, keys }: ChunkRange): void {
     let writer = this.writers.get(id);
     if (writer === undefined)
       this.writers.set(id, (writer = new DownloadWriter(this.store, this.directories.downloads)));
     writer.write(at, keys);
   }
 
-  assemble({ id, name }: Assembly): void {
+  assemble({ id, name }: AssemblyRequest): void {
     (this.writers.get(id) as DownloadWriter).finish(name).then(
       (size) => this.onAssembled(id, size),
       (error: PeersterError) => this.onAssembled(id, error),
@@ -72,12 +72,12 @@ export class Disk implements FileHost, FileControl {
     this.writers.delete(id);
   }
 
-  async share(path: string): Promise<OwnFile> {
+  async share(path: string): Promise<LocalFile> {
     const file = await resolveUnder(this.directories.shared, path);
     return this.offer(await indexFile(this.store, file, path));
   }
 
-  async shareBytes(name: string, pieces: AsyncIterable<Uint8Array>): Promise<OwnFile> {
+  async shareBytes(name: string, pieces: AsyncIterable<Uint8Array>): Promise<LocalFile> {
     return this.offer(await indexBytes(this.store, name, pieces));
   }
 
@@ -105,7 +105,7 @@ export class Disk implements FileHost, FileControl {
     this.notifyFiles((files) => files.onAssembled(id, outcome));
   }
 
-  private offer(file: SharedFile): OwnFile {
+  private offer(file: SharedFile): LocalFile {
     return this.command((files) => files.share(file));
   }
 
@@ -115,13 +115,13 @@ export class Disk implements FileHost, FileControl {
   }
 
   private openStore(volume: Volume): BlockStore {
-    const onRoom = (): void => this.notifyFiles((files) => files.onRoom());
+    const onRoom = (): void => this.notifyFiles((files) => files.onDrain());
     const onFailure = ({ message }: Error): void =>
       this.notifyFiles((files) => files.onFailure(`the chunk store failed: ${message}`));
     return new BlockStore({ onRoom, onFailure }, volume);
   }
 
-  private notifyFiles(act: (files: Files) => void): void {
+  private notifyFiles(act: (files: FileSharing) => void): void {
     if (!this.isClosed) this.commandOrDefer(act);
   }
 }
@@ -243,7 +243,7 @@ export function resolveDirectories(directories: Partial<Directories>): Directori
   };
 }
 
-/** The file of this path under the directory, also where its name is spelled otherwise there (`findSpelling`). Throws INVALID_FILE for one that leads out of it, also by a link. */
+/** The file of this path under the directory, also where its name is spelled otherwise there (`findEquivalentName`). Throws INVALID_FILE for one that leads out of it, also by a link. */
 export async function resolveUnder(directory: string, path: string): Promise<string> {
   const file = resolve(directory, path);
   if (path !== '' && !path.includes('\0') && !isAbsolute(path) && isUnder(directory, file)) {
@@ -262,7 +262,7 @@ export async function resolveUnder(directory: string, path: string): Promise<str
 /** Rejects where there is none, or several. */
 async function findFile(file: string): Promise<string> {
   const directory = await realpath(dirname(file)).catch(() => findFile(dirname(file)));
-  return realpath(join(directory, findSpelling(basename(file), await readdir(directory)) ?? basename(file)));
+  return realpath(join(directory, findEquivalentName(basename(file), await readdir(directory)) ?? basename(file)));
 }
 
 function isUnder(directory: string, file: string): boolean {

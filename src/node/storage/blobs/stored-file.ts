@@ -1,10 +1,10 @@
 // Files in the store: a shared file is copied into it, block by block with its metafile, and read back from there.
 import { constants, statSync } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
-import { baseName } from '../../../core/files/base-name.js';
+import { sanitizeFileName } from '../../../core/files/base-name.js';
 import { CHUNK_BYTES } from '../../../core/files/blocks.js';
 import type { SharedFile } from '../../../core/files/files.js';
-import { HashTree, Indexer } from '../../../core/files/hash-tree.js';
+import { HashTree, HashTreeBuilder } from '../../../core/files/hash-tree.js';
 import { fromHex, toHex } from '../../../core/hashing/hash.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
 import { LIMITS } from '../../../core/protocol/limits.js';
@@ -101,8 +101,8 @@ export async function indexBytes(
   name: string,
   pieces: AsyncIterable<Uint8Array>,
 ): Promise<SharedFile> {
-  const base = baseName(name);
-  const indexer = new Indexer(sha256, (hash, block) => store.keep(toHex(hash), block));
+  const base = sanitizeFileName(name);
+  const indexer = new HashTreeBuilder(sha256, (hash, block) => store.keep(toHex(hash), block));
   let size = 0;
   for await (const piece of resizePieces(pieces, READ_BYTES)) {
     checkSize(name, (size += piece.length));

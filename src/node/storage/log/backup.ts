@@ -4,7 +4,7 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { toHex } from '../../../core/hashing/hash.js';
-import { isFullDisk } from '../../../core/protocol/errors.js';
+import { isDiskFullError } from '../../../core/protocol/errors.js';
 import { sha256 } from '../blobs/sha256.js';
 import { ensureDirectory } from '../ensure-directory.js';
 import { createFile, replaceFile } from '../partial-files.js';
@@ -53,7 +53,7 @@ function writeNew(path: string, contents: Uint8Array | string): void {
     ensureDirectory(dirname(path), 0o700);
     writeFileSync(path, contents, { mode: 0o600, flag: 'wx', flush: true });
   } catch (error) {
-    const advice = isFullDisk(error) ? '; free up disk space and try again' : '';
+    const advice = isDiskFullError(error) ? '; free up disk space and try again' : '';
     throw new Error(`cannot write ${path}: ${(error as Error).message}${advice}`, { cause: error });
   }
 }

@@ -1,4 +1,4 @@
-import { isFullDisk, PeersterError } from '../../../core/protocol/errors.js';
+import { isDiskFullError, PeersterError } from '../../../core/protocol/errors.js';
 import type { LogDisk, LogFile, SyncMode } from './log-disk.js';
 import {
   CLOSED,
@@ -234,7 +234,7 @@ export class LogStore {
       this.snapshotBytes = group.size;
       this.open(group);
     } catch (error) {
-      if (this.openGroup === undefined || !isFullDisk(error)) this.fail(error as Error); // else the log goes on in the old file
+      if (this.openGroup === undefined || !isDiskFullError(error)) this.fail(error as Error); // else the log goes on in the old file
     }
   }
 
@@ -273,7 +273,7 @@ export class LogStore {
 
   /** `canRepeat`: whether writing the group again gives the disk all that it lacks. After a failed sync it may lack groups before that, too. */
   private onRefused(error: Error, canRepeat: boolean): void {
-    if (!isFullDisk(error) || !canRepeat || this.isClosing) return this.fail(error);
+    if (!isDiskFullError(error) || !canRepeat || this.isClosing) return this.fail(error);
     this.isWriting = false;
     this.full = new PeersterError(
       'DISK_FAILED',
@@ -289,7 +289,7 @@ export class LogStore {
   }
 
   private fail(error: Error): void {
-    const advice = isFullDisk(error) ? 'free up disk space' : 'check the disk';
+    const advice = isDiskFullError(error) ? 'free up disk space' : 'check the disk';
     this.failure = new PeersterError(
       'DISK_FAILED',
       `cannot write the log: ${error.message}; no further writes are accepted; ${advice}, then restart the node`,

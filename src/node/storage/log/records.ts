@@ -1,5 +1,5 @@
 // The records of a log on disk: messages and facts, each with its length and its checksum, so that an end that was cut off is found.
-import type { Entry, EntryKind } from '../../../core/rumors/log.js';
+import type { LogEntry, LogEntryKind } from '../../../core/rumors/log.js';
 import {
   closeField,
   openField,
@@ -14,7 +14,7 @@ import {
  * An accepted message as it is in the log on disk. One without a text is a route rumor: it has no position, and is recorded only where its id must not be
  * used again.
  */
-export interface StoredMessage extends Omit<Entry, 'receivedFrom' | 'at'> {
+export interface StoredMessage extends Omit<LogEntry, 'receivedFrom' | 'at'> {
   /** `ip:port` of the peer that delivered it first; undefined when it was published here. */
   readonly receivedFrom: string | undefined;
   /** When it was accepted: ms since 1970. */
@@ -50,7 +50,7 @@ export interface SegmentStart {
   readonly snapshotRecords: number;
 }
 
-const KINDS: readonly EntryKind[] = ['rumor', 'simple', 'private'];
+const KINDS: readonly LogEntryKind[] = ['rumor', 'simple', 'private'];
 
 /** Where bodies are written, each until the next one. There is room for one that is too long: it is seen then. */
 let scratch: Uint8Array | undefined;
@@ -87,7 +87,7 @@ function readMessage(reader: ProtobufReader): StoredMessage {
   let destination: string | undefined;
   let receivedFrom: string | undefined;
   let raw: Uint8Array | undefined;
-  while (reader.at < reader.end) {
+  while (reader.offset < reader.end) {
     const tag = reader.tag();
     if (tag === 0x0a) origin = reader.name();
     else if (tag === 0x10) id = reader.uint32();
@@ -102,7 +102,7 @@ function readMessage(reader: ProtobufReader): StoredMessage {
   return { kind: entryKindOf(kind), origin, id, text, destination, receivedFrom, at, raw };
 }
 
-function entryKindOf(number: number): EntryKind {
+function entryKindOf(number: number): LogEntryKind {
   return KINDS[number] ?? 'rumor';
 }
 
@@ -122,7 +122,7 @@ function writeFields(target: Uint8Array, at: number, values: readonly FieldValue
 
 function readFields(reader: ProtobufReader): FieldValue[] {
   const values: FieldValue[] = [];
-  while (reader.at < reader.end) {
+  while (reader.offset < reader.end) {
     const tag = reader.tag();
     if ((tag & 7) === WireType.varint) values[(tag >>> 3) - 1] = reader.uint53();
     else if ((tag & 7) === WireType.bytes) values[(tag >>> 3) - 1] = reader.name();
@@ -177,7 +177,7 @@ function readNested<T>(reader: ProtobufReader, read: (reader: ProtobufReader) =>
 /** Passes over a length-delimited value. Returns its bytes. */
 function skipValue(reader: ProtobufReader): number {
   const outer = reader.enter();
-  const bytes = reader.end - reader.at;
+  const bytes = reader.end - reader.offset;
   reader.leave(outer);
   return bytes;
 }
@@ -187,7 +187,7 @@ function skipValue(reader: ProtobufReader): number {
  * object serves for all messages that are read, each until the next one.
  */
 export class MessageRecord {
-  kind: EntryKind = 'rumor';
+  kind: LogEntryKind = 'rumor';
   origin = '';
   id = 0;
   /** Bytes of the text; 0: a route rumor. */
@@ -201,11 +201,11 @@ export class MessageRecord {
   /** Takes the body that `reader` is at. `onFact` is called for each fact that was saved with the message. */
   open(reader: ProtobufReader, onFact: (fact: Fact) => void): void {
     this.bytes = reader.bytes;
-    this.at = reader.at;
+    this.at = reader.offset;
     this.origin = '';
     let kind = 0;
     this.id = this.textBytes = this.rawBytes = 0;
-    while (reader.at < reader.end) {
+    while (reader.offset < reader.end) {
       const tag = reader.tag();
       if (tag === 0x0a) this.origin = reader.name();
       else if (tag === 0x10) this.id = reader.uint32();

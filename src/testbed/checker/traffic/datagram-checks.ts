@@ -2,7 +2,7 @@
 import type { DropReason } from '../../../core/protocol/events.js';
 import type { Packet, SearchRequest, UnicastPacket } from '../../../core/protocol/packet.js';
 import { validatePacket } from '../../../core/protocol/validity.js';
-import { FIELD_OF } from '../../../wire/codec.js';
+import { PACKET_FIELD_NUMBERS } from '../../../wire/codec.js';
 import { explain } from '../../../wire/explain.js';
 import type { ObservedDatagram } from '../../engines/network-observer.js';
 import type { TrafficRequirement } from '../../scenario/traffic-requirements.js';
@@ -50,7 +50,7 @@ export class DatagramCheck extends CheckOfState {
     this.checked.set(key, checked + 1);
     const { fields } = explain(bytes, 'course');
     // Beside an own rumor a bundle may have others.
-    if (fields[0]?.number === FIELD_OF.bundle) return;
+    if (fields[0]?.number === PACKET_FIELD_NUMBERS.bundle) return;
     if (outOfOrder(fields) === undefined) return this.state.violations.countKept('W5');
     this.state.violations.add('W5', from, at, 'encoded fields out of field-number order', [seen]);
   }

@@ -1,10 +1,10 @@
 import type { ExplainedField } from '../../../wire/explain.js';
-import type { SCHEMA } from '../../../wire/explain-schema.js';
+import type { GOSSIP_SCHEMA } from '../../../wire/explain-schema.js';
 
 /** Returns every message that is nested in the fields, at any depth. */
 export function nestedMessages(
   fields: readonly ExplainedField[],
-): { name: keyof typeof SCHEMA; fields: readonly ExplainedField[] }[] {
+): { name: keyof typeof GOSSIP_SCHEMA; fields: readonly ExplainedField[] }[] {
   return fields.flatMap(({ value }) =>
     'message' in value ? [{ name: value.message, fields: value.fields }, ...nestedMessages(value.fields)] : [],
   );

@@ -1,6 +1,6 @@
 // What nodes owe for rumors: new ones are passed on and accepted in turn, own ones are given out without gaps, and what a neighbor lacks is sent to
 // it.
-import { isVector, type Rumor, type Status, type Want } from '../../../core/protocol/packet.js';
+import { hasVersionVector, type Rumor, type Status, type Want } from '../../../core/protocol/packet.js';
 import { CheckOfState, KEEP, RecordTable, reliableNextId, type Seen, type TrafficCheck } from './checker-state.js';
 
 /** New rumors in quiet times that were not passed on, while none was, that make a violation. */
@@ -109,7 +109,7 @@ export class AcceptanceCheck extends CheckOfState implements TrafficCheck {
 
   sent(seen: Seen): void {
     const { packet, from } = seen;
-    if (!isVector(packet)) return;
+    if (!hasVersionVector(packet)) return;
     for (const [origin, record] of this.records.find(from) ?? []) this.checkStatus(packet, seen, origin, record);
   }
 
@@ -174,7 +174,7 @@ export class OwnRumorCheck extends CheckOfState implements TrafficCheck {
   arrived(seen: Seen): void {
     const { packet, to, bytes, at } = seen;
     const own = this.records.find(to);
-    if (own === undefined || !isVector(packet)) return;
+    if (own === undefined || !hasVersionVector(packet)) return;
     if (reliableNextId(packet, this.state.node(to).name, bytes) !== own.missing || !this.claimsToHold(to, own.missing))
       return;
     own.requests++;
@@ -255,7 +255,7 @@ export class VectorCheck extends CheckOfState implements TrafficCheck {
   readonly records = new RecordTable<Map<string, number>>(KEEP);
 
   sent(seen: Seen): void {
-    if (isVector(seen.packet) && !this.state.node(seen.from).history.isIncomplete)
+    if (hasVersionVector(seen.packet) && !this.state.node(seen.from).history.isIncomplete)
       for (const want of seen.packet.want) this.check(want, seen);
   }
 
@@ -301,7 +301,7 @@ export class MissingRumorCheck extends CheckOfState implements TrafficCheck {
 
   arrived(seen: Seen): void {
     const { packet, from, to, at, bytes } = seen;
-    if (!isVector(packet)) return;
+    if (!hasVersionVector(packet)) return;
     const lack = this.records.find(to, from);
     if (lack !== undefined) {
       const nextId = reliableNextId(packet, lack.origin, bytes);

@@ -1,6 +1,6 @@
 // What nodes owe for Statuses: they are answered where something is missing, acknowledge rumors, come by themselves from time to time, and end in
 // silence where two nodes agree.
-import { isVector, type Rumor, type Want } from '../../../core/protocol/packet.js';
+import { hasVersionVector, type Rumor, type Want } from '../../../core/protocol/packet.js';
 import { CheckOfState, KEEP, RecordTable, type Seen, type TrafficCheck } from './checker-state.js';
 
 /** Equal Statuses to one neighbor in a second that make a violation. A node may repeat what it lacks ten times. */
@@ -22,7 +22,7 @@ export class StatusLoopCheck extends CheckOfState implements TrafficCheck {
 
   sent(seen: Seen): void {
     const { packet, from, to, at } = seen;
-    if (!isVector(packet) || packet.scope.kind !== 'all') return;
+    if (!hasVersionVector(packet) || packet.scope.kind !== 'all') return;
     const vector = packet.want;
     const series = this.records.find(from, to);
     if (series === undefined || !areEqual(series.vector, vector) || at - series.began > WINDOW)
@@ -72,7 +72,7 @@ export class IdleStatusCheck extends CheckOfState implements TrafficCheck {
     const { packet, from, to, at } = seen;
     const record = this.records.ensure(newRecord, to, from);
     if (packet.kind === 'rumor') [record.rumorAt, record.open] = [at, undefined];
-    if (!isVector(packet) || packet.scope.kind !== 'all' || at - record.rumorAt < ANSWER_TIME) return;
+    if (!hasVersionVector(packet) || packet.scope.kind !== 'all' || at - record.rumorAt < ANSWER_TIME) return;
     const { announced } = this.state.node(to).history;
     const inSync =
       packet.want.length === announced.size &&
@@ -233,7 +233,7 @@ export class CoinCheck extends CheckOfState implements TrafficCheck {
   private readonly lastStatuses = new RecordTable<Seen>();
 
   arrived(seen: Seen): void {
-    if (isVector(seen.packet) && this.state.isStrict('G13')) this.lastStatuses.set(seen, seen.to, seen.from);
+    if (hasVersionVector(seen.packet) && this.state.isStrict('G13')) this.lastStatuses.set(seen, seen.to, seen.from);
   }
 
   sent(seen: Seen): void {

@@ -1,7 +1,7 @@
 // Holds the traffic of a network against the protocol: every datagram, in the order in which it was seen, goes to all checks. They are lenient, since
 // they see only the wire.
 import type { DropReason, NodeEvent } from '../../../core/protocol/events.js';
-import { isVector, type Packet } from '../../../core/protocol/packet.js';
+import { hasVersionVector, type Packet } from '../../../core/protocol/packet.js';
 import { validatePacket } from '../../../core/protocol/validity.js';
 import { LineFormatter, PRINTED_KINDS, visible } from '../../../node/logging/line-formatter.js';
 import type { Engine, PrintedLine } from '../../engines/engine.js';
@@ -63,7 +63,7 @@ export class TrafficChecker implements PacketObserver, NetworkObserver {
     this.datagramCheck.sent(seen);
     const { name, settings, history } = this.state.node(datagram.from);
     if (!settings.gossips) return;
-    if (isVector(packet)) history.addOwnStatus(packet);
+    if (hasVersionVector(packet)) history.addOwnStatus(packet);
     if (packet.kind === 'rumor' && packet.origin === name) history.addOwnRumor(packet);
     for (const check of this.checks) check.sent?.(seen);
   }
@@ -75,7 +75,7 @@ export class TrafficChecker implements PacketObserver, NetworkObserver {
     // What a node makes of a damaged datagram cannot be known.
     if (isAltered) history.isIncomplete = true;
     if (packet.kind === 'rumor') history.addReceived(packet, seen);
-    if (isVector(packet)) history.addNeighborStatus(packet, seen);
+    if (hasVersionVector(packet)) history.addNeighborStatus(packet, seen);
     // Nodes drop invalid packets.
     if (!isAltered && validatePacket(packet) === undefined) for (const check of this.checks) check.arrived?.(seen);
   }

@@ -1,13 +1,13 @@
 import { CHUNK_BYTES } from '../../../core/files/blocks.js';
-import type { Assembly, FileHost } from '../../../core/files/file-host.js';
-import type { Files, SharedFile } from '../../../core/files/files.js';
-import { HashTree, Indexer } from '../../../core/files/hash-tree.js';
+import type { AssemblyRequest, FileHost } from '../../../core/files/file-host.js';
+import type { FileSharing, SharedFile } from '../../../core/files/files.js';
+import { HashTree, HashTreeBuilder } from '../../../core/files/hash-tree.js';
 import { fromHex, toHex } from '../../../core/hashing/hash.js';
 import { sha256 } from '../../../core/hashing/sha256.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
 
 /** Runs an action on a node's files later, as one turn of the node. */
-type Defer = (input: (files: Files) => void) => void;
+type Defer = (input: (files: FileSharing) => void) => void;
 
 /** Blocks that a real disk reads together. */
 const BLOCKS_PER_READ = 64;
@@ -22,7 +22,7 @@ interface StoredBlock {
  * A disk in memory. Only blocks near the last one are read at once; others are answered over the event queue, as a real disk takes time.
  */
 export class MemoryDisk implements FileHost {
-  readonly hasRoom = true;
+  readonly hasCapacity = true;
   /** Downloaded files by name. */
   readonly results = new Map<string, Uint8Array>();
   private readonly blocks = new Map<string, StoredBlock>();
@@ -49,7 +49,7 @@ export class MemoryDisk implements FileHost {
     return undefined;
   }
 
-  keep(hash: string, bytes: Uint8Array): void {
+  put(hash: string, bytes: Uint8Array): void {
     if (!this.blocks.has(hash)) this.blocks.set(hash, { bytes: new Uint8Array(bytes), slot: this.blocks.size });
   }
 
@@ -61,7 +61,7 @@ export class MemoryDisk implements FileHost {
     // Nothing is written before the end.
   }
 
-  assemble({ id, metahash, name }: Assembly): void {
+  assemble({ id, metahash, name }: AssemblyRequest): void {
     this.defer((files) => {
       const bytes = this.bytesOf(metahash);
       if (bytes !== undefined) this.results.set(name, bytes);
@@ -75,10 +75,10 @@ export class MemoryDisk implements FileHost {
   /** Stores the blocks of a file that is shared. Throws INVALID_FILE for an empty one. */
   index(name: string, bytes: Uint8Array): SharedFile {
     if (bytes.length === 0) throw new PeersterError('INVALID_FILE', `cannot share ${name}: the file is empty`);
-    const indexer = new Indexer(this.sha256, (hash, block) => this.keep(toHex(hash), block));
+    const indexer = new HashTreeBuilder(this.sha256, (hash, block) => this.put(toHex(hash), block));
     for (let at = 0; at < bytes.length; at += CHUNK_BYTES) {
       const chunk = bytes.subarray(at, at + CHUNK_BYTES);
-      this.keep(toHex(indexer.add(chunk)), chunk);
+      this.put(toHex(indexer.add(chunk)), chunk);
     }
     const { metahash, size, chunkCount } = indexer.finish();
     return { name, metahash: toHex(metahash), size, chunkCount };

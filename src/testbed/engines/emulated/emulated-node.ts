@@ -3,7 +3,7 @@ import { NOTHING } from '../../../core/collections.js';
 import type { Node } from '../../../core/node.js';
 import type { Peer } from '../../../core/protocol/context.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
-import { checkNameInNetwork } from '../../../core/protocol/node-name.js';
+import { validateTestbedNodeName } from '../../../core/protocol/node-name.js';
 import type { Packet } from '../../../core/protocol/packet.js';
 import type { Settings } from '../../../core/protocol/settings.js';
 import { type Bundle, encode } from '../../../wire/codec.js';
@@ -104,7 +104,7 @@ export class EmulatedNodes {
         'NAME_IN_USE',
         `node name "${name}" has already been used in this network; choose another name`,
       );
-    checkNameInNetwork(name);
+    validateTestbedNodeName(name);
     const index = this.nodes.push(new EmulatedNode(scenarioNode, settingsOf(scenarioNode, this.common), now)) - 1;
     this.names.push(name);
     this.peers.push(new VirtualPeer(index));

@@ -1,10 +1,10 @@
 // What an emulated network gives its nodes: peers without memory of their own, and signatures that cost no time.
-import { areEqual } from '../../../core/hashing/hash.js';
+import { bytesEqual } from '../../../core/hashing/hash.js';
 import { sha256 } from '../../../core/hashing/sha256.js';
 import type { Peer, PeerList } from '../../../core/protocol/context.js';
 import type { Rumor } from '../../../core/protocol/packet.js';
 import type { RumorSignature, SigningOptions } from '../../../core/rumors/signatures.js';
-import { RumorSignatures, type SignatureHost } from '../../../wire/rumor-signatures.js';
+import { ProtobufSignatureScheme, type SignatureHost } from '../../../wire/rumor-signatures.js';
 import { Adjacency, CompleteGraph } from '../../scenario/topology/links.js';
 import type { LinkTable } from './links.js';
 
@@ -112,7 +112,7 @@ export class EmulatedSignatures {
       key,
       sha256,
       sign: (bytes) => this.sign(bytes, key),
-      verify: (bytes, signature, signer) => areEqual(signature, this.sign(bytes, signer)),
+      verify: (bytes, signature, signer) => bytesEqual(signature, this.sign(bytes, signer)),
     };
     return { signatures: new SharedSignatures(host, this.results) };
   };
@@ -136,7 +136,7 @@ interface CheckResults {
 }
 
 /** The same rumor is one object in the whole network: it is hashed and checked once, and not once by each node. */
-class SharedSignatures extends RumorSignatures {
+class SharedSignatures extends ProtobufSignatureScheme {
   constructor(
     host: SignatureHost,
     private readonly results: WeakMap<Uint8Array, CheckResults>,

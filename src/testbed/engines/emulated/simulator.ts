@@ -13,8 +13,8 @@ import type { EventKind, NodeEvent } from '../../../core/protocol/events.js';
 import type { Packet } from '../../../core/protocol/packet.js';
 import { type Bundle, countRumors, encode, encodedSize } from '../../../wire/codec.js';
 import { DecodeCache } from '../../../wire/decode-cache.js';
-import { isDataPacket, receiveDatagram, TurnQueue } from '../../../wire/endpoint.js';
-import { countedKind, type PacketCounters } from '../../../wire/packet-counters.js';
+import { BundlingQueue, isDataPacket, receiveDatagram } from '../../../wire/endpoint.js';
+import { counterLabelOf, type PacketCounters } from '../../../wire/packet-counters.js';
 import type { DatagramFormat } from '../../scenario/courses/course.js';
 import { datagramKind } from '../../scenario/courses/peerster.js';
 import { DROP, exactMs, type LinkBehavior } from '../../scenario/links/link-rule.js';
@@ -60,7 +60,7 @@ export abstract class Simulator implements Outbox {
   private readonly queue = new TimingWheel<SimulatedEvent>();
   /** The node whose turn it is, and what it has sent in this turn. */
   protected current = 0;
-  private readonly outgoing = new TurnQueue();
+  private readonly outgoing = new BundlingQueue();
   private readonly sizes = new RecentSizes();
   private readonly decoded = new DecodeCache();
   private readonly digest: Digest | undefined;
@@ -279,7 +279,7 @@ export abstract class Simulator implements Outbox {
     this.digest?.packet(now, from, to, delay, encodeDatagram(datagram));
     if (observers.wantsPackets) {
       const isBytes = datagram instanceof Uint8Array;
-      const kind = isBytes ? this.format.kindOf(datagram) : countedKind(datagram);
+      const kind = isBytes ? this.format.kindOf(datagram) : counterLabelOf(datagram);
       observers.onPacket(
         now,
         from,
@@ -372,6 +372,6 @@ function countPacket(
   bytes: number,
 ): void {
   if (counters === undefined) return;
-  const kind = datagram instanceof Uint8Array ? datagramKind(datagram) : countedKind(datagram);
+  const kind = datagram instanceof Uint8Array ? datagramKind(datagram) : counterLabelOf(datagram);
   if (kind !== 'unknown') counters[way](kind, bytes); // what no node would understand
 }

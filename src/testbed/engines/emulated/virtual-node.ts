@@ -1,5 +1,5 @@
-import { baseName } from '../../../core/files/base-name.js';
-import type { OwnFile } from '../../../core/files/catalog.js';
+import { sanitizeFileName } from '../../../core/files/base-name.js';
+import type { LocalFile } from '../../../core/files/catalog.js';
 import type { Node } from '../../../core/node.js';
 import type { Peer } from '../../../core/protocol/context.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
@@ -141,15 +141,15 @@ class VirtualFiles implements FileControl {
     private readonly disk: () => MemoryDisk | undefined,
   ) {}
 
-  async share(path: string): Promise<OwnFile> {
+  async share(path: string): Promise<LocalFile> {
     throw new PeersterError(
       'UNSUPPORTED',
       `cannot share "${path}": emulated nodes have no file system; send the file name and content instead`,
     );
   }
 
-  async shareBytes(name: string, pieces: AsyncIterable<Uint8Array>): Promise<OwnFile> {
-    const base = baseName(name);
+  async shareBytes(name: string, pieces: AsyncIterable<Uint8Array>): Promise<LocalFile> {
+    const base = sanitizeFileName(name);
     const all: Uint8Array[] = [];
     for await (const piece of pieces) all.push(piece);
     return this.act(({ files }) => files.share((this.disk() as MemoryDisk).index(base, concatenate(all))));

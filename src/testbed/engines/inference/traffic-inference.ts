@@ -4,7 +4,7 @@ import { toHex } from '../../../core/hashing/hash.js';
 import type { DropReason, Match, NodeEvent } from '../../../core/protocol/events.js';
 import {
   type Dialect,
-  isVector,
+  hasVersionVector,
   type Packet,
   type Rumor,
   rumor,
@@ -12,7 +12,7 @@ import {
 } from '../../../core/protocol/packet.js';
 import { NO_PEER, type Peer } from '../../../core/protocol/peer.js';
 import { type Bundle, decode, unbundle } from '../../../wire/codec.js';
-import { countedKind } from '../../../wire/packet-counters.js';
+import { counterLabelOf } from '../../../wire/packet-counters.js';
 import type { Engine } from '../engine.js';
 import type { ExternalNodeRecord } from '../external-node.js';
 import type { DatagramObserver, NetworkObservers, ObservedDatagram, PacketObserver } from '../network-observer.js';
@@ -83,9 +83,9 @@ export class TrafficInference implements PacketObserver {
     if (packet.kind === 'rumor') this.texts.add(packet, packet.origin === this.nameOf(from));
     const { state, record } = this.senders.get(from) ?? {};
     if (state === undefined || record === undefined) return;
-    record.counters.countOut(countedKind(packet), bytes.length);
+    record.counters.countOut(counterLabelOf(packet), bytes.length);
     if (packet.kind === 'private' && packet.origin === state.name) record.acceptPrivate(packet, undefined, at);
-    if (isVector(packet)) state.sentStatus(packet, at);
+    if (hasVersionVector(packet)) state.sentStatus(packet, at);
     const isFirst = packet.kind === 'rumor' && this.isKept(packet, from) && state.sent(packet, at);
     record.notify();
     this.emit(at, from, inferSenderEvents(packet, state.name, this.peer(to, from), isFirst));

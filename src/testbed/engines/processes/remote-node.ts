@@ -15,7 +15,7 @@ import {
 } from '../../../core/protocol/events.js';
 import { privateMessage, rumor, simple, status, type Want, want } from '../../../core/protocol/packet.js';
 import { NO_PEER, type Peer } from '../../../core/protocol/peer.js';
-import { checkText } from '../../../core/protocol/validity.js';
+import { validateMessageText } from '../../../core/protocol/validity.js';
 import {
   type EventKind as ApiKind,
   MessageKind,
@@ -62,7 +62,7 @@ export abstract class RemoteInstance implements NodeInstance {
   }
 
   async publish(text: string): Promise<number> {
-    checkText(text);
+    validateMessageText(text);
     const { signal } = this.ending;
     const { id } = await this.connection.node.sendMessage({ text }, { signal }).catch((error: unknown) => {
       throw signal.aborted ? signal.reason : error;

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { formatAddress } from '../../../core/protocol/address.js';
 import type { Peer } from '../../../core/protocol/context.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
-import { checkNameInNetwork } from '../../../core/protocol/node-name.js';
+import { validateTestbedNodeName } from '../../../core/protocol/node-name.js';
 import type { Want } from '../../../core/protocol/packet.js';
 import type { NodeControl } from '../../../node/control/node-control.js';
 import { makeTemporaryDirectory, toDirectoryName } from '../../../node/storage/partial-files.js';
@@ -292,7 +292,7 @@ export abstract class RealNetwork<Links extends SocketLinks = SocketLinks> imple
   /** Gives a node its number. Throws INVALID_NAME, NAME_IN_USE, INVALID_SETTING. */
   private addSlot(scenarioNode: ScenarioNode): number {
     resolveNode(this.options, scenarioNode, 0);
-    const name = checkNameInNetwork(scenarioNode.name);
+    const name = validateTestbedNodeName(scenarioNode.name);
     if (this.numbers.has(name))
       throw new PeersterError(
         'NAME_IN_USE',

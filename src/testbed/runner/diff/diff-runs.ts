@@ -1,6 +1,6 @@
 // Plays two runs side by side until a node does something else in one of them, and shows that moment: entry by entry, node by node, whatever the order
 // between nodes.
-import { areEqual } from '../../../core/hashing/hash.js';
+import { bytesEqual } from '../../../core/hashing/hash.js';
 import { type ExplainedField, explain } from '../../../wire/explain.js';
 import { Digest } from '../../engines/digest.js';
 import type { ObservedNodes, RunObserver } from '../../engines/network-observer.js';
@@ -171,15 +171,15 @@ const FIRST_EXTENSION = 16;
 
 /** Whether two entries say the same of a node: datagrams byte by byte. */
 export function isSameEntry(a: NodeHistoryEntry, b: NodeHistoryEntry): boolean {
-  return isAlike(a, b, areEqual);
+  return isAlike(a, b, bytesEqual);
 }
 
 /** The same for nodes of two dissemination strategies: what they announce and add beyond the protocol of the course makes no difference. */
 export function isSameForProtocol(a: NodeHistoryEntry, b: NodeHistoryEntry): boolean {
-  return isAlike(a, b, (one, other) => areEqual(one, other) || standardPartOf(one) === standardPartOf(other));
+  return isAlike(a, b, (one, other) => bytesEqual(one, other) || standardPartOf(one) === standardPartOf(other));
 }
 
-function isAlike(a: NodeHistoryEntry, b: NodeHistoryEntry, areAlike: typeof areEqual): boolean {
+function isAlike(a: NodeHistoryEntry, b: NodeHistoryEntry, areAlike: typeof bytesEqual): boolean {
   if (a.at !== b.at) return false;
   if (a.kind === 'event' || b.kind === 'event') return a.kind === 'event' && b.kind === 'event' && a.text === b.text;
   return a.kind === b.kind && a.peer === b.peer && areAlike(a.bytes, b.bytes);

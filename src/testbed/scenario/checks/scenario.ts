@@ -3,10 +3,10 @@
 
 import { invalidSetting, PeersterError } from '../../../core/protocol/errors.js';
 import { LIMITS } from '../../../core/protocol/limits.js';
-import { checkNameInNetwork } from '../../../core/protocol/node-name.js';
+import { validateTestbedNodeName } from '../../../core/protocol/node-name.js';
 import { Random } from '../../../core/protocol/random.js';
-import { checkSettingsOfSimpleMode, settings } from '../../../core/protocol/settings.js';
-import { checkText } from '../../../core/protocol/validity.js';
+import { settings, validateSimpleModeSettings } from '../../../core/protocol/settings.js';
+import { validateMessageText } from '../../../core/protocol/validity.js';
 import { type Assertion, isBounded, timesOfAssertion } from '../assertion.js';
 import { planChurn } from '../churn/churn.js';
 import { ActiveFaults } from '../faults/active-faults.js';
@@ -153,7 +153,7 @@ function* nodeProblems(scenario: Scenario): Generator<ScenarioProblem> {
   const { overrides, nodes } = scenario;
   const seen = new Set<string>();
   for (const node of nodes) {
-    yield* problemOf(node, () => checkNameInNetwork(node.name));
+    yield* problemOf(node, () => validateTestbedNodeName(node.name));
     if (seen.has(node.name))
       yield { where: nodes, message: `duplicate node name "${node.name}"; names must be unique` };
     seen.add(node.name);
@@ -161,7 +161,7 @@ function* nodeProblems(scenario: Scenario): Generator<ScenarioProblem> {
   yield* problemOf(scenario.settings, () => settings(scenario.settings));
   for (const part of [scenario, ...overrides])
     if ((part.strategy ?? strategyOf(scenario)) === 'simple')
-      yield* problemOf(part, () => checkSettingsOfSimpleMode({ ...scenario.settings, ...part.settings }));
+      yield* problemOf(part, () => validateSimpleModeSettings({ ...scenario.settings, ...part.settings }));
   for (const override of overrides) yield* assignmentProblems(override, nodes, () => settings(override.settings));
 }
 
@@ -281,7 +281,7 @@ function* problemsOfWorkload(workload: Workload, scenario: Scenario): Generator<
   if (size !== undefined && text !== undefined) yield '"size" and "text" are mutually exclusive';
   if (size !== undefined && size.max > LIMITS.messageBytes)
     yield `message size of ${size.max} bytes exceeds the limit of ${LIMITS.messageBytes} bytes`;
-  const error = text === undefined ? undefined : errorOf(() => checkText(text));
+  const error = text === undefined ? undefined : errorOf(() => validateMessageText(text));
   if (error !== undefined) yield error.message;
 }
 

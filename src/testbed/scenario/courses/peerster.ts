@@ -1,8 +1,8 @@
 // The course of 2018 and 2019, whose protocol this program speaks, too: its values, how its datagrams are read without being decoded, and what it asked for.
 import { formatAddress } from '../../../core/protocol/address.js';
 import { simple, status } from '../../../core/protocol/packet.js';
-import { countRumors, decode, encode, FIELD_OF } from '../../../wire/codec.js';
-import { COUNTED_AS, type CountedKind } from '../../../wire/packet-counters.js';
+import { countRumors, decode, encode, PACKET_FIELD_NUMBERS } from '../../../wire/codec.js';
+import { COUNTER_LABELS, type CounterLabel } from '../../../wire/packet-counters.js';
 import type { Course, DatagramFormat } from './course.js';
 
 /**
@@ -44,13 +44,13 @@ export const SOURCES: Readonly<Record<string, readonly string[]>> = {
 };
 
 /** By the first byte of a datagram: the tag of its one message, as every known encoder writes it. */
-const BY_FIRST_BYTE: (CountedKind | undefined)[] = [];
-for (const [kind, field] of Object.entries(FIELD_OF) as [keyof typeof FIELD_OF, number][]) {
-  BY_FIRST_BYTE[field < 16 ? (field << 3) | 2 : ((field << 3) & 0x7f) | 0x82] = COUNTED_AS[kind];
+const BY_FIRST_BYTE: (CounterLabel | undefined)[] = [];
+for (const [kind, field] of Object.entries(PACKET_FIELD_NUMBERS) as [keyof typeof PACKET_FIELD_NUMBERS, number][]) {
+  BY_FIRST_BYTE[field < 16 ? (field << 3) | 2 : ((field << 3) & 0x7f) | 0x82] = COUNTER_LABELS[kind];
 }
 
 /** What a datagram carries, as counters name it, without decoding it; `unknown` for what no node would understand. */
-export function datagramKind(datagram: Uint8Array): CountedKind | 'unknown' {
+export function datagramKind(datagram: Uint8Array): CounterLabel | 'unknown' {
   const kind = BY_FIRST_BYTE[datagram[0] ?? 0] ?? 'unknown';
   return kind === 'status' && isGreeting(datagram) ? 'strategy_message' : kind;
 }

@@ -1,5 +1,5 @@
 import { formatAddress } from '../../../core/protocol/address.js';
-import { parseJsonPacket, rumorsOf } from '../../../wire/json-packets.js';
+import { extractJsonRumors, parseJsonPacket } from '../../../wire/json-packets.js';
 import type { Course } from './course.js';
 
 /**
@@ -14,7 +14,7 @@ export const COURSE_SINCE_2021 = {
     kindOf: (datagram) => parseJsonPacket(datagram)?.Msg.Type ?? 'unknown',
     rumorsIn: (datagram) => {
       const packet = parseJsonPacket(datagram);
-      return packet === undefined ? 0 : rumorsOf(packet).length;
+      return packet === undefined ? 0 : extractJsonRumors(packet).length;
     },
     senderOf: (datagram) => {
       const [host, port] = String(parseJsonPacket(datagram)?.Header.RelayedBy).split(':'); // as text, an IPv4 address

@@ -1,4 +1,4 @@
-import { HEADER_BYTES } from '../../../core/protocol/limits.js';
+import { IP_UDP_HEADER_BYTES } from '../../../core/protocol/limits.js';
 import { DROP, exactMs, type LinkRule } from './link-rule.js';
 import { PairTable } from './pair-table.js';
 
@@ -40,5 +40,5 @@ export class RateLimitedQueue {
  */
 export function bandwidth(bytesPerSecond: number, queueBytes: number): LinkRule {
   const queue = new RateLimitedQueue(bytesPerSecond, queueBytes);
-  return (from, to, bytes, now) => queue.enqueue(from, to, bytes + HEADER_BYTES, now);
+  return (from, to, bytes, now) => queue.enqueue(from, to, bytes + IP_UDP_HEADER_BYTES, now);
 }

@@ -1,8 +1,8 @@
 import { invalidRequest, PeersterError } from '../../../core/protocol/errors.js';
-import { checkNameInNetwork } from '../../../core/protocol/node-name.js';
+import { validateTestbedNodeName } from '../../../core/protocol/node-name.js';
 import type { Random } from '../../../core/protocol/random.js';
 import { settings } from '../../../core/protocol/settings.js';
-import { checkText } from '../../../core/protocol/validity.js';
+import { validateMessageText } from '../../../core/protocol/validity.js';
 import { type ActiveFault, ActiveFaults } from '../faults/active-faults.js';
 import { drawShares, hasShares, isGlob, matchesGlob, type NodePatterns } from '../node-patterns.js';
 import type { NodeState } from '../scenario-node.js';
@@ -126,7 +126,7 @@ class DryRun {
         return action;
       case 'publish':
         this.nodes.apply('send', action.from, at);
-        checkText(action.text);
+        validateMessageText(action.text);
         return action;
       case 'crash':
       case 'restart':
@@ -165,7 +165,7 @@ class DryRun {
 
   private addNode(at: number, action: TimelineAction & { do: 'add' }): TimelineAction {
     const { name } = action;
-    checkNameInNetwork(name);
+    validateTestbedNodeName(name);
     if (action.settings !== undefined) settings(action.settings);
     const neighbors = action.neighbors.length === 0 ? [] : this.nodes.resolve(action.neighbors, 'remove', at);
     for (const neighbor of neighbors) this.nodes.checkPresent(neighbor);

@@ -1,5 +1,5 @@
 import { invalidRequest, PeersterError } from '../../../core/protocol/errors.js';
-import { findSpelling } from '../../../core/protocol/names.js';
+import { findEquivalentName } from '../../../core/protocol/names.js';
 import { Random } from '../../../core/protocol/random.js';
 import { suggestSpelling } from '../../../core/protocol/spelling.js';
 import type { Scenario, ScenarioTopology } from '../scenario.js';
@@ -41,7 +41,7 @@ function edgesOf(links: readonly (readonly [string, string])[], nodes: readonly 
 }
 
 function numberOf(name: string, numbers: ReadonlyMap<string, number>): number {
-  const node = numbers.get(name) ?? numbers.get(findSpelling(name, numbers.keys()) ?? name);
+  const node = numbers.get(name) ?? numbers.get(findEquivalentName(name, numbers.keys()) ?? name);
   if (node !== undefined) return node;
   const near = suggestSpelling(name, [...numbers.keys()].slice(0, 1_000));
   const advice =

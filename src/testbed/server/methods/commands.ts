@@ -1,6 +1,6 @@
 import { type ApiSentence, apiError } from '../../../api/api-error.js';
 import { invalidRequest, PeersterError } from '../../../core/protocol/errors.js';
-import { settings as checkSettings, checkSettingsOfStrategy } from '../../../core/protocol/settings.js';
+import { settings as checkSettings, validateStrategySettings } from '../../../core/protocol/settings.js';
 import type * as api from '../../../gen/peerster/v1alpha/network.js';
 import type { Engine } from '../../engines/engine.js';
 import { readMemory } from '../../engines/fault-messages.js';
@@ -31,7 +31,7 @@ export function addNodes(
     const added = new Set(names);
     requests.forEach(({ settings, strategy, neighbors }, at) => {
       checkSettings(settings);
-      if (readStrategy(strategy) === undefined) checkSettingsOfStrategy(settings, served.strategy);
+      if (readStrategy(strategy) === undefined) validateStrategySettings(settings, served.strategy);
       for (const neighbor of neighbors) {
         checkLinkEnds(names[at] as string, neighbor);
         if (!added.has(neighbor)) nodeNumber(engine, neighbor);

@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest';
 import type { Node } from '../../../../src/core/node.js';
 import { privateMessage } from '../../../../src/core/protocol/packet.js';
-import { Log } from '../../../../src/core/rumors/log.js';
+import { MessageLog } from '../../../../src/core/rumors/log.js';
 import { Invariants } from '../../../../src/testbed/engines/emulated/invariants.js';
 
 /** A node that holds whatever a test wants it to, right or wrong. */
 class Liar {
   vectorVersion = 0;
-  readonly log = new Log();
+  readonly log = new MessageLog();
   readonly neighbors = [];
   private readonly nextIds = new Map<string, number>();
 

@@ -317,7 +317,7 @@ export class AttachableNode {
     if (storage !== undefined) return;
     const [messages, files] = this.current.query((core) => [
       core.log.end - core.log.oldest,
-      [...core.files.own].length,
+      [...core.files.localFiles].length,
     ]);
     if (messages === 0 && files === 0) return;
     const held = messages > 0 ? formatCount(messages, 'message') : formatCount(files, 'file');

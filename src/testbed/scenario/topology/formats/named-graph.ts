@@ -1,5 +1,5 @@
 import { invalidRequest, type PeersterError } from '../../../../core/protocol/errors.js';
-import { checkName } from '../../../../core/protocol/node-name.js';
+import { validateName } from '../../../../core/protocol/node-name.js';
 import { DURATION_UNITS } from '../../../../core/units.js';
 import { errorOf } from '../../checks/problem.js';
 import { exactMs } from '../../links/link-rule.js';
@@ -62,7 +62,7 @@ export class GraphBuilder {
     if (this.labels.has(id)) throw lineError(line, `duplicate node ID "${id}"; IDs must be unique`);
     const name = LABELS.find((each) => attributes.get(each)) ?? '';
     const label = attributes.get(name) ?? '';
-    this.labels.set(id, label !== '' && errorOf(() => checkName(label)) === undefined ? label : '');
+    this.labels.set(id, label !== '' && errorOf(() => validateName(label)) === undefined ? label : '');
     for (const each of attributes.keys()) if (each !== name) this.unused.node.add(each);
   }
 

@@ -1,5 +1,5 @@
 import type { Node, Scalar } from 'yaml';
-import { shownText } from '../../../../core/protocol/names.js';
+import { escapeInvisibleCharacters } from '../../../../core/protocol/names.js';
 import { suggestSpelling } from '../../../../core/protocol/spelling.js';
 import type { AddNote, WallClock } from '../../text-rows.js';
 import type { JsonSchema, ParseContext, Shape } from './shape.js';
@@ -64,7 +64,7 @@ export function formatNode(node: Node): string {
   const { value } = node;
   if (value === null) return 'an empty value';
   if (typeof value !== 'string') return String(writtenText(node));
-  return `"${shownText(abbreviate(value))}"`;
+  return `"${escapeInvisibleCharacters(abbreviate(value))}"`;
 }
 
 /** Returns the error message for a node that is not what `expected` describes. Only scalar values are quoted. */
