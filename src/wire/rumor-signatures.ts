@@ -41,8 +41,8 @@ export class ProtobufSignatureScheme implements SignatureScheme {
   }
 
   completeSeries(series: readonly Rumor[]): void {
-    for (let offset = series.length - 1; offset > 0; offset--)
-      this.nextHash(series[offset - 1] as Rumor)?.set(this.hash(series[offset] as Rumor));
+    for (let index = series.length - 1; index > 0; index--)
+      this.nextHash(series[index - 1] as Rumor)?.set(this.hash(series[index] as Rumor));
     const first = series[0]?.raw;
     if (first !== undefined) signatureBytes(first).set(this.host.sign(signedBytes(first)));
   }

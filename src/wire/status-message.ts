@@ -104,7 +104,7 @@ export function plainStatusSize({
   )
     return undefined;
   let size = (capabilities === 0 ? 0 : 1 + uintFieldSize(capabilities)) + (scope.kind === 'listed' ? 3 : 0);
-  for (let offset = 0; offset < wants.length; offset++) size += wantSize(wants[offset] as Want);
+  for (let i = 0; i < wants.length; i++) size += wantSize(wants[i] as Want);
   return size;
 }
 

@@ -33,7 +33,7 @@ export const CORE = [
   [
     'others-get-route-rumors-for-lost-texts',
     'rumors/origin.ts',
-    'if (lost === undefined || from >= lost.to || this.sendsPlaceholders) return end;',
+    'if (lostRange === undefined || from >= lostRange.to || this.sendsPlaceholders) return end;',
     'return end;',
   ],
   [

@@ -67,8 +67,8 @@ export const WIRE = [
   [
     'series-is-signed-before-it-is-whole',
     'rumor-signatures.ts',
-    'for (let offset = series.length - 1; offset > 0; offset--)',
-    'for (let offset = 1; offset < series.length; offset++)',
+    'for (let index = series.length - 1; index > 0; index--)',
+    'for (let index = 1; index < series.length; index++)',
   ],
   [
     'chain-may-leave-out-the-text-before',

@@ -134,12 +134,12 @@ export class Origin {
    * @param checksSignatures Whether the peer verifies signatures. If false, the range also stops at `impliedRange`.
    */
   sendableEnd(from: number, dialect: Dialect, checksSignatures: boolean): number {
-    const { impliedRange: vouched, lostRange: lost } = this;
+    const { impliedRange, lostRange } = this;
     const last = dialect === 'reference' ? this.nextMessageId : this.nextId;
-    const end = vouched === undefined || checksSignatures || from >= vouched.to ? last : Math.min(last, vouched.from);
-    if (lost === undefined || from >= lost.to || this.sendsPlaceholders) return end;
-    const first = Math.max(from, lost.from);
-    return Math.min(end, this.firstLost(first, Math.min(lost.to, first + MAX_SCANNED_IDS)));
+    const end = impliedRange === undefined || checksSignatures || from >= impliedRange.to ? last : Math.min(last, impliedRange.from);
+    if (lostRange === undefined || from >= lostRange.to || this.sendsPlaceholders) return end;
+    const first = Math.max(from, lostRange.from);
+    return Math.min(end, this.firstLost(first, Math.min(lostRange.to, first + MAX_SCANNED_IDS)));
   }
 
   /**
@@ -147,10 +147,10 @@ export class Origin {
    * is the ID of the signed rumor that implies the route rumors.
    */
   skipImplied(id: number): number {
-    const { impliedRange: vouched } = this;
-    if (vouched === undefined || id < vouched.from || id >= vouched.to) return id;
+    const { impliedRange } = this;
+    if (impliedRange === undefined || id < impliedRange.from || id >= impliedRange.to) return id;
     const stored = this.get(id);
-    return stored === undefined || stored.text !== '' ? id : (this.findCoveringRumor(stored)?.id ?? vouched.to);
+    return stored === undefined || stored.text !== '' ? id : (this.findCoveringRumor(stored)?.id ?? impliedRange.to);
   }
 
   /** Marks all IDs in the given range that have no message as possibly lost. */
@@ -164,11 +164,11 @@ export class Origin {
    * skipped because they never had a payload.
    */
   private firstLost(from: number, to: number): number {
-    const { impliedRange: vouched } = this;
+    const { impliedRange } = this;
     let first = from;
     while (first < to && this.hasPayload(first)) first++;
-    const isImplied = vouched !== undefined && first >= vouched.from && first < vouched.to;
-    return isImplied ? this.firstLost(vouched.to, to) : first;
+    const isImplied = impliedRange !== undefined && first >= impliedRange.from && first < impliedRange.to;
+    return isImplied ? this.firstLost(impliedRange.to, to) : first;
   }
 
   /** Returns whether a received rumor fills an ID whose message this node may have lost. */
@@ -189,10 +189,10 @@ export class Origin {
   }
 
   /** Replaces a route rumor with a message that has the same ID. Reference nodes reuse the IDs of route rumors. */
-  replace(text: Rumor): void {
-    if (this.restored !== undefined && text.id < this.restored.lastId) this.readRestored(this.restored);
-    if (this.rumors.at(-1)?.id === text.id) this.removeRouteRumor();
-    this.insertRumor(this.lowerBound(text.id), text);
+  replace(message: Rumor): void {
+    if (this.restored !== undefined && message.id < this.restored.lastId) this.readRestored(this.restored);
+    if (this.rumors.at(-1)?.id === message.id) this.removeRouteRumor();
+    this.insertRumor(this.lowerBound(message.id), message);
   }
 
   /**
@@ -214,10 +214,10 @@ export class Origin {
   }
 
   /** Restores the messages from before a restart, and the route that the newest message established. */
-  restore(texts: RestoredMessages, nextHop: Peer | undefined): void {
-    this.restored = texts;
-    this.nextId = Math.max(this.nextId, texts.lastId + 1);
-    this.restoreRoute(nextHop, 2 * texts.lastId);
+  restore(messages: RestoredMessages, nextHop: Peer | undefined): void {
+    this.restored = messages;
+    this.nextId = Math.max(this.nextId, messages.lastId + 1);
+    this.restoreRoute(nextHop, 2 * messages.lastId);
   }
 
   /** Restores the persisted next ID and route. IDs below `nextId` that have no message are route rumors. */
@@ -263,9 +263,9 @@ export class Origin {
     if (this.hasStoredRouteRumor && this.rumors.at(-1)?.text === '') this.rumors.pop();
   }
 
-  private insertRumor(at: number, text: Rumor): void {
-    if (at === this.rumors.length) this.rumors = withAnother(this.rumors, text);
-    else this.rumors.splice(at, 0, text);
+  private insertRumor(index: number, message: Rumor): void {
+    if (index === this.rumors.length) this.rumors = withAnother(this.rumors, message);
+    else this.rumors.splice(index, 0, message);
   }
 
   /** Returns whether the rumor with this ID has a payload. Evicted IDs count as having a payload. */

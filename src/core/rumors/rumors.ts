@@ -89,10 +89,10 @@ export class RumorStore {
   restore({ nextIds, entries, origins, losses }: RestoredState, durable: DurableLog): void {
     for (const [name, nextId] of nextIds) this.restoreOrigin(name, undefined).skipTo(nextId);
     for (const [name, messages] of entries.messagesByOrigin) this.restoreMessages(name, messages);
-    for (const { name, nextId, nextHop, impliedRange: vouched } of origins) {
+    for (const { name, nextId, nextHop, impliedRange } of origins) {
       const origin = this.restoreOrigin(name, nextHop);
       origin.continueAt(nextId, nextHop);
-      origin.impliedRange ??= vouched;
+      origin.impliedRange ??= impliedRange;
     }
     this.losses = losses;
     for (const origin of this.origins)
@@ -109,10 +109,10 @@ export class RumorStore {
   pickOriginsToRepair(): readonly Origin[] {
     if (this.losses === undefined) return [];
     const { random, name } = this.context;
-    const all = this.origins.filter(({ lostRange: lost }) => lost !== undefined);
+    const all = this.origins.filter(({ lostRange }) => lostRange !== undefined);
     this.losses = all.some((origin) => origin.name !== name) ? 'all' : all.length > 0 ? 'own' : undefined;
     const due = all.filter(
-      ({ sendsPlaceholders: passesLost }) => !passesLost || random.chance(PLACEHOLDER_REPAIR_PROBABILITY),
+      ({ sendsPlaceholders }) => !sendsPlaceholders || random.chance(PLACEHOLDER_REPAIR_PROBABILITY),
     );
     const first = due.length > MAX_REPAIR_ORIGINS ? random.below(due.length) : 0;
     return [...due.slice(first), ...due.slice(0, first)].slice(0, MAX_REPAIR_ORIGINS);
@@ -124,8 +124,8 @@ export class RumorStore {
    */
   rewindToLostIds(vector: Status): Status {
     const wants = vector.want.map((entry) => {
-      const lost = this.find(entry.identifier)?.lostRange;
-      return lost === undefined ? entry : want(entry.identifier, Math.min(entry.nextId, lost.from));
+      const lostRange = this.find(entry.identifier)?.lostRange;
+      return lostRange === undefined ? entry : want(entry.identifier, Math.min(entry.nextId, lostRange.from));
     });
     return { ...vector, want: wants };
   }

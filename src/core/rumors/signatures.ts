@@ -209,9 +209,9 @@ export class SignatureChains {
   }
 
   /** Returns whether the origin's last signed rumor has been evicted, so that the log no longer contains the key. */
-  hasLostKey({ name, firstRetainedId: keptFrom }: Origin): boolean {
+  hasLostKey({ name, firstRetainedId }: Origin): boolean {
     const chain = this.chains.get(name);
-    return chain !== undefined && chain.signedId < keptFrom;
+    return chain !== undefined && chain.signedId < firstRetainedId;
   }
 
   /** Returns the hash that is announced for an origin's next rumor, or undefined if the last series has ended. */

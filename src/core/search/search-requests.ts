@@ -99,13 +99,13 @@ interface ResultBatch {
  * Yields the results for all matching files, in batches of up to about `bytes` bytes. Each batch fills one SearchReply.
  */
 export function* collectResults(
-  { localFiles: own }: SearchableFiles,
+  { localFiles }: SearchableFiles,
   keywords: readonly string[],
   bytes: number,
 ): Generator<ResultBatch> {
   let batch: ResultBatch | undefined;
   let bytesLeft = bytes;
-  for (const file of own) {
+  for (const file of localFiles) {
     const { name, metahash, fullMapLength, isTree } = file;
     // Read `chunkMap` only for matching files, because the getter rebuilds the list on each access.
     const chunkMap = matchesSearch(keywords, name, metahash) ? file.chunkMap : [];

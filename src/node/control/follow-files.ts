@@ -110,10 +110,10 @@ class ProgressMeter {
       chunkCount: download.chunkCount ?? 0,
       receivedBytes: download.receivedBytes,
       rate,
-      sources: download.scheduler.sources.map(({ name, blocksReceived, isUnresponsive: isSilent }) => ({
+      sources: download.scheduler.sources.map(({ name, blocksReceived, isUnresponsive }) => ({
         name,
         blocks: blocksReceived,
-        unresponsive: isSilent,
+        unresponsive: isUnresponsive,
       })),
     };
   }
