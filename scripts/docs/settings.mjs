@@ -46,9 +46,9 @@ function memoryRows(limits) {
   return [
     ['Log entries, with long origin names', 'core/rumors/log.ts', limits.logEntries, 550],
     ['Log payloads and signatures (two bytes per character)', 'core/rumors/log.ts', limits.logBytes, 2],
-    ['Origins, with their routes, keys and tree state', 'core/rumors/rumors.ts', limits.origins, 2_200],
-    ['Buffered out-of-order rumors', 'core/rumors/rumors.ts', limits.bufferedRumors, 1_000],
-    ['Payloads of buffered rumors', 'core/rumors/rumors.ts', limits.bufferedRumorBytes, 2],
+    ['Origins, with their routes, keys and tree state', 'core/rumors/rumor-store.ts', limits.origins, 2_200],
+    ['Buffered out-of-order rumors', 'core/rumors/rumor-store.ts', limits.bufferedRumors, 1_000],
+    ['Payloads of buffered rumors', 'core/rumors/rumor-store.ts', limits.bufferedRumorBytes, 2],
     ['Discovered peers, with their sessions', 'core/peers/peers.ts', limits.discoveredPeers, 16_000],
     ['Progress records for origins on which a peer is behind', 'core/dissemination/replicator.ts', behind, 150],
     [

@@ -41,7 +41,7 @@ import {
 import type { Random } from './protocol/random.js';
 import { type Settings, validateSimpleModeSettings } from './protocol/settings.js';
 import { Timers } from './protocol/timers.js';
-import { validateMessageText, validatePacket } from './protocol/validity.js';
+import { validateMessageText, validatePacket } from './protocol/validation.js';
 import type {
   DataLossScope,
   DurableLog,
@@ -52,10 +52,10 @@ import type {
   RestoredState,
 } from './rumors/log.js';
 import type { Origin } from './rumors/origin.js';
-import { RumorStore, type WithheldOrigin } from './rumors/rumors.js';
+import { RumorStore, type WithheldOrigin } from './rumors/rumor-store.js';
 import { SequenceRecovery } from './rumors/sequence-recovery.js';
 import { RumorSigner, type SigningOptions } from './rumors/signatures.js';
-import { LocalVersionVector } from './rumors/vector.js';
+import { LocalVersionVector } from './rumors/version-vector.js';
 import { RouteRumorTimer, type RoutingTable } from './unicast/routing-table.js';
 
 export type { PeerInfo } from './peers/peers.js';

@@ -5,7 +5,7 @@ import { bytesEqual, toHex } from '../core/hashing/hash.js';
 import type { DropReason } from '../core/protocol/events.js';
 import { LIMITS } from '../core/protocol/limits.js';
 import type { Dialect, Packet } from '../core/protocol/packet.js';
-import { validatePacket } from '../core/protocol/validity.js';
+import { validatePacket } from '../core/protocol/validation.js';
 import { type Bundle, decode, unbundle } from './codec.js';
 import { findField, isMessageName, type KnownField, type MessageName } from './explain-schema.js';
 import { type JsonPacket, parseJsonPacket } from './json-packets.js';

@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { LIMITS } from '../../src/core/protocol/limits.js';
 import { ALL_ORIGINS, Capability, rumor, status } from '../../src/core/protocol/packet.js';
 import { MessageLog } from '../../src/core/rumors/log.js';
-import { ReorderBuffer } from '../../src/core/rumors/rumors.js';
+import { ReorderBuffer } from '../../src/core/rumors/rumor-store.js';
 import { dropsOf, NodeHarness, peer, vector } from './node-harness.js';
 import { rumorEntry } from './saved-log.js';
 

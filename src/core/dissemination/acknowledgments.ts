@@ -10,7 +10,7 @@ import { Capability, type Rumor, type Want, want } from '../protocol/packet.js';
 import type { Peer } from '../protocol/peer.js';
 import type { Timer } from '../protocol/timers.js';
 import type { Origin } from '../rumors/origin.js';
-import { MAX_STATUS_ENTRIES } from '../rumors/vector.js';
+import { MAX_STATUS_ENTRIES } from '../rumors/version-vector.js';
 import { CHEAP_STATUS_BYTES, type Parts, statusBytesFor, wholeVector } from './dissemination.js';
 import type { PeerSessions } from './session.js';
 

@@ -18,7 +18,7 @@ import {
 } from '../protocol/packet.js';
 import type { Timer } from '../protocol/timers.js';
 import type { Origin } from '../rumors/origin.js';
-import { indexAfter } from '../rumors/vector.js';
+import { indexAfter } from '../rumors/version-vector.js';
 import { type Dissemination, type Parts, wholeVector } from './dissemination.js';
 
 /**

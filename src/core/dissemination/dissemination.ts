@@ -10,8 +10,8 @@ import type { Connections, Context, Peer } from '../protocol/context.js';
 import { Capability, type Rumor, type Status, type StrategyMessage, type TreeStatus } from '../protocol/packet.js';
 import type { Settings } from '../protocol/settings.js';
 import type { Origin } from '../rumors/origin.js';
-import type { RumorStore } from '../rumors/rumors.js';
-import type { LocalVersionVector } from '../rumors/vector.js';
+import type { RumorStore } from '../rumors/rumor-store.js';
+import type { LocalVersionVector } from '../rumors/version-vector.js';
 
 /** The components of a node that dissemination strategies and other services depend on. */
 export interface Parts {

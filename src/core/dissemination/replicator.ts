@@ -13,7 +13,7 @@ import { LIMITS } from '../protocol/limits.js';
 import { Capability, type Rumor, type Status, type StatusScope, type Want, want } from '../protocol/packet.js';
 import { utf8Length } from '../protocol/utf8.js';
 import type { Origin } from '../rumors/origin.js';
-import { indexAfter, MAX_STATUS_ENTRIES } from '../rumors/vector.js';
+import { indexAfter, MAX_STATUS_ENTRIES } from '../rumors/version-vector.js';
 import { Acknowledgments } from './acknowledgments.js';
 import { askStranger, endFor, type Parts, wholeVector } from './dissemination.js';
 import { type PeerSession, PeerSessions, type SessionStrategy } from './session.js';

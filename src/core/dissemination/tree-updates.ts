@@ -10,7 +10,7 @@ import { LIMITS } from '../protocol/limits.js';
 import { type TreeEntry, treeStatus } from '../protocol/packet.js';
 import type { Settings } from '../protocol/settings.js';
 import type { Timer } from '../protocol/timers.js';
-import type { RumorStore } from '../rumors/rumors.js';
+import type { RumorStore } from '../rumors/rumor-store.js';
 import type { Branch } from './tree-branch.js';
 
 /** Identifies the origin of a tree entry by its branch, or by its name if the origin has no branch yet. */

@@ -10,7 +10,7 @@ import { PeersterError } from '../protocol/errors.js';
 import type { DropReason } from '../protocol/events.js';
 import { LIMITS } from '../protocol/limits.js';
 import type { DataReply, DataRequest, SearchRequest, UnicastPacket } from '../protocol/packet.js';
-import { validateMessageText } from '../protocol/validity.js';
+import { validateMessageText } from '../protocol/validation.js';
 import type { PositionedEntry } from '../rumors/log.js';
 import { SearchFlooder, SearchRequestHandler } from '../search/search-requests.js';
 import { MatchIndex, SearchManager } from '../search/searches.js';

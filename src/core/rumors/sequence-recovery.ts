@@ -14,7 +14,7 @@ import type { Context } from '../protocol/context.js';
 import type { Status } from '../protocol/packet.js';
 import type { Settings } from '../protocol/settings.js';
 import type { Timer } from '../protocol/timers.js';
-import type { RumorStore } from './rumors.js';
+import type { RumorStore } from './rumor-store.js';
 
 interface Publisher {
   /** Publishes a message under this node's next ID. */

@@ -1,4 +1,4 @@
-// Signs this node's rumors and tracks the hash chain of every origin that signs. signed-rumors.ts verifies received
+// Signs this node's rumors and tracks the hash chain of every origin that signs. rumor-verifier.ts verifies received
 // rumors. In this file, a "message" is a rumor with a payload, as opposed to a route rumor.
 //
 // Each signed rumor contains the hash of the origin's previous signed message, so the rumors of an origin form a hash
@@ -13,7 +13,7 @@ import type { Rumor } from '../protocol/packet.js';
 import type { Random } from '../protocol/random.js';
 import type { RestoredOrigin } from './log.js';
 import type { Origin } from './origin.js';
-import type { RumorStore } from './rumors.js';
+import type { RumorStore } from './rumor-store.js';
 
 /** The fields that a signed rumor carries in addition to its origin, ID, payload and signature bytes. */
 export interface RumorSignature {

@@ -13,7 +13,7 @@ import {
   type SimpleMessage,
   simple,
 } from '../../core/protocol/packet.js';
-import { validateMessageText } from '../../core/protocol/validity.js';
+import { validateMessageText } from '../../core/protocol/validation.js';
 import { MessageLog } from '../../core/rumors/log.js';
 import type { Route } from '../../core/unicast/routing-table.js';
 import { type ParsedLine, parseLine } from '../../node/logging/line-reader.js';

@@ -2,7 +2,7 @@
 import { setTimeout } from 'node:timers/promises';
 import { PeersterError } from '../../core/protocol/errors.js';
 import type { Rumor } from '../../core/protocol/packet.js';
-import { validateMessageText } from '../../core/protocol/validity.js';
+import { validateMessageText } from '../../core/protocol/validation.js';
 import { extractJsonRumors, type JsonMessage, parseJsonPacket } from '../../wire/json-packets.js';
 import type { ExternalNodeFacts } from '../engines/external-node.js';
 import { HeldTexts, type TextKey, type TextTable } from '../engines/inference/held-texts.js';

@@ -7,7 +7,7 @@ import { setInterval } from 'node:timers/promises';
 import { formatAddress } from '../../core/protocol/address.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 import { LIMITS } from '../../core/protocol/limits.js';
-import { validateMessageText } from '../../core/protocol/validity.js';
+import { validateMessageText } from '../../core/protocol/validation.js';
 import { UdpPeer } from '../../node/udp/addresses/address-book.js';
 import { timeoutSignal } from '../../node/udp/system-clock.js';
 import { UdpSocket } from '../../node/udp/udp-socket.js';

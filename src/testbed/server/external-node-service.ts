@@ -24,7 +24,7 @@ import { CHUNK_BYTES } from '../../core/files/blocks.js';
 import { HashTreeBuilder } from '../../core/files/hash-tree.js';
 import { fromHex, toHex } from '../../core/hashing/hash.js';
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
-import { validateMessageText } from '../../core/protocol/validity.js';
+import { validateMessageText } from '../../core/protocol/validation.js';
 import * as api from '../../gen/peerster/v1/node.js';
 import { Waiter } from '../../node/control/change-notifier.js';
 import type { NodeView, ReadonlyNodeControl } from '../../node/control/node-control.js';

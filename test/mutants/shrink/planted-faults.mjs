@@ -12,38 +12,38 @@ const planted = (name, file, find, replace) => ({
 export const PLANTED_FAULTS = [
   planted(
     'a rumor before its turn is accepted',
-    'rumors/rumors.ts',
+    'rumors/rumor-store.ts',
     'if (rumor.id > nextId) return this.bufferRumor(',
     'if (rumor.id > nextId && !acts()) return this.bufferRumor(',
   ),
   planted(
     'the newest rumor is accepted again',
-    'rumors/rumors.ts',
+    'rumors/rumor-store.ts',
     'if (origin !== undefined && rumor.id < nextId) return',
     "if (origin !== undefined && rumor.id < nextId && !(rumor.id === nextId - 1 && rumor.text !== '' && acts())) return",
   ),
   planted(
     'a buffered rumor counts as accepted before it is stored',
-    'rumors/rumors.ts',
+    'rumors/rumor-store.ts',
     'this.accept(origin, due.rumor, due.from);',
     'if (acts()) origin.passRouteRumors(due.rumor.id + 1), this.version++;\n    else this.accept(origin, due.rumor, due.from);',
   ),
   planted(
     'buffered rumors of two origins are mixed up',
-    'rumors/rumors.ts',
+    'rumors/rumor-store.ts',
     'this.reorderBuffer.take(name, origin.nextId,',
     // Of origins that the node knows: with any other it would end, and break no invariant.
     'this.reorderBuffer.take(this.origins.find((other) => other !== origin && this.reorderBuffer.get(other.name, origin.nextId) && acts())?.name ?? name, origin.nextId,',
   ),
   planted(
     'a node stores at most three origins',
-    'rumors/rumors.ts',
+    'rumors/rumor-store.ts',
     'const existing = this.find(name);\n    if (',
     'const existing = this.find(name);\n    if (existing === undefined && this.origins.length >= 3 && acts()) return undefined;\n    if (',
   ),
   planted(
     'route rumors enter the log',
-    'rumors/rumors.ts',
+    'rumors/rumor-store.ts',
     "if (rumor.text !== '') this.record(rumor, from);\n    else if",
     "if (rumor.text !== '' || acts()) this.record(rumor, from);\n    else if",
   ),
@@ -130,7 +130,7 @@ export const PLANTED_FAULTS = [
   ),
   planted(
     'a node that has lost its memory does not take its own rumors back',
-    'rumors/rumors.ts',
+    'rumors/rumor-store.ts',
     'if (rumor.id > nextId) return this.bufferRumor(',
     "if (rumor.origin === this.context.name && rumor.id >= nextId && acts()) return 'known';\n    if (rumor.id > nextId) return this.bufferRumor(",
   ),

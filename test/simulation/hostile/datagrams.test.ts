@@ -4,7 +4,7 @@ import type { Peer } from '../../../src/core/protocol/context.js';
 import { type Packet, privateMessage } from '../../../src/core/protocol/packet.js';
 import { Random } from '../../../src/core/protocol/random.js';
 import { settings } from '../../../src/core/protocol/settings.js';
-import { validatePacket } from '../../../src/core/protocol/validity.js';
+import { validatePacket } from '../../../src/core/protocol/validation.js';
 import { type Bundle, decode, encode } from '../../../src/wire/codec.js';
 import { Endpoint } from '../../../src/wire/endpoint.js';
 import { PacketCounters } from '../../../src/wire/packet-counters.js';

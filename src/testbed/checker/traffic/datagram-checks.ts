@@ -1,7 +1,7 @@
 // Datagrams that nobody can read, and packets that are passed on with a wrong hop limit or budget.
 import type { DropReason } from '../../../core/protocol/events.js';
 import type { Packet, SearchRequest, UnicastPacket } from '../../../core/protocol/packet.js';
-import { validatePacket } from '../../../core/protocol/validity.js';
+import { validatePacket } from '../../../core/protocol/validation.js';
 import { PACKET_FIELD_NUMBERS } from '../../../wire/codec.js';
 import { explain } from '../../../wire/explain.js';
 import type { ObservedDatagram } from '../../engines/network-observer.js';

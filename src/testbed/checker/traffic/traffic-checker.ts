@@ -2,7 +2,7 @@
 // they see only the wire.
 import type { DropReason, NodeEvent } from '../../../core/protocol/events.js';
 import { hasVersionVector, type Packet } from '../../../core/protocol/packet.js';
-import { validatePacket } from '../../../core/protocol/validity.js';
+import { validatePacket } from '../../../core/protocol/validation.js';
 import { LineFormatter, PRINTED_KINDS, visible } from '../../../node/logging/line-formatter.js';
 import type { Engine, PrintedLine } from '../../engines/engine.js';
 import type { NetworkObserver, NodeChange, ObservedDatagram, PacketObserver } from '../../engines/network-observer.js';

@@ -15,7 +15,7 @@ import {
 } from '../../../core/protocol/events.js';
 import { privateMessage, rumor, simple, status, type Want, want } from '../../../core/protocol/packet.js';
 import { NO_PEER, type Peer } from '../../../core/protocol/peer.js';
-import { validateMessageText } from '../../../core/protocol/validity.js';
+import { validateMessageText } from '../../../core/protocol/validation.js';
 import {
   type EventKind as ApiKind,
   MessageKind,

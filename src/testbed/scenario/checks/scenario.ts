@@ -6,7 +6,7 @@ import { LIMITS } from '../../../core/protocol/limits.js';
 import { validateTestbedNodeName } from '../../../core/protocol/node-name.js';
 import { Random } from '../../../core/protocol/random.js';
 import { settings, validateSimpleModeSettings } from '../../../core/protocol/settings.js';
-import { validateMessageText } from '../../../core/protocol/validity.js';
+import { validateMessageText } from '../../../core/protocol/validation.js';
 import { type Assertion, isBounded, timesOfAssertion } from '../assertion.js';
 import { planChurn } from '../churn/churn.js';
 import { ActiveFaults } from '../faults/active-faults.js';

@@ -2,7 +2,7 @@ import { invalidRequest, PeersterError } from '../../../core/protocol/errors.js'
 import { validateTestbedNodeName } from '../../../core/protocol/node-name.js';
 import type { Random } from '../../../core/protocol/random.js';
 import { settings } from '../../../core/protocol/settings.js';
-import { validateMessageText } from '../../../core/protocol/validity.js';
+import { validateMessageText } from '../../../core/protocol/validation.js';
 import { type ActiveFault, ActiveFaults } from '../faults/active-faults.js';
 import { drawShares, hasShares, isGlob, matchesGlob, type NodePatterns } from '../node-patterns.js';
 import type { NodeState } from '../scenario-node.js';

@@ -16,7 +16,7 @@ import {
 } from '../protocol/packet.js';
 import { utf8Length } from '../protocol/utf8.js';
 import type { Origin } from './origin.js';
-import type { RumorStore } from './rumors.js';
+import type { RumorStore } from './rumor-store.js';
 
 /**
  * Presents a node's version vector (the next ID of each origin) as Status packets. The full Status stays the same

@@ -13,7 +13,7 @@ import { LIMITS } from '../protocol/limits.js';
 import { type Rumor, rumor } from '../protocol/packet.js';
 import type { Peer } from '../protocol/peer.js';
 import type { Origin } from './origin.js';
-import type { RumorStore } from './rumors.js';
+import type { RumorStore } from './rumor-store.js';
 import type { RumorSignature, SignatureChains, SignatureScheme } from './signatures.js';
 
 /** A received rumor that is waiting for verification. */
