@@ -12,9 +12,9 @@ import type { Context, Peer } from '../protocol/context.js';
 import type { DropReason } from '../protocol/events.js';
 import { type Rumor, rumor } from '../protocol/packet.js';
 import type { ReceiveResult } from '../rumors/rumor-store.js';
+import { RumorVerifier } from '../rumors/rumor-verifier.js';
 import type { SequenceRecovery } from '../rumors/sequence-recovery.js';
 import type { RumorSigner } from '../rumors/signatures.js';
-import { RumorVerifier } from '../rumors/rumor-verifier.js';
 import { RoutingTable } from '../unicast/routing-table.js';
 
 /** Processes the incoming rumors of one node and owns its routing table. Created on first use. */

@@ -263,7 +263,8 @@ export const SETTING_DEFINITIONS = {
     unit: 'blocks',
     description:
       'Maximum number of outstanding block requests to each source of a download. The congestion window grows up to ' +
-      'this value. Higher values increase throughput on links with high latency, but cause larger bursts.',
+      'this value. Higher values increase throughput on links with high latency, but cause larger bursts. ' +
+      'Values below 16, the minimum window, have the same effect as 16.',
     default: 32,
     min: 1,
     max: 1_024,

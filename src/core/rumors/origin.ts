@@ -136,7 +136,10 @@ export class Origin {
   sendableEnd(from: number, dialect: Dialect, checksSignatures: boolean): number {
     const { impliedRange, lostRange } = this;
     const last = dialect === 'reference' ? this.nextMessageId : this.nextId;
-    const end = impliedRange === undefined || checksSignatures || from >= impliedRange.to ? last : Math.min(last, impliedRange.from);
+    const end =
+      impliedRange === undefined || checksSignatures || from >= impliedRange.to
+        ? last
+        : Math.min(last, impliedRange.from);
     if (lostRange === undefined || from >= lostRange.to || this.sendsPlaceholders) return end;
     const first = Math.max(from, lostRange.from);
     return Math.min(end, this.firstLost(first, Math.min(lostRange.to, first + MAX_SCANNED_IDS)));
