@@ -2,15 +2,21 @@ import { formatAddress } from '../../core/protocol/address.js';
 import type { Connections, Peer } from '../../core/protocol/context.js';
 import type { Engine } from './engine.js';
 
-/** What an engine does for a node whose dissemination strategy chooses its neighbors. */
+/** Link operations that an engine provides for dissemination strategies that choose their own neighbors. */
 interface Linking {
-  /** Links the node with another one where it is not, and returns the peer by which it knows that. Undefined: the other one is gone. */
+  /**
+   * Links the node to `other` if necessary and returns the peer for `other`. Returns undefined if `other` was removed
+   * or cannot be linked.
+   */
   readonly link: (other: number) => Peer | undefined;
-  /** The node has let another one go. */
+  /** Called when the node's strategy closes its connection to `other`. */
   readonly unlink?: (other: number) => void;
 }
 
-/** The connections of a node in a network, where the names of nodes are their addresses: links between real sockets have others at each end. */
+/**
+ * Creates the `Connections` that a node's strategy uses to choose neighbors. Node names serve as addresses because,
+ * behind the proxy, each neighbor reaches a node at a different socket address.
+ */
 export function connectionsIn(
   network: Pick<Engine, 'names' | 'find' | 'nodeOf'>,
   node: number,

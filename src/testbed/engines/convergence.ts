@@ -1,28 +1,40 @@
+// Convergence detection. A network has converged when every running node has every message that any running node has.
+//
+// The check may run after every event of a large network, so it is incremental. `ConvergenceTarget` tracks the highest
+// available message ID of each origin, and the check resumes at the node that failed it last.
+
 import type { Engine } from './engine.js';
 
 interface OriginTexts {
   readonly origin: string;
-  /** Their ids, ascending. The ids between them are those of route rumors. */
+  /** IDs of the origin's messages, in ascending order. Gaps are route rumors. */
   readonly ids: number[];
-  /** The last one that a running node holds, and one such node. */
+  /** Highest message ID that a running node has. `replica` is such a node. */
   lastHeld: number;
   holder: number;
-  /** The value of `nodeChanges` at which that was found. */
+  /** The value of `nodeChanges` when `lastAvailableId` was last verified. */
   checkedAt: number;
 }
 
 /**
- * The texts that a network converges on, as its nodes accept them. Route rumors do not count: there is always a newest one that is not
- * everywhere yet. Nor do texts that only nodes hold that are down or gone: no node could send them.
+ * The set of messages that every running node must have for the network to be converged. Route rumors are excluded
+ * because the newest route rumor is always still spreading. Messages that exist only on crashed or removed nodes are
+ * excluded because no node can send them.
  */
 export class ConvergenceTarget {
   private readonly byOrigin = new Map<string, OriginTexts>();
-  /** How often nodes came and went. */
+  /** Number of node state changes so far. A change invalidates the cached `lastAvailableId` of every origin. */
   private nodeChanges = 0;
-  /** Of which a node last lacked a text: mostly others lack the same. */
+  /**
+   * The origin that a node was last found to be behind on. It is checked first because other nodes are likely behind on
+   * it too.
+   */
   private lastMissing: OriginTexts | undefined;
 
-  /** To be created before anything is published. */
+  /**
+   * Starts observing the engine. Messages that nodes accepted earlier are ignored, so create the target before
+   * publishing.
+   */
   constructor(private readonly engine: Engine) {
     engine.observe({
       onAccepted: (_at, node, origin, id) => this.record(node, origin, id),
@@ -30,7 +42,7 @@ export class ConvergenceTarget {
     });
   }
 
-  /** Whether a node lacks a text that a running one holds. */
+  /** Returns whether the node is missing a message that a running node has. */
   isMissingAt(node: number): boolean {
     if (this.lastMissing !== undefined && this.lacks(node, this.lastMissing)) return true;
     for (const texts of this.byOrigin.values()) {
@@ -46,7 +58,7 @@ export class ConvergenceTarget {
     return nextId <= lastId(texts) && nextId <= this.lastHeldOf(texts);
   }
 
-  /** By origin, the id after the last text that a running node holds. */
+  /** Returns, for each origin, the ID that follows the last message available on a running node. */
   nextIds(): Map<string, number> {
     const nextIds = new Map<string, number>();
     for (const [origin, texts] of this.byOrigin) {
@@ -92,13 +104,17 @@ function lastId({ ids }: OriginTexts): number {
   return ids.at(-1) ?? 0;
 }
 
-/** Whether a node is up or paused. */
+/** Returns whether a node is up or paused. */
 export function isRunning(engine: Engine, node: number): boolean {
   const state = engine.state(node);
   return state === 'up' || state === 'paused';
 }
 
-/** Returns a check for convergence: whether all running nodes hold every text that any of them holds. `counts`: leaves out some of them. */
+/**
+ * Returns a function that reports whether all running nodes have every message in `target`.
+ *
+ * @param isIncluded Selects the nodes that must have the messages. The default is all running nodes.
+ */
 export function makeConvergenceCheck(
   engine: Engine,
   target: ConvergenceTarget,
@@ -111,8 +127,8 @@ export function makeConvergenceCheck(
 }
 
 /**
- * Returns a check whether something holds of all indices below `count`. Cheap to call again and again: it remembers one of which it does not hold, and looks
- * at no other until it does.
+ * Returns a function that reports whether `predicate` is true for all indexes below `count()`. Repeated calls are cheap
+ * because each call resumes at the index that failed in the previous call.
  */
 export function checkOfAll(count: () => number, holds: (index: number) => boolean): () => boolean {
   let index = 0;

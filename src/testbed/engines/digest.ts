@@ -3,12 +3,15 @@ import { sha256 } from '../../core/hashing/sha256.js';
 import type { NodeEvent } from '../../core/protocol/events.js';
 import { DROP } from '../scenario/links/link-rule.js';
 
-/** SHA-256 over all packets and events of a run, content included: the same run has the same digest. */
+/**
+ * A running SHA-256 hash of all packets and events of an emulated run, including their contents. Identical runs have
+ * identical digests.
+ */
 export class Digest {
   private readonly hash = sha256.create();
   private readonly text = new TextEncoder();
 
-  /** `delay`: ms, or DROP. */
+  /** Hashes a sent datagram. `delay` is the transit time in milliseconds, or DROP. */
   packet(now: number, from: number, to: number, delay: number, bytes: Uint8Array): void {
     this.write(`packet ${now} ${from} ${to} ${delay === DROP ? 'lost' : delay} ${bytes.length}\n`);
     this.hash.update(bytes);
@@ -18,12 +21,12 @@ export class Digest {
     this.write(`event ${now} ${at} ${JSON.stringify(event)}\n`);
   }
 
-  /** Anything else that belongs to the run, such as a crash. */
+  /** Hashes any other occurrence in the run, for example a crash. */
   note(now: number, what: string): void {
     this.write(`note ${now} ${what}\n`);
   }
 
-  /** The digest of everything so far. */
+  /** Returns the digest of the run so far, in hexadecimal. */
   hex(): string {
     return toHex(this.hash.clone().digest());
   }

@@ -1,3 +1,11 @@
+// The `Engine` interface, which the runner, the testbed API and the reports use to control a network without depending
+// on how its nodes run. The implementations are `EmulatedEngine` and the subclasses of `SocketEngine`: `LocalEngine`,
+// `ProcessEngine` and `AttachedEngine`.
+//
+// A node is `up`, `paused`, `down` or `removed`. `pause` and `resume` switch between up and paused, `crash` leads to
+// down, `restart` leads from down to up, and `remove` is final. An instance of a node lasts from a start until the node
+// loses its memory.
+
 import { apiError } from '../../api/api-error.js';
 import type { RouteCredentials } from '../../api/node-route.js';
 import type { Peer } from '../../core/protocol/context.js';
@@ -10,99 +18,119 @@ import type { ExternalNode } from './external-node.js';
 import type { NetworkObserver } from './network-observer.js';
 import type { Time } from './time.js';
 
-/** A line that a node has printed. */
+/** A line of a node's output. */
 export interface PrintedLine {
-  /** ms of the network's time. */
+  /** Network time at which the line was printed, in milliseconds. */
   readonly at: number;
   readonly text: string;
 }
 
-/** How many nodes and links a network has. */
+/** The numbers of nodes and links in a network. */
 export interface NetworkCounts {
-  /** Nodes that are not gone. */
+  /** Number of nodes that have not been removed. */
   readonly nodes: number;
   readonly up: number;
   readonly links: number;
 }
 
-/** Numbers of nodes, and how many. */
+/** The node indexes of a node's neighbors. */
 export interface Neighbors extends Iterable<number> {
   readonly size: number;
 }
 
 /**
- * A running network of gossip nodes: the interface under the API, network files and reports. Nodes are numbers in the order in which they
- * were added. A command that takes real time resolves once it is done; an emulated network does it at once. Commands throw PeersterErrors:
- * UNKNOWN_NODE, INVALID_SETTING, INVALID_STATE.
+ * A running network of gossip nodes. Nodes are identified by their index, in the order in which they were added.
+ * Commands resolve when they have taken effect, which is usually immediate in an emulated network. Invalid commands
+ * fail with a PeersterError, for example UNKNOWN_NODE, INVALID_SETTING or INVALID_STATE.
  */
 export interface Engine {
   readonly kind: EngineKind;
   readonly seed: number;
   readonly time: Time;
-  /** By number, also of nodes that are gone. */
+  /** Node names by index, including removed nodes. */
   readonly names: readonly string[];
-  /** The number of a name; undefined for a name that no node has or had. */
+  /** Returns the index of the node with this name, or undefined if the network never had such a node. */
   find(name: string): number | undefined;
   state(node: number): NodeState;
 
-  /** Returns the number of the new node, which has no links yet. */
+  /** Adds and starts a node without links. Returns the node's index. */
   add(scenarioNode: ScenarioNode): Promise<number>;
   remove(node: number): Promise<void>;
   crash(node: number): Promise<void>;
   restart(node: number, memory: RestartMemory): Promise<void>;
-  /** Stops a node but keeps its socket: datagrams wait in the buffer, or are lost when it is full. */
+  /**
+   * Suspends a node but keeps its socket open. Incoming datagrams are buffered, and dropped when the buffer is full.
+   */
   pause(node: number): Promise<void>;
   resume(node: number): Promise<void>;
-  /** Makes two nodes neighbors. Throws INVALID_STATE where they are already. */
+  /** Links two nodes and makes them peers. Throws INVALID_STATE if they are already linked. */
   link(a: number, b: number): Promise<void>;
-  /** Cuts the link between two nodes and removes each from the peers of the other. Throws INVALID_STATE where there is none. */
+  /**
+   * Cuts the link between two nodes and removes each from the other's peers. Throws INVALID_STATE if they are not
+   * linked.
+   */
   unlink(a: number, b: number): Promise<void>;
   areLinked(a: number, b: number): boolean;
-  /** The neighbors of a node, in no order. */
+  /** Returns a node's neighbors, in no particular order. */
   neighbors(node: number): Neighbors;
-  /** Undefined where the engine keeps no counts. Large networks do, to avoid a walk through a million nodes. */
+  /** Node and link counts, if the engine maintains them to avoid scanning a very large network. */
   readonly counts?: NetworkCounts;
 
   /**
-   * Publishes a text at a node as soon as it may issue an id. Returns that id; 0 in simple mode, or where it is not known. Virtual time passes for it,
-   * unless it `isPlanned`: no caller waits for a text of a timeline or a workload.
+   * Publishes a message as soon as the node can assign an ID.
+   *
+   * @param isScheduled True if the message comes from a timeline or a workload. No caller waits for such a message, so
+   *   it does not keep virtual time advancing.
+   * @returns The rumor's ID, or 0 in simple mode or if the ID is unknown.
    */
   publish(node: number, text: string, isPlanned?: boolean): Promise<number>;
-  /** The same for the content of a file, which all other nodes are to download. Undefined where no node can do that. Throws UNSUPPORTED. */
+  /**
+   * Publishes a file for all other nodes to download, and returns the ID that tracks it. Throws UNSUPPORTED if the node
+   * cannot publish files. Absent if no node of this engine can.
+   */
   publishFile?(node: number, content: string): Promise<number>;
-  /** The vector of a node, as of now or as last reported. */
+  /** Returns a node's version vector. For a node in another process, this is the last known value. */
   vector(node: number): readonly Want[];
   nextId(node: number, origin: string): number;
-  /** Undefined for a node in a process of its own: its API is at `uiAddress`. */
+  /**
+   * Returns the `NodeControl` of a built-in node in this process, and undefined for other nodes. Use `uiAddress` to
+   * reach a node in another process.
+   */
   control(node: number): NodeControl | undefined;
-  /** Undefined for a node of Peerster's own program. */
+  /** Returns the current instance of an external node, or undefined for a built-in node. */
   externalNode?(node: number): ExternalNode | undefined;
-  /** ip:port of the UIPort; undefined where the node has none. */
+  /** Returns the address (ip:port) of a node's UIPort, or undefined if the node has none. */
   uiAddress(node: number): string | undefined;
-  /** What the API of a node asks of its callers. Undefined where it lets everybody in. */
+  /** Returns the credentials that a node's API requires, or undefined if it requires none. */
   credentialsOf?(node: number): RouteCredentials | undefined;
-  /** ip:port of the gossip socket; undefined where the node has none. */
+  /** Returns a node's gossip address (ip:port), or undefined if the node has none. */
   gossipAddress(node: number): string | undefined;
-  /** The last printed lines of a process, oldest first; undefined for a node in this process, which prints nothing. */
+  /**
+   * Returns the most recent output lines of a node's process, oldest first. Returns undefined if the engine captures no
+   * output for the node.
+   */
   printed(node: number): Promise<readonly PrintedLine[]> | undefined;
-  /** The node behind a peer in an event: neighbors know one another by other addresses than their own. */
+  /**
+   * Returns the index of the node that a peer in an event refers to. The peer's address may be a proxy port rather than
+   * the node's own address.
+   */
   nodeOf(peer: Peer): number | undefined;
 
-  /** Adds an observer. Returns a function that removes it. */
+  /** Adds an observer. Returns a function that removes the observer. */
   observe(observer: NetworkObserver): () => void;
-  /** Resolves once every node plays the faults in force. Undefined where that is always so. */
+  /** Resolves when every node has applied the active faults. Absent if faults always take effect immediately. */
   settled?(): Promise<void>;
-  /** Throws UNSUPPORTED for a fault that this engine cannot play. Undefined where there is none. */
+  /** Throws UNSUPPORTED if this engine cannot inject the fault. Absent if the engine supports all faults. */
   checkFault?(fault: LinkFault): void;
-  /** The ms by which times of different nodes may be wrong. Undefined where all nodes have the same clock. */
+  /** Maximum error when comparing timestamps of different nodes, in milliseconds. Absent if all nodes share a clock. */
   readonly clockError?: number;
-  /** Why a node has ended by itself, where that is known. */
+  /** Returns the reason why a node exited unexpectedly, if known. */
   failureOf?(node: number): string | undefined;
-  /** Ends all nodes within 2 s, or leaves those that it has not started as they were. Nothing is left on the machine. */
+  /** Stops all nodes within 2 s and removes all temporary resources. Attached nodes are detached instead of stopped. */
   close(): Promise<void>;
 }
 
-/** The counts that the engine keeps, or else those of a walk through all nodes. */
+/** Returns the numbers of nodes and links, scanning all nodes if the engine does not maintain counts. */
 export function countNetwork(engine: Engine): NetworkCounts {
   if (engine.counts !== undefined) return engine.counts;
   let [nodes, up, ends] = [0, 0, 0];
@@ -116,7 +144,7 @@ export function countNetwork(engine: Engine): NetworkCounts {
   return { nodes, up, links: ends / 2 };
 }
 
-/** The error for a node whose memory a crash has taken. */
+/** Returns the error for an attempt to restart a killed process with its memory. */
 export function lostMemory(name: string): PeersterError {
   const why = 'a killed process loses its in-memory state';
   return apiError(

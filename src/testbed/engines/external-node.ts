@@ -1,5 +1,8 @@
-// An external node from outside: what it was seen to hold, what it was asked to do, and what may still be lost with it; and what only its printed
-// lines show, as a file that is whole or a search that has ended.
+// The testbed's model of an external node, which has no Peerster API to query.
+//
+// `ExternalNode` is the base class for one instance. It publishes messages through the program's client and parses the
+// program's output, which is the only source for some events, for example a completed download or a finished search.
+// `ExternalNodeRecord` reconstructs the log, peers, routes and counters that NodeService reports for the node.
 import { setMaxListeners } from 'node:events';
 import { toHex } from '../../core/hashing/hash.js';
 import type { Peer } from '../../core/protocol/context.js';
@@ -23,37 +26,43 @@ import type { ClientCall, ClientPlaceholder } from '../scenario/programs/command
 import type { ExternalState } from './inference/inferred-node.js';
 import type { Time } from './time.js';
 
-/** What is known of an instance of an external node from its beginning on. */
+/** The properties of an external node instance that are fixed when the instance starts. */
 export type ExternalNodeFacts = Pick<
   ExternalNode,
   'name' | 'incarnationId' | 'gossipAddress' | 'startTime' | 'directory' | 'inferredState' | 'record' | 'clientTimeout'
 >;
 
-/** Where an instance runs, how long its client may take, and what is written down of it. */
+/** The working directory, client timeout and record of an external node instance. */
 export type ExternalNodePlace = Pick<ExternalNodeFacts, 'directory' | 'clientTimeout' | 'record'>;
 
-/** One instance of an external node: its inferred state, its printed lines and its client. Subclasses decide how it is driven. */
+/**
+ * One instance of an external node, with its inferred state, output and client. Subclasses define how the program is
+ * controlled.
+ */
 export abstract class ExternalNode {
   readonly name: string;
-  /** Of positions in its log: new in each instance, because none continues the log of another one. */
+  /** Identifier of the instance's log. Every instance starts a new log and therefore has a new incarnation. */
   readonly incarnationId: string;
   readonly gossipAddress: string;
-  /** Wall clock, ms since 1970. */
+  /** Start time, in milliseconds since the Unix epoch. */
   readonly startTime: number;
-  /** Where it runs: its files are in `_SharedFiles` and `_Downloads` there. */
+  /** Working directory, which contains the `_SharedFiles` and `_Downloads` directories. */
   readonly directory: string;
   readonly inferredState: ExternalState;
   readonly record: ExternalNodeRecord;
-  /** ms that a call of its client may take. */
+  /** Timeout for one invocation of the program's client, in milliseconds. */
   readonly clientTimeout: number;
-  /** Why it has ended, with its last lines; undefined where the network ended it. */
+  /**
+   * Reason for an unexpected exit, including the last output lines. Undefined if the node is running or the testbed
+   * stopped it.
+   */
   failure: string | undefined;
-  /** The system may have ended it because memory was short. */
+  /** Whether the process was killed from outside, possibly by the out-of-memory killer. */
   wasKilled = false;
   protected readonly ender = new AbortController();
   private readonly lineListeners = new Set<(printed: ParsedLine) => void>();
 
-  /** `number`: of the node in its network. */
+  /** @param index The node's index in its network. */
   constructor(
     protected readonly network: { readonly time: Time; neighbors(node: number): { readonly size: number } },
     protected readonly number: number,
@@ -67,26 +76,32 @@ export abstract class ExternalNode {
     this.inferredState = facts.inferredState;
     this.record = facts.record;
     this.clientTimeout = facts.clientTimeout;
-    setMaxListeners(0, this.ending); // each call that waits listens
+    setMaxListeners(0, this.ending); // Every pending call adds a listener.
   }
 
-  /** Aborted when it has ended. */
+  /** Aborted when the instance has stopped. */
   get ending(): AbortSignal {
     return this.ender.signal;
   }
 
-  /** Whether its client's command has this placeholder. */
+  /** Returns whether the client command contains the given placeholder. */
   abstract supports(placeholder: ClientPlaceholder): boolean;
-  /** Calls its client. Throws UNSUPPORTED where that lacks a placeholder, PROGRAM_FAILED. */
+  /**
+   * Invokes the program's client. Throws UNSUPPORTED if the command lacks a required placeholder, and PROGRAM_FAILED if
+   * the client fails.
+   */
   abstract callClient(call: ClientCall): Promise<void>;
-  /** An event that its lines show. */
+  /** Handles an event that was parsed from the program's output. */
   protected abstract onEvent(event: NodeEvent): void;
-  /** Asks it to end, as a terminal does. */
+  /** Asks the program to shut down, as an interrupt from a terminal would. */
   abstract terminate(): Promise<void>;
 
   /**
-   * Publishes a text; returns its id, 0 in simple mode and where it has no neighbor, so that nothing can be seen. Throws PROGRAM_FAILED
-   * where its client fails or no rumor with the text leaves it, CLOSED where it ends meanwhile.
+   * Publishes a message and waits until its rumor ID is observed.
+   *
+   * @returns The ID, or 0 if it cannot be observed because the node is in simple mode or has no neighbors.
+   * @throws PROGRAM_FAILED if the client fails or the message is not observed in time.
+   * @throws CLOSED if the node stops first.
    */
   async publish(text: string): Promise<number> {
     validateMessageText(text);
@@ -95,24 +110,29 @@ export abstract class ExternalNode {
     const over = new AbortController();
     const given = record.simple ? text : inferredState.give(text, time.now);
     const published = inferredState.waitForPublished(given, AbortSignal.any([this.ending, over.signal]));
-    published.catch(() => {}); // the program may refuse it first
+    published.catch(() => {}); // Avoid an unhandled rejection if the program rejects the message.
     try {
       const giving = this.give(given);
-      if (giving !== undefined) await giving; // else virtual time stands still
+      // Await only a real promise. An extra microtask would let virtual time advance first.
+      if (giving !== undefined) await giving;
       if (record.simple) record.publishSimple(this.name, text, time.now);
-      if (record.simple || network.neighbors(this.number).size === 0) return 0; // no datagram leaves it that would show the id
+      // In these cases no datagram would reveal an ID.
+      if (record.simple || network.neighbors(this.number).size === 0) return 0;
       return await this.awaitId(published, over);
     } finally {
       over.abort();
     }
   }
 
-  /** Gives it a text to publish; done at once where it returns no promise. Throws as `callClient`, and CLOSED where the node ends meanwhile. */
+  /**
+   * Submits a message to the program. Returns undefined if the submission completed synchronously. Throws the same
+   * errors as `callClient`, or CLOSED if the node stops.
+   */
   protected give(text: string): Promise<void> | undefined {
     return this.callClient({ text });
   }
 
-  /** Waits for the id of a text that it has taken, and aborts `late` where that takes too long. */
+  /** Waits for the ID of a submitted message, and aborts `timeout` if the client timeout expires. */
   private async awaitId(published: Promise<number>, late: AbortController): Promise<number> {
     const { time } = this.network;
     const stopWaiting = this.beginWait();
@@ -128,18 +148,23 @@ export abstract class ExternalNode {
     }
   }
 
-  /** The error for a text that it has taken. `missing`: what did not follow. */
+  /**
+   * Returns the error for a message that the program accepted but never published. `missing` describes the expected
+   * evidence.
+   */
   protected async explainUnseen(missing: string): Promise<PeersterError> {
     return new PeersterError('PROGRAM_FAILED', `${this.name}: the node accepted the message, but ${missing}`);
   }
 
-  /** Calls `listener` with each parsed line. Returns a function that removes it. */
+  /** Calls `listener` with each parsed output line. Returns a function that removes the listener. */
   onPrinted(listener: (printed: ParsedLine) => void): () => void {
     this.lineListeners.add(listener);
     return () => void this.lineListeners.delete(listener);
   }
 
-  /** It has printed these lines. What they say goes to its state and record, to listeners and to the network's observers. */
+  /**
+   * Processes output lines: updates the inferred state and the record, and notifies listeners and network observers.
+   */
   addLines(lines: readonly string[]): void {
     for (const line of lines) {
       this.inferredState.addLine(line, this.network.time.now);
@@ -153,33 +178,33 @@ export abstract class ExternalNode {
     this.record.notify();
   }
 
-  /** Calls `listener` after whatever may have changed something in its record. Returns a function that removes it. */
+  /** Calls `listener` whenever the node's record may have changed. Returns a function that removes the listener. */
   onChange(listener: () => void): () => void {
     return this.record.onChange(listener);
   }
 
-  /** Lets virtual time pass until the returned function is called. Real time passes by itself. */
+  /** Keeps virtual time advancing until the returned function is called. Does nothing in real time. */
   beginWait(): () => void {
     return () => {};
   }
 }
 
-/** Files that are remembered of the answers to searches. */
+/** Maximum number of files from search replies whose chunk counts are stored. */
 const MOST_FILES = 65_536;
 
-/** Log, peers, routes and counters of one instance of an external node, as its traffic and its printed lines show them. */
+/** The log, peers, routes and counters of an external node instance, reconstructed from its traffic and output. */
 export class ExternalNodeRecord {
   readonly log = new MessageLog();
   readonly counters = new PacketCounters();
   private readonly heard = new Map<Peer, number | undefined>();
   private readonly routes = new Map<string, Route>();
-  /** As the node itself printed them last. */
+  /** The peer list that the node printed most recently. */
   private printedPeers: readonly Peer[] | undefined;
-  /** Number of chunks by metahash, from the replies to its searches. */
+  /** Chunk counts by metahash, from the search replies that the node has received. */
   private readonly chunkCounts = new Map<string, number>();
   private readonly listeners = new Set<() => void>();
 
-  /** `configured`: the peers that it was started with. */
+  /** @param configured The peers that the node was started with. */
   constructor(
     readonly simple: boolean,
     private readonly configured: readonly Peer[],
@@ -187,7 +212,7 @@ export class ExternalNodeRecord {
     for (const peer of configured) this.heard.set(peer, undefined);
   }
 
-  /** Calls `listener` after whatever may have changed something here. Returns a function that removes it. */
+  /** Calls `listener` whenever the record may have changed. Returns a function that removes the listener. */
   onChange(listener: () => void): () => void {
     this.listeners.add(listener);
     return () => void this.listeners.delete(listener);
@@ -197,13 +222,16 @@ export class ExternalNodeRecord {
     for (const listener of this.listeners) listener();
   }
 
-  /** The peers that it printed last; if it prints none, those that it has heard or was started with. `heardAt`: ms of the network's time. */
+  /**
+   * Returns the peers that the node printed last or, if it has printed none, its configured peers and all senders.
+   * `heardAt` is a network time in milliseconds.
+   */
   peers() {
     const peers = this.printedPeers ?? [...this.heard.keys()];
     return peers.map((peer) => ({ peer, configured: this.configured.includes(peer), heardAt: this.heard.get(peer) }));
   }
 
-  /** Number of chunks of a file, from a reply to a search of the node; 0 without one. */
+  /** Returns a file's chunk count according to search replies, or 0 if no reply mentioned the file. */
   chunkCount(metahash: string): number {
     return this.chunkCounts.get(metahash) ?? 0;
   }
@@ -212,7 +240,7 @@ export class ExternalNodeRecord {
     return [...this.routes.values()];
   }
 
-  /** A datagram of so many bytes brought the node a packet. `name`: its own. */
+  /** Records a received packet. `name` is the receiving node's name, and `bytes` is the datagram's size. */
   addArrived(packet: Packet, name: string, via: Peer, at: number, bytes: number): void {
     this.counters.countIn(counterLabelOf(packet), bytes);
     this.heardFrom(via, at);
@@ -232,7 +260,7 @@ export class ExternalNodeRecord {
     this.heard.set(peer, at);
   }
 
-  /** The node has printed which peers it has, or by which one it reaches another node. */
+  /** Records the peer list or route in a parsed output line. */
   addPrinted(printed: ParsedLine): void {
     if (printed.kind === 'peers')
       this.printedPeers = printed.peers
@@ -242,13 +270,13 @@ export class ExternalNodeRecord {
     if (printed.kind === 'route' && nextHop !== undefined) this.setRoute(printed.origin, nextHop);
   }
 
-  /** Adds a rumor that it holds. `via`: undefined for its own. */
+  /** Records a rumor that the node has accepted. `via` is undefined for the node's own rumors. */
   accept(origin: string, id: number, text: string, via: Peer | undefined, at: number): void {
     this.log.append({ kind: 'rumor', origin, id, text, destination: undefined, receivedFrom: via, at });
     if (via !== undefined) this.setRoute(origin, via, id);
   }
 
-  /** It is the destination of a private message that came, or the origin of one that left. */
+  /** Records a private message that the node has received as the destination or sent as the origin. */
   acceptPrivate({ origin, text, destination }: PrivateMessage, via: Peer | undefined, at: number): void {
     this.log.append({ kind: 'private', origin, id: 0, text, destination, receivedFrom: via, at });
   }
@@ -261,25 +289,31 @@ export class ExternalNodeRecord {
     this.log.append({ kind: 'simple', origin, id: 0, text, destination: undefined, receivedFrom: via, at });
   }
 
-  /** The node was given a text in simple mode. No datagram shows that: a SimpleMessage has no id, and a new one looks like a forwarded one. */
+  /**
+   * Records a message published in simple mode. Traffic cannot reveal this, because a SimpleMessage has no ID and a new
+   * message looks like a forwarded message.
+   */
   publishSimple(name: string, text: string, at: number): void {
     this.acceptSimple(simple(name, '', text), undefined, at);
     this.notify();
   }
 
-  /** Without an id: the node has printed it. */
+  /** Sets the next hop to a destination. Routes from output lines have no `id` and keep the previous ID. */
   private setRoute(destination: string, nextHop: Peer, id = this.routes.get(destination)?.id ?? 0): void {
     this.routes.set(destination, { destination, nextHop: this.internPeer(nextHop), id });
   }
 
-  /** Peers are compared by identity: the one of this address, if there is one. */
+  /** Returns the existing peer object for an address if there is one, because peers are compared by identity. */
   private internPeer({ host, port }: Peer): Peer {
     for (const peer of this.heard.keys()) if (peer.port === port && peer.host === host) return peer;
     return { host, port };
   }
 }
 
-/** The event of a printed line, for kinds that no datagram shows. The rumor of a coin is not printed, so it is empty. */
+/**
+ * Converts an output line to an event, for the event kinds that traffic does not reveal. A coin event has an empty
+ * rumor because the line does not identify the rumor.
+ */
 function toNodeEvent(printed: ParsedLine): NodeEvent | undefined {
   if (printed.kind === 'coin') {
     const to = parsePeer(printed.to);
@@ -294,7 +328,7 @@ function toNodeEvent(printed: ParsedLine): NodeEvent | undefined {
   return printed.kind === 'search-finished' ? { kind: 'search-finished', search: 0 } : undefined;
 }
 
-/** Undefined for what is no address. */
+/** Parses `host:port`. Returns undefined if the address is invalid. */
 function parsePeer(address: string): Peer | undefined {
   try {
     const { host, port } = parseAddress(address, 'peer');

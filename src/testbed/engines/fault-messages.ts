@@ -1,3 +1,9 @@
+// Conversion of faults and link selections to and from their protobuf messages.
+//
+// The conversion is driven by the fault definitions. Each case of the `Fault.kind` oneof is named after a fault kind,
+// and its message has one field per parameter. If a kind has a single parameter, the case holds that value directly.
+// Times are Duration messages.
+
 import { toDuration } from '../../../clients/typescript/src/durations.js';
 import { toMilliseconds } from '../../api/messages/durations.js';
 import { toWord } from '../../api/messages/enums.js';
@@ -25,12 +31,8 @@ import type { NodePatterns } from '../scenario/node-patterns.js';
 import type { RestartMemory } from '../scenario/scenario-node.js';
 import { wholeMs } from '../scenario/yaml/shape/units.js';
 
-/**
- * Faults as messages of the API, by the definitions of their kinds: a field of `Fault.kind` has the name of its kind, and its message the names of
- * the numbers; a single number is the field itself, and times are durations.
- */
 
-/** `remainingMs`: until the fault heals by itself. */
+/** Converts a fault to its protobuf message. `remainingMs` is the time until the fault heals automatically. */
 export function toFaultMessage(id: string, { on, fault }: LinkFault, remainingMs?: number): Message {
   return {
     id,
@@ -51,7 +53,7 @@ export function toKindMessage(fault: Fault): Message['kind'] {
   return { $case: fault.kind, value: whole } as Message['kind'];
 }
 
-/** The fields of faults that are durations. */
+/** Names of the protobuf fault fields that have the type Duration. */
 export const FAULT_DURATIONS: readonly string[] = FAULT_NAMES.flatMap((kind) => {
   const { fields = {}, distributions = { [kind]: { fields } } } = definitionOf({ kind });
   return Object.entries(distributions).flatMap(([name, each]) => durationsOf(name, each.fields));
@@ -62,7 +64,9 @@ function durationsOf(path: string, fields: FaultFields): readonly string[] {
   return numbers.flatMap(([name, { unit }]) => (unit === 'ms' ? [numbers.length === 1 ? path : name] : []));
 }
 
-/** What a fault does. Throws INVALID_REQUEST for one without a kind, or without a number that it needs. */
+/**
+ * Parses the `kind` oneof of a fault message. Throws INVALID_REQUEST if the kind or a required parameter is missing.
+ */
 export function readFaultKind(kind: Message['kind']): Fault {
   if (kind === undefined) throw invalidRequest(`fault kind is required; set one of ${listed(FAULT_NAMES)}`);
   const { fields, distributions = {} } = definitionOf({ kind: kind.$case });
@@ -96,7 +100,7 @@ function readNumber(path: string, { unit, about, default: usual }: FaultField, v
   throw invalidRequest(`missing required fault field ${path} (${about})`);
 }
 
-/** A duration in whole ms; 0 if it is not set. */
+/** Converts a Duration to whole milliseconds. Returns 0 if the field is unset. */
 export function readWholeMs(duration: Duration | undefined, field: string): number {
   return duration === undefined ? 0 : wholeMs(toMilliseconds(duration, field));
 }
@@ -106,8 +110,10 @@ function listed(names: readonly string[]): string {
 }
 
 /**
- * The links that a message selects. `readNames`: the names or patterns of a selection of nodes. Throws INVALID_REQUEST for a selection that contradicts
- * itself, and what `readNames` throws.
+ * Converts a LinkSelection message to a link selector.
+ *
+ * @param readNames Converts a NodeSelection message to node names or patterns.
+ * @throws INVALID_REQUEST if the selection is contradictory.
  */
 export function readLinkSelection(
   message: LinkSelection | undefined,
@@ -134,7 +140,7 @@ export function toLinkSelectionMessage(selection: LinkSelector): LinkSelection {
   return { senders, receivers, oneWay, groups: [] };
 }
 
-/** Kept unless the message says otherwise. Throws INVALID_REQUEST. */
+/** Converts a NodeMemory value, which defaults to `kept`. Throws INVALID_REQUEST for an unknown value. */
 export function readMemory(memory: NodeMemory): RestartMemory {
   const word = toWord(NodeMemory, memory);
   if (word === '') throw invalidRequest(`invalid memory value ${String(memory)}: must be 1 (kept) or 2 (lost)`);

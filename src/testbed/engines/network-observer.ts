@@ -1,29 +1,40 @@
-// What can be watched in a network of any engine: events of its nodes, their ups and downs, and datagrams. An engine makes only what somebody wants.
+// Observer interfaces that all engines support. `NetworkObserver` receives node events, state changes and datagram
+// summaries. `DatagramObserver` receives raw datagrams, and `PacketObserver` receives decoded packets. Engines produce
+// only the notifications that an observer has asked for.
 import { type DropReason, EVENT_KINDS, type EventKind, type NodeEvent } from '../../core/protocol/events.js';
 import type { Packet } from '../../core/protocol/packet.js';
 import type { Settings } from '../../core/protocol/settings.js';
 import type { SocketAddress } from '../scenario/courses/course.js';
 
-/** The kind of a datagram, as counters name it. */
+/** The kind of a datagram, as named in the packet counters. */
 export type PacketKind = string;
 
 /**
- * An observer of a running network. Nodes are numbers, times ms of the network's time. All methods are optional: what is left out costs
- * nothing. They must not change the network.
+ * An observer of a running network. Nodes are identified by index, and times are network times in milliseconds. All
+ * methods are optional, and omitted methods cost nothing. Observers must not modify the network.
  */
 export interface NetworkObserver {
-  /** A datagram left `from` for `to`. `bytes`: without headers. `delay`: the ms it takes, or DROP. `rumors`: how many it holds. */
+  /**
+   * Called when a node sends a datagram, even if the datagram is then lost.
+   *
+   * @param bytes Size without IP and UDP headers.
+   * @param delay Transit time in milliseconds, or DROP.
+   * @param rumors Number of rumors in the datagram.
+   */
   onPacket?(at: number, from: number, to: number, kind: PacketKind, bytes: number, delay: number, rumors: number): void;
-  /** A node has accepted a rumor. `from`: the node that delivered it; −1 where it was published. */
+  /**
+   * Called when a node accepts a rumor. `from` is the sending node, -1 at the origin, or -2 if the sender of an
+   * external node's message is unknown.
+   */
   onAccepted?(at: number, node: number, origin: string, id: number, from: number): void;
   onNodeChange?(at: number, node: number, change: NodeChange): void;
   onLinkChange?(at: number, a: number, b: number, isUp: boolean): void;
-  /** An event of a node, of a kind that `wants` accepts. */
+  /** Called for each node event whose kind `wants` accepts. */
   onEvent?(at: number, node: number, event: NodeEvent): void;
   wants?(kind: EventKind): boolean;
 }
 
-/** `restarted`: with its memory; `restarted-without-state`: without. */
+/** A change of a node's state. `restarted` means that the node kept its memory. */
 export type NodeChange =
   | 'added'
   | 'crashed'
@@ -33,20 +44,20 @@ export type NodeChange =
   | 'resumed'
   | 'removed';
 
-/** The list of a network's observers, called as one. */
+/** The observers of a network. Each notification is forwarded to all interested observers. */
 export class NetworkObservers {
-  /** Replaced, not changed, because an observer may remove itself while it is called. */
+  /** Copy-on-write list, because an observer may remove itself during a notification. */
   private observers: readonly NetworkObserver[] = [];
   private readonly listeners = new Set<() => void>();
-  /** What they want, as of the last change: it is asked for with every datagram. */
+  /** The event kinds that at least one observer wants. The set is cached because it is queried for every datagram. */
   private kinds: ReadonlySet<EventKind> = new Set();
   private ofPackets: readonly NetworkObserver[] = [];
   wantsAccepted = false;
 
-  /** `onChanged`: called when the observers, and so the wanted events, have changed. */
+  /** @param onChanged Called after an observer is added or removed, which may change the wanted event kinds. */
   constructor(private readonly onChanged: () => void = () => {}) {}
 
-  /** Returns a function that removes the observer. */
+  /** Adds an observer. Returns a function that removes the observer. */
   add(observer: NetworkObserver): () => void {
     this.replace([...this.observers, observer]);
     return () => {
@@ -54,7 +65,9 @@ export class NetworkObservers {
     };
   }
 
-  /** Calls `listener` after every call of the observers, and after every packet. Returns a function that removes it. */
+  /**
+   * Calls `listener` after every notification, including every packet. Returns a function that removes the listener.
+   */
   afterEach(listener: () => void): () => void {
     this.listeners.add(listener);
     return () => void this.listeners.delete(listener);
@@ -112,21 +125,32 @@ export class NetworkObservers {
   }
 }
 
-/** Removes one entry: the same observer may be there several times. */
+/** Returns the list without the first occurrence of `observer`, which may be registered more than once. */
 function without(list: readonly NetworkObserver[], observer: NetworkObserver): readonly NetworkObserver[] {
   const at = list.indexOf(observer);
   return list.filter((_, place) => place !== at);
 }
 
-/** An observer of a proxy's datagrams, as bytes. Nodes are numbers, times ms of the network's time. It must not change the network. */
+/**
+ * An observer of raw datagrams. Nodes are identified by index, and times are network times in milliseconds. Observers
+ * must not modify the network.
+ */
 export interface DatagramObserver {
-  /** `from` has put it on its link to `to`, which may lose it. The bytes never change, and are an object of their own for each datagram. */
+  /**
+   * Called when a node sends a datagram, even if the datagram is then lost. `bytes` is immutable and is a distinct
+   * object for each datagram.
+   */
   sent?(at: number, from: number, to: number, bytes: Uint8Array): void;
-  /** It was handed to `to`. `sent`: the object of `sent`. `isAltered`: a fault has made others of it; the proxy does so, too, to replace addresses. */
+  /**
+   * Called when a datagram is delivered.
+   *
+   * @param sent The object that was passed to `sent`. It differs from `bytes` after corruption or address rewriting.
+   * @param isAltered Whether a fault corrupted the datagram.
+   */
   arrived?(at: number, from: number, to: number, bytes: Uint8Array, sent: Uint8Array, isAltered: boolean): void;
 }
 
-/** A datagram that was seen on a link. Nodes are numbers, times ms of the network's time. */
+/** A datagram observed on a link. `from` and `to` are node indexes, and `at` is a network time in milliseconds. */
 export interface ObservedDatagram {
   readonly at: number;
   readonly from: number;
@@ -134,42 +158,53 @@ export interface ObservedDatagram {
   readonly bytes: Uint8Array;
 }
 
-/** An observer of all packets between nodes. It must not change the network. */
+/** An observer of the decoded packets between nodes. Observers must not modify the network. */
 export interface PacketObserver {
-  /** `from` put it on its link to `to`; several rumors of one datagram one after another. */
+  /** Called when a node sends a packet. A bundle causes one call per packet. */
   sent?(packet: Packet, datagram: ObservedDatagram): void;
-  /** It was handed to the socket of `to`. `isAltered`: on its way it has become another one. */
+  /**
+   * Called when a packet is delivered to the receiver's socket. `isAltered` is true if a fault corrupted the datagram.
+   */
   arrived?(packet: Packet, datagram: ObservedDatagram, isAltered: boolean): void;
-  /** A datagram that no node may send. */
+  /** Called when a node sends a datagram that cannot be decoded. */
   unreadableSent?(reason: DropReason, datagram: ObservedDatagram): void;
   unreadableArrived?(reason: DropReason, datagram: ObservedDatagram, isAltered: boolean): void;
 }
 
-/** An observer of a whole run: of every datagram, as bytes, and of what else happens once the network is up. */
+/**
+ * An observer of a whole run. It receives every raw datagram, and all other notifications after the network has
+ * started.
+ */
 export interface RunObserver extends DatagramObserver, NetworkObserver {
-  /** Is called once, when the network is closed. */
+  /** Called once when the network is closed. */
   close?(): void;
 }
 
-/** Creates an observer before the first datagram. Throws INVALID_REQUEST where it cannot write its files. */
+/**
+ * Creates a run observer before the first datagram is sent. Throws INVALID_REQUEST if the observer cannot write its
+ * files.
+ */
 export type RunObserverFactory = (nodes: ObservedNodes) => RunObserver;
 
-/** Observers of the traffic between nodes, from the first datagram on. */
+/** The traffic observers to install before the first datagram is sent. */
 export interface TrafficObservers {
   readonly packetObservers?: readonly PacketObserver[];
   readonly datagramObservers?: readonly DatagramObserver[];
 }
 
-/** Facts on the nodes for observers of traffic, also on nodes that join later. */
+/** Provides traffic observers with information about nodes, including nodes that join later. */
 export interface ObservedNodes {
   nameOf(node: number): string;
   settingsOf(node: number): Settings;
   isSimple(node: number): boolean;
-  /** Converts a time of the network into ms since 1970. */
+  /** Converts a network time to milliseconds since the Unix epoch. */
   wall(at: number): number;
-  /** The real address of the gossip socket, or the last one. */
+  /**
+   * Returns the actual address of a node's gossip socket, rather than a proxy port. May be undefined while the node is
+   * down.
+   */
   addressOf(node: number): SocketAddress | undefined;
 }
 
-/** Is called before the first datagram. */
+/** Creates traffic observers. The engine calls the factory before the first datagram is sent. */
 export type TrafficObserverFactory = (nodes: ObservedNodes) => TrafficObservers;

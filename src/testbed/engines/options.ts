@@ -1,3 +1,6 @@
+// The options that all engines accept, and the resolution of each node's settings, strategy and seed from those
+// options.
+
 import { BUILT_IN_STRATEGIES, isStrategyName } from '../../core/dissemination/built-in-strategies.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 import { Random } from '../../core/protocol/random.js';
@@ -16,65 +19,93 @@ import type { TrafficObserverFactory } from './network-observer.js';
 import type { ProgramStarter, TurnObserver } from './stdio-protocol.js';
 import type { EventLoop, SlicingOptions } from './time-slicing.js';
 
-/** Checks of every turn of an emulated network. */
+/** Per-step checks and recording for an emulated network. */
 interface Audit {
-  /** Checks the invariants after every turn of every node. A broken one stops time, and all waits reject with the reason. */
+  /** Whether to check the invariants after every step. A violation stops the clock and rejects all waits. */
   readonly invariants: boolean;
-  /** Is updated with every packet and event. */
+  /** Digest to update with every packet and event. */
   readonly digest: Digest | undefined;
-  /** Is updated with every turn of an external program. */
+  /** Observer of every step of a stdio node. */
   readonly turns?: TurnObserver | undefined;
 }
 
-/** The network with which an engine begins. Everything may change while it runs. */
+/** The initial configuration of an engine. Nodes, links and faults may change while the network runs. */
 export interface EngineOptions {
-  /** Of every random choice. */
+  /** Seed for all random choices. */
   readonly seed: number;
-  /** Of every node that has none of its own. */
+  /** Default settings, which individual nodes can override. */
   readonly settings: Settings;
-  /** As many as `links` has nodes. */
+  /** The initial nodes. The length must equal the number of nodes in `links`. */
   readonly nodes: readonly ScenarioNode[];
   readonly links: Links;
   readonly behavior: LinkBehavior;
-  /** The same as data, for nodes that play it on links of their own. */
+  /** The faults behind `behavior` as plain data, for attached nodes, which apply faults themselves. */
   readonly playedLinks?: { readonly faults: ActiveFaults; readonly described: readonly DescribedLink[] } | undefined;
-  /** Where nodes are that run already. */
+  /** Addresses and credentials of the running nodes that the attached engine uses. */
   readonly attached?: readonly AttachedNode[] | undefined;
-  /** How nodes spread rumors that have no strategy of their own; mongering unless set. */
+  /** Dissemination strategy for nodes that do not specify their own. The default is mongering. */
   readonly strategy?: NamedStrategy | undefined;
-  /** The strategies with which the network began, by their names: users' own ones have to be loaded. */
+  /** The loaded custom strategies, by name. Nodes can use only these and the built-in strategies. */
   readonly strategies?: ReadonlyMap<string, NamedStrategy> | undefined;
-  /** The external programs of nodes, also of those that join later. Later entries win, and a node's own one wins over all. */
+  /**
+   * Assignments of external programs to nodes, including nodes that join later. Later entries take precedence, and a
+   * node's own program overrides all entries.
+   */
   readonly programs?: readonly ProgramAssignment[] | undefined;
-  /** Starts the programs of emulated nodes, in several networks one after another. By default the network has its own. */
+  /** A program starter that consecutive emulated networks share. By default, each network creates its own. */
   readonly programStarter?: ProgramStarter | undefined;
   readonly audit?: Audit | undefined;
-  /** Runs the slices of virtual time. Only on the emulated engine. */
+  /** The event loop that runs the slices of virtual time. Only the emulated engine uses this option. */
   readonly loop?: EventLoop | undefined;
-  /** Creates the observers of the traffic between nodes. Emulated ones of this program have packets for them only where others are external programs. */
+  /**
+   * Creates the traffic observers. In an emulated network, packet observers are called only if the network has external
+   * nodes.
+   */
   readonly createObservers?: TrafficObserverFactory | undefined;
-  /** Gets an engine with real sockets before its first node: a node that comes back with its log reports what it holds when it starts. */
+  /**
+   * Called with a socket engine before its first node starts, so that observers see the messages that nodes restore
+   * from their logs.
+   */
   readonly onCreated?: ((engine: Engine) => void) | undefined;
-  /** UIPort of the first node in this process; the others follow. By default any free ports. */
+  /**
+   * UIPort of the local engine's first node. Further nodes use consecutive ports. By default, nodes use any free ports.
+   */
   readonly uiPort?: number | undefined;
-  /** Whether emulated nodes count their packets from the beginning, for callers who may ask; true unless set. */
+  /**
+   * Whether emulated nodes count their packets from the start, in case an API client asks for the counters. The default
+   * is true.
+   */
   readonly hasCallers?: boolean | undefined;
-  /** Whether the APIs of the nodes answer this process alone: for a server that asks who calls. External programs answer everybody. */
+  /**
+   * Whether only this process may call the nodes' APIs, as an authenticating server requires. External programs are not
+   * restricted.
+   */
   readonly hasPrivateNodes?: boolean | undefined;
-  /** The disks on which nodes have their logs: a restarted one goes on with it. Unset: none. Real disks are as they are. */
+  /**
+   * Behavior of the disks on which nodes persist their logs. If unset, logs are not persisted. Only the emulated engine
+   * simulates disk faults.
+   */
   readonly storage?: DiskBehavior | undefined;
-  /** Where nodes with real sockets have their data and their keys, to come back with them in another process. Unset: a directory that ends with the network. */
+  /**
+   * Directory for the data and keys of nodes on real sockets, so that a later process can restore them. The default is
+   * a temporary directory.
+   */
   readonly dataDirectory?: string | undefined;
-  /** Slices and cancellation of the set-up. If it is canceled, nothing is left of the network. */
+  /** Time slicing and cancellation of the network's startup. A canceled startup releases all resources. */
   readonly setUp?: SlicingOptions | undefined;
 }
 
-/** The settings of a node: its own over the network's. Throws INVALID_SETTING. */
+/**
+ * Returns the network's settings with the node's overrides applied. Throws INVALID_SETTING if the result is invalid.
+ */
 export function settingsOf(scenarioNode: ScenarioNode, common: Settings): Settings {
   return scenarioNode.settings === undefined ? common : settings({ ...common, ...scenarioNode.settings });
 }
 
-/** How a node spreads rumors: by its own strategy, or by its network's. Throws UNSUPPORTED for a user's strategy that the network has not loaded. */
+/**
+ * Returns the node's own dissemination strategy, or else the network's. Throws UNSUPPORTED for a custom strategy that
+ * was not loaded.
+ */
 export function strategyOfNode(
   { strategy }: ScenarioNode,
   {
@@ -89,12 +120,15 @@ export function strategyOfNode(
   return own;
 }
 
-/** The randomness of one instance of a node, from 0. `seeds`: a network's randomness for all nodes. */
+/**
+ * Derives the random generator for one instance of a node. `seeds` is the network's generator for nodes, and `instance`
+ * starts at 0.
+ */
 export function forkForNode(seeds: Random, name: string, instance: number): Random {
   return seeds.fork(instance === 0 ? name : `${name}, life ${instance + 1}`);
 }
 
-/** What the scenario settles for one instance of a node. */
+/** The effective configuration of one instance of a node. */
 export interface ResolvedNode {
   readonly name: string;
   readonly settings: Settings;
@@ -103,7 +137,7 @@ export interface ResolvedNode {
   readonly seed: number;
 }
 
-/** Resolves a node's options against its network's. Throws INVALID_SETTING and UNSUPPORTED. */
+/** Combines a node's options with the network's defaults. Throws INVALID_SETTING or UNSUPPORTED. */
 export function resolveNode(
   network: Pick<EngineOptions, 'seed' | 'settings' | 'strategy' | 'strategies'>,
   scenarioNode: ScenarioNode,

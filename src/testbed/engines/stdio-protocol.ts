@@ -17,31 +17,42 @@ export interface ProgramStarter {
   start(program: ExternalProgram): ProgramProcess;
 }
 
-/** What a program does in one turn, and the lines that say so. */
+/** A program's response to one event: the parsed actions and the raw output lines. */
 export interface ProgramAnswer {
   readonly actions: readonly ProgramAction[];
   readonly lines: readonly string[];
 }
 
-/** A running program that answers events, each in one call that blocks this process. */
+/** A running stdio program. Each event is handled in one synchronous call, which blocks the testbed's process. */
 export interface ProgramProcess {
-  /** Hands it its first event, or waits on for a moment. Returns whether it has begun to answer, and `answer` will have the rest. */
+  /**
+   * Sends the start event on the first call, then waits briefly. Returns whether the program has begun to respond;
+   * `answer` reads the response.
+   */
   begin(event: StartEvent): boolean;
-  /** Hands it an event and returns what it does. Throws PROGRAM_FAILED where it has ended, or broke the rules of docs/stdio-nodes.md; it is over then. */
+  /**
+   * Sends an event and returns the response. Throws PROGRAM_FAILED if the program has exited or violates the protocol
+   * in docs/stdio-nodes.md. The process is unusable afterward.
+   */
   answer(event: ProgramEvent): ProgramAnswer;
-  /** Its node is over. */
+  /** Releases the process when its node stops. */
   end(): void;
 }
 
-/** Gets every turn of the external programs in a run. */
+/** An observer of every step of the stdio nodes in a run. */
 export interface TurnObserver {
-  /** `node`: its name. `lines`: what the program answered. May throw PROGRAM_FAILED, which ends the node. */
+  /**
+   * Called with a node's name, the event and the program's response lines. May throw PROGRAM_FAILED to stop the node.
+   */
   add(node: string, event: ProgramEvent, lines: readonly string[]): void;
-  /** A node has failed in answer to an event. */
+  /** Called when a node fails while handling an event. */
   fail?(node: string, event: ProgramEvent, error: Error): void;
 }
 
-/** An event for the program of a node. `now`: ms of the network's time. Addresses are `host:port`. docs/stdio-nodes.md has them as lines. */
+/**
+ * An input event for a stdio node. `now` is the network time in milliseconds, and addresses are `host:port`. See
+ * docs/stdio-nodes.md for the JSON format.
+ */
 export type ProgramEvent = { readonly now: number } & (
   | {
       readonly event: 'start';
@@ -54,7 +65,7 @@ export type ProgramEvent = { readonly now: number } & (
     }
   | { readonly event: 'datagram'; readonly from: string; readonly data: Uint8Array }
   | { readonly event: 'timer'; readonly timer: string }
-  /** `dest`: of a private message. */
+  /** A user's request to send a message. `dest` is set for a private message. */
   | { readonly event: 'send'; readonly text: string; readonly dest?: string }
   | { readonly event: 'peer'; readonly add: string }
   | { readonly event: 'peer'; readonly remove: string }
@@ -62,13 +73,13 @@ export type ProgramEvent = { readonly now: number } & (
 
 export type StartEvent = ProgramEvent & { readonly event: 'start' };
 
-/** What a program does in answer to an event. */
+/** An action that a stdio node takes in response to an event. */
 export type ProgramAction =
   | { readonly kind: 'send'; readonly data: Uint8Array; readonly to: string }
-  /** `after`: ms; undefined cancels the timer. */
+  /** Sets a timer to fire in `after` milliseconds, or cancels the timer if `after` is undefined. */
   | { readonly kind: 'timer'; readonly timer: string; readonly after: number | undefined }
   | { readonly kind: 'print'; readonly text: string }
-  /** Why a user's command was refused. */
+  /** Rejects a user's command and gives the reason. */
   | { readonly kind: 'error'; readonly reason: string }
-  /** The program can take another start event later. */
+  /** Declares that the process can be reused for another start event. */
   | { readonly kind: 'reusable' };

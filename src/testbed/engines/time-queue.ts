@@ -1,15 +1,15 @@
 /**
- * What is to happen, by time, and at one time in the order of putting. Most of it shares its time with others, so each time has a list, and
- * only the times are in a binary heap.
+ * A priority queue ordered by time, with ties in insertion order. Most items share their time with other items, so each
+ * time has a FIFO list and the binary heap contains only the distinct times.
  */
 export class TimeQueue<T> {
   size = 0;
-  /** Time of the first item; Infinity for none. */
+  /** Time of the earliest item, or Infinity if the queue is empty. */
   next = Number.POSITIVE_INFINITY;
-  /** A heap: each time once. */
+  /** Binary min-heap of the distinct times. */
   private readonly times: number[] = [];
   private readonly lists = new Map<number, T[]>();
-  /** The list of the earliest time, and the place of its next item. */
+  /** Cached list for the earliest time. `position` is the index of the list's next item. */
   private first: T[] | undefined;
   private place = 0;
 
@@ -26,13 +26,13 @@ export class TimeQueue<T> {
     this.next = this.times[0] as number;
   }
 
-  /** The first item, which stays. */
+  /** Returns the earliest item without removing it. */
   peek(): T | undefined {
     this.first ??= this.lists.get(this.next);
     return this.first?.[this.place];
   }
 
-  /** Takes the first item if it is due by `now`. */
+  /** Removes and returns the earliest item if it is due at `now`. */
   take(now: number): T | undefined {
     if (this.next > now) return undefined;
     const item = this.peek() as T;
@@ -41,7 +41,7 @@ export class TimeQueue<T> {
     return item;
   }
 
-  /** Something earlier was put. */
+  /** Discards the consumed part of the cached list, because an item with an earlier time has been inserted. */
   private leaveFirst(): void {
     if (this.place > 0) this.lists.set(this.next, (this.first as T[]).slice(this.place));
     this.first = undefined;
@@ -67,7 +67,7 @@ export class TimeQueue<T> {
     times[at] = time;
   }
 
-  /** Puts a time in the place of the first one, and then where it belongs. */
+  /** Replaces the root of the heap with `time` and restores the heap order. */
   private sink(time: number): void {
     const { times } = this;
     let at = 0;

@@ -1,18 +1,22 @@
-// Long work of an emulated network in slices, so that the event loop of its process gets turns in between.
+// Cooperative time slicing. Long computations, such as building a large emulated network, run in short slices so that
+// the event loop stays responsive.
 import type { BuildProgress, Incremental } from '../scenario/topology/incremental.js';
 
-/** ms of work between two turns of the event loop. */
+/** Duration of one slice of work, in milliseconds. */
 const SLICE_MS = 20;
 
 export interface SlicingOptions {
-  /** Cancels the work. */
+  /** Cancels the work when aborted. */
   readonly signal?: AbortSignal | undefined;
-  /** Called after each slice. */
+  /** Called with the progress after each slice except the last. */
   readonly onProgress?: ((piece: BuildProgress) => void) | undefined;
   readonly loop?: EventLoop;
 }
 
-/** Runs long work in slices between turns of the event loop. Rejects with what it throws, or with the reason of the signal. */
+/**
+ * Runs incremental work in slices, yielding to the event loop between slices. Rejects if the work throws or the signal
+ * aborts.
+ */
 export async function runInSlices<Result>(
   work: Incremental<Result>,
   { signal, onProgress, loop = EVENT_LOOP }: SlicingOptions = {},
@@ -35,15 +39,15 @@ function runSlice<Result>(work: Incremental<Result>, loop: EventLoop): IteratorR
 }
 
 /**
- * The event loop of this process. Long work runs in slices between its turns: that decides when virtual time passes, never what happens in
- * it. In a browser, timers serve.
+ * An abstraction of the event loop in Node.js and in browsers. Scheduling affects when virtual time advances, but never
+ * the outcome of a run.
  */
 export interface EventLoop {
-  /** Monotonic ms of the machine. */
+  /** Returns the monotonic clock's time, in milliseconds. */
   now(): number;
-  /** Calls `act` after the callbacks that are ready now. */
+  /** Calls `act` after the callbacks that are currently ready. */
   soon(act: () => void): void;
-  /** Calls `act` once all promises that can go on have done so; in Node.js before any further request is read. */
+  /** Calls `act` after all pending microtasks. In Node.js, `act` runs before any further I/O. */
   afterPromises(act: () => void): void;
   later(ms: number, act: () => void): void;
 }

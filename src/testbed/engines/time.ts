@@ -1,28 +1,49 @@
-/** The clock of a network: virtual or real time. */
+/**
+ * The clock of a network, in virtual or real time. All times are network times: milliseconds since the network started.
+ */
 export interface Time {
   readonly isVirtual: boolean;
-  /** ms since the network began. */
+  /** Current network time, in milliseconds. */
   readonly now: number;
-  /** Converts a time of this network into ms since 1970. Virtual time has a fixed epoch. */
+  /** Converts a network time to milliseconds since the Unix epoch. Virtual time starts at a fixed date. */
   wall(at: number): number;
   /**
-   * Waits until the condition holds, or `limit` ms of this time are over. Resolves with whether it holds. Virtual time runs in slices, as
-   * fast as it can or at its speed. In real time the condition is checked after everything that an observer would see.
+   * Waits until the condition is true or `timeoutMs` of network time has passed. Virtual time advances during the wait,
+   * at its speed or as fast as possible. In real time, the condition is checked after every observer notification.
+   *
+   * @returns Whether the condition became true.
    */
   until(condition: () => boolean, limit: number, signal?: AbortSignal): Promise<boolean>;
-  /** Virtual ms per real ms; 0: as fast as it can, and only while a call waits. 1 in real time. */
+  /**
+   * Network milliseconds per real millisecond. 0 means as fast as possible, but only while a call is waiting. Always 1
+   * in real time.
+   */
   readonly speed: number;
-  /** Throws INVALID_SETTING, and UNSUPPORTED in real time. */
+  /**
+   * Sets the speed of virtual time. Throws INVALID_SETTING if the speed is out of range, and UNSUPPORTED in real time.
+   */
   setSpeed(speed: number): void;
   /**
-   * Calls `act` once, at `at` or as soon after as possible. Returns a function that cancels it. Virtual time acts in whole ms, unless `exactly` is given:
-   * then to the µs, and before the commands of that time or as one of them, after all else that is due by then.
+   * Calls `act` once, at time `at` or as soon as possible afterward.
+   *
+   * @param exactly In virtual time, keeps microsecond precision instead of rounding up to a whole millisecond. The
+   *   value selects whether `act` runs before the commands at that time, or as a command after all other due work.
+   * @returns A function that cancels the call.
    */
   at(at: number, act: () => void, exactly?: 'before commands' | 'as command'): () => void;
-  /** How often virtual time has gone on without leaving this very moment, to play what commands and planned actions have caused in it, or its very first ms. */
+  /**
+   * Number of times that the simulator has run at the current virtual time without advancing the clock. A round
+   * processes the events that commands and scheduled actions caused, or the initial events at time 0.
+   */
   readonly rounds: number;
-  /** Only some of the events of this very time have happened: a large network has too many for one turn of the process. */
+  /**
+   * Whether only some of the events at the current time have been processed. A large network can have too many for one
+   * slice.
+   */
   readonly isMidway?: boolean;
-  /** For an action of `at`: those after it wait until everything that was caused at this very time has happened. */
+  /**
+   * Called from an action scheduled with `at`. Defers the remaining actions until all events at the current time have
+   * been processed.
+   */
   settle(): void;
 }

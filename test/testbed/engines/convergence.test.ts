@@ -7,7 +7,7 @@ import { openScenario } from '../../support/scenarios.js';
 
 const NODES = 8;
 
-/** A line of slow links. Its nodes send route rumors more often than a link takes. */
+/** Opens a line network whose link delay is longer than the route rumor interval. */
 async function line(): Promise<Network> {
   const nodes = Array.from({ length: NODES }, (_, at) => ({ name: `n${at}` }));
   const links = [{ on: { links: 'all' }, fault: { kind: 'delay', distribution: 'constant', ms: 200 } }] as const;
@@ -28,7 +28,7 @@ function haveTheSameVector(engine: Engine): boolean {
   return vectors.every((vector) => [...vector].every(([origin, nextId]) => vectors[0]?.get(origin) === nextId));
 }
 
-test('a network in which route rumors are always in flight has converged once every text is everywhere', async () => {
+test("a network converges once every node has every message, even with route rumors in flight", async () => {
   const { engine, texts } = await line();
   await engine.time.until(() => false, 3_000);
   const holds = makeConvergenceCheck(engine, texts);
@@ -41,7 +41,7 @@ test('a network in which route rumors are always in flight has converged once ev
   expect(texts.nextIds()).toEqual(new Map([['n0', id + 1]]));
 });
 
-test('a text that only nodes hold that are down is not waited for, until one of them is back', async () => {
+test("the convergence check ignores a message while only crashed nodes have it", async () => {
   const { engine, texts } = await line();
   await engine.time.until(() => false, 1_000);
   const holds = makeConvergenceCheck(engine, texts);
@@ -58,7 +58,7 @@ test('a text that only nodes hold that are down is not waited for, until one of 
   expect(await engine.time.until(holds, 60_000)).toBe(true);
 });
 
-test('a paused node is waited for, and one that is gone is not', async () => {
+test("the convergence check waits for a paused node but not for a removed node", async () => {
   const { engine, texts } = await line();
   await engine.time.until(() => false, 1_000);
   const holds = makeConvergenceCheck(engine, texts);
@@ -69,7 +69,7 @@ test('a paused node is waited for, and one that is gone is not', async () => {
   expect(holds()).toBe(true);
 });
 
-test('what is known before anybody looked on is not what is waited for', async () => {
+test("ConvergenceTarget ignores messages that were accepted before it was created", async () => {
   const { engine } = await line();
   await engine.publish(0, 'early');
   expect(makeConvergenceCheck(engine, new ConvergenceTarget(engine))()).toBe(true);

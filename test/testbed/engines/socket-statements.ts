@@ -4,11 +4,11 @@ import { connect } from 'node:net';
 import { expect, test } from 'vitest';
 import { codeOf, eventuallyHolds, type OpenEngine, openTestEngine } from './test-engine.js';
 
-/** What holds of every network on real sockets besides, wherever its nodes run. */
+/** Registers the additional tests that every engine with real sockets must pass. */
 export function socketStatements(open: OpenEngine): void {
   lateLinkStatement(open);
 
-  test('the trace of a node that was paused when it was asked for comes once it goes on', async () => {
+  test("an observer added while a node is paused receives that node's events after it resumes", async () => {
     const engine = await openTestEngine(open, { nodes: 2, topology: 'line' });
     await engine.pause(1);
     const heard = new Set<number>();
@@ -19,7 +19,7 @@ export function socketStatements(open: OpenEngine): void {
     expect(await engine.time.until(() => heard.has(1), 10_000)).toBe(true);
   });
 
-  test('closing frees every port, whatever the nodes do', async () => {
+  test("closing the engine releases the ports of running, paused and crashed nodes", async () => {
     const engine = await openTestEngine(open, { nodes: 3, topology: 'line' });
     await engine.pause(0);
     await engine.crash(1);
@@ -37,7 +37,7 @@ export function socketStatements(open: OpenEngine): void {
 }
 
 export function lateLinkStatement(open: OpenEngine): void {
-  test('a link made while an end is paused or down is known to it when it goes on', async () => {
+  test("a link added while a node is paused or down works after the node comes back", async () => {
     const engine = await openTestEngine(open, { nodes: 2, topology: 'line' });
     const third = await engine.add({ name: 'third' });
     await engine.pause(0);

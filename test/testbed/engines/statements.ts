@@ -1,3 +1,5 @@
+// The contract tests of the `Engine` interface. Each engine's test file registers the suites that apply to that engine.
+
 import { expect, test } from 'vitest';
 import type { NodeEvent } from '../../../src/core/protocol/events.js';
 import { settings } from '../../../src/core/protocol/settings.js';
@@ -14,12 +16,15 @@ import {
   openTestEngine,
 } from './test-engine.js';
 
-/** What holds of every network whose links ask `EngineOptions.behavior` of each datagram, and whose nodes may keep their memory across a crash. */
+/**
+ * Registers the full contract suite, for engines that apply `EngineOptions.behavior` to each datagram and can restart
+ * nodes with their memory.
+ */
 export function engineStatements(open: OpenEngine): void {
   nodeStatements(open);
   settingStatements(open);
 
-  test('nodes are numbers in their order, and have names', async () => {
+  test("the engine indexes nodes in order and reports their names, states and neighbors", async () => {
     const engine = await openTestEngine(open);
     expect(engine.names).toEqual(['n0', 'n1', 'n2', 'n3']);
     expect([engine.find('n2'), engine.find('nobody'), engine.state(3)]).toEqual([2, undefined, 'up']);
@@ -27,7 +32,7 @@ export function engineStatements(open: OpenEngine): void {
     expect([engine.areLinked(0, 3), engine.areLinked(0, 2)]).toEqual([true, false]);
   });
 
-  test('a network that has said nothing has converged; one in which something was said has once all hold it', async () => {
+  test("a network is converged initially, and again after all nodes receive the published messages", async () => {
     const engine = await openTestEngine(open);
     expect(await eventuallyConverges(engine)).toBe(true);
     await Promise.all([engine.publish(0, 'one'), engine.publish(2, 'two')]);
@@ -38,7 +43,7 @@ export function engineStatements(open: OpenEngine): void {
     }
   });
 
-  test('a node that joins has nothing until it is linked, and everything afterward', async () => {
+  test("a new node receives no messages until it is linked, and then catches up", async () => {
     const engine = await openTestEngine(open);
     await engine.publish(0, 'early');
     expect(await eventuallyConverges(engine)).toBe(true);
@@ -52,7 +57,7 @@ export function engineStatements(open: OpenEngine): void {
     expect(await eventuallyHolds(engine, 0, 'late', 1)).toBe(true);
   });
 
-  test('nothing crosses a link that was cut, until it is made again', async () => {
+  test("a removed link carries no messages until it is restored", async () => {
     const engine = await openTestEngine(open, { nodes: 2, topology: 'line' });
     await engine.publish(0, 'before');
     expect(await eventuallyConverges(engine)).toBe(true);
@@ -65,7 +70,7 @@ export function engineStatements(open: OpenEngine): void {
     expect(await eventuallyHolds(engine, 1, 'n0', 2)).toBe(true);
   });
 
-  test('linking twice and cutting what is not there are refused; what changes is told', async () => {
+  test("the engine rejects invalid link changes and reports valid changes to observers", async () => {
     const engine = await openTestEngine(open);
     const changes: string[] = [];
     engine.observe({
@@ -80,7 +85,7 @@ export function engineStatements(open: OpenEngine): void {
     expect(changes).toEqual(['0 2 true', '0 2 false']);
   });
 
-  test('a node that was removed is gone for good, with its links and its name', async () => {
+  test("a removed node loses its links and cannot be restarted, and its name cannot be reused", async () => {
     const engine = await openTestEngine(open);
     await engine.remove(1);
     expect([engine.state(1), [...engine.neighbors(0)], [...engine.neighbors(1)]]).toEqual(['removed', [3], []]);
@@ -91,7 +96,7 @@ export function engineStatements(open: OpenEngine): void {
     expect(await eventuallyHolds(engine, 2, 'n0', 1)).toBe(true);
   });
 
-  test('what cannot be done is refused and changes nothing', async () => {
+  test("the engine rejects invalid commands with the matching error code", async () => {
     const engine = await openTestEngine(open);
     expect(await codeOf(engine.crash(17))).toBe('UNKNOWN_NODE');
     expect(await codeOf(engine.restart(0, 'kept'))).toBe('INVALID_STATE');
@@ -104,7 +109,7 @@ export function engineStatements(open: OpenEngine): void {
     expect(engine.names).toHaveLength(4);
   });
 
-  test('changes of nodes are told as they happen', async () => {
+  test("observers receive every node state change in order", async () => {
     const engine = await openTestEngine(open);
     const changes: string[] = [];
     engine.observe({ onNodeChange: (_at, node, change) => void changes.push(`${node} ${change}`) });
@@ -130,7 +135,7 @@ export function engineStatements(open: OpenEngine): void {
 
   behaviorStatements(open);
 
-  test('what is to happen at a time happens then, unless it is called off', async () => {
+  test("scheduled actions run in time order unless they are canceled", async () => {
     const engine = await openTestEngine(open);
     const done: string[] = [];
     const { now } = engine.time;
@@ -142,7 +147,7 @@ export function engineStatements(open: OpenEngine): void {
     expect(engine.time.now).toBeGreaterThanOrEqual(now + 60);
   });
 
-  test('who waits in vain is told so in time, who gives up is told why', async () => {
+  test("a wait resolves to false on timeout and rejects when its signal aborts", async () => {
     const engine = await openTestEngine(open);
     expect(await engine.time.until(() => false, 50)).toBe(false);
     const giveUp = new AbortController();
@@ -151,7 +156,7 @@ export function engineStatements(open: OpenEngine): void {
     await expect(waiting).rejects.toThrow('enough');
   });
 
-  test('once it is closed, nobody waits any more', async () => {
+  test("closing the engine rejects pending waits with CLOSED", async () => {
     const engine = await openTestEngine(open);
     const waiting = codeOf(engine.time.until(() => false, 3_600_000));
     await engine.close();
@@ -160,11 +165,11 @@ export function engineStatements(open: OpenEngine): void {
 }
 
 /**
- * What the nodes of a network have to do for it, wherever they live. The rest of `engineStatements` holds of every network on sockets if it holds of one: it is
- * the same code.
+ * Registers the tests that depend on where the nodes run. The rest of `testEngineContract` exercises code that all
+ * socket engines share, so one socket engine covers it.
  */
 export function nodeStatements(open: OpenEngine, { remembers: keepsMemory = true } = {}): void {
-  test('a text reaches every node, is told once for each, and who delivered it is a neighbor, as in the events of the nodes', async () => {
+  test("observers see each node accept a message exactly once, from one of its neighbors", async () => {
     const engine = await openTestEngine(open);
     const received: { readonly node: number; readonly from: number | undefined }[] = [];
     const observer: NetworkObserver = {
@@ -196,7 +201,7 @@ export function nodeStatements(open: OpenEngine, { remembers: keepsMemory = true
     expect(received.every(({ node, from }) => from !== undefined && engine.areLinked(node, from))).toBe(true);
   });
 
-  test('a node whose log is on a disk has it again after a crash, also while nobody else is there', async () => {
+  test("a node with storage restores its log after a crash, even if all its peers are down", async () => {
     const engine = await openTestEngine(open, { nodes: 2, topology: 'line', storage: RELIABLE_DISK });
     await engine.publish(0, 'yours');
     await engine.publish(1, 'mine');
@@ -210,7 +215,7 @@ export function nodeStatements(open: OpenEngine, { remembers: keepsMemory = true
     ]);
   });
 
-  test('a node that lost its memory gets everything again, and its ids go on', async () => {
+  test("a node that lost its memory recovers its messages from a peer and continues its ID sequence", async () => {
     const engine = await openTestEngine(open, { nodes: 2, topology: 'line' });
     expect(await engine.publish(1, 'of my first life')).toBe(1);
     expect(await eventuallyConverges(engine)).toBe(true);
@@ -221,7 +226,7 @@ export function nodeStatements(open: OpenEngine, { remembers: keepsMemory = true
     expect(await eventuallyHolds(engine, 0, 'n1', 2)).toBe(true);
   });
 
-  test('a paused node does nothing until it is resumed', async () => {
+  test("a paused node accepts no messages until it is resumed", async () => {
     const engine = await openTestEngine(open, { nodes: 3, topology: 'line' });
     await engine.pause(2);
     expect(engine.state(2)).toBe('paused');
@@ -236,9 +241,9 @@ export function nodeStatements(open: OpenEngine, { remembers: keepsMemory = true
   (keepsMemory ? recoveryWithMemory : recoveryWithoutMemory)(open);
 }
 
-/** What nodes do by their settings, which each engine hands them. */
+/** Registers the tests that check that the engine passes settings and strategies to its nodes. */
 export function settingStatements(open: OpenEngine): void {
-  test('nodes that sign take one another for genuine, also one that has lost its memory', async () => {
+  test("signed rumors are accepted, even from a node that restarted without its memory", async () => {
     const engine = await openTestEngine(open, { nodes: 3, topology: 'line', settings: settings({ signatures: 1 }) });
     await engine.publish(1, 'before');
     expect(await eventuallyConverges(engine)).toBe(true);
@@ -248,7 +253,7 @@ export function settingStatements(open: OpenEngine): void {
     for (const node of [0, 1, 2]) expect(await eventuallyHolds(engine, node, 'n1', 2)).toBe(true);
   });
 
-  test('a node may have settings of its own over those of the network', async () => {
+  test("a node's own settings override the network's settings", async () => {
     const engine = await openTestEngine(open, { nodes: 2, topology: 'line', settings: settings({ antiEntropy: 300 }) });
     const talker = await engine.add({ name: 'talker', settings: { routeRumorInterval: 100 } });
     await engine.link(talker, 0);
@@ -256,7 +261,7 @@ export function settingStatements(open: OpenEngine): void {
     expect(engine.nextId(talker, 'n0')).toBe(1);
   });
 
-  test('nodes in simple mode talk to one another', async () => {
+  test("nodes in simple mode exchange messages", async () => {
     const engine = await openTestEngine(open, { nodes: 1, topology: 'line' });
     const [a, b] = [
       await engine.add({ name: 'a', strategy: 'simple' }),
@@ -276,7 +281,7 @@ export function settingStatements(open: OpenEngine): void {
 }
 
 function recoveryWithMemory(open: OpenEngine): void {
-  test('a node that crashed gets nothing; with its memory it goes on from there', async () => {
+  test("a crashed node receives nothing, and catches up after a restart with its memory", async () => {
     const engine = await openTestEngine(open);
     await engine.publish(0, 'one');
     expect(await eventuallyConverges(engine)).toBe(true);
@@ -292,7 +297,7 @@ function recoveryWithMemory(open: OpenEngine): void {
 }
 
 function recoveryWithoutMemory(open: OpenEngine): void {
-  test('a node that cannot keep its memory says what to do instead', async () => {
+  test("restarting a killed process with its memory fails and suggests a restart without memory", async () => {
     const engine = await openTestEngine(open, { nodes: 1, topology: 'line' });
     await engine.crash(0);
     await expect(engine.restart(0, 'kept')).rejects.toThrow('restart it with memory lost');
@@ -301,7 +306,7 @@ function recoveryWithoutMemory(open: OpenEngine): void {
 }
 
 function behaviorStatements(open: OpenEngine): void {
-  test('links do to datagrams what they are told to, one direction at a time', async () => {
+  test("the link behavior can drop datagrams in one direction only", async () => {
     const losingLinks = { ...IDEAL_LINKS, transitTime: (from: number) => (from === 1 ? DROP : 0) };
     const engine = await openTestEngine(open, { nodes: 2, topology: 'line', behavior: losingLinks });
     const datagrams: { readonly from: number; readonly delay: number; readonly bytes: number }[] = [];
@@ -315,7 +320,7 @@ function behaviorStatements(open: OpenEngine): void {
     expect(datagrams.every(({ from, delay, bytes }) => (delay === DROP) === (from === 1) && bytes > 0)).toBe(true);
   });
 
-  test('a datagram that arrives damaged does no harm: what it said arrives all the same', async () => {
+  test("the network converges despite corrupted datagrams", async () => {
     let left = 20;
     const corruptingLinks = {
       ...IDEAL_LINKS,

@@ -1,3 +1,5 @@
+// Helpers for opening an engine in a test and waiting for its state.
+
 import { onTestFinished } from 'vitest';
 import { Random } from '../../../src/core/protocol/random.js';
 import { settings } from '../../../src/core/protocol/settings.js';
@@ -7,17 +9,17 @@ import type { EngineOptions } from '../../../src/testbed/engines/options.js';
 import { type LinkBehavior, PASS } from '../../../src/testbed/scenario/links/link-rule.js';
 import { makeLinks } from '../../../src/testbed/scenario/topology/registry.js';
 
-/** Makes the engine that the statements are about. */
+/** Opens the engine under test. */
 export type OpenEngine<Opened extends Engine = Engine> = (options: EngineOptions) => Opened | Promise<Opened>;
 
-/** Datagrams pass untouched. */
+/** A link behavior without loss, delay, duplication or corruption. */
 export const IDEAL_LINKS: LinkBehavior = {
   transitTime: () => PASS,
   extraCopies: () => 0,
   changeOf: () => undefined,
 };
 
-/** ms within which what must happen has to happen. */
+/** Maximum network time to wait for an expected state, in milliseconds. */
 export const TIMEOUT = 15_000;
 
 interface TestEngineOptions extends Partial<Omit<EngineOptions, 'links' | 'nodes'>> {
@@ -25,7 +27,9 @@ interface TestEngineOptions extends Partial<Omit<EngineOptions, 'links' | 'nodes
   readonly topology?: string;
 }
 
-/** n0, n1, … in a ring, closed at the end of the test. */
+/**
+ * Opens an engine with nodes n0, n1 and so on (by default four nodes in a ring), and closes it when the test finishes.
+ */
 export async function openTestEngine<Opened extends Engine>(
   open: OpenEngine<Opened>,
   { nodes = 4, topology = 'ring', ...rest }: TestEngineOptions = {},
@@ -45,10 +49,10 @@ export async function openTestEngine<Opened extends Engine>(
   return engine;
 }
 
-/** What each network has to converge on. */
+/** The convergence target of each engine that `openTestEngine` has opened. */
 const texts = new WeakMap<Engine, ConvergenceTarget>();
 
-/** With shorter periods than usual, for networks whose time is real. */
+/** Caps the anti-entropy period and the acknowledgment timeout at 200 ms to speed up real-time tests. */
 export function withShortPeriods(options: EngineOptions): EngineOptions {
   const { antiEntropy, ackTimeout } = options.settings;
   return {
@@ -57,7 +61,7 @@ export function withShortPeriods(options: EngineOptions): EngineOptions {
   };
 }
 
-/** Whether a node comes to hold so many rumors of an origin. */
+/** Resolves with whether the node receives at least `rumors` rumors from the origin before the timeout. */
 export function eventuallyHolds(engine: Engine, node: number, origin: string, rumors: number): Promise<boolean> {
   return engine.time.until(() => engine.nextId(node, origin) > rumors, TIMEOUT);
 }
@@ -66,12 +70,12 @@ export function eventuallyConverges(engine: Engine): Promise<boolean> {
   return engine.time.until(makeConvergenceCheck(engine, texts.get(engine) as ConvergenceTarget), TIMEOUT);
 }
 
-/** Lets so many ms pass. */
+/** Waits for `ms` milliseconds of network time. */
 export async function advance(engine: Engine, ms: number): Promise<void> {
   await engine.time.until(() => false, ms);
 }
 
-/** The code of the PeersterError with which a command is refused. */
+/** Resolves with the code of the error that the command throws, or `done` if the command succeeds. */
 export async function codeOf(command: Promise<unknown>): Promise<unknown> {
   return command.then(
     () => 'done',

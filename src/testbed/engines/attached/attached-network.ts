@@ -1,5 +1,8 @@
-// A network of nodes that run already. Each plays the links that lead away from it; what every node is to see is kept here and sent again whenever
-// it changes, and a run begins only once every neighbor has answered.
+// The `attached` engine, which runs a scenario on nodes that are already running, possibly on other machines.
+//
+// There is no proxy. Each node applies the faults to its own outbound links (see node/outbound-links.ts). The engine
+// stores every node's view of the network (names, neighbors and faults) and resends the view whenever it changes. A run
+// starts only after every node has received a probe from each of its neighbors.
 import { randomUUID } from 'node:crypto';
 import { hostname, userInfo } from 'node:os';
 import { setTimeout } from 'node:timers/promises';
@@ -27,13 +30,13 @@ import { closeOnFailure, type NodeInit, type NodeInstance } from '../sockets/nod
 import { type LinksContext, RealNetwork, type SocketLinks } from '../sockets/real-network.js';
 import { NodeAttachment } from './node-attachment.js';
 
-/** Nodes that run already, anywhere. They take part in the run, play the faults on their own links, and are given back as they were. */
+/** An engine that borrows running nodes for the duration of a run and then restores their original configuration. */
 export class AttachedNetwork extends RealNetwork<AttachedLinks> {
   readonly kind = 'attached';
   private readonly run = randomUUID();
   private readonly queue: AttachmentQueue;
   private readonly failures = new Map<number, Error>();
-  /** What reports the end of the present instance of each node. */
+  /** The `onEnd` callback of each node's current instance, by node index. */
   private readonly onEnds = new Map<number, () => void>();
 
   private constructor(
@@ -51,8 +54,11 @@ export class AttachedNetwork extends RealNetwork<AttachedLinks> {
   }
 
   /**
-   * Throws INVALID_SETTING for a node that is in no list or has another name, UNSUPPORTED for one of another version, and INVALID_STATE for one that
-   * cannot be had or does not reach its neighbors. The nodes are as they were then.
+   * Attaches to all nodes and waits until neighbors can reach each other. On failure, every node is detached again.
+   *
+   * @throws INVALID_SETTING if a node is missing from the node list or reports a different name.
+   * @throws UNSUPPORTED if a node runs a different version.
+   * @throws INVALID_STATE if a node is unavailable or cannot reach its neighbors.
    */
   static async open(options: EngineOptions): Promise<AttachedNetwork> {
     const places = new Map((options.attached ?? []).map((place) => [place.name, place]));
@@ -97,7 +103,10 @@ export class AttachedNetwork extends RealNetwork<AttachedLinks> {
     return this.socketLinks.releaseAll();
   }
 
-  /** Undefined for a node that takes no part yet, or was lost: its program may have been started again, and is taken anew. */
+  /**
+   * Returns the node's attachment, or undefined if the node is not attached yet or the connection was lost. A lost
+   * attachment is released so that the node, which may have been restarted, can be attached again.
+   */
   private async findAttachment(node: number): Promise<NodeAttachment | undefined> {
     if (!this.failures.delete(node)) return this.socketLinks.find(node);
     await this.socketLinks.release(node);
@@ -116,7 +125,7 @@ export class AttachedNetwork extends RealNetwork<AttachedLinks> {
     });
   }
 
-  /** Throws CallError for credentials that cannot be used. */
+  /** Creates the attachment without contacting the node. Throws CallError if the credentials are unusable. */
   private createAttachment({ node, settings, strategy }: NodeInit, place: AttachedNode): NodeAttachment {
     const { seed, storage } = this.options;
     const asked = {
@@ -138,7 +147,7 @@ export class AttachedNetwork extends RealNetwork<AttachedLinks> {
   }
 }
 
-/** Runs `act`, and gives the node back if that fails. */
+/** Runs `act`, and detaches the node if `act` fails. */
 async function detachOnFailure(attachment: NodeAttachment, act: () => Promise<void>): Promise<NodeAttachment> {
   try {
     await act();
@@ -149,19 +158,22 @@ async function detachOnFailure(attachment: NodeAttachment, act: () => Promise<vo
   }
 }
 
-/** Throws INVALID_SETTING. */
+/** Returns the node list entry with the given name. Throws INVALID_SETTING if there is no such entry. */
 function placeIn(places: ReadonlyMap<string, AttachedNode>, name: string): AttachedNode {
   const place = places.get(name);
   if (place !== undefined) return place;
   throw invalidSetting(`node "${name}" is not in the list of attached nodes; add it with its addresses`);
 }
 
-/** Who runs this, for others who want the nodes. */
+/** Identifies the user and process of this run. Other runs see this string when they try to attach the same node. */
 function holder(): string {
   return `${userInfo().username}@${hostname()} (process ${process.pid})`;
 }
 
-/** A node that runs already. It survives a crash where its memory is to be kept. */
+/**
+ * An instance of an attached node. A crash only closes the node's gossip socket, so the node can recover with its
+ * memory.
+ */
 class AttachedInstance extends RemoteInstance {
   constructor(
     { gossip, api }: AttachedNode,
@@ -171,7 +183,7 @@ class AttachedInstance extends RemoteInstance {
     super(gossip, api, attachment.connect(), init, () => attachment.clock.ms);
   }
 
-  /** The node is shown its neighbors, and learns them by that. */
+  /** Sends the node its current view of the network, from which the node derives its peers. */
   override addPeer(): Promise<void> {
     return this.attachment.update();
   }
@@ -201,22 +213,25 @@ class AttachedInstance extends RemoteInstance {
   }
 }
 
-/** ms in which neighbors must have heard one another, and between two looks. */
+/** Maximum time for all neighbors to receive each other's probes, in milliseconds. */
 const LINK_TIMEOUT = 10_000;
+/** Interval between checks of whether neighbors have received each other's probes, in milliseconds. */
 const LINK_INTERVAL = 50;
 
 type PlayedLinks = NonNullable<EngineOptions['playedLinks']>;
 
-/** The links of attached nodes. Each node plays those that lead away from it; this keeps what every node is to see. */
+/**
+ * The links between attached nodes. This class maintains each node's view of the network; the nodes apply the faults.
+ */
 export class AttachedLinks implements SocketLinks {
   private readonly attachments = new Map<number, NodeAttachment>();
   private readonly neighbors = new Map<number, Set<number>>();
-  /** The nodes by the addresses at which others reach them, ip:port. */
+  /** Node indexes by the address (ip:port) at which neighbors reach the node. */
   private readonly nodeByAddress = new Map<string, number>();
   private readonly stopListening: () => void;
   private isClosed = false;
 
-  /** `placeOf`: where a node is, by its name. */
+  /** @param findNode Returns the node list entry for a node name. */
   constructor(
     private readonly context: LinksContext,
     private readonly played: PlayedLinks,
@@ -241,7 +256,7 @@ export class AttachedLinks implements SocketLinks {
     return this.neighborsOf(seenBy).has(node) ? this.nodeAddress(node) : undefined;
   }
 
-  /** Nodes have their addresses from the list. */
+  /** Does nothing, because attached nodes have the fixed addresses in the node list. */
   attach(): void {}
 
   nodeAddress(node: number): SocketAddress {
@@ -252,7 +267,10 @@ export class AttachedLinks implements SocketLinks {
     return this.nodeByAddress.get(formatAddress(peer));
   }
 
-  /** From now on the node is shown the network, and its datagrams are reported. Throws CLOSED once all nodes were given back. */
+  /**
+   * Registers an attached node, so that it receives view updates and its datagrams are reported to observers. Throws
+   * CLOSED if the network is closing.
+   */
   async add(node: number, attachment: NodeAttachment): Promise<void> {
     if (this.isClosed) throw new PeersterError('CLOSED', 'the network is closing');
     this.attachments.set(node, attachment);
@@ -264,7 +282,7 @@ export class AttachedLinks implements SocketLinks {
     return this.attachments.get(node);
   }
 
-  /** Gives a node back as it was. */
+  /** Detaches a node, which then returns to its original configuration. */
   async release(node: number): Promise<void> {
     const attachment = this.attachments.get(node);
     this.attachments.delete(node);
@@ -273,17 +291,18 @@ export class AttachedLinks implements SocketLinks {
 
   async releaseAll(): Promise<void> {
     this.close();
-    // A node that is free again would take a late message of the run for one of its own network.
+    // Silence all nodes first. Otherwise a detached node could mistake a late packet of this run for traffic of its own
+    // network.
     await Promise.all([...this.attachments.values()].map((attachment) => attachment.silence()));
     await Promise.all([...this.attachments.keys()].map((node) => this.release(node)));
   }
 
-  /** Shows these nodes the network as it is now. */
+  /** Sends the given nodes their current view of the network. */
   async update(...nodes: readonly number[]): Promise<void> {
     await Promise.all(nodes.map(async (node) => this.attachments.get(node)?.update()));
   }
 
-  /** Times of two nodes may differ by the errors of both their clocks, ms. */
+  /** Maximum error when comparing timestamps of two nodes, in milliseconds: the sum of the two largest clock errors. */
   get clockError(): number {
     const [worst = 0, second = 0] = [...this.attachments.values()]
       .map(({ clock }) => clock.error)
@@ -293,11 +312,12 @@ export class AttachedLinks implements SocketLinks {
 
   readonly settled = (): Promise<void> => this.update(...this.attachments.keys());
 
-  /** The network as a node is to see it. */
+  /** Returns the node names, neighbors and faults to send to a node. */
   viewOf(node: number): View {
     const neighbors = this.neighborNames(node).map((name) => ({ name, address: this.placeOf(name).gossip }));
     const { faults, described } = this.played;
-    // A fault without a sequence of its own draws by its id: so nodes draw what every other engine would.
+    // A fault's ID seeds its randomness on the node. Sending the fault's `sequence` as the ID gives the same random
+    // choices as in the other engines.
     const inForce = faults.list().map((each) => toFaultMessage(each.sequence, each));
     const own = described.filter(({ ends }) => ends.includes(this.nameOf(node))).flatMap(faultsOfLink);
     return {
@@ -307,7 +327,7 @@ export class AttachedLinks implements SocketLinks {
     };
   }
 
-  /** Remembers at which addresses a node reaches its neighbors. */
+  /** Records the addresses to which a node has resolved its neighbors. */
   learn({ neighbors }: View, state: UpdateAttachmentResponse): void {
     for (const [at, { name }] of neighbors.entries()) {
       const address = state.neighbors[at]?.address;
@@ -315,7 +335,10 @@ export class AttachedLinks implements SocketLinks {
     }
   }
 
-  /** Resolves once all neighbors have heard one another. Throws INVALID_STATE for the first that cannot, with what to correct. */
+  /**
+   * Resolves when every node has received a probe from each of its neighbors. Throws INVALID_STATE, with advice, for
+   * the first link that does not work.
+   */
   async awaitNeighbors(): Promise<void> {
     const deadline = performance.now() + LINK_TIMEOUT;
     for (;;) {
@@ -331,7 +354,10 @@ export class AttachedLinks implements SocketLinks {
     this.stopListening();
   }
 
-  /** Throws INVALID_STATE where another node answers in a neighbor's place, and at the last try where none does. */
+  /**
+   * Returns whether the node has received a probe from each neighbor. Throws INVALID_STATE if the wrong node responded
+   * at a neighbor's address, or if a neighbor is still silent on the last try.
+   */
   private hasHeardAll(node: number, state: NodeAttachment['state'], isLastTry: boolean): boolean {
     const { neighbors = [], unknownSenders = [] } = state ?? {};
     const names = this.neighborNames(node);
@@ -392,8 +418,9 @@ export class AttachedLinks implements SocketLinks {
 }
 
 /**
- * The order in which a run takes its nodes: one of them first, which is the same for every run of these nodes, and then all others at once. So of two
- * runs that begin at the same moment one gets all nodes, and the other waits with none.
+ * Orders the attachment of nodes so that concurrent runs cannot deadlock. The node with the lowest gossip address is
+ * attached first and acts as a lock; the other nodes are then attached in parallel. If two runs compete for the same
+ * nodes, one run gets them all while the other waits without holding any.
  */
 export class AttachmentQueue {
   private readonly first: string | undefined;
@@ -403,10 +430,13 @@ export class AttachmentQueue {
   constructor(nodes: readonly AttachedNode[]) {
     [this.first] = nodes.map(({ gossip }) => gossip).toSorted();
     this.firstTaken = new Promise((resolve) => (this.resolve = resolve));
-    this.firstTaken.catch(() => {}); // it may be the only one
+    this.firstTaken.catch(() => {}); // Avoid an unhandled rejection if no other node awaits this promise.
   }
 
-  /** Calls `take` when it is the turn of the node. Throws what it throws, or what it has thrown for the first one. */
+  /**
+   * Calls `acquire` immediately for the first node, and for any other node after the first node is attached. Rejects if
+   * this call or the first node's call fails.
+   */
   async take<T>({ gossip }: AttachedNode, take: () => Promise<T>): Promise<T> {
     if (gossip !== this.first) await this.firstTaken;
     const taking = take();

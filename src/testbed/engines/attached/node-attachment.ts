@@ -1,5 +1,8 @@
-// One node that runs already, while it takes part in a run: it is taken for a short time, which is renewed, told its links and faults, and given
-// back. Its clock is compared with that of the run, so that its reports have the run's times.
+// The testbed's side of an attachment: the AttachmentService client for one running node.
+//
+// The testbed leases the node, renews the lease periodically, sends the node its links and faults, and finally detaches
+// it. If the testbed dies, the lease expires and the node detaches itself. Every update also samples the node's clock,
+// so that the node's timestamps can be converted to network time.
 import { setTimeout } from 'node:timers/promises';
 import { type Connection, connect, connectToService } from '../../../../clients/typescript/src/connect.js';
 import { type Credentials, readToken } from '../../../../clients/typescript/src/credentials.js';
@@ -22,37 +25,45 @@ import type { AttachedNode } from '../../scenario/attached-node.js';
 import type { RestartMemory } from '../../scenario/scenario-node.js';
 
 const RENEWAL_INTERVAL = 2_000;
-/** Whoever changes the program runs it as it is against nodes that were built. */
+/**
+ * Whether the testbed runs from source. The version check is then skipped, so that developers can attach built nodes.
+ */
 const IS_FROM_SOURCE = VERSION.endsWith('-source');
-/** Round trips that measure the clock at the beginning. */
+/** Number of round trips used for the initial estimate of the node's clock offset. */
 const FIRST_ROUND_TRIPS = 8;
 
-/** Whoever ends a run does not wait long for a node that does not answer. */
+/** Returns call options with a short timeout, so that an unresponsive node does not delay shutdown. */
 const lastCall = (): { signal: AbortSignal } => ({ signal: AbortSignal.timeout(1_000) });
 
-/** After so many ms without a word from us a node leaves the run: long enough for a network that stalls, short enough to wait for. */
+/**
+ * Time without a call from the testbed after which a node detaches itself, in milliseconds. The lease is long enough to
+ * survive a network stall and short enough for the next run to wait for it.
+ */
 const LEASE = 10_000;
-/** Beyond its lease a node that was taken by a killed run may need so long to come back, ms. */
+/** Extra time for a node to become available again after the lease of a killed run expires, in milliseconds. */
 const LEAVING_TIME = 2_000;
-/** Between two calls of a node that is not ready, ms. */
+/** Interval between retries while a node is not ready, in milliseconds. */
 const RETRY_INTERVAL = 50;
 
 interface NodeAttachmentOptions {
   readonly place: AttachedNode;
-  /** What the run asks of the node. */
+  /** The configuration that the run requests from the node. */
   readonly request: Omit<AttachRequest, 'leaseDuration'>;
-  /** The network as the node is to see it. */
+  /** Returns the node's current view of the network. */
   readonly view: () => AttachedLinks;
-  /** Called with what the node was shown, and how it is then. */
+  /** Called with each view that was sent to the node and the node's response. */
   readonly onUpdated: (view: AttachedLinks, state: UpdateAttachmentResponse) => void;
-  /** Called once if the node cannot be reached any more, or has left the run. */
+  /** Called once if the node becomes unreachable or leaves the run. */
   readonly onLost: (error: Error) => void;
 }
 
-/** What ties one node to this run, from `attach` to `detach`, as its runner sees it: the other side of `RunAttachment`. */
+/**
+ * The testbed's connection to one attached node, from `attach` to `detach`. `RunAttachment` is the node-side
+ * counterpart.
+ */
 export class NodeAttachment {
   readonly clock = new ClockOffset();
-  /** How the node was when it was last asked. */
+  /** The node's most recent response to UpdateAttachment. */
   state: UpdateAttachmentResponse | undefined;
   readonly credentials: Credentials;
   private readonly service: ReturnType<typeof connectToService<typeof AttachmentServiceDefinition>>;
@@ -61,14 +72,17 @@ export class NodeAttachment {
   private renewal: NodeJS.Timeout | undefined;
   private answeredAt = 0;
 
-  /** Throws CallError for credentials that cannot be used. */
+  /** Throws CallError if the TLS settings or the token file are unusable. */
   constructor(private readonly options: NodeAttachmentOptions) {
     const { api, tls = '', tokenFile = '' } = options.place;
     this.credentials = { tls, token: tokenFile === '' ? '' : readToken(tokenFile) };
     this.service = connectToService(AttachmentServiceDefinition, api, this.credentials);
   }
 
-  /** Takes the node into the run, so that nobody else has it. Throws a PeersterError that says what is wrong with it. */
+  /**
+   * Acquires an exclusive lease on the node. Throws a PeersterError if the node is unavailable or has the wrong name or
+   * version.
+   */
   async attach(signal: AbortSignal | undefined): Promise<void> {
     const { place } = this.options;
     const request = { ...this.options.request, leaseDuration: toDuration(LEASE) };
@@ -89,14 +103,16 @@ export class NodeAttachment {
       );
   }
 
-  /** Waits until the node has begun anew in the run. */
+  /**
+   * Waits until the node has restarted with the run's configuration, measures its clock, and starts renewing the lease.
+   */
   async begin(signal: AbortSignal | undefined): Promise<void> {
     await this.awaitInstance(1, signal);
     for (let trip = 0; trip < FIRST_ROUND_TRIPS; trip++) await this.refresh();
     this.renewal = setInterval(() => void this.keepAlive(), RENEWAL_INTERVAL);
   }
 
-  /** Asks the node how it is. That renews the lease and measures the clock. Throws a PeersterError that says what to do. */
+  /** Fetches the node's state, which also renews the lease and samples the clock. Throws a PeersterError on failure. */
   async refresh(): Promise<void> {
     try {
       await this.sendUpdate(undefined);
@@ -105,12 +121,15 @@ export class NodeAttachment {
     }
   }
 
-  /** A connection to the API of the node itself. */
+  /** Opens a connection to the node's NodeService. */
   connect(): Connection {
     return connect(this.options.place.api, this.credentials);
   }
 
-  /** Resolves once the node sees the network as it is now, or later. Updates that wait are one. Never rejects: a node that is lost is reported. */
+  /**
+   * Resolves when the node has received the current view or a newer view. Concurrent updates are coalesced. This method
+   * never rejects; it reports a lost node through `onLost`.
+   */
   async update(): Promise<void> {
     try {
       await this.views.request();
@@ -128,7 +147,9 @@ export class NodeAttachment {
     if (memory === 'lost') await this.awaitInstance(before + 1);
   }
 
-  /** Calls `onDatagrams` with all datagrams that the node puts on its links. Resolves once none is missed. */
+  /**
+   * Streams the datagrams that the node sends on its links to `onDatagrams`. Resolves when the stream is established.
+   */
   watchDatagrams(onDatagrams: (datagrams: readonly SentDatagram[]) => void): Promise<void> {
     return new Promise((resolve, reject) => {
       const read = async (): Promise<void> => {
@@ -147,14 +168,14 @@ export class NodeAttachment {
     });
   }
 
-  /** Lets the node send and hear nothing more. */
+  /** Takes the node down so that it neither sends nor receives packets, and stops renewing the lease. */
   async silence(): Promise<void> {
     clearInterval(this.renewal);
     const request = { runId: this.run, state: NodeState.NODE_STATE_DOWN, memory: NodeMemory.NODE_MEMORY_KEPT };
     await this.service.client.setNodeState(request, lastCall()).catch(() => {});
   }
 
-  /** Gives the node back. One that does not answer comes back by itself when its lease is over. */
+  /** Ends the attachment. If the node does not respond, it detaches itself when the lease expires. */
   async detach(): Promise<void> {
     clearInterval(this.renewal);
     this.ending.abort();
@@ -162,7 +183,7 @@ export class NodeAttachment {
     this.service.close();
   }
 
-  /** The error as one that says what to do. */
+  /** Converts a failed call into an INVALID_STATE error that names the node and, if possible, suggests a fix. */
   explain(error: unknown): PeersterError {
     const { name, api } = this.options.place;
     if (error instanceof CallError && isUnanswered(error))
@@ -178,7 +199,10 @@ export class NodeAttachment {
     );
   }
 
-  /** Calls a node until it answers with something. `mayPass`: whether that may follow an error. */
+  /**
+   * Repeats `call` until it returns a value. Errors that satisfy `isRetryable` are retried for slightly longer than one
+   * lease.
+   */
   private async insist<Answer>(
     call: () => Promise<Answer | undefined>,
     signal: AbortSignal | undefined,
@@ -235,45 +259,52 @@ export class NodeAttachment {
   }
 }
 
-/** Whether a node is beginning anew: it answers a moment later. */
+/**
+ * Returns whether the error suggests that the node is restarting: CLOSED, or a failed call without a Peerster error
+ * reason.
+ */
 function isBeginning(error: unknown): boolean {
   return error instanceof CallError && (error.reason === 'CLOSED' || error.reason === '');
 }
 
-/** Whether another run has the node: if that was killed, it keeps the node until its lease is over. */
+/** Returns whether another run holds the node. A killed run holds the node until its lease expires. */
 function isTaken(error: unknown): boolean {
   return error instanceof CallError && error.metadata['retryAfterSeconds'] !== undefined;
 }
 
-/** Round trips that are remembered: clocks drift apart, so that old ones say less and less. */
+/** Number of recent round trips to keep. Older samples become inaccurate because clocks drift. */
 const KEPT = 16;
 
 interface Sample {
-  /** By which the other clock is ahead, ms. */
+  /** Amount by which the remote clock is ahead of the local clock, in milliseconds. */
   readonly offset: number;
-  /** By which `offset` may be wrong, ms. */
+  /** Maximum error of `offset` (half the round-trip time), in milliseconds. */
   readonly error: number;
 }
 
 /**
- * By how much the clock of another machine is ahead of ours, as round trips show: it was read somewhere between our call and the answer. The shortest
- * one shows it best (Cristian 1989).
+ * Estimates the offset of a remote clock with Cristian's algorithm (Cristian 1989, "Probabilistic clock
+ * synchronization"). The remote clock is read between the request and the response, so the shortest recent round trip
+ * gives the best estimate.
  */
 export class ClockOffset {
   private samples: readonly Sample[] = [];
 
-  /** ms since 1970: our clock when we asked and when the answer came, and the other one in between. */
+  /**
+   * Records a round trip: the local times of the request and the response, and the remote time in the response. All are
+   * Unix times in milliseconds.
+   */
   add(asked: number, answered: number, other: number): void {
     const sample = { offset: other - (asked + answered) / 2, error: (answered - asked) / 2 };
     this.samples = [...this.samples, sample].slice(-KEPT);
   }
 
-  /** ms; 0 before the first round trip. */
+  /** Estimated amount by which the remote clock is ahead, in milliseconds, or 0 before the first round trip. */
   get ms(): number {
     return this.best?.offset ?? 0;
   }
 
-  /** By which `ms` may be wrong. */
+  /** Maximum error of the estimated offset, in milliseconds, or Infinity before the first round trip. */
   get error(): number {
     return this.best?.error ?? Number.POSITIVE_INFINITY;
   }
@@ -283,19 +314,22 @@ export class ClockOffset {
   }
 }
 
-/** Updates of something that is always shown as a whole, one after another: those that are asked for while one is on its way are one more. */
+/**
+ * Serializes updates that each send the complete state. All requests that arrive during an update are coalesced into a
+ * single follow-up update.
+ */
 export class LatestUpdate {
   private updating: Promise<void> | undefined;
   private next: Promise<void> | undefined;
 
-  /** `send`: shows it as it is then. */
+  /** @param send Sends the state that is current at the time of the call. */
   constructor(private readonly send: () => Promise<void>) {}
 
-  /** Resolves once it was shown as it is now, or later. Throws what `send` throws. */
+  /** Resolves when the current state or a newer state has been sent. Rejects if `send` fails. */
   request(): Promise<void> {
     if (this.updating === undefined) return (this.updating = this.send().finally(() => (this.updating = undefined)));
     return (this.next ??= this.updating
-      .catch(() => {}) // the one before has its own caller
+      .catch(() => {}) // The caller of the previous update handles its error.
       .then(() => {
         this.next = undefined;
         return this.request();

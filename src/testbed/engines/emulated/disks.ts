@@ -1,3 +1,6 @@
+// In-memory storage for the shared and downloaded files of an emulated node. The disks that store message logs are in
+// log-disks.ts.
+
 import { CHUNK_BYTES } from '../../../core/files/blocks.js';
 import type { AssemblyRequest, FileHost } from '../../../core/files/file-host.js';
 import type { FileSharing, SharedFile } from '../../../core/files/files.js';
@@ -6,27 +9,28 @@ import { fromHex, toHex } from '../../../core/hashing/hash.js';
 import { sha256 } from '../../../core/hashing/sha256.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
 
-/** Runs an action on a node's files later, as one turn of the node. */
+/** Schedules an action on the node's file subsystem as a later step of the node. */
 type Defer = (input: (files: FileSharing) => void) => void;
 
-/** Blocks that a real disk reads together. */
+/** Number of consecutive blocks that one disk read loads. */
 const BLOCKS_PER_READ = 64;
 
 interface StoredBlock {
   readonly bytes: Uint8Array;
-  /** Number of blocks stored before it. */
+  /** Position of the block on the disk, in insertion order. */
   readonly slot: number;
 }
 
 /**
- * A disk in memory. Only blocks near the last one are read at once; others are answered over the event queue, as a real disk takes time.
+ * An in-memory file store for an emulated node. To mimic a real disk, only blocks in the most recently read group are
+ * returned synchronously. Other reads complete through the event queue.
  */
 export class MemoryDisk implements FileHost {
   readonly hasCapacity = true;
-  /** Downloaded files by name. */
+  /** Contents of the downloaded files, by file name. */
   readonly results = new Map<string, Uint8Array>();
   private readonly blocks = new Map<string, StoredBlock>();
-  /** The group of blocks that was read last. */
+  /** Index of the most recently read group of blocks. */
   private lastRead = -1;
 
   constructor(
@@ -54,11 +58,11 @@ export class MemoryDisk implements FileHost {
   }
 
   addChunks(): void {
-    // Assembling takes no time here.
+    // Nothing to do, because `assemble` builds the whole file at once.
   }
 
   abandon(): void {
-    // Nothing is written before the end.
+    // There is no partial file to remove.
   }
 
   assemble({ id, metahash, name }: AssemblyRequest): void {
@@ -72,7 +76,7 @@ export class MemoryDisk implements FileHost {
     });
   }
 
-  /** Stores the blocks of a file that is shared. Throws INVALID_FILE for an empty one. */
+  /** Splits a shared file into blocks and stores them. Throws INVALID_FILE if the file is empty. */
   index(name: string, bytes: Uint8Array): SharedFile {
     if (bytes.length === 0) throw new PeersterError('INVALID_FILE', `cannot share ${name}: the file is empty`);
     const indexer = new HashTreeBuilder(this.sha256, (hash, block) => this.put(toHex(hash), block));
@@ -84,7 +88,7 @@ export class MemoryDisk implements FileHost {
     return { name, metahash: toHex(metahash), size, chunkCount };
   }
 
-  /** The content of a file; undefined where a block is missing. */
+  /** Returns the contents of a file, or undefined if a block of its hash tree is missing or invalid. */
   bytesOf(metahash: string): Uint8Array | undefined {
     const hashTree = new HashTree(fromHex(metahash) as Uint8Array);
     const chunks: Uint8Array[] = [];

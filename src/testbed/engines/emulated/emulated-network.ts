@@ -1,4 +1,7 @@
-// The engine `emulated`: what callers do to a network in virtual time, and what they see of it. The simulator below plays it.
+// The `emulated` engine, which runs a network deterministically in virtual time.
+//
+// This file implements the `Engine` commands and queries: node lifecycle, links and publishing. The base class in
+// simulator.ts processes the events, and virtual-time.ts decides when time advances.
 import { NOTHING, withAnother } from '../../../core/collections.js';
 import { Node, type NodeOptions } from '../../../core/node.js';
 import type { Connections, Peer } from '../../../core/protocol/context.js';
@@ -31,16 +34,20 @@ import { type EmulatedOptions, Simulator } from './simulator.js';
 import { VirtualNode, type VirtualNodeHost } from './virtual-node.js';
 import { VirtualTime } from './virtual-time.js';
 
-/** Nodes that are created in one piece of the work. */
+/** Number of nodes to create between yields while the network is being built. */
 const NODES_PER_PIECE = 64;
-/** Largest network that counts the packets of each node from the beginning: this takes a KiB per node. */
+/**
+ * Maximum network size, in nodes, for which per-node packet counters exist from the start. The counters take 1 KiB per
+ * node.
+ */
 const MOST_COUNTED = 4_096;
 
 /**
- * Commands are done when they return.
+ * An engine that simulates a network deterministically in virtual time. Commands take effect synchronously, unless they
+ * have to wait for a build, a disk or the node's ID recovery.
  *
- * The address of a node is `virtual:NUMBER` or its name. A peer added over a node's API gets a link, and a link ends when neither node has
- * the other as a peer.
+ * A node's address is its name or `virtual:NUMBER`. Adding a peer through a node's API creates a link, and the link is
+ * removed when neither node has the other as a peer.
  */
 export class EmulatedNetwork extends Simulator implements Engine, VirtualNodeHost, ProgramNetwork {
   readonly kind = 'emulated';
@@ -55,7 +62,10 @@ export class EmulatedNetwork extends Simulator implements Engine, VirtualNodeHos
     return runToCompletion(EmulatedNetwork.openIncrementally(options));
   }
 
-  /** Throws NAME_IN_USE, INVALID_NAME, INVALID_SETTING. */
+  /**
+   * Builds the network in small increments, yielding progress. Throws NAME_IN_USE, INVALID_NAME or INVALID_SETTING for
+   * an invalid node.
+   */
   static *openIncrementally(options: EmulatedOptions): Incremental<EmulatedNetwork> {
     const network = new EmulatedNetwork(options);
     for (const node of options.nodes)
@@ -114,7 +124,8 @@ export class EmulatedNetwork extends Simulator implements Engine, VirtualNodeHos
   }
 
   async restart(index: number, requested: RestartMemory): Promise<void> {
-    const memory = this.logDisks?.hasFailed(index) === true ? 'lost' : requested; // it has ended by itself
+    // A node that exited because its disk failed has no memory to keep.
+    const memory = this.logDisks?.hasFailed(index) === true ? 'lost' : requested;
     if (memory === 'kept' && this.externalNode(index) !== undefined) throw lostMemory(this.names[index] as string);
     const node = this.nodes.change(index, ['down'], 'up');
     node.control = undefined;
@@ -124,7 +135,8 @@ export class EmulatedNetwork extends Simulator implements Engine, VirtualNodeHos
       this.note(`up ${index} lost`);
       runToCompletion(this.create(index));
       this.reportChange(index, 'restarted-without-state');
-      if (this.logDisks?.of(index) !== undefined) this.reportAccepted(index); // what its disk has kept
+      // Report the rumors that were restored from disk.
+      if (this.logDisks?.of(index) !== undefined) this.reportAccepted(index);
     }
     this.programs?.finishStart();
   }
@@ -141,7 +153,7 @@ export class EmulatedNetwork extends Simulator implements Engine, VirtualNodeHos
     for (const datagram of datagrams) this.arrive(datagram);
   }
 
-  /** A node is up again with its memory: first it gets what has waited for it. */
+  /** Resumes a node that kept its memory, and delivers the disk completions and link changes that were deferred. */
   private goOn(index: number, change: NodeChange): void {
     const node = this.nodes.at(index);
     const { answers, changes } = node;
@@ -167,7 +179,7 @@ export class EmulatedNetwork extends Simulator implements Engine, VirtualNodeHos
     this.time.go();
   }
 
-  /** Begins an instance of a node. */
+  /** Creates and starts a new instance of a node. */
   private *create(index: number): Incremental<void> {
     const node = this.nodes.at(index);
     const { scenarioNode, settings, instance } = node;
@@ -202,7 +214,10 @@ export class EmulatedNetwork extends Simulator implements Engine, VirtualNodeHos
     this.logDisks?.attach(index);
   }
 
-  /** Throws UNSUPPORTED for a network that began without programs: its datagrams may take no time at all. */
+  /**
+   * Builds an external program. Throws UNSUPPORTED if the network was created without external programs, because such a
+   * network allows zero transit times, which stdio nodes cannot handle.
+   */
   private async prepareProgram(program: ExternalProgram): Promise<void> {
     const { prepareProgram } = this.options;
     if (prepareProgram !== undefined) return prepareProgram(program);
@@ -211,7 +226,10 @@ export class EmulatedNetwork extends Simulator implements Engine, VirtualNodeHos
     throw new PeersterError('UNSUPPORTED', reason);
   }
 
-  /** Creates the disk of a node that has to do with files. One function serves all nodes, so that one without files costs nothing. */
+  /**
+   * Creates a node's file store on first use. All nodes share this function, so a node that uses no files allocates
+   * nothing.
+   */
   private readonly openFileDisk = (name: string): MemoryDisk => {
     const index = this.find(name) as number;
     const node = this.nodes.at(index);
@@ -258,7 +276,7 @@ export class EmulatedNetwork extends Simulator implements Engine, VirtualNodeHos
     this.changeNode(b, (node) => void node.removePeer(this.peer(a)));
   }
 
-  /** Now, or when the node is up again. */
+  /** Applies a change to a node immediately, or defers the change until the node is up again. */
   private changeNode(index: number, change: Step): void {
     const node = this.nodes.at(index);
     if (node.state === 'up') this.turn(index, change);
@@ -277,27 +295,28 @@ export class EmulatedNetwork extends Simulator implements Engine, VirtualNodeHos
     this.observers.onLinkChange(this.now, a, b, false);
   }
 
-  /** The peers of a node were changed over its API: links follow. */
+  /** Adds and removes links to match a node's peer list after an API call has changed the list. */
   private followPeers(index: number): void {
     const known = new Set(Array.from(this.node(index).neighbors, ({ port }) => port));
     for (const other of [...this.links.of(index)]) if (!known.delete(other)) this.removeIfUnknown(index, other, true);
     for (const other of known) this.addLink(index, other);
   }
 
-  /** Removes the link of a node with a peer that it has let go, unless that one still knows the node. */
+  /** Removes the link to a dropped peer, unless that peer still has the node in its own peer list. */
   private removeIfUnknown(index: number, other: number, isCut: boolean): void {
-    const core: Node | undefined = this.node(other); // one that is not made yet will know it
+    // Undefined if the other node has not been created yet. That node will start with this node as a peer.
+    const core: Node | undefined = this.node(other);
     const isKnown = core === undefined || core.neighbors.indexOf(this.peer(index)) >= 0;
     if (this.areLinked(index, other) && !isKnown) this.removeLink(index, other, isCut);
   }
 
-  /** Where the strategies of two nodes had let one another go, they have no link any more. */
+  /** Restores the link to a discovered peer. The link is missing if the strategies of both nodes had disconnected. */
   protected onPeerDiscovered(index: number, peer: Peer): void {
     const other = this.nodeOf(peer);
     if (other !== undefined && !this.areLinked(index, other)) this.addLink(index, other);
   }
 
-  /** A link for each neighbor that a strategy has chosen, as for a peer that is added over the API. */
+  /** Returns `Connections` that create a link for each neighbor that the node's strategy chooses. */
   private connectionsOf(index: number): Connections {
     return connectionsIn(this, index, {
       link: (other) => {
@@ -305,14 +324,21 @@ export class EmulatedNetwork extends Simulator implements Engine, VirtualNodeHos
         if (!this.areLinked(index, other)) this.addLink(index, other);
         return this.peer(other);
       },
-      unlink: (other) => this.removeIfUnknown(index, other, false), // its last messages to that one are still to leave
+      // Do not cut the link, because the node's last messages to this peer have not been sent yet.
+      unlink: (other) => this.removeIfUnknown(index, other, false),
     });
   }
 
-  /** One function for all nodes: only the one whose turn it is asks. */
+  /**
+   * Returns whether a peer is the node that is executing a step. All nodes share this function, because only the
+   * current node calls it.
+   */
   private readonly isCurrent = ({ port }: Peer): boolean => port === this.current;
 
-  /** Known here, so that a strategy of the user begins without a greeting: its round trips would be in the strategy's own figures. */
+  /**
+   * Returns a peer's capabilities from its configuration. Custom strategies can then skip the greeting, whose round
+   * trips would distort their measurements.
+   */
   private readonly capabilitiesOf = ({ port }: Peer): number | undefined => {
     if (this.programOf(port) !== undefined) return undefined;
     const { scenarioNode, settings } = this.nodes.at(port);
@@ -335,7 +361,10 @@ export class EmulatedNetwork extends Simulator implements Engine, VirtualNodeHos
     return id;
   }
 
-  /** Runs a command as a turn of a node. Throws INVALID_STATE for one that is not up, and what the command throws. */
+  /**
+   * Runs a command as one step of a node. Throws INVALID_STATE if the node is not up, and propagates errors from the
+   * command.
+   */
   act<T>(index: number, command: (node: Node) => T): T {
     const { core } = this.nodes.check(index, ['up']);
     const { length } = core.neighbors;
@@ -355,7 +384,10 @@ export class EmulatedNetwork extends Simulator implements Engine, VirtualNodeHos
     return this.externalNode(index)?.inferredState.nextId(origin) ?? this.node(index).nextId(origin);
   }
 
-  /** That of a node that is down or gone is closing, but can still read the last state. */
+  /**
+   * Returns the node's `NodeControl`, or undefined for an external node. If the node is down or removed, the control is
+   * closed but can still read the last state.
+   */
   control(index: number): VirtualNode | undefined {
     if (this.externalNode(index) !== undefined) return undefined;
     const node = this.nodes.at(index);
@@ -409,7 +441,7 @@ export class EmulatedNetwork extends Simulator implements Engine, VirtualNodeHos
     return this.nodes.peers[peer.port] === peer ? peer.port : this.programs?.nodeOf(peer);
   }
 
-  /** Throws INVALID_ADDRESS for what is neither a node's name nor `virtual:NUMBER`. */
+  /** Returns the peer for a node name or `virtual:NUMBER`. Throws INVALID_ADDRESS for any other address. */
   resolve(address: string): Peer {
     const peer = this.nodes.peers[this.find(address) ?? Number(/^virtual:(\d+)$/.exec(address)?.[1] ?? -1)];
     if (peer !== undefined) return peer;
@@ -431,7 +463,10 @@ export class EmulatedNetwork extends Simulator implements Engine, VirtualNodeHos
     this.datagramObservers.push(observer);
   }
 
-  /** Creates the observers, before the first datagram. Returns those of packets, which only a network with programs has. */
+  /**
+   * Creates the traffic observers before the first datagram is sent. Returns the packet observers, which are used only
+   * in networks with external programs.
+   */
   private observeTraffic(): readonly PacketObserver[] {
     const nodes: ObservedNodes = {
       nameOf: (node) => this.names[node] ?? '',

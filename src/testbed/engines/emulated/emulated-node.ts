@@ -1,4 +1,5 @@
-// The nodes of an emulated network by number and by name: the present instance of each, and what outlives it.
+// The node table of an emulated network. Each node has a slot that holds the node's current instance and the
+// simulator's bookkeeping, which outlives restarts. The table finds slots by index and by name.
 import { NOTHING } from '../../../core/collections.js';
 import type { Node } from '../../../core/node.js';
 import type { Peer } from '../../../core/protocol/context.js';
@@ -14,57 +15,67 @@ import type { MemoryDisk } from './disks.js';
 import type { ProgramNode } from './program-node.js';
 import type { VirtualNode } from './virtual-node.js';
 
-/** A packet as an object, or its bytes. */
+/** A datagram in the emulator: either packet objects or their encoded bytes. */
 export type Datagram = Packet | Bundle | Uint8Array;
 
 export function encodeDatagram(datagram: Datagram): Uint8Array {
   return datagram instanceof Uint8Array ? datagram : encode(datagram, 'course');
 }
 
-/** A datagram on its way. */
+/** A datagram that has been sent but not yet delivered. */
 export interface DatagramInTransit {
   readonly to: number;
   readonly from: number;
   readonly datagram: Datagram;
-  /** As it left: another one where a link has damaged it. */
+  /** The datagram as it was sent. It differs from `datagram` if a fault corrupted the datagram. */
   readonly sent: Datagram;
-  /** Of what left, without headers. */
+  /** Size of the sent datagram in bytes, excluding IP and UDP headers. */
   readonly bytes: number;
-  /** How often its link had been cut when it left. If that is more by now, it is lost. */
+  /**
+   * The link's cut count when the datagram was sent. The datagram is lost if the count has increased by the time of
+   * arrival.
+   */
   readonly cuts: number;
 }
 
-/** Something that happens to a node in a turn of its own. */
+/** An action that runs as one step of a node. */
 export type Step = (node: Node) => void;
 
-/** The address of an emulated node: `port` is its number. */
+/** The address of an emulated node. `port` is the node's index. */
 export class VirtualPeer implements Peer {
   readonly host = 'virtual';
   constructor(readonly port: number) {}
 }
 
-/** No wake-up is asked for. A small number, for an Infinity would be an object of its own in every node. */
+/** Marks a node without a scheduled wake-up. V8 would box Infinity as a separate heap object in every node. */
 export const NEVER = -1;
 
+/** The emulator's record of one node: the current instance and the state that outlives restarts. */
 export class EmulatedNode {
   state: NodeState = 'up';
-  /** The node itself. An external program in its place has no more of it than the queue needs. */
+  /**
+   * The node's protocol state machine. For a stdio node, this is the driver, which implements only the members that the
+   * simulator uses.
+   */
   core!: Node;
   program: ProgramNode | undefined;
-  /** How often it has begun anew, and the virtual ms of the last time. */
+  /** Number of restarts without memory. `startedAt` is the virtual time at which the current instance started. */
   instance = 0;
-  /** Virtual ms of its next wake-up. Earlier and later ones that are still on the queue are outdated. */
+  /** Virtual time of the next wake-up, in milliseconds. Queued wake-ups for any other time are stale. */
   wakeTime = NEVER;
-  /** That of the wake-up that an earlier one has replaced last. It is still on the queue, and mostly asked for again. */
+  /**
+   * Time of the last wake-up that an earlier wake-up superseded. That entry is still queued and can often be reused.
+   */
   replacedTime = NEVER;
-  /** Entries of its log that observers have heard of. */
+  /** Log position up to which accepted rumors have been reported to observers. */
   reported = 0;
-  /** What has happened to its links and on its disks while it was not up. */
+  /** Link changes that were deferred while the node was not up. */
   changes: readonly Step[] = NOTHING;
+  /** Disk completions that were deferred while the node was not up. */
   answers: readonly Step[] = NOTHING;
-  /** What has come to it while it was paused. */
+  /** Datagrams that arrived while the node was paused. */
   datagrams: readonly DatagramInTransit[] = NOTHING;
-  /** These are made when somebody asks for them. */
+  /** The node's API adapter. This field and the next two are created on demand. */
   control: VirtualNode | undefined;
   counters: PacketCounters | undefined;
   fileDisk: MemoryDisk | undefined;
@@ -75,7 +86,7 @@ export class EmulatedNode {
     public since: number,
   ) {}
 
-  /** It has lost its memory. */
+  /** Resets the slot for a restart without memory. */
   beginAnew(now: number): void {
     this.instance++;
     this.since = now;
@@ -86,7 +97,7 @@ export class EmulatedNode {
   }
 }
 
-/** All nodes that a network has and had. */
+/** All nodes of an emulated network, including removed nodes, by index and by name. */
 export class EmulatedNodes {
   readonly names: string[] = [];
   readonly peers: Peer[] = [];
@@ -96,7 +107,9 @@ export class EmulatedNodes {
 
   constructor(private readonly common: Settings) {}
 
-  /** Returns the number of the new node. Throws NAME_IN_USE, INVALID_NAME and INVALID_SETTING; nothing is added then. */
+  /**
+   * Adds a node and returns its index. Throws NAME_IN_USE, INVALID_NAME or INVALID_SETTING without changing the table.
+   */
   add(scenarioNode: ScenarioNode, now: number): number {
     const { name } = scenarioNode;
     if (this.numbers.has(name))
@@ -113,7 +126,7 @@ export class EmulatedNodes {
     return index;
   }
 
-  /** Throws UNKNOWN_NODE. */
+  /** Returns the slot of a node. Throws UNKNOWN_NODE if the index is out of range. */
   at(index: number): EmulatedNode {
     return this.nodes[index] ?? refuse(index);
   }
@@ -130,7 +143,10 @@ export class EmulatedNodes {
     return this.counts[state];
   }
 
-  /** Throws UNKNOWN_NODE, and INVALID_STATE unless the node is in one of these states. */
+  /**
+   * Returns the slot of a node. Throws UNKNOWN_NODE for an invalid index, and INVALID_STATE if the node is not in an
+   * allowed state.
+   */
   check(index: number, allowed: readonly NodeState[]): EmulatedNode {
     const node = this.at(index);
     const { state } = node;
@@ -142,7 +158,7 @@ export class EmulatedNodes {
     });
   }
 
-  /** Changes the state of a node. Throws as `check` does. */
+  /** Changes the state of a node. Throws INVALID_STATE if the current state is not in `from`. */
   change(index: number, from: readonly NodeState[], to: NodeState): EmulatedNode {
     const node = this.check(index, from);
     this.counts[node.state]--;
@@ -156,7 +172,7 @@ function refuse(index: number): never {
   throw new PeersterError('UNKNOWN_NODE', `unknown node index ${index}`);
 }
 
-/** How to leave each state. */
+/** Advice for INVALID_STATE errors, by the node's current state. */
 const ADVICE: Readonly<Record<NodeState, string>> = {
   up: 'pause or crash it first',
   paused: 'resume it first',

@@ -1,18 +1,21 @@
+// Safety invariants of the gossip protocol. If auditing is enabled, the simulator checks them after every step of every
+// node, so that a run fails at the step that caused the violation.
+
 import type { Node } from '../../../core/node.js';
 import { LIMITS } from '../../../core/protocol/limits.js';
 import { decode } from '../../../wire/codec.js';
 import type { Datagram } from './emulated-node.js';
 
-/** The network whose nodes are checked. */
+/** The part of the simulator that the invariant checker reads. */
 interface CheckedNetwork {
   readonly now: number;
   readonly names: readonly string[];
   node(index: number): Node;
 }
 
-/** The error of a run that is over, because a node has broken an invariant. */
+/** The error that aborts a run when a node violates an invariant. */
 export class BrokenInvariant extends Error {
-  /** `invariant`: its number in the list of `Invariants`. */
+  /** @param invariant The invariant's number in the documentation of `InvariantChecker`. */
   constructor(
     readonly invariant: number,
     message: string,
@@ -24,48 +27,53 @@ export class BrokenInvariant extends Error {
 /** The state of a node at its last check. */
 interface CheckedState {
   readonly node: Node;
-  /** Number of log entries checked. */
+  /** Number of log entries checked so far. */
   position: number;
   version: number;
   readonly nextIds: Map<string, number>;
-  /** By origin: the ids of accepted texts. */
+  /** IDs of the accepted messages, by origin. */
   readonly accepted: Map<string, Set<number>>;
 }
 
 /**
- * A checker of invariants, which must hold after every turn of every node:
+ * Checks the invariants that must hold after every step of every node:
  *
- * 1. A node accepts the texts of an origin in the order of their ids, each once; a text for which a route rumor had stood may come late.
- * 2. It holds only published texts.
- * 3. The entries of its vector never decrease, and it has accepted every text below them.
- * 4. Neighbors and origins stay within their bounds.
- * 5. Only sender and destination keep a private message, and it was sent.
- * 6. A packet for one node never has more hops left than a setting allows.
+ * 1. A node accepts each message of an origin once, in ID order. A message may arrive late if a route rumor had the
+ *    same ID.
+ * 2. A node stores only messages that were published.
+ * 3. Version vector entries never decrease, and the node has accepted every message that they cover.
+ * 4. The numbers of neighbors and origins stay within their limits.
+ * 5. Only the sender and the destination store a private message, and the message was actually sent.
+ * 6. The hop limit of a unicast packet is nonnegative and below the largest `hopLimit` setting.
  *
- * Texts must not be empty. The checks of a node without its memory begin anew.
+ * Published messages must not be empty. When a node restarts without its memory, its checks start from scratch.
  */
 export class Invariants {
   private readonly states: (CheckedState | undefined)[] = [];
-  /** By origin: published texts, and ids of texts and of route rumors. Two instances may use an id for both. */
+  /** Published payloads, by origin. */
   private readonly published = new Map<string, Set<string>>();
+  /** IDs used for messages, by origin. After a restart without memory, an ID may also be in `routes`. */
   private readonly issued = new Map<string, Set<number>>();
+  /** IDs used for route rumors, by origin. */
   private readonly routes = new Map<string, Set<number>>();
-  /** By `origin to destination`. */
+  /** Payloads of the private messages that were sent, keyed by `<origin> to <destination>`. */
   private readonly privateTexts = new Map<string, Set<string>>();
   private mostHops = 0;
 
-  /** To be called for every text before it is published. `destination`: of a private message. */
+  /**
+   * Records a message. Call this method before the message is published. `destination` is set for a private message.
+   */
   onPublish(origin: string, text: string, destination?: string): void {
     if (destination === undefined) setOf(this.published, origin).add(text);
     else setOf(this.privateTexts, `${origin} to ${destination}`).add(text);
   }
 
-  /** To be called with every node's `hopLimit`. */
+  /** Raises the maximum allowed hop limit. Call this method with the `hopLimit` setting of every node. */
   allowHops(limit: number): void {
     this.mostHops = Math.max(this.mostHops, limit);
   }
 
-  /** Throws an error for a packet with too many hops left. */
+  /** Throws InvariantViolationError if a packet's hop limit is out of range. */
   checkPacket(node: Node, datagram: Datagram, now: number): void {
     const packet = datagram instanceof Uint8Array ? decode(datagram, 'course') : datagram;
     if (typeof packet === 'string' || !('hopLimit' in packet)) return;
@@ -74,7 +82,7 @@ export class Invariants {
       fail(6, node, `sent a ${kind} packet with invalid hop limit ${hopLimit}`, now);
   }
 
-  /** Throws an error for the first broken invariant. */
+  /** Checks a node after a step. Throws InvariantViolationError for the first violated invariant. */
   check(network: CheckedNetwork, index: number): void {
     const node = network.node(index);
     const state = this.stateOf(index, node);
@@ -128,7 +136,10 @@ export class Invariants {
     for (let id = before; id < nextId; id++) this.checkHeld(node, origin, id, state.accepted.get(origin), now);
   }
 
-  /** Ids without a text belong to route rumors, which are in no log. The origin has them first. */
+  /**
+   * Checks that the node has accepted the message with this ID. Route rumors are not logged, so an ID that the origin
+   * itself skipped is recorded as a route rumor.
+   */
   private checkHeld(node: Node, origin: string, id: number, ids: ReadonlySet<number> | undefined, now: number): void {
     if (ids?.has(id) === true) return;
     if (origin === node.name) setOf(this.routes, origin).add(id);

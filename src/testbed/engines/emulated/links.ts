@@ -1,27 +1,28 @@
-// Who is linked with whom in an emulated network, by tables of numbers that hold millions of links.
+// The links of an emulated network, stored as an immutable initial graph plus per-node changes. This representation
+// scales to millions of links.
 import { Adjacency, CompleteGraph, countLinks, type Links } from '../../scenario/topology/links.js';
 import type { Neighbors } from '../engine.js';
 
-/** A link that was cut at least once. */
+/** A link that has been cut at least once. */
 interface CutLink {
   cuts: number;
   isCut: boolean;
 }
 
-/** The changes of a node's links since the network began. */
+/** The changes to a node's links since the network started. */
 interface LinkChanges {
-  /** Initial neighbors without a link now. */
+  /** Initial neighbors that are no longer linked. */
   readonly removed: Set<number>;
-  /** Neighbors linked since. */
+  /** Current neighbors that were not in the initial graph. */
   readonly added: number[];
 }
 
-/** Limit of nodes in the key of a pair. */
+/** Multiplier that packs two node indexes into one numeric key, and therefore the maximum number of nodes. */
 const MOST_NODES = 2 ** 26;
 
 /**
- * The present links of a network: the initial ones, and the changes since. Links that never change cost nothing, and a complete graph is
- * never written out.
+ * The current links of an emulated network: the initial graph plus later changes. Unchanged links use no extra memory,
+ * and a complete graph is never materialized.
  */
 export class LinkTable {
   private readonly changed = new Map<number, LinkChanges>();
@@ -41,7 +42,7 @@ export class LinkTable {
     return (this.linkCount ??= countLinks(this.initial));
   }
 
-  /** The initial graph if it is still right for this node; undefined otherwise. */
+  /** Returns the initial graph if it still describes this node's links, and undefined otherwise. */
   unchanged(node: number): Links | undefined {
     return this.changed.has(node) || node >= this.initial.nodes ? undefined : this.initial;
   }
@@ -51,7 +52,7 @@ export class LinkTable {
     return this.initialDegree(node) + (changes === undefined ? 0 : changes.added.length - changes.removed.size);
   }
 
-  /** The neighbors of a node. Links must not change while they are read. */
+  /** Returns a live view of a node's neighbors. Links must not change during iteration. */
   of(node: number): Neighbors {
     return { size: this.degree(node), [Symbol.iterator]: () => this.walk(node) };
   }
@@ -67,7 +68,7 @@ export class LinkTable {
     this.nodeCount++;
   }
 
-  /** The two nodes must not be linked. */
+  /** Adds a link. The two nodes must not be linked already. */
   add(a: number, b: number): void {
     this.linkCount = this.count + 1;
     const isBack = this.hadInitially(a, b);
@@ -79,7 +80,10 @@ export class LinkTable {
     if (link !== undefined) link.isCut = false;
   }
 
-  /** The two nodes must be linked. `isCut`: what is on its way is lost, and nothing passes until they are linked again. */
+  /**
+   * Removes an existing link. If `isCut` is true, datagrams in flight are lost and no datagram passes until the nodes
+   * are linked again.
+   */
   remove(a: number, b: number, isCut = true): void {
     this.linkCount = this.count - 1;
     for (const [node, other] of bothWays(a, b)) {
@@ -92,12 +96,15 @@ export class LinkTable {
     if (isCut) this.cutLinks.set(keyOf(a, b), { cuts: (link?.cuts ?? 0) + 1, isCut });
   }
 
-  /** Whether the link between two nodes was not cut. Former neighbors may go on sending. */
+  /**
+   * Returns whether datagrams can pass between two nodes. Only a cut blocks them, so nodes that were unlinked without a
+   * cut can still send.
+   */
   carries(from: number, to: number): boolean {
     return this.cutLinks.size === 0 || this.cutLinks.get(keyOf(from, to))?.isCut !== true;
   }
 
-  /** How often the link between them has been cut. */
+  /** Returns the number of times that the link between two nodes has been cut. */
   cutsOf(a: number, b: number): number {
     return this.cutLinks.size === 0 ? 0 : (this.cutLinks.get(keyOf(a, b))?.cuts ?? 0);
   }

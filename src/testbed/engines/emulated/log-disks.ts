@@ -1,5 +1,8 @@
-// The disks of emulated nodes, which keep logs as real ones do: what is written is lost in a crash unless it was synced, and a disk may be slow,
-// full or fail.
+// Simulated disks for the message logs of emulated nodes. The nodes run the same storage code as real nodes.
+//
+// A process crash keeps completed writes and may truncate writes in progress. A power failure may also lose or tear
+// writes that were not synced. Depending on its `DiskBehavior`, a disk can be slow, fill up, fail to sync or flip bits.
+// All randomness derives from the network's seed.
 import type { Node } from '../../../core/node.js';
 import { formatAddress } from '../../../core/protocol/address.js';
 import type { Peer } from '../../../core/protocol/context.js';
@@ -16,26 +19,32 @@ interface LogDiskHost {
   readonly now: number;
   node(index: number): Node;
   peer(index: number): Peer;
-  /** Runs `act` as a turn of a node after so many ms, or once the node is up again with its memory. */
+  /**
+   * Runs `act` as a step of the node after `ms` milliseconds. If the node is not up then, the step waits until the node
+   * returns with its memory.
+   */
   schedule(index: number, ms: number, act: () => void): void;
 }
 
-/** One start of a node and what it has on its disk. */
+/** The storage that one instance of a node has opened. */
 interface OpenStorage {
   readonly storage: NodeStorage;
   hasFailed: boolean;
-  /** The last one that is saved. */
+  /** The most recent log incarnation that has been persisted. */
   incarnation: string;
 }
 
-/** Stands for every neighbor: the links say who they are, and not the log. */
+/**
+ * Placeholder name for every peer. All peers count as given at startup, because the links define them rather than the
+ * log.
+ */
 const NEIGHBOR = 'neighbor';
 
-/** The logs of emulated nodes on disks that outlive them. */
+/** Manages the log storage of all emulated nodes, on disks that outlive node restarts. */
 export class LogDisks {
   private readonly disks = new Map<number, VirtualLogDisk>();
   private readonly open = new Map<number, OpenStorage>();
-  /** Starts of each node: what a disk answers to an earlier one comes to nobody. */
+  /** Number of starts of each node. Disk completions for an earlier start are discarded. */
   private readonly starts = new Map<number, number>();
 
   constructor(
@@ -52,12 +61,12 @@ export class LogDisks {
     return this.open.get(index)?.incarnation;
   }
 
-  /** Whether the disk has failed since the node's last start. The node must end then. */
+  /** Returns whether the disk has failed since the node last started. If so, the node must shut down. */
   hasFailed(index: number): boolean {
     return this.open.get(index)?.hasFailed === true;
   }
 
-  /** Opens what the last run of a node has left on its disk; `attach` follows once the node is made. */
+  /** Recovers a node's disk and opens its log. Call `attach` after the node has been created. */
   start(index: number, name: string): OpenedLog {
     const start = (this.starts.get(index) ?? 0) + 1;
     this.starts.set(index, start);
@@ -86,9 +95,9 @@ export class LogDisks {
     const open = this.open.get(index);
     if (open === undefined) return;
     open.storage.attach({
-      step: (act) => act(this.host.node(index)), // everything that a storage does happens in a turn of its node
+      step: (act) => act(this.host.node(index)), // Storage callbacks already run within a step of the node.
       nameOf: () => NEIGHBOR,
-      requestFlush: () => {}, // each turn has ended with one; a further turn would let a reader change the run
+      requestFlush: () => {}, // Every step ends with a flush. An extra step would let a reader change the run.
       onSaved: () => void (open.incarnation = open.storage.incarnation),
       onFailure: () => void (open.hasFailed = true),
     });
@@ -113,7 +122,7 @@ export class LogDisks {
     return { toWall: same, fromWall: same, now: () => this.host.now, after: (ms, act) => this.after(index, ms, act) };
   }
 
-  /** Returns the way to call it off. */
+  /** Schedules `act` for the node's current start. Returns a function that cancels the action. */
   private after(index: number, ms: number, act: () => void): () => void {
     const start = this.starts.get(index);
     let isWanted = true;
@@ -124,12 +133,12 @@ export class LogDisks {
   }
 }
 
-/** Logs have virtual times. */
+/** Converts between clock time and wall time, which are identical because emulated logs store virtual time. */
 function same(at: number): number {
   return at;
 }
 
-/** Calls `act` after so many virtual ms, unless the node has crashed by then. */
+/** Calls `act` after `ms` virtual milliseconds, unless the node has restarted without its memory by then. */
 type After = (ms: number, act: () => void) => void;
 
 interface PendingWrite {
@@ -138,10 +147,13 @@ interface PendingWrite {
   readonly bytes: Uint8Array;
 }
 
-/** Ms until somebody has made room on a full disk. */
+/** Time after which space is freed on a full disk, in milliseconds. */
 const ROOM_AFTER = 10_000;
 
-/** The disk for the log of an emulated node. It outlives the node, takes virtual time, and fails as its behavior says. */
+/**
+ * A simulated disk for an emulated node's log. The disk outlives the node, takes virtual time, and fails according to
+ * its `DiskBehavior`.
+ */
 export class VirtualLogDisk implements LogDisk {
   private readonly files = new Map<string, VirtualFile>();
   private readonly pending = new Set<PendingWrite>();
@@ -214,7 +226,10 @@ export class VirtualLogDisk implements LogDisk {
     });
   }
 
-  /** What the next start of the node finds, which has crashed: alone or with its machine. */
+  /**
+   * Applies the effects of a crash before the node restarts: truncates pending writes, deletes temporary files, and
+   * possibly simulates a power failure.
+   */
   recover(): void {
     const { random, behavior } = this;
     for (const { file, at, bytes } of this.pending)
@@ -242,7 +257,7 @@ export class VirtualLogDisk implements LogDisk {
       files.get(newest)?.flipBit(random);
   }
 
-  /** False where the disk is full: then only the beginning was written. */
+  /** Performs a write. Returns false if the disk is full, in which case only a prefix was written. */
   private perform({ file, at, bytes }: PendingWrite): boolean {
     const taken = bytes.subarray(0, this.room);
     this.room -= taken.length;
@@ -264,19 +279,22 @@ interface Write {
   readonly bytes: Uint8Array;
 }
 
-/** A file of an emulated disk: as programs see it, and what would be left of it without power. */
+/**
+ * A file on a simulated disk. The file tracks both its visible contents and the contents that would survive a power
+ * failure.
+ */
 class VirtualFile implements LogFile {
-  /** Whether the file has its name: else it is gone at the next start. */
+  /** Whether the file has its final name. A file without one is deleted at the next start. */
   isKept = false;
-  /** Whether the directory was synced since then: else a crash of the machine may take the whole file. */
+  /** Whether the directory entry has been synced. If not, a power failure may lose the whole file. */
   isListed = false;
   private visible = new GrowingBytes();
   private synced = new GrowingBytes();
-  /** In the order in which they were made. */
+  /** Writes that have not been synced, oldest first. */
   private unsynced: Write[] = [];
-  /** Where the last write began. */
+  /** Offset of the most recent write. */
   private lastWrite = 0;
-  /** Bytes of the first write. */
+  /** Length of the write at offset 0, which contains the file's header, in bytes. */
   private beginning = 0;
 
   constructor(
@@ -301,10 +319,10 @@ class VirtualFile implements LogFile {
   }
 
   close(): void {
-    // Nothing is open on this disk.
+    // Simulated files have no descriptor to release.
   }
 
-  /** What was written has come to the disk. */
+  /** Applies a completed write, which is visible immediately but not yet durable. */
   apply(at: number, bytes: Uint8Array): void {
     this.visible.write(at, bytes);
     this.unsynced.push({ at, bytes: bytes.slice() });
@@ -312,22 +330,22 @@ class VirtualFile implements LogFile {
     if (at === 0) this.beginning = bytes.length;
   }
 
-  /** So many writes were made before the sync began. */
+  /** Number of writes that have not been synced. */
   get unsyncedCount(): number {
     return this.unsynced.length;
   }
 
-  /** Syncs the oldest writes. */
+  /** Makes the oldest `count` unsynced writes durable. */
   keepOldest(count: number): void {
     for (const { at, bytes } of this.unsynced.splice(0, count)) this.synced.write(at, bytes);
   }
 
-  /** After a failed sync the system takes them for synced, and never writes them. */
+  /** Discards the unsynced writes. After a failed sync, the kernel marks the pages as clean and never writes them. */
   forgetUnsynced(): void {
     this.unsynced = [];
   }
 
-  /** What is left after the machine has crashed: everything synced, and of each later write nothing, all or its beginning. */
+  /** Simulates a power failure. Synced data survives, and each later write is lost, kept or truncated at random. */
   losePower(random: Random): void {
     for (const { at, bytes } of this.unsynced) {
       const kept = random.chance(0.4) ? 0 : random.chance(0.5) ? bytes.length : random.below(bytes.length + 1);
@@ -337,7 +355,10 @@ class VirtualFile implements LogFile {
     this.visible = this.synced.copy();
   }
 
-  /** Flips a bit of what was written last, but for a file's beginning: without that a node does not start until its user has said what is to be done. */
+  /**
+   * Flips a random bit in the most recently written data. The header is spared because a node with a corrupt header
+   * does not start without manual repair.
+   */
   flipBit(random: Random): void {
     const start = Math.max(this.beginning, Math.min(this.lastWrite, this.size - 1));
     if (start >= this.size) return;
@@ -347,12 +368,12 @@ class VirtualFile implements LogFile {
   }
 }
 
-/** Bytes that become more. */
+/** A growable byte buffer. */
 class GrowingBytes {
   size = 0;
   private buffer = new Uint8Array(0);
 
-  /** Between the old end and `at` there are zeros. */
+  /** Writes `bytes` at offset `at`. Any gap after the previous end is filled with zeros. */
   write(at: number, bytes: Uint8Array): void {
     const end = at + bytes.length;
     if (end > this.buffer.length) {

@@ -2,11 +2,11 @@ import type { Peer } from '../../../core/protocol/context.js';
 
 const PORT = 5_000;
 
-/** The addresses under which programs know the nodes of an emulated network: `10.0.0.1:5000` is the first one. */
+/** Maps emulated nodes to the synthetic IPv4 addresses that external programs see. Node 0 is `10.0.0.1:5000`. */
 export class NodeAddresses {
   private readonly peers: Peer[] = [];
 
-  /** Always the same object for the same node. */
+  /** Returns a node's address. Repeated calls return the same object. */
   of(node: number): Peer {
     return (this.peers[node] ??= {
       host: `10.${((node + 1) >> 16) & 255}.${((node + 1) >> 8) & 255}.${(node + 1) & 255}`,
@@ -14,12 +14,15 @@ export class NodeAddresses {
     });
   }
 
-  /** As text. */
+  /** Returns a node's address as `host:port`. */
   textOf(node: number): string {
     return `${this.of(node).host}:${PORT}`;
   }
 
-  /** The number of an address, whether or not there is such a node; undefined for what is none of these addresses. */
+  /**
+   * Returns the node index that an address encodes, without checking that the node exists. Returns undefined if the
+   * address is not a synthetic address.
+   */
   nodeOf(address: string): number | undefined {
     const [, high, middle, low] = /^10\.(\d{1,3})\.(\d{1,3})\.(\d{1,3}):5000$/.exec(address) ?? [];
     return low === undefined ? undefined : (Number(high) << 16) + (Number(middle) << 8) + Number(low) - 1;

@@ -1,4 +1,5 @@
-// What an emulated network gives its nodes: peers without memory of their own, and signatures that cost no time.
+// Lightweight dependencies for emulated nodes, which keep large networks small and fast: peer lists that are views of
+// the shared graph, and a cheap substitute for Ed25519 signatures.
 import { bytesEqual } from '../../../core/hashing/hash.js';
 import { sha256 } from '../../../core/hashing/sha256.js';
 import type { Peer, PeerList } from '../../../core/protocol/context.js';
@@ -8,10 +9,10 @@ import { ProtobufSignatureScheme, type SignatureHost } from '../../../wire/rumor
 import { Adjacency, CompleteGraph } from '../../scenario/topology/links.js';
 import type { LinkTable } from './links.js';
 
-/** Number of neighbors up to which a linear search is fast enough. */
+/** Maximum number of neighbors for which a linear search is fast enough. */
 const SMALL_DEGREE = 16;
 
-/** The neighbors of a node as a view of an unchanging graph, without memory of its own. */
+/** A node's peer list as a view of an immutable graph, which avoids an array per node. */
 class GraphPeers implements PeerList {
   readonly length: number;
 
@@ -35,15 +36,18 @@ class GraphPeers implements PeerList {
     for (let place = 0; place < this.length; place++) yield this.at(place) as Peer;
   }
 
-  /** A view again in a complete graph, where all lists get shorter when one node leaves. */
+  /**
+   * Returns the list without the peer at `position`. A long list stays a view, because removing one node of a complete
+   * graph changes every list.
+   */
   without(place: number): PeerList {
     return this.length > SMALL_DEGREE ? new FilteredPeers(this, [place]) : [...this].toSpliced(place, 1);
   }
 }
 
-/** A view of a list without some of its entries. */
+/** A view of a peer list that hides some entries. */
 class FilteredPeers implements PeerList {
-  /** `missing`: ascending. */
+  /** @param missing Positions of the hidden entries in `all`, in ascending order. */
   constructor(
     private readonly all: PeerList,
     private readonly missing: readonly number[],
@@ -78,7 +82,7 @@ class FilteredPeers implements PeerList {
   }
 }
 
-/** The initial neighbors of a node: a view where the graph allows one, else an array. */
+/** Returns a node's initial peer list: a view of the graph if possible, and an array otherwise. */
 export function peersOf(node: number, links: LinkTable, peers: readonly Peer[]): PeerList {
   const graph = links.unchanged(node);
   if (graph === undefined) return Array.from(links.of(node), (other) => peers[other] as Peer);
@@ -94,8 +98,9 @@ function ascending(a: number, b: number): number {
 const encoder = new TextEncoder();
 
 /**
- * Signatures for emulated nodes, which have no time for real ones, nor can browsers make these without waiting. A signature is a hash with a
- * secret of the network, which no node can read: so nobody can forge one here either. Keys, sizes and everything that nodes do with them are as with Ed25519.
+ * A fast substitute for Ed25519 in emulated networks. Real signatures are too slow, and browsers only create them
+ * asynchronously. A signature here is a hash keyed with a network-wide secret that nodes cannot read, so nodes cannot
+ * forge it. Key sizes, signature sizes and node behavior are the same as with Ed25519.
  */
 export class EmulatedSignatures {
   private readonly secret: Uint8Array;
@@ -105,7 +110,9 @@ export class EmulatedSignatures {
     this.secret = sha256(encoder.encode(`signatures ${seed}`));
   }
 
-  /** Those of the node of this name: the same after each start, as with a key in a file. */
+  /**
+   * Returns the signing options of a node. The key depends only on the name, so it survives restarts like a key file.
+   */
   readonly open = (name: string): SigningOptions => {
     const key = sha256(encoder.encode(`key ${name}`));
     const host: SignatureHost = {
@@ -117,7 +124,10 @@ export class EmulatedSignatures {
     return { signatures: new SharedSignatures(host, this.results) };
   };
 
-  /** The same for the first start of a node that keeps its log as long as its key. */
+  /**
+   * Returns the signing options for the first start of a node with a persistent log, whose key has never signed a
+   * rumor.
+   */
   readonly openNew = (name: string): SigningOptions => ({ ...this.open(name), isHistoryKnown: true });
 
   private sign(bytes: Uint8Array, key: Uint8Array): Uint8Array {
@@ -129,13 +139,16 @@ export class EmulatedSignatures {
   }
 }
 
-/** What was found out about the bytes of a rumor. */
+/** Cached hash and verification result of one encoded rumor. */
 interface CheckResults {
   hash: Uint8Array | undefined;
   isValid: boolean | undefined;
 }
 
-/** The same rumor is one object in the whole network: it is hashed and checked once, and not once by each node. */
+/**
+ * Rumor signatures with a network-wide cache. All nodes share one object per rumor, so each rumor is hashed and
+ * verified only once.
+ */
 class SharedSignatures extends ProtobufSignatureScheme {
   constructor(
     host: SignatureHost,

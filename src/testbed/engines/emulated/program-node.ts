@@ -1,4 +1,5 @@
-// A node whose protocol is a program. An event goes in, and actions come out: datagrams, timers by name, accepted messages.
+// The driver of a stdio node in the emulator. The driver turns the simulator's calls into events for the external
+// program and applies the actions that the program returns: datagrams, named timers, output lines and errors.
 import type { Node } from '../../../core/node.js';
 import type { Peer } from '../../../core/protocol/context.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
@@ -6,35 +7,41 @@ import type { DatagramFormat } from '../../scenario/courses/course.js';
 import type { ProgramAction, ProgramEvent, ProgramProcess, StartEvent } from '../stdio-protocol.js';
 import type { NodeAddresses } from './node-addresses.js';
 
-/** What a node of a program does to its surroundings. */
+/** The services and callbacks that a `StdioNodeDriver` needs from its network. */
 export interface ProgramNodeHost {
   readonly addresses: NodeAddresses;
   readonly format: DatagramFormat;
-  /** A datagram leaves for another node. */
+  /** Sends a datagram to the node with index `to`. */
   send(data: Uint8Array, to: number): void;
-  /** After each turn. May throw PROGRAM_FAILED. */
+  /** Called after each step with the program's response lines. May throw PROGRAM_FAILED to stop the node. */
   onAnswer?(event: ProgramEvent, lines: readonly string[]): void;
   onPrinted(text: string): void;
-  /** The program has failed in answer to an event: it takes no part any more. */
+  /** Called if the program fails while handling an event. The program receives no further events. */
   onFailure(error: Error, event: ProgramEvent): void;
 }
 
-/** Datagrams that a node may send in one second: more than any network carries. Without a limit a program that answers each with two would never end. */
+/**
+ * Maximum number of datagrams that a stdio node may send per virtual second. Legitimate traffic stays far below the
+ * limit. Without it, a program that replies to each datagram with two would never finish.
+ */
 const MOST_DATAGRAMS = 20_000;
 
-/** What the first event says beside the time. */
+/** The fields of the start event that do not depend on the time or the current links. */
 type StartFacts = Omit<StartEvent, 'event' | 'now' | 'peers'>;
 
-/** One instance of a node that a program plays in a simulator. Every call is a turn of the node; times are ms of the network's time. */
+/**
+ * Drives one instance of a stdio node, in place of the core's `Node`. Each event is one step of the program. Times are
+ * network times in milliseconds.
+ */
 export class ProgramNode implements Pick<Node, 'vectorVersion' | 'nextDeadline' | 'endTurn'> {
-  /** What it holds is inferred from its traffic, not reported turn by turn. */
+  /** Always 0, because a stdio node's version vector is inferred from its traffic or output. */
   readonly vectorVersion = 0;
-  /** Those that the program knows from its events. */
+  /** The peers that have been announced to the program in events. */
   readonly neighbors: Peer[];
   private readonly timers = new NamedTimers();
   private now = 0;
   private isOver = false;
-  /** Datagrams sent in the present second of the network's time. */
+  /** Number of datagrams sent in the current second of network time. */
   private sent = 0;
   private second = 0;
 
@@ -57,10 +64,13 @@ export class ProgramNode implements Pick<Node, 'vectorVersion' | 'nextDeadline' 
   }
 
   endTurn(): void {
-    // What it sends has left already.
+    // Nothing to flush, because the driver sends datagrams immediately.
   }
 
-  /** Its first turn. Returns false while the program has not begun to answer, which may take long: then this is to be called again. */
+  /**
+   * Runs the program's first step. Startup can be slow, so this method returns false until the program begins to
+   * respond; the caller must then call it again.
+   */
   start(): boolean {
     const peers = this.neighbors.map(({ port }) => this.host.addresses.textOf(port));
     const event = { event: 'start', now: this.now, ...this.facts, peers } as const;
@@ -75,13 +85,16 @@ export class ProgramNode implements Pick<Node, 'vectorVersion' | 'nextDeadline' 
     this.take({ event: 'datagram', now: this.now, from: addresses.textOf(from.port), data });
   }
 
-  /** Fires the timers that are due. One that is set meanwhile is due in the next ms at the earliest, so this ends. */
+  /** Fires all due timers. The loop terminates because a new timer is due at least 1 ms later. */
   fireTimers(): void {
     for (let timer = this.timers.take(this.now); timer !== undefined; timer = this.timers.take(this.now))
       this.take({ event: 'timer', now: this.now, timer });
   }
 
-  /** A user publishes a text, or sends it to the node `dest`. Returns why the program refuses that; undefined: it does not. */
+  /**
+   * Asks the program to publish a message, or to send it privately to `dest`. Returns the reason if the program rejects
+   * the message.
+   */
   send(text: string, dest?: string): string | undefined {
     return this.take({ event: 'send', now: this.now, text, ...(dest !== undefined && { dest }) });
   }
@@ -96,14 +109,14 @@ export class ProgramNode implements Pick<Node, 'vectorVersion' | 'nextDeadline' 
     this.take({ event: 'peer', now: this.now, remove: this.host.addresses.textOf(peer.port) });
   }
 
-  /** The instance is over: the program gets no more events. */
+  /** Stops the instance. The program receives no further events. */
   end(): void {
     if (this.isOver) return;
     this.isOver = true;
     this.program.end();
   }
 
-  /** One turn of the program. Returns the reason of an error action. */
+  /** Runs one step of the program. Returns the reason from the program's error action, if any. */
   private take(event: ProgramEvent): string | undefined {
     if (this.isOver) return undefined;
     try {
@@ -111,7 +124,8 @@ export class ProgramNode implements Pick<Node, 'vectorVersion' | 'nextDeadline' 
       this.host.onAnswer?.(event, lines);
       return this.apply(actions);
     } catch (error) {
-      if (!(error instanceof PeersterError)) throw error; // a mistake of this program, not of the node's
+      // Other errors are bugs in the testbed, not failures of the node.
+      if (!(error instanceof PeersterError)) throw error;
       this.end();
       this.host.onFailure(error, event);
       return undefined;
@@ -152,18 +166,18 @@ interface NamedTimer {
   readonly at: number;
 }
 
-/** The timers of a program, each with a name. Times are ms of the network's time. */
+/** The named timers of a stdio node. Times are network times in milliseconds. */
 export class NamedTimers {
-  /** Those that are set, in the order in which they were. */
+  /** Deadlines of the pending timers by name, in the order in which the timers were set. */
   private readonly timers = new Map<string, number>();
   private first: NamedTimer | undefined;
 
-  /** When the next one is due; Infinity: none is set. */
+  /** Deadline of the earliest timer, or Infinity if no timer is set. */
   get next(): number {
     return this.first?.at ?? Number.POSITIVE_INFINITY;
   }
 
-  /** Sets a timer anew; undefined cancels it. */
+  /** Sets or resets a timer. An undefined deadline cancels the timer. */
   set(name: string, at: number | undefined): void {
     this.timers.delete(name);
     if (at !== undefined) this.timers.set(name, at);
@@ -171,7 +185,7 @@ export class NamedTimers {
     else if (at !== undefined && at < this.next) this.first = { name, at };
   }
 
-  /** Takes the next timer that is due by now; of several for one ms the one that was set first. */
+  /** Removes the earliest timer that is due at `now` and returns its name. Ties go to the timer that was set first. */
   take(now: number): string | undefined {
     if (this.next > now) return undefined;
     const { name } = this.first as NamedTimer;

@@ -1,4 +1,6 @@
-// The nodes of an emulated network that are programs: they start, crash and come back with the others, each as one instance of its program.
+// Lifecycle of the stdio nodes in an emulated network. Stdio nodes start, crash and restart like built-in nodes. Each
+// instance pairs a `StdioNodeDriver`, which the simulator calls, with a `StdioNodeInstance`, which the API and reports
+// read.
 
 import type { NodeOptions } from '../../../core/node.js';
 import type { Peer } from '../../../core/protocol/context.js';
@@ -15,22 +17,22 @@ import type { NodeAddresses } from './node-addresses.js';
 import { ProgramNode, type ProgramNodeHost } from './program-node.js';
 import type { VirtualTime } from './virtual-time.js';
 
-/** What lets external programs be nodes of an emulated network. */
+/** The hooks that add support for stdio nodes to an emulated engine. */
 export interface OpenedPrograms {
   readonly createProgramNodes: (
     network: ProgramNetwork,
     packetObservers: readonly PacketObserver[],
   ) => EmulatedPrograms;
-  /** Builds a program for a node that is to be added, if that is not done yet. Throws PROGRAM_FAILED, INVALID_REQUEST. */
+  /** Builds the program of a node that is about to be added, if necessary. Throws PROGRAM_FAILED or INVALID_REQUEST. */
   readonly prepareProgram: (program: ExternalProgram) => Promise<void>;
-  /** Ends the programs that belong to this network alone. */
+  /** Stops the programs that are not shared with other networks. */
   readonly closePrograms: () => Promise<void>;
 }
 
-/** The nodes of an emulated network that are external programs, as it uses them. */
+/** The methods through which the emulated engine manages its stdio nodes. */
 export type EmulatedPrograms = Pick<ProgramNodes, 'create' | 'at' | 'nodeOf' | 'finishStart' | 'onDown' | 'close'>;
 
-/** There are none. */
+/** A no-op implementation for a network without stdio nodes. */
 export const NO_PROGRAMS: EmulatedPrograms = {
   create: () => undefined,
   at: () => undefined,
@@ -40,12 +42,12 @@ export const NO_PROGRAMS: EmulatedPrograms = {
   close: () => {},
 };
 
-/** The part of an emulated network that its external nodes need. */
+/** The part of the emulated engine that stdio nodes use. */
 export interface ProgramNetwork {
   readonly seed: number;
   readonly time: VirtualTime;
   readonly names: readonly string[];
-  /** Those by which programs know the nodes. */
+  /** The synthetic addresses by which programs refer to nodes. */
   readonly addresses: NodeAddresses;
   readonly observers: NetworkObservers;
   find(name: string): number | undefined;
@@ -53,23 +55,29 @@ export interface ProgramNetwork {
   programOf(node: number): ExternalProgram | undefined;
   areLinked(a: number, b: number): boolean;
   neighbors(node: number): Neighbors;
-  /** The address of a node for the simulator. */
+  /** Returns the simulator's peer object for a node. */
   peer(node: number): Peer;
   act<T>(node: number, command: () => T): T;
-  /** A datagram leaves the node whose turn it is. */
+  /** Sends a datagram from the node that is executing the current step. */
   transmit(data: Uint8Array, to: Peer, bytes: number): void;
-  /** Notes something that belongs to the run in its digest. */
+  /** Adds a note to the run's digest. */
   note(what: string): void;
   shutDown(node: number): void;
 }
 
-/** The nodes of an emulated network that are external programs. What they hold is inferred from their traffic, as on real sockets. */
+/**
+ * Manages the stdio nodes of an emulated network. As with external nodes on real sockets, their state is inferred from
+ * their traffic or output.
+ */
 export class ProgramNodes {
   private readonly inference: TrafficInference;
   private readonly instances = new Map<number, ProgramInstance>();
-  /** How many instances of a node have begun. */
+  /** Number of instances started so far, by node index. */
   private readonly counts = new Map<number, number>();
-  /** Of the node that was created last: it can be shut down only when its network has it. */
+  /**
+   * Startup failure of the most recently created node. The node can be shut down only after the engine has registered
+   * it.
+   */
   private startFailure: { readonly node: number; readonly error: Error } | undefined;
 
   constructor(
@@ -86,7 +94,7 @@ export class ProgramNodes {
     for (const observer of packetObservers) this.inference.observePackets(observer);
   }
 
-  /** Begins an instance; undefined for a node of this program. The node has not had its first turn yet. */
+  /** Creates a new instance of a stdio node without running its first step. Returns undefined for a built-in node. */
   create(index: number, options: NodeOptions): ProgramNode | undefined {
     const program = this.network.programOf(index);
     if (program === undefined) return undefined;
@@ -109,18 +117,21 @@ export class ProgramNodes {
     return node;
   }
 
-  /** The present instance of a node, or the last one; undefined for a node of this program. */
+  /** Returns the current or most recent instance of a stdio node, or undefined for a built-in node. */
   at(node: number): ProgramInstance | undefined {
     return this.instances.get(node);
   }
 
-  /** The node that programs know by this address. */
+  /** Returns the index of the node with the given synthetic address, if that node exists. */
   nodeOf({ host, port }: Peer): number | undefined {
     const node = this.network.addresses.nodeOf(`${host}:${port}`);
     return node === undefined || this.network.names[node] === undefined ? undefined : node;
   }
 
-  /** To be called once the network has a node that was created. Throws PROGRAM_FAILED for one that failed in its first turn; it is down then. */
+  /**
+   * Completes a node's start after the engine has registered the node. If the first step failed, shuts the node down
+   * and throws PROGRAM_FAILED.
+   */
   finishStart(): void {
     const { startFailure } = this;
     this.startFailure = undefined;
@@ -176,12 +187,12 @@ export class ProgramNodes {
   }
 }
 
-/** Printed lines that are kept. */
+/** Maximum number of output lines to keep for each instance. */
 const MOST_LINES = 1_000;
 
-/** One instance of an external node in virtual time, as the API and reports see it. */
+/** One instance of a stdio node, as seen by the API and by reports. */
 export class ProgramInstance extends ExternalNode {
-  /** Its last lines. */
+  /** The most recent output lines, oldest first. */
   readonly printed: PrintedLine[] = [];
 
   constructor(
@@ -193,7 +204,7 @@ export class ProgramInstance extends ExternalNode {
     super(network, number, facts);
   }
 
-  /** A user can ask a program to publish a text, or to send it to one node. */
+  /** Returns true only for `text` and `dest`, because stdio nodes support only rumors and private messages. */
   supports(placeholder: ClientPlaceholder): boolean {
     return placeholder === 'text' || placeholder === 'dest';
   }
@@ -237,13 +248,16 @@ export class ProgramInstance extends ExternalNode {
     super.addLines(lines);
   }
 
-  /** It has crashed or ended: rejects all waits. */
+  /** Stops the instance and rejects all pending waits with CLOSED. */
   end(): void {
     this.ender.abort(new PeersterError('CLOSED', this.failure ?? `${this.name} exited`));
     this.node.end();
   }
 
-  /** Throws PROGRAM_FAILED where the program refuses the text, and CLOSED where it fails. */
+  /**
+   * Passes a message to the program. Throws PROGRAM_FAILED if the program rejects the message, and CLOSED if the
+   * program fails.
+   */
   private send(text: string, dest?: string): void {
     const refusal = this.network.act(this.number, () => this.node.send(text, dest));
     this.ending.throwIfAborted();

@@ -1,11 +1,18 @@
-// Nodes, links and datagrams in virtual time. An event is a datagram that arrives, a node that wakes, or a disk that answers. Events are taken by their times, those
-// of one time in the order in which they were caused, and nothing else makes time pass. Each is a turn of one node, as is each command of a caller: something
-// happens to the node, what it has to say leaves, and it asks to be woken.
+// The discrete-event simulator behind the emulated engine.
 //
-// Nodes are those of `peerster node`, whose core has no clock of its own, or external programs. Packets are immutable, so they travel as objects. They are bytes
-// where somebody looks at datagrams, as programs do: the run is the same.
+// An event is a datagram arrival, a node's wake-up or a disk completion. Events are processed in time order, and events
+// with the same time in the order in which they were scheduled. Processing an event takes no virtual time. Each event,
+// like each command, is one step of one node: the node handles the input, its outgoing packets are sent, and its next
+// wake-up is scheduled.
 //
-// Must hold: the next deadline of a node that is up is on the queue. One that is not up has no turns: what happens to it waits, or is lost.
+// A node is either the protocol core of `peerster node`, which has no clock of its own, or a stdio node. Packets are
+// immutable, so they normally travel as objects. They are encoded only if an observer or an external program needs the
+// bytes, which does not change the run.
+//
+// Invariants:
+//
+// - If a node is up, a wake-up is queued at or before its next deadline.
+// - A node that is not up runs no steps. Its inputs are deferred or dropped.
 import { withAnother } from '../../../core/collections.js';
 import type { Node } from '../../../core/node.js';
 import type { Outbox, Peer } from '../../../core/protocol/context.js';
@@ -30,27 +37,41 @@ import { LogDisks } from './log-disks.js';
 import type { OpenedPrograms } from './program-nodes.js';
 import { TimingWheel } from './timing-wheel.js';
 
-/** A wake-up is only the number of its node: half of all events are such, and an object for each would take a tenth of the time. */
+/**
+ * A queued event. A wake-up is just the node's index: wake-ups are half of all events, and allocating objects for them
+ * would cost about 10% of the run time.
+ */
 type SimulatedEvent = number | DatagramInTransit | (() => void);
 
-/** Ms that a datagram takes where programs take part, which know whole ms: two that answer each other at once would never let time pass. */
+/**
+ * Minimum transit time in networks with stdio nodes, in milliseconds. These nodes see only whole milliseconds, and two
+ * nodes that reply to each other instantly would keep time from advancing.
+ */
 const LEAST_PROGRAM_TIME = 1;
-/** Datagrams of some hundred bytes in a UDP socket's default buffer on Linux: 208 KiB, 768 bytes or more for each. */
+/**
+ * Maximum number of datagrams buffered for a paused node. The value approximates Linux's default UDP receive buffer:
+ * 208 KiB, with at least 768 bytes per datagram.
+ */
 const MOST_WAITING = 256;
 
-/** With the rest where some nodes are external programs. */
+/** Options of the emulated engine. The `StdioNodeSupport` hooks are required only if the network has stdio nodes. */
 export interface EmulatedOptions extends EngineOptions, Partial<OpenedPrograms> {}
 
-/** A node of this program does by itself what has fallen due. */
+/**
+ * The action for a wake-up. Only stdio nodes need it, because the core fires its due timers when its clock is advanced.
+ */
 const fireTimers = (_core: Node, { program }: EmulatedNode): void => program?.fireTimers();
 
-/** The same options and the same commands at the same times give the same run. */
+/**
+ * A deterministic discrete-event simulator. The same options and the same commands at the same virtual times reproduce
+ * the same run.
+ */
 export abstract class Simulator implements Outbox {
-  /** Virtual ms, exact to a µs. */
+  /** Current virtual time in milliseconds, with microsecond precision. */
   now = 0;
-  /** Deliveries and wake-ups that nodes have handled. */
+  /** Number of datagram deliveries and wake-ups processed so far. */
   events = 0;
-  /** The last run ended at its most events, and this ms has more of them. */
+  /** Whether the last `runUntil` stopped at its event limit, so that events at the current time may remain. */
   isInterrupted = false;
   readonly observers = new NetworkObservers();
   readonly logDisks: LogDisks | undefined;
@@ -58,13 +79,14 @@ export abstract class Simulator implements Outbox {
   protected readonly links: LinkTable;
   protected readonly invariants: Invariants | undefined;
   private readonly queue = new TimingWheel<SimulatedEvent>();
-  /** The node whose turn it is, and what it has sent in this turn. */
+  /** Index of the node that is executing the current step. */
   protected current = 0;
+  /** The packets that the current node has sent during the current step. */
   private readonly outgoing = new BundlingQueue();
   private readonly sizes = new RecentSizes();
   private readonly decoded = new DecodeCache();
   private readonly digest: Digest | undefined;
-  /** As those of the proxy between real sockets. Where there are any, datagrams are bytes. */
+  /** Observers of raw datagrams. If there are any, all datagrams are encoded to bytes. */
   protected readonly datagramObservers: DatagramObserver[] = [];
   private readonly format: DatagramFormat;
   private readonly behavior: LinkBehavior;
@@ -84,36 +106,40 @@ export abstract class Simulator implements Outbox {
 
   abstract shutDown(node: number): void;
 
-  /** A node has learned a peer from a datagram. */
+  /** Called when a node discovers a peer from an incoming datagram. */
   protected abstract onPeerDiscovered(node: number, peer: Peer): void;
 
   get names(): readonly string[] {
     return this.nodes.names;
   }
 
-  /** A node of this program, only to be read. */
+  /** Returns the protocol core of a built-in node. Callers must not modify the node. */
   node(index: number): Node {
     return this.nodes.at(index).core;
   }
 
-  /** The address of a node: always the same object. */
+  /** Returns a node's address. Repeated calls return the same object. */
   peer(index: number): Peer {
     return this.nodes.peers[index] as Peer;
   }
 
-  /** There are events at this very time. */
+  /** Whether an event is due at the current time. */
   get isDue(): boolean {
     return this.queue.next <= this.now;
   }
 
-  /** No event is to come. */
+  /** Whether the event queue is empty. */
   get isQuiet(): boolean {
     return this.queue.size === 0;
   }
 
   /**
-   * Lets time pass until the condition holds after all events of a ms, or `limit` ms are over. It stops after `mostEvents` events, maybe
-   * within a ms. Returns whether the condition holds.
+   * Processes events until `condition` is true or `timeoutMs` virtual milliseconds have passed. The condition is
+   * checked after all events of each point in time.
+   *
+   * @param maxEvents Maximum number of events to process. At this limit, the method sets `isInterrupted` and returns
+   *   false.
+   * @returns Whether the condition is true.
    */
   runUntil(condition: () => boolean, limit: number, mostEvents = Number.POSITIVE_INFINITY): boolean {
     const end = exactMs(this.now + limit);
@@ -127,7 +153,10 @@ export abstract class Simulator implements Outbox {
     }
   }
 
-  /** Plays the events of this ms, also those that they cause in it, up to a number of events. */
+  /**
+   * Processes the events at the current time, including newly scheduled events, until the event count reaches
+   * `lastEvent`.
+   */
   private playDue(lastEvent: number): void {
     this.isInterrupted = true;
     for (let event = this.queue.take(this.now); event !== undefined; event = this.queue.take(this.now)) {
@@ -139,7 +168,9 @@ export abstract class Simulator implements Outbox {
     this.isInterrupted = false;
   }
 
-  /** A datagram comes to its node. At a paused one as many wait as a socket would hold. */
+  /**
+   * Handles the arrival of a datagram. A paused node buffers datagrams like a socket, and a crashed node drops them.
+   */
   protected arrive(arrival: DatagramInTransit): void {
     const { to, from, datagram, sent, bytes } = arrival;
     const node = this.nodes.at(to);
@@ -148,7 +179,7 @@ export abstract class Simulator implements Outbox {
     if (node.state === 'up') this.deliver(to, from, datagram, bytes, sent);
   }
 
-  /** Hands a datagram to a node now. `sent`: as it left. */
+  /** Delivers a datagram to a node immediately. `sent` is the datagram before any corruption. */
   deliver(to: number, from: number, datagram: Datagram, bytes: number, sent = datagram): void {
     const node = this.nodes.at(to);
     const { core, program } = node;
@@ -174,7 +205,7 @@ export abstract class Simulator implements Outbox {
     return undefined;
   }
 
-  /** What the queue has for a node may be outdated, and its deadline later by now. */
+  /** Handles a queued wake-up, which may be stale. If the node's deadline has moved, the wake-up is rescheduled. */
   private wakeIfDue(index: number): void {
     const node = this.nodes.at(index);
     if (node.wakeTime !== this.now) return;
@@ -190,7 +221,7 @@ export abstract class Simulator implements Outbox {
     this.turn(index, fireTimers);
   }
 
-  /** Something else than a datagram happens to a node. */
+  /** Runs `action` as one step of a node. All inputs other than datagrams use this method. */
   protected turn<T>(index: number, happen: (core: Node, node: EmulatedNode) => T): T {
     const node = this.nodes.at(index);
     const { core } = node;
@@ -199,7 +230,8 @@ export abstract class Simulator implements Outbox {
     try {
       return happen(core.at(this.now), node);
     } finally {
-      this.endTurn(index, node, vectorVersion); // what fell due before leaves, whatever becomes of a command
+      // End the step even if the action throws, because due timers may have queued packets.
+      this.endTurn(index, node, vectorVersion);
     }
   }
 
@@ -211,7 +243,7 @@ export abstract class Simulator implements Outbox {
     node.control?.onTurnEnd();
   }
 
-  /** What the node has to say leaves, and it is woken when it has more to do. */
+  /** Sends the node's queued packets and schedules its next wake-up. */
   protected flush(node: EmulatedNode): void {
     const { core } = node;
     core.endTurn();
@@ -228,14 +260,21 @@ export abstract class Simulator implements Outbox {
     node.wakeTime = at;
   }
 
-  /** Nodes wake in whole ms while nothing in the network has other times: most share one then. */
+  /**
+   * Rounds a deadline up to a whole millisecond if the current time is whole, so that many wake-ups share a time.
+   * Otherwise, rounds up to a microsecond.
+   */
   private roundUp(deadline: number): number {
     if (Number.isInteger(this.now)) return Math.ceil(deadline);
     const at = exactMs(deadline);
-    return at < deadline ? exactMs(at + 0.001) : at; // never before it is due: the node would be woken for nothing, without end
+    // Never round down. The node would wake before its deadline and reschedule itself forever.
+    return at < deadline ? exactMs(at + 0.001) : at;
   }
 
-  /** A disk answers a node after so many ms, or once it is up again with its memory. */
+  /**
+   * Schedules a disk completion in `ms` milliseconds. If the node is not up then, the completion waits until the node
+   * returns with its memory.
+   */
   schedule(index: number, ms: number, answer: Step): void {
     this.queue.put(exactMs(this.now + ms), () => {
       const node = this.nodes.at(index);
@@ -245,7 +284,10 @@ export abstract class Simulator implements Outbox {
     });
   }
 
-  /** Of a node: blocks of files and requests for them leave at once, everything else at the end of the turn. */
+  /**
+   * Sends a packet from the current node. Data requests and replies leave immediately, and other packets at the end of
+   * the step.
+   */
   send(packet: Packet, to: Peer): void {
     if (isDataPacket(packet)) this.transmitPacket(packet, to);
     else this.outgoing.add(packet, to);
@@ -261,7 +303,7 @@ export abstract class Simulator implements Outbox {
     this.transmit(bytes, to, bytes.length);
   };
 
-  /** A datagram leaves the node whose turn it is. `bytes`: its size without headers. */
+  /** Puts a datagram from the current node on a link. `bytes` is the size without IP and UDP headers. */
   transmit(datagram: Datagram, { port: to }: Peer, bytes: number): void {
     const { now, current: from } = this;
     const { core, counters } = this.nodes.at(from);
@@ -303,7 +345,7 @@ export abstract class Simulator implements Outbox {
     });
   }
 
-  /** Notes something that belongs to the run in its digest. */
+  /** Adds a note to the run's digest. */
   note(what: string): void {
     this.digest?.note(this.now, what);
   }
@@ -315,7 +357,7 @@ export abstract class Simulator implements Outbox {
     );
   }
 
-  /** Of the node whose turn it is. */
+  /** Handles an event that the current node has emitted. */
   emit(event: NodeEvent): void {
     const { now, current, observers } = this;
     const { counters, control } = this.nodes.at(current);
@@ -328,7 +370,10 @@ export abstract class Simulator implements Outbox {
     control?.emit(event);
   }
 
-  /** Reports the texts that a node has accepted since the last time. They are read from its log, so that no events are made for them. */
+  /**
+   * Reports the rumors that a node has accepted since the last report. Reading them from the log avoids allocating
+   * events.
+   */
   protected reportAccepted(index: number): void {
     const node = this.nodes.at(index);
     const { log } = node.core;
@@ -344,12 +389,16 @@ export abstract class Simulator implements Outbox {
   }
 }
 
-/** More than the lengths of vectors that are on their way at one time, unless many origins begin at once. */
+/**
+ * Number of cache slots for Status sizes. This exceeds the number of distinct version vector lengths in flight, unless
+ * many origins start at once.
+ */
 const STATUS_PLACES = 16;
 
 /**
- * The sizes of the packets that were measured last. A rumor is the same object in the whole network, as is a vector that several nodes have. While a new
- * origin spreads, vectors with and without it take turns: so the place of a Status depends on its length. All other packets share the last place.
+ * A small cache of encoded packet sizes, keyed by object identity. Nodes share rumor objects and identical version
+ * vectors. While a new origin spreads, vectors with and without that origin alternate, so the slot of a Status depends
+ * on its length. All other packets share the last slot.
  */
 class RecentSizes {
   private readonly places = Array.from({ length: STATUS_PLACES + 1 }, () => ({
@@ -373,5 +422,5 @@ function countPacket(
 ): void {
   if (counters === undefined) return;
   const kind = datagram instanceof Uint8Array ? datagramKind(datagram) : counterLabelOf(datagram);
-  if (kind !== 'unknown') counters[way](kind, bytes); // what no node would understand
+  if (kind !== 'unknown') counters[way](kind, bytes); // Do not count datagrams that no node could decode.
 }

@@ -1,9 +1,17 @@
+// The simulator's event queue, a timing wheel (Varghese and Lauck 1987, "Hashed and hierarchical timing wheels").
+
 import { TimeQueue } from '../time-queue.js';
 
-/** Whole ms ahead for which the wheel has a slot: more than links take, and than the usual period of anti-entropy. A power of two. */
+/**
+ * Number of one-millisecond slots. The span exceeds typical link delays and the usual anti-entropy period. Must be a
+ * power of two.
+ */
 const SLOTS = 2_048;
 
-/** An item, and the one that was put after it for the same ms. After the last comes the first again: so one reference leads to both ends. */
+/**
+ * An entry in a slot's circular linked list. The last entry points to the first, so a single reference gives access to
+ * both ends.
+ */
 class Entry<T> {
   after: Entry<T> = this;
 
@@ -11,18 +19,18 @@ class Entry<T> {
 }
 
 /**
- * The events of a simulator, in the order of a `TimeQueue`: by time, and at one time in the order of putting. Most happen soon and at a whole
- * ms. These stand in a ring with a slot for each ms (Varghese and Lauck 1987, "Hashed and hierarchical timing wheels"), which needs neither a heap nor a
- * hash table. All others stand in a `TimeQueue`.
+ * A priority queue with the same order as `TimeQueue`: by time, then by insertion. Most events are due soon and at a
+ * whole millisecond. These events go into a ring with one slot per millisecond, which needs neither a heap nor a hash
+ * table. All other events go into an overflow `TimeQueue`.
  *
- * Must hold: the ring has only times from `start` to below `start + SLOTS`, and `start` never goes back. So what both have of one time was put into
- * the queue first.
+ * Invariant: the ring contains only times in `[start, start + SLOT_COUNT)`, and `start` never decreases. If both
+ * structures have items with the same time, the items in the overflow queue were therefore inserted first.
  */
 export class TimingWheel<T> {
   size = 0;
-  /** Time of the first item; Infinity for none. */
+  /** Time of the earliest item, or Infinity if the queue is empty. */
   next = Number.POSITIVE_INFINITY;
-  /** By slot, the item that was put last. */
+  /** The most recently inserted entry of each slot. */
   private readonly slots = new Array<Entry<T> | undefined>(SLOTS).fill(undefined);
   private readonly others = new TimeQueue<T>();
   private start = 0;
@@ -38,7 +46,7 @@ export class TimingWheel<T> {
     last.after = entry;
   }
 
-  /** Takes the first item if it is due by `now`. */
+  /** Removes and returns the earliest item if it is due at `now`. */
   take(now: number): T | undefined {
     const time = this.next;
     if (time > now) return undefined;
@@ -57,7 +65,7 @@ export class TimingWheel<T> {
     return Math.min(time, next);
   }
 
-  /** There must be an item. */
+  /** Removes and returns the first item of the slot for `start`. The slot must not be empty. */
   private takeOfStart(): T {
     const last = this.slots[slotOf(this.start)] as Entry<T>;
     const first = last.after;

@@ -1,3 +1,9 @@
+// The `NodeControl` of an emulated node, through which the regular API handlers operate on a node in virtual time.
+//
+// Two things differ from a real node. A call that waits, for example for the disk, keeps virtual time running. A change
+// that a caller may be waiting for pauses virtual time, so that the caller's next command runs at the time of the
+// change.
+
 import { sanitizeFileName } from '../../../core/files/base-name.js';
 import type { LocalFile } from '../../../core/files/catalog.js';
 import type { Node } from '../../../core/node.js';
@@ -19,22 +25,25 @@ import { concatenate, type MemoryDisk } from './disks.js';
 import type { LogDisks } from './log-disks.js';
 import type { VirtualTime } from './virtual-time.js';
 
-/** The part of a network that its virtual nodes need. */
+/** The part of the emulated engine that `EmulatedNodeControl` uses. */
 export interface VirtualNodeHost {
   readonly time: VirtualTime;
   node(index: number): Node;
-  /** Runs a command as a turn of a node. Throws INVALID_STATE for one that is not up. */
+  /** Runs a command as one step of a node. Throws INVALID_STATE if the node is not up. */
   act<T>(index: number, command: (node: Node) => T): T;
-  /** The peer of a node's name or `virtual:NUMBER`. Throws INVALID_ADDRESS. */
+  /** Returns the peer for a node name or `virtual:NUMBER`. Throws INVALID_ADDRESS for any other address. */
   resolve(address: string): Peer;
   shutDown(index: number): void;
-  /** The disk with a node's shared files; undefined until it has to do with files. */
+  /** Returns a node's file store, or undefined if the node has not used files yet. */
   fileDisk(index: number): MemoryDisk | undefined;
-  /** Where logs are kept. */
+  /** The nodes' log storage, or undefined if the network has no disks. */
   readonly logDisks: LogDisks | undefined;
 }
 
-/** The control of a node in virtual time, over which the API acts on it. It lasts from a start to the next crash or shutdown. */
+/**
+ * The interface through which the API operates on an emulated node. A control is valid from the node's start to its
+ * next crash or shutdown.
+ */
 export class VirtualNode extends ListenedNode implements NodeControl {
   readonly clock: NodeClock;
   readonly sendErrorCount = 0;
@@ -67,7 +76,7 @@ export class VirtualNode extends ListenedNode implements NodeControl {
     return this.host.node(this.index);
   }
 
-  /** Undefined: there is no socket. */
+  /** Returns undefined because an emulated node has no socket. */
   receiveBufferErrorCount(): undefined {
     return undefined;
   }
@@ -89,7 +98,7 @@ export class VirtualNode extends ListenedNode implements NodeControl {
     const done = time.keepRunning();
     try {
       await super.ready(signal);
-      await time.until(() => true, 0, signal); // planned texts go first, as they do in a replay
+      await time.until(() => true, 0, signal); // Let scheduled messages go first, as they would in a replay.
     } finally {
       done();
     }
@@ -128,14 +137,14 @@ export class VirtualNode extends ListenedNode implements NodeControl {
   }
 }
 
-/** Bytes per piece of a download. */
+/** Size of each piece in which file contents are streamed to a client, in bytes. */
 const READ_BYTES = 65_536;
 
 type Act = <T>(command: (node: Node) => T) => T;
 
-/** The file API of a node in virtual time. Its disk is in memory and has no directories. */
+/** The file API of an emulated node, backed by an in-memory store without directories. */
 class VirtualFiles implements FileControl {
-  /** `disk`: returns undefined until the node uses files. */
+  /** @param disk Returns the node's file store, or undefined if the node has not used files yet. */
   constructor(
     private readonly act: Act,
     private readonly disk: () => MemoryDisk | undefined,
@@ -173,11 +182,14 @@ async function* inPieces(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
   for (let at = 0; at < bytes.length; at += READ_BYTES) yield bytes.subarray(at, at + READ_BYTES);
 }
 
-/** What outlives a node in virtual time, as its callers use it. Time passes while they wait for the disk. */
+/** Wraps an emulated node's storage so that virtual time advances while a caller waits for the disk. */
 class VirtualStorage implements StorageControl {
   private readonly waiting = new Set<(reason: unknown) => void>();
 
-  /** `act`: runs something as a turn of the node. `closing`: aborted when it crashes. */
+  /**
+   * @param closing Aborted when the node crashes.
+   * @param act Runs a command as one step of the node.
+   */
   constructor(
     private readonly storage: StorageControl,
     private readonly clock: NodeClock,
@@ -187,7 +199,7 @@ class VirtualStorage implements StorageControl {
     closing.addEventListener('abort', () => this.waiting.forEach((reject) => reject(closing.reason)), { once: true });
   }
 
-  /** Whether somebody waits for the disk. */
+  /** Whether a caller is waiting for the disk. */
   get isAwaited(): boolean {
     return this.waiting.size > 0;
   }

@@ -1,59 +1,80 @@
+// The clock of an emulated network, which decides when the simulator runs.
+//
+// The simulator runs in slices of a fixed number of events, so that the process stays responsive. Slicing affects only
+// how long a run takes in real time, never the order of events. This file also holds the queues for scheduled actions
+// and for the conditions that callers wait for.
+
 import { PeersterError } from '../../../core/protocol/errors.js';
 import { exactMs } from '../../scenario/links/link-rule.js';
 import type { Time } from '../time.js';
 import { TimeQueue } from '../time-queue.js';
 import type { EventLoop } from '../time-slicing.js';
 
-/** The part of a simulator that its clock needs. */
+/** The part of the simulator that the clock drives. */
 interface Simulation {
   readonly now: number;
   readonly events: number;
   readonly isQuiet: boolean;
   readonly isDue: boolean;
-  /** The last run ended before everything of this ms had happened. */
+  /** Whether the last `runUntil` stopped before all events at the current time were processed. */
   readonly isInterrupted: boolean;
-  /** External programs take part. */
+  /** Whether the network has stdio nodes. */
   readonly hasPrograms: boolean;
   runUntil(condition: () => boolean, limit: number, mostEvents: number): boolean;
 }
 
-/** Events between two turns of the event loop: some ten ms. */
+/** Number of events per slice. A slice takes a few tens of milliseconds of real time. */
 const SLICE_EVENTS = 2_000;
-/** The same where programs take part, which may take 10 ms for one. A number and no time: the next command comes at the same event each time. */
+/**
+ * Number of events per slice in networks with stdio nodes, where one event can take 10 ms. The limit is a count rather
+ * than a duration, so that the next command always follows the same event.
+ */
 const SLICE_PROGRAM_EVENTS = 100;
-/** Slices that a virtual ms may take at once: in a large network it has many events, the first one as many as there are nodes. */
+/**
+ * Maximum multiple of the slice size to process without yielding. A single virtual millisecond of a large network has
+ * many events; the first has one per node.
+ */
 const MOST_SLICES = 2;
-/** Beginning of every emulated network, ms since 1970: 2000-01-01. It is fixed, so that a repeated run shows the same times. */
+/**
+ * Start time of every emulated network (2000-01-01), in Unix milliseconds. A fixed epoch makes timestamps reproducible.
+ */
 const EPOCH = 946_684_800_000;
-/** Highest speed, virtual ms per real ms. */
+/** Maximum speed, in virtual milliseconds per real millisecond. */
 const FASTEST = 1_000_000;
-/** Shortest sleep at a speed, ms. */
+/** Minimum sleep between slices when a speed is set, in milliseconds. */
 const LEAST_SLEEP = 4;
 
 /**
- * The clock of an emulated network. Time passes while a call waits, or steadily if there is a speed. It stops as soon as the condition of a
- * wait may hold, so that the next command of the caller happens at that very time.
+ * The clock of an emulated network. Time advances while a call is waiting, or continuously if a speed is set. Time
+ * stops as soon as a wait may be satisfied, so that the caller's next command runs at exactly that time.
  *
- * The order at one time, on which replays rest: events of nodes; texts that have waited for these; what the network's file plans, and the ends of
- * faults that were checked when due; commands that callers have scheduled, with the ends of their other faults; commands that they give. After each action, what it has let go on comes before the next one.
+ * Replays depend on the order of work at one point in time:
+ *
+ * 1. Node events.
+ * 2. Messages that were waiting for those events.
+ * 3. Actions from the network file, and the expiry of faults that were validated when they became due.
+ * 4. Commands that callers have scheduled, and the expiry of their other faults.
+ * 5. Commands that callers issue directly.
+ *
+ * Work that an action unblocks runs before the next action.
  */
 export class VirtualTime implements Time {
   readonly isVirtual = true;
   rounds = 0;
-  /** Whether a wait that begins now is that of a plan. */
+  /** Whether a wait that starts now belongs to a scheduled action rather than to a caller. */
   isForPlan = false;
   private readonly actions = new ActionQueue();
   private readonly conditions = new PendingConditions();
-  /** Number of calls of `keepRunning` that are not over. */
+  /** Number of `keepRunning` calls that have not been released. */
   private waiters = 0;
   private isPauseRequested = false;
-  /** Actions are due, and come before any further event. */
+  /** Whether due actions were deferred. They run before any further event. */
   private holdsActions = false;
   private isRunning = false;
   private end: { readonly reason: Error } | undefined;
   private pace: { readonly speed: number; readonly since: number; readonly from: number } | undefined;
 
-  /** `onFault`: called with an error that is thrown while time passes. Time stops then. */
+  /** @param onError Called if an event or an action throws. The clock then stops permanently. */
   constructor(
     private readonly simulation: Simulation,
     private readonly loop: EventLoop,
@@ -101,7 +122,7 @@ export class VirtualTime implements Time {
       act,
       exactly === 'as command',
     );
-    this.go(); // a wait that nothing else could end may wait for this
+    this.go(); // This action may be the only thing that can end a pending wait.
     return callOff;
   }
 
@@ -109,7 +130,7 @@ export class VirtualTime implements Time {
     this.actions.pause();
   }
 
-  /** Lets time pass until the returned function is called. */
+  /** Keeps time advancing until the returned function is called. */
   keepRunning(): () => void {
     if (this.isForPlan) return () => {};
     let isOver = false;
@@ -121,7 +142,10 @@ export class VirtualTime implements Time {
     };
   }
 
-  /** Begins a wait of a plan, for which no time passes: it ends only while a caller waits. */
+  /**
+   * Calls `begin`, which starts a wait for a scheduled action. Such a wait does not keep time advancing, so it
+   * completes only while something else does.
+   */
   forPlan<T>(begin: () => T): T {
     this.isForPlan = true;
     try {
@@ -131,19 +155,22 @@ export class VirtualTime implements Time {
     }
   }
 
-  /** Stops time at the end of this ms, so that waiting calls can check what has happened. */
+  /** Pauses after the events at the current time, so that waiting calls can observe the new state. */
   requestPause(): void {
     this.isPauseRequested = true;
   }
 
-  /** Lets time go on if a call waits. To be called after each command: it may cause the first event that a wait can end with. */
+  /**
+   * Schedules the next slice if time should advance. Call this method after every command, because the command may
+   * queue an event that ends a wait.
+   */
   go(): void {
     if (this.isRunning || !this.hasReason) return;
     this.isRunning = true;
     this.loop.soon(this.runSlice);
   }
 
-  /** Rejects all waits with the reason. */
+  /** Stops the clock permanently and rejects all waits with `reason`. */
   stop(reason: Error): void {
     this.end ??= { reason };
     this.conditions.failAll(reason);
@@ -173,20 +200,25 @@ export class VirtualTime implements Time {
     else this.loop.soon(this.runSlice);
   };
 
-  /** Runs a slice. Returns false where nothing can happen without a command. */
+  /** Runs one slice. Returns false if nothing can happen until the next command. */
   private advance(): boolean {
     const { simulation, actions } = this;
-    if (!simulation.isInterrupted) this.isPauseRequested = false; // one that was asked for comes at the end of its ms
+    // Keep a requested pause until all events at the current time have been processed.
+    if (!simulation.isInterrupted) this.isPauseRequested = false;
     if (!this.holdsActions && !this.playEvents()) return false;
     if (simulation.isInterrupted) return true;
-    // What waited for something of this ms goes on before the next action, as it does before a caller's next command.
+    // Callers that waited for an event at this time resume before the next action, as they would before a direct
+    // command.
     const end = actions.run(simulation.now, () => this.isPauseRequested);
     this.holdsActions = end === 'held';
     if (end === 'done') this.conditions.settle(simulation.now);
     return true;
   }
 
-  /** Plays events up to the next action or the end of a wait. Returns false where there is neither, and no event. */
+  /**
+   * Processes events up to the next action or the end of a wait. Returns false if there is no event, action or
+   * deadline.
+   */
   private playEvents(): boolean {
     const { simulation } = this;
     const sliceEvents = simulation.hasPrograms ? SLICE_PROGRAM_EVENTS : SLICE_EVENTS;
@@ -194,7 +226,8 @@ export class VirtualTime implements Time {
     if (end === Number.POSITIVE_INFINITY && simulation.isQuiet) return false;
     const lastEvent = simulation.events + sliceEvents;
     const start = simulation.now;
-    const isFirst = start === 0 && this.rounds === 0; // commands before it come before what is planned for the first ms
+    // Count the first run as a round, because commands issued before it precede the actions scheduled for time 0.
+    const isFirst = start === 0 && this.rounds === 0;
     const isNewRound = (simulation.isDue || isFirst) && !simulation.isInterrupted;
     simulation.runUntil(
       () => this.isPauseRequested || simulation.events >= lastEvent || this.conditions.anyHolds(),
@@ -206,7 +239,7 @@ export class VirtualTime implements Time {
     return true;
   }
 
-  /** The time up to which the speed allows to go. */
+  /** Latest virtual time that the speed allows, or Infinity if no speed is set. */
   private get target(): number {
     const { pace } = this;
     if (pace === undefined) return Number.POSITIVE_INFINITY;
@@ -219,25 +252,28 @@ interface ScheduledAction {
   isCanceled: boolean;
 }
 
-/** Scheduled actions from outside the simulator, by time, commands after the others, and then in the order in which they were added. */
+/**
+ * A queue of actions scheduled from outside the simulator, ordered by time. At equal times, commands run after other
+ * actions, and each group runs in insertion order.
+ */
 export class ActionQueue {
   private readonly plans = new TimeQueue<ScheduledAction>();
   private readonly commands = new TimeQueue<ScheduledAction>();
   private isPaused = false;
 
-  /** Time of the next action; Infinity: there is none. */
+  /** Time of the next action, or Infinity if there is none. */
   get next(): number {
     return this.first.next;
   }
 
-  /** The queue with the next action. */
+  /** The queue that contains the next action. Canceled actions are discarded first. */
   private get first(): TimeQueue<ScheduledAction> {
     const { plans, commands } = this;
     for (const queue of [plans, commands]) while (queue.peek()?.isCanceled) queue.take(queue.next);
     return plans.next <= commands.next ? plans : commands;
   }
 
-  /** Returns a function that cancels the action. */
+  /** Schedules an action. Returns a function that cancels the action. */
   add(at: number, act: () => void, isCommand = false): () => void {
     const action = { act, isCanceled: false };
     (isCommand ? this.commands : this.plans).put(at, action);
@@ -246,12 +282,16 @@ export class ActionQueue {
     };
   }
 
-  /** For an action: the next ones wait for another run. */
+  /** Called from within an action to defer the remaining actions to the next `run`. */
   pause(): void {
     this.isPaused = true;
   }
 
-  /** Runs the actions due by now, also those that they add: to their end, until one makes a pause, or until the next one `mustWait`. */
+  /**
+   * Runs the actions that are due at `now`, including actions that they add.
+   *
+   * @returns `paused` if an action called `pause`, `deferred` if `mustWait` returned true, and `done` otherwise.
+   */
   run(now: number, mustWait = (): boolean => false): 'done' | 'paused' | 'held' {
     this.isPaused = false;
     while (!this.isPaused && this.next <= now) {
@@ -264,13 +304,13 @@ export class ActionQueue {
 
 interface PendingCondition {
   readonly condition: () => boolean;
-  /** Virtual ms. */
+  /** Virtual time at which the wait times out, in milliseconds. */
   readonly deadline: number;
   readonly resolve: (holds: boolean) => void;
   readonly reject: (reason: Error) => void;
 }
 
-/** The conditions for which calls wait in virtual time. */
+/** The conditions that callers are waiting for in virtual time. */
 class PendingConditions {
   private readonly list = new Set<PendingCondition>();
 
@@ -278,14 +318,17 @@ class PendingConditions {
     return this.list.size;
   }
 
-  /** The earliest deadline in virtual ms; Infinity: none. */
+  /** Earliest deadline in virtual milliseconds, or Infinity if there is none. */
   get deadline(): number {
     let first = Number.POSITIVE_INFINITY;
     for (const { deadline } of this.list) if (deadline < first) first = deadline;
     return first;
   }
 
-  /** Resolves with whether the condition holds in time. Rejects with what the condition throws, or the reason of the signal. */
+  /**
+   * Resolves with whether the condition becomes true by the deadline. Rejects if the condition throws or the signal
+   * aborts.
+   */
   add(condition: () => boolean, deadline: number, signal: AbortSignal | undefined): Promise<boolean> {
     return new Promise<boolean>((resolve, reject) => {
       const stop = (): void => {
@@ -313,7 +356,7 @@ class PendingConditions {
     return false;
   }
 
-  /** Resolves the waits whose condition holds or whose deadline is over. */
+  /** Resolves the waits whose condition is true or whose deadline has passed. */
   settle(now: number): void {
     for (const wait of this.list) {
       const holds = this.holds(wait);
@@ -328,7 +371,7 @@ class PendingConditions {
     this.list.clear();
   }
 
-  /** A condition that throws rejects its own wait only. */
+  /** Evaluates a wait's condition. If the condition throws, only that wait is rejected. */
   private holds(wait: PendingCondition): boolean {
     try {
       return wait.condition();

@@ -1,25 +1,26 @@
-// Nodes whose protocol nobody here reads say themselves what they hold: by printed lines, or by Maelstrom's answers to `read`. Each text stands for a
-// rumor, so that reports and assertions are the same as for all other nodes.
+// State inference for external nodes whose packets the testbed cannot decode. These nodes report their own messages,
+// either in output lines or in responses to Maelstrom's `read`. Each message is mapped to a synthetic rumor with an
+// origin and an ID, so that reports and assertions work as they do for other nodes.
 import { type Rumor, rumor, type Want, want } from '../../../core/protocol/packet.js';
 import { type Arrival, ExternalState, UNKNOWN_NODE } from './inferred-node.js';
 
-/** What nodes call a text: itself, or a number in its place. */
+/** The value by which nodes refer to a message: the payload itself, or a number that replaces the payload. */
 export type TextKey = string | number;
 
-/** The texts that the nodes of a network hold, by what they call them. */
+/** A network-wide table that maps self-reported messages to synthetic rumors. */
 export class TextTable {
   private readonly rumors = new Map<unknown, Rumor>();
-  /** By origin, in the order of the ids. */
+  /** Message keys by origin, in ID order. */
   private readonly keys = new Map<string, TextKey[]>();
-  /** The nodes that have held each text, by number; the first one first. */
+  /** For each message, the indexes of the nodes that have reported it, earliest first. */
   readonly holders = new Map<TextKey, Set<number>>();
-  /** The texts that are contents of files, with the names of these. */
+  /** File names, keyed by the messages that represent file contents. */
   private readonly files = new Map<TextKey, string>();
   private readonly onFile: ((content: TextKey, name: string) => void)[] = [];
-  /** The nodes that users gave a text to, by text. */
+  /** For each payload that a user submitted, the name of the node that received it. */
   readonly given = new Map<string, string>();
 
-  /** Gives a text the next id of its origin. */
+  /** Registers a message under the origin's next ID and returns its synthetic rumor. */
   add(origin: string, text: string, key: TextKey): Rumor {
     const ofOrigin = this.keys.get(origin) ?? [];
     this.keys.set(origin, ofOrigin);
@@ -34,7 +35,7 @@ export class TextTable {
     for (const listener of this.onFile) listener(content, name);
   }
 
-  /** Calls `listener` with each file, also with those that are there. */
+  /** Calls `listener` for every existing and future file. */
   watchFiles(listener: (content: TextKey, name: string) => void): void {
     this.onFile.push(listener);
     for (const [content, name] of this.files) listener(content, name);
@@ -48,36 +49,39 @@ export class TextTable {
     return [...this.keys.keys()];
   }
 
-  /** Undefined for what no node holds, or was given. */
+  /** Returns the synthetic rumor for a message key, or undefined if the key is not registered. */
   find(key: unknown): Rumor | undefined {
     return this.rumors.get(key);
   }
 
-  /** Undefined for an id that its origin has not reached. */
+  /** Returns the key of an origin's message, or undefined if that ID has not been assigned. */
   keyOf(origin: string, id: number): TextKey | undefined {
     return this.keys.get(origin)?.[id - 1];
   }
 }
 
-/** What the texts of a node need. */
+/** The identity of a self-reporting node and its connection to the rest of the network. */
 export interface TextHolder {
-  /** Of the network. */
+  /** The message table that all nodes of the network share. */
   readonly table: TextTable;
-  /** The number of the node. */
+  /** The node's index. */
   readonly node: number;
   readonly name: string;
-  /** To be called for each new text. `arrival`: of the datagram that brought it. */
+  /** Called for each message that is new to the node. `arrival` describes the datagram that delivered the message. */
   readonly onAccepted: (rumor: Rumor, arrival: Arrival) => void;
 }
 
-/** The texts that one instance of a node holds, by its own word. Subclasses know how it says so. */
+/**
+ * The state of an external node instance according to the node's own reports. Subclasses parse a specific report
+ * format.
+ */
 export abstract class HeldTexts extends ExternalState {
-  /** How each text came to it first. */
+  /** The first known arrival of each message. */
   protected readonly arrivals = new Map<TextKey, Arrival>();
-  /** What it has said that it holds. */
+  /** Keys of the messages that the node has reported. */
   protected readonly shown = new Set<unknown>();
   private readonly nextIds = new Map<string, number>();
-  /** The neighbors that have sent it something; the last one at the end. */
+  /** Neighbors that have sent the node a datagram, with the most recent sender last. */
   private readonly senders = new Set<number>();
 
   constructor(protected readonly holder: TextHolder) {
@@ -90,7 +94,7 @@ export abstract class HeldTexts extends ExternalState {
       .filter(({ nextId }) => nextId > 1);
   }
 
-  /** The first id that it lacks: a set may have later ones. */
+  /** Returns the lowest ID that the node is missing. The node may have messages with higher IDs. */
   nextId(origin: string): number {
     let id = this.nextIds.get(origin) ?? 1;
     while (this.shown.has(this.holder.table.keyOf(origin, id) ?? Number.NaN)) id++;
@@ -98,13 +102,16 @@ export abstract class HeldTexts extends ExternalState {
     return id;
   }
 
-  /** A datagram was handed to the node. */
+  /** Records that a datagram was delivered to the node. */
   addDatagram(_bytes: Uint8Array, from: number, _at: number): void {
     this.senders.delete(from);
     this.senders.add(from);
   }
 
-  /** Reports a text that is new. Where no datagram is known to have brought it, the last one from a node that holds it did, as far as one did. */
+  /**
+   * Reports a new message. If its arrival is unknown, the message is attributed to the most recent sender that has it,
+   * or else to the most recent sender.
+   */
   protected accept(key: TextKey, now: number): void {
     const { table, node, onAccepted } = this.holder;
     const holders = table.holders.get(key) as Set<number>;
@@ -115,11 +122,17 @@ export abstract class HeldTexts extends ExternalState {
   }
 }
 
-/** The texts of a node that prints a line for each. What it holds first, and no user has published, is its own. */
+/**
+ * The state of a node that prints one line per delivered message. The first node to print a message that no user
+ * submitted becomes the origin.
+ */
 export class PrintedTexts extends HeldTexts {
   override readonly unseen = 'no output line reported its delivery';
 
-  /** `pattern`: fits these lines; its first group, or else all that fits, is the text. */
+  /**
+   * @param pattern Matches the delivery lines. The payload is the first capture group, or the whole match if there is
+   *   no group.
+   */
   constructor(
     holder: TextHolder,
     private readonly pattern: RegExp,
@@ -127,7 +140,7 @@ export class PrintedTexts extends HeldTexts {
     super(holder);
   }
 
-  /** The same text has a number behind it the next time, so that nodes can tell the two apart. */
+  /** Appends a number to a repeated payload so that every message is unique. */
   override give(text: string, at: number): string {
     const { table, name } = this.holder;
     const unique = table.given.has(text) ? `${text} #${table.given.size + 1}` : text;
@@ -141,7 +154,7 @@ export class PrintedTexts extends HeldTexts {
     if (text === undefined || this.shown.has(text)) return;
     const { table, name } = this.holder;
     const { origin, id } = table.find(text) ?? table.add(table.given.get(text) ?? name, text, text);
-    const isNew = table.holders.get(text)?.size === 0; // a restarted node gets its old texts back from others
+    const isNew = table.holders.get(text)?.size === 0; // A restarted node may receive its own old messages from peers.
     if (origin === name && isNew && !this.arrivals.has(text)) this.arrivals.set(text, { from: -1, at });
     this.shown.add(text);
     this.accept(text, at);

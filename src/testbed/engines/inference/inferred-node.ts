@@ -1,24 +1,31 @@
-// What a node holds, as far as its own datagrams show it: a Status shows its vector, a rumor that it passes on shows that it has it.
+// Infers which rumors an external node has from the packets that it sends.
+//
+// An arrival alone proves nothing, because the node may drop the datagram. A Status proves that the node has all rumors
+// in its version vector, and a forwarded rumor proves that the node has that rumor. When the proof appears, the
+// acceptance is reported with the time of the rumor's arrival.
 import { type Rumor, type Status, type Want, want } from '../../../core/protocol/packet.js';
 
-/** What one instance of an external node holds, as far as that is known. */
+/**
+ * The messages that an external node instance is known to have. Subclasses infer them from traffic or from the node's
+ * own reports.
+ */
 export abstract class ExternalState {
   private readonly waiters = new Set<{ readonly text: string; readonly resolve: (id: number) => void }>();
-  /** What is missing while a text that it took is not known to be published, in words. */
+  /** Error message fragment that describes the missing evidence when a submitted message is never published. */
   readonly unseen: string = 'no rumor with that text and a new ID (1 or higher) was sent';
 
   abstract vector(): readonly Want[];
   abstract nextId(origin: string): number;
 
-  /** A user publishes a text at the node. Returns what the node is to be given in its place. */
+  /** Records that a user is submitting a message to the node. Returns the payload to pass to the program. */
   give(text: string, _at: number): string {
     return text;
   }
 
-  /** It has printed a line. */
+  /** Processes one line of the node's output. */
   addLine(_line: string, _at: number): void {}
 
-  /** Resolves with the id of the next rumor of its own with this text. Rejects with the signal's reason. */
+  /** Resolves with the ID of the node's next own rumor with this payload. Rejects if the signal aborts. */
   async waitForPublished(text: string, signal: AbortSignal): Promise<number> {
     signal.throwIfAborted();
     return new Promise((resolve, reject) => {
@@ -30,20 +37,23 @@ export abstract class ExternalState {
     });
   }
 
-  /** A rumor of its own is published. Of several who wait for the same text the first one gets its id. */
+  /** Passes the ID of a newly published rumor to the oldest waiter for that payload. */
   protected resolveWaiter(text: string, id: number): void {
     const waiter = [...this.waiters].find((one) => one.text === text);
     if (waiter !== undefined && this.waiters.delete(waiter)) waiter.resolve(id);
   }
 }
 
-/** Infers the state of one instance of a node from its traffic. */
+/** The state of an external node instance, inferred from the Status packets and rumors that the node sends. */
 export class InferredNode extends ExternalState {
   private readonly origins = new Map<string, InferredOrigin>();
-  /** Own ids that have left it. */
+  /** IDs of the node's own rumors that it has sent. */
   private readonly sentIds = new Set<number>();
 
-  /** `onAccepted`: of each origin in the order of the ids, but for a rumor that the node claimed to hold before it came. */
+  /**
+   * @param onAccepted Called in ID order for each origin, except for a rumor that the node claimed to have before the
+   *   rumor arrived.
+   */
   constructor(
     readonly name: string,
     private readonly onAccepted: (origin: string, id: number, arrival: Arrival) => void,
@@ -51,7 +61,7 @@ export class InferredNode extends ExternalState {
     super();
   }
 
-  /** From its own Statuses and the rumors that it sent. */
+  /** Returns the version vector that the node's Status packets and sent rumors prove. */
   vector(): readonly Want[] {
     return [...this.origins].flatMap(([origin, { nextId }]) => (nextId > 1 ? [want(origin, nextId)] : []));
   }
@@ -64,12 +74,15 @@ export class InferredNode extends ExternalState {
     return this.origins.get(origin)?.hasArrived(id) ?? false;
   }
 
-  /** A rumor was handed to it. */
+  /** Records that a rumor was delivered to the node. */
   received({ origin, id, text }: Rumor, arrival: Arrival): void {
     this.originOf(origin).addArrival(id, text !== '', arrival);
   }
 
-  /** It sent a rumor, which it holds then. Returns whether it is one of its own that was not seen before. */
+  /**
+   * Records that the node sent a rumor and therefore has it. Returns whether the rumor is a newly published rumor of
+   * this node.
+   */
   sent(rumor: Rumor, at: number): boolean {
     const { origin, id, text } = rumor;
     const inferred = this.originOf(origin);
@@ -102,44 +115,46 @@ export class InferredNode extends ExternalState {
   }
 }
 
-/** In place of the node that brought a rumor. */
+/** Placeholder for `Arrival.from` if the sender of a rumor is unknown. */
 export const UNKNOWN_NODE = -2;
 
-/** The arrival of a rumor at a node, which may hold it since then. */
+/** The time at which a rumor arrived at a node, and the node that sent it. */
 export interface Arrival {
   readonly at: number;
-  /** −1: it is the node's own. */
+  /** Index of the sending node, -1 if the node published the rumor itself, or UNKNOWN_SENDER. */
   readonly from: number;
 }
 
-/** Arrivals kept of one rumor: a node may drop one that comes too early, so that a later one counts. */
+/**
+ * Maximum number of arrivals to store per rumor. A node may drop an out-of-order rumor, in which case a later arrival
+ * counts.
+ */
 const MOST_ARRIVALS = 4;
 
-/** Rumors of one origin that came and are not known to be held. */
+/** Maximum number of rumors per origin that have arrived at a node but are not yet reported as accepted. */
 const MOST_UNREPORTED = 65_536;
 
-/** After so many ms what is missing before an own rumor is not waited for any more. */
+/** Time to wait for a gap in a node's own rumor IDs to be filled before skipping the gap, in milliseconds. */
 const GAP_TIMEOUT = 1_000;
 
 /**
- * The rumors of one origin that one node holds, inferred from its traffic. An arrival is no proof: the datagram may be lost in the node's
- * socket. The node's own Status is one, for all rumors before the next id; that it forwards a rumor is one for that rumor alone, because a
- * node may forward what came before its turn (G4). The acceptance is then reported with the time of the arrival.
+ * Tracks which rumors of one origin a node has. A Status proves all IDs below its next ID. A forwarded rumor proves
+ * only its own ID, because a node may forward a rumor that arrived out of order (G4).
  */
 class InferredOrigin {
-  /** The next id that the node expects, as far as it has shown. */
+  /** The lowest ID that the node has not yet proved to have. */
   nextId = 1;
-  /** All ids before are reported. */
+  /** The lowest ID that has been neither reported nor skipped. */
   private nextToReport = 1;
-  /** Ids above `nextToReport` that are reported: the node claimed to hold an earlier one that has not come to it. */
+  /** Reported IDs above `nextToReport`. These exist if the node claimed to have an earlier rumor that never arrived. */
   private readonly reportedAhead = new Set<number>();
   private lastReportedAt = 0;
-  /** Arrivals that are not reported yet. Route rumors, which have no text, never are. */
+  /** Arrivals of the rumors that are not reported yet, by ID. Route rumors are tracked here but never reported. */
   private readonly unreported = new Map<number, { readonly hasText: boolean; readonly arrivals: Arrival[] }>();
-  /** Ids above `nextId` that the node has forwarded. */
+  /** IDs above `nextId` that the node has forwarded. */
   private readonly forwarded = new Set<number>();
 
-  /** The rumor was handed to the node, or left it as one of its own. */
+  /** Records that a rumor was delivered to the node, or that the node published the rumor. */
   addArrival(id: number, hasText: boolean, arrival: Arrival): void {
     if (id < this.nextToReport || this.reportedAhead.has(id)) return;
     const known = this.unreported.get(id);
@@ -148,33 +163,34 @@ class InferredOrigin {
     else if (known !== undefined && known.arrivals.length < MOST_ARRIVALS) known.arrivals.push(arrival);
   }
 
-  /** Whether it came before. */
+  /** Returns whether the rumor has already arrived or the node has proved to have it. */
   hasArrived(id: number): boolean {
     return id < this.nextId || this.unreported.has(id);
   }
 
-  /** Whether it came to the node before, and not out of it. */
+  /** Returns whether the rumor first came from another node, rather than being published by this instance. */
   isFromAnother(id: number): boolean {
     const from = this.unreported.get(id)?.arrivals[0]?.from;
     return from === undefined ? id > 0 && id < this.nextToReport : from >= 0;
   }
 
-  /** The node shows that it holds all before `nextId`. */
+  /** Records proof that the node has all rumors below `nextId`. */
   advance(nextId: number): void {
     if (nextId > this.nextId) this.nextId = nextId;
     while (this.forwarded.delete(this.nextId)) this.nextId++;
   }
 
-  /** The node shows that it holds this rumor of another origin. */
+  /** Records that the node forwarded a rumor of another origin. */
   forward(id: number): void {
     if (id < this.nextId || this.forwarded.size >= MOST_UNREPORTED) return;
     this.forwarded.add(id);
     this.advance(this.nextId);
   }
 
-  /** What has become known to be held, in the order of the ids. `isOwn`: the node is the origin. */
+  /** Yields the rumors that are newly proved to be accepted, in ID order. `isOwn` is true if the node is the origin. */
   *takeAccepted(now: number, isOwn: boolean): Generator<[id: number, arrival: Arrival]> {
-    // An own rumor that no datagram has shown yet will be sent later, which shows its time and whether it has a text.
+    // Wait for a gap in the node's own rumors. The node normally sends the missing rumor later, which reveals its time
+    // and whether it has a payload.
     if (isOwn && this.isOverdue(now)) this.nextToReport = Math.min(this.nextId, ...this.unreported.keys());
     while (this.nextToReport < this.nextId && this.unreported.has(this.nextToReport))
       yield* this.take(this.nextToReport);
@@ -191,7 +207,10 @@ class InferredOrigin {
     if (hasText) yield [id, this.acceptedBy(arrivals)];
   }
 
-  /** What came after the rumor before it, or, if it came early and was kept aside, at the first time. */
+  /**
+   * Chooses the arrival that caused the acceptance: the first arrival after the previous rumor was accepted. If there
+   * is none, the node buffered the earliest arrival until the previous rumor came.
+   */
   private acceptedBy(arrivals: readonly Arrival[]): Arrival {
     const arrival = (arrivals.find(({ at }) => at >= this.lastReportedAt) ?? arrivals[0]) as Arrival;
     this.lastReportedAt = Math.max(this.lastReportedAt, arrival.at);

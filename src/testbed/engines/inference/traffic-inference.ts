@@ -1,5 +1,6 @@
-// Nodes that are programs of others have no API to ask. Their datagrams pass by here, are decoded once, and change what is known of their sender and
-// their receiver: rumors, vectors, routes. Events are made of them as our own nodes would emit them.
+// Passive monitoring of external nodes, which have no API to query. Each datagram is decoded once and updates the
+// inferred state of its sender and receiver: rumors, version vectors and routes. The packets are also translated into
+// the events that a built-in node would emit.
 import { toHex } from '../../../core/hashing/hash.js';
 import type { DropReason, Match, NodeEvent } from '../../../core/protocol/events.js';
 import {
@@ -20,32 +21,34 @@ import type { UdpProxy } from '../sockets/proxy/udp-proxy.js';
 import { type HeldTexts, PrintedTexts, type TextHolder, TextTable } from './held-texts.js';
 import { type Arrival, type ExternalState, InferredNode } from './inferred-node.js';
 
-/** What is known of one instance of an external node. */
+/** The inferred state and the record of one external node instance. */
 interface Known<State extends ExternalState> {
   readonly state: State;
   readonly record: ExternalNodeRecord;
 }
 
 /**
- * Decodes the traffic of a network once it is observed, and infers the state of external nodes from it, or from what they say that they hold. Their records are
- * kept, and observers of the network get what nodes of this program report themselves: acceptances and events. Traffic does not show coins and IN SYNC.
+ * Infers the state of external nodes from their traffic or their own reports, and maintains their records. Network
+ * observers receive acceptances and events as they do for built-in nodes, except for coin flips and IN SYNC, which
+ * traffic does not reveal. Traffic is decoded only after the first packet observer is added.
  */
 export class TrafficInference implements PacketObserver {
   private readonly table = new TextTable();
-  /** The nodes that say what they hold, and those whose packets show it. */
+  /** Nodes that report their own messages, by node index. */
   private readonly holders = new Map<number, Known<HeldTexts>>();
+  /** Nodes whose state is inferred from their packets, by node index. */
   private readonly senders = new Map<number, Known<InferredNode>>();
   private readonly texts = new SentTexts();
   private decoder: TrafficDecoder | undefined;
 
   constructor(
     private readonly network: Pick<Engine, 'names' | 'find'>,
-    /** Those of a proxy or a simulator. Their addresses are always the same object for the same address. */
+    /** The links of the proxy or the simulator. `addressOf` must always return the same object for the same address. */
     private readonly links: Pick<UdpProxy, 'addressOf'> & { observe?(observer: DatagramObserver): unknown },
     private readonly observers: NetworkObservers,
   ) {}
 
-  /** Returns a function that removes the observer. */
+  /** Adds an observer of decoded packets. Returns a function that removes the observer. */
   observePackets(observer: PacketObserver): () => void {
     if (this.decoder === undefined) {
       this.decoder = new TrafficDecoder((name) => this.network.find(name) !== undefined);
@@ -54,7 +57,10 @@ export class TrafficInference implements PacketObserver {
     return this.decoder.add(observer);
   }
 
-  /** Begins an instance of an external node. From now on observers get what its traffic or its lines show, and its record is kept. */
+  /**
+   * Starts tracking a new instance of an external node. The state is inferred from output lines that match
+   * `deliveryPattern`, or from traffic if there is no pattern.
+   */
   inferState(node: number, record: ExternalNodeRecord, holds?: string): ExternalState {
     if (holds !== undefined)
       return this.holdTexts(node, record, (holder) => new PrintedTexts(holder, new RegExp(holds)));
@@ -66,7 +72,7 @@ export class TrafficInference implements PacketObserver {
     return state;
   }
 
-  /** The same for one that says in its own way what it holds. */
+  /** Starts tracking a new instance of a self-reporting node, with the state that `create` returns. */
   holdTexts<Held extends HeldTexts>(
     node: number,
     record: ExternalNodeRecord,
@@ -92,7 +98,7 @@ export class TrafficInference implements PacketObserver {
   }
 
   arrived(packet: Packet, { at, from, to, bytes }: ObservedDatagram): void {
-    if (packet.kind === 'rumor') this.texts.add(packet, false); // it may be damaged, with another id
+    if (packet.kind === 'rumor') this.texts.add(packet, false); // Corruption in transit may have changed the ID.
     const { state, record } = this.senders.get(to) ?? {};
     if (state === undefined || record === undefined) return;
     const via = this.links.addressOf(from, to);
@@ -115,7 +121,7 @@ export class TrafficInference implements PacketObserver {
     this.observers.onAccepted(at, node, origin, id, from);
   }
 
-  /** For the nodes that say what they hold. */
+  /** Passes a delivered datagram to the receiver's state if the receiver is a self-reporting node. */
   private onDatagram(
     at: number,
     from: number,
@@ -126,12 +132,15 @@ export class TrafficInference implements PacketObserver {
   ): void {
     const holder = this.holders.get(to);
     const via = this.links.addressOf(from, to);
-    if (holder === undefined || via === undefined || isAltered) return; // a damaged one brings nothing
+    if (holder === undefined || via === undefined || isAltered) return; // A corrupted datagram delivers no message.
     holder.record.heardFrom(via, at);
     holder.state.addDatagram(bytes, from, at);
   }
 
-  /** False for the route rumor of a reference node: it does not use up its id and is not stored. */
+  /**
+   * Returns false for route rumors that a reference node sends or originates. Such rumors are not stored and do not
+   * consume an ID.
+   */
   private isKept({ origin, text }: Rumor, sender: number): boolean {
     return text !== '' || ![sender, this.network.find(origin)].some((node) => this.decoder?.isReference(node));
   }
@@ -149,15 +158,23 @@ export class TrafficInference implements PacketObserver {
   }
 }
 
-/** UTF-16 units of texts that are remembered: far more than are on their way at a time. */
+/**
+ * Maximum total length of the cached payloads, in UTF-16 code units. This is far more than can be in flight at once.
+ */
 const MOST_CHARACTERS = 64 * 2 ** 20;
 
-/** The texts of the rumors that were on their way last: a Status shows only ids, and comes later. The records of all nodes share them. */
+/**
+ * A network-wide cache of recently sent rumor payloads. The cache is needed because the Status that proves acceptance
+ * comes later and contains only IDs.
+ */
 class SentTexts {
   private readonly texts = new Map<string, string>();
   private size = 0;
 
-  /** `isOwn`: by the word of the origin, which may have lost its memory and begun with its ids anew. */
+  /**
+   * Caches a rumor's payload. Only the origin (`isOwn`) can overwrite an entry, because an origin that lost its memory
+   * may reuse IDs.
+   */
   add({ origin, id, text }: Rumor, isOwn: boolean): void {
     const key = `${id} ${origin}`;
     const known = this.texts.get(key) ?? '';
@@ -172,36 +189,36 @@ class SentTexts {
     }
   }
 
-  /** Empty where it is forgotten. */
+  /** Returns a rumor's payload, or an empty string if the payload is not cached. */
   get(origin: string, id: number): string {
     return this.texts.get(`${id} ${origin}`) ?? '';
   }
 }
 
-/** What decoding a datagram gives. */
+/** The result of decoding a datagram: its packets, or the reason why it is invalid. */
 type Decoded = Packet | Bundle | DropReason;
 
 /**
- * Decodes the traffic of a proxy for observers. The dialect of a node is known from its Statuses. Of the two forms of a private message the
- * one counts whose destination is a node of the network.
+ * Decodes datagrams for packet observers. A node's dialect is detected from its Status packets. A private message can
+ * be read in two dialects; the decoder prefers the reading whose destination is a node of the network.
  */
 export class TrafficDecoder implements DatagramObserver {
-  /** Nodes that have shown to be reference nodes. */
+  /** Indexes of the nodes that have sent a Status in the reference dialect. */
   private readonly references = new Set<number>();
   private observers: readonly PacketObserver[] = [];
   private lastBytes: Uint8Array | undefined;
   private lastDecoded: Decoded = 'malformed';
 
-  /** `isNode`: whether a node of the network has or had this name. */
+  /** @param isNode Returns whether a current or former node of the network has this name. */
   constructor(private readonly isNode: (name: string) => boolean) {}
 
-  /** Returns a function that removes the observer. */
+  /** Adds an observer. Returns a function that removes the observer. */
   add(observer: PacketObserver): () => void {
     this.observers = [...this.observers, observer];
     return () => void (this.observers = this.observers.filter((one) => one !== observer));
   }
 
-  /** Whether the node has shown that it is a reference node. */
+  /** Returns whether the node has sent a Status in the reference dialect. */
   isReference(node: number | undefined): boolean {
     return node !== undefined && this.references.has(node);
   }
@@ -224,7 +241,7 @@ export class TrafficDecoder implements DatagramObserver {
     }
   }
 
-  /** Most datagrams arrive at once, so the last result is cached. */
+  /** Decodes a datagram. The last result is cached because most datagrams arrive immediately after they are sent. */
   private read(from: number, bytes: Uint8Array): Decoded {
     if (bytes === this.lastBytes) return this.lastDecoded;
     const decoded = this.decode(from, bytes);
@@ -239,7 +256,7 @@ export class TrafficDecoder implements DatagramObserver {
     const dialect: Dialect = this.references.has(from) ? 'reference' : 'course';
     const decoded = decode(bytes, dialect);
     if (typeof decoded === 'string' || decoded.kind !== 'private' || this.isNode(decoded.destination)) return decoded;
-    // A node that knows both forms writes for its next hop, and the packet does not show which.
+    // Try the other dialect. A bilingual node encodes for its next hop, and the packet does not indicate the dialect.
     const other = decode(bytes, dialect === 'course' ? 'reference' : 'course');
     return typeof other === 'object' && other.kind === 'private' && this.isNode(other.destination) ? other : decoded;
   }
@@ -247,7 +264,7 @@ export class TrafficDecoder implements DatagramObserver {
 
 const EMPTY: readonly NodeEvent[] = [];
 
-/** The events at a node that sent a packet to `to`. `isFirst`: it is a new rumor of its own. */
+/** Returns the events implied by a node sending a packet to `to`. `isFirst` is true for a newly published rumor. */
 function inferSenderEvents(packet: Packet, name: string, to: Peer, isFirst: boolean): readonly NodeEvent[] {
   if (packet.kind === 'private' && packet.origin === name)
     return [{ kind: 'client', text: packet.text, destination: packet.destination }];
@@ -257,7 +274,7 @@ function inferSenderEvents(packet: Packet, name: string, to: Peer, isFirst: bool
   return [{ kind: 'client', text: packet.text, destination: undefined }, mongering];
 }
 
-/** The events at a node that receives a packet. `isNew`: it is a rumor that has not arrived before. */
+/** Returns the events implied by a node receiving a packet. `isNew` is true for a rumor that has not arrived before. */
 function inferReceiverEvents(packet: Packet, name: string, from: Peer, isNew: boolean): readonly NodeEvent[] {
   if (packet.kind === 'rumor') return [{ kind: 'rumor', rumor: packet, from, isNew }];
   if (packet.kind === 'status') return [{ kind: 'status', status: packet, from }];
@@ -273,7 +290,7 @@ function matchesOf({ origin, results, trees }: SearchReply): Match[] {
     fileName,
     metahash: toHex(metafileHash),
     node: origin,
-    // Those of reference nodes count from 0.
+    // Reference nodes number chunks from 0.
     chunks: chunkMap.includes(0) ? chunkMap.map((chunk) => chunk + 1) : chunkMap,
     chunkCount,
   }));

@@ -1,4 +1,5 @@
-// Networks whose nodes run in this process, each on a UDP socket of its own: as many as descriptors and memory allow.
+// The `local` engine, which runs all nodes in this process, each on its own UDP socket. File descriptors and memory
+// limit the size of the network.
 
 import { type GrpcServer, serveNode } from '../../../api/serve-node.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
@@ -16,14 +17,20 @@ import { checkCapacity, readSystemLimits } from '../sockets/capacity.js';
 import type { NodeInit, NodeInstance } from '../sockets/node-instance.js';
 import { RealNetwork } from '../sockets/real-network.js';
 
-/** A gossip socket, a listening one, and a connection to that. Measured: 90 KiB a node; some traffic is room for more. */
+/**
+ * Resources per node. The descriptors are the gossip socket, the UIPort and one API connection. An idle node was
+ * measured at 90 KiB; the rest of the memory is headroom for traffic.
+ */
 const RESOURCES_PER_NODE = { descriptors: 3, memory: 256 * 2 ** 10 };
 
-/** Many nodes in one process, each with a gossip socket and a UIPort of its own. */
+/** An engine that runs all nodes in this process, each with its own gossip socket and UIPort. */
 export class LocalNetwork extends RealNetwork {
   readonly kind = 'local';
 
-  /** Throws INVALID_ADDRESS, INVALID_NAME, or INVALID_SETTING (also for more than fits this machine); nothing is left open then. */
+  /**
+   * Starts the network. On failure, all sockets are closed and the method throws INVALID_ADDRESS, INVALID_NAME or
+   * INVALID_SETTING, which includes a network that is too large for this machine.
+   */
   static async open(options: EngineOptions): Promise<LocalNetwork> {
     checkCapacity(options.links, RESOURCES_PER_NODE, readSystemLimits());
     const network = new LocalNetwork(options);
@@ -64,18 +71,21 @@ export class LocalNetwork extends RealNetwork {
 
 const HOST = '127.0.0.1';
 
-/** A node in this process. It survives a crash where its memory is to be kept: only its socket, its timers and its UIPort are gone. */
+/**
+ * An instance of a node in this process. A crash stops only the socket, timers and UIPort, so the node can recover with
+ * its memory.
+ */
 class LocalInstance implements NodeInstance {
-  /** Of its log, up to which it has reported what it accepted. */
+  /** Log position up to which accepted messages have been reported. */
   private position: number;
   private server: GrpcServer | undefined;
-  /** Aborted when it crashes. */
+  /** Aborted when the node crashes. */
   private crashed = new AbortController();
   private unsubscribe: () => void = () => {};
 
   private constructor(
     readonly control: UdpNode,
-    /** Of the UIPort; 0: any free one; undefined: it has none. */
+    /** The UIPort to listen on: 0 for any free port, or undefined for no UIPort. */
     private readonly uiPort: number | undefined,
     private readonly init: NodeInit,
   ) {
@@ -84,7 +94,7 @@ class LocalInstance implements NodeInstance {
     control.closing.addEventListener('abort', init.onEnd, { once: true });
   }
 
-  /** Throws INVALID_ADDRESS where the UIPort is in use; the node is closed then. */
+  /** Starts serving the node's API. If the UIPort is in use, closes the node and throws INVALID_ADDRESS. */
   static async start(control: UdpNode, uiPort: number | undefined, init: NodeInit): Promise<LocalInstance> {
     const instance = new LocalInstance(control, uiPort, init);
     try {
@@ -119,7 +129,7 @@ class LocalInstance implements NodeInstance {
     await this.control.ready(this.crashed.signal);
     const { id } = this.control.command((node) => node.publish(text)).entry;
     await this.control.storage?.saved();
-    this.catchUp(); // so that a caller who waits for convergence on it finds it recorded
+    this.catchUp(); // Report the message now, so that a subsequent convergence check includes it.
     return id;
   }
 
@@ -162,10 +172,10 @@ class LocalInstance implements NodeInstance {
   async end(): Promise<void> {
     this.control.close();
     await this.server?.close();
-    await this.control.closed; // the next instance may need its data directory
+    await this.control.closed; // The next instance may need the data directory.
   }
 
-  /** Reports all new entries of its log at once, so that a caller never reads a vector that is ahead of `onAccepted`. */
+  /** Reports all new log entries, so that callers never see a version vector that is ahead of `onAccepted`. */
   private catchUp(): void {
     const log = this.control.query((node) => node.log);
     while (this.position < log.end) {
@@ -182,7 +192,7 @@ class LocalInstance implements NodeInstance {
   }
 }
 
-/** Opens a socket at the former port, or at another one if that is taken. */
+/** Opens a socket on the node's previous port, or on any free port if that port is in use. */
 function reopenSocket(address: string): UdpSocket {
   const { host, port } = parseAddress(address, 'peer');
   const open = (at: number) => UdpSocket.open({ host, port: at, family: 4 }, () => {});

@@ -1,4 +1,5 @@
-// Networks whose nodes are processes: our own program, once for each node, or the programs of others.
+// The `processes` engine, which runs each node in its own process: either `peerster node` or an external program. A
+// supervisor starts the processes and kills them when the testbed exits. Pausing and crashing use signals.
 import { availableParallelism } from 'node:os';
 import { connect } from '../../../../clients/typescript/src/connect.js';
 import type { RouteCredentials } from '../../../api/node-route.js';
@@ -12,13 +13,16 @@ import type { NodeInit, NodeInstance } from '../sockets/node-instance.js';
 import { RealNetwork } from '../sockets/real-network.js';
 import { RemoteInstance } from './remote-node.js';
 
-/** What `peerster node -ready` prints once it is up. */
+/** Matches the line that `peerster node -ready` prints when it has started. */
 const READY = /^\{"ready":true,.*\}$/;
 
-/** Processes that start at a time, for each core: one of them mostly waits for the disk. */
+/** Number of processes that may start concurrently per CPU core. A starting process often waits for the disk. */
 const STARTING_PER_CORE = 2;
 
-/** A connection to its UIPort. Measured: 18 MiB of its own when idle; traffic doubles that. */
+/**
+ * Resources per node. The descriptor is the connection to the UIPort. An idle process was measured at 18 MiB of private
+ * memory, and traffic doubles that.
+ */
 const RESOURCES_PER_NODE = { descriptors: 1, memory: 40 * 2 ** 20 };
 
 /** Starts the external nodes of one network. testbed/external implements this interface. */
@@ -32,7 +36,10 @@ export interface ExternalNodeLauncher {
 /** Creates a launcher whose processes run under the given supervisor. */
 export type LauncherFactory = (supervisor: SupervisorClient) => ExternalNodeLauncher;
 
-/** Many nodes, each the program in a process of its own. None outlives this process, however it ends. */
+/**
+ * An engine that runs each node in a separate process. No node outlives the testbed's process, even if that process is
+ * killed.
+ */
 export class ProcessNetwork extends RealNetwork {
   readonly kind = 'processes';
   private readonly program = findBuiltProgram();
@@ -52,8 +59,10 @@ export class ProcessNetwork extends RealNetwork {
   }
 
   /**
-   * Throws INVALID_NAME, INVALID_SETTING (also for more than fits this machine), and UNSUPPORTED where there is no built program; nothing
-   * is left running then.
+   * Starts the network. On failure, no process is left running.
+   *
+   * @throws INVALID_NAME or INVALID_SETTING for an invalid node, or for a network that is too large for this machine.
+   * @throws UNSUPPORTED if the `peerster` program has not been built.
    */
   static async open(options: EngineOptions, createLauncher: LauncherFactory): Promise<ProcessNetwork> {
     checkCapacity(options.links, RESOURCES_PER_NODE, readSystemLimits());
@@ -90,7 +99,12 @@ export class ProcessNetwork extends RealNetwork {
   }
 }
 
-/** The arguments of `peerster node` for a new node. `keyFile`: where a node that signs has its private key. `tokenFile`: for a node that asks who calls. */
+/**
+ * Returns the command-line flags of `peerster node` for a new instance.
+ *
+ * @param keyFile Path of the private key, if the node signs its rumors.
+ * @param tokenFile Path of the bearer token file, if the node authenticates API clients.
+ */
 export function nodeFlags(
   { name, peers, seed, strategy, data, settings: requested }: NodeInit,
   keyFile: string | undefined,
@@ -111,13 +125,16 @@ export function nodeFlags(
   ];
 }
 
-/** What `peerster node -ready` prints. */
+/** The JSON object that `peerster node -ready` prints when it has started. */
 interface ReadyMessage {
   readonly gossipAddress: string;
   readonly uiAddress: string;
 }
 
-/** A node in a process of its own, driven by its UIPort and by signals. A crash takes its memory too. */
+/**
+ * An instance of a built-in node in its own process, controlled through its UIPort and signals. A crash always loses
+ * the node's memory.
+ */
 class ProcessInstance extends RemoteInstance {
   failure: string | undefined;
 

@@ -1,4 +1,6 @@
-// A node in another process, as its API shows it: its events are followed, its vector is kept up by them, and commands are calls.
+// A built-in node in another process, controlled through NodeService. Commands are RPCs, events come from WatchEvents,
+// and a local mirror of the version vector follows the node's log. The `processes` and `attached` engines share this
+// code.
 import { EventEmitter, once, setMaxListeners } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Connection } from '../../../../clients/typescript/src/connect.js';
@@ -27,15 +29,21 @@ import { parseAddress } from '../../../node/udp/addresses/address.js';
 import { timeoutSignal } from '../../../node/udp/system-clock.js';
 import type { NodeInit, NodeInstance } from '../sockets/node-instance.js';
 
-/** One instance of a node in another process, driven by its API. Subclasses decide how it is stopped. */
+/**
+ * An instance of a node in another process, controlled through its API. Subclasses implement pausing, crashing and
+ * stopping.
+ */
 export abstract class RemoteInstance implements NodeInstance {
   readonly control = undefined;
   private readonly vectorMirror: VectorMirror;
-  /** Aborted when other events are wanted, or none. */
+  /** Aborts the current event stream when the subscription changes. */
   private watching = new AbortController();
   private readonly ending = new AbortController();
 
-  /** `connection`: to its API; closed with it. `clockOffset`: the ms by which its clock is ahead of ours. */
+  /**
+   * @param connection Connection to the node's API. The instance closes the connection when it disconnects.
+   * @param clockOffset Returns the amount by which the node's clock is ahead of the local clock, in milliseconds.
+   */
   constructor(
     readonly gossipAddress: string,
     readonly uiAddress: string,
@@ -44,7 +52,7 @@ export abstract class RemoteInstance implements NodeInstance {
     clockOffset: () => number = () => 0,
   ) {
     const { signal } = this.ending;
-    setMaxListeners(0, signal); // each call that waits listens
+    setMaxListeners(0, signal); // Every pending call adds a listener.
     this.vectorMirror = new VectorMirror(connection, signal, init, clockOffset);
   }
 
@@ -67,7 +75,8 @@ export abstract class RemoteInstance implements NodeInstance {
     const { id } = await this.connection.node.sendMessage({ text }, { signal }).catch((error: unknown) => {
       throw signal.aborted ? signal.reason : error;
     });
-    if (id > 0) await this.vectorMirror.waitFor(this.init.name, id + 1); // a caller finds it in the vector afterward
+    // Wait until the mirrored version vector includes the new rumor.
+    if (id > 0) await this.vectorMirror.waitFor(this.init.name, id + 1);
     return id;
   }
 
@@ -79,7 +88,10 @@ export abstract class RemoteInstance implements NodeInstance {
     await this.callInTime((until) => this.connection.node.removePeer({ address }, until));
   }
 
-  /** Else a process that hangs would hold up all commands after this one, its own end among them. Throws TIMED_OUT. */
+  /**
+   * Makes a call with a timeout, and throws TIMED_OUT if it expires. Otherwise a hung process would block all later
+   * commands, including the command that stops it.
+   */
   private async callInTime(call: (until: { readonly signal: AbortSignal }) => Promise<unknown>): Promise<void> {
     const late = timeoutSignal(COMMAND_TIMEOUT);
     await call({ signal: AbortSignal.any([this.ending.signal, late]) }).catch((error: unknown) => {
@@ -91,7 +103,7 @@ export abstract class RemoteInstance implements NodeInstance {
     });
   }
 
-  /** Resolves once the subscription is confirmed or has timed out. */
+  /** Replaces the event subscription. Resolves when the node confirms the subscription or the attempt times out. */
   async subscribe(kinds: ReadonlySet<EventKind>): Promise<void> {
     this.watching.abort();
     if (kinds.size === 0) return;
@@ -120,11 +132,11 @@ export abstract class RemoteInstance implements NodeInstance {
         if (event !== undefined && !signal.aborted) this.init.onEvent(event);
       }
     } catch {
-      // The watch was stopped, or the process has ended.
+      // The watch was canceled or the process has exited.
     }
   }
 
-  /** The node has ended, or is not wanted any more. */
+  /** Closes the connection and fails pending calls with CLOSED. */
   protected disconnect(): void {
     this.ending.abort(new PeersterError('CLOSED', `${this.init.name} exited`));
     this.watching.abort();
@@ -132,10 +144,13 @@ export abstract class RemoteInstance implements NodeInstance {
   }
 }
 
-/** ms for a node to add or remove a peer. */
+/** Timeout for adding or removing a peer, in milliseconds. */
 const COMMAND_TIMEOUT = 5_000;
 
-/** Timeout of a subscription, ms: a node stopped from outside must not delay the others. */
+/**
+ * Timeout for confirming a subscription, in milliseconds. A node that was suspended externally must not delay other
+ * nodes.
+ */
 const SUBSCRIBE_TIMEOUT = 2_000;
 
 const BY_API_KIND = new Map<ApiKind, EventKind>(EVENT_KINDS.map((kind) => [API_KINDS[kind], kind]));
@@ -206,27 +221,30 @@ const CONVERT: { readonly [K in EventKind]: (event: TraceEvent, peer: Peer) => E
   dropped: ({ reason, sizeBytes }, from) => ({ kind: 'dropped', reason: reason as DropReason, from, bytes: sizeBytes }),
 };
 
-/** The core's event for one of the API; undefined for a kind that this version does not know. */
+/** Converts an API event to a core event. Returns undefined if the event kind is unknown to this version. */
 function fromApiEvent(event: TraceEvent): NodeEvent | undefined {
   const kind = BY_API_KIND.get(event.kind);
   if (kind === undefined) return undefined;
   return CONVERT[kind](event, event.peer === '' ? NO_PEER : parseAddress(event.peer, 'peer'));
 }
 
-/** Between attempts to watch a node that does not answer yet, ms. */
+/** Delay between attempts to watch a node that is not responding yet, in milliseconds. */
 const RETRY_DELAY = 100;
 
-/** Between two polls of the vector where there are route rumors, ms. */
+/** Interval between version vector polls in networks with route rumors, in milliseconds. */
 const POLL_INTERVAL = 200;
 
-/** A copy of the vector of a node in a process of its own. It follows the node's log from the first entry, also after reconnects. */
+/**
+ * A local copy of a remote node's version vector. The mirror follows the node's log from the first entry and resumes
+ * after reconnecting.
+ */
 class VectorMirror {
   private readonly nextIds = new Map<string, number>();
   private isPolling = false;
-  /** Emits `read` after each entry of the log. */
+  /** Emits `read` after each log entry is processed. */
   private readonly log = new EventEmitter().setMaxListeners(0);
 
-  /** `signal`: ends it. */
+  /** @param signal Stops the mirror when aborted. */
   constructor(
     private readonly connection: Connection,
     private readonly signal: AbortSignal,
@@ -246,13 +264,13 @@ class VectorMirror {
     return this.nextIds.get(origin) ?? 1;
   }
 
-  /** Resolves once the next id of an origin is at least `nextId`, or the signal aborts. */
+  /** Resolves when the origin's next ID is at least `nextId`, or when the mirror is stopped. */
   async waitFor(origin: string, nextId: number): Promise<void> {
     const { signal } = this;
     while (this.nextId(origin) < nextId && !signal.aborted) await once(this.log, 'read', { signal }).catch(() => {});
   }
 
-  /** Ends with the signal. */
+  /** Streams the node's log until the mirror is stopped. */
   private async follow(): Promise<void> {
     const { connection, signal } = this;
     let isWatched = false;
@@ -261,7 +279,8 @@ class VectorMirror {
       try {
         for await (const message of watch(connection, { from: 'beginning', signal, onSubscribed })) this.read(message);
       } catch {
-        await sleep(RETRY_DELAY, undefined, { ref: false }); // the watch itself retries after the first success
+        // After the first successful subscription, `watch` reconnects by itself.
+        await sleep(RETRY_DELAY, undefined, { ref: false });
       }
     }
   }
@@ -274,7 +293,7 @@ class VectorMirror {
     this.log.emit('read');
   }
 
-  /** The log does not contain route rumors. */
+  /** Fetches the version vector to account for route rumors, which do not appear in the log. */
   private async poll(): Promise<void> {
     if (this.isPolling || !this.init.mayHaveRouteRumors()) return;
     this.isPolling = true;

@@ -1,20 +1,22 @@
+// A preflight check that this machine has enough ports, file descriptors and memory for a network on real sockets.
+
 import { freemem } from 'node:os';
 import { formatNumber } from '../../../core/format.js';
 import { invalidSetting } from '../../../core/protocol/errors.js';
 import { readProcFile } from '../../../node/proc-file.js';
 import { countLinks, type Links } from '../../scenario/topology/links.js';
 
-/** What this machine has for a network on real sockets. */
+/** The resources that this machine has available for a network on real sockets. */
 interface SystemLimits {
-  /** Sockets and files that a process may have open at a time; Infinity where the system does not report it. */
+  /** Maximum number of open file descriptors per process, or Infinity if the system does not report a limit. */
   readonly descriptors: number;
-  /** UDP ports that the system gives where any free one will do. */
+  /** Number of ephemeral UDP ports. */
   readonly ports: number;
-  /** Bytes. */
+  /** Free memory, in bytes. */
   readonly memory: number;
 }
 
-/** The default of Linux, for systems that do not report it. */
+/** Linux's default ephemeral port range, used if the system does not report a range. */
 const USUAL_PORTS = '32768 60999';
 
 export function readSystemLimits(): SystemLimits {
@@ -28,12 +30,14 @@ export function readSystemLimits(): SystemLimits {
   };
 }
 
-/** Descriptors for whatever else the process does. */
+/** Number of file descriptors reserved for the rest of the process. */
 const RESERVED_DESCRIPTORS = 256;
 
 /**
- * Throws INVALID_SETTING for a network that does not fit this machine, before any socket is opened.
- * Each link has two sockets of the proxy, each node one of its own. `perNode`: without the sockets of its links.
+ * Throws INVALID_SETTING if a network needs more resources than are available. Each node needs one UDP socket, and each
+ * link needs two proxy sockets.
+ *
+ * @param perNode The resources that one node needs, excluding the sockets of its links.
  */
 export function checkCapacity(links: Links, perNode: Omit<SystemLimits, 'ports'>, available: SystemLimits): void {
   const { nodes } = links;

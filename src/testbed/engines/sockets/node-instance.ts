@@ -1,4 +1,7 @@
-// One start of a node on a real socket, until it ends. Commands that come before it is up wait for it.
+// The contract between `SocketEngine` and its subclasses, and the engine's per-node bookkeeping.
+//
+// A subclass receives a `NodeInit` and returns a `NodeInstance`. A `NodeSlot` holds the state that outlives instances,
+// and `NodeCommandQueue` serializes the commands for each node.
 import type { Peer } from '../../../core/protocol/context.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
 import type { EventKind, NodeEvent } from '../../../core/protocol/events.js';
@@ -12,67 +15,81 @@ import type { ResolvedNode } from '../options.js';
 import type { UdpProxy } from './proxy/udp-proxy.js';
 import type { RealTime } from './real-time.js';
 
-/** Options and callbacks of one instance of a node on a real socket. */
+/** The configuration and callbacks for starting one instance of a node on a real socket. */
 export interface NodeInit extends ResolvedNode {
-  /** ip:port each. */
+  /** Addresses (ip:port) of the initial peers. */
   readonly peers: readonly string[];
-  /** Its data directory, if it has one. */
+  /** The node's data directory, or undefined if the log is not persisted. */
   readonly data: string | undefined;
-  /** Called for each rumor that it accepts. `via`: the peer that delivered it; undefined for its own. `at`: network time. */
+  /**
+   * Called for each rumor or simple message that the node accepts. `via` is the sending peer, or undefined at the
+   * origin. `at` is a network time in milliseconds.
+   */
   readonly onAccepted: (origin: string, id: number, via: Peer | undefined, at: number) => void;
   readonly onEvent: (event: NodeEvent) => void;
-  /** Its number in the network. */
+  /** The node's index in the network. */
   readonly node: number;
   readonly network: Engine;
-  /** Knows what external nodes hold, once an instance is begun there, and reports it in place of `onAccepted` and `onEvent`. */
+  /**
+   * State inference for external nodes. For a tracked instance, the inference reports to observers instead of
+   * `onAccepted` and `onEvent`.
+   */
   readonly traffic: TrafficInference;
   readonly links: Pick<UdpProxy, 'addressOf'> & Partial<Pick<UdpProxy, 'greet' | 'strayPortOf'>>;
-  /** The address by which it knows a node, where all others know that by the same one; undefined: it does not know it. */
+  /** Returns the address at which this node reaches the named node, or undefined if there is no such address. */
   readonly addressOf: (name: string) => string | undefined;
   readonly time: RealTime;
-  /** Whether any node of the network may send route rumors, which are in no log. */
+  /** Returns whether any node in the network may send route rumors, which do not appear in logs. */
   readonly mayHaveRouteRumors: () => boolean;
-  /** Called when it has ended. */
+  /** Called when the instance has stopped. */
   readonly onEnd: () => void;
 }
 
-/** One instance of a node on a real socket, wherever it runs: from its start to the loss of its memory. */
+/**
+ * One instance of a node on a real socket, in any process. An instance lasts from the node's start until the node loses
+ * its memory.
+ */
 export interface NodeInstance {
-  /** ip:port, as the next. */
+  /** Address (ip:port) of the gossip socket. */
   readonly gossipAddress: string;
-  /** Undefined where it does not serve our API. */
+  /** Address (ip:port) of the UIPort, or undefined if the node does not serve the Peerster API. */
   readonly uiAddress: string | undefined;
-  /** Undefined for a node that is not in this process. */
+  /** The node's `NodeControl`, or undefined if the node runs in another process. */
   readonly control: NodeControl | undefined;
-  /** Why it has ended by itself; undefined: it has not, or that is not known. */
+  /** Reason for an unexpected exit. Undefined if the node has not exited or the reason is unknown. */
   readonly failure?: string | undefined;
-  /** Itself, if it is external. */
+  /** This instance as an `ExternalNode`, if it runs an external program. */
   readonly external?: ExternalNode;
   vector(): readonly Want[];
   nextId(origin: string): number;
-  /** Publishes as soon as the node may issue an id, and returns that. */
+  /** Publishes a message as soon as the node can assign an ID, and returns the ID. */
   publish(text: string): Promise<number>;
-  /** As that of an engine. */
+  /** Publishes a file for other nodes to download. See `Engine.publishFile`. */
   publishFile?(content: string): Promise<number>;
   addPeer(address: string): Promise<void>;
   removePeer(address: string): Promise<void>;
-  /** Events of these kinds are wanted, and no others. Resolves once they come. */
+  /** Replaces the set of event kinds that the node reports. Resolves when the subscription is active. */
   subscribe(kinds: ReadonlySet<EventKind>): Promise<void>;
   pause(): Promise<void>;
   resume(): Promise<void>;
-  /** Its socket is gone at once. */
+  /** Crashes the node, closing its socket immediately. */
   crash(): Promise<void>;
-  /** Goes on after a crash with all that it held. Undefined where a crash takes the memory too. */
+  /** Restarts the node after a crash with its memory intact. Absent if a crash loses the memory. */
   readonly recover?: () => Promise<void>;
-  /** The last lines that it has printed, oldest first, each with its ms since 1970. Undefined for a node in this process. */
+  /**
+   * Returns the most recent output lines, oldest first, with Unix times in milliseconds. Absent if the node's output is
+   * not captured.
+   */
   readonly printed?: () => Promise<readonly { readonly wall: number; readonly text: string }[]>;
-  /** For good. */
+  /** Stops the instance permanently. */
   end(): Promise<void>;
 }
 
-/** Runs commands about the same nodes one after another, in the order in which they were given; others side by side. */
+/**
+ * Serializes commands that involve the same node, in submission order. Commands for disjoint nodes run concurrently.
+ */
 export class NodeCommandQueue {
-  /** The last command about each node. It never rejects. */
+  /** For each node, a promise that resolves when the node's last command has finished. These promises never reject. */
   private readonly last = new Map<number, Promise<unknown>>();
 
   run<T>(nodes: readonly number[], command: () => Promise<T>): Promise<T> {
@@ -85,45 +102,48 @@ export class NodeCommandQueue {
 
 type Task = (instance: NodeInstance) => Promise<void>;
 
-/** The state of one node that outlives its instances. */
+/** The state of one node that outlives the node's instances. */
 export class NodeSlot {
   state: NodeState = 'down';
-  /** The present instance, or the last one. */
+  /** The current or most recent instance. */
   instance: NodeInstance | undefined;
-  /** How many instances have begun. */
+  /** Number of instances started so far. */
   instanceCount = 0;
   readonly neighbors = new Set<number>();
-  /** Tasks for a node that is not up, run when it resumes. */
+  /** Tasks that were deferred until the node is up again. */
   private pendingTasks: Task[] = [];
 
   constructor(readonly scenarioNode: ScenarioNode) {}
 
-  /** Throws INVALID_STATE unless the node is in one of these states. */
+  /** Throws INVALID_STATE unless the node is in one of the allowed states. */
   checkState(...allowed: readonly NodeState[]): void {
     if (!allowed.includes(this.state))
       throw new PeersterError('INVALID_STATE', `${this.scenarioNode.name} is ${this.state}${ADVICE[this.state]}`);
   }
 
-  /** The instance of a node that is up. Throws INVALID_STATE. */
+  /** Returns the current instance. Throws INVALID_STATE if the node is not up. */
   requireUp(): NodeInstance {
     this.checkState('up');
     return this.instance as NodeInstance;
   }
 
-  /** Runs a task now, or when the node resumes. A new instance does not need it: its init has the same facts. */
+  /**
+   * Runs a task now, or defers it until the same instance resumes. A new instance skips deferred tasks because its
+   * `NodeInit` is already up to date.
+   */
   async runWhenUp(task: Task): Promise<void> {
     if (this.state === 'up') await task(this.instance as NodeInstance);
     else if (this.instance !== undefined && this.state !== 'removed') this.pendingTasks.push(task);
   }
 
-  /** The same instance is up again: runs the pending tasks. */
+  /** Marks the existing instance as up again and runs the deferred tasks. */
   async resume(instance: NodeInstance): Promise<void> {
     this.state = 'up';
     const tasks = this.pendingTasks.splice(0);
     for (const task of tasks) await task(instance);
   }
 
-  /** A new instance has begun. */
+  /** Installs a new instance and discards the deferred tasks. */
   start(instance: NodeInstance): void {
     this.pendingTasks = [];
     this.instance = instance;
@@ -138,7 +158,10 @@ const ADVICE: Readonly<Record<NodeState, string>> = {
   removed: '; add a new node with a different name',
 };
 
-/** Runs `act`. Closes the resource and throws the reason if that fails, or as soon as the signal aborts it. */
+/**
+ * Runs `act`, and closes the resource if `act` fails or the signal aborts. Rethrows the failure, or the abort reason if
+ * the signal aborted.
+ */
 export async function closeOnFailure(
   resource: { close(): Promise<void> },
   signal: AbortSignal | undefined,
@@ -157,7 +180,7 @@ export async function closeOnFailure(
   }
 }
 
-/** Waits for all tasks, also after a failure; throws the first error afterward. */
+/** Waits for all tasks to settle, then throws the error of the first task that failed, if any. */
 export async function waitForAll(tasks: readonly Promise<void>[]): Promise<void> {
   const failed = (await Promise.allSettled(tasks)).find((one) => one.status === 'rejected');
   if (failed !== undefined) throw failed.reason;

@@ -1,5 +1,8 @@
-// Networks whose nodes have real sockets, be they in this process or in others: nodes are started, crashed and brought back, links are played by a
-// proxy, and everything ends with the network.
+// The base class of the engines whose nodes use real UDP sockets and real time: `local`, `processes` and `attached`.
+//
+// `SocketEngine` implements the node lifecycle and the link commands. Subclasses start the node instances, and a
+// `SocketLinks` implementation (by default the UDP proxy) carries the datagrams and applies the faults. Commands that
+// involve the same node run in submission order. Closing the engine releases all nodes and temporary files.
 import { randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
@@ -32,43 +35,46 @@ import {
 import { UdpProxy, type UdpProxyOptions } from './proxy/udp-proxy.js';
 import { RealTime } from './real-time.js';
 
-/** The links between real nodes: what carries their datagrams and applies the faults. What is left out is needed by no node, or no datagram comes here. */
+/**
+ * Carries datagrams between nodes on real sockets and applies the faults. Attached links omit the optional proxy
+ * methods because their datagrams do not pass through this process.
+ */
 export type SocketLinks = Pick<UdpProxy, 'unlink' | 'addressOf' | 'attach' | 'nodeAddress' | 'nodeOf' | 'close'> &
   Partial<Pick<UdpProxy, 'observe' | 'greet' | 'strayPortOf'>> & {
-    /** As that of `UdpProxy`: done at once where it returns no promise. */
+    /** Opens a link between two nodes. Returns a promise only if the link is not usable immediately. */
     link(a: number, b: number): Promise<void> | void;
-    /** Resolves once every node plays the faults in force. Undefined where that is always so. */
+    /** Resolves when every node has applied the active faults. Absent if faults always take effect immediately. */
     readonly settled?: () => Promise<unknown>;
   };
 
-/** What the links of a network are made for. */
+/** The engine state that a `SocketLinks` implementation is created with. */
 export interface LinksContext extends UdpProxyOptions {
   readonly networkObservers: NetworkObservers;
   readonly time: RealTime;
-  /** Of the nodes, by number. */
+  /** Node names by index. */
   readonly names: readonly string[];
 }
 
 /**
- * A network of nodes on real sockets. Their datagrams go over links that apply the faults, by default those of a proxy. Subclasses decide where the
- * nodes run.
+ * An engine whose nodes use real sockets. Datagrams pass through links that apply the faults, by default a `UdpProxy`.
+ * Subclasses decide where the nodes run.
  */
 export abstract class RealNetwork<Links extends SocketLinks = SocketLinks> implements Engine {
   abstract readonly kind: EngineKind;
   readonly seed: number;
   readonly time: RealTime;
-  /** The packets on the links, which are decoded only if they are observed. */
+  /** Decodes the traffic on the links, if it has observers, and infers the state of external nodes. */
   readonly traffic: TrafficInference;
   protected readonly socketLinks: Links;
   protected readonly directories: NodeDirectories;
   readonly names: string[] = [];
-  /** By name. Numbers and names are never used again. */
+  /** Node indexes by name. Indexes and names are never reused. */
   private readonly numbers = new Map<string, number>();
   private readonly slots: NodeSlot[] = [];
   private readonly observers = new NetworkObservers(() => this.subscribeAll());
   private subscribedKinds: ReturnType<NetworkObservers['wantedKinds']> = new Set();
   private readonly commands = new NodeCommandQueue();
-  /** Resolves once the nodes report the wanted events. */
+  /** Resolves when all running nodes have confirmed the current event subscription. */
   private subscribed: Promise<unknown> = Promise.resolve();
   private mayHaveRouteRumors = false;
   private closing: Promise<void> | undefined;
@@ -99,13 +105,13 @@ export abstract class RealNetwork<Links extends SocketLinks = SocketLinks> imple
     options.onCreated?.(this);
   }
 
-  /** Starts a node and resolves once it is up. */
+  /** Starts a node instance and resolves when the instance is up. */
   protected abstract startNode(init: NodeInit): Promise<NodeInstance>;
 
-  /** Releases what belongs to no single node. Called while the nodes end. */
+  /** Releases resources that all nodes share. Called concurrently with stopping the nodes. */
   protected async release(): Promise<void> {}
 
-  /** Starts the nodes of the options. If one fails or the signal aborts, all are closed. */
+  /** Starts the initial nodes and links. Closes the engine if a node fails to start or the setup signal aborts. */
   protected start(): Promise<void> {
     return closeOnFailure(this, this.options.setUp?.signal, async () => {
       for (const scenarioNode of this.options.nodes) this.addSlot(scenarioNode);
@@ -137,9 +143,11 @@ export abstract class RealNetwork<Links extends SocketLinks = SocketLinks> imple
       this.socketLinks.attach(node, undefined);
       const unlinked = await Promise.allSettled([...slot.neighbors].map((other) => this.closeLink(node, other)));
       await slot.instance?.end();
-      await this.directories.removeDataOf(slot.scenarioNode.name); // another node may have the name one day
+      // A later network with the same data directory may reuse the name.
+      await this.directories.removeDataOf(slot.scenarioNode.name);
       this.reportChange(node, 'removed');
-      for (const each of unlinked) if (each.status === 'rejected') throw each.reason; // a neighbor that hangs
+      // Unlinking fails if a neighbor is hung.
+      for (const each of unlinked) if (each.status === 'rejected') throw each.reason;
     });
   }
 
@@ -188,7 +196,8 @@ export abstract class RealNetwork<Links extends SocketLinks = SocketLinks> imple
       if (a === b || this.areLinked(a, b)) throw this.refusal(a, b, 'are already linked');
       await this.openLink(a, b);
       const told = await Promise.allSettled([this.addPeer(a, b), this.addPeer(b, a)]);
-      this.observers.onLinkChange(this.time.now, a, b, true); // it is there, also where a node hangs and was not told
+      // The link exists even if a hung node failed to add the peer.
+      this.observers.onLinkChange(this.time.now, a, b, true);
       for (const each of told) if (each.status === 'rejected') throw each.reason;
     });
   }
@@ -208,7 +217,8 @@ export abstract class RealNetwork<Links extends SocketLinks = SocketLinks> imple
   async publish(node: number, text: string): Promise<number> {
     this.checkOpen();
     await this.subscribed;
-    if (this.socketLinks.settled !== undefined) await this.settled(); // links in this process are as they should be at once
+    // The proxy applies faults immediately, so only attached nodes need this wait.
+    if (this.socketLinks.settled !== undefined) await this.settled();
     return this.slotOf(node).requireUp().publish(text);
   }
 
@@ -289,7 +299,7 @@ export abstract class RealNetwork<Links extends SocketLinks = SocketLinks> imple
     if (this.closing !== undefined) throw new PeersterError('CLOSED', 'the network is closing');
   }
 
-  /** Gives a node its number. Throws INVALID_NAME, NAME_IN_USE, INVALID_SETTING. */
+  /** Validates a new node and assigns its index. Throws INVALID_NAME, NAME_IN_USE or INVALID_SETTING. */
   private addSlot(scenarioNode: ScenarioNode): number {
     resolveNode(this.options, scenarioNode, 0);
     const name = validateTestbedNodeName(scenarioNode.name);
@@ -304,7 +314,7 @@ export abstract class RealNetwork<Links extends SocketLinks = SocketLinks> imple
     return node;
   }
 
-  /** Throws UNKNOWN_NODE. */
+  /** Returns the slot of a node. Throws UNKNOWN_NODE if the index is out of range. */
   private slotOf(node: number): NodeSlot {
     const slot = this.slots[node];
     if (slot === undefined)
@@ -312,7 +322,7 @@ export abstract class RealNetwork<Links extends SocketLinks = SocketLinks> imple
     return slot;
   }
 
-  /** Starts a new instance of a node. If the first one fails, the node is gone. */
+  /** Starts a new instance of a node. If the node's first instance fails to start, the node is marked as removed. */
   private async startInstance(node: number): Promise<void> {
     const slot = this.slotOf(node);
     try {
@@ -367,7 +377,7 @@ export abstract class RealNetwork<Links extends SocketLinks = SocketLinks> imple
     };
   }
 
-  /** A node has ended by itself, or was ended from outside. */
+  /** Handles the exit of an instance. An exit that the engine did not cause is reported as a crash. */
   private onEnd(node: number, slot: NodeSlot, instance: number): void {
     const isExpected = slot.instanceCount !== instance + 1 || (slot.state !== 'up' && slot.state !== 'paused');
     if (isExpected || this.closing !== undefined) return;
@@ -380,15 +390,18 @@ export abstract class RealNetwork<Links extends SocketLinks = SocketLinks> imple
     this.observers.onNodeChange(this.time.now, node, change);
   }
 
-  /** Opens a link. The nodes do not know it yet. */
+  /** Opens a link without adding the nodes to each other's peers. */
   private async openLink(a: number, b: number): Promise<void> {
     await this.socketLinks.link(a, b);
     this.joinSlots(a, b);
   }
 
   /**
-   * Links a node with another one, in a step of that node, and returns the address by which it knows it. Undefined: the other one is gone, or there are no sockets
-   * left. The link stays when the two forget one another.
+   * Synchronously links `node` to `other` on behalf of a dissemination strategy. The link stays open after the nodes
+   * disconnect.
+   *
+   * @returns The address at which `node` reaches `other`, or undefined if `other` was removed or no socket is
+   *   available.
    */
   protected reach(node: number, other: number): SocketAddress | undefined {
     if (this.state(other) === 'removed') return undefined;
@@ -409,7 +422,7 @@ export abstract class RealNetwork<Links extends SocketLinks = SocketLinks> imple
     this.slotOf(b).neighbors.add(a);
   }
 
-  /** Closes the link, then removes each node from the other's peers. Throws INVALID_STATE. */
+  /** Closes a link, then removes each node from the other's peers. Throws INVALID_STATE if the nodes are not linked. */
   private async closeLink(a: number, b: number): Promise<void> {
     if (!this.areLinked(a, b)) throw this.refusal(a, b, 'are not linked');
     const [ofA, ofB] = [this.addressOf(a, b), this.addressOf(b, a)];
@@ -433,15 +446,16 @@ export abstract class RealNetwork<Links extends SocketLinks = SocketLinks> imple
     return this.slotOf(node).runWhenUp((instance) => instance.addPeer(address));
   }
 
-  /** Of a neighbor, as the node `seenBy` knows it. */
+  /** Returns the address at which `seenBy` reaches its neighbor `node`. */
   private addressOf(node: number, seenBy: number): string {
     return formatAddress(this.socketLinks.addressOf(node, seenBy) as SocketAddress);
   }
 
-  /** Subscribes again to the events that observers want now. */
+  /** Updates the event subscriptions of all running nodes to match the observers. */
   private subscribeAll(): void {
     const kinds = this.observers.wantedKinds();
-    if (kinds.size === this.subscribedKinds.size && [...kinds].every((kind) => this.subscribedKinds.has(kind))) return; // a new stream has a gap before it
+    // Keep the existing streams if possible, because resubscribing can miss events.
+    if (kinds.size === this.subscribedKinds.size && [...kinds].every((kind) => this.subscribedKinds.has(kind))) return;
     this.subscribedKinds = kinds;
     const running = this.slots.flatMap(({ state, instance }) =>
       state === 'up' && instance !== undefined ? [instance] : [],
@@ -461,34 +475,40 @@ export abstract class RealNetwork<Links extends SocketLinks = SocketLinks> imple
   }
 }
 
-/** Logs may still note how far they came. */
+/** Options for removing directories. Retries are needed because logs may still be writing. */
 const REMOVAL = { recursive: true, force: true, maxRetries: 5 };
 
-/** The data directories of a network's nodes, in which a restarted one finds its log, and their secrets, in a directory that only this user can read. */
+/**
+ * Manages the data directories, private keys and API token of a network's nodes. Only the current user can read the
+ * temporary directory.
+ */
 class NodeDirectories {
   private root: string | undefined;
 
   constructor(private readonly options: Pick<EngineOptions, 'storage' | 'dataDirectory'>) {}
 
-  /** Ends with the network. Made when it is first needed. */
+  /** A temporary directory that is created on first use and removed when the network closes. */
   get temporary(): string {
     return (this.root ??= makeTemporaryDirectory('nodes'));
   }
 
-  /** Undefined where nodes have no disk. */
+  /** Returns a node's data directory, or undefined if the network does not persist logs. */
   dataOf(name: string): string | undefined {
     return this.options.storage === undefined ? undefined : join(this.lasting, toDirectoryName(name));
   }
 
   /**
-   * The file of a node's private key, which the node makes; undefined for one that does not sign. A node that starts again without its memory has the
-   * same key as before. The name begins with a dot, as that of no node's directory does.
+   * Returns the path of a node's private key, or undefined if the node does not sign. The node creates the file, and
+   * the key survives restarts without memory. The leading dot prevents a collision with a data directory.
    */
   keyOf({ name, settings }: NodeInit): string | undefined {
     return settings.signatures === 0 ? undefined : join(this.lasting, `.${toDirectoryName(name)}.pem`);
   }
 
-  /** A token for the APIs of the nodes, which nobody has but them and this process, and the file that they read it from. */
+  /**
+   * Generates a bearer token for the nodes' APIs and writes it to a private file. Returns the token and the file's
+   * path.
+   */
   createToken() {
     const [token, file] = [randomBytes(32).toString('hex'), join(this.temporary, '.token')];
     writeFileSync(file, token, { mode: 0o600 });

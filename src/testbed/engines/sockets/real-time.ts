@@ -1,18 +1,20 @@
+// The `Time` implementation of the socket engines, based on the system's monotonic clock.
+
 import { PeersterError } from '../../../core/protocol/errors.js';
 import { Waiter } from '../../../node/control/change-notifier.js';
 import { SYSTEM_CLOCK } from '../../../node/udp/system-clock.js';
 import type { NetworkObservers } from '../network-observer.js';
 import type { Time } from '../time.js';
 
-/** The time of the machine, from the moment at which this was made. */
+/** Real time, measured in milliseconds since this object was created. */
 export class RealTime implements Time {
   readonly isVirtual = false;
   readonly speed = 1;
   readonly rounds = 0;
-  /** Monotonic ms at which it began. */
+  /** Monotonic clock reading at network time 0, in milliseconds. */
   private readonly startedAt = SYSTEM_CLOCK.now();
   private readonly closing = new AbortController();
-  /** What calls off each timer. */
+  /** The cancel functions of all pending timers. */
   private readonly timers = new Set<() => void>();
 
   constructor(private readonly observers: NetworkObservers) {}
@@ -25,17 +27,20 @@ export class RealTime implements Time {
     return SYSTEM_CLOCK.toWall(this.startedAt + at);
   }
 
-  /** The time of this network at a ms of the wall clock. */
+  /** Converts milliseconds since the Unix epoch to network time. */
   fromWall(wall: number): number {
     return this.fromMonotonic(SYSTEM_CLOCK.fromWall(wall));
   }
 
-  /** The time of this network at a ms of the monotonic clock. */
+  /** Converts a monotonic clock reading to network time. */
   fromMonotonic(at: number): number {
     return at - this.startedAt;
   }
 
-  /** Throws CLOSED once the network is closing, and the signal's reason. */
+  /**
+   * Waits until the condition is true or the timeout expires. Throws CLOSED if the network closes, and the abort reason
+   * if the signal aborts.
+   */
   async until(condition: () => boolean, limit: number, signal?: AbortSignal): Promise<boolean> {
     const sleeper = new Waiter();
     const wake = (): void => sleeper.wake();
@@ -46,7 +51,8 @@ export class RealTime implements Time {
       listen(this.closing.signal, wake),
       listen(signal, wake),
     ];
-    const poll = setInterval(wake, 1_000); // an action that a program refuses is no event
+    // Also poll, because some changes, such as a program rejecting an action, cause no notification.
+    const poll = setInterval(wake, 1_000);
     try {
       for (;;) {
         this.closing.signal.throwIfAborted();
@@ -65,7 +71,7 @@ export class RealTime implements Time {
     throw new PeersterError('UNSUPPORTED', 'cannot change the speed of a real-time network; use the "emulated" engine');
   }
 
-  /** Nobody knows what is still to happen. */
+  /** Does nothing, because there is no way to tell in real time whether an action's effects are complete. */
   settle(): void {}
 
   at(at: number, act: () => void): () => void {
@@ -85,7 +91,7 @@ export class RealTime implements Time {
     return stop;
   }
 
-  /** Nothing is waited for any more. */
+  /** Cancels all timers and rejects all waits with CLOSED. */
   close(): void {
     for (const stop of this.timers) stop();
     this.closing.abort(new PeersterError('CLOSED', 'the network is closing'));

@@ -1,4 +1,7 @@
 // @module-tag real-time
+// Unit tests for the parts of the attached engine: outbound links, clock offset estimation, update coalescing and
+// attachment order.
+
 import { expect, onTestFinished, test } from 'vitest';
 import { formatAddress } from '../../../../src/core/protocol/address.js';
 import type { Peer } from '../../../../src/core/protocol/context.js';
@@ -29,12 +32,15 @@ import { openTestEngine } from '../test-engine.js';
 
 const [BOB, EVE] = [peerAt('10.0.0.2', 5_000, 4), peerAt('10.0.0.3', 5_000, 4)];
 const HELLO = Uint8Array.of(1, 2, 3);
-/** As it goes from node to node. */
+/** HELLO as it appears on the wire, with the run's tag. */
 const SENT_HELLO = new RunMark('run').add(HELLO);
 
 let links: OwnLinks;
 
-/** The links of ann, whose neighbor is bob. Returns what they send, but for questions to bob. */
+/**
+ * Creates the links of node ann, whose only neighbor is bob. Returns the list of sent datagrams, excluding probe
+ * requests.
+ */
 function linksOfAnn(): Uint8Array[] {
   const sent: Uint8Array[] = [];
   const question = encodeProbe({ kind: 'question', name: 'ann' }).toString();
@@ -49,7 +55,7 @@ function linksOfAnn(): Uint8Array[] {
   return sent;
 }
 
-test('nobody but neighbors gets through to a node, and the addresses of others are remembered', () => {
+test("OutboundLinks drops datagrams from non-neighbors and records their addresses", () => {
   linksOfAnn();
   expect([links.receive(SENT_HELLO, '10.0.0.2', 5_000), links.receive(SENT_HELLO, '::ffff:10.0.0.3', 5_000)]).toEqual([
     HELLO,
@@ -58,11 +64,12 @@ test('nobody but neighbors gets through to a node, and the addresses of others a
   expect(links.unknownSenders).toEqual(['10.0.0.3:5000']);
 });
 
-test('a peer that a user adds is greeted, and one that greets is heard; over a link that was cut nothing goes any more', () => {
+test("OutboundLinks greets a manually added peer, accepts a peer that greets it, and blocks a removed link", () => {
   const sent = linksOfAnn();
   links.send(HELLO, EVE);
   expect(sent).toEqual([encodeProbe({ kind: 'greeting', name: 'ann' }), SENT_HELLO]);
-  expect(links.receive(encodeProbe({ kind: 'greeting', name: 'dan' }), '10.0.0.4', 5_000)).toBeUndefined(); // not of this run
+  // dan is not part of this run.
+  expect(links.receive(encodeProbe({ kind: 'greeting', name: 'dan' }), '10.0.0.4', 5_000)).toBeUndefined();
   expect(links.receive(SENT_HELLO, '10.0.0.4', 5_000)).toBeUndefined();
   expect(links.receive(encodeProbe({ kind: 'greeting', name: 'eve' }), '10.0.0.5', 5_000)).toBeUndefined();
   expect(links.receive(SENT_HELLO, '10.0.0.5', 5_000)).toEqual(HELLO);
@@ -72,13 +79,13 @@ test('a peer that a user adds is greeted, and one that greets is heard; over a l
   expect([sent, links.receive(SENT_HELLO, '10.0.0.2', 5_000)]).toEqual([[], undefined]);
 });
 
-test('a neighbor that has not entered the run yet, or is in another one, is not heard', () => {
+test("OutboundLinks drops a neighbor's datagrams if they are untagged or belong to another run", () => {
   linksOfAnn();
   for (const bytes of [HELLO, new RunMark('another run').add(HELLO)])
     expect(links.receive(bytes, '10.0.0.2', 5_000)).toBeUndefined();
 });
 
-test('a datagram that is as large as datagrams can be arrives', () => {
+test("OutboundLinks delivers datagrams of the maximum size", () => {
   const sent = linksOfAnn();
   for (const length of [LIMITS.datagramBytes, LIMITS.datagramBytes - 7, LIMITS.datagramBytes - 8]) {
     const datagram = new Uint8Array(length).fill(7);
@@ -89,7 +96,7 @@ test('a datagram that is as large as datagrams can be arrives', () => {
   }
 });
 
-test('neighbors are asked for their names, and the node gets nothing of that', () => {
+test("OutboundLinks answers a probe and records the neighbor's name without passing the probe to the node", () => {
   const sent = linksOfAnn();
   expect(links.neighbors.map(({ reportedName }) => reportedName)).toEqual(['']);
   expect(links.receive(encodeProbe({ kind: 'question', name: 'bob' }), '10.0.0.2', 5_000)).toBeUndefined();
@@ -97,7 +104,7 @@ test('neighbors are asked for their names, and the node gets nothing of that', (
   expect(sent).toEqual([encodeProbe({ kind: 'answer', name: 'ann' })]);
 });
 
-test('faults come and go with the view, and those that stay go on where they are', async () => {
+test("OutboundLinks adds and removes faults with each view and preserves the state of unchanged faults", async () => {
   const sent = linksOfAnn();
   const view = { names: ['ann', 'bob', 'eve'], neighbors: [{ name: 'bob', peer: BOB }] };
   const cut = { id: 'cut', on: { links: 'all' }, fault: { kind: 'linkFailure' } } as const;
@@ -113,12 +120,13 @@ test('faults come and go with the view, and those that stay go on where they are
     links.send(HELLO, BOB);
   }
   const sentDatagrams = (await reports.next()).value as readonly ReportedDatagram[];
-  expect(sentDatagrams.map(({ delay }) => delay)).toEqual([DROP, 31_000, DROP, 0]); // the first one still fills the queue of the same fault
+  // The third datagram is dropped because the second still fills the queue of the unchanged fault.
+  expect(sentDatagrams.map(({ delay }) => delay)).toEqual([DROP, 31_000, DROP, 0]);
   expect(sent).toEqual([SENT_HELLO]);
   await reports.return(undefined);
 });
 
-test('the shortest round trip decides: it leaves the least room for error', () => {
+test("ClockOffset uses the round trip with the smallest error", () => {
   const clock = new ClockOffset();
   expect([clock.ms, clock.error]).toEqual([0, Number.POSITIVE_INFINITY]);
   clock.add(1_000, 1_100, 6_090);
@@ -127,14 +135,14 @@ test('the shortest round trip decides: it leaves the least room for error', () =
   expect([clock.ms, clock.error]).toEqual([5_001, 5]);
 });
 
-test('old round trips are forgotten, because clocks drift apart', () => {
+test("ClockOffset discards old round trips to follow clock drift", () => {
   const clock = new ClockOffset();
   clock.add(0, 0, 10);
   for (let trip = 0; trip < 16; trip++) clock.add(100, 102, 151);
   expect(clock.ms).toBe(50);
 });
 
-test('updates go one after another; those that wait are one, which shows the state of its own time', async () => {
+test("UpdateCoalescer merges the requests made during an update into one update with the latest state", async () => {
   let state = 1;
   const shown: number[] = [];
   const answers: ((error?: Error) => void)[] = [];
@@ -154,7 +162,7 @@ test('updates go one after another; those that wait are one, which shows the sta
   expect(shown).toEqual([1, 2]);
 });
 
-test('every run takes the same node first, and all others once it has that one', async () => {
+test("AttachmentQueue attaches the node with the lowest address before all other nodes", async () => {
   const nodes = ['b:1', 'a:1', 'c:1'].map((gossip) => ({ gossip }) as AttachedNode);
   const queue = new AttachmentQueue(nodes);
   const taken: string[] = [];
@@ -168,7 +176,7 @@ test('every run takes the same node first, and all others once it has that one',
   expect(taken).toEqual(['a:1', 'b:1', 'c:1']);
 });
 
-test('a node whose credentials cannot be used ends the start of its network, also for the nodes that wait for it', async () => {
+test("AttachedEngine fails to open, instead of hanging, if the first node's token file is missing", async () => {
   const attached = [
     { name: 'n0', api: '127.0.0.1:1', gossip: '127.0.0.1:2', tokenFile: '/no/tokens' },
     { name: 'n1', api: '127.0.0.1:1', gossip: '127.0.0.1:3' },
@@ -183,7 +191,7 @@ test('a node whose credentials cannot be used ends the start of its network, als
   await expect(opened).rejects.toThrow('there is no /no/tokens');
 });
 
-test('a node that answers in the place of another ends the wait for the links at once', async () => {
+test("awaitNeighbors fails immediately if the wrong node responds at a neighbor's address", async () => {
   let asked = 0;
   const names = ['ann', 'bob'];
   const played = { faults: new ActiveFaults(new Random(1), names), described: [] };
@@ -205,7 +213,7 @@ test('a node that answers in the place of another ends the wait for the links at
   expect(asked).toBe(1);
 });
 
-test('a node in a run has its neighbors as peers, and former ones no more', async () => {
+test("RunAttachment adds new neighbors as peers and removes former neighbors", async () => {
   const changes: string[] = [];
   const note = (change: string) => (peer: Peer) => void changes.push(`${change} ${formatAddress(peer)}`);
   const core = { listPeers: () => [], addPeer: note('add'), removePeer: note('remove') };
@@ -233,7 +241,7 @@ test('a node in a run has its neighbors as peers, and former ones no more', asyn
   await attachment.end();
 });
 
-test('an error names its node, also one whose name is a letter', () => {
+test("NodeAttachment prefixes an error with the node's name even if the name is a single letter", () => {
   const place = { name: 'a', api: '127.0.0.1:1', gossip: '127.0.0.1:2' };
   const attachment = new NodeAttachment({ place } as ConstructorParameters<typeof NodeAttachment>[0]);
   expect(attachment.explain(new Error('what was read is late')).message).toBe(

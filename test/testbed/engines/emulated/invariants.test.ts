@@ -4,7 +4,7 @@ import { privateMessage } from '../../../../src/core/protocol/packet.js';
 import { MessageLog } from '../../../../src/core/rumors/log.js';
 import { Invariants } from '../../../../src/testbed/engines/emulated/invariants.js';
 
-/** A node that holds whatever a test wants it to, right or wrong. */
+/** A fake node whose log and version vector the test can set to any value, valid or not. */
 class Liar {
   vectorVersion = 0;
   readonly log = new MessageLog();
@@ -44,10 +44,10 @@ function createPeers() {
   return { bob, publish, invariants, node: network.node(1), check: () => invariants.check(network, 1) };
 }
 
-test('rumors in their order are right, with route rumors between them', () => {
+test("InvariantChecker accepts in-order rumors with gaps for route rumors", () => {
   const { bob, publish, check } = createPeers();
   publish(1, 'one');
-  publish(3, 'three'); // 2 was a route rumor
+  publish(3, 'three'); // ID 2 was a route rumor.
   bob.accept('ann', 1, 'one');
   check();
   bob.tell('ann', 3);
@@ -97,7 +97,7 @@ test.each<[string, string, (peers: Peers) => void]>([
     'bob stored a private message from ann to cid',
     ({ bob }) => bob.keep('ann', 'cid', 'psst'),
   ],
-])('%s is seen', (_what, message, lie) => {
+])("InvariantChecker detects %s", (_what, message, lie) => {
   const peers = createPeers();
   peers.publish(1, 'one');
   peers.publish(2, 'two');
@@ -107,7 +107,7 @@ test.each<[string, string, (peers: Peers) => void]>([
   expect(peers.check).toThrow(message);
 });
 
-test('packets with more hops before them than any setting allows are seen', () => {
+test("InvariantChecker rejects a packet whose hop limit is out of range", () => {
   const { invariants, node } = createPeers();
   invariants.allowHops(10);
   const send = (hops: number) => () => invariants.checkPacket(node, privateMessage('ann', 1, 'x', 'cid', hops), 7);

@@ -10,7 +10,7 @@ import { makeLinks } from '../../../../src/testbed/scenario/topology/registry.js
 
 const FEW = 6;
 
-test('links are those that the network began with, and whatever was added and cut since', () => {
+test("LinkTable matches a reference model after any sequence of link additions and removals", () => {
   const topologies = fc.constantFrom('ring', 'complete', 'star');
   const pairs = fc.array(fc.tuple(fc.nat(FEW - 1), fc.nat(FEW - 1)), { maxLength: 60 });
   fc.assert(
@@ -48,7 +48,7 @@ test('links are those that the network began with, and whatever was added and cu
   );
 });
 
-test('a node that joins has no links until one is added', () => {
+test("LinkTable gives a new node no neighbors until a link is added", () => {
   const linkTable = new LinkTable(makeLinks('ring', 3, new Random(1)));
   linkTable.addNode();
   expect([linkTable.nodes, [...linkTable.of(3)]]).toEqual([4, []]);
@@ -57,7 +57,7 @@ test('a node that joins has no links until one is added', () => {
   expect(new Set([...linkTable.of(1)])).toEqual(new Set([0, 2, 3]));
 });
 
-test('a complete graph of a million nodes lists nothing but what has changed', () => {
+test("LinkTable updates a complete graph of a million nodes without materializing it", () => {
   const linkTable = new LinkTable(makeLinks('complete', 1_000_000, new Random(1)));
   linkTable.remove(5, 999_999);
   linkTable.remove(5, 7);
@@ -78,10 +78,10 @@ test('a complete graph of a million nodes lists nothing but what has changed', (
 const NODES = 40;
 const PEERS = Array.from({ length: NODES }, (_, index) => new VirtualPeer(index));
 
-describe.each(['complete', 'regular:8', 'star', 'line'])('the neighbors of a node of a %s', (topology) => {
+describe.each(['complete', 'regular:8', 'star', 'line'])("createPeerList in a %s topology", (topology) => {
   const links = makeLinks(topology, NODES, new Random(1));
 
-  test('are those of the graph, each at one place', () => {
+  test("the peer list contains exactly the node's neighbors, in graph order", () => {
     for (let node = 0; node < NODES; node++) {
       const list = peersOf(node, new LinkTable(links), PEERS);
       const listed = Array.from({ length: list.length }, (_, at) => list.at(at));
@@ -92,7 +92,7 @@ describe.each(['complete', 'regular:8', 'star', 'line'])('the neighbors of a nod
     }
   });
 
-  test('are without those who have left, each still at one place', () => {
+  test("the peer list keeps consistent positions after peers are removed", () => {
     for (let node = 0; node < NODES; node++) {
       let list: PeerList = peersOf(node, new LinkTable(links), PEERS);
       const model = [...list];
@@ -109,18 +109,18 @@ describe.each(['complete', 'regular:8', 'star', 'line'])('the neighbors of a nod
   });
 });
 
-describe('in a network whose links come and go', () => {
+describe("createPeerList after link changes", () => {
   const linkTable = new LinkTable(makeLinks('complete', NODES, new Random(1)));
   linkTable.remove(0, 1);
 
-  test('a node whose links have changed begins with those of now, and any other with the graph', () => {
+  test("a node with changed links gets its current neighbors, and other nodes get a view of the graph", () => {
     expect([...peersOf(0, linkTable, PEERS)]).toEqual(PEERS.slice(2));
     expect([...peersOf(2, linkTable, PEERS)]).toEqual(PEERS.filter((peer) => peer.port !== 2));
     expect(Array.isArray(peersOf(2, linkTable, PEERS))).toBe(false);
   });
 });
 
-test('each node has an address that leads back to it', () => {
+test("NodeAddresses maps each node to an address and back", () => {
   const addresses = new NodeAddresses();
   expect(addresses.textOf(0)).toBe('10.0.0.1:5000');
   for (const node of [0, 254, 255, 65_535, 1_000_000]) expect(addresses.nodeOf(addresses.textOf(node))).toBe(node);

@@ -34,11 +34,11 @@ function open(options: Partial<EmulatedOptions> = {}): EmulatedNetwork {
   return network;
 }
 
-describe('an emulated network', () => {
+describe("EmulatedEngine", () => {
   engineStatements((options) => EmulatedNetwork.open({ ...options, audit: { invariants: true, digest: undefined } }));
 });
 
-test('time stops at the very ms in which a fact comes true', async () => {
+test("virtual time stops at the exact millisecond at which the condition becomes true", async () => {
   const network = open();
   await network.publish(0, 'hello');
   expect(await network.time.until(() => network.nextId(2, 'ann') > 1, 10_000)).toBe(true);
@@ -46,7 +46,7 @@ test('time stops at the very ms in which a fact comes true', async () => {
   expect(network.time.wall(network.time.now)).toBe(Date.UTC(2000, 0, 1) + 40);
 });
 
-test('each of several who wait is told at its own time', async () => {
+test("concurrent waits each resolve at their own virtual time", async () => {
   const network = open();
   const times: number[] = [];
   const note = () => void times.push(network.time.now);
@@ -60,7 +60,7 @@ test('each of several who wait is told at its own time', async () => {
   expect(times).toEqual([20, 33, 40, 500]);
 });
 
-test('who waited for something goes on before what is planned for the same ms', async () => {
+test("a waiting caller resumes before an action that is scheduled for the same millisecond", async () => {
   const network = open();
   const done: string[] = [];
   network.time.at(20, () => done.push('planned'));
@@ -76,7 +76,7 @@ test('who waited for something goes on before what is planned for the same ms', 
   expect(done).toEqual(['answered', 'planned']);
 });
 
-test('what happens in one ms of a large network is done in several turns of the process, and who waits sees the end of the ms only', async () => {
+test("a busy millisecond is split across event-loop iterations, and conditions see only its final state", async () => {
   const links = makeLinks('star', 10_000, new Random(1));
   const nodes = Array.from({ length: 10_000 }, (_, node) => ({ name: `n${node}` }));
   let turns = 0;
@@ -100,7 +100,7 @@ test('what happens in one ms of a large network is done in several turns of the 
   expect(turns).toBeGreaterThan(3);
 });
 
-test('where programs take part, which may be slow, the process has its turns after few events', async () => {
+test("virtual time uses smaller slices in a network with stdio nodes", async () => {
   const played: number[] = [];
   const runUntil = (_condition: () => boolean, _limit: number, mostEvents: number): boolean =>
     played.push(mostEvents) === 0;
@@ -117,7 +117,7 @@ test('where programs take part, which may be slow, the process has its turns aft
   expect(played).toEqual([200]);
 });
 
-test('a packet that is in flight when its link is cut is lost, also if the link is back before it would have arrived', async () => {
+test("cutting a link drops packets in flight, even if the link is restored before they would arrive", async () => {
   const network = open();
   await network.publish(0, 'hello');
   network.time.at(5, () => void network.unlink(0, 1));
@@ -126,7 +126,7 @@ test('a packet that is in flight when its link is cut is lost, also if the link 
   expect(network.nextId(1, 'ann')).toBe(1);
 });
 
-test('what comes to a paused node waits for it, as many as a socket would hold', async () => {
+test("a paused node buffers up to 256 datagrams and receives them when it resumes", async () => {
   const network = open();
   await network.pause(1);
   await network.publish(0, 'hello');
@@ -142,7 +142,7 @@ test('what comes to a paused node waits for it, as many as a socket would hold',
   expect(network.nextId(1, 'ann')).toBe(2 + 256);
 });
 
-test('a text is on disk when its publication is answered, and counts as held by its node after the machine lost its power', async () => {
+test("a published message survives a power failure and is reported as accepted after the restart", async () => {
   const network = open({ storage: { ...RELIABLE_DISK, syncLatency: { min: 20, max: 20 }, powerLoss: 1 } });
   const accepted: string[] = [];
   network.observe({ onAccepted: (_at, node, origin, id) => void accepted.push(`${node} ${origin} ${id}`) });
@@ -153,7 +153,7 @@ test('a text is on disk when its publication is answered, and counts as held by 
   expect([network.nextId(0, 'ann'), accepted]).toEqual([2, ['0 ann 1']]);
 });
 
-test('links that change while a node is down are known to it when it is back', async () => {
+test("a restarted node sees the link changes that were made while it was down", async () => {
   const network = open();
   await network.crash(1);
   await network.unlink(0, 1);
@@ -164,7 +164,7 @@ test('links that change while a node is down are known to it when it is back', a
   expect([0, 1, 2].map(peersOf)).toEqual([[2], [2], [1, 0]]);
 });
 
-test('without anything that can happen, endless waits take no time and go on once something can', async () => {
+test("a wait without a timeout idles in a quiet network and continues after the next command", async () => {
   const network = open();
   const waiting = network.time.until(() => network.nextId(2, 'ann') > 1, Number.POSITIVE_INFINITY);
   await new Promise(setImmediate);
@@ -172,7 +172,7 @@ test('without anything that can happen, endless waits take no time and go on onc
   expect(await waiting).toBe(true);
 });
 
-test('at a speed, time follows that of the machine, and wakes what waits in between', async () => {
+test("virtual time advances in proportion to real time while a speed is set", async () => {
   let real = 0;
   const turns: (() => void)[] = [];
   const loop: EventLoop = {
@@ -199,13 +199,13 @@ test('at a speed, time follows that of the machine, and wakes what waits in betw
   expect(network.time.now).toBe(1_020);
 });
 
-test('speeds that are none are refused', () => {
+test("setSpeed rejects negative, infinite and NaN speeds", () => {
   const network = open();
   for (const speed of [-1, Number.NaN, Number.POSITIVE_INFINITY])
     expect(() => network.time.setSpeed(speed)).toThrow('real time');
 });
 
-test('where an invariant is broken, time ends, and who waits is told which', async () => {
+test("an error in a scheduled action stops the clock, closes the nodes and rejects all waits", async () => {
   const network = open({ audit: { invariants: true, digest: undefined } });
   const control = network.control(0) as VirtualNode;
   const waiting = network.time.until(() => false, 10_000);
@@ -217,11 +217,11 @@ test('where an invariant is broken, time ends, and who waits is told which', asy
   await expect(network.time.until(() => true, 0)).rejects.toThrow('it rains');
 });
 
-test('two nodes of one name are refused', () => {
+test("EmulatedEngine rejects duplicate node names", () => {
   expect(() => open({ nodes: ['ann', 'bob', 'ann'].map((name) => ({ name })) })).toThrow('"ann"');
 });
 
-test('a fact that throws is the matter of who asked', async () => {
+test("a condition that throws rejects only its own wait", async () => {
   const network = open();
   const odd = network.time.until(() => {
     throw new Error('odd');
@@ -234,7 +234,7 @@ test('a fact that throws is the matter of who asked', async () => {
 const simulate = (options: Partial<SimulatorOptions> = {}) =>
   openSimulator({ links: makeLinks('ring', 10, new Random(1)), seed: 1, settings: settings({}), ...options });
 
-test('what nobody wants to happen any more ends: without anti-entropy a network falls quiet', () => {
+test("the event queue drains if anti-entropy is disabled", () => {
   const simulator = simulate({ settings: settings({ antiEntropy: 0, idRecoveryTimeout: 0 }), linkRule: () => 5 });
   expect(simulator.runUntil(() => simulator.isQuiet, 100_000)).toBe(true);
   expect(simulator.now).toBeLessThan(100_000);
@@ -242,7 +242,7 @@ test('what nobody wants to happen any more ends: without anti-entropy a network 
   expect(simulator.isQuiet).toBe(true);
 });
 
-test('time stops in the midst of a ms after so many events, goes on from there, and makes the same run', () => {
+test("interrupting the simulator at an event limit does not change the run's digest", () => {
   const simulators = [Number.POSITIVE_INFINITY, 3].map((most) => {
     const digest = new Digest();
     const simulator = simulate({ digest, linkRule: () => 20 });
@@ -256,7 +256,7 @@ test('time stops in the midst of a ms after so many events, goes on from there, 
   expect(simulators[1]?.digest).toBe(simulators[0]?.digest);
 });
 
-test('packets and bytes are the same whether handed over or encoded, bundles included', () => {
+test("a run has the same traffic whether packets and bundles travel as objects or as bytes", () => {
   const run = (encoded: boolean) => {
     const random = new Random(3);
     const simulator = simulate({
@@ -278,7 +278,7 @@ test('packets and bytes are the same whether handed over or encoded, bundles inc
   expect(run(false).out.find(([kind]) => kind === 'bundle')?.[1]).toBeGreaterThan(0);
 });
 
-test('the first message of a strategy to a peer goes at once, and is all that passes between them', async () => {
+test("a custom strategy's first message is sent immediately, without a greeting", async () => {
   const heard: number[] = [];
   const strategy = factoryOfFunction((node) => {
     for (const peer of node.peers) node.sendMessage(Uint8Array.of(1), peer);
@@ -291,7 +291,7 @@ test('the first message of a strategy to a peer goes at once, and is all that pa
   expect([heard, others]).toEqual([[20, 20, 20, 20], []]);
 });
 
-test.each(seeds(40))('time passes where links take parts of a ms, and for whoever waits: seed %i', async (seed) => {
+test.each(seeds(40))("waits complete when link delays are fractions of a millisecond (seed %i)", async (seed) => {
   const behavior = { ...IDEAL_LINKS, transitTime: uniformDelay({ min: 0.001, max: 5 }, new Random(seed)) };
   const network = open({ seed, behavior, settings: settings({ antiEntropy: 50 }) });
   for (let text = 0; text < 20; text++) {

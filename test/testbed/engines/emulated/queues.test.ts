@@ -6,7 +6,7 @@ import { TimeQueue } from '../../../../src/testbed/engines/time-queue.js';
 
 const item = fc.record({ time: fc.integer({ min: 0, max: 40 }), later: fc.option(fc.integer({ min: 0, max: 20 })) });
 
-test('what is queued comes by time and then in the order of putting, also what is put while time passes', () => {
+test("TimeQueue returns items by time and then by insertion order, including items added while draining", () => {
   fc.assert(
     fc.property(fc.array(item, { maxLength: 200 }), (items) => {
       const queue = new TimeQueue<string>();
@@ -31,7 +31,7 @@ test('what is queued comes by time and then in the order of putting, also what i
   );
 });
 
-test('something earlier may be put while others of a time are taken', () => {
+test("TimeQueue accepts an earlier item while the items of a later time are being removed", () => {
   const queue = new TimeQueue<string>();
   for (const name of ['a', 'b', 'c']) queue.put(5, name);
   expect(queue.take(5)).toBe('a');
@@ -41,7 +41,7 @@ test('something earlier may be put while others of a time are taken', () => {
   expect([1, 2, 3, 4, 5].map(() => queue.take(5))).toEqual(['early', 'b', 'c', 'd', undefined]);
 });
 
-test('a timing wheel has the order of a queue: at whole ms and between them, a round ahead and long ago', () => {
+test("TimingWheel returns items in the same order as TimeQueue for whole, fractional, distant and past times", () => {
   const ahead = fc.constantFrom(-3, 0, 0.25, 0.75, 1, 2, 1_024, 2_047, 2_048, 2_049, 4_096, 2 ** 31);
   const step = fc.record({ kind: fc.constantFrom('put', 'put', 'take', 'wait'), ms: ahead });
   fc.assert(
@@ -59,7 +59,7 @@ test('a timing wheel has the order of a queue: at whole ms and between them, a r
   );
 });
 
-test('acts come in the order of their times and then of asking, without those that were called off', () => {
+test("ActionQueue runs actions by time and then by insertion order, skipping canceled actions", () => {
   const asked = fc.array(fc.record({ at: fc.nat(20), isOff: fc.boolean() }), { maxLength: 60 });
   fc.assert(
     fc.property(asked, (list) => {
@@ -78,7 +78,7 @@ test('acts come in the order of their times and then of asking, without those th
   );
 });
 
-test('an act may ask for more, also for now', () => {
+test("ActionQueue lets an action schedule further actions, even for the current time", () => {
   const acts = new ActionQueue();
   const done: string[] = [];
   acts.add(5, () => {

@@ -8,13 +8,14 @@ interface Answer {
 }
 
 /**
- * What emulated nodes with disks have promised: a text that was answered is there after every crash, and a position that was shown, or an own id,
- * never stands for another text in the same incarnation.
+ * Checks the durability guarantees of emulated nodes with disks. Within one log incarnation, an acknowledged message
+ * survives every crash, and neither a visible log position nor a node's own rumor ID ever refers to a different
+ * message.
  */
 export class SavedLogs {
   readonly faults = new Set<string>();
   private readonly answers: Answer[] = [];
-  /** Texts by node, incarnation and position, or own id. */
+  /** Payloads seen so far, keyed by node, incarnation, and log position or rumor ID. */
   private readonly texts = new Map<string, string>();
 
   constructor(private readonly network: EmulatedNetwork) {}
@@ -23,7 +24,9 @@ export class SavedLogs {
     this.answers.push({ node, incarnation: this.incarnationOf(node), id, text });
   }
 
-  /** Compares what readers are shown now with what they were shown before, and what each node holds with what it has answered. */
+  /**
+   * Checks that visible log entries have not changed and that every running node still has its acknowledged messages.
+   */
   check(): void {
     for (const [node, name] of this.network.names.entries()) {
       if (this.network.state(node) !== 'up') continue;
@@ -34,7 +37,7 @@ export class SavedLogs {
         const { kind, origin, id, text } = log.at(at);
         const isOwn = kind === 'rumor' && origin === name;
         if (isOwn) ownTexts.set(id, text);
-        if (at >= log.end) continue; // no reader is shown it yet
+        if (at >= log.end) continue; // This entry is not visible to readers yet.
         this.compare(`${name} ${incarnation} position ${at}`, text);
         if (isOwn) this.compare(`${name} ${incarnation} id ${id}`, text);
       }
@@ -42,7 +45,10 @@ export class SavedLogs {
     }
   }
 
-  /** Another incarnation begins where the disk was damaged: it may lack answered texts. */
+  /**
+   * Reports acknowledged messages that are missing. Earlier incarnations are exempt, because disk damage starts a new
+   * incarnation and may lose messages.
+   */
   private findLost(node: number, incarnation: string, ownTexts: ReadonlyMap<number, string>): void {
     for (const answer of this.answers)
       if (answer.node === node && answer.incarnation === incarnation && ownTexts.get(answer.id) !== answer.text)

@@ -1,3 +1,5 @@
+// Tests of NodeService on emulated nodes, where timeouts and waits use virtual time.
+
 import { Status } from 'nice-grpc';
 import { expect, test } from 'vitest';
 import { toDuration } from '../../../../clients/typescript/src/durations.js';
@@ -13,7 +15,7 @@ const clientOf = async (network: EmulatedNetwork, node: number) =>
 const seconds = (count: number) => toDuration(count * 1_000);
 const all = { versionVector: [{ origin: 'n0', lastId: 1 }] };
 
-test('a timeout is one of virtual ms, and exact', async () => {
+test("AwaitRumors times out after exactly the requested virtual time", async () => {
   const network = await open();
   const client = await clientOf(network, 2);
   const { code, reason } = await callError(client.awaitRumors({ ...all, timeout: seconds(3_600) }));
@@ -21,7 +23,7 @@ test('a timeout is one of virtual ms, and exact', async () => {
   expect(network.time.now).toBe(3_600_000);
 });
 
-test('a watcher hears of texts as time passes, and does not make it pass', async () => {
+test("WatchRumors receives messages as virtual time passes but does not advance time itself", async () => {
   const network = await open();
   const client = await clientOf(network, 2);
   const stream = stepReader(client.watchRumors({}));
@@ -36,7 +38,7 @@ test('a watcher hears of texts as time passes, and does not make it pass', async
   expect(Number(message?.acceptTime?.seconds)).toBe(Date.UTC(2000, 0, 1) / 1_000);
 });
 
-test('peers are nodes of the network, by name or number, and a new one gets a link', async () => {
+test("AddPeer accepts an emulated node's name or virtual address and creates a link", async () => {
   const network = await open();
   const client = await clientOf(network, 0);
   expect((await client.addPeer({ address: 'n2' })).peer?.address).toBe('virtual:2');
@@ -49,7 +51,7 @@ test('peers are nodes of the network, by name or number, and a new one gets a li
     expect((await callError(client.addPeer({ address }))).reason).toBe('INVALID_ADDRESS');
 });
 
-test('a node that is shut down is down; with its memory kept, readers of its log go on', async () => {
+test("a resume token stays valid after Shutdown and a restart with memory", async () => {
   const network = await open();
   const { client } = await startTestServer(network.control(0));
   const { resumeToken } = await client.sendMessage({ text: 'hello' });
@@ -65,7 +67,7 @@ test('a node that is shut down is down; with its memory kept, readers of its log
   expect((await (await clientOf(network, 0)).getNode({})).node?.incarnation).toBe('1-0-1');
 });
 
-test('a paused node answers questions, and refuses commands', async () => {
+test("a paused emulated node answers queries but rejects commands", async () => {
   const network = await open();
   const client = await clientOf(network, 0);
   await network.time.until(() => false, 1_000);
@@ -74,7 +76,7 @@ test('a paused node answers questions, and refuses commands', async () => {
   expect((await callError(client.sendMessage({ text: 'hello' }))).reason).toBe('INVALID_STATE');
 });
 
-test('a search takes as much virtual time as its rounds, and hardly any real time', async () => {
+test("SearchFiles advances virtual time until the search ends", async () => {
   const network = await open();
   const responses = stepReader((await clientOf(network, 0)).searchFiles({ keywords: ['holiday'] }));
   const last = (await responses.rest()).at(-1);

@@ -1,3 +1,9 @@
+// A randomized stress test ("storm") of the gossip protocol on the emulated engine.
+//
+// The seed determines the topology, the settings and a sequence of messages, faults, partitions, crashes and link
+// changes. The invariants are checked after every step of every node. Finally, all faults are healed, and every running
+// node must end up with the same messages.
+
 import { Random } from '../../../../src/core/protocol/random.js';
 import { type Settings, settings } from '../../../../src/core/protocol/settings.js';
 import { ConvergenceTarget, makeConvergenceCheck } from '../../../../src/testbed/engines/convergence.js';
@@ -12,23 +18,23 @@ import { makeLinks } from '../../../../src/testbed/scenario/topology/registry.js
 import { SavedLogs } from './saved-logs.js';
 
 interface StormOptions {
-  /** Mongering unless told otherwise. */
+  /** Dissemination strategy. The default is mongering. */
   readonly strategy?: NamedStrategy;
-  /** Whether the nodes sign. */
+  /** Whether the nodes sign their rumors. */
   readonly isSigned?: boolean;
-  /** The disks of ten nodes with their logs; without them, a node that loses its memory has nothing. */
+  /** Behavior of the nodes' disks. If set, the network starts with ten nodes that persist their logs. */
   readonly disks?: DiskBehavior;
 }
 
 interface StormResult {
   readonly digest: string;
-  /** What went wrong; empty where nothing did. */
+  /** Descriptions of the failed checks. Empty if the run passed. */
   readonly faults: readonly string[];
   readonly published: number;
-  /** Virtual ms from the heal until all living nodes held the same. */
+  /** Virtual time from healing until convergence, in milliseconds. */
   readonly healingTime: number;
   readonly events: number;
-  /** Ids that stand for two texts, of two incarnations of a node. */
+  /** Number of rumor IDs that two instances of a node used for different messages. */
   readonly reusedIds: number;
 }
 
@@ -44,22 +50,19 @@ const TOPOLOGIES = [
   'erdos',
   'complete',
 ];
-/** Virtual ms after the heal within which all must hold the same. */
+/** Maximum virtual time from healing until convergence, in milliseconds. */
 const HEAL_TIMEOUT = 120_000;
-/** Virtual ms after which a node is started again that its disk has ended. */
+/** Interval at which nodes that exited because of a disk failure are restarted, in virtual milliseconds. */
 const RESTART_INTERVAL = 1_000;
 
-/**
- * A network of which everything is drawn from the seed: its graph, its settings, what its links do; then texts, faults, partitions, and
- * nodes and links that come and go; then a heal. Every turn of every node is checked, and at last who holds what.
- */
+/** One randomized stress run. The same seed and options reproduce the same run. */
 class Storm {
   private readonly random: Random;
   private readonly digest = new Digest();
   private readonly faults: ActiveFaults;
   private readonly network: EmulatedNetwork;
   private readonly texts: ConvergenceTarget;
-  /** Names of nodes that lost their memory. */
+  /** Names of the nodes that have restarted without their memory. */
   private readonly memoryLost = new Set<string>();
   private readonly sendsRoutes: boolean;
   private readonly logs: SavedLogs | undefined;
@@ -67,7 +70,7 @@ class Storm {
   private privateMessages = 0;
   private published = 0;
   private refused = 0;
-  /** By `origin:id`: the texts. */
+  /** The payloads published under each `origin:id`. */
   private readonly issued = new Map<string, Set<string>>();
 
   constructor(
@@ -174,7 +177,7 @@ class Storm {
     );
   }
 
-  /** A private message, where there is a route. */
+  /** Sends a private message between two random nodes if the sender has a route. */
   private sendPrivate(): void {
     const [node, other] = [this.drawNode('up'), this.drawNode('up')];
     if (node === undefined || other === undefined) return;
@@ -222,7 +225,7 @@ class Storm {
     else void this.network.link(a, b);
   }
 
-  /** No more faults, everybody is up, and no part of the network is left alone. */
+  /** Heals all faults, brings all remaining nodes up, and adds links so that the network is connected. */
   private heal(): void {
     const { network } = this;
     this.faults.healAll();
@@ -236,15 +239,15 @@ class Storm {
       if (!network.areLinked(living[at] as number, node)) void network.link(living[at] as number, node);
   }
 
-  /** Disks go on failing after the heal. A node that ends by that has only what is on its disk. */
+  /** Restarts crashed nodes without their memory. Disks keep failing after the network is healed. */
   private restartFailed(): void {
     for (const node of this.network.names.keys())
       if (this.network.state(node) === 'down') void this.network.restart(node, 'lost');
   }
 
   /**
-   * What one living node holds and another does not, or holds otherwise. The two incarnations of a node that lost its memory may have given one id
-   * to two texts, or to a text and a route rumor, before they could hear of one another: then each holds one of them.
+   * Describes the differences between the logs of the running nodes. Some differences are allowed: a node that lost its
+   * memory may have reused an ID for another message or a route rumor, and each peer keeps only one version.
    */
   private differences(): string[] {
     const holdings = this.living().map((node) => ({ node, held: this.heldBy(node) }));
@@ -275,7 +278,7 @@ class Storm {
     return rumors;
   }
 
-  /** Notes what a node has published under which id. */
+  /** Records the payload that a node has published under an ID. */
   private recordIssued(node: number, origin: string, id: number): void {
     const rumor = `${origin}:${id}`;
     const text = this.heldBy(node).get(rumor) as string;

@@ -1,3 +1,5 @@
+// A test observer that sends private messages and searches through a simulated network and checks their outcomes.
+
 import { PeersterError } from '../../../../src/core/protocol/errors.js';
 import type { EventKind, NodeEvent } from '../../../../src/core/protocol/events.js';
 import { DEFAULT_SETTINGS } from '../../../../src/core/protocol/settings.js';
@@ -16,28 +18,30 @@ interface PrivateMessage {
 interface TrackedSearch {
   search: Search | undefined;
   readonly from: number;
-  /** The most requests that its budgets allow. */
+  /** Maximum number of requests that the search's budgets allow. */
   readonly maxRequests: number;
   readonly reportedHolders: Set<string>;
   requests: number;
 }
 
-/** Requests of a search without a budget: those that its five rounds allow. */
+/** Maximum number of requests for an expanding search, summed over its five rounds. */
 const MAX_REQUESTS = 1 + 3 + 7 + 15 + 31;
 
 /**
- * Sends private messages and searches through a network and holds what becomes of them against the rules: no entry of a routing table leads
- * round a loop, no message comes twice or to somebody else, no search asks more than its budget or finds what is not there.
+ * Sends private messages and searches, and checks that routes have no loops, that each message reaches only its
+ * destination and at most once, and that searches stay within their budgets and find only existing files.
  */
 export class UnicastChecker implements NetworkObserver {
   readonly faults: string[] = [];
-  /** Whether an entry that leads round a loop is a fault: nodes that lost their memory may make some, until newer rumors come. */
+  /**
+   * Whether a routing loop counts as a failure. Nodes that lost their memory can cause loops until newer rumors arrive.
+   */
   forbidsLoops = true;
-  /** Packets dropped for want of hops or of a route. */
+  /** Number of packets dropped because the hop limit was reached or no route existed. */
   dropped = 0;
   private simulator: Simulator | undefined;
   private readonly messages = new Map<string, PrivateMessage>();
-  /** By the keyword of the search, which each has for itself. */
+  /** Searches by keyword. Each search uses a unique keyword. */
   private readonly searches = new Map<string, TrackedSearch>();
   private readonly sharers = new Map<string, Set<number>>();
 
@@ -65,7 +69,7 @@ export class UnicastChecker implements NetworkObserver {
     if (tracked !== undefined) tracked.requests++;
   }
 
-  /** Returns whether there was a route. */
+  /** Sends a private message. Returns false if the sender has no route to the destination. */
   send(from: number, to: number): boolean {
     const text = `letter ${this.messages.size} from ${from} to ${to}`;
     this.messages.set(text, { to, delivered: 0 });
@@ -78,7 +82,7 @@ export class UnicastChecker implements NetworkObserver {
     }
   }
 
-  /** Searches for a file that these nodes share. */
+  /** Shares a new file on the `holders` nodes and starts a search for the file. */
   search(from: number, budget: number, holders: readonly number[]): Search {
     const keyword = `treasure ${this.searches.size};`;
     const metahash = this.searches.size.toString(16).padStart(64, '0');
@@ -87,7 +91,7 @@ export class UnicastChecker implements NetworkObserver {
       this.current.act(holder, ({ files }) =>
         files.share({ name: `the ${keyword}`, metahash, chunkCount: 2, size: 9_000 }),
       );
-    // Its first requests leave with the command.
+    // Register the search first, because starting it sends the first requests.
     const tracked: TrackedSearch = {
       from,
       maxRequests: budget === 0 ? MAX_REQUESTS : budget - 1,
@@ -100,7 +104,7 @@ export class UnicastChecker implements NetworkObserver {
     return tracked.search;
   }
 
-  /** How many letters there are, and how many of them have arrived. */
+  /** Number of private messages that the checker has tried to send. */
   get sentCount(): number {
     return this.messages.size;
   }
@@ -109,7 +113,10 @@ export class UnicastChecker implements NetworkObserver {
     return [...this.messages.values()].filter(({ delivered }) => delivered > 0).length;
   }
 
-  /** Hops from one node to another by the tables as they are; undefined where they lead nowhere or round a loop. */
+  /**
+   * Returns the number of hops between two nodes according to the routing tables, or undefined if the route is
+   * incomplete or loops.
+   */
   hops(from: number, to: number): number | undefined {
     const seen = new Set<number>();
     let at = from;
@@ -120,7 +127,7 @@ export class UnicastChecker implements NetworkObserver {
     return seen.size;
   }
 
-  /** At the end: what the searches have done. */
+  /** Checks the request and match counts of all searches. Call this method at the end of the run. */
   checkSearches(): void {
     for (const [keyword, { search, requests, maxRequests }] of this.searches) {
       if (requests > maxRequests)

@@ -1,3 +1,6 @@
+// A randomized test scenario for routing, private messages and searches. The scenario has a phase with packet loss, a
+// partition and crashes, followed by a fault-free phase in which delivery must succeed.
+
 import { Random } from '../../../../src/core/protocol/random.js';
 import { settings } from '../../../../src/core/protocol/settings.js';
 import type { Digest } from '../../../../src/testbed/engines/digest.js';
@@ -10,7 +13,7 @@ import { UnicastChecker } from './unicast-checker.js';
 
 interface UnicastResult {
   readonly faults: readonly string[];
-  /** Private messages sent while there were faults, and how many of them arrived. */
+  /** Number of private messages sent during the fault phase, and how many of them arrived. */
   readonly messages: { readonly sent: number; readonly arrived: number };
 }
 
@@ -27,16 +30,19 @@ const TOPOLOGIES = [
 ];
 const ROUTE_PERIOD = 2_000;
 const STEPS = 16;
-/** Ms in which a packet is at its end, over ten hops of the slowest link. */
+/** Upper bound on a packet's travel time over ten hops of the slowest link, in milliseconds. */
 const MAX_TRANSIT_TIME = 700;
 
-/** Half of the seeds duplicate datagrams and let nodes pause; in the other half nodes that come back have lost their memory. */
+/**
+ * The variant of the scenario. For half of the seeds, restarted nodes lose their memory. For the other half, nodes keep
+ * their memory and links duplicate datagrams.
+ */
 interface UnicastPlan {
   readonly size: number;
   readonly forgets: boolean;
 }
 
-/** A small network with routing, private messages and searches under faults drawn from the seed, and after they are healed. */
+/** Runs the scenario on a small network with a topology and faults derived from the seed. */
 export function runUnicastScenario(
   seed: number,
   options: { readonly digest?: Digest; readonly encoded?: boolean } = {},
@@ -56,7 +62,7 @@ export function runUnicastScenario(
     ...options,
     observer: checker,
     onDeparture: (datagram) => checker.onDeparture(datagram),
-    // A node without memory may use an id again, and others then hold what came first: what invariants of rumors forbid.
+    // A node that lost its memory may reuse a rumor ID, which violates the rumor invariants.
     invariants: !plan.forgets,
   });
   checker.watch(simulator);
@@ -68,7 +74,7 @@ export function runUnicastScenario(
   for (const heal of heals) heal();
   conditions.isCalm = true;
   for (let node = 0; node < plan.size; node++) simulator.startNode(node, plan.forgets ? 'lost' : 'kept');
-  simulator.run(3 * ROUTE_PERIOD); // by then every node has shown the way anew
+  simulator.run(3 * ROUTE_PERIOD); // Give every node time to advertise a new route.
   const messages = { sent: checker.sentCount, arrived: checker.arrivedCount };
   waitForRoutes(simulator, checker);
   checker.forbidsLoops = true;
@@ -78,8 +84,8 @@ export function runUnicastScenario(
 }
 
 /**
- * Everybody knows the way to everybody, and no way leads round a loop. Where nodes have forgotten which ids they gave out, two incarnations of one
- * may show different ways under one id; the next rumor of that node ends it.
+ * Runs until every node has a loop-free route to every other node. If a node has reused a rumor ID, routes can be
+ * inconsistent until that node's next rumor.
  */
 function waitForRoutes(simulator: Simulator, checker: UnicastChecker): void {
   const nodes = allNodes(simulator);
@@ -114,7 +120,10 @@ function runWithFaults(
   }
 }
 
-/** Between all pairs a message, which arrives if the tables lead there in ten hops and is counted as dropped otherwise; and a search that floods. */
+/**
+ * Sends a private message between every pair of nodes and floods one search. Each message must arrive or be counted as
+ * dropped, and routes of at most ten hops must work.
+ */
 function checkWithoutFaults(simulator: Simulator, checker: UnicastChecker, random: Random): void {
   const before = { sent: checker.sentCount, arrived: checker.arrivedCount, strayed: checker.dropped };
   let reachablePairs = 0;

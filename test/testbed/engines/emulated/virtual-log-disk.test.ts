@@ -5,12 +5,12 @@ import { VirtualLogDisk } from '../../../../src/testbed/engines/emulated/log-dis
 import { type DiskBehavior, RELIABLE_DISK } from '../../../../src/testbed/scenario/disk-behavior.js';
 import { replay, seeds } from '../../../support/seeds.js';
 
-/** A disk that does at once what it is asked. */
+/** Creates a disk that completes every operation synchronously. */
 function openDisk(behavior: Partial<DiskBehavior>, seed = 1): VirtualLogDisk {
   return new VirtualLogDisk({ ...RELIABLE_DISK, ...behavior }, new Random(seed), (_ms, act) => act());
 }
 
-/** Returns what went wrong, if anything. */
+/** Writes text to a file. Returns the error message if the write fails. */
 function write(file: LogFile, at: number, text: string): string | undefined {
   let failure: string | undefined;
   file.write(at, new TextEncoder().encode(text), (error) => (failure = error?.message));
@@ -43,14 +43,14 @@ function writeBoth(disk: VirtualLogDisk): void {
   write(file, 7, 'written');
 }
 
-test('a crash of the node alone leaves all that was written', () => {
+test("a process crash preserves all written data, including unsynced data", () => {
   const disk = openDisk({});
   writeBoth(disk);
   disk.recover();
   expect([read(disk), disk.bootId]).toEqual(['synced,written', 'boot-0']);
 });
 
-test('a crash of the machine leaves what was synced, and nothing, all or the beginning of the rest', () => {
+test("a power failure preserves synced data and an arbitrary prefix of an unsynced write", () => {
   const left = new Set<string>();
   for (const seed of seeds(50)) {
     const disk = openDisk({ powerLoss: 1 }, seed);
@@ -64,7 +64,7 @@ test('a crash of the machine leaves what was synced, and nothing, all or the beg
   expect(left.size).toBeGreaterThan(2);
 });
 
-test('a full disk takes the beginning, says so, and has room again after a restart', () => {
+test("a full disk writes a prefix, returns ENOSPC, and has free space again after a restart", () => {
   const disk = openDisk({ capacity: 10 });
   const file = createKept(disk);
   expect([write(file, 0, 'synced,'), write(file, 7, 'written')]).toEqual([
@@ -76,7 +76,7 @@ test('a full disk takes the beginning, says so, and has room again after a resta
   expect(write(disk.open('a'), 10, 'tten')).toBeUndefined();
 });
 
-test('a sync that fails loses what it was for', () => {
+test("data whose sync failed is lost in a power failure", () => {
   const behavior = { syncErrors: 1, powerLoss: 1 };
   const disk = openDisk(behavior);
   const file = createKept(disk);

@@ -2,7 +2,10 @@ import { expect, test } from 'vitest';
 import { PrintedTexts, TextTable } from '../../../../src/testbed/engines/inference/held-texts.js';
 import { UNKNOWN_NODE } from '../../../../src/testbed/engines/inference/inferred-node.js';
 
-/** Nodes of one network, which print `HAVE text`. `accepted`: what they report. */
+/**
+ * Creates the states of nodes that print `HAVE <payload>` for each message. `accepted` collects the reported
+ * acceptances.
+ */
 function nodes(...names: readonly string[]) {
   const [table, accepted] = [new TextTable(), [] as string[]];
   const start = (name: string, node: number) => {
@@ -20,7 +23,7 @@ function nodes(...names: readonly string[]) {
 
 const DATAGRAM = new Uint8Array(1);
 
-test('a text belongs to the node that a user gave it to, whoever says first that it has it, and equal texts are told apart', async () => {
+test("a submitted message keeps its origin if another node prints it first, and duplicate payloads get a suffix", async () => {
   const { all, accepted } = nodes('ann', 'bob');
   const [ann, bob] = all;
   const [first, second] = [ann.give('hello', 10), bob.give('hello', 20)];
@@ -38,7 +41,7 @@ test('a text belongs to the node that a user gave it to, whoever says first that
   expect([await published, ann.nextId('ann'), ann.nextId('bob')]).toEqual([1, 2, 1]);
 });
 
-test('what no user has published is of the node that says it first, and comes from a neighbor that holds it, if one has sent anything', () => {
+test("an unsubmitted message originates at the first node that prints it, and arrives from a sender that has it", () => {
   const { all, accepted } = nodes('ann', 'bob', 'cat');
   const [ann, bob, cat] = all;
   ann.addLine('2026 HAVE nothing', 1);
@@ -54,7 +57,7 @@ test('what no user has published is of the node that says it first, and comes fr
   ]);
 });
 
-test('a restarted node gets its own old text back from a neighbor, and does not publish it anew', () => {
+test("a restarted node's old message counts as received from a neighbor, not as published again", () => {
   const { all, accepted, start } = nodes('ann', 'bob');
   all[0].addLine('HAVE dan is down', 1);
   all[1].addLine('HAVE dan is down', 2);

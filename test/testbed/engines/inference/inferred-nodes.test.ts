@@ -22,7 +22,7 @@ const NAMES = ['ann', 'bob', 'cat'];
 const [ANN, BOB, CAT] = [0, 1, 2];
 const findNode = (name: string) => (NAMES.includes(name) ? NAMES.indexOf(name) : undefined);
 
-/** Three nodes of which nothing is known but what passes here; at ms 1, 2, … */
+/** A fake network of three external nodes whose traffic the test scripts. Each packet advances the clock by 1 ms. */
 class Wire {
   readonly accepted: string[] = [];
   readonly events: NodeEvent[] = [];
@@ -45,12 +45,12 @@ class Wire {
     this.inference = new TrafficInference({ names: NAMES, find: findNode }, links, observers);
   }
 
-  /** An instance of a node begins. */
+  /** Starts tracking a new instance of a node. */
   add(node: number): ExternalState {
     return this.inference.inferState(node, new ExternalNodeRecord(false, []));
   }
 
-  /** Leaves, and arrives in the same ms unless it is lost. */
+  /** Sends a packet, which arrives in the same millisecond unless `isLost` is true. */
   pass(from: number, to: number, packet: Packet, isLost = false, dialect: Dialect = 'course'): void {
     const bytes = encode(packet, dialect);
     this.now++;
@@ -63,15 +63,15 @@ class Wire {
     this.now += ms;
   }
 
-  /** Status of a node toward another one. */
+  /** Sends a Status with the given next IDs. */
   says(from: number, to: number, wants: Readonly<Record<string, number>>, route?: string): void {
     const list = Object.entries(wants).map(([origin, nextId]) => want(origin, nextId));
     this.pass(from, to, status(list, ALL_ORIGINS, 0, route));
   }
 }
 
-describe('what traffic tells of nodes', () => {
-  test('a rumor is published when it first leaves its origin, lost or not', () => {
+describe("TrafficInference", () => {
+  test("a rumor counts as published when its origin first sends it, even if the packet is lost", () => {
     const wire = new Wire();
     wire.add(ANN);
     wire.pass(ANN, BOB, rumor('ann', 1, 'hello'), true);
@@ -79,7 +79,7 @@ describe('what traffic tells of nodes', () => {
     expect(wire.accepted).toEqual(['1: ann has ann 1 from -']);
   });
 
-  test('a rumor that came is held once the Status of its receiver says so, since it came', () => {
+  test("a Status confirms a received rumor, and the acceptance is dated to the rumor's arrival", () => {
     const wire = new Wire();
     const bob = wire.add(BOB);
     wire.pass(ANN, BOB, rumor('ann', 1, 'hello'));
@@ -89,7 +89,7 @@ describe('what traffic tells of nodes', () => {
     expect(bob.vector()).toEqual([want('ann', 2)]);
   });
 
-  test('or once it passes it on', () => {
+  test("forwarding a received rumor confirms its acceptance", () => {
     const wire = new Wire();
     wire.add(BOB);
     wire.pass(ANN, BOB, rumor('ann', 1, 'hello'));
@@ -97,7 +97,7 @@ describe('what traffic tells of nodes', () => {
     expect(wire.accepted).toEqual(['1: bob has ann 1 from ann']);
   });
 
-  test('one that came too early and was thrown away counts from when it came again', () => {
+  test("an out-of-order rumor that the node dropped is dated to its second arrival", () => {
     const wire = new Wire();
     wire.add(BOB);
     wire.pass(ANN, BOB, rumor('ann', 2, 'two'));
@@ -108,7 +108,7 @@ describe('what traffic tells of nodes', () => {
     expect(wire.accepted).toEqual(['2: bob has ann 1 from ann', '4: bob has ann 2 from cat']);
   });
 
-  test('one that came too early and was kept aside counts from when its turn came', () => {
+  test("an out-of-order rumor that the node buffered is dated to the arrival of its predecessor", () => {
     const wire = new Wire();
     wire.add(BOB);
     wire.pass(CAT, BOB, rumor('ann', 2, 'two'));
@@ -117,7 +117,7 @@ describe('what traffic tells of nodes', () => {
     expect(wire.accepted).toEqual(['2: bob has ann 1 from ann', '2: bob has ann 2 from cat']);
   });
 
-  test('one that a node forwards before its turn is no proof that it holds the earlier ones, which count when they have come', () => {
+  test("forwarding an out-of-order rumor does not confirm the earlier rumors", () => {
     const wire = new Wire();
     const bob = wire.add(BOB);
     wire.pass(ANN, BOB, rumor('ann', 3, 'three'));
@@ -133,7 +133,7 @@ describe('what traffic tells of nodes', () => {
     ]);
   });
 
-  test('one that a node claims too early counts once it has come', () => {
+  test("a rumor that a Status claims prematurely is reported only after it arrives", () => {
     const wire = new Wire();
     wire.add(BOB);
     wire.pass(ANN, BOB, rumor('ann', 2, 'two'));
@@ -143,7 +143,7 @@ describe('what traffic tells of nodes', () => {
     expect(wire.accepted).toEqual(['1: bob has ann 2 from ann', '3: bob has ann 1 from ann']);
   });
 
-  test('own rumors that leave in another order are told in the order of their ids', () => {
+  test("a node's own rumors are reported in ID order even if they are sent out of order", () => {
     const wire = new Wire();
     wire.add(ANN);
     wire.pass(ANN, BOB, rumor('ann', 2, 'two'));
@@ -151,7 +151,7 @@ describe('what traffic tells of nodes', () => {
     expect(wire.accepted).toEqual(['2: ann has ann 1 from -', '2: ann has ann 2 from -']);
   });
 
-  test('an own rumor that no datagram shows hides the later ones for a second', () => {
+  test("a gap in a node's own rumor IDs delays the report of later rumors by one second", () => {
     const wire = new Wire();
     wire.add(ANN);
     wire.pass(ANN, BOB, rumor('ann', 2, 'two'));
@@ -162,7 +162,7 @@ describe('what traffic tells of nodes', () => {
     expect(wire.accepted).toEqual(['1: ann has ann 2 from -']);
   });
 
-  test('an own rumor is published though a later one of an earlier instance came and was not taken', () => {
+  test("a new rumor counts as published even if the node ignored a higher ID from its previous instance", () => {
     const wire = new Wire();
     wire.add(ANN);
     wire.pass(BOB, ANN, rumor('ann', 7, 'earlier'));
@@ -172,7 +172,7 @@ describe('what traffic tells of nodes', () => {
     expect(wire.accepted).toEqual(['2003: ann has ann 1 from -']);
   });
 
-  test('route rumors are in the vector, and no observer is told of them', () => {
+  test("route rumors advance the version vector but are not reported to observers", () => {
     const wire = new Wire();
     const ann = wire.add(ANN);
     wire.pass(ANN, BOB, rumor('ann', 1, ''));
@@ -181,7 +181,7 @@ describe('what traffic tells of nodes', () => {
     expect(wire.accepted).toEqual(['2: ann has ann 2 from -']);
   });
 
-  test('a reference node: its route rumors use up no id, and their acknowledgment is no vector', () => {
+  test("a reference node's route rumors consume no ID, and their acknowledgments are not version vectors", () => {
     const wire = new Wire();
     const [ann, bob] = [wire.add(ANN), wire.add(BOB)];
     wire.says(ANN, BOB, {}, '');
@@ -193,7 +193,7 @@ describe('what traffic tells of nodes', () => {
     expect(wire.accepted).toEqual(['4: ann has ann 1 from -', '4: bob has ann 1 from ann']);
   });
 
-  test('private messages are read in the form of either family, also where a node writes the form of its next hop', () => {
+  test("private messages are decoded in both the course dialect and the reference dialect", () => {
     const wire = new Wire(['private', 'client']);
     wire.add(ANN);
     wire.add(BOB);
@@ -207,7 +207,7 @@ describe('what traffic tells of nodes', () => {
     expect(came.map((event) => event.kind === 'private' && event.message.text)).toEqual(['psst', 'psst']);
   });
 
-  test('the trace of a node tells what it got and what it sent, with neighbors by the addresses that it knows', () => {
+  test("inferred events cover sent and received packets and identify peers by their proxy addresses", () => {
     const wire = new Wire(['rumor', 'status', 'mongering', 'client', 'found']);
     wire.add(BOB);
     wire.pass(ANN, BOB, rumor('ann', 1, 'hello'));
@@ -230,7 +230,7 @@ describe('what traffic tells of nodes', () => {
     });
   });
 
-  test('a new instance begins with nothing, and gets its old rumors from others', () => {
+  test("a new instance starts empty, and its old rumors count as received from peers", () => {
     const wire = new Wire();
     wire.add(ANN);
     wire.pass(ANN, BOB, rumor('ann', 1, 'hello'));
@@ -243,7 +243,7 @@ describe('what traffic tells of nodes', () => {
     expect(wire.accepted.slice(1)).toEqual(['2: ann has ann 1 from bob', '5: ann has ann 2 from -']);
   });
 
-  test('whoever made a node publish a text learns its id', async () => {
+  test("waitForPublished resolves with the rumor's ID and rejects when aborted", async () => {
     const wire = new Wire();
     const ann = wire.add(ANN);
     const id = ann.waitForPublished('second', new AbortController().signal);
@@ -260,7 +260,7 @@ describe('what traffic tells of nodes', () => {
 const TO_ANN = { host: '127.0.0.1', port: 1_000 };
 const TO_BOB = { host: '127.0.0.1', port: 1_001 };
 
-/** ann and bob, of whom bob is written about. */
+/** Creates an inference for the nodes ann and bob that tracks only bob. */
 function setUp(isSimple = false): { packets: TrafficInference; bob: ExternalNodeRecord } {
   const addressOf = (of: number) => (of === ANN ? TO_ANN : TO_BOB);
   const packets = new TrafficInference({ names: NAMES, find: findNode }, { addressOf }, new NetworkObservers());
@@ -272,8 +272,8 @@ function setUp(isSimple = false): { packets: TrafficInference; bob: ExternalNode
 const toBob = { at: 5, from: ANN, to: BOB, bytes: new Uint8Array(9) };
 const fromBob = { at: 7, from: BOB, to: ANN, bytes: new Uint8Array(4) };
 
-describe('what is written down of a node that tells nothing of itself', () => {
-  test('a rumor is in its log with text and neighbor once it is known to be accepted, and shows the way', () => {
+describe("ExternalNodeRecord", () => {
+  test("an accepted rumor is logged with its payload and sender, and updates the route to its origin", () => {
     const { packets, bob } = setUp();
     packets.arrived(rumor('ann', 1, 'hello'), toBob);
     expect(bob.log.end).toBe(0);
@@ -289,14 +289,14 @@ describe('what is written down of a node that tells nothing of itself', () => {
     expect(bob.routeList()).toEqual([{ destination: 'ann', nextHop: TO_ANN, id: 1 }]);
   });
 
-  test('a rumor of its own has no neighbor', () => {
+  test("a node's own rumor is logged without a sender and adds no route", () => {
     const { packets, bob } = setUp();
     packets.sent(rumor('bob', 1, 'mine'), fromBob);
     expect(bob.log.at(0)).toMatchObject({ text: 'mine', receivedFrom: undefined });
     expect(bob.routeList()).toEqual([]);
   });
 
-  test('once it has lost its memory, it may publish other texts by the same ids', () => {
+  test("a new instance can reuse a rumor ID for a different payload", () => {
     const { packets } = setUp();
     packets.sent(rumor('bob', 1, 'before'), fromBob);
     const reborn = new ExternalNodeRecord(false, [TO_ANN]);
@@ -305,7 +305,7 @@ describe('what is written down of a node that tells nothing of itself', () => {
     expect(reborn.log.at(0).text).toBe('after');
   });
 
-  test('private messages for it and by it are in its log, and none that passes', () => {
+  test("the log contains the private messages to and from the node, but not relayed messages", () => {
     const { packets, bob } = setUp();
     packets.arrived(privateMessage('ann', 0, 'psst', 'bob', 9), toBob);
     packets.arrived(privateMessage('ann', 0, 'not for bob', 'eve', 9), toBob);
@@ -314,7 +314,7 @@ describe('what is written down of a node that tells nothing of itself', () => {
     expect(bob.log.end).toBe(2);
   });
 
-  test('a SimpleMessage counts in simple mode, unless it is its own that comes back', () => {
+  test("a SimpleMessage is logged only in simple mode and only if another node originated it", () => {
     for (const isSimple of [true, false]) {
       const { packets, bob } = setUp(isSimple);
       packets.arrived(simple('ann', '', 'hello'), toBob);
@@ -323,7 +323,7 @@ describe('what is written down of a node that tells nothing of itself', () => {
     }
   });
 
-  test('its peers are those that it began with and has heard, until it prints them itself', () => {
+  test("the peer list contains configured peers and senders until the node prints its own list", () => {
     const { packets, bob } = setUp();
     expect(bob.peers()).toEqual([{ peer: TO_ANN, configured: true, heardAt: undefined }]);
     packets.arrived(status([]), toBob);
@@ -336,7 +336,7 @@ describe('what is written down of a node that tells nothing of itself', () => {
     ]);
   });
 
-  test('how many chunks a file has is known by the answers to its searches', () => {
+  test("chunk counts come only from search replies that are addressed to the node", () => {
     const { packets, bob } = setUp();
     const hash = new Uint8Array(32).fill(0xab);
     packets.arrived(searchReply('ann', 'bob', 9, [searchResult('a.txt', hash, [1], 3)]), toBob);
@@ -344,7 +344,7 @@ describe('what is written down of a node that tells nothing of itself', () => {
     expect([bob.chunkCount('ab'.repeat(32)), bob.chunkCount('00'.repeat(32))]).toEqual([3, 0]);
   });
 
-  test('what it sends and gets is counted, and whoever waits is woken', () => {
+  test("sent and received packets update the counters and notify listeners", () => {
     const { packets, bob } = setUp();
     let woken = 0;
     const stop = bob.onChange(() => woken++);

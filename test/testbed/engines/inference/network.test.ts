@@ -11,21 +11,23 @@ import type { RealNetwork } from '../../../../src/testbed/engines/sockets/real-n
 import { ActiveFaults } from '../../../../src/testbed/scenario/faults/active-faults.js';
 import { openTestEngine, TIMEOUT, withShortPeriods } from '../test-engine.js';
 
-/** A rumor that a node came to hold. */
+/** A node's acceptance of a rumor. */
 interface Acceptance {
   readonly node: number;
   readonly origin: string;
   readonly id: number;
 }
 
-/** What a network's nodes tell of themselves, beside what its proxy sees of them. */
+/** The acceptances that nodes report themselves, and the acceptances inferred from the proxy's traffic. */
 interface AcceptanceReports {
   readonly reported: Acceptance[];
   readonly inferred: Acceptance[];
   readonly states: readonly ExternalState[];
 }
 
-/** From now on, of all nodes that are there: to be called before anything is published. */
+/**
+ * Starts collecting the reported and inferred acceptances of all current nodes. Call this function before publishing.
+ */
 function observeAcceptance(engine: Engine): AcceptanceReports {
   const network = engine as RealNetwork;
   const reported: Acceptance[] = [];
@@ -42,7 +44,7 @@ function observeAcceptance(engine: Engine): AcceptanceReports {
   };
 }
 
-/** By node and origin: the ids, in the order in which they were told. */
+/** Groups the accepted IDs by node and origin, preserving their order. */
 function idsByOrigin(all: readonly Acceptance[]): ReadonlyMap<string, readonly number[]> {
   const found = new Map<string, number[]>();
   for (const { node, origin, id } of all) {
@@ -52,7 +54,7 @@ function idsByOrigin(all: readonly Acceptance[]): ReadonlyMap<string, readonly n
   return found;
 }
 
-test('what the proxy sees is what the nodes tell, also where links lose, double and delay: the same deliveries in the same order', async () => {
+test("inferred acceptances match the nodes' own reports under packet loss, duplication and delay", async () => {
   const names = ['n0', 'n1', 'n2', 'n3', 'n4'];
   const faults = new ActiveFaults(new Random(7).fork('faults'), names, [
     { on: { links: 'all' }, fault: { kind: 'loss', probability: 0.2 } },

@@ -20,12 +20,12 @@ function clientOf(network: LocalNetwork, node: number) {
   return createClient(NodeServiceDefinition, channel);
 }
 
-describe('a local network', () => {
+describe("LocalEngine", () => {
   const open = (options: EngineOptions) => LocalNetwork.open(withShortPeriods(options));
   engineStatements(open);
   socketStatements(open);
 
-  test('commands that come at once are done in the order in which they came', async () => {
+  test("concurrent commands run in submission order", async () => {
     const engine = await openTestEngine(open, { nodes: 3, topology: 'line' });
     await Promise.all([
       engine.crash(1),
@@ -39,7 +39,7 @@ describe('a local network', () => {
     for (const node of [1, 2]) expect(await eventuallyHolds(engine, node, 'n0', 1)).toBe(true);
   });
 
-  test('each node is there on a UIPort of its own', async () => {
+  test("each local node serves the API on its own UIPort", async () => {
     const network = await opened();
     const timeout = { seconds: 10n, nanos: 0 };
     await clientOf(network, 0).sendMessage({ text: 'hello' });
@@ -48,7 +48,7 @@ describe('a local network', () => {
     expect(network.control(2)?.info.uiAddress).toBe(network.uiAddress(2));
   });
 
-  test('no node ever learns the real address of another', async () => {
+  test("nodes learn only the proxy addresses of their neighbors", async () => {
     const network = await opened();
     for (const node of [0, 1, 2, 3]) await network.publish(node, 'hello');
     const all = () => [0, 1, 2, 3].every((node) => network.vector(node).length === 4);
@@ -64,7 +64,7 @@ describe('a local network', () => {
     expect(ports.flat().filter((port) => real.includes(port))).toEqual([]);
   });
 
-  test('the UIPorts follow one another from the one asked for, also those of nodes that join', async () => {
+  test("nodes get consecutive UIPorts from the configured port, including nodes that join later", async () => {
     const first = 20_000 + (process.pid % 10_000);
     const network = await opened({ uiPort: first });
     await network.add({ name: 'late' });
@@ -73,11 +73,11 @@ describe('a local network', () => {
     );
   });
 
-  test('UIPorts beyond the last port are refused', async () => {
+  test("LocalEngine rejects UIPorts above 65535", async () => {
     expect((await refusal(opened({ uiPort: 65_534 }))).message).toMatch(/the highest port is 65535/);
   });
 
-  test('a node that is told to shut down by a caller is down, and comes back', async () => {
+  test("a node stopped by the Shutdown RPC is reported as down and can be restarted", async () => {
     const network = await opened();
     await clientOf(network, 0).shutdown({});
     expect(await network.time.until(() => network.state(0) === 'down', 10_000)).toBe(true);
@@ -86,7 +86,7 @@ describe('a local network', () => {
     expect(await network.time.until(() => network.nextId(0, 'n1') === 2, 10_000)).toBe(true);
   });
 
-  test('with data a node that has lost its memory has its log again, although nobody else has it, until the network ends', async () => {
+  test("a node with storage restores its log after a crash, and closing the network deletes the data", async () => {
     const network = await opened({ storage: RELIABLE_DISK, nodes: 1, topology: 'line' });
     await network.publish(0, 'hello');
     await network.crash(0);

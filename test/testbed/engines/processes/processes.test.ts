@@ -1,4 +1,6 @@
 // @module-tag real-time
+// Tests for the building blocks of the `processes` engine: process supervision, output handling and node flags.
+
 import { EventEmitter } from 'node:events';
 import { chmodSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
@@ -26,7 +28,7 @@ const { path: directory, write } = makeTestDirectory();
 
 type Ended = SupervisorMessage & { kind: 'ended' };
 
-/** Runs a script whose output is read slowly. Returns what is told of its end. */
+/** Runs a shell script under supervision, with a slow reader of its output. Returns the exit message. */
 function run(script: string, more: Partial<LaunchOptions> = {}): Promise<Ended> {
   return new Promise((resolve) => {
     const launch = { argv: ['sh', '-c', script], reportsLines: 'all' as const, ...more };
@@ -38,7 +40,7 @@ function run(script: string, more: Partial<LaunchOptions> = {}): Promise<Ended> 
   });
 }
 
-test('the end of a process is told with the last line that it wrote, however much is still unread', async () => {
+test("the exit message includes the last output line even if much output is still unread", async () => {
   const { lines, status } = await run('seq 1 40000; exit 3');
   expect([lines.at(-1)?.text, status]).toEqual(['40000', 3]);
 });
@@ -49,7 +51,7 @@ test.each([
     '#!/usr/bin/no-such-shell\nexit 0\n',
     './start.sh requires the interpreter /usr/bin/no-such-shell, which is not installed',
   ],
-])('a script that is there and cannot be started is no missing file: %j', async (script, why) => {
+])("the supervisor explains why an existing script cannot be executed: %j", async (script, why) => {
   write('start.sh', script);
   chmodSync(join(directory, 'start.sh'), 0o755);
   for (const argv of [['./start.sh'], ['sh', '-c', './start.sh']])
@@ -63,12 +65,12 @@ test.each([
   );
 });
 
-test('a process that is killed for what it did ends with that reason', async () => {
+test("a process that exceeds its output limit is killed with that reason", async () => {
   const { why } = await run('yes', { limits: { output: 10 } });
   expect(why).toBe('exceeded the output limit of 10 bytes');
 });
 
-test('a process that is killed from outside is told from one that this program kills', async () => {
+test("the supervisor distinguishes an external kill from its own kill", async () => {
   const supervisor = SupervisorClient.open(findBuiltProgram());
   const [killed, ended] = [
     supervisor.launch({ argv: ['sh', '-c', 'kill -9 $$'] }),
@@ -79,13 +81,13 @@ test('a process that is killed from outside is told from one that this program k
   await supervisor.close();
 });
 
-test('a process whose network was killed before it opened the pipes is over, and keeps nobody waiting', async () => {
+test("a process exits instead of blocking if the testbed never opens its pipes", async () => {
   const pipes = { input: join(directory, 'input'), output: join(directory, 'output') };
   await makePipes(Object.values(pipes));
   expect((await run('cat', { pipes })).status).toBe(0);
 });
 
-test('a process that has left its output to another one has ended all the same', async () => {
+test("a process's exit is reported even if a child process keeps its output open", async () => {
   const { lines, status } = await run('setsid sleep 5 & echo over');
   expect([lines.at(-1)?.text, status]).toEqual(['over', 0]);
 });
@@ -93,7 +95,7 @@ test('a process that has left its output to another one has ended all the same',
 test.each([
   ['a zero byte in a text', ['echo', 'a\0b'], 'null bytes'],
   ['a program in what is no directory', [`${process.execPath}/node`], 'ENOTDIR'],
-])('a command that cannot be started ends nothing else: %s', async (_, argv, why) => {
+])("the supervisor survives a command that cannot be started: %s", async (_, argv, why) => {
   const messages: SupervisorMessage[] = [];
   const parent = Object.assign(new EventEmitter(), {
     connected: true,
@@ -106,7 +108,7 @@ test.each([
   await ended;
 });
 
-test('of what lines say a list of peers is told once, until there is another', () => {
+test("the line filter drops rumor lines and repeats of an unchanged PEERS line", () => {
   const lines = [
     'PEERS 1.2.3.4:5',
     'IN SYNC WITH 1.2.3.4:5',
@@ -117,7 +119,7 @@ test('of what lines say a list of peers is told once, until there is another', (
   expect(lines.filter(makeLineFilter())).toEqual([lines[0], lines[1], lines[4]]);
 });
 
-test('lines that come in pieces are whole, and a line without end is no burden', () => {
+test("LineSplitter joins lines across chunks and truncates very long lines", () => {
   const splitter = new LineSplitter();
   expect(splitter.read('starting\nru')).toEqual(['starting']);
   expect(splitter.read('nning on 5000')).toEqual([]);
@@ -126,7 +128,7 @@ test('lines that come in pieces are whole, and a line without end is no burden',
   expect(splitter.read('\nx\n').map(({ length }) => length)).toEqual([65_536, 1]);
 });
 
-test('the last lines are told with the time at which each ended, also one that has not ended yet', () => {
+test("OutputTail returns the last lines with timestamps, including an unterminated line", () => {
   let now = 0;
   const tail = new OutputTail(() => ++now);
   for (const chunk of ['one\ntw', 'o\n\nthr', 'ee']) tail.add(chunk);
@@ -139,7 +141,7 @@ test('the last lines are told with the time at which each ended, also one that h
   expect(tail.lines(1)).toEqual([{ wall: 3, text: 'three' }]);
 });
 
-test('who writes without end costs a bounded memory, and its last 16,384 characters are there', () => {
+test("OutputTail keeps only the last 16,384 characters", () => {
   const tail = new OutputTail();
   for (let written = 0; written < 500; written++) tail.add(`${written}`.padEnd(999, '.').concat('\n'));
   tail.add('x'.repeat(1_000_000));
@@ -152,7 +154,7 @@ test('who writes without end costs a bounded memory, and its last 16,384 charact
 const linesOf = (...texts: readonly string[]) => texts.map((text) => ({ wall: 0, text }));
 const trace = Array.from({ length: 40 }, (_, at) => `frame ${at}`);
 
-test('a crash is shown from its first line on, however long its trace', () => {
+test("the exit error shows the first line of a panic even if the stack trace is long", () => {
   const lines = linesOf('PEERS', 'panic: nil map', ...trace);
   const { message } = nodeEnded('n1', { why: 'exit status 2', lines });
   expect(message.split('\n')).toEqual([
@@ -161,22 +163,22 @@ test('a crash is shown from its first line on, however long its trace', () => {
   ]);
 });
 
-test('of other ends the last ten lines are shown', () => {
+test("the exit error shows the last ten output lines if there is no panic", () => {
   const { message } = nodeEnded('n1', { why: 'exit status 1', lines: linesOf(...trace) });
   expect(message.split('\n').slice(1)).toEqual(trace.slice(-10).map((text) => `  ${text}`));
 });
 
-describe('the program of a network of processes', () => {
+describe("findBuiltProgram", () => {
   beforeAll(() => {
     for (const file of ['tree/dist/peerster.cjs', 'tree/test/some.mjs', 'alone.mjs']) write(file, '');
     symlinkSync(join(directory, 'tree', 'dist', 'peerster.cjs'), join(directory, 'peerster'));
   });
 
-  test.each(['tree/dist/peerster.cjs', 'peerster', 'tree/test/some.mjs'])('is found from %s', (running) => {
+  test.each(['tree/dist/peerster.cjs', 'peerster', 'tree/test/some.mjs'])("findBuiltProgram locates the bundle when running from %s", (running) => {
     expect(findBuiltProgram(join(directory, running))).toBe(join(directory, 'tree', 'dist', 'peerster.cjs'));
   });
 
-  test('where there is none, says how to have one', () => {
+  test("findBuiltProgram suggests \"make build\" if there is no bundle", () => {
     expect(refusalOf(() => findBuiltProgram(join(directory, 'alone.mjs')))).toMatchObject({
       code: 'UNSUPPORTED',
       message: expect.stringContaining('make build'),
@@ -184,7 +186,7 @@ describe('the program of a network of processes', () => {
   });
 });
 
-test('the program of a node is told all that its network has settled for it', () => {
+test("buildNodeFlags passes the node's full configuration to the process", () => {
   const init = {
     name: 'ann',
     peers: ['127.0.0.1:1', '127.0.0.1:2'],
@@ -204,7 +206,7 @@ test('the program of a node is told all that its network has settled for it', ()
   });
 });
 
-test('nodes that start at the same time get ports of their own', async () => {
+test("FreePorts returns distinct ports to concurrent callers", async () => {
   const free = new FreePorts();
   const ports = await Promise.all(Array.from({ length: 20 }, () => free.take()));
   expect(new Set(ports).size).toBe(20);

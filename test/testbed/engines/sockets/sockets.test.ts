@@ -13,29 +13,29 @@ const MACHINE = { descriptors: 1_024, ports: 28_232, memory: 2 ** 30 };
 const NEEDS = { descriptors: 3, memory: 2 ** 20 };
 const linksOf = (topology: string, nodes: number) => makeLinks(topology, nodes, new Random(1));
 
-describe('room for a network on real sockets', () => {
+describe("checkCapacity", () => {
   test.each([
     ['complete', 300, 'require 90,000 UDP ports, but only 28,232 are available'],
     ['ring', 200, 'require 1,000 open sockets in this process, but only 768 are available'],
-  ])('there is none for %s of %i nodes', (topology, nodes, why) => {
+  ])("checkCapacity rejects a %s topology of %i nodes that exceeds the machine's limits", (topology, nodes, why) => {
     expect(refusalOf(() => checkCapacity(linksOf(topology, nodes), NEEDS, MACHINE)).message).toContain(why);
   });
 
-  test('there is for two', () => {
+  test("checkCapacity accepts a two-node network", () => {
     expect(() => checkCapacity(linksOf('line', 2), NEEDS, MACHINE)).not.toThrow();
   });
 
-  test('memory counts as well', () => {
+  test("checkCapacity rejects a network that needs too much memory", () => {
     const attempt = () => checkCapacity(linksOf('line', 20), { descriptors: 1, memory: 64 * 2 ** 20 }, MACHINE);
     expect(refusalOf(attempt).message).toContain('require 1,280 MiB of memory, but only 1,024 are available');
   });
 
-  test('this machine has some of everything', () => {
+  test("readSystemLimits returns plausible limits for this machine", () => {
     const { descriptors, ports, memory } = readSystemLimits();
     expect(Math.min(descriptors, ports, memory)).toBeGreaterThan(100);
   });
 
-  test('100,000 nodes on real sockets are refused with what to do instead', async () => {
+  test("LocalEngine rejects 100,000 nodes and suggests the emulated engine", async () => {
     const nodes = Array.from({ length: 100_000 }, (_, node) => ({ name: `n${node}` }));
     const options = {
       seed: 1,
@@ -52,7 +52,7 @@ describe('room for a network on real sockets', () => {
   });
 });
 
-/** Something whose work fails once it is closed, as that of a network does. */
+/** Creates a fake resource whose pending work fails when the resource is closed, as a network's startup does. */
 function complete() {
   let fail: (reason: Error) => void = () => {};
   const closed = new Promise<never>((_resolve, reject) => (fail = reject));
@@ -68,7 +68,7 @@ function complete() {
   return it;
 }
 
-test('what is called off while it begins is closed at once, and says why', async () => {
+test("closeOnFailure closes the resource and throws the abort reason when the signal aborts", async () => {
   const it = complete();
   const ender = new AbortController();
   const beginning = closeOnFailure(it, ender.signal, () => it.closed);
@@ -77,7 +77,7 @@ test('what is called off while it begins is closed at once, and says why', async
   expect(it.closes).toBeGreaterThan(0);
 });
 
-test('what was called off before does not begin', async () => {
+test("closeOnFailure does not start the work if the signal is already aborted", async () => {
   const it = complete();
   let hasBegun = false;
   const begin = async (): Promise<void> => void (hasBegun = true);
@@ -85,7 +85,7 @@ test('what was called off before does not begin', async () => {
   expect(hasBegun).toBe(false);
 });
 
-test('what fails is closed, and what succeeds is not, nor by a signal that comes later', async () => {
+test("closeOnFailure closes the resource after a failure, but not after success or a later abort", async () => {
   const [failed, begun] = [complete(), complete()];
   await expect(closeOnFailure(failed, undefined, () => Promise.reject(new Error('no port')))).rejects.toThrow(
     'no port',

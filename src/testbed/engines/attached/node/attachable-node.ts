@@ -1,3 +1,9 @@
+// The node's side of an attachment, enabled by `peerster node -allow-attach`.
+//
+// `AttachableNode` lives as long as the process and decides how the inner `UdpNode` is configured. The inner node is
+// replaced when a run attaches, when the run restarts the node without its memory, and when the run detaches or its
+// lease expires. `RunAttachment` holds the state of one run. At most one run is attached at a time.
+
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isStrategyName } from '../../../../core/dissemination/built-in-strategies.js';
@@ -17,41 +23,46 @@ import { parseStrategyReference } from '../../../scenario/strategy-reference.js'
 import { forkForNode } from '../../options.js';
 import { OwnLinks, type OwnView } from './own-links.js';
 
-/** What a run asks of a node. */
+/** The configuration that a run requests from an attached node. */
 interface AttachmentOptions {
-  /** The id of the run. */
+  /** Unique ID of the run. */
   readonly run: string;
-  /** Who runs it, for others who want the node meanwhile. */
+  /** Description of who started the run. Other runs see this string when they try to attach the node. */
   readonly holder: string;
-  /** The node leaves the run if nothing is heard of it for so many ms. */
+  /** Time without a call from the run after which the node detaches itself, in milliseconds. */
   readonly lease: number;
   readonly settings: Settings;
-  /** A name, or the path of a module on this machine. */
+  /** Name of a built-in dissemination strategy, or the path of a strategy module on this machine. */
   readonly strategy: string;
-  /** Whether it has a log on disk. */
+  /** Whether the node persists its log during the run. */
   readonly hasStorage: boolean;
-  /** Of the network. */
+  /** The network's random seed. */
   readonly seed: number;
 }
 
-/** How a node was started. */
+/** The options with which the node's process was started. */
 type OwnOptions = Pick<UdpNodeOptions, 'directories'> & { readonly peers: readonly string[] };
 
-/** What ties a node to a run, from `attach` to `detach`, over all its instances there. */
+/**
+ * The node-side state of one run, from `attach` to `detach`. The state outlives restarts of the node within the run.
+ */
 export class RunAttachment {
   readonly links: OwnLinks;
   state: Exclude<NodeState, 'removed'> = 'up';
-  /** How many instances of the node have begun. */
+  /** Number of times that the node has started in this run. */
   instances = 0;
-  /** Aborted when the run is over for this node. */
+  /** Aborted when the node leaves the run. */
   readonly ending = new AbortController();
-  /** The neighbors that the present node knows by this. */
+  /** The neighbors that this attachment has added as peers to the current instance. */
   private peers: readonly UdpPeer[] = [];
   private readonly directory: string | undefined;
   private lease: NodeJS.Timeout | undefined;
   private expiresAt = 0;
 
-  /** `onExpiry`: called when nothing has been heard of the run for the time of its lease. Throws INVALID_STATE. */
+  /**
+   * @param onExpiry Called when the lease expires.
+   * @throws INVALID_STATE if the temporary directory for the log and keys cannot be created.
+   */
   constructor(
     readonly options: AttachmentOptions,
     private readonly name: string,
@@ -63,7 +74,7 @@ export class RunAttachment {
     this.renew();
   }
 
-  /** How the next instance differs from how the node was started. */
+  /** Returns the options that override the startup options for the node's next instance. */
   changesOf({ directories }: OwnOptions) {
     const { settings, strategy, seed, hasStorage } = this.options;
     return {
@@ -76,7 +87,7 @@ export class RunAttachment {
     };
   }
 
-  /** Throws INVALID_STATE for another run. */
+  /** Throws INVALID_STATE if `run` is not the ID of the attached run. */
   check(run: string): void {
     if (run === this.options.run) return;
     const seconds = Math.max(1, Math.ceil((this.expiresAt - performance.now()) / 1_000));
@@ -105,13 +116,16 @@ export class RunAttachment {
     await this.updatePeers(node);
   }
 
-  /** Throws what `ActiveFaults.add` throws. */
+  /** Applies a new view of the network to the links and the node's peers. Propagates errors from `ActiveFaults.add`. */
   async update(node: UdpNode, view: OwnView): Promise<void> {
     this.links.update(view);
     await this.updatePeers(node);
   }
 
-  /** Makes the neighbors peers of the node, and former ones no more. One that stands still learns it when it goes on. */
+  /**
+   * Adds the current neighbors as peers and removes former neighbors. A paused or down node is updated when it comes
+   * back up.
+   */
   async updatePeers(node: UdpNode): Promise<void> {
     const addresses = this.links.neighbors.map(({ peer }) => formatAddress(peer));
     const neighbors = await Promise.all(addresses.map((address) => node.resolve(address)));
@@ -127,7 +141,8 @@ export class RunAttachment {
     clearTimeout(this.lease);
     this.links.close();
     this.ending.abort();
-    if (this.directory !== undefined) await rm(this.directory, { recursive: true, force: true, maxRetries: 5 }); // its log may still note how far it came
+    // Retry because the log may still be writing to the directory.
+    if (this.directory !== undefined) await rm(this.directory, { recursive: true, force: true, maxRetries: 5 });
   }
 
   private inDirectory(entry: string): string {
@@ -135,7 +150,7 @@ export class RunAttachment {
   }
 }
 
-/** A directory for the log and the keys of a node in one run. Throws INVALID_STATE. */
+/** Creates a temporary directory for a node's log and keys during one run. Throws INVALID_STATE on failure. */
 function makeDirectory(node: string): string {
   try {
     return makeTemporaryDirectory('run');
@@ -149,7 +164,7 @@ function makeDirectory(node: string): string {
   }
 }
 
-/** An error about a node, whose name begins the message and is its metadata key `node`. */
+/** Creates an error whose message starts with the node's name and whose metadata has the name under the key `node`. */
 function nodeError(
   code: ErrorCode,
   node: string,
@@ -160,38 +175,45 @@ function nodeError(
 }
 
 /**
- * A node that others may take into their runs. Inside of it a node of its own begins anew whenever a run begins or ends, or takes the memory of the
- * node: whoever hosts this opens it with `takeOptions` and hands it to `begin`.
+ * A node that testbed runs can attach to. The inner `UdpNode` is replaced whenever a run attaches, detaches, or
+ * restarts the node without its memory. The host opens each inner node with the result of `takeOptions` and then passes
+ * the node to `begin`.
  */
 export class AttachableNode {
   private attachment: RunAttachment | undefined;
   private node: UdpNode | undefined;
   private socket: UdpSocket | undefined;
-  /** Whether the present node is not what it is to be. */
+  /** Whether the current inner node must be replaced. */
   private isOutdated = false;
   private replace: () => void = () => {};
-  /** The last run that ended here before its runner has ended it, and why. */
+  /** The most recent run that the node left because of an error, and the reason. */
   private failure: { readonly run: string; readonly reason: string } | undefined;
 
-  /** The configured peers that the node had before the run, ip:port each: those that were added by command are remembered nowhere else. */
+  /**
+   * Addresses (ip:port) of the configured peers from before the run. Peers that were added through the API are not
+   * recorded anywhere else.
+   */
   private ownPeers: readonly string[] = [];
 
-  /** `ownStrategy`: the strategy with which it was started, a name or the path of a module. */
+  /** @param startupStrategy The strategy that the node was started with: a built-in name or the path of a module. */
   constructor(private readonly ownStrategy: string) {}
 
-  /** Whether the next node is one of a run. */
+  /** Whether a run is attached. */
   get isTaken(): boolean {
     return this.attachment !== undefined;
   }
 
-  /** The options of the next node: as it was started, or as a run asks for it. To be asked just before it is opened. */
+  /**
+   * Returns the options for the next inner node: the startup options, with the overrides of the attached run if there
+   * is one. Call this method immediately before opening the node.
+   */
   takeOptions<Own extends OwnOptions>(own: Own) {
     this.isOutdated = false;
     const changes = this.attachment?.changesOf(own) ?? { peers: [...own.peers, ...this.ownPeers] };
     return { ...own, ...changes, wrapSocket: this.wrapSocket };
   }
 
-  /** During a run datagrams go over its links. */
+  /** Wraps the socket so that datagrams pass through the run's links while a run is attached. */
   private readonly wrapSocket = (socket: UdpSocket): DatagramPath => {
     this.socket = socket;
     return {
@@ -204,7 +226,7 @@ export class AttachableNode {
     };
   };
 
-  /** A new node has been opened. Resolves when the next one is to take its place. */
+  /** Registers a newly opened inner node. Resolves when the node must be replaced. */
   async begin(node: UdpNode): Promise<void> {
     this.node = node;
     const replaced = new Promise<void>((resolve) => (this.replace = resolve));
@@ -212,12 +234,15 @@ export class AttachableNode {
     if (!this.isOutdated) await replaced;
   }
 
-  /** Whether a run lets the node stand still just now. */
+  /** Whether the attached run has paused or crashed the node. */
   get standsStill(): boolean {
     return this.attachment !== undefined && this.attachment.state !== 'up';
   }
 
-  /** Takes the node into a run. Throws INVALID_STATE, INVALID_SETTING. */
+  /**
+   * Attaches the node to a run. Throws INVALID_STATE if the node is attached to another run or would lose data, and
+   * INVALID_SETTING if the node has not loaded the strategy.
+   */
   attach(request: AttachmentOptions): void {
     if (this.attachment?.options.run === request.run) return;
     this.attachment?.check(request.run);
@@ -234,7 +259,7 @@ export class AttachableNode {
     this.beginAnew();
   }
 
-  /** What ties the node to this run, with a renewed lease. Throws INVALID_STATE where it takes no part in it. */
+  /** Renews the lease and returns the attachment. Throws INVALID_STATE if the node is not attached to this run. */
   attachmentTo(run: string): RunAttachment {
     if (this.attachment === undefined) throw this.notInRun(run);
     this.attachment.check(run);
@@ -242,18 +267,21 @@ export class AttachableNode {
     return this.attachment;
   }
 
-  /** Of its real socket. */
+  /** Local address of the node's UDP socket. */
   get boundAddress(): Address {
     return (this.socket as UdpSocket).address;
   }
 
-  /** Throws CLOSED while the node begins anew. */
+  /** The current inner node. Throws CLOSED while the node is restarting. */
   get current(): UdpNode {
     if (this.node !== undefined && !this.node.closing.aborted) return this.node;
     throw new PeersterError('CLOSED', 'the node is restarting; try again');
   }
 
-  /** Throws INVALID_STATE, and INVALID_ADDRESS where its port is taken meanwhile. */
+  /**
+   * Pauses, crashes, resumes or restarts the node. Throws INVALID_STATE for an invalid transition, and INVALID_ADDRESS
+   * if another process took the gossip port while the node was down.
+   */
   async setState(run: string, state: RunAttachment['state'], memory: RestartMemory): Promise<void> {
     const attachment = this.attachmentTo(run);
     const node = this.current;
@@ -270,19 +298,22 @@ export class AttachableNode {
     await attachment.updatePeers(node);
   }
 
-  /** Ends the part of the node in this run, if it has one. */
+  /** Detaches the node from the given run. Does nothing if the node is not attached to that run. */
   detach(run: string): void {
     if (this.attachment?.options.run === run) void this.leave();
   }
 
-  /** The node of a run could not begin, or failed, or has lost its runner: the run is over for it. */
+  /**
+   * Detaches the node because it failed to start, failed later, or its lease expired. The run's next call reports the
+   * error.
+   */
   fail(error: Error): void {
     if (this.attachment === undefined) return;
     this.failure = { run: this.attachment.options.run, reason: error.message };
     void this.leave();
   }
 
-  /** Ends its part in a run without another beginning. */
+  /** Ends the attachment, if any, without restarting the inner node. */
   async close(): Promise<void> {
     const { attachment } = this;
     this.attachment = undefined;
@@ -308,10 +339,13 @@ export class AttachableNode {
   private reopenSocket(node: UdpNode): void {
     const { gossipAddress } = node.info;
     node.attachSocket(UdpSocket.open(this.boundAddress, () => {}));
-    node.info.gossipAddress = gossipAddress; // the advertised one
+    node.info.gossipAddress = gossipAddress; // Keep the advertised address, which may differ from the bound address.
   }
 
-  /** A node with a log on disk finds everything again after the run: messages and files. */
+  /**
+   * Throws INVALID_STATE if attaching would discard messages or files. A node with a data directory recovers both after
+   * the run.
+   */
   private checkHoldsNothing(): void {
     const { info, storage } = this.current;
     if (storage !== undefined) return;
@@ -325,7 +359,10 @@ export class AttachableNode {
     throw nodeError('INVALID_STATE', info.name, `has ${held} in memory that attaching would discard; ${advice}`);
   }
 
-  /** Modules of users are on this machine, maybe elsewhere than on that of the run. */
+  /**
+   * Maps the run's strategy to a local strategy. Custom modules are matched by file name because their paths differ
+   * between machines.
+   */
   private strategyFor(strategy: string): string {
     if (isStrategyName(strategy)) return strategy;
     const [own, wanted] = [this.ownStrategy, strategy].map((each) => fileNameOf(parseStrategyReference(each).path));

@@ -1,4 +1,6 @@
-// The side of the node: `peerster node -allow-attach` serves its own API together with AttachmentService, by which a run takes it, one run at a time.
+// AttachmentService, through which a testbed run attaches to a running node. `peerster node -allow-attach` serves this
+// service on the UIPort together with NodeService. The handlers validate and convert messages; attachable-node.ts has
+// the logic.
 import { setMaxListeners } from 'node:events';
 import { toDuration, toTimestamp } from '../../../../../clients/typescript/src/durations.js';
 import { toMilliseconds } from '../../../../api/messages/durations.js';
@@ -36,7 +38,7 @@ import { readFaultKind, readLinkSelection, readMemory } from '../../fault-messag
 import type { AttachableNode, RunAttachment } from './attachable-node.js';
 import type { OwnNeighbor, OwnView, ReportedDatagram } from './own-links.js';
 
-/** AttachmentService: a line for each method. */
+/** Returns the RPC handlers of AttachmentService. */
 function attachmentService(node: AttachableNode): Handlers<typeof AttachmentServiceDefinition> {
   return {
     attach: (request) => attach(node, request),
@@ -141,16 +143,16 @@ function toMessage({ wall, to, kind, bytes, delay, rumors }: ReportedDatagram): 
   };
 }
 
-/** The API of a node that may be replaced: the port stays open meanwhile. */
+/** A gRPC server whose port stays open while the node behind it is replaced. */
 export interface AttachableServer extends ListeningServer {
-  /** From now on calls go to this node, until it closes. `observer`: counts them. */
+  /** Routes calls to this node until the node closes. `observer` receives the call metrics. */
   routeTo(control: NodeControl, observer: CallObserver | undefined): void;
 }
 
-/** Serves AttachmentService beside all that a node serves. Throws what `serveNode` throws. */
+/** Serves AttachmentService together with the node's regular API. Throws the same errors as `serveNode`. */
 export async function serveAttachableNode(node: AttachableNode, options: ServeOptions): Promise<AttachableServer> {
   const ending = new AbortController();
-  setMaxListeners(0, ending.signal); // each call that waits may listen
+  setMaxListeners(0, ending.signal); // Every pending call may add a listener.
   let route: LocalNodeRoute | undefined;
   let { calls } = options;
   const routed = routedMethods(() => {

@@ -1,5 +1,10 @@
-// The links that lead away from an attached node: it puts their faults on its own datagrams, probes neighbors that have not answered, and reports
-// what it sent and received. Datagrams have the mark of their run, so that those of an earlier one do nothing.
+// The outbound links of an attached node. The node applies the run's faults to the datagrams that it sends, probes its
+// neighbors to verify their addresses, and reports the sent datagrams to the testbed.
+//
+// Two kinds of datagram exist only between attached nodes. Both start with a zero byte, which no gossip packet does:
+//
+// - A probe consists of the zero byte, a kind code and the sender's name.
+// - A tagged datagram consists of an 8-byte run tag and a gossip packet. The tag keeps out the traffic of other runs.
 import { createHash } from 'node:crypto';
 import { formatAddress } from '../../../../core/protocol/address.js';
 import { PeersterError } from '../../../../core/protocol/errors.js';
@@ -13,65 +18,69 @@ import { datagramKind, rumorsIn } from '../../../scenario/courses/peerster.js';
 import { type ActiveFault, ActiveFaults } from '../../../scenario/faults/active-faults.js';
 import { LinkPlayer } from '../../sockets/proxy/link-player.js';
 
-/** Between two probes of a neighbor that has not answered, ms. */
+/** Interval between probes of a neighbor that has not responded yet, in milliseconds. */
 const PROBE_INTERVAL = 100;
 
-/** Addresses of unknown senders that are remembered. */
+/** Maximum number of unknown sender addresses to keep for diagnostics. */
 const MOST_SENDERS = 8;
 
-/** A neighbor of the node in a run. */
+/** A neighbor of an attached node. */
 export interface OwnNeighbor {
   readonly name: string;
   readonly peer: UdpPeer;
 }
 
 interface Link extends OwnNeighbor {
-  /** Its place among the names of the network. */
+  /** The neighbor's node index in the network. */
   readonly number: number;
-  /** The name by which it has answered. */
+  /** The name in the neighbor's most recent probe, or an empty string if no probe has arrived. */
   reportedName: string;
 }
 
-/** The network as a node of it sees it. */
+/** The part of a network's state that an attached node needs to run its links. */
 export interface OwnView {
-  /** Of all nodes, in the order in which they joined. */
+  /** Names of all nodes, in the order in which they joined. */
   readonly names: readonly string[];
   readonly neighbors: readonly OwnNeighbor[];
   readonly faults: readonly Pick<ActiveFault, 'id' | 'on' | 'fault'>[];
 }
 
 interface OwnLinksOptions {
-  /** The id of the run. */
+  /** Unique ID of the run. */
   readonly run: string;
-  /** Of the node. */
+  /** Name of this node. */
   readonly name: string;
-  /** Of all random choices of the network, so that every node draws the same as any other engine would. */
+  /** The network's random seed, so that faults make the same random choices as in the other engines. */
   readonly seed: number;
-  /** Sends on the node's real socket. */
+  /** Sends a datagram on the node's UDP socket. */
   readonly send: (bytes: Uint8Array, to: UdpPeer) => void;
 }
 
 /**
- * The links of one node in a run: it exchanges datagrams with its neighbors, and what it sends suffers the faults. What comes over a link that was cut is
- * dropped, and so is everything from outside the run.
+ * The links of one attached node during a run. Outgoing datagrams are subject to the run's faults. Incoming datagrams
+ * are dropped if they come from a former neighbor or from outside the run.
  */
 export class OwnLinks {
   readonly reports = new DatagramReports();
   private readonly faults: ActiveFaults;
   private readonly player: LinkPlayer<Link>;
   private readonly names: string[] = [];
-  /** The place of this node among them. */
+  /** This node's index in `names`. */
   private number = -1;
-  /** By ip:port. */
+  /** Current links, by the neighbor's address (ip:port). */
   private links: ReadonlyMap<string, Link> = new Map();
   private refused: readonly string[] = [];
   /**
-   * Peers that no link of the run leads to, by ip:port. Where somebody has added one at one of the two nodes, datagrams go past the links and the faults, as they
-   * do where a proxy stands between the nodes: it was `asked` by a greeting, or has been `heard`. What still goes to one that was `linked` before a cut is no wish
-   * of its user.
+   * The status of each address (ip:port), which is consulted only if no current link leads there. A user can add a peer
+   * that the topology does not link. Traffic between such peers bypasses the faults, as it does in the engines with a
+   * proxy.
+   *
+   * - `greeted`: this node has sent a greeting to the address and has received nothing yet.
+   * - `accepted`: a node of this run has sent a greeting or replied from the address.
+   * - `linked`: the address belongs to a current or former neighbor. After the link is removed, its traffic is dropped.
    */
   private readonly others = new Map<string, 'asked' | 'heard' | 'linked'>();
-  /** The faults in force as text, by id. */
+  /** JSON form of each active fault by fault ID, used to detect changes. */
   private readonly playedFaults = new Map<string, string>();
   private readonly mark: RunMark;
   private readonly probing: NodeJS.Timeout;
@@ -88,17 +97,17 @@ export class OwnLinks {
     this.probing = setInterval(() => this.probe(), PROBE_INTERVAL).unref();
   }
 
-  /** The neighbors, in the order of the last view. */
+  /** The node's neighbors, in the order of the most recent view. */
   get neighbors(): readonly Pick<Link, 'peer' | 'reportedName'>[] {
     return [...this.links.values()];
   }
 
-  /** Where datagrams came from that are of no neighbor, ip:port, since the neighbors were set. */
+  /** Addresses (ip:port) of non-neighbors whose datagrams were dropped since the last view update. */
   get unknownSenders(): readonly string[] {
     return this.refused;
   }
 
-  /** Throws what `ActiveFaults.add` throws. */
+  /** Applies a new view of the network. Propagates errors from `ActiveFaults.add`. */
   update({ names, neighbors, faults }: OwnView): void {
     for (const name of names.slice(this.names.length)) {
       this.names.push(name);
@@ -110,7 +119,7 @@ export class OwnLinks {
     this.probe();
   }
 
-  /** Puts a datagram on the link to a peer. One whose link was cut does not get it. */
+  /** Sends a datagram to a peer. The datagram is dropped if the peer is a former neighbor. */
   send(bytes: Uint8Array, to: UdpPeer): void {
     const address = formatAddress(to);
     const link = this.links.get(address);
@@ -124,11 +133,14 @@ export class OwnLinks {
     this.options.send(this.mark.add(bytes), to);
   }
 
-  /** A datagram has come. Returns it as the node gets it; undefined: it gets nothing. */
+  /**
+   * Handles an incoming datagram. Returns the untagged bytes for the node, or undefined if the node must not receive
+   * the datagram.
+   */
   receive(bytes: Uint8Array, host: string, port: number): Uint8Array | undefined {
     const address = formatAddress({ host: canonicalHost(host), port });
     const probe = decodeProbe(bytes);
-    // Whoever asks gets an answer: one that is no neighbor has a wrong address for somebody, and learns whose it is.
+    // Respond to non-neighbors too, so that a node with a wrong address in its node list learns which node is there.
     if (probe?.kind === 'question') this.sendProbe('answer', new UdpPeer(host, port, host, false));
     const link = this.links.get(address);
     if (link !== undefined && probe !== undefined) link.reportedName = probe.name;
@@ -146,7 +158,7 @@ export class OwnLinks {
     this.player.stop();
   }
 
-  /** Remembers where datagrams come from that nobody gets. */
+  /** Records the address of a sender whose datagram is dropped. */
   private refuse(address: string): undefined {
     if (!this.refused.includes(address)) this.refused = [...this.refused, address].slice(-MOST_SENDERS);
     return undefined;
@@ -166,7 +178,7 @@ export class OwnLinks {
     this.refused = [];
   }
 
-  /** Faults that stay go on where they are: a burst of losses, a full queue. */
+  /** Replaces the active faults. Unchanged faults keep their state, for example a loss burst or a full queue. */
   private setFaults(faults: OwnView['faults']): void {
     const wanted = new Map(
       faults.map(({ id, on, fault }) => [id, { text: JSON.stringify([on, fault]), fault: { id, on, fault } }]),
@@ -189,7 +201,7 @@ export class OwnLinks {
     this.reports.add({ wall, to, kind: datagramKind(bytes), bytes: bytes.length, delay, rumors: rumorsIn(bytes) });
   }
 
-  /** Asks the neighbors that have not answered yet. Faults do not concern it. */
+  /** Probes the neighbors that have not responded yet. Probes bypass the faults. */
   private probe(): void {
     for (const { reportedName, peer } of this.links.values()) if (reportedName === '') this.sendProbe('question', peer);
   }
@@ -199,17 +211,17 @@ export class OwnLinks {
   }
 }
 
-/** No message of the protocol begins with this byte, so that a node that takes part in no run drops a probe. */
+/** First byte of a probe. No gossip packet starts with this byte, so a node that is not attached drops probes. */
 const MARK = 0;
 const CODES = { question: 63, answer: 33, greeting: 43 } as const;
 
 /**
- * A datagram by which attached nodes find out whether they reach one another, and who the other one is. A greeting comes from a node that was told to
- * have this one as a peer, though the run does not link them.
+ * A datagram with which attached nodes check connectivity and exchange names. A `request` triggers a `response`. A
+ * `greeting` announces that the sender has the receiver as a peer although the run does not link the two nodes.
  */
 interface Probe {
   readonly kind: keyof typeof CODES;
-  /** Of its sender. */
+  /** Name of the sending node. */
   readonly name: string;
 }
 
@@ -217,20 +229,21 @@ export function encodeProbe({ kind, name }: Probe): Uint8Array {
   return Uint8Array.from([MARK, CODES[kind], ...new TextEncoder().encode(name)]);
 }
 
-/** Undefined for every other datagram. */
+/** Decodes a probe. Returns undefined if the datagram is not a probe. */
 function decodeProbe(bytes: Uint8Array): Probe | undefined {
   if (bytes[0] !== MARK) return undefined;
   const kind = (Object.keys(CODES) as Probe['kind'][]).find((each) => CODES[each] === bytes[1]);
   return kind && { kind, name: new TextDecoder().decode(bytes.subarray(2)) };
 }
 
-/** No message of the protocol begins with the first byte, and no probe has the second one. */
+/** First two bytes of a run tag. No gossip packet starts with the first byte, and no probe has the second byte. */
 const BEGINNING = [0, 82] as const;
 const LENGTH = 8;
 
 /**
- * The bytes before each datagram of a run. Nodes enter and leave a run one after another: without a mark one that has left already would take rumors of
- * the run for its own network's, and one that has entered those of a neighbor that has not. A datagram that has no room for the mark goes without.
+ * A prefix that identifies the datagrams of one run. Nodes do not attach or detach simultaneously. Without the tag,
+ * rumors would leak between the run and the nodes' own network during these transitions. A datagram that is too large
+ * to be tagged is sent without a tag.
  */
 export class RunMark {
   private readonly bytes: Uint8Array;
@@ -248,7 +261,7 @@ export class RunMark {
     return marked;
   }
 
-  /** The datagram without its mark; undefined for one that is not of this run. */
+  /** Returns the datagram without its tag, or undefined if the datagram does not belong to this run. */
   remove(datagram: Uint8Array): Uint8Array | undefined {
     if (this.bytes.every((byte, at) => datagram[at] === byte)) return datagram.subarray(LENGTH);
     return hasRoom(datagram) ? undefined : datagram;
@@ -259,28 +272,28 @@ function hasRoom({ length }: Uint8Array): boolean {
   return length + LENGTH <= LIMITS.datagramBytes;
 }
 
-/** A datagram that a node has put on one of its links. */
+/** A record of a datagram that an attached node sent on one of its links. */
 export interface ReportedDatagram {
-  /** ms since 1970. */
+  /** Send time, in milliseconds since the Unix epoch. */
   readonly wall: number;
-  /** The number of the receiver. */
+  /** Node index of the receiver. */
   readonly to: number;
-  /** As counters name it. */
+  /** Packet kind, as named in the packet counters. */
   readonly kind: string;
   readonly bytes: number;
-  /** ms, or DROP. */
+  /** Transit time in milliseconds, or DROP if the datagram is lost. */
   readonly delay: number;
   readonly rumors: number;
 }
 
-/** Datagrams that may wait for a slow reader. */
+/** Maximum number of datagram reports to queue for a slow reader. */
 const MOST_WAITING = 200_000;
 
-/** The datagrams of a node for whoever watches them. */
+/** Broadcasts reports of sent datagrams to WatchDatagrams streams. */
 class DatagramReports {
   private readonly readers = new Set<{ waiting: ReportedDatagram[]; readonly waiter: Waiter }>();
 
-  /** Whether anybody watches. */
+  /** Whether at least one stream is open. */
   get isWatched(): boolean {
     return this.readers.size > 0;
   }
@@ -292,7 +305,10 @@ class DatagramReports {
     }
   }
 
-  /** All datagrams from now on, in pieces; the first one is empty. Ends with the signal. Throws INVALID_STATE where they are read too slowly. */
+  /**
+   * Yields batches of the datagrams that are sent from now on, until the signal aborts. The first batch is empty.
+   * Throws INVALID_STATE if the reader falls too far behind.
+   */
   async *watch(signal: AbortSignal): AsyncGenerator<readonly ReportedDatagram[]> {
     const reader = { waiting: [] as ReportedDatagram[], waiter: new Waiter() };
     const wake = (): void => reader.waiter.wake();

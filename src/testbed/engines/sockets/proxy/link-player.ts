@@ -1,28 +1,30 @@
-// Plays a link between two real sockets: loses, delays, repeats and changes datagrams by the same faults as the simulator, on a timer that is more
-// precise than that of Node.js.
+// Link emulation in real time. Datagrams are dropped, delayed, duplicated and corrupted by the same `LinkBehavior` that
+// the simulator uses. Delays use a timer that is more precise than `setTimeout`.
 import { LONGEST_TIMER } from '../../../../node/udp/system-clock.js';
 import { DROP, type LinkBehavior } from '../../../scenario/links/link-rule.js';
 import { TimeQueue } from '../../time-queue.js';
 
 interface LinkPlayerOptions<Link> {
-  /** Decides what happens to each datagram when it is put on a link. */
+  /** Decides the fate of each datagram when it is sent. */
   readonly behavior: LinkBehavior;
-  /** ms, the `now` of `behavior`. */
+  /** Returns the current time in milliseconds, which is passed to `behavior` as `now`. */
   readonly clock: () => number;
-  /** Called for every datagram, lost or not, before anything of it arrives. `delay`: the ms of its way, or DROP. */
+  /**
+   * Called once for every datagram, before any copy is delivered. `delay` is the transit time in milliseconds, or DROP.
+   */
   readonly onSent: (now: number, link: Link, bytes: Uint8Array, delay: number) => void;
-  /** Called with what arrives. `sent`: as it left, the same object unless a fault has made other bytes of it. */
+  /** Called to deliver a datagram. `arriving` and `sent` are the same object unless a fault corrupted the datagram. */
   readonly deliver: (link: Link, arriving: Uint8Array, sent: Uint8Array) => void;
 }
 
-/** A datagram on its way. */
+/** A datagram that is waiting for its delay to elapse. */
 interface DelayedDatagram<Link> {
   readonly arriving: Uint8Array;
   readonly sent: Uint8Array;
   readonly link: Link;
 }
 
-/** Plays what links do to datagrams in real time: it loses, delays, copies and corrupts them. */
+/** Applies packet loss, delay, duplication and corruption to datagrams in real time. */
 export class LinkPlayer<Link> {
   private readonly delayed = new TimeQueue<DelayedDatagram<Link>>();
   private readonly timer: PreciseTimer;
@@ -31,7 +33,7 @@ export class LinkPlayer<Link> {
     this.timer = new PreciseTimer(() => this.deliverDue(), options.clock);
   }
 
-  /** Node `from` puts a datagram on its link to node `to`. `link`: what `onSent` and `deliver` get. */
+  /** Sends a datagram from node `from` to node `to`. `link` is passed through to `onSent` and `deliver`. */
   send(from: number, to: number, bytes: Uint8Array, link: Link): void {
     const { behavior, clock, onSent } = this.options;
     const now = clock();
@@ -43,7 +45,7 @@ export class LinkPlayer<Link> {
       this.forward(from, to, bytes, link, now, behavior.transitTime(from, to, bytes.length, now));
   }
 
-  /** What is on its way is lost. */
+  /** Stops delivery. Datagrams in flight are lost. */
   stop(): void {
     this.timer.stop();
   }
@@ -65,22 +67,26 @@ export class LinkPlayer<Link> {
   }
 }
 
-/** Length of one blocking wait, ms: short beside the delays of links, long beside a turn of the event loop. */
+/**
+ * Maximum length of one blocking wait, in milliseconds: short compared with link delays, but long compared with an
+ * event-loop iteration.
+ */
 const POLL_WAIT = 0.1;
 
-/** Never changes: to wait for it is to sleep. */
+/** A value that never changes, so that `Atomics.wait` on it acts as a sleep. */
 const NEVER = new Int32Array(new SharedArrayBuffer(4));
 
 /**
- * A timer that fires once at the earliest time that was set: never before, and within a fraction of a ms where the process is not busy.
- * Node's timers count whole ms and fire up to one late, so the last ms is polled in turns of the event loop, with a short wait in each.
+ * A one-shot timer with sub-millisecond precision, provided that the process is not busy. The timer fires at the
+ * earliest time that was set, and never early. Node.js timers can be up to 1 ms late, so the last millisecond is polled
+ * with a short blocking wait in each event-loop iteration.
  */
 class PreciseTimer {
   private due = Number.POSITIVE_INFINITY;
   private timer: NodeJS.Timeout | undefined;
   private turn: NodeJS.Immediate | undefined;
 
-  /** `clock`: ms. */
+  /** @param clock Returns the current time in milliseconds. */
   constructor(
     private readonly onDue: () => void,
     private readonly clock: () => number,

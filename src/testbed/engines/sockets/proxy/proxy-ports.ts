@@ -1,17 +1,29 @@
+// The endpoints of the UDP proxy. A `ProxyPort` represents one node to one of its neighbors, and a `ProxySocket` is the
+// UDP socket behind one or more ports. See udp-proxy.ts for the overall design.
+
 import { UdpPeer } from '../../../../node/udp/addresses/address-book.js';
 import { type ReceivedDatagram, UdpSocket } from '../../../../node/udp/udp-socket.js';
 import type { DatagramFormat, SocketAddress } from '../../../scenario/courses/course.js';
 
-/** Datagrams kept until the address of their sender is known: a node sends to its neighbors before it reports that it is up. */
+/**
+ * Maximum number of datagrams to buffer until the sender's address is known. A node starts sending before it reports
+ * that it is up.
+ */
 const MOST_EARLY = 16;
 
-/** A socket of the proxy, and the ports that have it: one, or those of all neighbors where a node has one address for everybody. */
+/**
+ * A UDP socket of the proxy. The socket serves a single port or, if packets name nodes by address, all ports that
+ * represent one node.
+ */
 export class ProxySocket {
   readonly ports = new Set<ProxyPort>();
   private readonly socket = UdpSocket.open({ host: '127.0.0.1', port: 0, family: 4 }, () => {});
   readonly address: SocketAddress = this.socket.address;
 
-  /** `senderOf`: the address that a datagram names as its sender, if that counts and not the socket that it came from. */
+  /**
+   * @param senderOf Extracts the sender's address from a datagram. If undefined, the UDP source address identifies the
+   *   sender.
+   */
   constructor(private readonly senderOf: DatagramFormat['senderOf']) {
     this.socket.receive((bytes, host, port) => {
       const sender = senderOf === undefined ? { host, port } : senderOf(bytes);
@@ -23,7 +35,10 @@ export class ProxySocket {
     this.socket.send(bytes, to);
   }
 
-  /** Takes a port away. Returns whether the socket is closed: one that others know keeps its address. */
+  /**
+   * Removes a port and returns whether the socket was closed. A shared socket stays open so that the node keeps its
+   * address.
+   */
   remove(port: ProxyPort): boolean {
     this.ports.delete(port);
     if (this.senderOf === undefined) this.close();
@@ -36,17 +51,19 @@ export class ProxySocket {
 }
 
 /**
- * Where a socket stands for node `node` toward node `seenBy`: what `seenBy` sends to `node` comes in here, and what `node` sends to `seenBy` goes out here. So
- * `seenBy` knows `node` by this address only.
+ * The proxy endpoint that represents `node` to its neighbor `seenBy`. Datagrams from `seenBy` to `node` enter here, and
+ * datagrams from `node` to `seenBy` leave from here. This is the only address of `node` that `seenBy` sees.
  */
 export class ProxyPort {
-  /** The real address of `seenBy`; undefined until it is attached. */
+  /** The actual address of `seenBy`, or undefined while that node is not attached. */
   private target: UdpPeer | undefined;
   private early: ReceivedDatagram[] = [];
-  /** Of the last datagram that was not from there. */
+  /** Source port of the most recent datagram that did not come from `target`. */
   strayPort: number | undefined;
 
-  /** `onDatagram` gets every datagram that `seenBy` sends here. Each is a buffer of its own: the socket never uses it again. */
+  /**
+   * @param onDatagram Called with each datagram that `seenBy` sends to this port. The socket never reuses the buffer.
+   */
   constructor(
     readonly node: number,
     readonly seenBy: number,
@@ -68,14 +85,14 @@ export class ProxyPort {
     for (const datagram of early) this.receive(datagram);
   }
 
-  /** Sends to `seenBy`. Returns false while its address is unknown. */
+  /** Sends a datagram to `seenBy`. Returns false if that node's address is unknown. */
   send(bytes: Uint8Array): boolean {
     if (this.target === undefined) return false;
     this.socket.send(bytes, this.target);
     return true;
   }
 
-  /** Returns whether its address is free again. */
+  /** Closes the port. Returns whether its socket was closed too. */
   close(): boolean {
     this.attach(undefined);
     return this.socket.remove(this);
@@ -85,7 +102,7 @@ export class ProxyPort {
     const { bytes, host, port } = datagram;
     if (this.target === undefined && this.early.length < MOST_EARLY) return void this.early.push(datagram);
     if (port === this.target?.port && host === this.target.host)
-      this.onDatagram(bytes, this); // nobody else uses this link
+      this.onDatagram(bytes, this); // Only `seenBy` may use this link.
     else this.strayPort = port;
   }
 }

@@ -1,3 +1,13 @@
+// The UDP proxy through which the `local` and `processes` engines route all gossip traffic, so that they can inject
+// faults and observe packets without the nodes' cooperation.
+//
+// Each link has two proxy ports, one per direction. A datagram from A to B enters at the port that represents B to A,
+// and leaves from the port that represents A to B. Nodes therefore learn only proxy addresses and cannot bypass a
+// failed link.
+//
+// In the protocol of the EPFL course since 2021, packets name nodes by address. In that case, one socket represents a
+// node to all its neighbors, and the proxy rewrites the addresses inside the packets.
+
 import type { Peer } from '../../../../core/protocol/context.js';
 import type { DatagramFormat, SocketAddress } from '../../../scenario/courses/course.js';
 import { COURSE_2018 } from '../../../scenario/courses/peerster.js';
@@ -7,34 +17,32 @@ import { LinkPlayer } from './link-player.js';
 import { ProxyPort, ProxySocket } from './proxy-ports.js';
 
 export interface UdpProxyOptions {
-  /** Decides what happens to each datagram when it arrives here. */
+  /** Decides the fate of each datagram when it reaches the proxy. */
   readonly behavior: LinkBehavior;
-  /** ms, the `now` of `behavior` and of all observers. */
+  /** Returns the current time in milliseconds, which is passed to `behavior` and to all observers. */
   readonly clock: () => number;
-  /** Called for every datagram that a node puts on a link, lost or not. */
+  /** Observers to notify of every sent datagram, including lost datagrams. */
   readonly networkObservers?: Pick<NetworkObservers, 'wantsPackets' | 'onPacket'>;
-  /** Of the datagrams; by default Peerster's. */
+  /** The datagram format. The default is Peerster's own format. */
   readonly format?: DatagramFormat;
 }
 
 const HOST = '127.0.0.1';
 
 /**
- * Links between real sockets that can be delayed, lossy or cut. Each node knows each of its neighbors only by a proxy port, one socket
- * per directed pair, so that no datagram can walk round a cut: the sources and addresses that it learns are proxy ports as well. A datagram
- * comes in at the proxy port of its receiver and goes out at the proxy port of its sender. Where packets name nodes by their addresses, a node has one port
- * for all others, and only it knows its own address.
+ * Forwards datagrams between nodes on real sockets and applies the link faults. Nodes know their neighbors only by
+ * proxy ports, so no datagram can bypass the proxy.
  */
 export class UdpProxy {
-  /** Two for each link: by the node that sees it, then by the node that it stands for. */
+  /** The two ports of each link, keyed by the node that uses the port and then by the node that the port represents. */
   private readonly ports = new Map<number, Map<number, ProxyPort>>();
   private readonly nodeByPort = new Map<number, number>();
-  /** By node, where each has one for all others. */
+  /** The shared socket of each node, used only if packets name nodes by address. */
   private readonly sockets = new Map<number, ProxySocket>();
-  /** The real addresses of the nodes. */
+  /** The actual socket address of each attached node. */
   private readonly nodeAddresses = new Map<number, SocketAddress>();
   private readonly player: LinkPlayer<ProxyPort>;
-  /** Replaced, not changed, because one may take itself away while it is called. */
+  /** Copy-on-write list, because an observer may remove itself during a notification. */
   private observers: readonly DatagramObserver[] = [];
   private isClosed = false;
   private readonly format: DatagramFormat;
@@ -49,7 +57,7 @@ export class UdpProxy {
     });
   }
 
-  /** Opens the link between two nodes, both ways. Throws INVALID_ADDRESS where there are no sockets left. */
+  /** Opens a bidirectional link between two nodes. Throws INVALID_ADDRESS if no more sockets can be opened. */
   link(a: number, b: number): void {
     if (this.isClosed) return;
     try {
@@ -61,46 +69,58 @@ export class UdpProxy {
     }
   }
 
-  /** Closes it: what is still on its way is lost. */
+  /** Closes the link between two nodes. Datagrams in flight are lost. */
   unlink(a: number, b: number): void {
     this.closePort(a, b);
     this.closePort(b, a);
   }
 
-  /** The address by which node `seenBy` knows `node`; undefined where the two are not linked, and a node has another address for each neighbor. */
+  /**
+   * Returns the address at which `seenBy` reaches `node`. Returns undefined if the nodes are not linked, unless `node`
+   * has a shared socket.
+   */
   addressOf(node: number, seenBy: number): SocketAddress | undefined {
     return (this.portOf(node, seenBy)?.socket ?? this.sockets.get(node))?.address;
   }
 
-  /** Sets the real address of a node; undefined: it is gone. Without one, nothing from it or to it is forwarded. */
+  /**
+   * Sets a node's actual address, or clears it when the node goes down. Traffic is forwarded only between nodes with
+   * known addresses.
+   */
   attach(node: number, address: SocketAddress | undefined): void {
     if (address === undefined) this.nodeAddresses.delete(node);
     else this.nodeAddresses.set(node, address);
     for (const port of this.neighborPorts(node)) port.attach(address);
   }
 
-  /** Sends a node a datagram without content, as an empty Status, from the neighbor that has this proxy port. */
+  /**
+   * Sends a node a contentless packet, for example an empty Status, from the neighbor with the given proxy port. The
+   * node then discovers that neighbor.
+   */
   greet(node: number, from: Pick<SocketAddress, 'port'>): void {
     const neighbor = this.nodeByPort.get(from.port);
     if (neighbor !== undefined) this.portOf(neighbor, node)?.send(this.format.greeting);
   }
 
-  /** The real address of a node; undefined while it is down. */
+  /** Returns a node's actual address, or undefined while the node is down. */
   nodeAddress(node: number): SocketAddress | undefined {
     return this.nodeAddresses.get(node);
   }
 
-  /** A port from which a node sends though it listens at another one: only the node itself knows where this comes in. */
+  /**
+   * Returns an unexpected source port seen on a node's proxy ports, if any. This suggests that the node sends from a
+   * different socket than it listens on.
+   */
   strayPortOf(node: number): number | undefined {
     return this.neighborPorts(node).find(({ strayPort }) => strayPort !== undefined)?.strayPort;
   }
 
-  /** Which node a proxy port stands for. */
+  /** Returns the index of the node that a proxy address represents. */
   nodeOf(peer: Peer): number | undefined {
     return peer.host === HOST ? this.nodeByPort.get(peer.port) : undefined;
   }
 
-  /** Adds an observer of every datagram. Returns a function that removes it. */
+  /** Adds an observer of every datagram. Returns a function that removes the observer. */
   observe(observer: DatagramObserver): () => void {
     this.observers = [...this.observers, observer];
     return () => void (this.observers = this.observers.filter((one) => one !== observer));
@@ -144,13 +164,16 @@ export class UdpProxy {
     return socket;
   }
 
-  /** The datagram without its sender's own address, where it may name it. Replaced as it leaves: when it arrives, its sender may have another one, or none. */
+  /**
+   * Replaces the sender's actual address inside a datagram with its proxy address. This happens at send time because
+   * the sender may have a different address, or none, by delivery time.
+   */
   private hideSender(bytes: Uint8Array, sender: number): Uint8Array {
     const known = this.sockets.get(sender);
     return known === undefined ? bytes : this.format.readdress(bytes, known.address, this.nodeAddresses.get(sender));
   }
 
-  /** The datagram with the addresses by which its receiver knows the two. */
+  /** Rewrites the addresses inside a datagram to the addresses that the receiver uses. */
   private readdress(bytes: Uint8Array, { node, address }: ProxyPort, sender: SocketAddress): Uint8Array {
     const { format, nodeAddresses } = this;
     return format.senderOf === undefined
@@ -169,7 +192,7 @@ export class UdpProxy {
 
   private deliver(ingress: ProxyPort, bytes: Uint8Array, sent: Uint8Array): void {
     const egress = this.portOf(ingress.seenBy, ingress.node);
-    // A link that was cut and made again meanwhile has other proxy ports: what left before the cut is lost.
+    // A link that was removed and recreated has new ports, so datagrams sent before the removal are dropped.
     const isLinked = this.portOf(ingress.node, ingress.seenBy) === ingress;
     const arriving = egress === undefined ? bytes : this.readdress(bytes, ingress, egress.address);
     if (!isLinked || egress?.send(arriving) !== true || this.observers.length === 0) return;

@@ -20,7 +20,7 @@ interface Arrival {
   readonly at: number;
 }
 
-/** A socket where a node would be. */
+/** A UDP socket that stands in for a node and records the datagrams that it receives. */
 class Stub {
   readonly arrivals: Arrival[] = [];
   private wake: (() => void) | undefined;
@@ -48,14 +48,14 @@ class Stub {
     this.socket.send(bytes, to.port, '127.0.0.1');
   }
 
-  /** Resolves once so many datagrams have arrived. */
+  /** Resolves when at least `count` datagrams have arrived. */
   async arrived(count: number): Promise<readonly Arrival[]> {
     while (this.arrivals.length < count) await new Promise<void>((resolve) => (this.wake = resolve));
     return this.arrivals;
   }
 }
 
-/** Two or three stubs with links between all of them. */
+/** Creates a proxy with three fully connected stub nodes. */
 async function linked(behavior: LinkBehavior, packet?: NetworkObserver['onPacket'], course: Course = COURSE_2018) {
   const networkObservers = new NetworkObservers();
   if (packet !== undefined) networkObservers.add({ onPacket: packet });
@@ -80,8 +80,8 @@ const idOf = (bytes: Uint8Array) => {
   return typeof packet !== 'string' && packet.kind === 'rumor' ? packet.id : undefined;
 };
 
-describe('a proxy of nodes that are named by their addresses', () => {
-  test('gives each one address for all others, also once it is gone, and serves one that sends from another socket', async () => {
+describe("UdpProxy with packets that name nodes by address", () => {
+  test("the proxy gives a node one address and rewrites its packets, even from another socket or after a crash", async () => {
     const crash = (): void => proxy.attach(0, undefined);
     const { proxy, a, b, c } = await linked(new LinkRules(() => 20), crash, COURSE_SINCE_2021);
     const [known, own] = [
@@ -100,8 +100,8 @@ describe('a proxy of nodes that are named by their addresses', () => {
   });
 });
 
-describe('a proxy', () => {
-  test('knows a port from which a node sends that listens at another one', async () => {
+describe("UdpProxy", () => {
+  test("the proxy reports the source port of a node that sends from a second socket", async () => {
     const { proxy, a } = await linked(new LinkRules());
     const other = await Stub.open();
     other.send(datagram(1), address(proxy, 1, 0));
@@ -110,7 +110,7 @@ describe('a proxy', () => {
     expect(proxy.strayPortOf(1)).toBeUndefined();
   });
 
-  test('hands datagrams on byte for byte, and the receiver sees the proxy port of the sender', async () => {
+  test("the proxy forwards a datagram unchanged from the sender's proxy port", async () => {
     const { proxy, a, b } = await linked(new LinkRules());
     a.send(datagram(1), address(proxy, 1, 0));
     const [arrival] = await b.arrived(1);
@@ -118,7 +118,7 @@ describe('a proxy', () => {
     expect(arrival?.port).toBe(address(proxy, 0, 1).port);
   });
 
-  test('an answer to the address that was seen comes back over the same link', async () => {
+  test("a reply to a datagram's source address reaches the original sender", async () => {
     const { proxy, a, b } = await linked(new LinkRules());
     a.send(datagram(1), address(proxy, 1, 0));
     const [arrival] = await b.arrived(1);
@@ -127,7 +127,7 @@ describe('a proxy', () => {
     expect([idOf(answer?.bytes ?? datagram(0)), answer?.port]).toEqual([2, address(proxy, 1, 0).port]);
   });
 
-  test('a SimpleMessage names the proxy port of the node that relayed it, not its real address', async () => {
+  test("the proxy replaces the relay address in a SimpleMessage with the relay's proxy port", async () => {
     const { proxy, a, b } = await linked(new LinkRules());
     a.send(encode(simple('origin', `127.0.0.1:${a.address.port}`, 'hello'), 'course'), address(proxy, 1, 0));
     const [arrival] = await b.arrived(1);
@@ -137,14 +137,14 @@ describe('a proxy', () => {
     );
   });
 
-  test('what is not a packet is handed on unchanged', async () => {
+  test("the proxy forwards a malformed datagram unchanged", async () => {
     const { proxy, a, b } = await linked(new LinkRules());
     const garbage = Uint8Array.of(0x0a, 0xff, 0xff, 1, 2, 3);
     a.send(garbage, address(proxy, 1, 0));
     expect((await b.arrived(1))[0]?.bytes).toEqual(Buffer.from(garbage));
   });
 
-  test('refuses datagrams from an address that is not the node at the other end of the link', async () => {
+  test("the proxy drops datagrams from a node that is not an endpoint of the link", async () => {
     const { proxy, a, b, c } = await linked(new LinkRules());
     c.send(datagram(666), address(proxy, 1, 0));
     a.send(datagram(1), address(proxy, 1, 0));
@@ -153,7 +153,7 @@ describe('a proxy', () => {
     expect((await b.arrived(2)).map(({ bytes }) => idOf(bytes))).toEqual([1, 2]);
   });
 
-  test('nothing arrives earlier than its delay, and all of it arrives', async () => {
+  test("the proxy delivers every delayed datagram, and none before its delay has elapsed", async () => {
     const leaving: { at: number; delay: number }[] = [];
     const { proxy, a, b } = await linked(
       new LinkRules(uniformDelay({ min: 5, max: 60 }, new Random(4))),
@@ -167,7 +167,7 @@ describe('a proxy', () => {
     expect(new Set(leaving.map((one) => one.delay)).size).toBeGreaterThan(30);
   });
 
-  test('an observer sees what leaves: its kind, its size, its delay and how many rumors it holds', async () => {
+  test("an observer receives the kind, size, delay and rumor count of each sent datagram", async () => {
     const seen: unknown[] = [];
     const rules = new LinkRules(() => 3);
     const { proxy, a, b, c } = await linked(rules, (_at, ...facts) => seen.push(facts));
@@ -187,7 +187,7 @@ describe('a proxy', () => {
     expect(seen.at(-1)).toEqual([2, 1, 'unknown', 1, DROP, 0]);
   });
 
-  test('copies arrive too, each after a delay of its own, and corrupted ones as the link makes them', async () => {
+  test("the proxy delays and corrupts each copy of a duplicated datagram independently", async () => {
     const delays = [2, 1];
     const behavior = {
       transitTime: () => delays.shift() ?? PASS,
@@ -200,7 +200,7 @@ describe('a proxy', () => {
     expect(arrivals.map(({ bytes }) => [...bytes])).toEqual([[datagram(1).length], [...datagram(1)]]);
   });
 
-  test('a link can be cut and made again: what was on its way then is lost', async () => {
+  test("removing and recreating a link drops the datagrams in flight", async () => {
     let sent = 0;
     const { proxy, a, b } = await linked(new LinkRules((_from, _to, bytes) => (bytes === 1 ? 20 : 40)), () => sent++);
     a.send(Uint8Array.of(1), address(proxy, 1, 0));
@@ -212,7 +212,7 @@ describe('a proxy', () => {
     expect((await b.arrived(1)).map(({ bytes }) => idOf(bytes))).toEqual([2]);
   });
 
-  test('the port of a link that was cut is free again', async () => {
+  test("removing a link releases its proxy port", async () => {
     const { proxy } = await linked(new LinkRules());
     const { host, port } = address(proxy, 1, 0);
     proxy.unlink(0, 1);
@@ -221,7 +221,7 @@ describe('a proxy', () => {
     socket.close();
   });
 
-  test('what a node sends before it is known where it is waits until then', async () => {
+  test("the proxy buffers a node's datagrams until the node's address is known", async () => {
     const { proxy, a, b, c } = await linked(new LinkRules());
     proxy.attach(0, undefined);
     a.send(datagram(1), address(proxy, 1, 0));
@@ -231,7 +231,7 @@ describe('a proxy', () => {
     expect((await b.arrived(1)).map(({ bytes }) => idOf(bytes))).toEqual([1]);
   });
 
-  test('knows which node stands behind an address', async () => {
+  test("nodeOf maps a proxy address to the node that it represents", async () => {
     const { proxy, a } = await linked(new LinkRules());
     expect([proxy.nodeOf(address(proxy, 2, 0)), proxy.nodeOf(address(proxy, 1, 2)), proxy.nodeOf(a.address)]).toEqual([
       2,
@@ -240,7 +240,7 @@ describe('a proxy', () => {
     ]);
   });
 
-  test('a node that is gone gets nothing, and gets it again at its new address', async () => {
+  test("the proxy drops datagrams for a detached node and resumes delivery at its new address", async () => {
     let sent = 0;
     const { proxy, a, b } = await linked(new LinkRules(), () => sent++);
     proxy.attach(1, undefined);
@@ -254,7 +254,7 @@ describe('a proxy', () => {
   });
 });
 
-/** Resolves once a fact holds that nothing announces. */
+/** Polls until the condition is true. */
 async function until(fact: () => boolean): Promise<void> {
   while (!fact()) await new Promise((resolve) => setImmediate(resolve));
 }
