@@ -1,6 +1,6 @@
 import { Random } from '../../src/core/protocol/random.js';
 import { settings } from '../../src/core/protocol/settings.js';
-import { EmulatedNetwork } from '../../src/testbed/engines/emulated/emulated-network.js';
+import { EmulatedEngine } from '../../src/testbed/engines/emulated/emulated-network.js';
 import { runAll } from '../../src/testbed/runner/run-all.js';
 import { uniformDelay } from '../../src/testbed/scenario/faults/fault.js';
 import { makeLinks } from '../../src/testbed/scenario/topology/registry.js';
@@ -24,7 +24,7 @@ interface Found {
 function spreadAll({ nodes, rumors, encoded }: EmulatedFacts): Found {
   const began = performance.now();
   const random = new Random(1);
-  const network = EmulatedNetwork.open({
+  const network = EmulatedEngine.open({
     seed: 1,
     nodes: Array.from({ length: nodes }, (_, node) => ({ name: `n${node + 1}` })),
     links: makeLinks('regular:8', nodes, random.fork('topology')),
@@ -34,7 +34,7 @@ function spreadAll({ nodes, rumors, encoded }: EmulatedFacts): Found {
       extraCopies: () => 0,
       changeOf: () => undefined,
     },
-    hasCallers: false,
+    shouldCountPackets: false,
     createObservers: () => ({ datagramObservers: encoded ? [{}] : [] }),
   });
   const sources = Array.from({ length: rumors }, (_, rumor) => Math.floor((rumor * nodes) / rumors));

@@ -37,8 +37,8 @@ const { outputFiles } = await build({
 const play = `(async () => {
   const lines = [];
   for (let seed = 1; seed <= ${seeds}; seed++) {
-    const { digest, faults } = await peerster.storm(seed);
-    lines.push('run ' + seed + ' ' + digest + ' ' + (faults[0] ?? ''));
+    const { digest, failures } = await peerster.storm(seed);
+    lines.push('run ' + seed + ' ' + digest + ' ' + (failures[0] ?? ''));
   }
   return lines.join('\\n');
 })()`;

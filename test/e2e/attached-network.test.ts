@@ -1,11 +1,11 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Random } from '../../src/core/protocol/random.js';
-import { AttachedNetwork } from '../../src/testbed/engines/attached/attached-network.js';
+import { AttachedEngine } from '../../src/testbed/engines/attached/attached-network.js';
 import type { EngineOptions } from '../../src/testbed/engines/options.js';
 import type { AttachedNode } from '../../src/testbed/scenario/attached-node.js';
 import { ActiveFaults } from '../../src/testbed/scenario/faults/active-faults.js';
 import { thoroughly } from '../support/thorough.js';
-import { nodeStatements, settingStatements } from '../testbed/engines/statements.js';
+import { testNodeContract, testSettingsContract } from '../testbed/engines/statements.js';
 import { openTestEngine, withShortPeriods } from '../testbed/engines/test-engine.js';
 import { TestProcesses } from './test-processes.js';
 
@@ -21,15 +21,15 @@ beforeAll(async () => {
 });
 afterAll(() => programs.killAll());
 
-function open(options: EngineOptions): Promise<AttachedNetwork> {
+function open(options: EngineOptions): Promise<AttachedEngine> {
   const names = options.nodes.map(({ name }) => name);
-  const playedLinks = { faults: new ActiveFaults(new Random(options.seed).fork('faults'), names), described: [] };
-  return AttachedNetwork.open({ playedLinks, attached, ...withShortPeriods(options) });
+  const linkFaults = { faults: new ActiveFaults(new Random(options.seed).fork('faults'), names), described: [] };
+  return AttachedEngine.open({ linkFaults: linkFaults, attached, ...withShortPeriods(options) });
 }
 
 describe('a network of nodes that run already', () => {
-  nodeStatements(open);
-  thoroughly(() => settingStatements(open)); // how a node is told them: test/testbed/engines/attached
+  testNodeContract(open);
+  thoroughly(() => testSettingsContract(open)); // how a node is told them: test/testbed/engines/attached
 
   test('a node whose program was killed is down, also after it had lost its memory in the run, and is taken anew once it has been started again', async () => {
     const program = await programs.node('-name=mortal', '-allow-attach', '-output=none');
@@ -63,7 +63,7 @@ describe('a network of nodes that run already', () => {
 
   test('each node plays the faults on what it sends, and reports it', async () => {
     const faults = new ActiveFaults(new Random(1), ['n0', 'n1']);
-    const engine = await openTestEngine(open, { nodes: 2, topology: 'line', playedLinks: { faults, described: [] } });
+    const engine = await openTestEngine(open, { nodes: 2, topology: 'line', linkFaults: { faults, described: [] } });
     const lost = new Set<number>();
     engine.observe({
       onPacket: (_at, from, _to, _kind, _bytes, delay) => delay === Number.POSITIVE_INFINITY && lost.add(from),

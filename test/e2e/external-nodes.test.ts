@@ -13,7 +13,7 @@ import {
   NodeMemory,
 } from '../../src/gen/peerster/v1alpha/network.js';
 import type { EngineOptions } from '../../src/testbed/engines/options.js';
-import { ProcessNetwork } from '../../src/testbed/engines/processes/process-network.js';
+import { ProcessEngine } from '../../src/testbed/engines/processes/process-network.js';
 import { FreePorts } from '../../src/testbed/external/build/external-programs.js';
 import { createLauncher } from '../../src/testbed/external/external-node-launcher.js';
 import type { Network } from '../../src/testbed/runner/network.js';
@@ -29,7 +29,7 @@ import { isAvailable, requires } from '../support/requires.js';
 import { runCommand } from '../support/run-command.js';
 import { playOnce } from '../support/scenarios.js';
 import { makeTestDirectory } from '../support/test-directory.js';
-import { lateLinkStatement } from '../testbed/engines/socket-statements.js';
+import { testDeferredLinks } from '../testbed/engines/socket-statements.js';
 import { codeOf, openTestEngine as engineStage, eventuallyConverges } from '../testbed/engines/test-engine.js';
 import { networkRequest, openTestServer, startTestServer, type TestServer } from '../testbed/server/test-server.js';
 import { TestProcesses } from './test-processes.js';
@@ -39,7 +39,7 @@ const { NETWORK_ENGINE_PROCESSES: engine } = NetworkEngine;
 const seconds = (count: number) => toDuration(count * 1_000);
 
 const open = (program: ExternalProgram) => (options: EngineOptions) =>
-  ProcessNetwork.open({ ...options, programs: [{ nodes: ['*'], program }] }, createLauncher);
+  ProcessEngine.open({ ...options, programs: [{ nodes: ['*'], program }] }, createLauncher);
 
 /** The Go node of the tests, or ours where there is no Go: a process of Node takes thirty times as long to start, and a client is one for each message. */
 const EXTERNAL: ExternalProgram = isAvailable('go') ? goExternal(buildGoNode()) : PEERSTER_AS_EXTERNAL;
@@ -61,7 +61,7 @@ async function errorOf(program: ExternalProgram, nodes = 1): Promise<string> {
 }
 
 describe('external nodes, as networks on real sockets', () => {
-  lateLinkStatement(open(EXTERNAL));
+  testDeferredLinks(open(EXTERNAL));
 
   test('a paused node says nothing until it is resumed; what it prints then is in the trace', async () => {
     const engine_ = await engineStage(open(EXTERNAL), { nodes: 2, topology: 'line' });

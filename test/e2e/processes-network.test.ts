@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import type { EngineOptions } from '../../src/testbed/engines/options.js';
-import { ProcessNetwork } from '../../src/testbed/engines/processes/process-network.js';
+import { ProcessEngine } from '../../src/testbed/engines/processes/process-network.js';
 import { createLauncher } from '../../src/testbed/external/external-node-launcher.js';
 import { SupervisorClient } from '../../src/testbed/supervisor/process-handle.js';
 import { PROGRAM } from '../support/build.js';
@@ -9,8 +9,8 @@ import { descendantsOf, running } from '../support/process-tree.js';
 import { requires } from '../support/requires.js';
 import { newDirectory } from '../support/test-directory.js';
 import { thoroughly } from '../support/thorough.js';
-import { socketStatements } from '../testbed/engines/socket-statements.js';
-import { nodeStatements, settingStatements } from '../testbed/engines/statements.js';
+import { testSocketContract } from '../testbed/engines/socket-statements.js';
+import { testNodeContract, testSettingsContract } from '../testbed/engines/statements.js';
 import { openTestEngine, withShortPeriods } from '../testbed/engines/test-engine.js';
 
 /** What other tests have left in this process: the compiler of strategies stays. */
@@ -18,14 +18,14 @@ let others: readonly number[] = [];
 beforeAll(() => void (others = descendantsOf(process.pid)));
 const startedHere = () => descendantsOf(process.pid).filter((pid) => !others.includes(pid));
 
-const open = (options: EngineOptions) => ProcessNetwork.open(withShortPeriods(options), createLauncher);
+const open = (options: EngineOptions) => ProcessEngine.open(withShortPeriods(options), createLauncher);
 
 describe('a network of processes', () => {
   // The sockets are those of the local network, the nodes those of the attached one. That such a process is told its settings: test/testbed/engines/processes/processes.test.ts.
   thoroughly(() => {
-    socketStatements(open);
-    nodeStatements(open, { remembers: false });
-    settingStatements(open);
+    testSocketContract(open);
+    testNodeContract(open, { keepsMemory: false });
+    testSettingsContract(open);
   });
 
   test('a node that was killed from outside is down, and comes back', async () => {

@@ -6,7 +6,7 @@
  * @type {import('./mutants.mjs').MutantEntry[]}
  */
 export const ENGINES = [
-  ['text-that-only-lost-nodes-hold-is-waited-for', 'convergence.ts', '!isRunning(engine, texts.holder) || ', ''],
+  ['text-that-only-lost-nodes-hold-is-waited-for', 'convergence.ts', '!isRunning(engine, messages.replica) ||', ''],
   [
     'paused-node-is-not-waited-for',
     'convergence.ts',
@@ -40,7 +40,7 @@ export const ENGINES = [
   [
     'planned-action-comes-before-an-answer-of-the-same-ms',
     'emulated/virtual-time.ts',
-    "if (mustWait()) return 'held';",
+    "if (mustWait()) return 'deferred';",
     '',
   ],
   [
@@ -71,7 +71,7 @@ export const ENGINES = [
   [
     'two-runs-take-half-of-the-nodes-each',
     'attached/attached-network.ts',
-    'if (gossip !== this.first) await this.firstTaken;',
+    'if (gossip !== this.first) await this.firstAcquired;',
     '',
   ],
   [
@@ -107,8 +107,8 @@ export const ENGINES = [
   [
     'event-a-round-ahead-comes-at-once',
     'emulated/timing-wheel.ts',
-    'time >= this.start + SLOTS',
-    'time > this.start + SLOTS',
+    'time >= this.start + SLOT_COUNT',
+    'time > this.start + SLOT_COUNT',
   ],
   [
     'lost-own-rumor-hides-all-later-ones',
@@ -119,7 +119,7 @@ export const ENGINES = [
   [
     'text-that-a-program-refuses-is-published',
     'emulated/program-nodes.ts',
-    'if (refusal !== undefined)\n      throw new',
-    'if (refusal === null)\n      throw new',
+    'if (rejection !== undefined)\n      throw new',
+    'if (rejection === null)\n      throw new',
   ],
 ];

@@ -14,7 +14,7 @@ async function stormWithDisks(seed: number): ReturnType<typeof storm> {
 
 describe('ten nodes with their logs on disks that fail, under everything else that a storm has', () => {
   test('lose nothing that was answered, and give no id or position to two texts', async () => {
-    for (const seed of seeds(3)) expect((await stormWithDisks(seed)).faults, replay(seed)).toEqual([]);
+    for (const seed of seeds(3)) expect((await stormWithDisks(seed)).failures, replay(seed)).toEqual([]);
   });
 
   test('go the same way again', async () => {

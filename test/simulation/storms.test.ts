@@ -18,8 +18,8 @@ describe('whole networks under loss, duplication, reordering, partitions, churn 
       const strategy = await findStrategy(run.name);
       const digests = new Set<string>();
       for (const seed of run.seeds) {
-        const { faults, digest } = await storm(seed, { strategy, isSigned });
-        expect(faults, replay(seed)).toEqual([]);
+        const { failures, digest } = await storm(seed, { strategy, isSigned });
+        expect(failures, replay(seed)).toEqual([]);
         expect((await storm(seed, { strategy, isSigned })).digest, `two runs differ: ${replay(seed)}`).toBe(digest);
         digests.add(digest);
       }

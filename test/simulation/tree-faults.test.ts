@@ -3,7 +3,7 @@ import { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strat
 import { Random } from '../../src/core/protocol/random.js';
 import { settings } from '../../src/core/protocol/settings.js';
 import { ConvergenceTarget, makeConvergenceCheck } from '../../src/testbed/engines/convergence.js';
-import { EmulatedNetwork } from '../../src/testbed/engines/emulated/emulated-network.js';
+import { EmulatedEngine } from '../../src/testbed/engines/emulated/emulated-network.js';
 import { ActiveFaults } from '../../src/testbed/scenario/faults/active-faults.js';
 import { replay, seeds } from '../support/seeds.js';
 import { seededLinks } from '../support/spread.js';
@@ -18,7 +18,7 @@ class FaultyNetwork {
   /** The longest that a node had to wait for a text, from when both were there and no link was cut: ms. */
   longestWait = 0;
   readonly faults: ActiveFaults;
-  readonly network: EmulatedNetwork;
+  readonly network: EmulatedEngine;
   private readonly random: Random;
   private readonly texts: ConvergenceTarget;
   private readonly publishedAt = new Map<string, number>();
@@ -32,7 +32,7 @@ class FaultyNetwork {
     this.faults = new ActiveFaults(this.random.fork('faults'), names, [
       { on: { links: 'all' }, fault: { kind: 'delay', distribution: 'constant', ms: DELAY } },
     ]);
-    this.network = EmulatedNetwork.open({
+    this.network = EmulatedEngine.open({
       seed,
       settings: settings({}),
       nodes: names.map((name) => ({ name })),

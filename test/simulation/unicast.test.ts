@@ -10,7 +10,7 @@ describe('routing, private messages and searches under loss, duplication, reorde
     const messages = { sent: 0, arrived: 0 };
     for (const seed of SEEDS) {
       const outcome = runUnicastScenario(seed);
-      expect(outcome.faults, replay(seed)).toEqual([]);
+      expect(outcome.failures, replay(seed)).toEqual([]);
       messages.sent += outcome.messages.sent;
       messages.arrived += outcome.messages.arrived;
     }

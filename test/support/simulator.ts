@@ -2,7 +2,7 @@ import type { DisseminationFactory } from '../../src/core/dissemination/built-in
 import type { Node, PositionedEntry } from '../../src/core/node.js';
 import type { Settings } from '../../src/core/protocol/settings.js';
 import type { Digest } from '../../src/testbed/engines/digest.js';
-import { EmulatedNetwork } from '../../src/testbed/engines/emulated/emulated-network.js';
+import { EmulatedEngine } from '../../src/testbed/engines/emulated/emulated-network.js';
 import type { Datagram } from '../../src/testbed/engines/emulated/emulated-node.js';
 import type { NetworkObserver } from '../../src/testbed/engines/network-observer.js';
 import { type LinkBehavior, type LinkRule, PASS } from '../../src/testbed/scenario/links/link-rule.js';
@@ -27,7 +27,7 @@ export interface SimulatorOptions {
 
 /** An emulated network whose test lets time pass by itself, and counts. Its nodes are n1, n2 and so on. */
 export class Simulator {
-  readonly network: EmulatedNetwork;
+  readonly network: EmulatedEngine;
   /** What the nodes have sent since the first ms. */
   readonly counters = new PacketCounters();
 
@@ -43,7 +43,7 @@ export class Simulator {
       digest,
       invariants = false,
     } = options;
-    this.network = EmulatedNetwork.open({
+    this.network = EmulatedEngine.open({
       links,
       seed,
       settings,
@@ -65,7 +65,7 @@ export class Simulator {
   }
 
   get isQuiet(): boolean {
-    return this.network.isQuiet;
+    return this.network.isIdle;
   }
 
   get size(): number {

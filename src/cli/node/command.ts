@@ -111,7 +111,7 @@ class NodeProgram {
   /** Runs one node until another one takes its place. Returns whether there is none. */
   private async playNext(): Promise<boolean> {
     const { attachable, options, outputs } = this;
-    const isOfRun = attachable?.isTaken === true;
+    const isOfRun = attachable?.isAttached === true;
     const failed = new AbortController();
     try {
       const opening = startNode(attachable?.takeOptions(options) ?? options, outputs.logger, (failure) =>
@@ -138,7 +138,7 @@ class NodeProgram {
       node.onEvent(loggedKinds(outputs.logger), createEventLogger(outputs.logger));
       if (options.metrics !== undefined) {
         const { serveNodeMetrics } = await import('../../api/metrics/serve-node-metrics.js'); // only here: it is large
-        metrics = await serveNodeMetrics(node, options.metrics, () => attachable?.standsStill === true);
+        metrics = await serveNodeMetrics(node, options.metrics, () => attachable?.isSuspended === true);
       }
       const ended = Promise.race([this.stopped, whenAborted(node.closing), whenAborted(failed)]);
       await this.serve(node, metrics, ended);

@@ -1,5 +1,10 @@
 import type { Engine, PrintedLine } from '../engines/engine.js';
-import type { ObservedNodes, RunObserver, RunObserverFactory, TrafficObservers } from '../engines/network-observer.js';
+import type {
+  ObservedNodeInfo,
+  RunObserver,
+  RunObserverFactory,
+  TrafficObservers,
+} from '../engines/network-observer.js';
 import type { Time } from '../engines/time.js';
 import type { Course } from '../scenario/courses/course.js';
 import { type Links, toTopology } from '../scenario/topology/links.js';
@@ -31,7 +36,7 @@ export class RunMonitor {
   private readonly machine: MachineMonitor | undefined;
   private readonly floodWatch = new FloodWatch();
   private checker: TrafficChecker | undefined;
-  private nodes: ObservedNodes | undefined;
+  private nodes: ObservedNodeInfo | undefined;
   private readonly others: RunObserver[] = [];
   private cancelTick: () => void = () => {};
   /** For each violation, what its node printed around the last datagram of the evidence. */
@@ -49,7 +54,7 @@ export class RunMonitor {
   }
 
   /** The observers that the engine calls for all traffic. Throws INVALID_REQUEST where one of them cannot write its files. */
-  readonly attach = (nodes: ObservedNodes): TrafficObservers => {
+  readonly attach = (nodes: ObservedNodeInfo): TrafficObservers => {
     this.nodes = nodes;
     for (const create of this.factories) this.others.push(create(nodes));
     const { options } = this;
@@ -84,7 +89,7 @@ export class RunMonitor {
   /** Everything observed so far; undefined: nothing is judged. */
   async observations(): Promise<Observations | undefined> {
     if (this.options === undefined) return undefined;
-    const nameOf = (node: number): string => (this.nodes as ObservedNodes).nameOf(node);
+    const nameOf = (node: number): string => (this.nodes as ObservedNodeInfo).nameOf(node);
     const { floods } = this.floodWatch;
     const machine = this.machine?.report(floods.size > 0);
     return {

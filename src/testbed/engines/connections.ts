@@ -3,7 +3,7 @@ import type { Connections, Peer } from '../../core/protocol/context.js';
 import type { Engine } from './engine.js';
 
 /** Link operations that an engine provides for dissemination strategies that choose their own neighbors. */
-interface Linking {
+interface LinkOperations {
   /**
    * Links the node to `other` if necessary and returns the peer for `other`. Returns undefined if `other` was removed
    * or cannot be linked.
@@ -17,10 +17,10 @@ interface Linking {
  * Creates the `Connections` that a node's strategy uses to choose neighbors. Node names serve as addresses because,
  * behind the proxy, each neighbor reaches a node at a different socket address.
  */
-export function connectionsIn(
+export function createConnections(
   network: Pick<Engine, 'names' | 'find' | 'nodeOf'>,
   node: number,
-  { link, unlink }: Linking,
+  { link, unlink }: LinkOperations,
 ): Connections {
   return {
     address: network.names[node] as string,

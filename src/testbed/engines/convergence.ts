@@ -5,13 +5,13 @@
 
 import type { Engine } from './engine.js';
 
-interface OriginTexts {
+interface OriginMessages {
   readonly origin: string;
   /** IDs of the origin's messages, in ascending order. Gaps are route rumors. */
   readonly ids: number[];
   /** Highest message ID that a running node has. `replica` is such a node. */
-  lastHeld: number;
-  holder: number;
+  lastAvailableId: number;
+  replica: number;
   /** The value of `nodeChanges` when `lastAvailableId` was last verified. */
   checkedAt: number;
 }
@@ -22,14 +22,14 @@ interface OriginTexts {
  * excluded because no node can send them.
  */
 export class ConvergenceTarget {
-  private readonly byOrigin = new Map<string, OriginTexts>();
+  private readonly byOrigin = new Map<string, OriginMessages>();
   /** Number of node state changes so far. A change invalidates the cached `lastAvailableId` of every origin. */
   private nodeChanges = 0;
   /**
    * The origin that a node was last found to be behind on. It is checked first because other nodes are likely behind on
    * it too.
    */
-  private lastMissing: OriginTexts | undefined;
+  private lastMissing: OriginMessages | undefined;
 
   /**
    * Starts observing the engine. Messages that nodes accepted earlier are ignored, so create the target before
@@ -44,63 +44,66 @@ export class ConvergenceTarget {
 
   /** Returns whether the node is missing a message that a running node has. */
   isMissingAt(node: number): boolean {
-    if (this.lastMissing !== undefined && this.lacks(node, this.lastMissing)) return true;
-    for (const texts of this.byOrigin.values()) {
-      if (!this.lacks(node, texts)) continue;
-      this.lastMissing = texts;
+    if (this.lastMissing !== undefined && this.isBehind(node, this.lastMissing)) return true;
+    for (const messages of this.byOrigin.values()) {
+      if (!this.isBehind(node, messages)) continue;
+      this.lastMissing = messages;
       return true;
     }
     return false;
   }
 
-  private lacks(node: number, texts: OriginTexts): boolean {
-    const nextId = this.engine.nextId(node, texts.origin);
-    return nextId <= lastId(texts) && nextId <= this.lastHeldOf(texts);
+  private isBehind(node: number, messages: OriginMessages): boolean {
+    const nextId = this.engine.nextId(node, messages.origin);
+    return nextId <= lastId(messages) && nextId <= this.findLastAvailableId(messages);
   }
 
   /** Returns, for each origin, the ID that follows the last message available on a running node. */
   nextIds(): Map<string, number> {
     const nextIds = new Map<string, number>();
-    for (const [origin, texts] of this.byOrigin) {
-      const held = this.lastHeldOf(texts);
-      if (held > 0) nextIds.set(origin, held + 1);
+    for (const [origin, messages] of this.byOrigin) {
+      const availableId = this.findLastAvailableId(messages);
+      if (availableId > 0) nextIds.set(origin, availableId + 1);
     }
     return nextIds;
   }
 
   private record(node: number, origin: string, id: number): void {
-    let texts = this.byOrigin.get(origin);
-    if (texts === undefined)
-      this.byOrigin.set(origin, (texts = { origin, ids: [], lastHeld: 0, holder: node, checkedAt: this.nodeChanges }));
-    if (id > lastId(texts)) texts.ids.push(id);
-    if (id <= texts.lastHeld) return;
-    texts.lastHeld = id;
-    texts.holder = node;
+    let messages = this.byOrigin.get(origin);
+    if (messages === undefined)
+      this.byOrigin.set(
+        origin,
+        (messages = { origin, ids: [], lastAvailableId: 0, replica: node, checkedAt: this.nodeChanges }),
+      );
+    if (id > lastId(messages)) messages.ids.push(id);
+    if (id <= messages.lastAvailableId) return;
+    messages.lastAvailableId = id;
+    messages.replica = node;
   }
 
-  private lastHeldOf(texts: OriginTexts): number {
-    if (texts.checkedAt === this.nodeChanges) return texts.lastHeld;
+  private findLastAvailableId(messages: OriginMessages): number {
+    if (messages.checkedAt === this.nodeChanges) return messages.lastAvailableId;
     const { engine } = this;
-    if (!isRunning(engine, texts.holder) || engine.nextId(texts.holder, texts.origin) <= lastId(texts))
-      this.findHolder(texts);
-    else texts.lastHeld = lastId(texts);
-    texts.checkedAt = this.nodeChanges;
-    return texts.lastHeld;
+    if (!isRunning(engine, messages.replica) || engine.nextId(messages.replica, messages.origin) <= lastId(messages))
+      this.findReplica(messages);
+    else messages.lastAvailableId = lastId(messages);
+    messages.checkedAt = this.nodeChanges;
+    return messages.lastAvailableId;
   }
 
-  private findHolder(texts: OriginTexts): void {
-    let most = 0;
-    for (let node = 0; node < this.engine.names.length && most < lastId(texts); node++) {
-      const held = isRunning(this.engine, node) ? this.engine.nextId(node, texts.origin) - 1 : 0;
-      if (held <= most) continue;
-      most = held;
-      texts.holder = node;
+  private findReplica(messages: OriginMessages): void {
+    let highestId = 0;
+    for (let node = 0; node < this.engine.names.length && highestId < lastId(messages); node++) {
+      const availableId = isRunning(this.engine, node) ? this.engine.nextId(node, messages.origin) - 1 : 0;
+      if (availableId <= highestId) continue;
+      highestId = availableId;
+      messages.replica = node;
     }
-    texts.lastHeld = texts.ids.findLast((id) => id <= most) ?? 0;
+    messages.lastAvailableId = messages.ids.findLast((id) => id <= highestId) ?? 0;
   }
 }
 
-function lastId({ ids }: OriginTexts): number {
+function lastId({ ids }: OriginMessages): number {
   return ids.at(-1) ?? 0;
 }
 
@@ -118,11 +121,11 @@ export function isRunning(engine: Engine, node: number): boolean {
 export function makeConvergenceCheck(
   engine: Engine,
   target: ConvergenceTarget,
-  counts: typeof isRunning = isRunning,
+  isIncluded: typeof isRunning = isRunning,
 ): () => boolean {
-  return checkOfAll(
+  return makeAllIndexesCheck(
     () => engine.names.length,
-    (node) => !counts(engine, node) || !target.isMissingAt(node),
+    (node) => !isIncluded(engine, node) || !target.isMissingAt(node),
   );
 }
 
@@ -130,12 +133,12 @@ export function makeConvergenceCheck(
  * Returns a function that reports whether `predicate` is true for all indexes below `count()`. Repeated calls are cheap
  * because each call resumes at the index that failed in the previous call.
  */
-export function checkOfAll(count: () => number, holds: (index: number) => boolean): () => boolean {
+export function makeAllIndexesCheck(count: () => number, predicate: (index: number) => boolean): () => boolean {
   let index = 0;
   return () => {
     const all = count();
     for (let checked = 0; checked < all; checked++) {
-      if (!holds(index)) return false;
+      if (!predicate(index)) return false;
       index = index + 1 < all ? index + 1 : 0;
     }
     return true;

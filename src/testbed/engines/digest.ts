@@ -9,7 +9,7 @@ import { DROP } from '../scenario/links/link-rule.js';
  */
 export class Digest {
   private readonly hash = sha256.create();
-  private readonly text = new TextEncoder();
+  private readonly encoder = new TextEncoder();
 
   /** Hashes a sent datagram. `delay` is the transit time in milliseconds, or DROP. */
   packet(now: number, from: number, to: number, delay: number, bytes: Uint8Array): void {
@@ -22,8 +22,8 @@ export class Digest {
   }
 
   /** Hashes any other occurrence in the run, for example a crash. */
-  note(now: number, what: string): void {
-    this.write(`note ${now} ${what}\n`);
+  note(now: number, description: string): void {
+    this.write(`note ${now} ${description}\n`);
   }
 
   /** Returns the digest of the run so far, in hexadecimal. */
@@ -32,6 +32,6 @@ export class Digest {
   }
 
   private write(line: string): void {
-    this.hash.update(this.text.encode(line));
+    this.hash.update(this.encoder.encode(line));
   }
 }

@@ -83,7 +83,7 @@ export interface Engine {
    *   it does not keep virtual time advancing.
    * @returns The rumor's ID, or 0 in simple mode or if the ID is unknown.
    */
-  publish(node: number, text: string, isPlanned?: boolean): Promise<number>;
+  publish(node: number, text: string, isScheduled?: boolean): Promise<number>;
   /**
    * Publishes a file for all other nodes to download, and returns the ID that tracks it. Throws UNSUPPORTED if the node
    * cannot publish files. Absent if no node of this engine can.
@@ -119,7 +119,7 @@ export interface Engine {
   /** Adds an observer. Returns a function that removes the observer. */
   observe(observer: NetworkObserver): () => void;
   /** Resolves when every node has applied the active faults. Absent if faults always take effect immediately. */
-  settled?(): Promise<void>;
+  waitForFaults?(): Promise<void>;
   /** Throws UNSUPPORTED if this engine cannot inject the fault. Absent if the engine supports all faults. */
   checkFault?(fault: LinkFault): void;
   /** Maximum error when comparing timestamps of different nodes, in milliseconds. Absent if all nodes share a clock. */
@@ -145,11 +145,11 @@ export function countNetwork(engine: Engine): NetworkCounts {
 }
 
 /** Returns the error for an attempt to restart a killed process with its memory. */
-export function lostMemory(name: string): PeersterError {
-  const why = 'a killed process loses its in-memory state';
+export function memoryLostError(name: string): PeersterError {
+  const reason = 'a killed process loses its in-memory state';
   return apiError(
     'UNSUPPORTED',
     (say) =>
-      `cannot restart ${name} with its memory because ${why}; restart it ${say('with memory lost')} (a log on disk is preserved)`,
+      `cannot restart ${name} with its memory because ${reason}; restart it ${say('with memory lost')} (a log on disk is preserved)`,
   );
 }

@@ -23,17 +23,17 @@ import { type ParsedLine, parseLine } from '../../node/logging/line-reader.js';
 import { parseAddress } from '../../node/udp/addresses/address.js';
 import { counterLabelOf, PacketCounters } from '../../wire/packet-counters.js';
 import type { ClientCall, ClientPlaceholder } from '../scenario/programs/commands.js';
-import type { ExternalState } from './inference/inferred-node.js';
+import type { InferredState } from './inference/inferred-node.js';
 import type { Time } from './time.js';
 
 /** The properties of an external node instance that are fixed when the instance starts. */
-export type ExternalNodeFacts = Pick<
+export type ExternalNodeInit = Pick<
   ExternalNode,
   'name' | 'incarnationId' | 'gossipAddress' | 'startTime' | 'directory' | 'inferredState' | 'record' | 'clientTimeout'
 >;
 
 /** The working directory, client timeout and record of an external node instance. */
-export type ExternalNodePlace = Pick<ExternalNodeFacts, 'directory' | 'clientTimeout' | 'record'>;
+export type ExternalNodeEnvironment = Pick<ExternalNodeInit, 'directory' | 'clientTimeout' | 'record'>;
 
 /**
  * One instance of an external node, with its inferred state, output and client. Subclasses define how the program is
@@ -48,7 +48,7 @@ export abstract class ExternalNode {
   readonly startTime: number;
   /** Working directory, which contains the `_SharedFiles` and `_Downloads` directories. */
   readonly directory: string;
-  readonly inferredState: ExternalState;
+  readonly inferredState: InferredState;
   readonly record: ExternalNodeRecord;
   /** Timeout for one invocation of the program's client, in milliseconds. */
   readonly clientTimeout: number;
@@ -59,29 +59,29 @@ export abstract class ExternalNode {
   failure: string | undefined;
   /** Whether the process was killed from outside, possibly by the out-of-memory killer. */
   wasKilled = false;
-  protected readonly ender = new AbortController();
+  protected readonly stopController = new AbortController();
   private readonly lineListeners = new Set<(printed: ParsedLine) => void>();
 
   /** @param index The node's index in its network. */
   constructor(
     protected readonly network: { readonly time: Time; neighbors(node: number): { readonly size: number } },
-    protected readonly number: number,
-    facts: ExternalNodeFacts,
+    protected readonly index: number,
+    init: ExternalNodeInit,
   ) {
-    this.name = facts.name;
-    this.incarnationId = facts.incarnationId;
-    this.gossipAddress = facts.gossipAddress;
-    this.startTime = facts.startTime;
-    this.directory = facts.directory;
-    this.inferredState = facts.inferredState;
-    this.record = facts.record;
-    this.clientTimeout = facts.clientTimeout;
+    this.name = init.name;
+    this.incarnationId = init.incarnationId;
+    this.gossipAddress = init.gossipAddress;
+    this.startTime = init.startTime;
+    this.directory = init.directory;
+    this.inferredState = init.inferredState;
+    this.record = init.record;
+    this.clientTimeout = init.clientTimeout;
     setMaxListeners(0, this.ending); // Every pending call adds a listener.
   }
 
   /** Aborted when the instance has stopped. */
   get ending(): AbortSignal {
-    return this.ender.signal;
+    return this.stopController.signal;
   }
 
   /** Returns whether the client command contains the given placeholder. */
@@ -107,20 +107,20 @@ export abstract class ExternalNode {
     validateMessageText(text);
     const { record, inferredState, network } = this;
     const { time } = network;
-    const over = new AbortController();
-    const given = record.simple ? text : inferredState.give(text, time.now);
-    const published = inferredState.waitForPublished(given, AbortSignal.any([this.ending, over.signal]));
+    const cancellation = new AbortController();
+    const payload = record.simple ? text : inferredState.prepareMessage(text, time.now);
+    const published = inferredState.waitForPublished(payload, AbortSignal.any([this.ending, cancellation.signal]));
     published.catch(() => {}); // Avoid an unhandled rejection if the program rejects the message.
     try {
-      const giving = this.give(given);
-      // Await only a real promise. An extra microtask would let virtual time advance first.
-      if (giving !== undefined) await giving;
+      const submission = this.submit(payload);
+      // Stay synchronous for stdio nodes, so that the wait below starts at the same virtual time.
+      if (submission !== undefined) await submission;
       if (record.simple) record.publishSimple(this.name, text, time.now);
       // In these cases no datagram would reveal an ID.
-      if (record.simple || network.neighbors(this.number).size === 0) return 0;
-      return await this.awaitId(published, over);
+      if (record.simple || network.neighbors(this.index).size === 0) return 0;
+      return await this.awaitId(published, cancellation);
     } finally {
-      over.abort();
+      cancellation.abort();
     }
   }
 
@@ -128,22 +128,22 @@ export abstract class ExternalNode {
    * Submits a message to the program. Returns undefined if the submission completed synchronously. Throws the same
    * errors as `callClient`, or CLOSED if the node stops.
    */
-  protected give(text: string): Promise<void> | undefined {
+  protected submit(text: string): Promise<void> | undefined {
     return this.callClient({ text });
   }
 
   /** Waits for the ID of a submitted message, and aborts `timeout` if the client timeout expires. */
-  private async awaitId(published: Promise<number>, late: AbortController): Promise<number> {
+  private async awaitId(published: Promise<number>, timeout: AbortController): Promise<number> {
     const { time } = this.network;
     const stopWaiting = this.beginWait();
-    const callOff = time.at(time.now + this.clientTimeout, () => late.abort());
+    const cancelTimer = time.at(time.now + this.clientTimeout, () => timeout.abort());
     try {
       return await published;
     } catch {
       this.ending.throwIfAborted();
-      throw await this.explainUnseen(`${this.inferredState.unseen} within ${this.clientTimeout / 1_000} s`);
+      throw await this.unpublishedError(`${this.inferredState.missingEvidence} within ${this.clientTimeout / 1_000} s`);
     } finally {
-      callOff();
+      cancelTimer();
       stopWaiting();
     }
   }
@@ -152,7 +152,7 @@ export abstract class ExternalNode {
    * Returns the error for a message that the program accepted but never published. `missing` describes the expected
    * evidence.
    */
-  protected async explainUnseen(missing: string): Promise<PeersterError> {
+  protected async unpublishedError(missing: string): Promise<PeersterError> {
     return new PeersterError('PROGRAM_FAILED', `${this.name}: the node accepted the message, but ${missing}`);
   }
 
@@ -190,13 +190,13 @@ export abstract class ExternalNode {
 }
 
 /** Maximum number of files from search replies whose chunk counts are stored. */
-const MOST_FILES = 65_536;
+const MAX_SEARCHED_FILES = 65_536;
 
 /** The log, peers, routes and counters of an external node instance, reconstructed from its traffic and output. */
 export class ExternalNodeRecord {
   readonly log = new MessageLog();
   readonly counters = new PacketCounters();
-  private readonly heard = new Map<Peer, number | undefined>();
+  private readonly lastHeardAt = new Map<Peer, number | undefined>();
   private readonly routes = new Map<string, Route>();
   /** The peer list that the node printed most recently. */
   private printedPeers: readonly Peer[] | undefined;
@@ -209,7 +209,7 @@ export class ExternalNodeRecord {
     readonly simple: boolean,
     private readonly configured: readonly Peer[],
   ) {
-    for (const peer of configured) this.heard.set(peer, undefined);
+    for (const peer of configured) this.lastHeardAt.set(peer, undefined);
   }
 
   /** Calls `listener` whenever the record may have changed. Returns a function that removes the listener. */
@@ -227,8 +227,12 @@ export class ExternalNodeRecord {
    * `heardAt` is a network time in milliseconds.
    */
   peers() {
-    const peers = this.printedPeers ?? [...this.heard.keys()];
-    return peers.map((peer) => ({ peer, configured: this.configured.includes(peer), heardAt: this.heard.get(peer) }));
+    const peers = this.printedPeers ?? [...this.lastHeardAt.keys()];
+    return peers.map((peer) => ({
+      peer,
+      configured: this.configured.includes(peer),
+      heardAt: this.lastHeardAt.get(peer),
+    }));
   }
 
   /** Returns a file's chunk count according to search replies, or 0 if no reply mentioned the file. */
@@ -252,12 +256,12 @@ export class ExternalNodeRecord {
 
   private addSearchReply({ results }: SearchReply): void {
     for (const { metafileHash, chunkCount } of results) {
-      if (this.chunkCounts.size < MOST_FILES) this.chunkCounts.set(toHex(metafileHash), chunkCount);
+      if (this.chunkCounts.size < MAX_SEARCHED_FILES) this.chunkCounts.set(toHex(metafileHash), chunkCount);
     }
   }
 
   heardFrom(peer: Peer, at: number): void {
-    this.heard.set(peer, at);
+    this.lastHeardAt.set(peer, at);
   }
 
   /** Records the peer list or route in a parsed output line. */
@@ -305,7 +309,7 @@ export class ExternalNodeRecord {
 
   /** Returns the existing peer object for an address if there is one, because peers are compared by identity. */
   private internPeer({ host, port }: Peer): Peer {
-    for (const peer of this.heard.keys()) if (peer.port === port && peer.host === host) return peer;
+    for (const peer of this.lastHeardAt.keys()) if (peer.port === port && peer.host === host) return peer;
     return { host, port };
   }
 }

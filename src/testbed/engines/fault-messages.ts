@@ -31,7 +31,6 @@ import type { NodePatterns } from '../scenario/node-patterns.js';
 import type { RestartMemory } from '../scenario/scenario-node.js';
 import { wholeMs } from '../scenario/yaml/shape/units.js';
 
-
 /** Converts a fault to its protobuf message. `remainingMs` is the time until the fault heals automatically. */
 export function toFaultMessage(id: string, { on, fault }: LinkFault, remainingMs?: number): Message {
   return {
@@ -68,7 +67,7 @@ function durationsOf(path: string, fields: FaultFields): readonly string[] {
  * Parses the `kind` oneof of a fault message. Throws INVALID_REQUEST if the kind or a required parameter is missing.
  */
 export function readFaultKind(kind: Message['kind']): Fault {
-  if (kind === undefined) throw invalidRequest(`fault kind is required; set one of ${listed(FAULT_NAMES)}`);
+  if (kind === undefined) throw invalidRequest(`fault kind is required; set one of ${formatAlternatives(FAULT_NAMES)}`);
   const { fields, distributions = {} } = definitionOf({ kind: kind.$case });
   if (fields !== undefined) return { kind: kind.$case, ...readNumbers(kind.$case, fields, kind.value) } as Fault;
   const { distribution } = kind.value as {
@@ -76,7 +75,7 @@ export function readFaultKind(kind: Message['kind']): Fault {
   };
   if (distribution === undefined)
     throw invalidRequest(
-      `a ${kind.$case} fault requires a distribution; set one of ${listed(Object.keys(distributions))}`,
+      `a ${kind.$case} fault requires a distribution; set one of ${formatAlternatives(Object.keys(distributions))}`,
     );
   const { $case: name, value } = distribution;
   return {
@@ -94,9 +93,9 @@ function readNumbers(path: string, fields: FaultFields, value: unknown): object 
   return Object.fromEntries(entries.map(([name, field]) => [name, readNumber(`${path}.${name}`, field, values[name])]));
 }
 
-function readNumber(path: string, { unit, about, default: usual }: FaultField, value: unknown): number {
+function readNumber(path: string, { unit, about, default: defaultValue }: FaultField, value: unknown): number {
   if (value !== undefined) return unit === 'ms' ? exactMs(toMilliseconds(value as Duration, path)) : Number(value);
-  if (usual !== undefined) return usual;
+  if (defaultValue !== undefined) return defaultValue;
   throw invalidRequest(`missing required fault field ${path} (${about})`);
 }
 
@@ -105,7 +104,7 @@ export function readWholeMs(duration: Duration | undefined, field: string): numb
   return duration === undefined ? 0 : wholeMs(toMilliseconds(duration, field));
 }
 
-function listed(names: readonly string[]): string {
+function formatAlternatives(names: readonly string[]): string {
   return `${names.slice(0, -1).join(', ')} or ${names.at(-1)}`;
 }
 

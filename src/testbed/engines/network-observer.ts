@@ -51,7 +51,7 @@ export class NetworkObservers {
   private readonly listeners = new Set<() => void>();
   /** The event kinds that at least one observer wants. The set is cached because it is queried for every datagram. */
   private kinds: ReadonlySet<EventKind> = new Set();
-  private ofPackets: readonly NetworkObserver[] = [];
+  private packetObservers: readonly NetworkObserver[] = [];
   wantsAccepted = false;
 
   /** @param onChanged Called after an observer is added or removed, which may change the wanted event kinds. */
@@ -74,7 +74,7 @@ export class NetworkObservers {
   }
 
   get wantsPackets(): boolean {
-    return this.ofPackets.length > 0 || this.listeners.size > 0;
+    return this.packetObservers.length > 0 || this.listeners.size > 0;
   }
 
   wantedKinds(): ReadonlySet<EventKind> {
@@ -86,7 +86,7 @@ export class NetworkObservers {
   }
 
   onPacket(at: number, from: number, to: number, kind: PacketKind, bytes: number, delay: number, rumors: number): void {
-    for (const observer of this.ofPackets) observer.onPacket?.(at, from, to, kind, bytes, delay, rumors);
+    for (const observer of this.packetObservers) observer.onPacket?.(at, from, to, kind, bytes, delay, rumors);
     this.notifyListeners();
   }
 
@@ -116,7 +116,7 @@ export class NetworkObservers {
 
   private replace(list: readonly NetworkObserver[]): void {
     this.observers = list;
-    this.ofPackets = list.filter((each) => each.onPacket !== undefined);
+    this.packetObservers = list.filter((each) => each.onPacket !== undefined);
     this.wantsAccepted = list.some((each) => each.onAccepted !== undefined);
     this.kinds = new Set(
       EVENT_KINDS.filter((kind) => list.some((each) => each.onEvent !== undefined && each.wants?.(kind))),
@@ -128,7 +128,7 @@ export class NetworkObservers {
 /** Returns the list without the first occurrence of `observer`, which may be registered more than once. */
 function without(list: readonly NetworkObserver[], observer: NetworkObserver): readonly NetworkObserver[] {
   const at = list.indexOf(observer);
-  return list.filter((_, place) => place !== at);
+  return list.filter((_, position) => position !== at);
 }
 
 /**
@@ -184,7 +184,7 @@ export interface RunObserver extends DatagramObserver, NetworkObserver {
  * Creates a run observer before the first datagram is sent. Throws INVALID_REQUEST if the observer cannot write its
  * files.
  */
-export type RunObserverFactory = (nodes: ObservedNodes) => RunObserver;
+export type RunObserverFactory = (nodes: ObservedNodeInfo) => RunObserver;
 
 /** The traffic observers to install before the first datagram is sent. */
 export interface TrafficObservers {
@@ -193,12 +193,12 @@ export interface TrafficObservers {
 }
 
 /** Provides traffic observers with information about nodes, including nodes that join later. */
-export interface ObservedNodes {
+export interface ObservedNodeInfo {
   nameOf(node: number): string;
   settingsOf(node: number): Settings;
   isSimple(node: number): boolean;
   /** Converts a network time to milliseconds since the Unix epoch. */
-  wall(at: number): number;
+  toWall(at: number): number;
   /**
    * Returns the actual address of a node's gossip socket, rather than a proxy port. May be undefined while the node is
    * down.
@@ -207,4 +207,4 @@ export interface ObservedNodes {
 }
 
 /** Creates traffic observers. The engine calls the factory before the first datagram is sent. */
-export type TrafficObserverFactory = (nodes: ObservedNodes) => TrafficObservers;
+export type TrafficObserverFactory = (nodes: ObservedNodeInfo) => TrafficObservers;

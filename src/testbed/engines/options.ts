@@ -16,17 +16,17 @@ import type { Links } from '../scenario/topology/links.js';
 import type { Digest } from './digest.js';
 import type { Engine } from './engine.js';
 import type { TrafficObserverFactory } from './network-observer.js';
-import type { ProgramStarter, TurnObserver } from './stdio-protocol.js';
+import type { ProgramStarter, StepObserver } from './stdio-protocol.js';
 import type { EventLoop, SlicingOptions } from './time-slicing.js';
 
 /** Per-step checks and recording for an emulated network. */
-interface Audit {
+interface AuditOptions {
   /** Whether to check the invariants after every step. A violation stops the clock and rejects all waits. */
   readonly invariants: boolean;
   /** Digest to update with every packet and event. */
   readonly digest: Digest | undefined;
   /** Observer of every step of a stdio node. */
-  readonly turns?: TurnObserver | undefined;
+  readonly stepObserver?: StepObserver | undefined;
 }
 
 /** The initial configuration of an engine. Nodes, links and faults may change while the network runs. */
@@ -40,7 +40,7 @@ export interface EngineOptions {
   readonly links: Links;
   readonly behavior: LinkBehavior;
   /** The faults behind `behavior` as plain data, for attached nodes, which apply faults themselves. */
-  readonly playedLinks?: { readonly faults: ActiveFaults; readonly described: readonly DescribedLink[] } | undefined;
+  readonly linkFaults?: { readonly faults: ActiveFaults; readonly described: readonly DescribedLink[] } | undefined;
   /** Addresses and credentials of the running nodes that the attached engine uses. */
   readonly attached?: readonly AttachedNode[] | undefined;
   /** Dissemination strategy for nodes that do not specify their own. The default is mongering. */
@@ -54,7 +54,7 @@ export interface EngineOptions {
   readonly programs?: readonly ProgramAssignment[] | undefined;
   /** A program starter that consecutive emulated networks share. By default, each network creates its own. */
   readonly programStarter?: ProgramStarter | undefined;
-  readonly audit?: Audit | undefined;
+  readonly audit?: AuditOptions | undefined;
   /** The event loop that runs the slices of virtual time. Only the emulated engine uses this option. */
   readonly loop?: EventLoop | undefined;
   /**
@@ -75,7 +75,7 @@ export interface EngineOptions {
    * Whether emulated nodes count their packets from the start, in case an API client asks for the counters. The default
    * is true.
    */
-  readonly hasCallers?: boolean | undefined;
+  readonly shouldCountPackets?: boolean | undefined;
   /**
    * Whether only this process may call the nodes' APIs, as an authenticating server requires. External programs are not
    * restricted.
@@ -98,15 +98,15 @@ export interface EngineOptions {
 /**
  * Returns the network's settings with the node's overrides applied. Throws INVALID_SETTING if the result is invalid.
  */
-export function settingsOf(scenarioNode: ScenarioNode, common: Settings): Settings {
-  return scenarioNode.settings === undefined ? common : settings({ ...common, ...scenarioNode.settings });
+export function resolveNodeSettings(scenarioNode: ScenarioNode, defaults: Settings): Settings {
+  return scenarioNode.settings === undefined ? defaults : settings({ ...defaults, ...scenarioNode.settings });
 }
 
 /**
  * Returns the node's own dissemination strategy, or else the network's. Throws UNSUPPORTED for a custom strategy that
  * was not loaded.
  */
-export function strategyOfNode(
+export function resolveNodeStrategy(
   { strategy }: ScenarioNode,
   {
     strategy: networkStrategy = BUILT_IN_STRATEGIES.mongering,
@@ -129,7 +129,7 @@ export function forkForNode(seeds: Random, name: string, instance: number): Rand
 }
 
 /** The effective configuration of one instance of a node. */
-export interface ResolvedNode {
+export interface NodeConfig {
   readonly name: string;
   readonly settings: Settings;
   readonly strategy: NamedStrategy;
@@ -138,17 +138,17 @@ export interface ResolvedNode {
 }
 
 /** Combines a node's options with the network's defaults. Throws INVALID_SETTING or UNSUPPORTED. */
-export function resolveNode(
+export function resolveNodeConfig(
   network: Pick<EngineOptions, 'seed' | 'settings' | 'strategy' | 'strategies'>,
   scenarioNode: ScenarioNode,
   instance: number,
-): ResolvedNode {
+): NodeConfig {
   const { name, program } = scenarioNode;
   const seed = forkForNode(new Random(network.seed).fork('nodes'), name, instance).next();
   return {
     name,
-    settings: settingsOf(scenarioNode, network.settings),
-    strategy: strategyOfNode(scenarioNode, network),
+    settings: resolveNodeSettings(scenarioNode, network.settings),
+    strategy: resolveNodeStrategy(scenarioNode, network),
     program,
     seed,
   };

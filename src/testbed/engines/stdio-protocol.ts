@@ -18,7 +18,7 @@ export interface ProgramStarter {
 }
 
 /** A program's response to one event: the parsed actions and the raw output lines. */
-export interface ProgramAnswer {
+export interface ProgramResponse {
   readonly actions: readonly ProgramAction[];
   readonly lines: readonly string[];
 }
@@ -34,13 +34,13 @@ export interface ProgramProcess {
    * Sends an event and returns the response. Throws PROGRAM_FAILED if the program has exited or violates the protocol
    * in docs/stdio-nodes.md. The process is unusable afterward.
    */
-  answer(event: ProgramEvent): ProgramAnswer;
+  respond(event: ProgramEvent): ProgramResponse;
   /** Releases the process when its node stops. */
   end(): void;
 }
 
 /** An observer of every step of the stdio nodes in a run. */
-export interface TurnObserver {
+export interface StepObserver {
   /**
    * Called with a node's name, the event and the program's response lines. May throw PROGRAM_FAILED to stop the node.
    */

@@ -11,7 +11,7 @@ export class TimeQueue<T> {
   private readonly lists = new Map<number, T[]>();
   /** Cached list for the earliest time. `position` is the index of the list's next item. */
   private first: T[] | undefined;
-  private place = 0;
+  private position = 0;
 
   put(time: number, item: T): void {
     this.size++;
@@ -21,15 +21,15 @@ export class TimeQueue<T> {
       return;
     }
     this.lists.set(time, [item]);
-    if (time < this.next) this.leaveFirst();
-    this.rise(time);
+    if (time < this.next) this.resetFirst();
+    this.siftUp(time);
     this.next = this.times[0] as number;
   }
 
   /** Returns the earliest item without removing it. */
   peek(): T | undefined {
     this.first ??= this.lists.get(this.next);
-    return this.first?.[this.place];
+    return this.first?.[this.position];
   }
 
   /** Removes and returns the earliest item if it is due at `now`. */
@@ -37,27 +37,27 @@ export class TimeQueue<T> {
     if (this.next > now) return undefined;
     const item = this.peek() as T;
     this.size--;
-    if (++this.place === (this.first as T[]).length) this.dropFirst();
+    if (++this.position === (this.first as T[]).length) this.dropFirst();
     return item;
   }
 
   /** Discards the consumed part of the cached list, because an item with an earlier time has been inserted. */
-  private leaveFirst(): void {
-    if (this.place > 0) this.lists.set(this.next, (this.first as T[]).slice(this.place));
+  private resetFirst(): void {
+    if (this.position > 0) this.lists.set(this.next, (this.first as T[]).slice(this.position));
     this.first = undefined;
-    this.place = 0;
+    this.position = 0;
   }
 
   private dropFirst(): void {
     this.lists.delete(this.next);
     this.first = undefined;
-    this.place = 0;
+    this.position = 0;
     const last = this.times.pop() as number;
-    if (this.times.length > 0) this.sink(last);
+    if (this.times.length > 0) this.siftDown(last);
     this.next = this.times[0] ?? Number.POSITIVE_INFINITY;
   }
 
-  private rise(time: number): void {
+  private siftUp(time: number): void {
     const { times } = this;
     let at = times.length;
     for (let parent = (at - 1) >> 1; at > 0 && time < (times[parent] as number); parent = (at - 1) >> 1) {
@@ -68,7 +68,7 @@ export class TimeQueue<T> {
   }
 
   /** Replaces the root of the heap with `time` and restores the heap order. */
-  private sink(time: number): void {
+  private siftDown(time: number): void {
     const { times } = this;
     let at = 0;
     for (let child = 1; child < times.length; child = 2 * at + 1) {

@@ -9,7 +9,7 @@ export interface SlicingOptions {
   /** Cancels the work when aborted. */
   readonly signal?: AbortSignal | undefined;
   /** Called with the progress after each slice except the last. */
-  readonly onProgress?: ((piece: BuildProgress) => void) | undefined;
+  readonly onProgress?: ((progress: BuildProgress) => void) | undefined;
   readonly loop?: EventLoop;
 }
 

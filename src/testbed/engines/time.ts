@@ -6,14 +6,14 @@ export interface Time {
   /** Current network time, in milliseconds. */
   readonly now: number;
   /** Converts a network time to milliseconds since the Unix epoch. Virtual time starts at a fixed date. */
-  wall(at: number): number;
+  toWall(at: number): number;
   /**
    * Waits until the condition is true or `timeoutMs` of network time has passed. Virtual time advances during the wait,
    * at its speed or as fast as possible. In real time, the condition is checked after every observer notification.
    *
    * @returns Whether the condition became true.
    */
-  until(condition: () => boolean, limit: number, signal?: AbortSignal): Promise<boolean>;
+  until(condition: () => boolean, timeoutMs: number, signal?: AbortSignal): Promise<boolean>;
   /**
    * Network milliseconds per real millisecond. 0 means as fast as possible, but only while a call is waiting. Always 1
    * in real time.
@@ -40,7 +40,7 @@ export interface Time {
    * Whether only some of the events at the current time have been processed. A large network can have too many for one
    * slice.
    */
-  readonly isMidway?: boolean;
+  readonly isInterrupted?: boolean;
   /**
    * Called from an action scheduled with `at`. Defers the remaining actions until all events at the current time have
    * been processed.

@@ -3,7 +3,7 @@
 import { setTimeout } from 'node:timers/promises';
 import { PeersterError } from '../../core/protocol/errors.js';
 import { parseAddress } from '../../node/udp/addresses/address.js';
-import { type ExternalNodeFacts, type ExternalNodePlace, ExternalNodeRecord } from '../engines/external-node.js';
+import { type ExternalNodeEnvironment, type ExternalNodeInit, ExternalNodeRecord } from '../engines/external-node.js';
 import type { ExternalNodeLauncher } from '../engines/processes/process-network.js';
 import type { NodeInit } from '../engines/sockets/node-instance.js';
 import {
@@ -54,7 +54,7 @@ async function placeOf(
   init: NodeInit,
   program: ExternalProgram,
   programs: ExternalPrograms,
-): Promise<ExternalNodePlace> {
+): Promise<ExternalNodeEnvironment> {
   const directory = await programs.directoryOf(init.node, program);
   const configured = init.peers.map((address) => parseAddress(address, 'peer'));
   return {
@@ -148,7 +148,7 @@ class ExternalInstance extends SupervisedInstance {
 
   constructor(
     init: NodeInit,
-    facts: ExternalNodePlace & Pick<ExternalNodeFacts, 'gossipAddress'>,
+    facts: ExternalNodeEnvironment & Pick<ExternalNodeInit, 'gossipAddress'>,
     private readonly program: ExternalProgram,
     private readonly supervisor: SupervisorClient,
     private readonly uiPort: number,
@@ -179,7 +179,7 @@ class ExternalInstance extends SupervisedInstance {
   async removePeer(): Promise<void> {}
 
   /** If the client fails because the node has ended, that is the error. */
-  protected override async give(text: string): Promise<void> {
+  protected override async submit(text: string): Promise<void> {
     try {
       await Promise.race([this.callClient({ text }), this.ended]);
     } catch (error) {
@@ -189,7 +189,7 @@ class ExternalInstance extends SupervisedInstance {
     }
   }
 
-  protected override async explainUnseen(missing: string): Promise<PeersterError> {
+  protected override async unpublishedError(missing: string): Promise<PeersterError> {
     const port = this.init.links.strayPortOf?.(this.init.node);
     const stray =
       port === undefined ? '' : `; the node sends from port ${port} instead of the port that it listens on (P1)`;

@@ -4,8 +4,8 @@ import { PeersterError } from '../../core/protocol/errors.js';
 import type { Rumor } from '../../core/protocol/packet.js';
 import { validateMessageText } from '../../core/protocol/validation.js';
 import { extractJsonRumors, type JsonMessage, parseJsonPacket } from '../../wire/json-packets.js';
-import type { ExternalNodeFacts } from '../engines/external-node.js';
-import { HeldTexts, type TextKey, type TextTable } from '../engines/inference/held-texts.js';
+import type { ExternalNodeInit } from '../engines/external-node.js';
+import { type MessageKey, type MessageTable, SelfReportedState } from '../engines/inference/held-texts.js';
 import type { NodeInit } from '../engines/sockets/node-instance.js';
 import type { ClientCall, ClientPlaceholder } from '../scenario/programs/commands.js';
 import { programFailed } from '../supervisor/process-handle.js';
@@ -31,9 +31,13 @@ export class HttpInstance extends SupervisedInstance {
   /** `httpAddress`: of the node. */
   constructor(
     init: NodeInit,
-    facts: Pick<ExternalNodeFacts, 'directory' | 'clientTimeout' | 'record' | 'gossipAddress'>,
+    facts: Pick<ExternalNodeInit, 'directory' | 'clientTimeout' | 'record' | 'gossipAddress'>,
     private readonly httpAddress: string,
-    private readonly texts = init.traffic.holdTexts(init.node, facts.record, (holder) => new ProcessedTexts(holder)),
+    private readonly texts = init.traffic.trackSelfReported(
+      init.node,
+      facts.record,
+      (holder) => new ProcessedTexts(holder),
+    ),
   ) {
     super(init, { ...facts, inferredState: texts });
   }
@@ -120,7 +124,7 @@ export class HttpInstance extends SupervisedInstance {
   }
 
   /** Searches a file until it is found, and asks for it once. */
-  private async download(content: TextKey, name: string): Promise<void> {
+  private async download(content: MessageKey, name: string): Promise<void> {
     if (this.texts.holds(content)) return;
     const search = { Pattern: `^${name}$`, Budget: MOST_ASKED, Timeout: `${SEARCH_TIME}ms` };
     while (!(await this.post('/datasharing/searchAll', search, DOWNLOAD_TIME)).includes(name))
@@ -177,36 +181,36 @@ function toChat(text: string): JsonMessage {
 }
 
 /** The texts that one instance of such a node has processed. One that it has processed twice is reported twice. */
-class ProcessedTexts extends HeldTexts {
+class ProcessedTexts extends SelfReportedState {
   /** Messages of its list that were read. */
   private read = 0;
   /** The last id of each origin that came in its turn. */
   private readonly lastIds = new Map<string, number>();
 
-  get table(): TextTable {
-    return this.holder.table;
+  get table(): MessageTable {
+    return this.context.table;
   }
 
-  holds(text: TextKey): boolean {
-    return this.shown.has(text);
+  holds(text: MessageKey): boolean {
+    return this.reported.has(text);
   }
 
   /** A text is published at the node. The same text has a number behind it the next time, so that the two can be told apart. */
-  publish(text: string, at: number, origin = this.holder.name): { readonly given: string; readonly id: number } {
-    const { table } = this.holder;
+  publish(text: string, at: number, origin = this.context.name): { readonly given: string; readonly id: number } {
+    const { table } = this.context;
     const given = table.find(text) === undefined ? text : `${text} #${table.size + 1}`;
     this.arrivals.set(given, { from: -1, at });
     return { given, id: table.add(origin, given, given).id };
   }
 
   /** A node takes the texts of an origin in their order, but may process them side by side: one that is early is reported after those before it. */
-  addHeld(text: TextKey, now: number): void {
-    if (this.shown.has(text)) return this.accept(text, now); // once more
-    const { table } = this.holder;
+  addHeld(text: MessageKey, now: number): void {
+    if (this.reported.has(text)) return this.accept(text, now); // once more
+    const { table } = this.context;
     const { origin } = table.find(text) as Rumor;
     const first = this.nextId(origin);
-    this.shown.add(text);
-    for (let id = first; id < this.nextId(origin); id++) this.accept(table.keyOf(origin, id) as TextKey, now);
+    this.reported.add(text);
+    for (let id = first; id < this.nextId(origin); id++) this.accept(table.keyOf(origin, id) as MessageKey, now);
   }
 
   override addDatagram(bytes: Uint8Array, from: number, at: number): void {
@@ -226,7 +230,7 @@ class ProcessedTexts extends HeldTexts {
   addProcessed(messages: readonly JsonMessage[], now: number): void {
     for (const { Type, Payload } of messages.slice(this.read)) {
       const text = Payload?.Message;
-      if (Type !== 'chat' || typeof text !== 'string' || this.holder.table.find(text) === undefined) continue;
+      if (Type !== 'chat' || typeof text !== 'string' || this.context.table.find(text) === undefined) continue;
       this.addHeld(text, now);
     }
     this.read = Math.max(this.read, messages.length);

@@ -11,8 +11,8 @@ import { validateMessageText } from '../../core/protocol/validation.js';
 import { UdpPeer } from '../../node/udp/addresses/address-book.js';
 import { timeoutSignal } from '../../node/udp/system-clock.js';
 import { UdpSocket } from '../../node/udp/udp-socket.js';
-import type { ExternalNodePlace } from '../engines/external-node.js';
-import { HeldTexts } from '../engines/inference/held-texts.js';
+import type { ExternalNodeEnvironment } from '../engines/external-node.js';
+import { SelfReportedState } from '../engines/inference/held-texts.js';
 import type { NodeInit } from '../engines/sockets/node-instance.js';
 import { findBroadcastNumbers } from '../scenario/courses/maelstrom.js';
 import { parseMessagesCommand } from '../scenario/programs/commands.js';
@@ -25,7 +25,7 @@ import { SupervisedInstance } from './supervised-instance.js';
 /** Starts a node that speaks Maelstrom's protocol. Resolves once it is ready. Throws PROGRAM_FAILED, INVALID_REQUEST; nothing is left of it then. */
 export async function launchMaelstrom(
   init: NodeInit,
-  place: ExternalNodePlace,
+  place: ExternalNodeEnvironment,
   program: ExternalProgram,
   programs: ExternalPrograms,
 ): Promise<SupervisedInstance> {
@@ -92,9 +92,13 @@ export class MaelstromInstance extends SupervisedInstance {
   /** `write`: writes a line to the node. */
   constructor(
     init: NodeInit,
-    place: ExternalNodePlace,
+    place: ExternalNodeEnvironment,
     private readonly write: (line: string) => void,
-    private readonly texts = init.traffic.holdTexts(init.node, place.record, (holder) => new BroadcastSet(holder)),
+    private readonly texts = init.traffic.trackSelfReported(
+      init.node,
+      place.record,
+      (holder) => new BroadcastSet(holder),
+    ),
     readonly socket = UdpSocket.open({ host: '127.0.0.1', port: 0, family: 4 }, () => {}),
   ) {
     super(init, { ...place, inferredState: texts, gossipAddress: formatAddress(socket.address) });
@@ -140,7 +144,7 @@ export class MaelstromInstance extends SupervisedInstance {
   }
 
   async addPeer(): Promise<void> {
-    for (const name of this.neighborsOf(this.number)) this.linked.add(name);
+    for (const name of this.neighborsOf(this.index)) this.linked.add(name);
     void this.sendTopology();
   }
 
@@ -210,7 +214,7 @@ export class MaelstromInstance extends SupervisedInstance {
       throw new MessageError(
         `a message of ${bytes.length} bytes to "${to}", which exceeds the datagram limit of ${LIMITS.datagramBytes} bytes`,
       );
-    const address = this.init.links.addressOf(node, this.number);
+    const address = this.init.links.addressOf(node, this.index);
     if (address !== undefined) this.socket.send(bytes, new UdpPeer(address.host, address.port, address.host, false));
   }
 
@@ -291,13 +295,13 @@ const STORING_TIME = 1_000;
  * The texts that one instance of a node holds, each as a number. Its answers to `read` prove it. The time of an acceptance is that of the first
  * message with the number, so it does not depend on how often the node is asked.
  */
-export class BroadcastSet extends HeldTexts {
+export class BroadcastSet extends SelfReportedState {
   /** Of each number that the node has acknowledged or shown: when every answer must have it. */
   private readonly dueTimes = new Map<number, number>();
 
   /** The node is given a text to publish. Returns the number in its place, and its id. Two texts have two numbers, also if they are equal. */
   publish(text: string, at: number): { readonly number: number; readonly id: number } {
-    const { table, name } = this.holder;
+    const { table, name } = this.context;
     const number = FIRST_NUMBER + table.size;
     this.arrivals.set(number, { from: -1, at });
     return { number, id: table.add(name, text, number).id };
@@ -306,7 +310,7 @@ export class BroadcastSet extends HeldTexts {
   override addDatagram(message: Uint8Array, from: number, at: number): void {
     super.addDatagram(message, from, at);
     for (const number of findBroadcastNumbers(message))
-      if (!this.arrivals.has(number) && this.holder.table.find(number) !== undefined)
+      if (!this.arrivals.has(number) && this.context.table.find(number) !== undefined)
         this.arrivals.set(number, { from, at });
   }
 
@@ -323,16 +327,16 @@ export class BroadcastSet extends HeldTexts {
     for (const [number, due] of this.dueTimes) {
       if (due > askedAt || answer.has(number)) continue;
       throw new MessageError(
-        `a "read" reply that omits message ${number}, which it had already ${this.shown.has(number) ? 'returned' : 'acknowledged'}`,
+        `a "read" reply that omits message ${number}, which it had already ${this.reported.has(number) ? 'returned' : 'acknowledged'}`,
       );
     }
   }
 
   private show(number: unknown, now: number): void {
-    if (this.shown.has(number)) return;
-    if (this.holder.table.find(number) === undefined)
+    if (this.reported.has(number)) return;
+    if (this.context.table.find(number) === undefined)
       throw new MessageError(`a "read" reply that contains ${JSON.stringify(number)}, which was never broadcast`);
-    this.shown.add(number);
+    this.reported.add(number);
     this.hold(number as number, now, now);
   }
 

@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { setTimeout } from 'node:timers/promises';
 import type { NodeEvent } from '../../core/protocol/events.js';
 import type { Want } from '../../core/protocol/packet.js';
-import { ExternalNode, type ExternalNodeFacts } from '../engines/external-node.js';
+import { ExternalNode, type ExternalNodeInit } from '../engines/external-node.js';
 import type { NodeInit, NodeInstance } from '../engines/sockets/node-instance.js';
 import { nodeEnded, type ProcessHandle, programFailed } from '../supervisor/process-handle.js';
 import type { OutputLine } from '../supervisor/protocol.js';
@@ -19,7 +19,7 @@ export abstract class SupervisedInstance extends ExternalNode implements NodeIns
 
   constructor(
     protected readonly init: NodeInit,
-    facts: Omit<ExternalNodeFacts, 'name' | 'incarnationId' | 'startTime'>,
+    facts: Omit<ExternalNodeInit, 'name' | 'incarnationId' | 'startTime'>,
   ) {
     super(init.network, init.node, { ...facts, name: init.name, incarnationId: randomUUID(), startTime: Date.now() });
     const { ending } = this;
@@ -68,7 +68,7 @@ export abstract class SupervisedInstance extends ExternalNode implements NodeIns
       const error = nodeEnded(this.name, exit);
       if (exit.isExpected !== true) this.failure = error.message;
       this.wasKilled = exit.isKilled === true;
-      this.ender.abort(error);
+      this.stopController.abort(error);
       this.init.onEnd();
     });
     return this;

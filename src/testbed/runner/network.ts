@@ -7,7 +7,7 @@ import { checkAssertion, type RecordedRun, resultOf } from '../checker/result.js
 import type { RunMonitor } from '../checker/run-monitor.js';
 import type { DetectedViolation } from '../checker/traffic/checker-state.js';
 import { type ConvergenceTarget, makeConvergenceCheck } from '../engines/convergence.js';
-import { BrokenInvariant } from '../engines/emulated/invariants.js';
+import { InvariantViolationError } from '../engines/emulated/invariants.js';
 import type { Engine } from '../engines/engine.js';
 import { LinkHistory } from '../recording/link-history.js';
 import type { RecordedMeasures } from '../recording/measures.js';
@@ -114,7 +114,7 @@ export class Network {
         return false;
       }, signal);
     } catch (error) {
-      if (error instanceof BrokenInvariant) return this.evaluate([error.message]);
+      if (error instanceof InvariantViolationError) return this.evaluate([error.message]);
       throw error;
     }
     return this.conclude();

@@ -1,6 +1,6 @@
 // The engines: virtual time, sockets in this process, processes, and nodes that run already. Each is loaded when it is asked for.
 import { PeersterError } from '../../core/protocol/errors.js';
-import type { OpenedPrograms } from '../engines/emulated/program-nodes.js';
+import type { StdioNodeSupport } from '../engines/emulated/program-nodes.js';
 import type { Engine } from '../engines/engine.js';
 import type { EngineOptions } from '../engines/options.js';
 import { runInSlices } from '../engines/time-slicing.js';
@@ -15,12 +15,12 @@ type Open = (options: EngineOptions) => Engine | Promise<Engine>;
 /** The way to open each engine, which loads its code. */
 const ENGINES: Readonly<Record<EngineKind, () => Promise<Open>>> = {
   emulated: async () => {
-    const { EmulatedNetwork } = await import('../engines/emulated/emulated-network.js');
+    const { EmulatedEngine: EmulatedEngine } = await import('../engines/emulated/emulated-network.js');
     return async (options) => {
       checkHeap(options.nodes.length);
       const programs = hasExternalNodes(options) ? await openProgramsOf(options) : undefined;
       try {
-        return await runInSlices(EmulatedNetwork.openIncrementally({ ...options, ...programs }), options.setUp);
+        return await runInSlices(EmulatedEngine.openIncrementally({ ...options, ...programs }), options.setUp);
       } catch (error) {
         await programs?.closePrograms();
         throw error;
@@ -28,17 +28,17 @@ const ENGINES: Readonly<Record<EngineKind, () => Promise<Open>>> = {
     };
   },
   local: async () => {
-    const { LocalNetwork } = await import('../engines/local/local-network.js');
-    return (options) => LocalNetwork.open(options);
+    const { LocalEngine: LocalEngine } = await import('../engines/local/local-network.js');
+    return (options) => LocalEngine.open(options);
   },
   processes: async () => {
-    const { ProcessNetwork } = await import('../engines/processes/process-network.js');
+    const { ProcessEngine: ProcessEngine } = await import('../engines/processes/process-network.js');
     const { createLauncher } = await import('../external/external-node-launcher.js');
-    return (options) => ProcessNetwork.open(options, createLauncher);
+    return (options) => ProcessEngine.open(options, createLauncher);
   },
   attached: async () => {
-    const { AttachedNetwork } = await import('../engines/attached/attached-network.js');
-    return (options) => AttachedNetwork.open(options);
+    const { AttachedEngine: AttachedEngine } = await import('../engines/attached/attached-network.js');
+    return (options) => AttachedEngine.open(options);
   },
 };
 
@@ -68,7 +68,7 @@ export async function openEngine(kind: EngineKind, options: EngineOptions): Prom
 }
 
 /** Loaded only for networks that have programs: a browser can have none. */
-async function openProgramsOf(options: EngineOptions): Promise<OpenedPrograms> {
+async function openProgramsOf(options: EngineOptions): Promise<StdioNodeSupport> {
   if (options.audit?.invariants === true)
     throw new PeersterError('UNSUPPORTED', 'invariants cannot be checked in external programs; remove --invariants');
   const { openPrograms } = await import('../external/stdio/open-programs.js');

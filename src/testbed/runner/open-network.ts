@@ -30,7 +30,14 @@ import { openEngine } from './open-engine.js';
 interface OpenNetworkOptions
   extends Pick<
     EngineOptions,
-    'audit' | 'hasCallers' | 'programStarter' | 'uiPort' | 'hasPrivateNodes' | 'loop' | 'dataDirectory' | 'setUp'
+    | 'audit'
+    | 'shouldCountPackets'
+    | 'programStarter'
+    | 'uiPort'
+    | 'hasPrivateNodes'
+    | 'loop'
+    | 'dataDirectory'
+    | 'setUp'
   > {
   /** Instead of the scenario's. */
   readonly engine?: EngineKind;
@@ -191,10 +198,10 @@ function namesOf({ nodes }: Scenario): readonly string[] {
 function linkOptions(
   scenario: Scenario,
   faults: ActiveFaults,
-): Pick<EngineOptions, 'behavior' | 'playedLinks' | 'attached'> {
+): Pick<EngineOptions, 'behavior' | 'linkFaults' | 'attached'> {
   const { describedLinks: described, attached } = scenario;
   const behavior = described.length === 0 ? faults : new DescribedLinks(described, namesOf(scenario), faults);
-  return { behavior, playedLinks: { faults, described }, attached };
+  return { behavior, linkFaults: { faults, described }, attached };
 }
 
 /** Whether nodes send bytes: emulated ones of this program send objects among themselves. */

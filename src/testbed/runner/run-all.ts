@@ -76,13 +76,14 @@ async function runOne(
   const { engine, signal, onProgress } = options;
   const digest = options.digest === true ? new Digest() : undefined;
   const invariants = options.invariants === true;
-  const audit = digest !== undefined || turns !== undefined || invariants ? { digest, turns, invariants } : undefined;
+  const audit =
+    digest !== undefined || turns !== undefined || invariants ? { digest, stepObserver: turns, invariants } : undefined;
   const setUp = { signal, onProgress: (progress: BuildProgress) => options.onSetUpProgress?.(number, progress) };
   const observers = options.observersOf?.(number);
   const network = await openNetwork(scenario, {
     engine,
     seed,
-    hasCallers: false,
+    shouldCountPackets: false,
     audit,
     programStarter,
     observers,

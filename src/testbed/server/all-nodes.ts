@@ -262,7 +262,7 @@ class AllNodesWatch {
   private noteAbsent(node: number): void {
     const { engine } = this.served;
     const name = engine.names[node] as string;
-    if (!this.isFromBeginning) this.tokens.noteAbsent(name, engine.time.wall(engine.time.now));
+    if (!this.isFromBeginning) this.tokens.noteAbsent(name, engine.time.toWall(engine.time.now));
     else if (this.tokens.get(name) !== undefined || !this.hasBeenDown(node)) return; // its reader has something of it, or is to get what it has accepted since
     const held = this.statusOf(node);
     this.absentVectors.set(name, new Map(held.map(({ origin, lastId }) => [origin, lastId])));
@@ -275,7 +275,7 @@ class AllNodesWatch {
   private hasBeenDown(node: number): boolean {
     const { engine, epochs } = this.served;
     const name = engine.names[node] as string;
-    return engine.state(node) === 'down' && this.tokens.ageOf(name, engine.time.wall(epochs.downSince(name))) <= 0;
+    return engine.state(node) === 'down' && this.tokens.ageOf(name, engine.time.toWall(epochs.downSince(name))) <= 0;
   }
 
   private seenOf(node: string): Seen {
@@ -388,7 +388,7 @@ function makeCheck(engine: Engine, { pageToken, filter }: api.ListMessagesReques
       const from = looked[node] ?? start.number;
       looked[node] = log.end;
       for (let position = Math.max(from, log.oldest); position < log.end; position++)
-        if (matchesFilter(log.at(position), wanted) && tokens.ageOf(name, engine.time.wall(log.at(position).at)) >= 0)
+        if (matchesFilter(log.at(position), wanted) && tokens.ageOf(name, engine.time.toWall(log.at(position).at)) >= 0)
           return true;
       return false;
     });

@@ -182,7 +182,7 @@ export function externalNodeControl(engine: Engine, node: ExternalNode): Readonl
         },
       });
     },
-    wallTime: (at) => time.wall(at),
+    wallTime: (at) => time.toWall(at),
   };
 }
 

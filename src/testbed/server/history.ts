@@ -134,7 +134,7 @@ export class History {
     return {
       ...observer,
       onEvent: (at, node, event) => {
-        const payload = () => ({ $case: 'trace', value: toEvent(event, this.engine.time.wall(at)) }) as const;
+        const payload = () => ({ $case: 'trace', value: toEvent(event, this.engine.time.toWall(at)) }) as const;
         this.append({ kind: api.NetworkEventKind.NETWORK_EVENT_KIND_TRACE, at, node, event, payload });
       },
       wants: (kind) => this.tracedKinds.has(kind),

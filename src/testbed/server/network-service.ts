@@ -132,14 +132,14 @@ const addFaults: NetworkMethod<'addFaults'> = async ({ engine, random, faults, c
   const ids = faults.add(added);
   for (const [at, { fault }] of added.entries())
     commands.add({ $case: 'fault', value: toFaultMessage(ids[at] as string, fault) });
-  await engine.settled?.();
+  await engine.waitForFaults?.();
   return { ids };
 };
 
 const healFaults: NetworkMethod<'healFaults'> = async ({ engine, faults, commands }, { ids }) => {
   const healed = faults.heal(ids);
   if (healed.length > 0) commands.add({ $case: 'heal', value: { ids: healed } });
-  await engine.settled?.();
+  await engine.waitForFaults?.();
   return { ids: healed };
 };
 

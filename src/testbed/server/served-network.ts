@@ -359,8 +359,8 @@ class CommandHistory {
 
   /** Notes a command that is done now. */
   add(command: TimelineCommand): void {
-    const { now: at, rounds, isVirtual, isMidway } = this.time;
-    if (isMidway === true)
+    const { now: at, rounds, isVirtual, isInterrupted: isInterrupted } = this.time;
+    if (isInterrupted === true)
       this.omit(
         `the exact timing of a "${command.$case}" command (replayed after all other events in the same millisecond)`,
       );

@@ -6,7 +6,7 @@ import { ObstacleFinder } from '../../../src/testbed/checker/missing-rumors.js';
 import { checkAssertion } from '../../../src/testbed/checker/result.js';
 import { RunMonitor } from '../../../src/testbed/checker/run-monitor.js';
 import type { Engine } from '../../../src/testbed/engines/engine.js';
-import type { ObservedNodes } from '../../../src/testbed/engines/network-observer.js';
+import type { ObservedNodeInfo } from '../../../src/testbed/engines/network-observer.js';
 import type { NetworkReport } from '../../../src/testbed/recording/network-report.js';
 import { NO_NODE, Recorder } from '../../../src/testbed/recording/recorder.js';
 import { type Assertion } from '../../../src/testbed/scenario/assertion.js';
@@ -149,7 +149,7 @@ describe('the monitor of a run', () => {
   test('shows the lines from the time of the evidence, however much later that is a violation', async () => {
     const monitor = makeMonitor();
     const nodes = { nameOf: (node: number) => `n${node}`, settingsOf: () => settings({}), isSimple: () => false };
-    const [checker] = monitor.attach(nodes as unknown as ObservedNodes).packetObservers ?? [];
+    const [checker] = monitor.attach(nodes as unknown as ObservedNodeInfo).packetObservers ?? [];
     const ticks: (() => void)[] = [];
     const time = { now: 0, at: (_at: number, tick: () => void) => ticks.push(tick) };
     const printed = async () => Array.from({ length: 100 }, (_, line) => ({ at: 1_000 * line, text: `line ${line}` }));

@@ -8,7 +8,7 @@ import { openScenario } from '../../support/scenarios.js';
 const NODES = 8;
 
 /** Opens a line network whose link delay is longer than the route rumor interval. */
-async function line(): Promise<Network> {
+async function openLine(): Promise<Network> {
   const nodes = Array.from({ length: NODES }, (_, at) => ({ name: `n${at}` }));
   const links = [{ on: { links: 'all' }, fault: { kind: 'delay', distribution: 'constant', ms: 200 } }] as const;
   const scenario = {
@@ -28,49 +28,49 @@ function haveTheSameVector(engine: Engine): boolean {
   return vectors.every((vector) => [...vector].every(([origin, nextId]) => vectors[0]?.get(origin) === nextId));
 }
 
-test("a network converges once every node has every message, even with route rumors in flight", async () => {
-  const { engine, texts } = await line();
+test('a network converges once every node has every message, even with route rumors in flight', async () => {
+  const { engine, texts } = await openLine();
   await engine.time.until(() => false, 3_000);
-  const holds = makeConvergenceCheck(engine, texts);
-  expect([holds(), haveTheSameVector(engine)]).toEqual([true, false]);
+  const isConverged = makeConvergenceCheck(engine, texts);
+  expect([isConverged(), haveTheSameVector(engine)]).toEqual([true, false]);
   const id = await engine.publish(0, 'hello');
-  expect(holds()).toBe(false);
-  expect(await engine.time.until(holds, 60_000)).toBe(true);
+  expect(isConverged()).toBe(false);
+  expect(await engine.time.until(isConverged, 60_000)).toBe(true);
   expect(engine.names.every((_, node) => engine.nextId(node, 'n0') > id)).toBe(true);
   expect(haveTheSameVector(engine)).toBe(false);
   expect(texts.nextIds()).toEqual(new Map([['n0', id + 1]]));
 });
 
-test("the convergence check ignores a message while only crashed nodes have it", async () => {
-  const { engine, texts } = await line();
+test('the convergence check ignores a message while only crashed nodes have it', async () => {
+  const { engine, texts } = await openLine();
   await engine.time.until(() => false, 1_000);
-  const holds = makeConvergenceCheck(engine, texts);
+  const isConverged = makeConvergenceCheck(engine, texts);
   const id = await engine.publish(0, 'hello');
   await engine.crash(0);
-  expect([holds(), texts.nextIds().size]).toEqual([true, 0]);
+  expect([isConverged(), texts.nextIds().size]).toEqual([true, 0]);
   await engine.restart(0, 'kept');
-  expect([holds(), texts.nextIds()]).toEqual([false, new Map([['n0', id + 1]])]);
-  expect(await engine.time.until(holds, 60_000)).toBe(true);
+  expect([isConverged(), texts.nextIds()]).toEqual([false, new Map([['n0', id + 1]])]);
+  expect(await engine.time.until(isConverged, 60_000)).toBe(true);
   await engine.crash(0);
   await engine.crash(7);
   await engine.restart(7, 'lost');
-  expect(holds()).toBe(false);
-  expect(await engine.time.until(holds, 60_000)).toBe(true);
+  expect(isConverged()).toBe(false);
+  expect(await engine.time.until(isConverged, 60_000)).toBe(true);
 });
 
-test("the convergence check waits for a paused node but not for a removed node", async () => {
-  const { engine, texts } = await line();
+test('the convergence check waits for a paused node but not for a removed node', async () => {
+  const { engine, texts } = await openLine();
   await engine.time.until(() => false, 1_000);
-  const holds = makeConvergenceCheck(engine, texts);
+  const isConverged = makeConvergenceCheck(engine, texts);
   await engine.pause(7);
   await engine.publish(0, 'hello');
-  expect(await engine.time.until(holds, 20_000)).toBe(false);
+  expect(await engine.time.until(isConverged, 20_000)).toBe(false);
   await engine.remove(7);
-  expect(holds()).toBe(true);
+  expect(isConverged()).toBe(true);
 });
 
-test("ConvergenceTarget ignores messages that were accepted before it was created", async () => {
-  const { engine } = await line();
+test('ConvergenceTarget ignores messages that were accepted before it was created', async () => {
+  const { engine } = await openLine();
   await engine.publish(0, 'early');
   expect(makeConvergenceCheck(engine, new ConvergenceTarget(engine))()).toBe(true);
 });

@@ -2,24 +2,24 @@ import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { expect, test } from 'vitest';
-import { codeOf, eventuallyHolds, type OpenEngine, openTestEngine } from './test-engine.js';
+import { codeOf, eventuallyReceives, type OpenEngine, openTestEngine } from './test-engine.js';
 
 /** Registers the additional tests that every engine with real sockets must pass. */
-export function socketStatements(open: OpenEngine): void {
-  lateLinkStatement(open);
+export function testSocketContract(open: OpenEngine): void {
+  testDeferredLinks(open);
 
   test("an observer added while a node is paused receives that node's events after it resumes", async () => {
     const engine = await openTestEngine(open, { nodes: 2, topology: 'line' });
     await engine.pause(1);
-    const heard = new Set<number>();
-    engine.observe({ wants: (kind) => kind === 'rumor', onEvent: (_at, node) => heard.add(node) });
+    const receivers = new Set<number>();
+    engine.observe({ wants: (kind) => kind === 'rumor', onEvent: (_at, node) => receivers.add(node) });
     await engine.publish(0, 'hello');
     await engine.resume(1);
     await engine.publish(0, 'again');
-    expect(await engine.time.until(() => heard.has(1), 10_000)).toBe(true);
+    expect(await engine.time.until(() => receivers.has(1), 10_000)).toBe(true);
   });
 
-  test("closing the engine releases the ports of running, paused and crashed nodes", async () => {
+  test('closing the engine releases the ports of running, paused and crashed nodes', async () => {
     const engine = await openTestEngine(open, { nodes: 3, topology: 'line' });
     await engine.pause(0);
     await engine.crash(1);
@@ -36,8 +36,8 @@ export function socketStatements(open: OpenEngine): void {
   });
 }
 
-export function lateLinkStatement(open: OpenEngine): void {
-  test("a link added while a node is paused or down works after the node comes back", async () => {
+export function testDeferredLinks(open: OpenEngine): void {
+  test('a link added while a node is paused or down works after the node comes back', async () => {
     const engine = await openTestEngine(open, { nodes: 2, topology: 'line' });
     const third = await engine.add({ name: 'third' });
     await engine.pause(0);
@@ -48,7 +48,7 @@ export function lateLinkStatement(open: OpenEngine): void {
     await engine.resume(0);
     await engine.restart(1, 'lost');
     await engine.publish(0, 'through the third');
-    for (const node of [third, 1]) expect(await eventuallyHolds(engine, node, 'n0', 1)).toBe(true);
+    for (const node of [third, 1]) expect(await eventuallyReceives(engine, node, 'n0', 1)).toBe(true);
   });
 }
 

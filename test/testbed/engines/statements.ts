@@ -10,7 +10,7 @@ import {
   advance,
   codeOf,
   eventuallyConverges,
-  eventuallyHolds,
+  eventuallyReceives,
   IDEAL_LINKS,
   type OpenEngine,
   openTestEngine,
@@ -20,11 +20,11 @@ import {
  * Registers the full contract suite, for engines that apply `EngineOptions.behavior` to each datagram and can restart
  * nodes with their memory.
  */
-export function engineStatements(open: OpenEngine): void {
-  nodeStatements(open);
-  settingStatements(open);
+export function testEngineContract(open: OpenEngine): void {
+  testNodeContract(open);
+  testSettingsContract(open);
 
-  test("the engine indexes nodes in order and reports their names, states and neighbors", async () => {
+  test('the engine indexes nodes in order and reports their names, states and neighbors', async () => {
     const engine = await openTestEngine(open);
     expect(engine.names).toEqual(['n0', 'n1', 'n2', 'n3']);
     expect([engine.find('n2'), engine.find('nobody'), engine.state(3)]).toEqual([2, undefined, 'up']);
@@ -32,18 +32,18 @@ export function engineStatements(open: OpenEngine): void {
     expect([engine.areLinked(0, 3), engine.areLinked(0, 2)]).toEqual([true, false]);
   });
 
-  test("a network is converged initially, and again after all nodes receive the published messages", async () => {
+  test('a network is converged initially, and again after all nodes receive the published messages', async () => {
     const engine = await openTestEngine(open);
     expect(await eventuallyConverges(engine)).toBe(true);
     await Promise.all([engine.publish(0, 'one'), engine.publish(2, 'two')]);
     expect(await eventuallyConverges(engine)).toBe(true);
     for (const node of [0, 1, 2, 3]) {
-      const held = engine.vector(node).map(({ identifier, nextId }) => `${identifier} ${nextId}`);
-      expect(held.toSorted()).toEqual(['n0 2', 'n2 2']);
+      const entries = engine.vector(node).map(({ identifier, nextId }) => `${identifier} ${nextId}`);
+      expect(entries.toSorted()).toEqual(['n0 2', 'n2 2']);
     }
   });
 
-  test("a new node receives no messages until it is linked, and then catches up", async () => {
+  test('a new node receives no messages until it is linked, and then catches up', async () => {
     const engine = await openTestEngine(open);
     await engine.publish(0, 'early');
     expect(await eventuallyConverges(engine)).toBe(true);
@@ -52,12 +52,12 @@ export function engineStatements(open: OpenEngine): void {
     await advance(engine, 300);
     expect(engine.nextId(late, 'n0')).toBe(1);
     await engine.link(late, 2);
-    expect(await eventuallyHolds(engine, late, 'n0', 1)).toBe(true);
+    expect(await eventuallyReceives(engine, late, 'n0', 1)).toBe(true);
     await engine.publish(late, 'thanks');
-    expect(await eventuallyHolds(engine, 0, 'late', 1)).toBe(true);
+    expect(await eventuallyReceives(engine, 0, 'late', 1)).toBe(true);
   });
 
-  test("a removed link carries no messages until it is restored", async () => {
+  test('a removed link carries no messages until it is restored', async () => {
     const engine = await openTestEngine(open, { nodes: 2, topology: 'line' });
     await engine.publish(0, 'before');
     expect(await eventuallyConverges(engine)).toBe(true);
@@ -67,10 +67,10 @@ export function engineStatements(open: OpenEngine): void {
     await advance(engine, 1_500);
     expect(engine.nextId(1, 'n0')).toBe(2);
     await engine.link(1, 0);
-    expect(await eventuallyHolds(engine, 1, 'n0', 2)).toBe(true);
+    expect(await eventuallyReceives(engine, 1, 'n0', 2)).toBe(true);
   });
 
-  test("the engine rejects invalid link changes and reports valid changes to observers", async () => {
+  test('the engine rejects invalid link changes and reports valid changes to observers', async () => {
     const engine = await openTestEngine(open);
     const changes: string[] = [];
     engine.observe({
@@ -85,7 +85,7 @@ export function engineStatements(open: OpenEngine): void {
     expect(changes).toEqual(['0 2 true', '0 2 false']);
   });
 
-  test("a removed node loses its links and cannot be restarted, and its name cannot be reused", async () => {
+  test('a removed node loses its links and cannot be restarted, and its name cannot be reused', async () => {
     const engine = await openTestEngine(open);
     await engine.remove(1);
     expect([engine.state(1), [...engine.neighbors(0)], [...engine.neighbors(1)]]).toEqual(['removed', [3], []]);
@@ -93,10 +93,10 @@ export function engineStatements(open: OpenEngine): void {
     expect(await codeOf(engine.restart(1, 'kept'))).toBe('INVALID_STATE');
     expect(await codeOf(engine.link(0, 1))).toBe('INVALID_STATE');
     await engine.publish(0, 'hello');
-    expect(await eventuallyHolds(engine, 2, 'n0', 1)).toBe(true);
+    expect(await eventuallyReceives(engine, 2, 'n0', 1)).toBe(true);
   });
 
-  test("the engine rejects invalid commands with the matching error code", async () => {
+  test('the engine rejects invalid commands with the matching error code', async () => {
     const engine = await openTestEngine(open);
     expect(await codeOf(engine.crash(17))).toBe('UNKNOWN_NODE');
     expect(await codeOf(engine.restart(0, 'kept'))).toBe('INVALID_STATE');
@@ -109,7 +109,7 @@ export function engineStatements(open: OpenEngine): void {
     expect(engine.names).toHaveLength(4);
   });
 
-  test("observers receive every node state change in order", async () => {
+  test('observers receive every node state change in order', async () => {
     const engine = await openTestEngine(open);
     const changes: string[] = [];
     engine.observe({ onNodeChange: (_at, node, change) => void changes.push(`${node} ${change}`) });
@@ -133,9 +133,9 @@ export function engineStatements(open: OpenEngine): void {
     ]);
   });
 
-  behaviorStatements(open);
+  testLinkBehavior(open);
 
-  test("scheduled actions run in time order unless they are canceled", async () => {
+  test('scheduled actions run in time order unless they are canceled', async () => {
     const engine = await openTestEngine(open);
     const done: string[] = [];
     const { now } = engine.time;
@@ -147,7 +147,7 @@ export function engineStatements(open: OpenEngine): void {
     expect(engine.time.now).toBeGreaterThanOrEqual(now + 60);
   });
 
-  test("a wait resolves to false on timeout and rejects when its signal aborts", async () => {
+  test('a wait resolves to false on timeout and rejects when its signal aborts', async () => {
     const engine = await openTestEngine(open);
     expect(await engine.time.until(() => false, 50)).toBe(false);
     const giveUp = new AbortController();
@@ -156,7 +156,7 @@ export function engineStatements(open: OpenEngine): void {
     await expect(waiting).rejects.toThrow('enough');
   });
 
-  test("closing the engine rejects pending waits with CLOSED", async () => {
+  test('closing the engine rejects pending waits with CLOSED', async () => {
     const engine = await openTestEngine(open);
     const waiting = codeOf(engine.time.until(() => false, 3_600_000));
     await engine.close();
@@ -168,8 +168,8 @@ export function engineStatements(open: OpenEngine): void {
  * Registers the tests that depend on where the nodes run. The rest of `testEngineContract` exercises code that all
  * socket engines share, so one socket engine covers it.
  */
-export function nodeStatements(open: OpenEngine, { remembers: keepsMemory = true } = {}): void {
-  test("observers see each node accept a message exactly once, from one of its neighbors", async () => {
+export function testNodeContract(open: OpenEngine, { keepsMemory = true } = {}): void {
+  test('observers see each node accept a message exactly once, from one of its neighbors', async () => {
     const engine = await openTestEngine(open);
     const received: { readonly node: number; readonly from: number | undefined }[] = [];
     const observer: NetworkObserver = {
@@ -184,7 +184,7 @@ export function nodeStatements(open: OpenEngine, { remembers: keepsMemory = true
       onAccepted: (_at, node, origin, id, from) => void accepted.push([node, origin, id, from]),
     });
     expect(await engine.publish(1, 'hello')).toBe(1);
-    for (const node of [0, 2, 3]) expect(await eventuallyHolds(engine, node, 'n1', 1)).toBe(true);
+    for (const node of [0, 2, 3]) expect(await eventuallyReceives(engine, node, 'n1', 1)).toBe(true);
     expect(accepted.map(([node, origin, id]) => `${node} ${origin} ${id}`).toSorted()).toEqual([
       '0 n1 1',
       '1 n1 1',
@@ -201,7 +201,7 @@ export function nodeStatements(open: OpenEngine, { remembers: keepsMemory = true
     expect(received.every(({ node, from }) => from !== undefined && engine.areLinked(node, from))).toBe(true);
   });
 
-  test("a node with storage restores its log after a crash, even if all its peers are down", async () => {
+  test('a node with storage restores its log after a crash, even if all its peers are down', async () => {
     const engine = await openTestEngine(open, { nodes: 2, topology: 'line', storage: RELIABLE_DISK });
     await engine.publish(0, 'yours');
     await engine.publish(1, 'mine');
@@ -209,59 +209,59 @@ export function nodeStatements(open: OpenEngine, { remembers: keepsMemory = true
     await engine.control(1)?.storage?.saved();
     for (const node of [0, 1]) await engine.crash(node);
     await engine.restart(1, 'lost');
-    expect([await eventuallyHolds(engine, 1, 'n0', 1), await eventuallyHolds(engine, 1, 'n1', 1)]).toEqual([
+    expect([await eventuallyReceives(engine, 1, 'n0', 1), await eventuallyReceives(engine, 1, 'n1', 1)]).toEqual([
       true,
       true,
     ]);
   });
 
-  test("a node that lost its memory recovers its messages from a peer and continues its ID sequence", async () => {
+  test('a node that lost its memory recovers its messages from a peer and continues its ID sequence', async () => {
     const engine = await openTestEngine(open, { nodes: 2, topology: 'line' });
     expect(await engine.publish(1, 'of my first life')).toBe(1);
     expect(await eventuallyConverges(engine)).toBe(true);
     await engine.crash(1);
     await engine.restart(1, 'lost');
-    expect(await eventuallyHolds(engine, 1, 'n1', 1)).toBe(true);
+    expect(await eventuallyReceives(engine, 1, 'n1', 1)).toBe(true);
     expect(await engine.publish(1, 'of my second life')).toBe(2);
-    expect(await eventuallyHolds(engine, 0, 'n1', 2)).toBe(true);
+    expect(await eventuallyReceives(engine, 0, 'n1', 2)).toBe(true);
   });
 
-  test("a paused node accepts no messages until it is resumed", async () => {
+  test('a paused node accepts no messages until it is resumed', async () => {
     const engine = await openTestEngine(open, { nodes: 3, topology: 'line' });
     await engine.pause(2);
     expect(engine.state(2)).toBe('paused');
     await engine.publish(0, 'hello');
-    expect(await eventuallyHolds(engine, 1, 'n0', 1)).toBe(true);
+    expect(await eventuallyReceives(engine, 1, 'n0', 1)).toBe(true);
     await advance(engine, 300);
     expect(engine.nextId(2, 'n0')).toBe(1);
     await engine.resume(2);
-    expect(await eventuallyHolds(engine, 2, 'n0', 1)).toBe(true);
+    expect(await eventuallyReceives(engine, 2, 'n0', 1)).toBe(true);
   });
 
-  (keepsMemory ? recoveryWithMemory : recoveryWithoutMemory)(open);
+  (keepsMemory ? testRecoveryWithMemory : testRecoveryWithoutMemory)(open);
 }
 
 /** Registers the tests that check that the engine passes settings and strategies to its nodes. */
-export function settingStatements(open: OpenEngine): void {
-  test("signed rumors are accepted, even from a node that restarted without its memory", async () => {
+export function testSettingsContract(open: OpenEngine): void {
+  test('signed rumors are accepted, even from a node that restarted without its memory', async () => {
     const engine = await openTestEngine(open, { nodes: 3, topology: 'line', settings: settings({ signatures: 1 }) });
     await engine.publish(1, 'before');
     expect(await eventuallyConverges(engine)).toBe(true);
     await engine.crash(1);
     await engine.restart(1, 'lost');
     await engine.publish(1, 'after');
-    for (const node of [0, 1, 2]) expect(await eventuallyHolds(engine, node, 'n1', 2)).toBe(true);
+    for (const node of [0, 1, 2]) expect(await eventuallyReceives(engine, node, 'n1', 2)).toBe(true);
   });
 
   test("a node's own settings override the network's settings", async () => {
     const engine = await openTestEngine(open, { nodes: 2, topology: 'line', settings: settings({ antiEntropy: 300 }) });
     const talker = await engine.add({ name: 'talker', settings: { routeRumorInterval: 100 } });
     await engine.link(talker, 0);
-    expect(await eventuallyHolds(engine, 1, 'talker', 3)).toBe(true);
+    expect(await eventuallyReceives(engine, 1, 'talker', 3)).toBe(true);
     expect(engine.nextId(talker, 'n0')).toBe(1);
   });
 
-  test("nodes in simple mode exchange messages", async () => {
+  test('nodes in simple mode exchange messages', async () => {
     const engine = await openTestEngine(open, { nodes: 1, topology: 'line' });
     const [a, b] = [
       await engine.add({ name: 'a', strategy: 'simple' }),
@@ -280,8 +280,8 @@ export function settingStatements(open: OpenEngine): void {
   });
 }
 
-function recoveryWithMemory(open: OpenEngine): void {
-  test("a crashed node receives nothing, and catches up after a restart with its memory", async () => {
+function testRecoveryWithMemory(open: OpenEngine): void {
+  test('a crashed node receives nothing, and catches up after a restart with its memory', async () => {
     const engine = await openTestEngine(open);
     await engine.publish(0, 'one');
     expect(await eventuallyConverges(engine)).toBe(true);
@@ -292,12 +292,12 @@ function recoveryWithMemory(open: OpenEngine): void {
     expect(engine.nextId(2, 'n0')).toBeLessThan(3);
     await engine.restart(2, 'kept');
     expect(engine.state(2)).toBe('up');
-    expect(await eventuallyHolds(engine, 2, 'n0', 2)).toBe(true);
+    expect(await eventuallyReceives(engine, 2, 'n0', 2)).toBe(true);
   });
 }
 
-function recoveryWithoutMemory(open: OpenEngine): void {
-  test("restarting a killed process with its memory fails and suggests a restart without memory", async () => {
+function testRecoveryWithoutMemory(open: OpenEngine): void {
+  test('restarting a killed process with its memory fails and suggests a restart without memory', async () => {
     const engine = await openTestEngine(open, { nodes: 1, topology: 'line' });
     await engine.crash(0);
     await expect(engine.restart(0, 'kept')).rejects.toThrow('restart it with memory lost');
@@ -305,22 +305,22 @@ function recoveryWithoutMemory(open: OpenEngine): void {
   });
 }
 
-function behaviorStatements(open: OpenEngine): void {
-  test("the link behavior can drop datagrams in one direction only", async () => {
+function testLinkBehavior(open: OpenEngine): void {
+  test('the link behavior can drop datagrams in one direction only', async () => {
     const losingLinks = { ...IDEAL_LINKS, transitTime: (from: number) => (from === 1 ? DROP : 0) };
     const engine = await openTestEngine(open, { nodes: 2, topology: 'line', behavior: losingLinks });
     const datagrams: { readonly from: number; readonly delay: number; readonly bytes: number }[] = [];
     engine.observe({ onPacket: (_at, from, _to, _kind, bytes, delay) => void datagrams.push({ from, delay, bytes }) });
     await engine.publish(1, 'nobody hears me');
     await engine.publish(0, 'I am heard');
-    expect(await eventuallyHolds(engine, 1, 'n0', 1)).toBe(true);
+    expect(await eventuallyReceives(engine, 1, 'n0', 1)).toBe(true);
     await advance(engine, 300);
     expect(engine.nextId(0, 'n1')).toBe(1);
     expect(datagrams.some(({ from }) => from === 0) && datagrams.some(({ from }) => from === 1)).toBe(true);
     expect(datagrams.every(({ from, delay, bytes }) => (delay === DROP) === (from === 1) && bytes > 0)).toBe(true);
   });
 
-  test("the network converges despite corrupted datagrams", async () => {
+  test('the network converges despite corrupted datagrams', async () => {
     let left = 20;
     const corruptingLinks = {
       ...IDEAL_LINKS,

@@ -20,7 +20,7 @@ export const IDEAL_LINKS: LinkBehavior = {
 };
 
 /** Maximum network time to wait for an expected state, in milliseconds. */
-export const TIMEOUT = 15_000;
+export const TIMEOUT_MS = 15_000;
 
 interface TestEngineOptions extends Partial<Omit<EngineOptions, 'links' | 'nodes'>> {
   readonly nodes?: number;
@@ -45,12 +45,12 @@ export async function openTestEngine<Opened extends Engine>(
     links,
   });
   onTestFinished(() => engine.close());
-  texts.set(engine, new ConvergenceTarget(engine));
+  targets.set(engine, new ConvergenceTarget(engine));
   return engine;
 }
 
 /** The convergence target of each engine that `openTestEngine` has opened. */
-const texts = new WeakMap<Engine, ConvergenceTarget>();
+const targets = new WeakMap<Engine, ConvergenceTarget>();
 
 /** Caps the anti-entropy period and the acknowledgment timeout at 200 ms to speed up real-time tests. */
 export function withShortPeriods(options: EngineOptions): EngineOptions {
@@ -62,12 +62,12 @@ export function withShortPeriods(options: EngineOptions): EngineOptions {
 }
 
 /** Resolves with whether the node receives at least `rumors` rumors from the origin before the timeout. */
-export function eventuallyHolds(engine: Engine, node: number, origin: string, rumors: number): Promise<boolean> {
-  return engine.time.until(() => engine.nextId(node, origin) > rumors, TIMEOUT);
+export function eventuallyReceives(engine: Engine, node: number, origin: string, rumors: number): Promise<boolean> {
+  return engine.time.until(() => engine.nextId(node, origin) > rumors, TIMEOUT_MS);
 }
 
 export function eventuallyConverges(engine: Engine): Promise<boolean> {
-  return engine.time.until(makeConvergenceCheck(engine, texts.get(engine) as ConvergenceTarget), TIMEOUT);
+  return engine.time.until(makeConvergenceCheck(engine, targets.get(engine) as ConvergenceTarget), TIMEOUT_MS);
 }
 
 /** Waits for `ms` milliseconds of network time. */

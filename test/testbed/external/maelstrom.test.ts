@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, test } from 'vitest';
 import type { Peer } from '../../../src/core/protocol/peer.js';
 import { ExternalNodeRecord } from '../../../src/testbed/engines/external-node.js';
-import { type TextHolder, TextTable } from '../../../src/testbed/engines/inference/held-texts.js';
+import { MessageTable, type SelfReportContext } from '../../../src/testbed/engines/inference/held-texts.js';
 import type { NodeInit } from '../../../src/testbed/engines/sockets/node-instance.js';
 import { BroadcastSet, MaelstromInstance } from '../../../src/testbed/external/maelstrom.js';
 
@@ -28,7 +28,7 @@ async function instanceOf(name: string) {
   const links = { addressOf: (node: number) => (isCut ? undefined : open[node]?.socket.address) };
   const init = { name, node: NAMES.indexOf(name), peers: [], network, links, time: { now: 0 } } as unknown as NodeInit;
   const texts = new BroadcastSet({
-    table: new TextTable(),
+    table: new MessageTable(),
     node: 1,
     name,
     onAccepted: ({ origin, id, text }) => accepted.push(`${id} of ${origin}: ${text}`),
@@ -119,8 +119,8 @@ const [N2, N3] = [2, 3];
 /** The set of n1 in a network that has published these texts, those of n1 at 10 ms, and what it reports: `id of origin at time from node`. */
 function setOf(...texts: readonly (readonly [string, string])[]) {
   const accepted: string[] = [];
-  const holder: TextHolder = {
-    table: new TextTable(),
+  const holder: SelfReportContext = {
+    table: new MessageTable(),
     node: 1,
     name: 'n1',
     onAccepted: ({ id, origin, text }, { at, from }) =>

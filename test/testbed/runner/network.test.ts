@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { PeersterError } from '../../../src/core/protocol/errors.js';
 import { Random } from '../../../src/core/protocol/random.js';
-import type { ProgramAnswer, ProgramEvent } from '../../../src/testbed/engines/stdio-protocol.js';
+import type { ProgramEvent, ProgramResponse } from '../../../src/testbed/engines/stdio-protocol.js';
 import { openNetwork } from '../../../src/testbed/runner/open-network.js';
 import { NodeDraw } from '../../../src/testbed/runner/timeline-player.js';
 import type { EngineKind } from '../../../src/testbed/scenario/scenario-node.js';
@@ -76,7 +76,7 @@ timeline:
 
   test('counts as missing what a program that ended by itself did not get, and not what a crash of the timeline kept from a node', async () => {
     let texts = 0;
-    const answer = (event: ProgramEvent): ProgramAnswer => {
+    const answer = (event: ProgramEvent): ProgramResponse => {
       if (event.event !== 'send') return { actions: [], lines: [] };
       if (++texts === 2) throw new PeersterError('PROGRAM_FAILED', 'n1 exited: killed');
       return { actions: [{ kind: 'print', text: `HAVE ${event.text}` }], lines: [] };

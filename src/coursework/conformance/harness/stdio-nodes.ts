@@ -3,7 +3,7 @@ import { setImmediate } from 'node:timers/promises';
 import { settings } from '../../../core/protocol/settings.js';
 import { VirtualPeer } from '../../../testbed/engines/emulated/emulated-node.js';
 import { NodeAddresses } from '../../../testbed/engines/emulated/node-addresses.js';
-import { ProgramNode } from '../../../testbed/engines/emulated/program-node.js';
+import { StdioNodeDriver } from '../../../testbed/engines/emulated/program-node.js';
 import { ActionQueue } from '../../../testbed/engines/emulated/virtual-time.js';
 import { ProgramPool } from '../../../testbed/external/stdio/program-pool.js';
 import type { ClientCall } from '../../../testbed/scenario/programs/commands.js';
@@ -42,14 +42,14 @@ class StdioHarness extends Harness {
   now = 0;
   protected readonly checkedClient = 'the node';
   private readonly actions = new ActionQueue();
-  private readonly node: ProgramNode;
+  private readonly node: StdioNodeDriver;
 
   constructor(pool: ProgramPool, options: HarnessOptions, setup: CheckSetup, seed: number) {
-    const address = addresses.textOf(0);
+    const address = addresses.format(0);
     super(
       options,
       address,
-      NUMBERS.map((number) => addresses.textOf(number)),
+      NUMBERS.map((number) => addresses.format(number)),
     );
     const { ack: ackTimeout, antiEntropy } = options.deadlines.profile;
     const { simple = false, rtimer = 0 } = setup;
@@ -73,7 +73,7 @@ class StdioHarness extends Harness {
       settings: settings({ ackTimeout, antiEntropy, routeRumorInterval: 1_000 * rtimer }),
     };
     const peers = configuredPeers(setup, 0, NUMBERS).map((number) => new VirtualPeer(number));
-    this.node = new ProgramNode(pool.start(options.program), host, facts, peers);
+    this.node = new StdioNodeDriver(pool.start(options.program), host, facts, peers);
   }
 
   async tryClient({ text = '', dest }: ClientCall): Promise<ProcessExit> {

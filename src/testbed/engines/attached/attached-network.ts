@@ -27,30 +27,30 @@ import { toFaultMessage } from '../fault-messages.js';
 import type { EngineOptions } from '../options.js';
 import { RemoteInstance } from '../processes/remote-node.js';
 import { closeOnFailure, type NodeInit, type NodeInstance } from '../sockets/node-instance.js';
-import { type LinksContext, RealNetwork, type SocketLinks } from '../sockets/real-network.js';
+import { type LinksContext, SocketEngine, type SocketLinks } from '../sockets/real-network.js';
 import { NodeAttachment } from './node-attachment.js';
 
 /** An engine that borrows running nodes for the duration of a run and then restores their original configuration. */
-export class AttachedNetwork extends RealNetwork<AttachedLinks> {
+export class AttachedEngine extends SocketEngine<AttachedLinks> {
   readonly kind = 'attached';
-  private readonly run = randomUUID();
+  private readonly runId = randomUUID();
   private readonly queue: AttachmentQueue;
   private readonly failures = new Map<number, Error>();
   /** The `onEnd` callback of each node's current instance, by node index. */
-  private readonly onEnds = new Map<number, () => void>();
+  private readonly endCallbacks = new Map<number, () => void>();
 
   private constructor(
     options: EngineOptions,
-    private readonly places: ReadonlyMap<string, AttachedNode>,
+    private readonly nodeList: ReadonlyMap<string, AttachedNode>,
   ) {
     super(
       options,
       (context) =>
-        new AttachedLinks(context, options.playedLinks as NonNullable<EngineOptions['playedLinks']>, (name) =>
-          placeIn(places, name),
+        new AttachedLinks(context, options.linkFaults as NonNullable<EngineOptions['linkFaults']>, (name) =>
+          findEntry(nodeList, name),
         ),
     );
-    this.queue = new AttachmentQueue(options.nodes.map(({ name }) => placeIn(places, name)));
+    this.queue = new AttachmentQueue(options.nodes.map(({ name }) => findEntry(nodeList, name)));
   }
 
   /**
@@ -60,10 +60,10 @@ export class AttachedNetwork extends RealNetwork<AttachedLinks> {
    * @throws UNSUPPORTED if a node runs a different version.
    * @throws INVALID_STATE if a node is unavailable or cannot reach its neighbors.
    */
-  static async open(options: EngineOptions): Promise<AttachedNetwork> {
-    const places = new Map((options.attached ?? []).map((place) => [place.name, place]));
-    for (const { name } of options.nodes) placeIn(places, name);
-    const network = new AttachedNetwork(options, places);
+  static async open(options: EngineOptions): Promise<AttachedEngine> {
+    const nodeList = new Map((options.attached ?? []).map((entry) => [entry.name, entry]));
+    for (const { name } of options.nodes) findEntry(nodeList, name);
+    const network = new AttachedEngine(options, nodeList);
     await network.start();
     await closeOnFailure(network, options.setUp?.signal, () => network.socketLinks.awaitNeighbors());
     return network;
@@ -91,12 +91,12 @@ export class AttachedNetwork extends RealNetwork<AttachedLinks> {
   }
 
   protected async startNode(init: NodeInit): Promise<NodeInstance> {
-    const place = placeIn(this.places, init.name);
-    this.onEnds.set(init.node, init.onEnd);
+    const entry = findEntry(this.nodeList, init.name);
+    this.endCallbacks.set(init.node, init.onEnd);
     const known = await this.findAttachment(init.node);
     await known?.setState('up', 'lost');
-    const attachment = known ?? (await this.attachNode(init, place));
-    return new AttachedInstance(place, attachment, init);
+    const attachment = known ?? (await this.attachNode(init, entry));
+    return new AttachedInstance(entry, attachment, init);
   }
 
   protected override release(): Promise<void> {
@@ -113,11 +113,11 @@ export class AttachedNetwork extends RealNetwork<AttachedLinks> {
     return undefined;
   }
 
-  private async attachNode(init: NodeInit, place: AttachedNode): Promise<NodeAttachment> {
+  private async attachNode(init: NodeInit, entry: AttachedNode): Promise<NodeAttachment> {
     const signal = this.options.setUp?.signal;
-    const attachment = await this.queue.take(place, async () => {
-      const taken = this.createAttachment(init, place);
-      return detachOnFailure(taken, () => taken.attach(signal));
+    const attachment = await this.queue.take(entry, async () => {
+      const created = this.createAttachment(init, entry);
+      return detachOnFailure(created, () => created.attach(signal));
     });
     return detachOnFailure(attachment, async () => {
       await attachment.begin(signal);
@@ -126,22 +126,22 @@ export class AttachedNetwork extends RealNetwork<AttachedLinks> {
   }
 
   /** Creates the attachment without contacting the node. Throws CallError if the credentials are unusable. */
-  private createAttachment({ node, settings, strategy }: NodeInit, place: AttachedNode): NodeAttachment {
+  private createAttachment({ node, settings, strategy }: NodeInit, entry: AttachedNode): NodeAttachment {
     const { seed, storage } = this.options;
-    const asked = {
+    const requested = {
       settings: { ...settings },
       strategy: strategy.name,
       storage: storage !== undefined,
       seed: BigInt(seed),
     };
     return new NodeAttachment({
-      place,
-      request: { runId: this.run, holder: holder(), ...asked },
+      entry,
+      request: { runId: this.runId, holder: describeHolder(), ...requested },
       view: () => this.socketLinks.viewOf(node),
-      onUpdated: (view, state) => this.socketLinks.learn(view, state),
+      onUpdated: (view, state) => this.socketLinks.recordAddresses(view, state),
       onLost: (error) => {
         this.failures.set(node, error);
-        this.onEnds.get(node)?.();
+        this.endCallbacks.get(node)?.();
       },
     });
   }
@@ -159,14 +159,14 @@ async function detachOnFailure(attachment: NodeAttachment, act: () => Promise<vo
 }
 
 /** Returns the node list entry with the given name. Throws INVALID_SETTING if there is no such entry. */
-function placeIn(places: ReadonlyMap<string, AttachedNode>, name: string): AttachedNode {
-  const place = places.get(name);
-  if (place !== undefined) return place;
+function findEntry(nodeList: ReadonlyMap<string, AttachedNode>, name: string): AttachedNode {
+  const entry = nodeList.get(name);
+  if (entry !== undefined) return entry;
   throw invalidSetting(`node "${name}" is not in the list of attached nodes; add it with its addresses`);
 }
 
 /** Identifies the user and process of this run. Other runs see this string when they try to attach the same node. */
-function holder(): string {
+function describeHolder(): string {
   return `${userInfo().username}@${hostname()} (process ${process.pid})`;
 }
 
@@ -214,11 +214,11 @@ class AttachedInstance extends RemoteInstance {
 }
 
 /** Maximum time for all neighbors to receive each other's probes, in milliseconds. */
-const LINK_TIMEOUT = 10_000;
+const LINK_TIMEOUT_MS = 10_000;
 /** Interval between checks of whether neighbors have received each other's probes, in milliseconds. */
-const LINK_INTERVAL = 50;
+const LINK_CHECK_INTERVAL_MS = 50;
 
-type PlayedLinks = NonNullable<EngineOptions['playedLinks']>;
+type LinkFaults = NonNullable<EngineOptions['linkFaults']>;
 
 /**
  * The links between attached nodes. This class maintains each node's view of the network; the nodes apply the faults.
@@ -234,10 +234,10 @@ export class AttachedLinks implements SocketLinks {
   /** @param findNode Returns the node list entry for a node name. */
   constructor(
     private readonly context: LinksContext,
-    private readonly played: PlayedLinks,
-    private readonly placeOf: (name: string) => AttachedNode,
+    private readonly linkFaults: LinkFaults,
+    private readonly findNode: (name: string) => AttachedNode,
   ) {
-    this.stopListening = played.faults.onChange(() => void this.settled());
+    this.stopListening = linkFaults.faults.onChange(() => void this.waitForFaults());
   }
 
   async link(a: number, b: number): Promise<void> {
@@ -260,7 +260,7 @@ export class AttachedLinks implements SocketLinks {
   attach(): void {}
 
   nodeAddress(node: number): SocketAddress {
-    return parseAddress(this.placeOf(this.nameOf(node)).gossip, 'peer');
+    return parseAddress(this.findNode(this.nameOf(node)).gossip, 'peer');
   }
 
   nodeOf(peer: Peer): number | undefined {
@@ -310,25 +310,25 @@ export class AttachedLinks implements SocketLinks {
     return worst + second;
   }
 
-  readonly settled = (): Promise<void> => this.update(...this.attachments.keys());
+  readonly waitForFaults = (): Promise<void> => this.update(...this.attachments.keys());
 
   /** Returns the node names, neighbors and faults to send to a node. */
   viewOf(node: number): View {
-    const neighbors = this.neighborNames(node).map((name) => ({ name, address: this.placeOf(name).gossip }));
-    const { faults, described } = this.played;
+    const neighbors = this.neighborNames(node).map((name) => ({ name, address: this.findNode(name).gossip }));
+    const { faults, described } = this.linkFaults;
     // A fault's ID seeds its randomness on the node. Sending the fault's `sequence` as the ID gives the same random
     // choices as in the other engines.
-    const inForce = faults.list().map((each) => toFaultMessage(each.sequence, each));
+    const active = faults.list().map((each) => toFaultMessage(each.sequence, each));
     const own = described.filter(({ ends }) => ends.includes(this.nameOf(node))).flatMap(faultsOfLink);
     return {
       names: [...this.context.names],
       neighbors,
-      faults: [...inForce, ...own.map((each) => toFaultMessage(each.id, each))],
+      faults: [...active, ...own.map((each) => toFaultMessage(each.id, each))],
     };
   }
 
   /** Records the addresses to which a node has resolved its neighbors. */
-  learn({ neighbors }: View, state: UpdateAttachmentResponse): void {
+  recordAddresses({ neighbors }: View, state: UpdateAttachmentResponse): void {
     for (const [at, { name }] of neighbors.entries()) {
       const address = state.neighbors[at]?.address;
       if (address !== undefined) this.nodeByAddress.set(address, this.context.names.indexOf(name));
@@ -340,12 +340,13 @@ export class AttachedLinks implements SocketLinks {
    * the first link that does not work.
    */
   async awaitNeighbors(): Promise<void> {
-    const deadline = performance.now() + LINK_TIMEOUT;
+    const deadline = performance.now() + LINK_TIMEOUT_MS;
     for (;;) {
       await Promise.all([...this.attachments.values()].map((attachment) => attachment.refresh()));
       const isLastTry = performance.now() > deadline;
-      if ([...this.attachments].every(([node, { state }]) => this.hasHeardAll(node, state, isLastTry))) return;
-      await setTimeout(LINK_INTERVAL);
+      if ([...this.attachments].every(([node, { state }]) => this.hasReachedAllNeighbors(node, state, isLastTry)))
+        return;
+      await setTimeout(LINK_CHECK_INTERVAL_MS);
     }
   }
 
@@ -358,18 +359,18 @@ export class AttachedLinks implements SocketLinks {
    * Returns whether the node has received a probe from each neighbor. Throws INVALID_STATE if the wrong node responded
    * at a neighbor's address, or if a neighbor is still silent on the last try.
    */
-  private hasHeardAll(node: number, state: NodeAttachment['state'], isLastTry: boolean): boolean {
+  private hasReachedAllNeighbors(node: number, state: NodeAttachment['state'], isLastTry: boolean): boolean {
     const { neighbors = [], unknownSenders = [] } = state ?? {};
     const names = this.neighborNames(node);
-    const at = names.findIndex((name, place) => neighbors[place]?.reportedName !== name);
-    const wrong = names[at];
-    if (wrong === undefined) return true;
+    const at = names.findIndex((name, entry) => neighbors[entry]?.reportedName !== name);
+    const unreached = names[at];
+    if (unreached === undefined) return true;
     const { address = 'unknown', reportedName = '' } = neighbors[at] ?? {};
-    const [name, { gossip }] = [this.nameOf(node), this.placeOf(wrong)];
+    const [name, { gossip }] = [this.nameOf(node), this.findNode(unreached)];
     if (reportedName !== '')
       throw new PeersterError(
         'INVALID_STATE',
-        `${name} found ${reportedName} at ${gossip} instead of ${wrong}; correct "gossip" in the node list`,
+        `${name} found ${reportedName} at ${gossip} instead of ${unreached}; correct "gossip" in the node list`,
       );
     if (!isLastTry) return false;
     const senders = unknownSenders.join(', ');
@@ -379,7 +380,7 @@ export class AttachedLinks implements SocketLinks {
         : `datagrams arrived from ${senders}; check whether one of these is the correct address`;
     throw new PeersterError(
       'INVALID_STATE',
-      `${name} received no packets from ${wrong} at ${gossip} (${address}); ${advice}`,
+      `${name} received no packets from ${unreached} at ${gossip} (${address}); ${advice}`,
     );
   }
 
@@ -390,9 +391,9 @@ export class AttachedLinks implements SocketLinks {
   private neighborsOf(node: number): Set<number> {
     const known = this.neighbors.get(node);
     if (known !== undefined) return known;
-    const none = new Set<number>();
-    this.neighbors.set(node, none);
-    return none;
+    const created = new Set<number>();
+    this.neighbors.set(node, created);
+    return created;
   }
 
   private nameOf(node: number): string {
@@ -424,13 +425,13 @@ export class AttachedLinks implements SocketLinks {
  */
 export class AttachmentQueue {
   private readonly first: string | undefined;
-  private readonly firstTaken: Promise<unknown>;
-  private resolve: (taking: Promise<unknown>) => void = () => {};
+  private readonly firstAcquired: Promise<unknown>;
+  private resolve: (acquisition: Promise<unknown>) => void = () => {};
 
   constructor(nodes: readonly AttachedNode[]) {
     [this.first] = nodes.map(({ gossip }) => gossip).toSorted();
-    this.firstTaken = new Promise((resolve) => (this.resolve = resolve));
-    this.firstTaken.catch(() => {}); // Avoid an unhandled rejection if no other node awaits this promise.
+    this.firstAcquired = new Promise((resolve) => (this.resolve = resolve));
+    this.firstAcquired.catch(() => {}); // Avoid an unhandled rejection if no other node awaits this promise.
   }
 
   /**
@@ -438,9 +439,9 @@ export class AttachmentQueue {
    * this call or the first node's call fails.
    */
   async take<T>({ gossip }: AttachedNode, take: () => Promise<T>): Promise<T> {
-    if (gossip !== this.first) await this.firstTaken;
-    const taking = take();
-    if (gossip === this.first) this.resolve(taking);
-    return taking;
+    if (gossip !== this.first) await this.firstAcquired;
+    const acquisition = take();
+    if (gossip === this.first) this.resolve(acquisition);
+    return acquisition;
   }
 }

@@ -24,29 +24,29 @@ import { VERSION } from '../../../version.js';
 import type { AttachedNode } from '../../scenario/attached-node.js';
 import type { RestartMemory } from '../../scenario/scenario-node.js';
 
-const RENEWAL_INTERVAL = 2_000;
+const RENEWAL_INTERVAL_MS = 2_000;
 /**
  * Whether the testbed runs from source. The version check is then skipped, so that developers can attach built nodes.
  */
 const IS_FROM_SOURCE = VERSION.endsWith('-source');
 /** Number of round trips used for the initial estimate of the node's clock offset. */
-const FIRST_ROUND_TRIPS = 8;
+const INITIAL_ROUND_TRIPS = 8;
 
 /** Returns call options with a short timeout, so that an unresponsive node does not delay shutdown. */
-const lastCall = (): { signal: AbortSignal } => ({ signal: AbortSignal.timeout(1_000) });
+const shutdownCallOptions = (): { signal: AbortSignal } => ({ signal: AbortSignal.timeout(1_000) });
 
 /**
  * Time without a call from the testbed after which a node detaches itself, in milliseconds. The lease is long enough to
  * survive a network stall and short enough for the next run to wait for it.
  */
-const LEASE = 10_000;
+const LEASE_MS = 10_000;
 /** Extra time for a node to become available again after the lease of a killed run expires, in milliseconds. */
-const LEAVING_TIME = 2_000;
+const LEASE_GRACE_MS = 2_000;
 /** Interval between retries while a node is not ready, in milliseconds. */
-const RETRY_INTERVAL = 50;
+const RETRY_INTERVAL_MS = 50;
 
 interface NodeAttachmentOptions {
-  readonly place: AttachedNode;
+  readonly entry: AttachedNode;
   /** The configuration that the run requests from the node. */
   readonly request: Omit<AttachRequest, 'leaseDuration'>;
   /** Returns the node's current view of the network. */
@@ -67,14 +67,14 @@ export class NodeAttachment {
   state: UpdateAttachmentResponse | undefined;
   readonly credentials: Credentials;
   private readonly service: ReturnType<typeof connectToService<typeof AttachmentServiceDefinition>>;
-  private readonly views = new LatestUpdate(() => this.sendUpdate(this.options.view()));
+  private readonly views = new UpdateCoalescer(() => this.sendUpdate(this.options.view()));
   private readonly ending = new AbortController();
   private renewal: NodeJS.Timeout | undefined;
-  private answeredAt = 0;
+  private lastResponseAt = 0;
 
   /** Throws CallError if the TLS settings or the token file are unusable. */
   constructor(private readonly options: NodeAttachmentOptions) {
-    const { api, tls = '', tokenFile = '' } = options.place;
+    const { api, tls = '', tokenFile = '' } = options.entry;
     this.credentials = { tls, token: tokenFile === '' ? '' : readToken(tokenFile) };
     this.service = connectToService(AttachmentServiceDefinition, api, this.credentials);
   }
@@ -84,17 +84,17 @@ export class NodeAttachment {
    * version.
    */
   async attach(signal: AbortSignal | undefined): Promise<void> {
-    const { place } = this.options;
-    const request = { ...this.options.request, leaseDuration: toDuration(LEASE) };
-    const attached = await this.insist(
-      () => this.service.client.attach(request, { signal: AbortSignal.timeout(LEASE) }),
+    const { entry } = this.options;
+    const request = { ...this.options.request, leaseDuration: toDuration(LEASE_MS) };
+    const attached = await this.retry(
+      () => this.service.client.attach(request, { signal: AbortSignal.timeout(LEASE_MS) }),
       signal,
-      (error) => isBeginning(error) || isTaken(error),
+      (error) => isRestarting(error) || isLeasedElsewhere(error),
     );
     const { name, version } = attached.node as Node;
-    if (name !== place.name)
+    if (name !== entry.name)
       throw invalidSetting(
-        `the node at ${place.api} is named ${name}, not ${place.name}; correct the node list or start the node with -name=${place.name}`,
+        `the node at ${entry.api} is named ${name}, not ${entry.name}; correct the node list or start the node with -name=${entry.name}`,
       );
     if (version !== VERSION && !IS_FROM_SOURCE)
       throw new PeersterError(
@@ -108,8 +108,8 @@ export class NodeAttachment {
    */
   async begin(signal: AbortSignal | undefined): Promise<void> {
     await this.awaitInstance(1, signal);
-    for (let trip = 0; trip < FIRST_ROUND_TRIPS; trip++) await this.refresh();
-    this.renewal = setInterval(() => void this.keepAlive(), RENEWAL_INTERVAL);
+    for (let trip = 0; trip < INITIAL_ROUND_TRIPS; trip++) await this.refresh();
+    this.renewal = setInterval(() => void this.keepAlive(), RENEWAL_INTERVAL_MS);
   }
 
   /** Fetches the node's state, which also renews the lease and samples the clock. Throws a PeersterError on failure. */
@@ -117,13 +117,13 @@ export class NodeAttachment {
     try {
       await this.sendUpdate(undefined);
     } catch (error) {
-      throw this.explain(error);
+      throw this.toAttachmentError(error);
     }
   }
 
   /** Opens a connection to the node's NodeService. */
   connect(): Connection {
-    return connect(this.options.place.api, this.credentials);
+    return connect(this.options.entry.api, this.credentials);
   }
 
   /**
@@ -134,15 +134,15 @@ export class NodeAttachment {
     try {
       await this.views.request();
     } catch (error) {
-      if (!isBeginning(error)) this.lose(error as Error);
+      if (!isRestarting(error)) this.markLost(error as Error);
     }
   }
 
   async setState(state: 'up' | 'paused' | 'down', memory: RestartMemory = 'kept'): Promise<void> {
     const before = this.state?.instance ?? 0;
-    const request = { runId: this.run, state: toEnum(NodeState, state), memory: toEnum(NodeMemory, memory) };
+    const request = { runId: this.runId, state: toEnum(NodeState, state), memory: toEnum(NodeMemory, memory) };
     await this.service.client.setNodeState(request).catch((error: unknown) => {
-      throw this.explain(error);
+      throw this.toAttachmentError(error);
     });
     if (memory === 'lost') await this.awaitInstance(before + 1);
   }
@@ -154,7 +154,7 @@ export class NodeAttachment {
     return new Promise((resolve, reject) => {
       const read = async (): Promise<void> => {
         for await (const { datagrams } of this.service.client.watchDatagrams(
-          { runId: this.run },
+          { runId: this.runId },
           { signal: this.ending.signal },
         )) {
           resolve();
@@ -163,7 +163,7 @@ export class NodeAttachment {
       };
       read().catch((error: Error) => {
         reject(error);
-        this.lose(error);
+        this.markLost(error);
       });
     });
   }
@@ -171,21 +171,21 @@ export class NodeAttachment {
   /** Takes the node down so that it neither sends nor receives packets, and stops renewing the lease. */
   async silence(): Promise<void> {
     clearInterval(this.renewal);
-    const request = { runId: this.run, state: NodeState.NODE_STATE_DOWN, memory: NodeMemory.NODE_MEMORY_KEPT };
-    await this.service.client.setNodeState(request, lastCall()).catch(() => {});
+    const request = { runId: this.runId, state: NodeState.NODE_STATE_DOWN, memory: NodeMemory.NODE_MEMORY_KEPT };
+    await this.service.client.setNodeState(request, shutdownCallOptions()).catch(() => {});
   }
 
   /** Ends the attachment. If the node does not respond, it detaches itself when the lease expires. */
   async detach(): Promise<void> {
     clearInterval(this.renewal);
     this.ending.abort();
-    await this.service.client.detach({ runId: this.run }, lastCall()).catch(() => {});
+    await this.service.client.detach({ runId: this.runId }, shutdownCallOptions()).catch(() => {});
     this.service.close();
   }
 
   /** Converts a failed call into an INVALID_STATE error that names the node and, if possible, suggests a fix. */
-  explain(error: unknown): PeersterError {
-    const { name, api } = this.options.place;
+  toAttachmentError(error: unknown): PeersterError {
+    const { name, api } = this.options.entry;
     if (error instanceof CallError && isUnanswered(error))
       return new PeersterError(
         'INVALID_STATE',
@@ -203,30 +203,30 @@ export class NodeAttachment {
    * Repeats `call` until it returns a value. Errors that satisfy `isRetryable` are retried for slightly longer than one
    * lease.
    */
-  private async insist<Answer>(
-    call: () => Promise<Answer | undefined>,
+  private async retry<Result>(
+    call: () => Promise<Result | undefined>,
     signal: AbortSignal | undefined,
-    mayPass = isBeginning,
-  ): Promise<Answer> {
-    const deadline = performance.now() + LEASE + LEAVING_TIME;
+    isRetryable = isRestarting,
+  ): Promise<Result> {
+    const deadline = performance.now() + LEASE_MS + LEASE_GRACE_MS;
     for (;;) {
       signal?.throwIfAborted();
       try {
-        const answer = await call();
-        if (answer !== undefined) return answer;
+        const result = await call();
+        if (result !== undefined) return result;
       } catch (error) {
-        if (!mayPass(error) || performance.now() > deadline) throw this.explain(error);
+        if (!isRetryable(error) || performance.now() > deadline) throw this.toAttachmentError(error);
       }
-      await setTimeout(RETRY_INTERVAL);
+      await setTimeout(RETRY_INTERVAL_MS);
     }
   }
 
-  private get run(): string {
+  private get runId(): string {
     return this.options.request.runId;
   }
 
   private async awaitInstance(instance: number, signal?: AbortSignal): Promise<void> {
-    await this.insist(async () => {
+    await this.retry(async () => {
       await this.views.request();
       return (this.state?.instance ?? 0) >= instance || undefined;
     }, signal);
@@ -236,26 +236,26 @@ export class NodeAttachment {
     try {
       await this.sendUpdate(undefined);
     } catch (error) {
-      if (!isBeginning(error) || performance.now() > this.answeredAt + LEASE) this.lose(error as Error);
+      if (!isRestarting(error) || performance.now() > this.lastResponseAt + LEASE_MS) this.markLost(error as Error);
     }
   }
 
   private async sendUpdate(links: AttachedLinks | undefined): Promise<void> {
-    const asked = SYSTEM_CLOCK.toWall(SYSTEM_CLOCK.now());
+    const sentAt = SYSTEM_CLOCK.toWall(SYSTEM_CLOCK.now());
     this.state = await this.service.client.updateAttachment(
-      { runId: this.run, links },
-      { signal: AbortSignal.timeout(LEASE) },
+      { runId: this.runId, links },
+      { signal: AbortSignal.timeout(LEASE_MS) },
     );
-    this.clock.add(asked, SYSTEM_CLOCK.toWall(SYSTEM_CLOCK.now()), fromTimestamp(this.state.time));
-    this.answeredAt = performance.now();
+    this.clock.add(sentAt, SYSTEM_CLOCK.toWall(SYSTEM_CLOCK.now()), fromTimestamp(this.state.time));
+    this.lastResponseAt = performance.now();
     if (links !== undefined) this.options.onUpdated(links, this.state);
   }
 
-  private lose(error: Error): void {
+  private markLost(error: Error): void {
     if (this.ending.signal.aborted) return;
     clearInterval(this.renewal);
     this.ending.abort();
-    this.options.onLost(this.explain(error));
+    this.options.onLost(this.toAttachmentError(error));
   }
 }
 
@@ -263,17 +263,17 @@ export class NodeAttachment {
  * Returns whether the error suggests that the node is restarting: CLOSED, or a failed call without a Peerster error
  * reason.
  */
-function isBeginning(error: unknown): boolean {
+function isRestarting(error: unknown): boolean {
   return error instanceof CallError && (error.reason === 'CLOSED' || error.reason === '');
 }
 
 /** Returns whether another run holds the node. A killed run holds the node until its lease expires. */
-function isTaken(error: unknown): boolean {
+function isLeasedElsewhere(error: unknown): boolean {
   return error instanceof CallError && error.metadata['retryAfterSeconds'] !== undefined;
 }
 
 /** Number of recent round trips to keep. Older samples become inaccurate because clocks drift. */
-const KEPT = 16;
+const MAX_SAMPLES = 16;
 
 interface Sample {
   /** Amount by which the remote clock is ahead of the local clock, in milliseconds. */
@@ -294,9 +294,9 @@ export class ClockOffset {
    * Records a round trip: the local times of the request and the response, and the remote time in the response. All are
    * Unix times in milliseconds.
    */
-  add(asked: number, answered: number, other: number): void {
-    const sample = { offset: other - (asked + answered) / 2, error: (answered - asked) / 2 };
-    this.samples = [...this.samples, sample].slice(-KEPT);
+  add(sentAt: number, receivedAt: number, other: number): void {
+    const sample = { offset: other - (sentAt + receivedAt) / 2, error: (receivedAt - sentAt) / 2 };
+    this.samples = [...this.samples, sample].slice(-MAX_SAMPLES);
   }
 
   /** Estimated amount by which the remote clock is ahead, in milliseconds, or 0 before the first round trip. */
@@ -318,7 +318,7 @@ export class ClockOffset {
  * Serializes updates that each send the complete state. All requests that arrive during an update are coalesced into a
  * single follow-up update.
  */
-export class LatestUpdate {
+export class UpdateCoalescer {
   private updating: Promise<void> | undefined;
   private next: Promise<void> | undefined;
 

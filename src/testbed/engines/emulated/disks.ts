@@ -35,7 +35,7 @@ export class MemoryDisk implements FileHost {
 
   constructor(
     private readonly defer: Defer,
-    readonly sha256: (bytes: Uint8Array) => Uint8Array = sha256OfCore,
+    readonly sha256: (bytes: Uint8Array) => Uint8Array = defaultSha256,
   ) {}
 
   lengthOf(hash: string): number {
@@ -44,10 +44,10 @@ export class MemoryDisk implements FileHost {
 
   read(id: number, hash: string): Uint8Array | undefined {
     const block = this.blocks.get(hash);
-    const piece = Math.floor((block?.slot ?? -1) / BLOCKS_PER_READ);
-    if (block !== undefined && piece === this.lastRead) return block.bytes;
+    const group = Math.floor((block?.slot ?? -1) / BLOCKS_PER_READ);
+    if (block !== undefined && group === this.lastRead) return block.bytes;
     this.defer((files) => {
-      this.lastRead = piece;
+      this.lastRead = group;
       files.onRead(id, block?.bytes);
     });
     return undefined;
@@ -96,21 +96,22 @@ export class MemoryDisk implements FileHost {
       const block = this.blocks.get(wanted.key)?.bytes;
       if (block === undefined || hashTree.addBlock(block) !== undefined) return undefined;
       for (const part of hashTree.parts.splice(0))
-        for (let at = 0; at < part.count; at++) chunks.push(this.blocks.get(toHex(part.hash(at)))?.bytes ?? NOTHING);
+        for (let at = 0; at < part.count; at++)
+          chunks.push(this.blocks.get(toHex(part.hash(at)))?.bytes ?? EMPTY_BYTES);
     }
     return concatenate(chunks);
   }
 }
 
-const sha256OfCore = sha256;
-const NOTHING = new Uint8Array(0);
+const defaultSha256 = sha256;
+const EMPTY_BYTES = new Uint8Array(0);
 
 export function concatenate(pieces: readonly Uint8Array[]): Uint8Array {
   const all = new Uint8Array(pieces.reduce((sum, { length }) => sum + length, 0));
   let at = 0;
-  for (const piece of pieces) {
-    all.set(piece, at);
-    at += piece.length;
+  for (const group of pieces) {
+    all.set(group, at);
+    at += group.length;
   }
   return all;
 }

@@ -13,34 +13,34 @@ import { PacketCounters } from '../../../wire/packet-counters.js';
 import { type ExternalProgram, programFor } from '../../scenario/programs/external-program.js';
 import type { NodeState, RestartMemory, ScenarioNode } from '../../scenario/scenario-node.js';
 import { type Incremental, runToCompletion } from '../../scenario/topology/incremental.js';
-import { connectionsIn } from '../connections.js';
-import { type Engine, lostMemory, type Neighbors, type NetworkCounts } from '../engine.js';
+import { createConnections } from '../connections.js';
+import { type Engine, memoryLostError, type Neighbors, type NetworkCounts } from '../engine.js';
 import type { ExternalNode } from '../external-node.js';
 import type {
   DatagramObserver,
   NetworkObserver,
   NodeChange,
-  ObservedNodes,
+  ObservedNodeInfo,
   PacketObserver,
 } from '../network-observer.js';
-import { forkForNode, strategyOfNode } from '../options.js';
+import { forkForNode, resolveNodeStrategy } from '../options.js';
 import { EVENT_LOOP } from '../time-slicing.js';
 import { MemoryDisk } from './disks.js';
-import type { Step } from './emulated-node.js';
+import type { NodeStep } from './emulated-node.js';
 import { NodeAddresses } from './node-addresses.js';
-import { EmulatedSignatures, peersOf } from './node-options.js';
-import type { EmulatedPrograms, ProgramNetwork } from './program-nodes.js';
+import { createPeerList, EmulatedSignatures } from './node-options.js';
+import type { StdioNodeHost, StdioNodeLifecycle } from './program-nodes.js';
 import { type EmulatedOptions, Simulator } from './simulator.js';
-import { VirtualNode, type VirtualNodeHost } from './virtual-node.js';
+import { type EmulatedControlHost, EmulatedNodeControl } from './virtual-node.js';
 import { VirtualTime } from './virtual-time.js';
 
 /** Number of nodes to create between yields while the network is being built. */
-const NODES_PER_PIECE = 64;
+const NODES_PER_YIELD = 64;
 /**
  * Maximum network size, in nodes, for which per-node packet counters exist from the start. The counters take 1 KiB per
  * node.
  */
-const MOST_COUNTED = 4_096;
+const MAX_NODES_WITH_COUNTERS = 4_096;
 
 /**
  * An engine that simulates a network deterministically in virtual time. Commands take effect synchronously, unless they
@@ -49,44 +49,44 @@ const MOST_COUNTED = 4_096;
  * A node's address is its name or `virtual:NUMBER`. Adding a peer through a node's API creates a link, and the link is
  * removed when neither node has the other as a peer.
  */
-export class EmulatedNetwork extends Simulator implements Engine, VirtualNodeHost, ProgramNetwork {
+export class EmulatedEngine extends Simulator implements Engine, EmulatedControlHost, StdioNodeHost {
   readonly kind = 'emulated';
   readonly seed: number;
   readonly time: VirtualTime;
   readonly addresses = new NodeAddresses();
   private readonly seeds: Random;
   private readonly signatures: EmulatedSignatures;
-  private readonly programs: EmulatedPrograms | undefined;
+  private readonly stdioNodes: StdioNodeLifecycle | undefined;
 
-  static open(options: EmulatedOptions): EmulatedNetwork {
-    return runToCompletion(EmulatedNetwork.openIncrementally(options));
+  static open(options: EmulatedOptions): EmulatedEngine {
+    return runToCompletion(EmulatedEngine.openIncrementally(options));
   }
 
   /**
    * Builds the network in small increments, yielding progress. Throws NAME_IN_USE, INVALID_NAME or INVALID_SETTING for
    * an invalid node.
    */
-  static *openIncrementally(options: EmulatedOptions): Incremental<EmulatedNetwork> {
-    const network = new EmulatedNetwork(options);
+  static *openIncrementally(options: EmulatedOptions): Incremental<EmulatedEngine> {
+    const network = new EmulatedEngine(options);
     for (const node of options.nodes)
-      if (network.nodes.add(node, 0) % NODES_PER_PIECE === 0) yield { made: 'nodes', count: 0 };
+      if (network.nodes.add(node, 0) % NODES_PER_YIELD === 0) yield { made: 'nodes', count: 0 };
     for (let index = 0; index < options.nodes.length; index++) {
       yield* network.create(index);
-      network.programs?.finishStart();
-      if (index % NODES_PER_PIECE === 0) yield { made: 'nodes', count: index };
+      network.stdioNodes?.finishStart();
+      if (index % NODES_PER_YIELD === 0) yield { made: 'nodes', count: index };
     }
     return network;
   }
 
   private constructor(options: EmulatedOptions) {
     super(options);
-    const { seed, loop = EVENT_LOOP, createProgramNodes } = options;
+    const { seed, loop = EVENT_LOOP, createStdioNodes: createStdioNodes } = options;
     this.seed = seed;
     this.time = new VirtualTime(this, loop, () => this.nodes.endControls());
     this.seeds = new Random(seed).fork('nodes');
     this.signatures = new EmulatedSignatures(seed);
     const packetObservers = this.observeTraffic();
-    this.programs = createProgramNodes?.(this, packetObservers);
+    this.stdioNodes = createStdioNodes?.(this, packetObservers);
   }
 
   find(name: string): number | undefined {
@@ -104,7 +104,7 @@ export class EmulatedNetwork extends Simulator implements Engine, VirtualNodeHos
     this.note(`add ${index}`);
     runToCompletion(this.create(index));
     this.reportChange(index, 'added');
-    this.programs?.finishStart();
+    this.stdioNodes?.finishStart();
     return index;
   }
 
@@ -126,19 +126,19 @@ export class EmulatedNetwork extends Simulator implements Engine, VirtualNodeHos
   async restart(index: number, requested: RestartMemory): Promise<void> {
     // A node that exited because its disk failed has no memory to keep.
     const memory = this.logDisks?.hasFailed(index) === true ? 'lost' : requested;
-    if (memory === 'kept' && this.externalNode(index) !== undefined) throw lostMemory(this.names[index] as string);
+    if (memory === 'kept' && this.externalNode(index) !== undefined) throw memoryLostError(this.names[index] as string);
     const node = this.nodes.change(index, ['down'], 'up');
     node.control = undefined;
-    if (memory === 'kept') this.goOn(index, 'restarted');
+    if (memory === 'kept') this.resumeWithMemory(index, 'restarted');
     else {
-      node.beginAnew(this.now);
+      node.reset(this.now);
       this.note(`up ${index} lost`);
       runToCompletion(this.create(index));
       this.reportChange(index, 'restarted-without-state');
       // Report the rumors that were restored from disk.
       if (this.logDisks?.of(index) !== undefined) this.reportAccepted(index);
     }
-    this.programs?.finishStart();
+    this.stdioNodes?.finishStart();
   }
 
   async pause(index: number): Promise<void> {
@@ -149,19 +149,19 @@ export class EmulatedNetwork extends Simulator implements Engine, VirtualNodeHos
 
   async resume(index: number): Promise<void> {
     const { datagrams } = this.nodes.change(index, ['paused'], 'up');
-    this.goOn(index, 'resumed');
+    this.resumeWithMemory(index, 'resumed');
     for (const datagram of datagrams) this.arrive(datagram);
   }
 
   /** Resumes a node that kept its memory, and delivers the disk completions and link changes that were deferred. */
-  private goOn(index: number, change: NodeChange): void {
+  private resumeWithMemory(index: number, change: NodeChange): void {
     const node = this.nodes.at(index);
-    const { answers, changes } = node;
-    [node.answers, node.changes, node.datagrams] = [NOTHING, NOTHING, NOTHING];
+    const { completions: answers, changes } = node;
+    [node.completions, node.changes, node.datagrams] = [NOTHING, NOTHING, NOTHING];
     this.note(`up ${index} kept`);
-    for (const answer of answers) this.schedule(index, 0, answer);
+    for (const completion of answers) this.schedule(index, 0, completion);
     this.wake(index);
-    for (const each of changes) this.turn(index, each);
+    for (const each of changes) this.runStep(index, each);
     this.reportChange(index, change);
   }
 
@@ -170,13 +170,13 @@ export class EmulatedNetwork extends Simulator implements Engine, VirtualNodeHos
     node.datagrams = NOTHING;
     this.note(`down ${index}`);
     node.control?.end();
-    this.programs?.onDown(index);
+    this.stdioNodes?.onDown(index);
   }
 
   private reportChange(index: number, change: NodeChange): void {
     this.note(`${change} ${index}`);
     this.observers.onNodeChange(this.now, index, change);
-    this.time.go();
+    this.time.scheduleSlice();
   }
 
   /** Creates and starts a new instance of a node. */
@@ -184,7 +184,7 @@ export class EmulatedNetwork extends Simulator implements Engine, VirtualNodeHos
     const node = this.nodes.at(index);
     const { scenarioNode, settings, instance } = node;
     const { name } = scenarioNode;
-    const strategy = strategyOfNode(scenarioNode, this.options);
+    const strategy = resolveNodeStrategy(scenarioNode, this.options);
     const storage = this.programOf(index) === undefined ? this.logDisks?.start(index, name) : undefined;
     const options: NodeOptions = {
       name,
@@ -195,7 +195,7 @@ export class EmulatedNetwork extends Simulator implements Engine, VirtualNodeHos
       address: `virtual:${index}`,
       now: this.now,
       random: forkForNode(this.seeds, name, instance),
-      peers: peersOf(index, this.links, this.nodes.peers),
+      peers: createPeerList(index, this.links, this.nodes.peers),
       isSelf: this.isCurrent,
       outbox: this,
       fileHost: this.openFileDisk,
@@ -204,10 +204,10 @@ export class EmulatedNetwork extends Simulator implements Engine, VirtualNodeHos
       connections: strategy.isMadeAtStart === true ? this.connectionsOf(index) : undefined,
     };
     this.current = index;
-    if (this.options.hasCallers !== false && this.options.nodes.length <= MOST_COUNTED)
+    if (this.options.shouldCountPackets !== false && this.options.nodes.length <= MAX_NODES_WITH_COUNTERS)
       node.counters ??= new PacketCounters();
     this.invariants?.allowHops(settings.hopLimit);
-    node.program = this.programs?.create(index, options);
+    node.program = this.stdioNodes?.create(index, options);
     node.core = (node.program as Node | undefined) ?? new Node(options);
     while (node.program?.at(this.now).start() === false) yield { made: 'nodes', count: index };
     this.flush(node);
@@ -233,8 +233,8 @@ export class EmulatedNetwork extends Simulator implements Engine, VirtualNodeHos
   private readonly openFileDisk = (name: string): MemoryDisk => {
     const index = this.find(name) as number;
     const node = this.nodes.at(index);
-    const disk = new MemoryDisk((answer) => {
-      if (node.fileDisk === disk) this.schedule(index, 0, ({ files }) => answer(files));
+    const disk = new MemoryDisk((completion) => {
+      if (node.fileDisk === disk) this.schedule(index, 0, ({ files }) => completion(files));
     });
     node.fileDisk = disk;
     return disk;
@@ -245,7 +245,7 @@ export class EmulatedNetwork extends Simulator implements Engine, VirtualNodeHos
     this.addLink(a, b);
     this.changeNode(a, (node) => void node.addPeer(this.peer(b)));
     this.changeNode(b, (node) => void node.addPeer(this.peer(a)));
-    this.time.go();
+    this.time.scheduleSlice();
   }
 
   async unlink(a: number, b: number): Promise<void> {
@@ -277,9 +277,9 @@ export class EmulatedNetwork extends Simulator implements Engine, VirtualNodeHos
   }
 
   /** Applies a change to a node immediately, or defers the change until the node is up again. */
-  private changeNode(index: number, change: Step): void {
+  private changeNode(index: number, change: NodeStep): void {
     const node = this.nodes.at(index);
-    if (node.state === 'up') this.turn(index, change);
+    if (node.state === 'up') this.runStep(index, change);
     else if (node.state !== 'removed') node.changes = withAnother(node.changes, change);
   }
 
@@ -296,7 +296,7 @@ export class EmulatedNetwork extends Simulator implements Engine, VirtualNodeHos
   }
 
   /** Adds and removes links to match a node's peer list after an API call has changed the list. */
-  private followPeers(index: number): void {
+  private syncLinksWithPeers(index: number): void {
     const known = new Set(Array.from(this.node(index).neighbors, ({ port }) => port));
     for (const other of [...this.links.of(index)]) if (!known.delete(other)) this.removeIfUnknown(index, other, true);
     for (const other of known) this.addLink(index, other);
@@ -318,7 +318,7 @@ export class EmulatedNetwork extends Simulator implements Engine, VirtualNodeHos
 
   /** Returns `Connections` that create a link for each neighbor that the node's strategy chooses. */
   private connectionsOf(index: number): Connections {
-    return connectionsIn(this, index, {
+    return createConnections(this, index, {
       link: (other) => {
         if (this.state(other) === 'removed') return undefined;
         if (!this.areLinked(index, other)) this.addLink(index, other);
@@ -342,7 +342,7 @@ export class EmulatedNetwork extends Simulator implements Engine, VirtualNodeHos
   private readonly capabilitiesOf = ({ port }: Peer): number | undefined => {
     if (this.programOf(port) !== undefined) return undefined;
     const { scenarioNode, settings } = this.nodes.at(port);
-    return settings.extensions === 0 ? 0 : (strategyOfNode(scenarioNode, this.options).capabilities ?? 0);
+    return settings.extensions === 0 ? 0 : (resolveNodeStrategy(scenarioNode, this.options).capabilities ?? 0);
   };
 
   get counts(): NetworkCounts {
@@ -350,8 +350,8 @@ export class EmulatedNetwork extends Simulator implements Engine, VirtualNodeHos
     return { nodes: nodes.names.length - nodes.count('removed'), up: nodes.count('up'), links: links.count };
   }
 
-  async publish(index: number, text: string, isPlanned = false): Promise<number> {
-    const wait = <T>(begin: () => T): T => (isPlanned ? this.time.forPlan(begin) : begin());
+  async publish(index: number, text: string, isScheduled = false): Promise<number> {
+    const wait = <T>(begin: () => T): T => (isScheduled ? this.time.asScheduledWait(begin) : begin());
     this.nodes.check(index, ['up']);
     const external = this.externalNode(index);
     if (external !== undefined) return wait(() => external.publish(text));
@@ -369,10 +369,10 @@ export class EmulatedNetwork extends Simulator implements Engine, VirtualNodeHos
     const { core } = this.nodes.check(index, ['up']);
     const { length } = core.neighbors;
     try {
-      return this.turn(index, command);
+      return this.runStep(index, command);
     } finally {
-      if (core.neighbors.length !== length) this.followPeers(index);
-      this.time.go();
+      if (core.neighbors.length !== length) this.syncLinksWithPeers(index);
+      this.time.scheduleSlice();
     }
   }
 
@@ -388,18 +388,18 @@ export class EmulatedNetwork extends Simulator implements Engine, VirtualNodeHos
    * Returns the node's `NodeControl`, or undefined for an external node. If the node is down or removed, the control is
    * closed but can still read the last state.
    */
-  control(index: number): VirtualNode | undefined {
+  control(index: number): EmulatedNodeControl | undefined {
     if (this.externalNode(index) !== undefined) return undefined;
     const node = this.nodes.at(index);
     if (node.control !== undefined) return node.control;
     node.counters ??= new PacketCounters();
-    node.control = new VirtualNode(index, this.infoOf(index), node.counters, this);
+    node.control = new EmulatedNodeControl(index, this.infoOf(index), node.counters, this);
     if (node.state === 'down' || node.state === 'removed') node.control.end();
     return node.control;
   }
 
   private infoOf(index: number): NodeInfo {
-    const { instance, since } = this.nodes.at(index);
+    const { instance, startedAt: since } = this.nodes.at(index);
     const { seed, logDisks } = this;
     return {
       name: this.names[index] as string,
@@ -408,7 +408,7 @@ export class EmulatedNetwork extends Simulator implements Engine, VirtualNodeHos
       },
       gossipAddress: `virtual:${index}`,
       uiAddress: '',
-      startTime: this.time.wall(since),
+      startTime: this.time.toWall(since),
     };
   }
 
@@ -417,7 +417,7 @@ export class EmulatedNetwork extends Simulator implements Engine, VirtualNodeHos
   }
 
   externalNode(index: number): ExternalNode | undefined {
-    return this.programs?.at(index);
+    return this.stdioNodes?.at(index);
   }
 
   failureOf(index: number): string | undefined {
@@ -425,7 +425,7 @@ export class EmulatedNetwork extends Simulator implements Engine, VirtualNodeHos
   }
 
   printed(index: number): ReturnType<Engine['printed']> {
-    const instance = this.programs?.at(index);
+    const instance = this.stdioNodes?.at(index);
     return instance === undefined ? undefined : Promise.resolve(instance.printed);
   }
 
@@ -438,7 +438,7 @@ export class EmulatedNetwork extends Simulator implements Engine, VirtualNodeHos
   }
 
   nodeOf(peer: Peer): number | undefined {
-    return this.nodes.peers[peer.port] === peer ? peer.port : this.programs?.nodeOf(peer);
+    return this.nodes.peers[peer.port] === peer ? peer.port : this.stdioNodes?.nodeOf(peer);
   }
 
   /** Returns the peer for a node name or `virtual:NUMBER`. Throws INVALID_ADDRESS for any other address. */
@@ -468,11 +468,11 @@ export class EmulatedNetwork extends Simulator implements Engine, VirtualNodeHos
    * in networks with external programs.
    */
   private observeTraffic(): readonly PacketObserver[] {
-    const nodes: ObservedNodes = {
+    const nodes: ObservedNodeInfo = {
       nameOf: (node) => this.names[node] ?? '',
       settingsOf: (node) => this.nodes.at(node).settings,
-      isSimple: (node) => strategyOfNode(this.nodes.at(node).scenarioNode, this.options).isSimple === true,
-      wall: (at) => this.time.wall(at),
+      isSimple: (node) => resolveNodeStrategy(this.nodes.at(node).scenarioNode, this.options).isSimple === true,
+      toWall: (at) => this.time.toWall(at),
       addressOf: (node) => this.addresses.of(node),
     };
     const { packetObservers = [], datagramObservers = [] } = this.options.createObservers?.(nodes) ?? {};
@@ -483,7 +483,7 @@ export class EmulatedNetwork extends Simulator implements Engine, VirtualNodeHos
   async close(): Promise<void> {
     this.time.stop(new PeersterError('CLOSED', 'the network is closed'));
     this.nodes.endControls();
-    this.programs?.close();
+    this.stdioNodes?.close();
     await this.options.closePrograms?.();
   }
 }

@@ -10,10 +10,10 @@ import type { Settings } from '../../../core/protocol/settings.js';
 import { type Bundle, encode } from '../../../wire/codec.js';
 import { PacketCounters } from '../../../wire/packet-counters.js';
 import type { NodeState, ScenarioNode } from '../../scenario/scenario-node.js';
-import { settingsOf } from '../options.js';
+import { resolveNodeSettings } from '../options.js';
 import type { MemoryDisk } from './disks.js';
-import type { ProgramNode } from './program-node.js';
-import type { VirtualNode } from './virtual-node.js';
+import type { StdioNodeDriver } from './program-node.js';
+import type { EmulatedNodeControl } from './virtual-node.js';
 
 /** A datagram in the emulator: either packet objects or their encoded bytes. */
 export type Datagram = Packet | Bundle | Uint8Array;
@@ -39,7 +39,7 @@ export interface DatagramInTransit {
 }
 
 /** An action that runs as one step of a node. */
-export type Step = (node: Node) => void;
+export type NodeStep = (node: Node) => void;
 
 /** The address of an emulated node. `port` is the node's index. */
 export class VirtualPeer implements Peer {
@@ -51,14 +51,14 @@ export class VirtualPeer implements Peer {
 export const NEVER = -1;
 
 /** The emulator's record of one node: the current instance and the state that outlives restarts. */
-export class EmulatedNode {
+export class EmulatedNodeSlot {
   state: NodeState = 'up';
   /**
    * The node's protocol state machine. For a stdio node, this is the driver, which implements only the members that the
    * simulator uses.
    */
   core!: Node;
-  program: ProgramNode | undefined;
+  program: StdioNodeDriver | undefined;
   /** Number of restarts without memory. `startedAt` is the virtual time at which the current instance started. */
   instance = 0;
   /** Virtual time of the next wake-up, in milliseconds. Queued wake-ups for any other time are stale. */
@@ -68,71 +68,74 @@ export class EmulatedNode {
    */
   replacedTime = NEVER;
   /** Log position up to which accepted rumors have been reported to observers. */
-  reported = 0;
+  reportedPosition = 0;
   /** Link changes that were deferred while the node was not up. */
-  changes: readonly Step[] = NOTHING;
+  changes: readonly NodeStep[] = NOTHING;
   /** Disk completions that were deferred while the node was not up. */
-  answers: readonly Step[] = NOTHING;
+  completions: readonly NodeStep[] = NOTHING;
   /** Datagrams that arrived while the node was paused. */
   datagrams: readonly DatagramInTransit[] = NOTHING;
   /** The node's API adapter. This field and the next two are created on demand. */
-  control: VirtualNode | undefined;
+  control: EmulatedNodeControl | undefined;
   counters: PacketCounters | undefined;
   fileDisk: MemoryDisk | undefined;
 
   constructor(
     readonly scenarioNode: ScenarioNode,
     readonly settings: Settings,
-    public since: number,
+    public startedAt: number,
   ) {}
 
   /** Resets the slot for a restart without memory. */
-  beginAnew(now: number): void {
+  reset(now: number): void {
     this.instance++;
-    this.since = now;
-    this.reported = 0;
-    [this.changes, this.answers] = [NOTHING, NOTHING];
+    this.startedAt = now;
+    this.reportedPosition = 0;
+    [this.changes, this.completions] = [NOTHING, NOTHING];
     this.counters &&= new PacketCounters();
     this.fileDisk = undefined;
   }
 }
 
 /** All nodes of an emulated network, including removed nodes, by index and by name. */
-export class EmulatedNodes {
+export class EmulatedNodeTable {
   readonly names: string[] = [];
   readonly peers: Peer[] = [];
-  private readonly nodes: EmulatedNode[] = [];
-  private readonly numbers = new Map<string, number>();
+  private readonly nodes: EmulatedNodeSlot[] = [];
+  private readonly indexes = new Map<string, number>();
   private readonly counts: Record<NodeState, number> = { up: 0, paused: 0, down: 0, removed: 0 };
 
-  constructor(private readonly common: Settings) {}
+  constructor(private readonly defaultSettings: Settings) {}
 
   /**
    * Adds a node and returns its index. Throws NAME_IN_USE, INVALID_NAME or INVALID_SETTING without changing the table.
    */
   add(scenarioNode: ScenarioNode, now: number): number {
     const { name } = scenarioNode;
-    if (this.numbers.has(name))
+    if (this.indexes.has(name))
       throw new PeersterError(
         'NAME_IN_USE',
         `node name "${name}" has already been used in this network; choose another name`,
       );
     validateTestbedNodeName(name);
-    const index = this.nodes.push(new EmulatedNode(scenarioNode, settingsOf(scenarioNode, this.common), now)) - 1;
+    const index =
+      this.nodes.push(
+        new EmulatedNodeSlot(scenarioNode, resolveNodeSettings(scenarioNode, this.defaultSettings), now),
+      ) - 1;
     this.names.push(name);
     this.peers.push(new VirtualPeer(index));
-    this.numbers.set(name, index);
+    this.indexes.set(name, index);
     this.counts.up++;
     return index;
   }
 
   /** Returns the slot of a node. Throws UNKNOWN_NODE if the index is out of range. */
-  at(index: number): EmulatedNode {
-    return this.nodes[index] ?? refuse(index);
+  at(index: number): EmulatedNodeSlot {
+    return this.nodes[index] ?? throwUnknownNode(index);
   }
 
   find(name: string): number | undefined {
-    return this.numbers.get(name);
+    return this.indexes.get(name);
   }
 
   endControls(): void {
@@ -147,7 +150,7 @@ export class EmulatedNodes {
    * Returns the slot of a node. Throws UNKNOWN_NODE for an invalid index, and INVALID_STATE if the node is not in an
    * allowed state.
    */
-  check(index: number, allowed: readonly NodeState[]): EmulatedNode {
+  check(index: number, allowed: readonly NodeState[]): EmulatedNodeSlot {
     const node = this.at(index);
     const { state } = node;
     if (allowed.includes(state)) return node;
@@ -159,7 +162,7 @@ export class EmulatedNodes {
   }
 
   /** Changes the state of a node. Throws INVALID_STATE if the current state is not in `from`. */
-  change(index: number, from: readonly NodeState[], to: NodeState): EmulatedNode {
+  change(index: number, from: readonly NodeState[], to: NodeState): EmulatedNodeSlot {
     const node = this.check(index, from);
     this.counts[node.state]--;
     this.counts[to]++;
@@ -168,7 +171,7 @@ export class EmulatedNodes {
   }
 }
 
-function refuse(index: number): never {
+function throwUnknownNode(index: number): never {
   throw new PeersterError('UNKNOWN_NODE', `unknown node index ${index}`);
 }
 

@@ -14,7 +14,7 @@ interface CheckedNetwork {
 }
 
 /** The error that aborts a run when a node violates an invariant. */
-export class BrokenInvariant extends Error {
+export class InvariantViolationError extends Error {
   /** @param invariant The invariant's number in the documentation of `InvariantChecker`. */
   constructor(
     readonly invariant: number,
@@ -48,7 +48,7 @@ interface CheckedState {
  *
  * Published messages must not be empty. When a node restarts without its memory, its checks start from scratch.
  */
-export class Invariants {
+export class InvariantChecker {
   private readonly states: (CheckedState | undefined)[] = [];
   /** Published payloads, by origin. */
   private readonly published = new Map<string, Set<string>>();
@@ -57,20 +57,20 @@ export class Invariants {
   /** IDs used for route rumors, by origin. */
   private readonly routes = new Map<string, Set<number>>();
   /** Payloads of the private messages that were sent, keyed by `<origin> to <destination>`. */
-  private readonly privateTexts = new Map<string, Set<string>>();
-  private mostHops = 0;
+  private readonly privatePayloads = new Map<string, Set<string>>();
+  private maxHopLimit = 0;
 
   /**
    * Records a message. Call this method before the message is published. `destination` is set for a private message.
    */
   onPublish(origin: string, text: string, destination?: string): void {
     if (destination === undefined) setOf(this.published, origin).add(text);
-    else setOf(this.privateTexts, `${origin} to ${destination}`).add(text);
+    else setOf(this.privatePayloads, `${origin} to ${destination}`).add(text);
   }
 
   /** Raises the maximum allowed hop limit. Call this method with the `hopLimit` setting of every node. */
   allowHops(limit: number): void {
-    this.mostHops = Math.max(this.mostHops, limit);
+    this.maxHopLimit = Math.max(this.maxHopLimit, limit);
   }
 
   /** Throws InvariantViolationError if a packet's hop limit is out of range. */
@@ -78,7 +78,7 @@ export class Invariants {
     const packet = datagram instanceof Uint8Array ? decode(datagram, 'course') : datagram;
     if (typeof packet === 'string' || !('hopLimit' in packet)) return;
     const { kind, hopLimit } = packet;
-    if (!(hopLimit >= 0 && hopLimit < this.mostHops))
+    if (!(hopLimit >= 0 && hopLimit < this.maxHopLimit))
       fail(6, node, `sent a ${kind} packet with invalid hop limit ${hopLimit}`, now);
   }
 
@@ -114,7 +114,7 @@ export class Invariants {
     ids.add(id);
     if (origin === node.name) setOf(this.issued, origin).add(id);
     for (let earlier = nextIds.get(origin) ?? 1; earlier < id; earlier++)
-      this.checkHeld(node, origin, earlier, ids, now);
+      this.checkAccepted(node, origin, earlier, ids, now);
   }
 
   private checkPrivate(node: Node, origin: string, destination: string, text: string, now: number): void {
@@ -125,7 +125,7 @@ export class Invariants {
         `stored a private message from ${origin} to ${destination} although it is neither the sender nor the recipient`,
         now,
       );
-    if (this.privateTexts.get(`${origin} to ${destination}`)?.has(text) === true) return;
+    if (this.privatePayloads.get(`${origin} to ${destination}`)?.has(text) === true) return;
     fail(5, node, `stored the private message "${text}" from ${origin} to ${destination}, which was never sent`, now);
   }
 
@@ -133,14 +133,20 @@ export class Invariants {
     const before = state.nextIds.get(origin) ?? 1;
     if (nextId < before) fail(3, node, `decreased its next ID for origin ${origin} from ${before} to ${nextId}`, now);
     state.nextIds.set(origin, nextId);
-    for (let id = before; id < nextId; id++) this.checkHeld(node, origin, id, state.accepted.get(origin), now);
+    for (let id = before; id < nextId; id++) this.checkAccepted(node, origin, id, state.accepted.get(origin), now);
   }
 
   /**
    * Checks that the node has accepted the message with this ID. Route rumors are not logged, so an ID that the origin
    * itself skipped is recorded as a route rumor.
    */
-  private checkHeld(node: Node, origin: string, id: number, ids: ReadonlySet<number> | undefined, now: number): void {
+  private checkAccepted(
+    node: Node,
+    origin: string,
+    id: number,
+    ids: ReadonlySet<number> | undefined,
+    now: number,
+  ): void {
     if (ids?.has(id) === true) return;
     if (origin === node.name) setOf(this.routes, origin).add(id);
     if (this.routes.get(origin)?.has(id) === true || this.issued.get(origin)?.has(id) !== true) return;
@@ -154,6 +160,6 @@ function setOf<Element>(sets: Map<string, Set<Element>>, key: string): Set<Eleme
   return set;
 }
 
-function fail(invariant: number, node: Node, what: string, now: number): never {
-  throw new BrokenInvariant(invariant, `at ${now} ms ${node.name} ${what}`);
+function fail(invariant: number, node: Node, problem: string, now: number): never {
+  throw new InvariantViolationError(invariant, `at ${now} ms ${node.name} ${problem}`);
 }

@@ -18,7 +18,7 @@ interface LinkChanges {
 }
 
 /** Multiplier that packs two node indexes into one numeric key, and therefore the maximum number of nodes. */
-const MOST_NODES = 2 ** 26;
+const MAX_NODES = 2 ** 26;
 
 /**
  * The current links of an emulated network: the initial graph plus later changes. Unchanged links use no extra memory,
@@ -71,9 +71,9 @@ export class LinkTable {
   /** Adds a link. The two nodes must not be linked already. */
   add(a: number, b: number): void {
     this.linkCount = this.count + 1;
-    const isBack = this.hadInitially(a, b);
+    const isRestored = this.hadInitially(a, b);
     for (const [node, other] of bothWays(a, b)) {
-      if (isBack) this.changesAt(node).removed.delete(other);
+      if (isRestored) this.changesAt(node).removed.delete(other);
       else this.changesAt(node).added.push(other);
     }
     const link = this.cutLinks.get(keyOf(a, b));
@@ -88,8 +88,8 @@ export class LinkTable {
     this.linkCount = this.count - 1;
     for (const [node, other] of bothWays(a, b)) {
       const { removed, added } = this.changesAt(node);
-      const place = added.indexOf(other);
-      if (place >= 0) added.splice(place, 1);
+      const position = added.indexOf(other);
+      if (position >= 0) added.splice(position, 1);
       else removed.add(other);
     }
     const link = this.cutLinks.get(keyOf(a, b));
@@ -132,7 +132,7 @@ export class LinkTable {
     const { initial } = this;
     if (a >= initial.nodes || b >= initial.nodes) return false;
     const [node, other] = initial.degree(a) <= initial.degree(b) ? [a, b] : [b, a];
-    return placeOf(initial, node, other) >= 0;
+    return findNeighborPosition(initial, node, other) >= 0;
   }
 }
 
@@ -143,12 +143,12 @@ function bothWays(a: number, b: number): readonly (readonly [number, number])[] 
   ];
 }
 
-function placeOf(links: Links, node: number, neighbor: number): number {
+function findNeighborPosition(links: Links, node: number, neighbor: number): number {
   if (links instanceof CompleteGraph || links instanceof Adjacency) return links.indexOf(node, neighbor);
   for (let at = 0; at < links.degree(node); at++) if (links.neighbor(node, at) === neighbor) return at;
   return -1;
 }
 
 function keyOf(a: number, b: number): number {
-  return a < b ? a * MOST_NODES + b : b * MOST_NODES + a;
+  return a < b ? a * MAX_NODES + b : b * MAX_NODES + a;
 }

@@ -119,22 +119,27 @@ export class LogDisks {
   }
 
   private clockOf(index: number): StorageClock {
-    return { toWall: same, fromWall: same, now: () => this.host.now, after: (ms, act) => this.after(index, ms, act) };
+    return {
+      toWall: identity,
+      fromWall: identity,
+      now: () => this.host.now,
+      after: (ms, act) => this.after(index, ms, act),
+    };
   }
 
   /** Schedules `act` for the node's current start. Returns a function that cancels the action. */
   private after(index: number, ms: number, act: () => void): () => void {
     const start = this.starts.get(index);
-    let isWanted = true;
+    let isPending = true;
     this.host.schedule(index, ms, () => {
-      if (isWanted && this.starts.get(index) === start) act();
+      if (isPending && this.starts.get(index) === start) act();
     });
-    return () => void (isWanted = false);
+    return () => void (isPending = false);
   }
 }
 
 /** Converts between clock time and wall time, which are identical because emulated logs store virtual time. */
-function same(at: number): number {
+function identity(at: number): number {
   return at;
 }
 
@@ -148,7 +153,7 @@ interface PendingWrite {
 }
 
 /** Time after which space is freed on a full disk, in milliseconds. */
-const ROOM_AFTER = 10_000;
+const DISK_FULL_DURATION_MS = 10_000;
 
 /**
  * A simulated disk for an emulated node's log. The disk outlives the node, takes virtual time, and fails according to
@@ -157,25 +162,25 @@ const ROOM_AFTER = 10_000;
 export class VirtualLogDisk implements LogDisk {
   private readonly files = new Map<string, VirtualFile>();
   private readonly pending = new Set<PendingWrite>();
-  private machineStarts = 0;
-  private filesMade = 0;
-  private room: number;
-  private isRoomComing = false;
+  private bootCount = 0;
+  private createdFileCount = 0;
+  private freeBytes: number;
+  private isCleanupScheduled = false;
 
   constructor(
     private readonly behavior: DiskBehavior,
     private readonly random: Random,
     private readonly after: After,
   ) {
-    this.room = behavior.capacity;
+    this.freeBytes = behavior.capacity;
   }
 
   get bootId(): string {
-    return `boot-${this.machineStarts}`;
+    return `boot-${this.bootCount}`;
   }
 
   list(): readonly string[] {
-    return [...this.files].filter(([, { isKept }]) => isKept).map(([name]) => name);
+    return [...this.files].filter(([, { isCommitted }]) => isCommitted).map(([name]) => name);
   }
 
   open(name: string): LogFile {
@@ -183,7 +188,7 @@ export class VirtualLogDisk implements LogDisk {
   }
 
   create(name: string): LogFile {
-    this.files.set(name, new VirtualFile(this, `file-${++this.filesMade}`));
+    this.files.set(name, new VirtualFile(this, `file-${++this.createdFileCount}`));
     return this.open(name);
   }
 
@@ -194,9 +199,9 @@ export class VirtualLogDisk implements LogDisk {
 
   keep(name: string, onDone: OnDone): void {
     const file = this.files.get(name) as VirtualFile;
-    file.isKept = true;
-    this.takeSyncTime(() => {
-      file.isListed = true;
+    file.isCommitted = true;
+    this.afterSyncLatency(() => {
+      file.isDirectorySynced = true;
       onDone(null);
     });
   }
@@ -216,12 +221,12 @@ export class VirtualLogDisk implements LogDisk {
 
   syncFile(file: VirtualFile, onDone: OnDone): void {
     const count = file.unsyncedCount;
-    this.takeSyncTime(() => {
+    this.afterSyncLatency(() => {
       if (this.behavior.syncErrors > 0 && this.random.chance(this.behavior.syncErrors)) {
-        file.forgetUnsynced();
+        file.discardUnsynced();
         return onDone(new Error('EIO: i/o error, fdatasync'));
       }
-      file.keepOldest(count);
+      file.syncOldest(count);
       onDone(null);
     });
   }
@@ -235,21 +240,21 @@ export class VirtualLogDisk implements LogDisk {
     for (const { file, at, bytes } of this.pending)
       this.perform({ file, at, bytes: bytes.subarray(0, random.below(bytes.length + 1)) });
     this.pending.clear();
-    this.makeRoom();
-    for (const [name, { isKept }] of this.files) if (!isKept) this.files.delete(name);
+    this.freeSpace();
+    for (const [name, { isCommitted }] of this.files) if (!isCommitted) this.files.delete(name);
     if (behavior.powerLoss > 0 && random.chance(behavior.powerLoss)) this.losePower();
   }
 
-  private makeRoom(): void {
-    this.room = this.behavior.capacity;
-    this.isRoomComing = false;
+  private freeSpace(): void {
+    this.freeBytes = this.behavior.capacity;
+    this.isCleanupScheduled = false;
   }
 
   private losePower(): void {
     const { random, behavior, files } = this;
-    this.machineStarts++;
+    this.bootCount++;
     for (const [name, file] of files) {
-      if (!file.isListed && random.chance(0.5)) files.delete(name);
+      if (!file.isDirectorySynced && random.chance(0.5)) files.delete(name);
       else file.losePower(random);
     }
     const newest = [...files.keys()].sort().at(-1);
@@ -259,16 +264,16 @@ export class VirtualLogDisk implements LogDisk {
 
   /** Performs a write. Returns false if the disk is full, in which case only a prefix was written. */
   private perform({ file, at, bytes }: PendingWrite): boolean {
-    const taken = bytes.subarray(0, this.room);
-    this.room -= taken.length;
+    const taken = bytes.subarray(0, this.freeBytes);
+    this.freeBytes -= taken.length;
     if (taken.length > 0) file.apply(at, taken);
     if (taken.length === bytes.length) return true;
-    if (!this.isRoomComing) this.after(ROOM_AFTER, () => this.makeRoom());
-    this.isRoomComing = true;
+    if (!this.isCleanupScheduled) this.after(DISK_FULL_DURATION_MS, () => this.freeSpace());
+    this.isCleanupScheduled = true;
     return false;
   }
 
-  private takeSyncTime(act: () => void): void {
+  private afterSyncLatency(act: () => void): void {
     const { min, max } = this.behavior.syncLatency;
     this.after(min === max ? min : min + this.random.below(max - min + 1), act);
   }
@@ -285,17 +290,17 @@ interface Write {
  */
 class VirtualFile implements LogFile {
   /** Whether the file has its final name. A file without one is deleted at the next start. */
-  isKept = false;
+  isCommitted = false;
   /** Whether the directory entry has been synced. If not, a power failure may lose the whole file. */
-  isListed = false;
-  private visible = new GrowingBytes();
-  private synced = new GrowingBytes();
+  isDirectorySynced = false;
+  private visible = new GrowableBuffer();
+  private synced = new GrowableBuffer();
   /** Writes that have not been synced, oldest first. */
   private unsynced: Write[] = [];
   /** Offset of the most recent write. */
   private lastWrite = 0;
   /** Length of the write at offset 0, which contains the file's header, in bytes. */
-  private beginning = 0;
+  private headerBytes = 0;
 
   constructor(
     private readonly disk: VirtualLogDisk,
@@ -327,7 +332,7 @@ class VirtualFile implements LogFile {
     this.visible.write(at, bytes);
     this.unsynced.push({ at, bytes: bytes.slice() });
     this.lastWrite = at;
-    if (at === 0) this.beginning = bytes.length;
+    if (at === 0) this.headerBytes = bytes.length;
   }
 
   /** Number of writes that have not been synced. */
@@ -336,20 +341,24 @@ class VirtualFile implements LogFile {
   }
 
   /** Makes the oldest `count` unsynced writes durable. */
-  keepOldest(count: number): void {
+  syncOldest(count: number): void {
     for (const { at, bytes } of this.unsynced.splice(0, count)) this.synced.write(at, bytes);
   }
 
   /** Discards the unsynced writes. After a failed sync, the kernel marks the pages as clean and never writes them. */
-  forgetUnsynced(): void {
+  discardUnsynced(): void {
     this.unsynced = [];
   }
 
   /** Simulates a power failure. Synced data survives, and each later write is lost, kept or truncated at random. */
   losePower(random: Random): void {
     for (const { at, bytes } of this.unsynced) {
-      const kept = random.chance(0.4) ? 0 : random.chance(0.5) ? bytes.length : random.below(bytes.length + 1);
-      if (kept > 0) this.synced.write(at, bytes.subarray(0, kept));
+      const survivingBytes = random.chance(0.4)
+        ? 0
+        : random.chance(0.5)
+          ? bytes.length
+          : random.below(bytes.length + 1);
+      if (survivingBytes > 0) this.synced.write(at, bytes.subarray(0, survivingBytes));
     }
     this.unsynced = [];
     this.visible = this.synced.copy();
@@ -360,7 +369,7 @@ class VirtualFile implements LogFile {
    * does not start without manual repair.
    */
   flipBit(random: Random): void {
-    const start = Math.max(this.beginning, Math.min(this.lastWrite, this.size - 1));
+    const start = Math.max(this.headerBytes, Math.min(this.lastWrite, this.size - 1));
     if (start >= this.size) return;
     const [at, bit] = [start + random.below(this.size - start), random.below(8)];
     this.visible.flipBit(at, bit);
@@ -369,7 +378,7 @@ class VirtualFile implements LogFile {
 }
 
 /** A growable byte buffer. */
-class GrowingBytes {
+class GrowableBuffer {
   size = 0;
   private buffer = new Uint8Array(0);
 
@@ -393,8 +402,8 @@ class GrowingBytes {
     this.buffer[at] = (this.buffer[at] as number) ^ (1 << bit);
   }
 
-  copy(): GrowingBytes {
-    const copy = new GrowingBytes();
+  copy(): GrowableBuffer {
+    const copy = new GrowableBuffer();
     copy.write(0, this.buffer.subarray(0, this.size));
     return copy;
   }

@@ -15,7 +15,7 @@ export class NodeAddresses {
   }
 
   /** Returns a node's address as `host:port`. */
-  textOf(node: number): string {
+  format(node: number): string {
     return `${this.of(node).host}:${PORT}`;
   }
 

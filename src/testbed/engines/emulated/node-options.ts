@@ -10,7 +10,7 @@ import { Adjacency, CompleteGraph } from '../../scenario/topology/links.js';
 import type { LinkTable } from './links.js';
 
 /** Maximum number of neighbors for which a linear search is fast enough. */
-const SMALL_DEGREE = 16;
+const MAX_LINEAR_SEARCH_DEGREE = 16;
 
 /** A node's peer list as a view of an immutable graph, which avoids an array per node. */
 class GraphPeers implements PeerList {
@@ -24,8 +24,8 @@ class GraphPeers implements PeerList {
     this.length = links.degree(node);
   }
 
-  at(place: number): Peer | undefined {
-    return place < this.length ? this.peers[this.links.neighbor(this.node, place)] : undefined;
+  at(position: number): Peer | undefined {
+    return position < this.length ? this.peers[this.links.neighbor(this.node, position)] : undefined;
   }
 
   indexOf(peer: Peer): number {
@@ -33,15 +33,17 @@ class GraphPeers implements PeerList {
   }
 
   *[Symbol.iterator](): Iterator<Peer> {
-    for (let place = 0; place < this.length; place++) yield this.at(place) as Peer;
+    for (let position = 0; position < this.length; position++) yield this.at(position) as Peer;
   }
 
   /**
    * Returns the list without the peer at `position`. A long list stays a view, because removing one node of a complete
    * graph changes every list.
    */
-  without(place: number): PeerList {
-    return this.length > SMALL_DEGREE ? new FilteredPeers(this, [place]) : [...this].toSpliced(place, 1);
+  without(position: number): PeerList {
+    return this.length > MAX_LINEAR_SEARCH_DEGREE
+      ? new FilteredPeers(this, [position])
+      : [...this].toSpliced(position, 1);
   }
 }
 
@@ -57,36 +59,36 @@ class FilteredPeers implements PeerList {
     return this.all.length - this.missing.length;
   }
 
-  at(place: number): Peer | undefined {
-    return this.all.at(this.placeInAll(place));
+  at(position: number): Peer | undefined {
+    return this.all.at(this.positionInAll(position));
   }
 
   indexOf(peer: Peer): number {
     const at = this.all.indexOf(peer);
-    const before = this.missing.filter((place) => place < at).length;
+    const before = this.missing.filter((position) => position < at).length;
     return at < 0 || this.missing[before] === at ? -1 : at - before;
   }
 
   *[Symbol.iterator](): Iterator<Peer> {
-    for (let place = 0; place < this.length; place++) yield this.at(place) as Peer;
+    for (let position = 0; position < this.length; position++) yield this.at(position) as Peer;
   }
 
-  without(place: number): PeerList {
-    return new FilteredPeers(this.all, [...this.missing, this.placeInAll(place)].toSorted(ascending));
+  without(position: number): PeerList {
+    return new FilteredPeers(this.all, [...this.missing, this.positionInAll(position)].toSorted(ascending));
   }
 
-  private placeInAll(place: number): number {
-    let at = place;
+  private positionInAll(position: number): number {
+    let at = position;
     for (const missing of this.missing) if (missing <= at) at++;
     return at;
   }
 }
 
 /** Returns a node's initial peer list: a view of the graph if possible, and an array otherwise. */
-export function peersOf(node: number, links: LinkTable, peers: readonly Peer[]): PeerList {
+export function createPeerList(node: number, links: LinkTable, peers: readonly Peer[]): PeerList {
   const graph = links.unchanged(node);
   if (graph === undefined) return Array.from(links.of(node), (other) => peers[other] as Peer);
-  if (graph instanceof CompleteGraph || (graph instanceof Adjacency && graph.degree(node) <= SMALL_DEGREE))
+  if (graph instanceof CompleteGraph || (graph instanceof Adjacency && graph.degree(node) <= MAX_LINEAR_SEARCH_DEGREE))
     return new GraphPeers(peers, graph, node);
   return Array.from({ length: graph.degree(node) }, (_, at) => peers[graph.neighbor(node, at)] as Peer);
 }

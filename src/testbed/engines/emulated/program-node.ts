@@ -8,13 +8,13 @@ import type { ProgramAction, ProgramEvent, ProgramProcess, StartEvent } from '..
 import type { NodeAddresses } from './node-addresses.js';
 
 /** The services and callbacks that a `StdioNodeDriver` needs from its network. */
-export interface ProgramNodeHost {
+export interface StdioDriverHost {
   readonly addresses: NodeAddresses;
   readonly format: DatagramFormat;
   /** Sends a datagram to the node with index `to`. */
   send(data: Uint8Array, to: number): void;
   /** Called after each step with the program's response lines. May throw PROGRAM_FAILED to stop the node. */
-  onAnswer?(event: ProgramEvent, lines: readonly string[]): void;
+  onResponse?(event: ProgramEvent, lines: readonly string[]): void;
   onPrinted(text: string): void;
   /** Called if the program fails while handling an event. The program receives no further events. */
   onFailure(error: Error, event: ProgramEvent): void;
@@ -24,31 +24,31 @@ export interface ProgramNodeHost {
  * Maximum number of datagrams that a stdio node may send per virtual second. Legitimate traffic stays far below the
  * limit. Without it, a program that replies to each datagram with two would never finish.
  */
-const MOST_DATAGRAMS = 20_000;
+const MAX_DATAGRAMS_PER_SECOND = 20_000;
 
 /** The fields of the start event that do not depend on the time or the current links. */
-type StartFacts = Omit<StartEvent, 'event' | 'now' | 'peers'>;
+type StartParameters = Omit<StartEvent, 'event' | 'now' | 'peers'>;
 
 /**
  * Drives one instance of a stdio node, in place of the core's `Node`. Each event is one step of the program. Times are
  * network times in milliseconds.
  */
-export class ProgramNode implements Pick<Node, 'vectorVersion' | 'nextDeadline' | 'endTurn'> {
+export class StdioNodeDriver implements Pick<Node, 'vectorVersion' | 'nextDeadline' | 'endTurn'> {
   /** Always 0, because a stdio node's version vector is inferred from its traffic or output. */
   readonly vectorVersion = 0;
   /** The peers that have been announced to the program in events. */
   readonly neighbors: Peer[];
   private readonly timers = new NamedTimers();
   private now = 0;
-  private isOver = false;
+  private isStopped = false;
   /** Number of datagrams sent in the current second of network time. */
   private sent = 0;
   private second = 0;
 
   constructor(
     private readonly program: ProgramProcess,
-    private readonly host: ProgramNodeHost,
-    private readonly facts: StartFacts,
+    private readonly host: StdioDriverHost,
+    private readonly parameters: StartParameters,
     neighbors: Iterable<Peer>,
   ) {
     this.neighbors = [...neighbors];
@@ -72,23 +72,23 @@ export class ProgramNode implements Pick<Node, 'vectorVersion' | 'nextDeadline' 
    * respond; the caller must then call it again.
    */
   start(): boolean {
-    const peers = this.neighbors.map(({ port }) => this.host.addresses.textOf(port));
-    const event = { event: 'start', now: this.now, ...this.facts, peers } as const;
-    const hasBegun = this.program.begin(event);
-    if (hasBegun) this.take(event);
-    return hasBegun;
+    const peers = this.neighbors.map(({ port }) => this.host.addresses.format(port));
+    const event = { event: 'start', now: this.now, ...this.parameters, peers } as const;
+    const hasStarted = this.program.begin(event);
+    if (hasStarted) this.runStep(event);
+    return hasStarted;
   }
 
   receive(bytes: Uint8Array, from: Peer): void {
     const { addresses, format } = this.host;
     const data = format.readdress(bytes, addresses.of(from.port));
-    this.take({ event: 'datagram', now: this.now, from: addresses.textOf(from.port), data });
+    this.runStep({ event: 'datagram', now: this.now, from: addresses.format(from.port), data });
   }
 
   /** Fires all due timers. The loop terminates because a new timer is due at least 1 ms later. */
   fireTimers(): void {
     for (let timer = this.timers.take(this.now); timer !== undefined; timer = this.timers.take(this.now))
-      this.take({ event: 'timer', now: this.now, timer });
+      this.runStep({ event: 'timer', now: this.now, timer });
   }
 
   /**
@@ -96,32 +96,32 @@ export class ProgramNode implements Pick<Node, 'vectorVersion' | 'nextDeadline' 
    * the message.
    */
   send(text: string, dest?: string): string | undefined {
-    return this.take({ event: 'send', now: this.now, text, ...(dest !== undefined && { dest }) });
+    return this.runStep({ event: 'send', now: this.now, text, ...(dest !== undefined && { dest }) });
   }
 
   addPeer(peer: Peer): void {
     this.neighbors.push(peer);
-    this.take({ event: 'peer', now: this.now, add: this.host.addresses.textOf(peer.port) });
+    this.runStep({ event: 'peer', now: this.now, add: this.host.addresses.format(peer.port) });
   }
 
   removePeer(peer: Peer): void {
     this.neighbors.splice(this.neighbors.indexOf(peer), 1);
-    this.take({ event: 'peer', now: this.now, remove: this.host.addresses.textOf(peer.port) });
+    this.runStep({ event: 'peer', now: this.now, remove: this.host.addresses.format(peer.port) });
   }
 
   /** Stops the instance. The program receives no further events. */
   end(): void {
-    if (this.isOver) return;
-    this.isOver = true;
+    if (this.isStopped) return;
+    this.isStopped = true;
     this.program.end();
   }
 
   /** Runs one step of the program. Returns the reason from the program's error action, if any. */
-  private take(event: ProgramEvent): string | undefined {
-    if (this.isOver) return undefined;
+  private runStep(event: ProgramEvent): string | undefined {
+    if (this.isStopped) return undefined;
     try {
-      const { lines, actions } = this.program.answer(event);
-      this.host.onAnswer?.(event, lines);
+      const { lines, actions } = this.program.respond(event);
+      this.host.onResponse?.(event, lines);
       return this.apply(actions);
     } catch (error) {
       // Other errors are bugs in the testbed, not failures of the node.
@@ -133,14 +133,14 @@ export class ProgramNode implements Pick<Node, 'vectorVersion' | 'nextDeadline' 
   }
 
   private apply(actions: readonly ProgramAction[]): string | undefined {
-    let refusal: string | undefined;
+    let rejection: string | undefined;
     for (const action of actions) {
       if (action.kind === 'send') this.transmit(action.data, action.to);
       else if (action.kind === 'timer') this.timers.set(action.timer, this.deadlineIn(action.after));
       else if (action.kind === 'print') this.host.onPrinted(action.text);
-      else if (action.kind === 'error') refusal = action.reason;
+      else if (action.kind === 'error') rejection = action.reason;
     }
-    return refusal;
+    return rejection;
   }
 
   private deadlineIn(ms: number | undefined): number | undefined {
@@ -151,10 +151,10 @@ export class ProgramNode implements Pick<Node, 'vectorVersion' | 'nextDeadline' 
     const second = Math.floor(this.now / 1_000);
     if (second > this.second) this.sent = 0;
     this.second = second;
-    if (++this.sent > MOST_DATAGRAMS)
+    if (++this.sent > MAX_DATAGRAMS_PER_SECOND)
       throw new PeersterError(
         'PROGRAM_FAILED',
-        `${this.facts.name} sent more than ${MOST_DATAGRAMS} datagrams in one second and was killed`,
+        `${this.parameters.name} sent more than ${MAX_DATAGRAMS_PER_SECOND} datagrams in one second and was killed`,
       );
     const node = this.host.addresses.nodeOf(to);
     if (node !== undefined) this.host.send(data, node);

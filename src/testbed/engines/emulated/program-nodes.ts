@@ -9,20 +9,17 @@ import type { NodeEvent } from '../../../core/protocol/events.js';
 import type { ClientCall, ClientPlaceholder } from '../../scenario/programs/commands.js';
 import { courseOf, type ExternalProgram } from '../../scenario/programs/external-program.js';
 import type { Neighbors, PrintedLine } from '../engine.js';
-import { ExternalNode, type ExternalNodeFacts, ExternalNodeRecord } from '../external-node.js';
+import { ExternalNode, type ExternalNodeInit, ExternalNodeRecord } from '../external-node.js';
 import { TrafficInference } from '../inference/traffic-inference.js';
 import type { DatagramObserver, NetworkObservers, PacketObserver } from '../network-observer.js';
-import type { ProgramEvent, ProgramStarter, TurnObserver } from '../stdio-protocol.js';
+import type { ProgramEvent, ProgramStarter, StepObserver } from '../stdio-protocol.js';
 import type { NodeAddresses } from './node-addresses.js';
-import { ProgramNode, type ProgramNodeHost } from './program-node.js';
+import { type StdioDriverHost, StdioNodeDriver } from './program-node.js';
 import type { VirtualTime } from './virtual-time.js';
 
 /** The hooks that add support for stdio nodes to an emulated engine. */
-export interface OpenedPrograms {
-  readonly createProgramNodes: (
-    network: ProgramNetwork,
-    packetObservers: readonly PacketObserver[],
-  ) => EmulatedPrograms;
+export interface StdioNodeSupport {
+  readonly createStdioNodes: (network: StdioNodeHost, packetObservers: readonly PacketObserver[]) => StdioNodeLifecycle;
   /** Builds the program of a node that is about to be added, if necessary. Throws PROGRAM_FAILED or INVALID_REQUEST. */
   readonly prepareProgram: (program: ExternalProgram) => Promise<void>;
   /** Stops the programs that are not shared with other networks. */
@@ -30,10 +27,13 @@ export interface OpenedPrograms {
 }
 
 /** The methods through which the emulated engine manages its stdio nodes. */
-export type EmulatedPrograms = Pick<ProgramNodes, 'create' | 'at' | 'nodeOf' | 'finishStart' | 'onDown' | 'close'>;
+export type StdioNodeLifecycle = Pick<
+  StdioNodeManager,
+  'create' | 'at' | 'nodeOf' | 'finishStart' | 'onDown' | 'close'
+>;
 
 /** A no-op implementation for a network without stdio nodes. */
-export const NO_PROGRAMS: EmulatedPrograms = {
+export const NO_STDIO_NODES: StdioNodeLifecycle = {
   create: () => undefined,
   at: () => undefined,
   nodeOf: () => undefined,
@@ -43,7 +43,7 @@ export const NO_PROGRAMS: EmulatedPrograms = {
 };
 
 /** The part of the emulated engine that stdio nodes use. */
-export interface ProgramNetwork {
+export interface StdioNodeHost {
   readonly seed: number;
   readonly time: VirtualTime;
   readonly names: readonly string[];
@@ -69,9 +69,9 @@ export interface ProgramNetwork {
  * Manages the stdio nodes of an emulated network. As with external nodes on real sockets, their state is inferred from
  * their traffic or output.
  */
-export class ProgramNodes {
+export class StdioNodeManager {
   private readonly inference: TrafficInference;
-  private readonly instances = new Map<number, ProgramInstance>();
+  private readonly instances = new Map<number, StdioNodeInstance>();
   /** Number of instances started so far, by node index. */
   private readonly counts = new Map<number, number>();
   /**
@@ -81,10 +81,10 @@ export class ProgramNodes {
   private startFailure: { readonly node: number; readonly error: Error } | undefined;
 
   constructor(
-    private readonly network: ProgramNetwork,
+    private readonly network: StdioNodeHost,
     private readonly starter: ProgramStarter,
     packetObservers: readonly PacketObserver[],
-    private readonly turns: TurnObserver | undefined,
+    private readonly stepObserver: StepObserver | undefined,
   ) {
     const links = {
       addressOf: (node: number) => network.addresses.of(node),
@@ -95,30 +95,30 @@ export class ProgramNodes {
   }
 
   /** Creates a new instance of a stdio node without running its first step. Returns undefined for a built-in node. */
-  create(index: number, options: NodeOptions): ProgramNode | undefined {
+  create(index: number, options: NodeOptions): StdioNodeDriver | undefined {
     const program = this.network.programOf(index);
     if (program === undefined) return undefined;
     const { starter, network } = this;
     const { addresses } = network;
-    const host: ProgramNodeHost = {
+    const host: StdioDriverHost = {
       addresses,
       format: courseOf(program).datagrams,
       send: (data, to) => {
         if (network.areLinked(index, to)) network.transmit(data, network.peer(to), data.length);
       },
-      onAnswer: (event, lines) => this.turns?.add(options.name, event, lines),
+      onResponse: (event, lines) => this.stepObserver?.add(options.name, event, lines),
       onPrinted: (text) => this.onPrinted(index, text),
       onFailure: (error, event) => this.onFailure(index, error, event),
     };
     const { name, settings, simple, random, peers } = options;
-    const facts = { name, address: addresses.textOf(index), seed: random.next(), simple, settings };
-    const node = new ProgramNode(starter.start(program), host, facts, peers);
+    const init = { name, address: addresses.format(index), seed: random.next(), simple, settings };
+    const node = new StdioNodeDriver(starter.start(program), host, init, peers);
     this.instances.set(index, this.createInstance(index, program, node, options));
     return node;
   }
 
   /** Returns the current or most recent instance of a stdio node, or undefined for a built-in node. */
-  at(node: number): ProgramInstance | undefined {
+  at(node: number): StdioNodeInstance | undefined {
     return this.instances.get(node);
   }
 
@@ -151,9 +151,9 @@ export class ProgramNodes {
   private createInstance(
     index: number,
     program: ExternalProgram,
-    node: ProgramNode,
+    node: StdioNodeDriver,
     options: NodeOptions,
-  ): ProgramInstance {
+  ): StdioNodeInstance {
     const { network, starter } = this;
     const { addresses } = network;
     const { name, simple, peers, now } = options;
@@ -161,11 +161,11 @@ export class ProgramNodes {
     this.counts.set(index, count + 1);
     const configured = Array.from(peers, ({ port }) => addresses.of(port));
     const record = new ExternalNodeRecord(simple, configured);
-    return new ProgramInstance(node, index, network, {
+    return new StdioNodeInstance(node, index, network, {
       name,
       incarnationId: `${network.seed}-${index}-${count}`,
-      gossipAddress: addresses.textOf(index),
-      startTime: network.time.wall(now),
+      gossipAddress: addresses.format(index),
+      startTime: network.time.toWall(now),
       directory: starter.directoryOf(program),
       clientTimeout: program.limits.client,
       record,
@@ -179,7 +179,7 @@ export class ProgramNodes {
   }
 
   private onFailure(node: number, error: Error, event: ProgramEvent): void {
-    this.turns?.fail?.(this.network.names[node] as string, event, error);
+    this.stepObserver?.fail?.(this.network.names[node] as string, event, error);
     const instance = this.instances.get(node);
     if (instance !== undefined) instance.failure = error.message;
     if (event.event === 'start') this.startFailure = { node, error };
@@ -188,20 +188,20 @@ export class ProgramNodes {
 }
 
 /** Maximum number of output lines to keep for each instance. */
-const MOST_LINES = 1_000;
+const MAX_OUTPUT_LINES = 1_000;
 
 /** One instance of a stdio node, as seen by the API and by reports. */
-export class ProgramInstance extends ExternalNode {
+export class StdioNodeInstance extends ExternalNode {
   /** The most recent output lines, oldest first. */
   readonly printed: PrintedLine[] = [];
 
   constructor(
-    private readonly node: ProgramNode,
-    number: number,
-    protected override readonly network: ProgramNetwork,
-    facts: ExternalNodeFacts,
+    private readonly driver: StdioNodeDriver,
+    index: number,
+    protected override readonly network: StdioNodeHost,
+    init: ExternalNodeInit,
   ) {
-    super(network, number, facts);
+    super(network, index, init);
   }
 
   /** Returns true only for `text` and `dest`, because stdio nodes support only rumors and private messages. */
@@ -218,12 +218,12 @@ export class ProgramInstance extends ExternalNode {
     this.send(text, dest);
   }
 
-  protected override give(text: string): undefined {
+  protected override submit(text: string): undefined {
     this.send(text);
   }
 
   protected onEvent(event: NodeEvent): void {
-    this.network.observers.onEvent(this.network.time.now, this.number, event);
+    this.network.observers.onEvent(this.network.time.now, this.index, event);
   }
 
   override onChange(listener: () => void): () => void {
@@ -238,20 +238,20 @@ export class ProgramInstance extends ExternalNode {
   }
 
   async terminate(): Promise<void> {
-    this.network.shutDown(this.number);
+    this.network.shutDown(this.index);
   }
 
   override addLines(lines: readonly string[]): void {
     const at = this.network.time.now;
     this.printed.push(...lines.map((text) => ({ at, text })));
-    this.printed.splice(0, this.printed.length - MOST_LINES);
+    this.printed.splice(0, this.printed.length - MAX_OUTPUT_LINES);
     super.addLines(lines);
   }
 
   /** Stops the instance and rejects all pending waits with CLOSED. */
   end(): void {
-    this.ender.abort(new PeersterError('CLOSED', this.failure ?? `${this.name} exited`));
-    this.node.end();
+    this.stopController.abort(new PeersterError('CLOSED', this.failure ?? `${this.name} exited`));
+    this.driver.end();
   }
 
   /**
@@ -259,9 +259,9 @@ export class ProgramInstance extends ExternalNode {
    * program fails.
    */
   private send(text: string, dest?: string): void {
-    const refusal = this.network.act(this.number, () => this.node.send(text, dest));
+    const rejection = this.network.act(this.index, () => this.driver.send(text, dest));
     this.ending.throwIfAborted();
-    if (refusal !== undefined)
-      throw new PeersterError('PROGRAM_FAILED', `${this.name} rejected the message: ${refusal}`);
+    if (rejection !== undefined)
+      throw new PeersterError('PROGRAM_FAILED', `${this.name} rejected the message: ${rejection}`);
   }
 }

@@ -29,12 +29,12 @@ import { courseOfAll } from '../../scenario/programs/external-program.js';
 import type { Digest } from '../digest.js';
 import { type DatagramObserver, NetworkObservers } from '../network-observer.js';
 import type { EngineOptions } from '../options.js';
-import type { Datagram, DatagramInTransit, EmulatedNode, Step } from './emulated-node.js';
-import { EmulatedNodes, encodeDatagram, NEVER } from './emulated-node.js';
-import { Invariants } from './invariants.js';
+import type { Datagram, DatagramInTransit, EmulatedNodeSlot, NodeStep } from './emulated-node.js';
+import { EmulatedNodeTable, encodeDatagram, NEVER } from './emulated-node.js';
+import { InvariantChecker } from './invariants.js';
 import { LinkTable } from './links.js';
 import { LogDisks } from './log-disks.js';
-import type { OpenedPrograms } from './program-nodes.js';
+import type { StdioNodeSupport } from './program-nodes.js';
 import { TimingWheel } from './timing-wheel.js';
 
 /**
@@ -47,20 +47,20 @@ type SimulatedEvent = number | DatagramInTransit | (() => void);
  * Minimum transit time in networks with stdio nodes, in milliseconds. These nodes see only whole milliseconds, and two
  * nodes that reply to each other instantly would keep time from advancing.
  */
-const LEAST_PROGRAM_TIME = 1;
+const MIN_STDIO_TRANSIT_MS = 1;
 /**
  * Maximum number of datagrams buffered for a paused node. The value approximates Linux's default UDP receive buffer:
  * 208 KiB, with at least 768 bytes per datagram.
  */
-const MOST_WAITING = 256;
+const MAX_BUFFERED_DATAGRAMS = 256;
 
 /** Options of the emulated engine. The `StdioNodeSupport` hooks are required only if the network has stdio nodes. */
-export interface EmulatedOptions extends EngineOptions, Partial<OpenedPrograms> {}
+export interface EmulatedOptions extends EngineOptions, Partial<StdioNodeSupport> {}
 
 /**
  * The action for a wake-up. Only stdio nodes need it, because the core fires its due timers when its clock is advanced.
  */
-const fireTimers = (_core: Node, { program }: EmulatedNode): void => program?.fireTimers();
+const fireTimers = (_core: Node, { program }: EmulatedNodeSlot): void => program?.fireTimers();
 
 /**
  * A deterministic discrete-event simulator. The same options and the same commands at the same virtual times reproduce
@@ -75,15 +75,15 @@ export abstract class Simulator implements Outbox {
   isInterrupted = false;
   readonly observers = new NetworkObservers();
   readonly logDisks: LogDisks | undefined;
-  protected readonly nodes: EmulatedNodes;
+  protected readonly nodes: EmulatedNodeTable;
   protected readonly links: LinkTable;
-  protected readonly invariants: Invariants | undefined;
+  protected readonly invariants: InvariantChecker | undefined;
   private readonly queue = new TimingWheel<SimulatedEvent>();
   /** Index of the node that is executing the current step. */
   protected current = 0;
   /** The packets that the current node has sent during the current step. */
   private readonly outgoing = new BundlingQueue();
-  private readonly sizes = new RecentSizes();
+  private readonly sizes = new PacketSizeCache();
   private readonly decoded = new DecodeCache();
   private readonly digest: Digest | undefined;
   /** Observers of raw datagrams. If there are any, all datagrams are encoded to bytes. */
@@ -95,12 +95,12 @@ export abstract class Simulator implements Outbox {
   constructor(protected readonly options: EmulatedOptions) {
     const { seed, settings, links, audit, storage, programs } = options;
     this.behavior = options.behavior;
-    this.hasPrograms = options.createProgramNodes !== undefined;
-    this.nodes = new EmulatedNodes(settings);
+    this.hasPrograms = options.createStdioNodes !== undefined;
+    this.nodes = new EmulatedNodeTable(settings);
     this.links = new LinkTable(links);
     this.logDisks = storage && new LogDisks(storage, seed, this);
     this.digest = audit?.digest;
-    this.invariants = audit?.invariants === true ? new Invariants() : undefined;
+    this.invariants = audit?.invariants === true ? new InvariantChecker() : undefined;
     this.format = courseOfAll(programs).datagrams;
   }
 
@@ -129,7 +129,7 @@ export abstract class Simulator implements Outbox {
   }
 
   /** Whether the event queue is empty. */
-  get isQuiet(): boolean {
+  get isIdle(): boolean {
     return this.queue.size === 0;
   }
 
@@ -141,11 +141,11 @@ export abstract class Simulator implements Outbox {
    *   false.
    * @returns Whether the condition is true.
    */
-  runUntil(condition: () => boolean, limit: number, mostEvents = Number.POSITIVE_INFINITY): boolean {
-    const end = exactMs(this.now + limit);
-    const lastEvent = this.events + mostEvents;
+  runUntil(condition: () => boolean, timeoutMs: number, maxEvents = Number.POSITIVE_INFINITY): boolean {
+    const end = exactMs(this.now + timeoutMs);
+    const lastEvent = this.events + maxEvents;
     for (;;) {
-      this.playDue(lastEvent);
+      this.processDueEvents(lastEvent);
       if (this.isInterrupted) return false;
       if (condition()) return true;
       if (this.now >= end) return false;
@@ -157,7 +157,7 @@ export abstract class Simulator implements Outbox {
    * Processes the events at the current time, including newly scheduled events, until the event count reaches
    * `lastEvent`.
    */
-  private playDue(lastEvent: number): void {
+  private processDueEvents(lastEvent: number): void {
     this.isInterrupted = true;
     for (let event = this.queue.take(this.now); event !== undefined; event = this.queue.take(this.now)) {
       if (typeof event === 'number') this.wakeIfDue(event);
@@ -174,7 +174,7 @@ export abstract class Simulator implements Outbox {
   protected arrive(arrival: DatagramInTransit): void {
     const { to, from, datagram, sent, bytes } = arrival;
     const node = this.nodes.at(to);
-    if (node.state === 'paused' && node.datagrams.length < MOST_WAITING)
+    if (node.state === 'paused' && node.datagrams.length < MAX_BUFFERED_DATAGRAMS)
       node.datagrams = withAnother(node.datagrams, arrival);
     if (node.state === 'up') this.deliver(to, from, datagram, bytes, sent);
   }
@@ -195,7 +195,7 @@ export abstract class Simulator implements Outbox {
     core.at(this.now);
     if (program === undefined) receiveDatagram(core, packet as Packet | Bundle, peer, bytes);
     else program.receive(packet as Uint8Array, peer);
-    this.endTurn(to, node, vectorVersion);
+    this.finishStep(to, node, vectorVersion);
   }
 
   private read(bytes: Uint8Array, from: Peer, node: Node): Packet | Bundle | undefined {
@@ -218,24 +218,24 @@ export abstract class Simulator implements Outbox {
 
   protected wake(index: number): void {
     this.events++;
-    this.turn(index, fireTimers);
+    this.runStep(index, fireTimers);
   }
 
   /** Runs `action` as one step of a node. All inputs other than datagrams use this method. */
-  protected turn<T>(index: number, happen: (core: Node, node: EmulatedNode) => T): T {
+  protected runStep<T>(index: number, action: (core: Node, node: EmulatedNodeSlot) => T): T {
     const node = this.nodes.at(index);
     const { core } = node;
     const { vectorVersion } = core;
     this.current = index;
     try {
-      return happen(core.at(this.now), node);
+      return action(core.at(this.now), node);
     } finally {
       // End the step even if the action throws, because due timers may have queued packets.
-      this.endTurn(index, node, vectorVersion);
+      this.finishStep(index, node, vectorVersion);
     }
   }
 
-  private endTurn(index: number, node: EmulatedNode, versionBefore: number): void {
+  private finishStep(index: number, node: EmulatedNodeSlot, versionBefore: number): void {
     this.flush(node);
     this.logDisks?.flush(index);
     if (node.core.vectorVersion > versionBefore) this.reportAccepted(index);
@@ -244,14 +244,14 @@ export abstract class Simulator implements Outbox {
   }
 
   /** Sends the node's queued packets and schedules its next wake-up. */
-  protected flush(node: EmulatedNode): void {
+  protected flush(node: EmulatedNodeSlot): void {
     const { core } = node;
     core.endTurn();
     this.outgoing.flush(core, this.transmitPacket);
     this.wakeAt(node, core.nextDeadline);
   }
 
-  private wakeAt(node: EmulatedNode, deadline: number): void {
+  private wakeAt(node: EmulatedNodeSlot, deadline: number): void {
     if (deadline === Number.POSITIVE_INFINITY) return;
     const at = deadline <= this.now ? this.now : this.roundUp(deadline);
     if (node.wakeTime !== NEVER && node.wakeTime <= at) return;
@@ -275,11 +275,11 @@ export abstract class Simulator implements Outbox {
    * Schedules a disk completion in `ms` milliseconds. If the node is not up then, the completion waits until the node
    * returns with its memory.
    */
-  schedule(index: number, ms: number, answer: Step): void {
+  schedule(index: number, ms: number, completion: NodeStep): void {
     this.queue.put(exactMs(this.now + ms), () => {
       const node = this.nodes.at(index);
-      if (node.state !== 'up') node.answers = withAnother(node.answers, answer);
-      else this.turn(index, answer);
+      if (node.state !== 'up') node.completions = withAnother(node.completions, completion);
+      else this.runStep(index, completion);
       if (node.state === 'up' && this.logDisks?.hasFailed(index) === true) this.shutDown(index);
     });
   }
@@ -317,7 +317,7 @@ export abstract class Simulator implements Outbox {
   private sendCopy(datagram: Datagram, to: number, bytes: number): void {
     const { now, current: from, links, observers, behavior } = this;
     const time = links.carries(from, to) ? behavior.transitTime(from, to, bytes, now) : DROP;
-    const delay = this.hasPrograms ? Math.max(LEAST_PROGRAM_TIME, Math.ceil(time)) : time;
+    const delay = this.hasPrograms ? Math.max(MIN_STDIO_TRANSIT_MS, Math.ceil(time)) : time;
     this.digest?.packet(now, from, to, delay, encodeDatagram(datagram));
     if (observers.wantsPackets) {
       const isBytes = datagram instanceof Uint8Array;
@@ -346,8 +346,8 @@ export abstract class Simulator implements Outbox {
   }
 
   /** Adds a note to the run's digest. */
-  note(what: string): void {
-    this.digest?.note(this.now, what);
+  note(description: string): void {
+    this.digest?.note(this.now, description);
   }
 
   wants(kind: EventKind): boolean {
@@ -378,14 +378,14 @@ export abstract class Simulator implements Outbox {
     const node = this.nodes.at(index);
     const { log } = node.core;
     for (
-      let position = Math.max(node.reported, log.oldest);
+      let position = Math.max(node.reportedPosition, log.oldest);
       this.observers.wantsAccepted && position < log.next;
       position++
     ) {
       const { kind, origin, id, receivedFrom, at } = log.at(position);
       if (kind === 'rumor') this.observers.onAccepted(at, index, origin, id, receivedFrom?.port ?? -1);
     }
-    node.reported = log.next;
+    node.reportedPosition = log.next;
   }
 }
 
@@ -393,34 +393,34 @@ export abstract class Simulator implements Outbox {
  * Number of cache slots for Status sizes. This exceeds the number of distinct version vector lengths in flight, unless
  * many origins start at once.
  */
-const STATUS_PLACES = 16;
+const STATUS_SLOT_COUNT = 16;
 
 /**
  * A small cache of encoded packet sizes, keyed by object identity. Nodes share rumor objects and identical version
  * vectors. While a new origin spreads, vectors with and without that origin alternate, so the slot of a Status depends
  * on its length. All other packets share the last slot.
  */
-class RecentSizes {
-  private readonly places = Array.from({ length: STATUS_PLACES + 1 }, () => ({
+class PacketSizeCache {
+  private readonly slots = Array.from({ length: STATUS_SLOT_COUNT + 1 }, () => ({
     packet: undefined as object | undefined,
     bytes: 0,
   }));
 
   of(packet: Packet | Bundle): number {
-    const place = this.places[packet.kind === 'status' ? packet.want.length % STATUS_PLACES : STATUS_PLACES]!;
-    if (packet !== place.packet) place.bytes = encodedSize(packet);
-    place.packet = packet;
-    return place.bytes;
+    const slot = this.slots[packet.kind === 'status' ? packet.want.length % STATUS_SLOT_COUNT : STATUS_SLOT_COUNT]!;
+    if (packet !== slot.packet) slot.bytes = encodedSize(packet);
+    slot.packet = packet;
+    return slot.bytes;
   }
 }
 
 function countPacket(
   counters: PacketCounters | undefined,
-  way: 'countIn' | 'countOut',
+  direction: 'countIn' | 'countOut',
   datagram: Datagram,
   bytes: number,
 ): void {
   if (counters === undefined) return;
   const kind = datagram instanceof Uint8Array ? datagramKind(datagram) : counterLabelOf(datagram);
-  if (kind !== 'unknown') counters[way](kind, bytes); // Do not count datagrams that no node could decode.
+  if (kind !== 'unknown') counters[direction](kind, bytes); // Do not count datagrams that no node could decode.
 }

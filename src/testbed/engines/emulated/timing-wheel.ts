@@ -6,14 +6,14 @@ import { TimeQueue } from '../time-queue.js';
  * Number of one-millisecond slots. The span exceeds typical link delays and the usual anti-entropy period. Must be a
  * power of two.
  */
-const SLOTS = 2_048;
+const SLOT_COUNT = 2_048;
 
 /**
  * An entry in a slot's circular linked list. The last entry points to the first, so a single reference gives access to
  * both ends.
  */
 class Entry<T> {
-  after: Entry<T> = this;
+  next: Entry<T> = this;
 
   constructor(readonly item: T) {}
 }
@@ -31,19 +31,20 @@ export class TimingWheel<T> {
   /** Time of the earliest item, or Infinity if the queue is empty. */
   next = Number.POSITIVE_INFINITY;
   /** The most recently inserted entry of each slot. */
-  private readonly slots = new Array<Entry<T> | undefined>(SLOTS).fill(undefined);
-  private readonly others = new TimeQueue<T>();
+  private readonly slots = new Array<Entry<T> | undefined>(SLOT_COUNT).fill(undefined);
+  private readonly overflow = new TimeQueue<T>();
   private start = 0;
 
   put(time: number, item: T): void {
     this.size++;
     if (time < this.next) this.next = time;
-    if (!Number.isInteger(time) || time < this.start || time >= this.start + SLOTS) return this.others.put(time, item);
+    if (!Number.isInteger(time) || time < this.start || time >= this.start + SLOT_COUNT)
+      return this.overflow.put(time, item);
     const last = this.slots[slotOf(time)];
     const entry = (this.slots[slotOf(time)] = new Entry(item));
     if (last === undefined) return;
-    entry.after = last.after;
-    last.after = entry;
+    entry.next = last.next;
+    last.next = entry;
   }
 
   /** Removes and returns the earliest item if it is due at `now`. */
@@ -52,13 +53,13 @@ export class TimingWheel<T> {
     if (time > now) return undefined;
     this.size--;
     if (time > this.start) this.start = Math.ceil(time);
-    const item = this.others.next === time ? this.others.take(time) : this.takeOfStart();
+    const item = this.overflow.next === time ? this.overflow.take(time) : this.takeFromStartSlot();
     this.next = this.findNext();
     return item;
   }
 
   private findNext(): number {
-    const { next, size } = this.others;
+    const { next, size } = this.overflow;
     if (size === this.size) return next;
     let time = this.start;
     while (time < next && this.slots[slotOf(time)] === undefined) time++;
@@ -66,15 +67,15 @@ export class TimingWheel<T> {
   }
 
   /** Removes and returns the first item of the slot for `start`. The slot must not be empty. */
-  private takeOfStart(): T {
+  private takeFromStartSlot(): T {
     const last = this.slots[slotOf(this.start)] as Entry<T>;
-    const first = last.after;
+    const first = last.next;
     if (first === last) this.slots[slotOf(this.start)] = undefined;
-    else last.after = first.after;
+    else last.next = first.next;
     return first.item;
   }
 }
 
 function slotOf(time: number): number {
-  return time & (SLOTS - 1);
+  return time & (SLOT_COUNT - 1);
 }

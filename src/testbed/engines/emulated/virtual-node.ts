@@ -26,7 +26,7 @@ import type { LogDisks } from './log-disks.js';
 import type { VirtualTime } from './virtual-time.js';
 
 /** The part of the emulated engine that `EmulatedNodeControl` uses. */
-export interface VirtualNodeHost {
+export interface EmulatedControlHost {
   readonly time: VirtualTime;
   node(index: number): Node;
   /** Runs a command as one step of a node. Throws INVALID_STATE if the node is not up. */
@@ -44,21 +44,21 @@ export interface VirtualNodeHost {
  * The interface through which the API operates on an emulated node. A control is valid from the node's start to its
  * next crash or shutdown.
  */
-export class VirtualNode extends ListenedNode implements NodeControl {
+export class EmulatedNodeControl extends ListenedNode implements NodeControl {
   readonly clock: NodeClock;
   readonly sendErrorCount = 0;
   readonly files: FileControl;
-  readonly storage: VirtualStorage | undefined;
+  readonly storage: EmulatedStorageControl | undefined;
 
   constructor(
     private readonly index: number,
     readonly info: NodeInfo,
     readonly counters: PacketCounters,
-    private readonly host: VirtualNodeHost,
+    private readonly host: EmulatedControlHost,
   ) {
     super();
     const { time } = host;
-    this.files = new VirtualFiles(
+    this.files = new EmulatedFileControl(
       (act) => this.command(act),
       () => host.fileDisk(index),
     );
@@ -69,7 +69,7 @@ export class VirtualNode extends ListenedNode implements NodeControl {
       beginWait: () => time.keepRunning(),
     };
     const storage = host.logDisks?.of(index);
-    this.storage = storage && new VirtualStorage(storage, this.clock, this.closing, (act) => this.command(act));
+    this.storage = storage && new EmulatedStorageControl(storage, this.clock, this.closing, (act) => this.command(act));
   }
 
   protected get node(): Node {
@@ -94,7 +94,7 @@ export class VirtualNode extends ListenedNode implements NodeControl {
     this.closing.throwIfAborted();
     if (this.query((node) => node.isSettled)) return;
     const { time } = this.host;
-    if (time.isForPlan) return super.ready(signal);
+    if (time.isScheduledWait) return super.ready(signal);
     const done = time.keepRunning();
     try {
       await super.ready(signal);
@@ -123,7 +123,7 @@ export class VirtualNode extends ListenedNode implements NodeControl {
   }
 
   wallTime(at: number): number {
-    return this.host.time.wall(at);
+    return this.host.time.toWall(at);
   }
 
   close(): void {
@@ -140,13 +140,13 @@ export class VirtualNode extends ListenedNode implements NodeControl {
 /** Size of each piece in which file contents are streamed to a client, in bytes. */
 const READ_BYTES = 65_536;
 
-type Act = <T>(command: (node: Node) => T) => T;
+type RunCommand = <T>(command: (node: Node) => T) => T;
 
 /** The file API of an emulated node, backed by an in-memory store without directories. */
-class VirtualFiles implements FileControl {
+class EmulatedFileControl implements FileControl {
   /** @param disk Returns the node's file store, or undefined if the node has not used files yet. */
   constructor(
-    private readonly act: Act,
+    private readonly act: RunCommand,
     private readonly disk: () => MemoryDisk | undefined,
   ) {}
 
@@ -183,7 +183,7 @@ async function* inPieces(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
 }
 
 /** Wraps an emulated node's storage so that virtual time advances while a caller waits for the disk. */
-class VirtualStorage implements StorageControl {
+class EmulatedStorageControl implements StorageControl {
   private readonly waiting = new Set<(reason: unknown) => void>();
 
   /**

@@ -14,35 +14,35 @@ import type { EventLoop } from '../time-slicing.js';
 interface Simulation {
   readonly now: number;
   readonly events: number;
-  readonly isQuiet: boolean;
+  readonly isIdle: boolean;
   readonly isDue: boolean;
   /** Whether the last `runUntil` stopped before all events at the current time were processed. */
   readonly isInterrupted: boolean;
   /** Whether the network has stdio nodes. */
   readonly hasPrograms: boolean;
-  runUntil(condition: () => boolean, limit: number, mostEvents: number): boolean;
+  runUntil(condition: () => boolean, timeoutMs: number, maxEvents: number): boolean;
 }
 
 /** Number of events per slice. A slice takes a few tens of milliseconds of real time. */
-const SLICE_EVENTS = 2_000;
+const EVENTS_PER_SLICE = 2_000;
 /**
  * Number of events per slice in networks with stdio nodes, where one event can take 10 ms. The limit is a count rather
  * than a duration, so that the next command always follows the same event.
  */
-const SLICE_PROGRAM_EVENTS = 100;
+const STDIO_EVENTS_PER_SLICE = 100;
 /**
  * Maximum multiple of the slice size to process without yielding. A single virtual millisecond of a large network has
  * many events; the first has one per node.
  */
-const MOST_SLICES = 2;
+const MAX_SLICE_MULTIPLE = 2;
 /**
  * Start time of every emulated network (2000-01-01), in Unix milliseconds. A fixed epoch makes timestamps reproducible.
  */
-const EPOCH = 946_684_800_000;
+const EPOCH_MS = 946_684_800_000;
 /** Maximum speed, in virtual milliseconds per real millisecond. */
-const FASTEST = 1_000_000;
+const MAX_SPEED = 1_000_000;
 /** Minimum sleep between slices when a speed is set, in milliseconds. */
-const LEAST_SLEEP = 4;
+const MIN_SLEEP_MS = 4;
 
 /**
  * The clock of an emulated network. Time advances while a call is waiting, or continuously if a speed is set. Time
@@ -62,14 +62,14 @@ export class VirtualTime implements Time {
   readonly isVirtual = true;
   rounds = 0;
   /** Whether a wait that starts now belongs to a scheduled action rather than to a caller. */
-  isForPlan = false;
+  isScheduledWait = false;
   private readonly actions = new ActionQueue();
   private readonly conditions = new PendingConditions();
   /** Number of `keepRunning` calls that have not been released. */
   private waiters = 0;
   private isPauseRequested = false;
   /** Whether due actions were deferred. They run before any further event. */
-  private holdsActions = false;
+  private hasDeferredActions = false;
   private isRunning = false;
   private end: { readonly reason: Error } | undefined;
   private pace: { readonly speed: number; readonly since: number; readonly from: number } | undefined;
@@ -78,19 +78,19 @@ export class VirtualTime implements Time {
   constructor(
     private readonly simulation: Simulation,
     private readonly loop: EventLoop,
-    private readonly onFault: (error: unknown) => void,
+    private readonly onError: (error: unknown) => void,
   ) {}
 
   get now(): number {
     return this.simulation.now;
   }
 
-  get isMidway(): boolean {
+  get isInterrupted(): boolean {
     return this.simulation.isInterrupted;
   }
 
-  wall(at: number): number {
-    return EPOCH + at;
+  toWall(at: number): number {
+    return EPOCH_MS + at;
   }
 
   get speed(): number {
@@ -98,32 +98,28 @@ export class VirtualTime implements Time {
   }
 
   setSpeed(speed: number): void {
-    if (!(speed >= 0 && speed <= FASTEST)) {
+    if (!(speed >= 0 && speed <= MAX_SPEED)) {
       throw new PeersterError(
         'INVALID_SETTING',
-        `invalid speed ${speed}: must be a multiple of real time between 0 and ${FASTEST}`,
+        `invalid speed ${speed}: must be a multiple of real time between 0 and ${MAX_SPEED}`,
       );
     }
     this.pace = speed === 0 ? undefined : { speed, since: this.loop.now(), from: this.now };
-    this.go();
+    this.scheduleSlice();
   }
 
-  until(condition: () => boolean, limit: number, signal?: AbortSignal): Promise<boolean> {
+  until(condition: () => boolean, timeoutMs: number, signal?: AbortSignal): Promise<boolean> {
     if (this.end !== undefined) return Promise.reject(this.end.reason);
-    const holds = this.conditions.add(condition, exactMs(this.now + limit), signal);
-    this.go();
+    const holds = this.conditions.add(condition, exactMs(this.now + timeoutMs), signal);
+    this.scheduleSlice();
     return holds;
   }
 
   at(at: number, act: () => void, exactly?: 'before commands' | 'as command'): () => void {
     if (at === Number.POSITIVE_INFINITY) return () => {};
-    const callOff = this.actions.add(
-      exactly === undefined ? Math.ceil(at) : exactMs(at),
-      act,
-      exactly === 'as command',
-    );
-    this.go(); // This action may be the only thing that can end a pending wait.
-    return callOff;
+    const cancel = this.actions.add(exactly === undefined ? Math.ceil(at) : exactMs(at), act, exactly === 'as command');
+    this.scheduleSlice(); // This action may be the only thing that can end a pending wait.
+    return cancel;
   }
 
   settle(): void {
@@ -132,13 +128,13 @@ export class VirtualTime implements Time {
 
   /** Keeps time advancing until the returned function is called. */
   keepRunning(): () => void {
-    if (this.isForPlan) return () => {};
-    let isOver = false;
+    if (this.isScheduledWait) return () => {};
+    let isReleased = false;
     this.waiters++;
-    this.go();
+    this.scheduleSlice();
     return () => {
-      if (!isOver) this.waiters--;
-      isOver = true;
+      if (!isReleased) this.waiters--;
+      isReleased = true;
     };
   }
 
@@ -146,12 +142,12 @@ export class VirtualTime implements Time {
    * Calls `begin`, which starts a wait for a scheduled action. Such a wait does not keep time advancing, so it
    * completes only while something else does.
    */
-  forPlan<T>(begin: () => T): T {
-    this.isForPlan = true;
+  asScheduledWait<T>(begin: () => T): T {
+    this.isScheduledWait = true;
     try {
       return begin();
     } finally {
-      this.isForPlan = false;
+      this.isScheduledWait = false;
     }
   }
 
@@ -164,8 +160,8 @@ export class VirtualTime implements Time {
    * Schedules the next slice if time should advance. Call this method after every command, because the command may
    * queue an event that ends a wait.
    */
-  go(): void {
-    if (this.isRunning || !this.hasReason) return;
+  scheduleSlice(): void {
+    if (this.isRunning || !this.shouldAdvance) return;
     this.isRunning = true;
     this.loop.soon(this.runSlice);
   }
@@ -176,27 +172,27 @@ export class VirtualTime implements Time {
     this.conditions.failAll(reason);
   }
 
-  private get hasReason(): boolean {
+  private get shouldAdvance(): boolean {
     return (
       this.end === undefined &&
-      (this.conditions.size > 0 || this.waiters > 0 || this.holdsActions || this.pace !== undefined)
+      (this.conditions.size > 0 || this.waiters > 0 || this.hasDeferredActions || this.pace !== undefined)
     );
   }
 
   private readonly runSlice = (): void => {
     this.isRunning = false;
-    if (!this.hasReason) return;
+    if (!this.shouldAdvance) return;
     try {
       if (!this.advance()) return;
     } catch (error) {
       this.stop(error as Error);
-      this.onFault(error);
+      this.onError(error);
       return;
     }
     this.isRunning = true;
     const sleep = this.pace === undefined ? 0 : (this.now + 1 - this.target) / this.pace.speed;
-    if (this.holdsActions) this.loop.afterPromises(this.runSlice);
-    else if (sleep > 0) this.loop.later(Math.max(LEAST_SLEEP, sleep), this.runSlice);
+    if (this.hasDeferredActions) this.loop.afterPromises(this.runSlice);
+    else if (sleep > 0) this.loop.later(Math.max(MIN_SLEEP_MS, sleep), this.runSlice);
     else this.loop.soon(this.runSlice);
   };
 
@@ -205,12 +201,12 @@ export class VirtualTime implements Time {
     const { simulation, actions } = this;
     // Keep a requested pause until all events at the current time have been processed.
     if (!simulation.isInterrupted) this.isPauseRequested = false;
-    if (!this.holdsActions && !this.playEvents()) return false;
+    if (!this.hasDeferredActions && !this.processEvents()) return false;
     if (simulation.isInterrupted) return true;
     // Callers that waited for an event at this time resume before the next action, as they would before a direct
     // command.
     const end = actions.run(simulation.now, () => this.isPauseRequested);
-    this.holdsActions = end === 'held';
+    this.hasDeferredActions = end === 'deferred';
     if (end === 'done') this.conditions.settle(simulation.now);
     return true;
   }
@@ -219,20 +215,20 @@ export class VirtualTime implements Time {
    * Processes events up to the next action or the end of a wait. Returns false if there is no event, action or
    * deadline.
    */
-  private playEvents(): boolean {
+  private processEvents(): boolean {
     const { simulation } = this;
-    const sliceEvents = simulation.hasPrograms ? SLICE_PROGRAM_EVENTS : SLICE_EVENTS;
+    const sliceEvents = simulation.hasPrograms ? STDIO_EVENTS_PER_SLICE : EVENTS_PER_SLICE;
     const end = Math.min(this.actions.next, this.conditions.deadline, this.target);
-    if (end === Number.POSITIVE_INFINITY && simulation.isQuiet) return false;
+    if (end === Number.POSITIVE_INFINITY && simulation.isIdle) return false;
     const lastEvent = simulation.events + sliceEvents;
     const start = simulation.now;
     // Count the first run as a round, because commands issued before it precede the actions scheduled for time 0.
     const isFirst = start === 0 && this.rounds === 0;
     const isNewRound = (simulation.isDue || isFirst) && !simulation.isInterrupted;
     simulation.runUntil(
-      () => this.isPauseRequested || simulation.events >= lastEvent || this.conditions.anyHolds(),
+      () => this.isPauseRequested || simulation.events >= lastEvent || this.conditions.isAnyMet(),
       Math.max(0, end - simulation.now),
-      MOST_SLICES * sliceEvents,
+      MAX_SLICE_MULTIPLE * sliceEvents,
     );
     if (simulation.now > start) this.rounds = 0;
     else if (isNewRound) this.rounds++;
@@ -292,10 +288,10 @@ export class ActionQueue {
    *
    * @returns `paused` if an action called `pause`, `deferred` if `mustWait` returned true, and `done` otherwise.
    */
-  run(now: number, mustWait = (): boolean => false): 'done' | 'paused' | 'held' {
+  run(now: number, mustWait = (): boolean => false): 'done' | 'paused' | 'deferred' {
     this.isPaused = false;
     while (!this.isPaused && this.next <= now) {
-      if (mustWait()) return 'held';
+      if (mustWait()) return 'deferred';
       this.first.take(now)?.act();
     }
     return this.isPaused ? 'paused' : 'done';
@@ -351,15 +347,15 @@ class PendingConditions {
     });
   }
 
-  anyHolds(): boolean {
-    for (const wait of this.list) if (this.holds(wait)) return true;
+  isAnyMet(): boolean {
+    for (const wait of this.list) if (this.evaluate(wait)) return true;
     return false;
   }
 
   /** Resolves the waits whose condition is true or whose deadline has passed. */
   settle(now: number): void {
     for (const wait of this.list) {
-      const holds = this.holds(wait);
+      const holds = this.evaluate(wait);
       if (!holds && now < wait.deadline) continue;
       this.list.delete(wait);
       wait.resolve(holds);
@@ -372,7 +368,7 @@ class PendingConditions {
   }
 
   /** Evaluates a wait's condition. If the condition throws, only that wait is rejected. */
-  private holds(wait: PendingCondition): boolean {
+  private evaluate(wait: PendingCondition): boolean {
     try {
       return wait.condition();
     } catch (error) {

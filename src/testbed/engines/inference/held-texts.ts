@@ -2,42 +2,42 @@
 // either in output lines or in responses to Maelstrom's `read`. Each message is mapped to a synthetic rumor with an
 // origin and an ID, so that reports and assertions work as they do for other nodes.
 import { type Rumor, rumor, type Want, want } from '../../../core/protocol/packet.js';
-import { type Arrival, ExternalState, UNKNOWN_NODE } from './inferred-node.js';
+import { type Arrival, InferredState, UNKNOWN_SENDER } from './inferred-node.js';
 
 /** The value by which nodes refer to a message: the payload itself, or a number that replaces the payload. */
-export type TextKey = string | number;
+export type MessageKey = string | number;
 
 /** A network-wide table that maps self-reported messages to synthetic rumors. */
-export class TextTable {
+export class MessageTable {
   private readonly rumors = new Map<unknown, Rumor>();
   /** Message keys by origin, in ID order. */
-  private readonly keys = new Map<string, TextKey[]>();
+  private readonly keys = new Map<string, MessageKey[]>();
   /** For each message, the indexes of the nodes that have reported it, earliest first. */
-  readonly holders = new Map<TextKey, Set<number>>();
+  readonly replicas = new Map<MessageKey, Set<number>>();
   /** File names, keyed by the messages that represent file contents. */
-  private readonly files = new Map<TextKey, string>();
-  private readonly onFile: ((content: TextKey, name: string) => void)[] = [];
+  private readonly files = new Map<MessageKey, string>();
+  private readonly fileListeners: ((content: MessageKey, name: string) => void)[] = [];
   /** For each payload that a user submitted, the name of the node that received it. */
-  readonly given = new Map<string, string>();
+  readonly submittedTo = new Map<string, string>();
 
   /** Registers a message under the origin's next ID and returns its synthetic rumor. */
-  add(origin: string, text: string, key: TextKey): Rumor {
-    const ofOrigin = this.keys.get(origin) ?? [];
-    this.keys.set(origin, ofOrigin);
-    const added = rumor(origin, ofOrigin.push(key), text);
+  add(origin: string, text: string, key: MessageKey): Rumor {
+    const originKeys = this.keys.get(origin) ?? [];
+    this.keys.set(origin, originKeys);
+    const added = rumor(origin, originKeys.push(key), text);
     this.rumors.set(key, added);
-    this.holders.set(key, new Set());
+    this.replicas.set(key, new Set());
     return added;
   }
 
-  addFile(content: TextKey, name: string): void {
+  addFile(content: MessageKey, name: string): void {
     this.files.set(content, name);
-    for (const listener of this.onFile) listener(content, name);
+    for (const listener of this.fileListeners) listener(content, name);
   }
 
   /** Calls `listener` for every existing and future file. */
-  watchFiles(listener: (content: TextKey, name: string) => void): void {
-    this.onFile.push(listener);
+  watchFiles(listener: (content: MessageKey, name: string) => void): void {
+    this.fileListeners.push(listener);
     for (const [content, name] of this.files) listener(content, name);
   }
 
@@ -55,15 +55,15 @@ export class TextTable {
   }
 
   /** Returns the key of an origin's message, or undefined if that ID has not been assigned. */
-  keyOf(origin: string, id: number): TextKey | undefined {
+  keyOf(origin: string, id: number): MessageKey | undefined {
     return this.keys.get(origin)?.[id - 1];
   }
 }
 
 /** The identity of a self-reporting node and its connection to the rest of the network. */
-export interface TextHolder {
+export interface SelfReportContext {
   /** The message table that all nodes of the network share. */
-  readonly table: TextTable;
+  readonly table: MessageTable;
   /** The node's index. */
   readonly node: number;
   readonly name: string;
@@ -75,21 +75,21 @@ export interface TextHolder {
  * The state of an external node instance according to the node's own reports. Subclasses parse a specific report
  * format.
  */
-export abstract class HeldTexts extends ExternalState {
+export abstract class SelfReportedState extends InferredState {
   /** The first known arrival of each message. */
-  protected readonly arrivals = new Map<TextKey, Arrival>();
+  protected readonly arrivals = new Map<MessageKey, Arrival>();
   /** Keys of the messages that the node has reported. */
-  protected readonly shown = new Set<unknown>();
+  protected readonly reported = new Set<unknown>();
   private readonly nextIds = new Map<string, number>();
   /** Neighbors that have sent the node a datagram, with the most recent sender last. */
   private readonly senders = new Set<number>();
 
-  constructor(protected readonly holder: TextHolder) {
+  constructor(protected readonly context: SelfReportContext) {
     super();
   }
 
   vector(): readonly Want[] {
-    return this.holder.table.origins
+    return this.context.table.origins
       .map((origin) => want(origin, this.nextId(origin)))
       .filter(({ nextId }) => nextId > 1);
   }
@@ -97,7 +97,7 @@ export abstract class HeldTexts extends ExternalState {
   /** Returns the lowest ID that the node is missing. The node may have messages with higher IDs. */
   nextId(origin: string): number {
     let id = this.nextIds.get(origin) ?? 1;
-    while (this.shown.has(this.holder.table.keyOf(origin, id) ?? Number.NaN)) id++;
+    while (this.reported.has(this.context.table.keyOf(origin, id) ?? Number.NaN)) id++;
     this.nextIds.set(origin, id);
     return id;
   }
@@ -112,12 +112,12 @@ export abstract class HeldTexts extends ExternalState {
    * Reports a new message. If its arrival is unknown, the message is attributed to the most recent sender that has it,
    * or else to the most recent sender.
    */
-  protected accept(key: TextKey, now: number): void {
-    const { table, node, onAccepted } = this.holder;
-    const holders = table.holders.get(key) as Set<number>;
+  protected accept(key: MessageKey, now: number): void {
+    const { table, node, onAccepted } = this.context;
+    const replicas = table.replicas.get(key) as Set<number>;
     const senders = [...this.senders];
-    const from = senders.findLast((sender) => holders.has(sender)) ?? senders.at(-1) ?? UNKNOWN_NODE;
-    holders.add(node);
+    const from = senders.findLast((sender) => replicas.has(sender)) ?? senders.at(-1) ?? UNKNOWN_SENDER;
+    replicas.add(node);
     onAccepted(table.find(key) as Rumor, this.arrivals.get(key) ?? { from, at: now });
   }
 }
@@ -126,37 +126,37 @@ export abstract class HeldTexts extends ExternalState {
  * The state of a node that prints one line per delivered message. The first node to print a message that no user
  * submitted becomes the origin.
  */
-export class PrintedTexts extends HeldTexts {
-  override readonly unseen = 'no output line reported its delivery';
+export class OutputInferredState extends SelfReportedState {
+  override readonly missingEvidence = 'no output line reported its delivery';
 
   /**
    * @param pattern Matches the delivery lines. The payload is the first capture group, or the whole match if there is
    *   no group.
    */
   constructor(
-    holder: TextHolder,
+    context: SelfReportContext,
     private readonly pattern: RegExp,
   ) {
-    super(holder);
+    super(context);
   }
 
   /** Appends a number to a repeated payload so that every message is unique. */
-  override give(text: string, at: number): string {
-    const { table, name } = this.holder;
-    const unique = table.given.has(text) ? `${text} #${table.given.size + 1}` : text;
-    table.given.set(unique, name);
+  override prepareMessage(text: string, at: number): string {
+    const { table, name } = this.context;
+    const unique = table.submittedTo.has(text) ? `${text} #${table.submittedTo.size + 1}` : text;
+    table.submittedTo.set(unique, name);
     this.arrivals.set(unique, { from: -1, at });
     return unique;
   }
 
   override addLine(line: string, at: number): void {
     const [all, text = all] = this.pattern.exec(line) ?? [];
-    if (text === undefined || this.shown.has(text)) return;
-    const { table, name } = this.holder;
-    const { origin, id } = table.find(text) ?? table.add(table.given.get(text) ?? name, text, text);
-    const isNew = table.holders.get(text)?.size === 0; // A restarted node may receive its own old messages from peers.
+    if (text === undefined || this.reported.has(text)) return;
+    const { table, name } = this.context;
+    const { origin, id } = table.find(text) ?? table.add(table.submittedTo.get(text) ?? name, text, text);
+    const isNew = table.replicas.get(text)?.size === 0; // A restarted node may receive its own old messages from peers.
     if (origin === name && isNew && !this.arrivals.has(text)) this.arrivals.set(text, { from: -1, at });
-    this.shown.add(text);
+    this.reported.add(text);
     this.accept(text, at);
     if (origin === name) this.resolveWaiter(text, id);
   }

@@ -9,16 +9,16 @@ import { type Rumor, type Status, type Want, want } from '../../../core/protocol
  * The messages that an external node instance is known to have. Subclasses infer them from traffic or from the node's
  * own reports.
  */
-export abstract class ExternalState {
+export abstract class InferredState {
   private readonly waiters = new Set<{ readonly text: string; readonly resolve: (id: number) => void }>();
   /** Error message fragment that describes the missing evidence when a submitted message is never published. */
-  readonly unseen: string = 'no rumor with that text and a new ID (1 or higher) was sent';
+  readonly missingEvidence: string = 'no rumor with that text and a new ID (1 or higher) was sent';
 
   abstract vector(): readonly Want[];
   abstract nextId(origin: string): number;
 
   /** Records that a user is submitting a message to the node. Returns the payload to pass to the program. */
-  give(text: string, _at: number): string {
+  prepareMessage(text: string, _at: number): string {
     return text;
   }
 
@@ -45,7 +45,7 @@ export abstract class ExternalState {
 }
 
 /** The state of an external node instance, inferred from the Status packets and rumors that the node sends. */
-export class InferredNode extends ExternalState {
+export class TrafficInferredState extends InferredState {
   private readonly origins = new Map<string, InferredOrigin>();
   /** IDs of the node's own rumors that it has sent. */
   private readonly sentIds = new Set<number>();
@@ -116,7 +116,7 @@ export class InferredNode extends ExternalState {
 }
 
 /** Placeholder for `Arrival.from` if the sender of a rumor is unknown. */
-export const UNKNOWN_NODE = -2;
+export const UNKNOWN_SENDER = -2;
 
 /** The time at which a rumor arrived at a node, and the node that sent it. */
 export interface Arrival {
@@ -129,13 +129,13 @@ export interface Arrival {
  * Maximum number of arrivals to store per rumor. A node may drop an out-of-order rumor, in which case a later arrival
  * counts.
  */
-const MOST_ARRIVALS = 4;
+const MAX_ARRIVALS_PER_RUMOR = 4;
 
 /** Maximum number of rumors per origin that have arrived at a node but are not yet reported as accepted. */
-const MOST_UNREPORTED = 65_536;
+const MAX_UNREPORTED_RUMORS = 65_536;
 
 /** Time to wait for a gap in a node's own rumor IDs to be filled before skipping the gap, in milliseconds. */
-const GAP_TIMEOUT = 1_000;
+const GAP_TIMEOUT_MS = 1_000;
 
 /**
  * Tracks which rumors of one origin a node has. A Status proves all IDs below its next ID. A forwarded rumor proves
@@ -158,9 +158,9 @@ class InferredOrigin {
   addArrival(id: number, hasText: boolean, arrival: Arrival): void {
     if (id < this.nextToReport || this.reportedAhead.has(id)) return;
     const known = this.unreported.get(id);
-    if (known === undefined && this.unreported.size < MOST_UNREPORTED)
+    if (known === undefined && this.unreported.size < MAX_UNREPORTED_RUMORS)
       this.unreported.set(id, { hasText, arrivals: [arrival] });
-    else if (known !== undefined && known.arrivals.length < MOST_ARRIVALS) known.arrivals.push(arrival);
+    else if (known !== undefined && known.arrivals.length < MAX_ARRIVALS_PER_RUMOR) known.arrivals.push(arrival);
   }
 
   /** Returns whether the rumor has already arrived or the node has proved to have it. */
@@ -182,7 +182,7 @@ class InferredOrigin {
 
   /** Records that the node forwarded a rumor of another origin. */
   forward(id: number): void {
-    if (id < this.nextId || this.forwarded.size >= MOST_UNREPORTED) return;
+    if (id < this.nextId || this.forwarded.size >= MAX_UNREPORTED_RUMORS) return;
     this.forwarded.add(id);
     this.advance(this.nextId);
   }
@@ -204,14 +204,14 @@ class InferredOrigin {
     this.unreported.delete(id);
     this.reportedAhead.add(id);
     while (this.reportedAhead.delete(this.nextToReport)) this.nextToReport++;
-    if (hasText) yield [id, this.acceptedBy(arrivals)];
+    if (hasText) yield [id, this.chooseArrival(arrivals)];
   }
 
   /**
    * Chooses the arrival that caused the acceptance: the first arrival after the previous rumor was accepted. If there
    * is none, the node buffered the earliest arrival until the previous rumor came.
    */
-  private acceptedBy(arrivals: readonly Arrival[]): Arrival {
+  private chooseArrival(arrivals: readonly Arrival[]): Arrival {
     const arrival = (arrivals.find(({ at }) => at >= this.lastReportedAt) ?? arrivals[0]) as Arrival;
     this.lastReportedAt = Math.max(this.lastReportedAt, arrival.at);
     return { at: this.lastReportedAt, from: arrival.from };
@@ -219,7 +219,7 @@ class InferredOrigin {
 
   private isOverdue(now: number): boolean {
     for (const { arrivals } of this.unreported.values())
-      if (now - (arrivals[0] as Arrival).at > GAP_TIMEOUT) return true;
+      if (now - (arrivals[0] as Arrival).at > GAP_TIMEOUT_MS) return true;
     return false;
   }
 }

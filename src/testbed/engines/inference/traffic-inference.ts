@@ -18,11 +18,11 @@ import type { Engine } from '../engine.js';
 import type { ExternalNodeRecord } from '../external-node.js';
 import type { DatagramObserver, NetworkObservers, ObservedDatagram, PacketObserver } from '../network-observer.js';
 import type { UdpProxy } from '../sockets/proxy/udp-proxy.js';
-import { type HeldTexts, PrintedTexts, type TextHolder, TextTable } from './held-texts.js';
-import { type Arrival, type ExternalState, InferredNode } from './inferred-node.js';
+import { MessageTable, OutputInferredState, type SelfReportContext, type SelfReportedState } from './held-texts.js';
+import { type Arrival, type InferredState, TrafficInferredState } from './inferred-node.js';
 
 /** The inferred state and the record of one external node instance. */
-interface Known<State extends ExternalState> {
+interface TrackedInstance<State extends InferredState> {
   readonly state: State;
   readonly record: ExternalNodeRecord;
 }
@@ -33,12 +33,12 @@ interface Known<State extends ExternalState> {
  * traffic does not reveal. Traffic is decoded only after the first packet observer is added.
  */
 export class TrafficInference implements PacketObserver {
-  private readonly table = new TextTable();
+  private readonly table = new MessageTable();
   /** Nodes that report their own messages, by node index. */
-  private readonly holders = new Map<number, Known<HeldTexts>>();
+  private readonly selfReporting = new Map<number, TrackedInstance<SelfReportedState>>();
   /** Nodes whose state is inferred from their packets, by node index. */
-  private readonly senders = new Map<number, Known<InferredNode>>();
-  private readonly texts = new SentTexts();
+  private readonly trafficInferred = new Map<number, TrackedInstance<TrafficInferredState>>();
+  private readonly payloads = new PayloadCache();
   private decoder: TrafficDecoder | undefined;
 
   constructor(
@@ -61,55 +61,59 @@ export class TrafficInference implements PacketObserver {
    * Starts tracking a new instance of an external node. The state is inferred from output lines that match
    * `deliveryPattern`, or from traffic if there is no pattern.
    */
-  inferState(node: number, record: ExternalNodeRecord, holds?: string): ExternalState {
-    if (holds !== undefined)
-      return this.holdTexts(node, record, (holder) => new PrintedTexts(holder, new RegExp(holds)));
-    if (this.senders.size === 0) this.observePackets(this);
-    const state = new InferredNode(this.nameOf(node), (origin, id, arrival) =>
-      this.accept(node, record, rumor(origin, id, this.texts.get(origin, id)), arrival),
+  inferState(node: number, record: ExternalNodeRecord, deliveryPattern?: string): InferredState {
+    if (deliveryPattern !== undefined)
+      return this.trackSelfReported(
+        node,
+        record,
+        (tracked) => new OutputInferredState(tracked, new RegExp(deliveryPattern)),
+      );
+    if (this.trafficInferred.size === 0) this.observePackets(this);
+    const state = new TrafficInferredState(this.nameOf(node), (origin, id, arrival) =>
+      this.accept(node, record, rumor(origin, id, this.payloads.get(origin, id)), arrival),
     );
-    this.senders.set(node, { state, record });
+    this.trafficInferred.set(node, { state, record });
     return state;
   }
 
   /** Starts tracking a new instance of a self-reporting node, with the state that `create` returns. */
-  holdTexts<Held extends HeldTexts>(
+  trackSelfReported<State extends SelfReportedState>(
     node: number,
     record: ExternalNodeRecord,
-    create: (holder: TextHolder) => Held,
-  ): Held {
-    const onAccepted: TextHolder['onAccepted'] = (...accepted) => this.accept(node, record, ...accepted);
+    create: (tracked: SelfReportContext) => State,
+  ): State {
+    const onAccepted: SelfReportContext['onAccepted'] = (...accepted) => this.accept(node, record, ...accepted);
     const state = create({ table: this.table, node, name: this.nameOf(node), onAccepted });
-    if (this.holders.size === 0) this.links.observe?.({ arrived: (...datagram) => this.onDatagram(...datagram) });
-    this.holders.set(node, { state, record });
+    if (this.selfReporting.size === 0) this.links.observe?.({ arrived: (...datagram) => this.onDatagram(...datagram) });
+    this.selfReporting.set(node, { state, record });
     return state;
   }
 
   sent(packet: Packet, { at, from, to, bytes }: ObservedDatagram): void {
-    if (packet.kind === 'rumor') this.texts.add(packet, packet.origin === this.nameOf(from));
-    const { state, record } = this.senders.get(from) ?? {};
+    if (packet.kind === 'rumor') this.payloads.add(packet, packet.origin === this.nameOf(from));
+    const { state, record } = this.trafficInferred.get(from) ?? {};
     if (state === undefined || record === undefined) return;
     record.counters.countOut(counterLabelOf(packet), bytes.length);
     if (packet.kind === 'private' && packet.origin === state.name) record.acceptPrivate(packet, undefined, at);
     if (hasVersionVector(packet)) state.sentStatus(packet, at);
-    const isFirst = packet.kind === 'rumor' && this.isKept(packet, from) && state.sent(packet, at);
+    const isFirst = packet.kind === 'rumor' && this.isStored(packet, from) && state.sent(packet, at);
     record.notify();
     this.emit(at, from, inferSenderEvents(packet, state.name, this.peer(to, from), isFirst));
   }
 
   arrived(packet: Packet, { at, from, to, bytes }: ObservedDatagram): void {
-    if (packet.kind === 'rumor') this.texts.add(packet, false); // Corruption in transit may have changed the ID.
-    const { state, record } = this.senders.get(to) ?? {};
+    if (packet.kind === 'rumor') this.payloads.add(packet, false); // Corruption in transit may have changed the ID.
+    const { state, record } = this.trafficInferred.get(to) ?? {};
     if (state === undefined || record === undefined) return;
     const via = this.links.addressOf(from, to);
     if (via !== undefined) record.addArrived(packet, state.name, via, at, bytes.length);
     const isNew = packet.kind === 'rumor' && !state.hasArrived(packet);
-    if (packet.kind === 'rumor' && this.isKept(packet, from)) state.received(packet, { at, from });
+    if (packet.kind === 'rumor' && this.isStored(packet, from)) state.received(packet, { at, from });
     this.emit(at, to, inferReceiverEvents(packet, state.name, via ?? NO_PEER, isNew));
   }
 
   unreadableArrived(reason: DropReason, { at, from, to, bytes }: ObservedDatagram): void {
-    const receiver = this.senders.get(to);
+    const receiver = this.trafficInferred.get(to);
     if (receiver === undefined) return;
     receiver.record.counters.countDrop(reason);
     this.emit(at, to, [{ kind: 'dropped', reason, from: this.peer(from, to), bytes: bytes.length }]);
@@ -130,18 +134,18 @@ export class TrafficInference implements PacketObserver {
     _sent: Uint8Array,
     isAltered: boolean,
   ): void {
-    const holder = this.holders.get(to);
+    const tracked = this.selfReporting.get(to);
     const via = this.links.addressOf(from, to);
-    if (holder === undefined || via === undefined || isAltered) return; // A corrupted datagram delivers no message.
-    holder.record.heardFrom(via, at);
-    holder.state.addDatagram(bytes, from, at);
+    if (tracked === undefined || via === undefined || isAltered) return; // A corrupted datagram delivers no message.
+    tracked.record.heardFrom(via, at);
+    tracked.state.addDatagram(bytes, from, at);
   }
 
   /**
    * Returns false for route rumors that a reference node sends or originates. Such rumors are not stored and do not
    * consume an ID.
    */
-  private isKept({ origin, text }: Rumor, sender: number): boolean {
+  private isStored({ origin, text }: Rumor, sender: number): boolean {
     return text !== '' || ![sender, this.network.find(origin)].some((node) => this.decoder?.isReference(node));
   }
 
@@ -161,14 +165,14 @@ export class TrafficInference implements PacketObserver {
 /**
  * Maximum total length of the cached payloads, in UTF-16 code units. This is far more than can be in flight at once.
  */
-const MOST_CHARACTERS = 64 * 2 ** 20;
+const MAX_CACHED_CHARACTERS = 64 * 2 ** 20;
 
 /**
  * A network-wide cache of recently sent rumor payloads. The cache is needed because the Status that proves acceptance
  * comes later and contains only IDs.
  */
-class SentTexts {
-  private readonly texts = new Map<string, string>();
+class PayloadCache {
+  private readonly payloads = new Map<string, string>();
   private size = 0;
 
   /**
@@ -177,21 +181,21 @@ class SentTexts {
    */
   add({ origin, id, text }: Rumor, isOwn: boolean): void {
     const key = `${id} ${origin}`;
-    const known = this.texts.get(key) ?? '';
+    const known = this.payloads.get(key) ?? '';
     if (text === '' || text === known || (known !== '' && !isOwn)) return;
-    this.texts.delete(key);
-    this.texts.set(key, text);
+    this.payloads.delete(key);
+    this.payloads.set(key, text);
     this.size += text.length - known.length;
-    for (const [oldest, { length }] of this.texts) {
-      if (this.size <= MOST_CHARACTERS) break;
-      this.texts.delete(oldest);
+    for (const [oldest, { length }] of this.payloads) {
+      if (this.size <= MAX_CACHED_CHARACTERS) break;
+      this.payloads.delete(oldest);
       this.size -= length;
     }
   }
 
   /** Returns a rumor's payload, or an empty string if the payload is not cached. */
   get(origin: string, id: number): string {
-    return this.texts.get(`${id} ${origin}`) ?? '';
+    return this.payloads.get(`${id} ${origin}`) ?? '';
   }
 }
 

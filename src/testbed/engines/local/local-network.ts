@@ -11,11 +11,11 @@ import { openUdpNode } from '../../../node/udp/open-udp-node.js';
 import type { UdpNode } from '../../../node/udp/udp-node.js';
 import { UdpSocket } from '../../../node/udp/udp-socket.js';
 import { VERSION } from '../../../version.js';
-import { connectionsIn } from '../connections.js';
+import { createConnections } from '../connections.js';
 import type { EngineOptions } from '../options.js';
 import { checkCapacity, readSystemLimits } from '../sockets/capacity.js';
 import type { NodeInit, NodeInstance } from '../sockets/node-instance.js';
-import { RealNetwork } from '../sockets/real-network.js';
+import { SocketEngine } from '../sockets/real-network.js';
 
 /**
  * Resources per node. The descriptors are the gossip socket, the UIPort and one API connection. An idle node was
@@ -24,16 +24,16 @@ import { RealNetwork } from '../sockets/real-network.js';
 const RESOURCES_PER_NODE = { descriptors: 3, memory: 256 * 2 ** 10 };
 
 /** An engine that runs all nodes in this process, each with its own gossip socket and UIPort. */
-export class LocalNetwork extends RealNetwork {
+export class LocalEngine extends SocketEngine {
   readonly kind = 'local';
 
   /**
    * Starts the network. On failure, all sockets are closed and the method throws INVALID_ADDRESS, INVALID_NAME or
    * INVALID_SETTING, which includes a network that is too large for this machine.
    */
-  static async open(options: EngineOptions): Promise<LocalNetwork> {
+  static async open(options: EngineOptions): Promise<LocalEngine> {
     checkCapacity(options.links, RESOURCES_PER_NODE, readSystemLimits());
-    const network = new LocalNetwork(options);
+    const network = new LocalEngine(options);
     await network.start();
     return network;
   }
@@ -54,7 +54,7 @@ export class LocalNetwork extends RealNetwork {
       gossipAddress: '127.0.0.1:0',
       directories: { data },
       forgetPeers: true,
-      connections: connectionsIn(this, init.node, { link: (other) => this.reach(init.node, other) }),
+      connections: createConnections(this, init.node, { link: (other) => this.linkForStrategy(init.node, other) }),
     });
     return LocalInstance.start(node, uiPort, init);
   }
@@ -90,7 +90,7 @@ class LocalInstance implements NodeInstance {
     private readonly init: NodeInit,
   ) {
     this.position = control.query((node) => node.log.oldest);
-    control.onChange(() => this.catchUp());
+    control.onChange(() => this.reportAccepted());
     control.closing.addEventListener('abort', init.onEnd, { once: true });
   }
 
@@ -99,7 +99,7 @@ class LocalInstance implements NodeInstance {
     const instance = new LocalInstance(control, uiPort, init);
     try {
       await instance.serve();
-      instance.catchUp();
+      instance.reportAccepted();
     } catch (error) {
       control.close();
       throw error;
@@ -116,12 +116,12 @@ class LocalInstance implements NodeInstance {
   }
 
   vector(): readonly Want[] {
-    this.catchUp();
+    this.reportAccepted();
     return this.control.query((node) => node.vector());
   }
 
   nextId(origin: string): number {
-    this.catchUp();
+    this.reportAccepted();
     return this.control.query((node) => node.nextId(origin));
   }
 
@@ -129,7 +129,7 @@ class LocalInstance implements NodeInstance {
     await this.control.ready(this.crashed.signal);
     const { id } = this.control.command((node) => node.publish(text)).entry;
     await this.control.storage?.saved();
-    this.catchUp(); // Report the message now, so that a subsequent convergence check includes it.
+    this.reportAccepted(); // Report the message now, so that a subsequent convergence check includes it.
     return id;
   }
 
@@ -176,7 +176,7 @@ class LocalInstance implements NodeInstance {
   }
 
   /** Reports all new log entries, so that callers never see a version vector that is ahead of `onAccepted`. */
-  private catchUp(): void {
+  private reportAccepted(): void {
     const log = this.control.query((node) => node.log);
     while (this.position < log.end) {
       const { kind, origin, id, receivedFrom: via, at } = log.at(Math.max(this.position, log.oldest));

@@ -10,14 +10,14 @@ import type { OutputLine } from '../../supervisor/protocol.js';
 import type { EngineOptions } from '../options.js';
 import { checkCapacity, readSystemLimits } from '../sockets/capacity.js';
 import type { NodeInit, NodeInstance } from '../sockets/node-instance.js';
-import { RealNetwork } from '../sockets/real-network.js';
+import { SocketEngine } from '../sockets/real-network.js';
 import { RemoteInstance } from './remote-node.js';
 
 /** Matches the line that `peerster node -ready` prints when it has started. */
-const READY = /^\{"ready":true,.*\}$/;
+const READY_PATTERN = /^\{"ready":true,.*\}$/;
 
 /** Number of processes that may start concurrently per CPU core. A starting process often waits for the disk. */
-const STARTING_PER_CORE = 2;
+const CONCURRENT_STARTS_PER_CORE = 2;
 
 /**
  * Resources per node. The descriptor is the connection to the UIPort. An idle process was measured at 18 MiB of private
@@ -40,14 +40,14 @@ export type LauncherFactory = (supervisor: SupervisorClient) => ExternalNodeLaun
  * An engine that runs each node in a separate process. No node outlives the testbed's process, even if that process is
  * killed.
  */
-export class ProcessNetwork extends RealNetwork {
+export class ProcessEngine extends SocketEngine {
   readonly kind = 'processes';
   private readonly program = findBuiltProgram();
   private readonly supervisor: SupervisorClient;
   /** Created when the first external node starts. */
   private launcher: ExternalNodeLauncher | undefined;
   private readonly nodeToken = this.options.hasPrivateNodes === true ? this.directories.createToken() : undefined;
-  private readonly startSemaphore = new Semaphore(STARTING_PER_CORE * availableParallelism());
+  private readonly startSemaphore = new Semaphore(CONCURRENT_STARTS_PER_CORE * availableParallelism());
 
   private constructor(
     options: EngineOptions,
@@ -64,9 +64,9 @@ export class ProcessNetwork extends RealNetwork {
    * @throws INVALID_NAME or INVALID_SETTING for an invalid node, or for a network that is too large for this machine.
    * @throws UNSUPPORTED if the `peerster` program has not been built.
    */
-  static async open(options: EngineOptions, createLauncher: LauncherFactory): Promise<ProcessNetwork> {
+  static async open(options: EngineOptions, createLauncher: LauncherFactory): Promise<ProcessEngine> {
     checkCapacity(options.links, RESOURCES_PER_NODE, readSystemLimits());
-    const network = new ProcessNetwork(options, createLauncher);
+    const network = new ProcessEngine(options, createLauncher);
     await network.start();
     return network;
   }
@@ -85,10 +85,10 @@ export class ProcessNetwork extends RealNetwork {
       process.execPath,
       this.program,
       'node',
-      ...nodeFlags(init, this.directories.keyOf(init), this.nodeToken?.file),
+      ...buildNodeFlags(init, this.directories.keyOf(init), this.nodeToken?.file),
     ];
     return this.startSemaphore.run(async () => {
-      const { process: started, line } = await this.supervisor.start(argv, READY);
+      const { process: started, line } = await this.supervisor.start(argv, READY_PATTERN);
       return new ProcessInstance(started, JSON.parse(line) as ReadyMessage, this.nodeToken, init);
     });
   }
@@ -105,7 +105,7 @@ export class ProcessNetwork extends RealNetwork {
  * @param keyFile Path of the private key, if the node signs its rumors.
  * @param tokenFile Path of the bearer token file, if the node authenticates API clients.
  */
-export function nodeFlags(
+export function buildNodeFlags(
   { name, peers, seed, strategy, data, settings: requested }: NodeInit,
   keyFile: string | undefined,
   tokenFile: string | undefined,

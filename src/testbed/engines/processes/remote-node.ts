@@ -81,24 +81,24 @@ export abstract class RemoteInstance implements NodeInstance {
   }
 
   async addPeer(address: string): Promise<void> {
-    await this.callInTime((until) => this.connection.node.addPeer({ address }, until));
+    await this.callWithTimeout((options) => this.connection.node.addPeer({ address }, options));
   }
 
   async removePeer(address: string): Promise<void> {
-    await this.callInTime((until) => this.connection.node.removePeer({ address }, until));
+    await this.callWithTimeout((options) => this.connection.node.removePeer({ address }, options));
   }
 
   /**
    * Makes a call with a timeout, and throws TIMED_OUT if it expires. Otherwise a hung process would block all later
    * commands, including the command that stops it.
    */
-  private async callInTime(call: (until: { readonly signal: AbortSignal }) => Promise<unknown>): Promise<void> {
-    const late = timeoutSignal(COMMAND_TIMEOUT);
-    await call({ signal: AbortSignal.any([this.ending.signal, late]) }).catch((error: unknown) => {
-      if (!late.aborted) throw error;
+  private async callWithTimeout(call: (options: { readonly signal: AbortSignal }) => Promise<unknown>): Promise<void> {
+    const timeout = timeoutSignal(COMMAND_TIMEOUT_MS);
+    await call({ signal: AbortSignal.any([this.ending.signal, timeout]) }).catch((error: unknown) => {
+      if (!timeout.aborted) throw error;
       throw new PeersterError(
         'TIMED_OUT',
-        `timed out after ${COMMAND_TIMEOUT / 1_000} s waiting for ${this.init.name} to respond; its process may be hung`,
+        `timed out after ${COMMAND_TIMEOUT_MS / 1_000} s waiting for ${this.init.name} to respond; its process may be hung`,
       );
     });
   }
@@ -111,7 +111,7 @@ export abstract class RemoteInstance implements NodeInstance {
     const { signal } = this.watching;
     let timer: NodeJS.Timeout | undefined;
     await new Promise<void>((resolve) => {
-      timer = setTimeout(resolve, SUBSCRIBE_TIMEOUT);
+      timer = setTimeout(resolve, SUBSCRIBE_TIMEOUT_MS);
       void this.watchEvents(kinds, signal, resolve).finally(resolve);
     });
     clearTimeout(timer);
@@ -145,13 +145,13 @@ export abstract class RemoteInstance implements NodeInstance {
 }
 
 /** Timeout for adding or removing a peer, in milliseconds. */
-const COMMAND_TIMEOUT = 5_000;
+const COMMAND_TIMEOUT_MS = 5_000;
 
 /**
  * Timeout for confirming a subscription, in milliseconds. A node that was suspended externally must not delay other
  * nodes.
  */
-const SUBSCRIBE_TIMEOUT = 2_000;
+const SUBSCRIBE_TIMEOUT_MS = 2_000;
 
 const BY_API_KIND = new Map<ApiKind, EventKind>(EVENT_KINDS.map((kind) => [API_KINDS[kind], kind]));
 
@@ -163,7 +163,9 @@ const matchOf = ({ chunkCount, ...match }: SearchMatch): Match => ({ ...match, c
 
 const rumorOf = ({ origin, id, text }: TraceEvent) => rumor(origin, id, text);
 
-const CONVERT: { readonly [K in EventKind]: (event: TraceEvent, peer: Peer) => Extract<NodeEvent, { kind: K }> } = {
+const EVENT_CONVERTERS: {
+  readonly [K in EventKind]: (event: TraceEvent, peer: Peer) => Extract<NodeEvent, { kind: K }>;
+} = {
   client: ({ text, destination }) => ({
     kind: 'client',
     text,
@@ -225,14 +227,14 @@ const CONVERT: { readonly [K in EventKind]: (event: TraceEvent, peer: Peer) => E
 function fromApiEvent(event: TraceEvent): NodeEvent | undefined {
   const kind = BY_API_KIND.get(event.kind);
   if (kind === undefined) return undefined;
-  return CONVERT[kind](event, event.peer === '' ? NO_PEER : parseAddress(event.peer, 'peer'));
+  return EVENT_CONVERTERS[kind](event, event.peer === '' ? NO_PEER : parseAddress(event.peer, 'peer'));
 }
 
 /** Delay between attempts to watch a node that is not responding yet, in milliseconds. */
-const RETRY_DELAY = 100;
+const RETRY_DELAY_MS = 100;
 
 /** Interval between version vector polls in networks with route rumors, in milliseconds. */
-const POLL_INTERVAL = 200;
+const POLL_INTERVAL_MS = 200;
 
 /**
  * A local copy of a remote node's version vector. The mirror follows the node's log from the first entry and resumes
@@ -252,7 +254,7 @@ class VectorMirror {
     private readonly clockOffset: () => number,
   ) {
     void this.follow();
-    const polling = setInterval(() => void this.poll(), POLL_INTERVAL);
+    const polling = setInterval(() => void this.poll(), POLL_INTERVAL_MS);
     signal.addEventListener('abort', () => clearInterval(polling), { once: true });
   }
 
@@ -280,7 +282,7 @@ class VectorMirror {
         for await (const message of watch(connection, { from: 'beginning', signal, onSubscribed })) this.read(message);
       } catch {
         // After the first successful subscription, `watch` reconnects by itself.
-        await sleep(RETRY_DELAY, undefined, { ref: false });
+        await sleep(RETRY_DELAY_MS, undefined, { ref: false });
       }
     }
   }

@@ -17,12 +17,12 @@ interface SystemLimits {
 }
 
 /** Linux's default ephemeral port range, used if the system does not report a range. */
-const USUAL_PORTS = '32768 60999';
+const DEFAULT_PORT_RANGE = '32768 60999';
 
 export function readSystemLimits(): SystemLimits {
   const [, limit] = /^Max open files +(\d+)/m.exec(readProcFile('/proc/self/limits')) ?? [];
   const [, first, last] =
-    /^(\d+)\s+(\d+)/.exec(readProcFile('/proc/sys/net/ipv4/ip_local_port_range') || USUAL_PORTS) ?? [];
+    /^(\d+)\s+(\d+)/.exec(readProcFile('/proc/sys/net/ipv4/ip_local_port_range') || DEFAULT_PORT_RANGE) ?? [];
   return {
     descriptors: limit === undefined ? Number.POSITIVE_INFINITY : Number(limit),
     ports: Number(last) - Number(first) + 1,

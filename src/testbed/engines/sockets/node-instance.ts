@@ -11,12 +11,12 @@ import type { NodeState, ScenarioNode } from '../../scenario/scenario-node.js';
 import type { Engine } from '../engine.js';
 import type { ExternalNode } from '../external-node.js';
 import type { TrafficInference } from '../inference/traffic-inference.js';
-import type { ResolvedNode } from '../options.js';
+import type { NodeConfig } from '../options.js';
 import type { UdpProxy } from './proxy/udp-proxy.js';
 import type { RealTime } from './real-time.js';
 
 /** The configuration and callbacks for starting one instance of a node on a real socket. */
-export interface NodeInit extends ResolvedNode {
+export interface NodeInit extends NodeConfig {
   /** Addresses (ip:port) of the initial peers. */
   readonly peers: readonly string[];
   /** The node's data directory, or undefined if the log is not persisted. */

@@ -19,11 +19,11 @@ import type { SocketAddress } from '../../scenario/courses/course.js';
 import { courseOfAll } from '../../scenario/programs/external-program.js';
 import type { EngineKind, NodeState, RestartMemory, ScenarioNode } from '../../scenario/scenario-node.js';
 import { toTopology } from '../../scenario/topology/links.js';
-import { type Engine, lostMemory, type Neighbors } from '../engine.js';
+import { type Engine, memoryLostError, type Neighbors } from '../engine.js';
 import type { ExternalNode } from '../external-node.js';
 import { TrafficInference } from '../inference/traffic-inference.js';
-import { type NetworkObserver, NetworkObservers, type NodeChange, type ObservedNodes } from '../network-observer.js';
-import { type EngineOptions, resolveNode, settingsOf, strategyOfNode } from '../options.js';
+import { type NetworkObserver, NetworkObservers, type NodeChange, type ObservedNodeInfo } from '../network-observer.js';
+import { type EngineOptions, resolveNodeConfig, resolveNodeSettings, resolveNodeStrategy } from '../options.js';
 import {
   closeOnFailure,
   NodeCommandQueue,
@@ -44,7 +44,7 @@ export type SocketLinks = Pick<UdpProxy, 'unlink' | 'addressOf' | 'attach' | 'no
     /** Opens a link between two nodes. Returns a promise only if the link is not usable immediately. */
     link(a: number, b: number): Promise<void> | void;
     /** Resolves when every node has applied the active faults. Absent if faults always take effect immediately. */
-    readonly settled?: () => Promise<unknown>;
+    readonly waitForFaults?: () => Promise<unknown>;
   };
 
 /** The engine state that a `SocketLinks` implementation is created with. */
@@ -59,7 +59,7 @@ export interface LinksContext extends UdpProxyOptions {
  * An engine whose nodes use real sockets. Datagrams pass through links that apply the faults, by default a `UdpProxy`.
  * Subclasses decide where the nodes run.
  */
-export abstract class RealNetwork<Links extends SocketLinks = SocketLinks> implements Engine {
+export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> implements Engine {
   abstract readonly kind: EngineKind;
   readonly seed: number;
   readonly time: RealTime;
@@ -69,7 +69,7 @@ export abstract class RealNetwork<Links extends SocketLinks = SocketLinks> imple
   protected readonly directories: NodeDirectories;
   readonly names: string[] = [];
   /** Node indexes by name. Indexes and names are never reused. */
-  private readonly numbers = new Map<string, number>();
+  private readonly indexes = new Map<string, number>();
   private readonly slots: NodeSlot[] = [];
   private readonly observers = new NetworkObservers(() => this.subscribeAll());
   private subscribedKinds: ReturnType<NetworkObservers['wantedKinds']> = new Set();
@@ -121,7 +121,7 @@ export abstract class RealNetwork<Links extends SocketLinks = SocketLinks> imple
   }
 
   find(name: string): number | undefined {
-    return this.numbers.get(name);
+    return this.indexes.get(name);
   }
 
   state(node: number): NodeState {
@@ -193,12 +193,12 @@ export abstract class RealNetwork<Links extends SocketLinks = SocketLinks> imple
   link(a: number, b: number): Promise<void> {
     return this.command([a, b], async () => {
       for (const node of [a, b]) this.slotOf(node).checkState('up', 'paused', 'down');
-      if (a === b || this.areLinked(a, b)) throw this.refusal(a, b, 'are already linked');
+      if (a === b || this.areLinked(a, b)) throw this.linkError(a, b, 'are already linked');
       await this.openLink(a, b);
-      const told = await Promise.allSettled([this.addPeer(a, b), this.addPeer(b, a)]);
+      const results = await Promise.allSettled([this.addPeer(a, b), this.addPeer(b, a)]);
       // The link exists even if a hung node failed to add the peer.
       this.observers.onLinkChange(this.time.now, a, b, true);
-      for (const each of told) if (each.status === 'rejected') throw each.reason;
+      for (const each of results) if (each.status === 'rejected') throw each.reason;
     });
   }
 
@@ -218,7 +218,7 @@ export abstract class RealNetwork<Links extends SocketLinks = SocketLinks> imple
     this.checkOpen();
     await this.subscribed;
     // The proxy applies faults immediately, so only attached nodes need this wait.
-    if (this.socketLinks.settled !== undefined) await this.settled();
+    if (this.socketLinks.waitForFaults !== undefined) await this.waitForFaults();
     return this.slotOf(node).requireUp().publish(text);
   }
 
@@ -273,8 +273,8 @@ export abstract class RealNetwork<Links extends SocketLinks = SocketLinks> imple
     return this.observers.add(observer);
   }
 
-  async settled(): Promise<void> {
-    await this.socketLinks.settled?.();
+  async waitForFaults(): Promise<void> {
+    await this.socketLinks.waitForFaults?.();
   }
 
   close(): Promise<void> {
@@ -301,16 +301,16 @@ export abstract class RealNetwork<Links extends SocketLinks = SocketLinks> imple
 
   /** Validates a new node and assigns its index. Throws INVALID_NAME, NAME_IN_USE or INVALID_SETTING. */
   private addSlot(scenarioNode: ScenarioNode): number {
-    resolveNode(this.options, scenarioNode, 0);
+    resolveNodeConfig(this.options, scenarioNode, 0);
     const name = validateTestbedNodeName(scenarioNode.name);
-    if (this.numbers.has(name))
+    if (this.indexes.has(name))
       throw new PeersterError(
         'NAME_IN_USE',
         `node name "${name}" has already been used in this network; choose another name`,
       );
     const node = this.names.push(name) - 1;
     this.slots.push(new NodeSlot(scenarioNode));
-    this.numbers.set(name, node);
+    this.indexes.set(name, node);
     return node;
   }
 
@@ -327,7 +327,7 @@ export abstract class RealNetwork<Links extends SocketLinks = SocketLinks> imple
     const slot = this.slotOf(node);
     try {
       await slot.instance?.end();
-      const instance = await this.startNode(this.initOf(node, slot));
+      const instance = await this.startNode(this.createInit(node, slot));
       if (this.closing !== undefined) await instance.end();
       this.checkOpen();
       slot.start(instance);
@@ -340,7 +340,7 @@ export abstract class RealNetwork<Links extends SocketLinks = SocketLinks> imple
 
   private async recover(node: number, slot: NodeSlot): Promise<void> {
     const instance = slot.instance as NodeInstance;
-    if (instance.recover === undefined) throw lostMemory(slot.scenarioNode.name);
+    if (instance.recover === undefined) throw memoryLostError(slot.scenarioNode.name);
     await instance.recover();
     await this.attach(node, instance);
     await slot.resume(instance);
@@ -351,10 +351,10 @@ export abstract class RealNetwork<Links extends SocketLinks = SocketLinks> imple
     return instance.subscribe(this.observers.wantedKinds());
   }
 
-  private initOf(node: number, slot: NodeSlot): NodeInit {
+  private createInit(node: number, slot: NodeSlot): NodeInit {
     const { observers, socketLinks, time, traffic } = this;
     const instance = slot.instanceCount++;
-    const resolved = resolveNode(this.options, slot.scenarioNode, instance);
+    const resolved = resolveNodeConfig(this.options, slot.scenarioNode, instance);
     if (resolved.settings.routeRumorInterval > 0) this.mayHaveRouteRumors = true;
     return {
       ...resolved,
@@ -403,7 +403,7 @@ export abstract class RealNetwork<Links extends SocketLinks = SocketLinks> imple
    * @returns The address at which `node` reaches `other`, or undefined if `other` was removed or no socket is
    *   available.
    */
-  protected reach(node: number, other: number): SocketAddress | undefined {
+  protected linkForStrategy(node: number, other: number): SocketAddress | undefined {
     if (this.state(other) === 'removed') return undefined;
     if (!this.areLinked(node, other)) {
       try {
@@ -424,7 +424,7 @@ export abstract class RealNetwork<Links extends SocketLinks = SocketLinks> imple
 
   /** Closes a link, then removes each node from the other's peers. Throws INVALID_STATE if the nodes are not linked. */
   private async closeLink(a: number, b: number): Promise<void> {
-    if (!this.areLinked(a, b)) throw this.refusal(a, b, 'are not linked');
+    if (!this.areLinked(a, b)) throw this.linkError(a, b, 'are not linked');
     const [ofA, ofB] = [this.addressOf(a, b), this.addressOf(b, a)];
     const [slotA, slotB] = [this.slotOf(a), this.slotOf(b)];
     this.socketLinks.unlink(a, b);
@@ -437,8 +437,8 @@ export abstract class RealNetwork<Links extends SocketLinks = SocketLinks> imple
     ]);
   }
 
-  private refusal(a: number, b: number, why: string): PeersterError {
-    return new PeersterError('INVALID_STATE', `${this.names[a]} and ${this.names[b]} ${why}`);
+  private linkError(a: number, b: number, reason: string): PeersterError {
+    return new PeersterError('INVALID_STATE', `${this.names[a]} and ${this.names[b]} ${reason}`);
   }
 
   private addPeer(node: number, peer: number): Promise<void> {
@@ -463,20 +463,20 @@ export abstract class RealNetwork<Links extends SocketLinks = SocketLinks> imple
     this.subscribed = Promise.all(running.map((instance) => instance.subscribe(kinds)));
   }
 
-  private observedNodes(): ObservedNodes {
+  private observedNodes(): ObservedNodeInfo {
     const { socketLinks, options, time } = this;
     return {
       nameOf: (node) => this.names[node] ?? '',
-      settingsOf: (node) => settingsOf(this.slotOf(node).scenarioNode, options.settings),
-      isSimple: (node) => strategyOfNode(this.slotOf(node).scenarioNode, options).isSimple === true,
-      wall: (at) => time.wall(at),
+      settingsOf: (node) => resolveNodeSettings(this.slotOf(node).scenarioNode, options.settings),
+      isSimple: (node) => resolveNodeStrategy(this.slotOf(node).scenarioNode, options).isSimple === true,
+      toWall: (at) => time.toWall(at),
       addressOf: (node) => socketLinks.nodeAddress(node),
     };
   }
 }
 
 /** Options for removing directories. Retries are needed because logs may still be writing. */
-const REMOVAL = { recursive: true, force: true, maxRetries: 5 };
+const REMOVE_OPTIONS = { recursive: true, force: true, maxRetries: 5 };
 
 /**
  * Manages the data directories, private keys and API token of a network's nodes. Only the current user can read the
@@ -494,7 +494,7 @@ class NodeDirectories {
 
   /** Returns a node's data directory, or undefined if the network does not persist logs. */
   dataOf(name: string): string | undefined {
-    return this.options.storage === undefined ? undefined : join(this.lasting, toDirectoryName(name));
+    return this.options.storage === undefined ? undefined : join(this.dataRoot, toDirectoryName(name));
   }
 
   /**
@@ -502,7 +502,7 @@ class NodeDirectories {
    * the key survives restarts without memory. The leading dot prevents a collision with a data directory.
    */
   keyOf({ name, settings }: NodeInit): string | undefined {
-    return settings.signatures === 0 ? undefined : join(this.lasting, `.${toDirectoryName(name)}.pem`);
+    return settings.signatures === 0 ? undefined : join(this.dataRoot, `.${toDirectoryName(name)}.pem`);
   }
 
   /**
@@ -517,14 +517,14 @@ class NodeDirectories {
 
   async removeDataOf(name: string): Promise<void> {
     const directory = this.dataOf(name);
-    if (directory !== undefined) await rm(directory, REMOVAL);
+    if (directory !== undefined) await rm(directory, REMOVE_OPTIONS);
   }
 
   async remove(): Promise<void> {
-    if (this.root !== undefined) await rm(this.root, REMOVAL);
+    if (this.root !== undefined) await rm(this.root, REMOVE_OPTIONS);
   }
 
-  private get lasting(): string {
+  private get dataRoot(): string {
     return this.options.dataDirectory ?? this.temporary;
   }
 }

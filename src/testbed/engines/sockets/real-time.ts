@@ -23,7 +23,7 @@ export class RealTime implements Time {
     return this.fromMonotonic(SYSTEM_CLOCK.now());
   }
 
-  wall(at: number): number {
+  toWall(at: number): number {
     return SYSTEM_CLOCK.toWall(this.startedAt + at);
   }
 
@@ -41,10 +41,10 @@ export class RealTime implements Time {
    * Waits until the condition is true or the timeout expires. Throws CLOSED if the network closes, and the abort reason
    * if the signal aborts.
    */
-  async until(condition: () => boolean, limit: number, signal?: AbortSignal): Promise<boolean> {
+  async until(condition: () => boolean, timeoutMs: number, signal?: AbortSignal): Promise<boolean> {
     const sleeper = new Waiter();
     const wake = (): void => sleeper.wake();
-    const end = this.now + limit;
+    const end = this.now + timeoutMs;
     const stops = [
       this.observers.afterEach(wake),
       this.at(end, wake),
@@ -75,15 +75,15 @@ export class RealTime implements Time {
   settle(): void {}
 
   at(at: number, act: () => void): () => void {
-    let callOff: () => void;
-    const look = (): void => {
+    let cancel: () => void;
+    const check = (): void => {
       if (this.now < at) return wait();
       this.timers.delete(stop);
       act();
     };
-    const wait = (): void => void (callOff = SYSTEM_CLOCK.after(Math.max(Math.ceil(at - this.now), 1), look));
+    const wait = (): void => void (cancel = SYSTEM_CLOCK.after(Math.max(Math.ceil(at - this.now), 1), check));
     const stop = (): void => {
-      callOff();
+      cancel();
       this.timers.delete(stop);
     };
     wait();

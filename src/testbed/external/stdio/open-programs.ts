@@ -1,4 +1,4 @@
-import { type OpenedPrograms, ProgramNodes } from '../../engines/emulated/program-nodes.js';
+import { StdioNodeManager, type StdioNodeSupport } from '../../engines/emulated/program-nodes.js';
 import type { EngineOptions } from '../../engines/options.js';
 import { programFor } from '../../scenario/programs/external-program.js';
 import { ProgramPool } from './program-pool.js';
@@ -8,7 +8,7 @@ import { ProgramPool } from './program-pool.js';
  *
  * @throws PROGRAM_FAILED or INVALID_REQUEST. The processes that this call started are stopped first.
  */
-export async function openPrograms(options: EngineOptions): Promise<OpenedPrograms> {
+export async function openPrograms(options: EngineOptions): Promise<StdioNodeSupport> {
   const { nodes, programs = [] } = options;
   let ownPool: ProgramPool | undefined;
   const starter = options.programStarter ?? (ownPool = new ProgramPool());
@@ -21,8 +21,8 @@ export async function openPrograms(options: EngineOptions): Promise<OpenedProgra
   try {
     for (const program of all) await starter.prepare(program, chosen.filter((each) => each === program).length);
     return {
-      createProgramNodes: (network, packetObservers) =>
-        new ProgramNodes(network, starter, packetObservers, options.audit?.turns),
+      createStdioNodes: (network, packetObservers) =>
+        new StdioNodeManager(network, starter, packetObservers, options.audit?.stepObserver),
       prepareProgram: (program) => starter.prepare(program, 1),
       closePrograms,
     };

@@ -6,9 +6,9 @@ import { PeersterError } from '../../../core/protocol/errors.js';
 import { visible } from '../../../node/logging/line-formatter.js';
 import type {
   ProgramAction,
-  ProgramAnswer,
   ProgramEvent,
   ProgramProcess,
+  ProgramResponse,
   StartEvent,
 } from '../../engines/stdio-protocol.js';
 import type { ProgramLimits } from '../../scenario/programs/external-program.js';
@@ -47,7 +47,7 @@ export class StdioProcess implements ProgramProcess {
     return this.pipes.hasMore();
   }
 
-  answer(event: ProgramEvent): ProgramAnswer {
+  respond(event: ProgramEvent): ProgramResponse {
     const { watchdog, number, limits } = this;
     const isStart = event.event === 'start';
     if (isStart) this.name = event.name;
@@ -79,7 +79,7 @@ export class StdioProcess implements ProgramProcess {
   }
 
   /** Throws an Error whose message says what the program did. */
-  private readAnswer(limit: number): ProgramAnswer {
+  private readAnswer(limit: number): ProgramResponse {
     const lines: string[] = [];
     const actions: ProgramAction[] = [];
     for (let action = this.readAction(lines, limit); action !== 'done'; action = this.readAction(lines, limit)) {

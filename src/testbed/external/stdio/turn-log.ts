@@ -1,12 +1,12 @@
 import { PeersterError } from '../../../core/protocol/errors.js';
-import type { ProgramEvent, TurnObserver } from '../../engines/stdio-protocol.js';
+import type { ProgramEvent, StepObserver } from '../../engines/stdio-protocol.js';
 import { shorten, toLine } from './stdio-process.js';
 
 /** Characters that are kept of all turns of a run: later turns are not compared. */
 const MOST_CHARACTERS = 256 * 2 ** 20;
 
 /** The turns of all programs in a run, in their order. The same run is compared with it turn by turn. */
-export class TurnLog implements TurnObserver {
+export class TurnLog implements StepObserver {
   /** The first answer that differs from that of the first run. */
   difference: PeersterError | undefined;
   private readonly answers: string[] = [];

@@ -2,7 +2,7 @@
 import type { EventKind, NodeEvent } from '../../../core/protocol/events.js';
 import { printable } from '../../../node/logging/line-formatter.js';
 import { describeDatagram } from '../../../wire/explain-text.js';
-import type { NodeChange, ObservedNodes, RunObserver, RunObserverFactory } from '../../engines/network-observer.js';
+import type { NodeChange, ObservedNodeInfo, RunObserver, RunObserverFactory } from '../../engines/network-observer.js';
 import { GrowingFile } from './growing-file.js';
 
 /** The regular expressions for events, and for the line before each run. ShiViz takes them from the first two lines of a file. */
@@ -48,7 +48,7 @@ class LoggedRun implements RunObserver {
   private readonly names: string[] = [];
 
   constructor(
-    private readonly nodes: Pick<ObservedNodes, 'nameOf'>,
+    private readonly nodes: Pick<ObservedNodeInfo, 'nameOf'>,
     private readonly write: (text: string) => void,
   ) {}
 

@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { invalidRequest } from '../../../core/protocol/errors.js';
 import { ensureDirectory } from '../../../node/storage/ensure-directory.js';
-import type { ObservedNodes, RunObserver } from '../../engines/network-observer.js';
+import type { ObservedNodeInfo, RunObserver } from '../../engines/network-observer.js';
 import type { SocketAddress } from '../../scenario/courses/course.js';
 import { GrowingFile } from './growing-file.js';
 
@@ -23,7 +23,7 @@ export class TrafficCapture implements RunObserver {
   constructor(
     directory: string,
     name: string,
-    private readonly nodes: Pick<ObservedNodes, 'wall' | 'addressOf'>,
+    private readonly nodes: Pick<ObservedNodeInfo, 'toWall' | 'addressOf'>,
   ) {
     try {
       ensureDirectory(directory);
@@ -48,7 +48,7 @@ export class TrafficCapture implements RunObserver {
   }
 
   private frame(at: number, from: number, to: number, bytes: Uint8Array): Uint8Array {
-    return encodePcapFrame(this.nodes.wall(at), this.addressOf(from), this.addressOf(to), bytes);
+    return encodePcapFrame(this.nodes.toWall(at), this.addressOf(from), this.addressOf(to), bytes);
   }
 
   private addressOf(node: number): SocketAddress {

@@ -3,7 +3,7 @@
 import { bytesEqual } from '../../../core/hashing/hash.js';
 import { type ExplainedField, explain } from '../../../wire/explain.js';
 import { Digest } from '../../engines/digest.js';
-import type { ObservedNodes, RunObserver } from '../../engines/network-observer.js';
+import type { ObservedNodeInfo, RunObserver } from '../../engines/network-observer.js';
 import { EVENT_LOOP } from '../../engines/time-slicing.js';
 import type { ProgramPool } from '../../external/stdio/program-pool.js';
 import {
@@ -215,7 +215,7 @@ export function describeEntry(entry: NodeHistoryEntry): string {
 type AddEntry = (node: string, entry: NodeHistoryEntry) => void;
 
 /** Writes the histories of a network's nodes: the datagrams that they sent and got, and the events that no datagram shows. */
-function historyObserver(nodes: ObservedNodes, add: AddEntry): RunObserver {
+function historyObserver(nodes: ObservedNodeInfo, add: AddEntry): RunObserver {
   let order = 0;
   const addEvent = (at: number, node: number, text: string): void =>
     add(nodes.nameOf(node), { at, order: order++, kind: 'event', text });

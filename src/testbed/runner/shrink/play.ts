@@ -4,9 +4,9 @@
 import { PeersterError } from '../../../core/protocol/errors.js';
 import { Random } from '../../../core/protocol/random.js';
 import { checkAssertion, type Pair, pairsOf, type RecordedRun } from '../../checker/result.js';
-import { BrokenInvariant } from '../../engines/emulated/invariants.js';
+import { InvariantViolationError } from '../../engines/emulated/invariants.js';
 import type { NetworkObserver, NodeChange, RunObserverFactory } from '../../engines/network-observer.js';
-import type { ProgramStarter, TurnObserver } from '../../engines/stdio-protocol.js';
+import type { ProgramStarter, StepObserver } from '../../engines/stdio-protocol.js';
 import type { RumorRecord } from '../../recording/recorder.js';
 import type { CheckedReport } from '../../report/results.js';
 import { type Assertion, type Deadline, deadlineOf, EVERYTHING, isBounded } from '../../scenario/assertion.js';
@@ -135,7 +135,7 @@ export interface PlayOptions {
   /** Has the processes of external programs. */
   readonly programStarter?: ProgramStarter | undefined;
   /** Gets their turns. */
-  readonly turns?: TurnObserver | undefined;
+  readonly turns?: StepObserver | undefined;
   readonly observers?: readonly RunObserverFactory[];
   /** Ends with the first requirement that an external node breaks, whatever the scenario asserts. */
   readonly toFirstViolation?: boolean;
@@ -161,7 +161,7 @@ export async function playScenario(
     toEnd = false,
   }: PlayOptions,
 ): Promise<Failure | undefined> {
-  const audit = invariants || turns !== undefined ? { invariants, digest: undefined, turns } : undefined;
+  const audit = invariants || turns !== undefined ? { invariants, digest: undefined, stepObserver: turns } : undefined;
   const network = await openNetwork(scenario, {
     engine: 'emulated',
     seed,
@@ -229,7 +229,9 @@ function brokenRequirements({ violations }: RecordedRun): readonly Assertion[] {
 function failureOfError(error: Error): FailureOfRun {
   const { message } = error;
   const manner =
-    error instanceof BrokenInvariant ? `invariant ${error.invariant}` : `error: ${message.replaceAll(/\d+/g, '')}`;
+    error instanceof InvariantViolationError
+      ? `invariant ${error.invariant}`
+      : `error: ${message.replaceAll(/\d+/g, '')}`;
   return { manner, openTime: 0, description: message };
 }
 

@@ -7,12 +7,12 @@ import type { Rumor, Status } from '../../../core/protocol/packet.js';
 import { decode } from '../../../wire/codec.js';
 import { describeDatagram } from '../../../wire/explain-text.js';
 import type { DetectedViolation } from '../../checker/traffic/checker-state.js';
-import { EmulatedNetwork } from '../../engines/emulated/emulated-network.js';
+import { EmulatedEngine } from '../../engines/emulated/emulated-network.js';
 import { NodeAddresses } from '../../engines/emulated/node-addresses.js';
-import { ProgramNode } from '../../engines/emulated/program-node.js';
-import { NO_PROGRAMS } from '../../engines/emulated/program-nodes.js';
+import { StdioNodeDriver } from '../../engines/emulated/program-node.js';
+import { NO_STDIO_NODES } from '../../engines/emulated/program-nodes.js';
 import type { RunObserverFactory } from '../../engines/network-observer.js';
-import type { ProgramEvent, ProgramStarter, StartEvent, TurnObserver } from '../../engines/stdio-protocol.js';
+import type { ProgramEvent, ProgramStarter, StartEvent, StepObserver } from '../../engines/stdio-protocol.js';
 import { EVENT_LOOP } from '../../engines/time-slicing.js';
 import { shorten, toLine } from '../../external/stdio/stdio-process.js';
 import { sequencePicture } from '../../report/charts/sequence.js';
@@ -101,7 +101,7 @@ export async function tellStory(
   const lost: StoryStep[] = [];
   const instanceOf = (name: string): Instance => instances.findLast(({ start }) => start.name === name) as Instance;
   let end: Parameters<StoryTeller['tellEnd']> | undefined;
-  const turns: TurnObserver = {
+  const turns: StepObserver = {
     add: (name, event) => {
       if (event.event === 'start') instances.push({ start: event, inputs: [] });
       else if (isInput(event)) instanceOf(name).inputs.push(event);
@@ -267,8 +267,8 @@ class StoryTeller {
     const own = this.names.indexOf(start.name);
     const { now: startedAt, ...facts } = start; // the time of this network begins with the instance
     const program = programFor({ name: start.name }, this.scenario.programs) as ExternalProgram;
-    let played: ProgramNode | undefined;
-    const network = EmulatedNetwork.open({
+    let played: StdioNodeDriver | undefined;
+    const network = EmulatedEngine.open({
       links: this.links,
       nodes: this.names.map((name) => ({ name })),
       seed: this.seed,
@@ -277,15 +277,15 @@ class StoryTeller {
       createObservers: () => ({
         datagramObservers: [{ sent: (at, from, to, bytes) => void (from === own && sent.push({ at, to, bytes })) }],
       }),
-      createProgramNodes: (network) => ({
-        ...NO_PROGRAMS,
+      createStdioNodes: (network) => ({
+        ...NO_STDIO_NODES,
         create: (node, { peers }) => {
           if (node !== own || replaced !== undefined) return undefined;
           // What goes to itself, or to nobody, is lost.
           const send = (data: Uint8Array, to: number) =>
             to !== own && to in this.names && network.transmit(data, network.peer(to), data.length);
           const host = { addresses, format: COURSE_2018.datagrams, send, onPrinted: () => {}, onFailure: () => {} };
-          return (played = new ProgramNode(this.pool.start(program), host, facts, peers));
+          return (played = new StdioNodeDriver(this.pool.start(program), host, facts, peers));
         },
       }),
     });
@@ -340,7 +340,7 @@ class StoryTeller {
 }
 
 /** Lets time pass for a node until `end`. It issues route rumors when the external node did that has sent all this. */
-function runBeside(sent: readonly Sent[], network: EmulatedNetwork, own: number, end: number): void {
+function runBeside(sent: readonly Sent[], network: EmulatedEngine, own: number, end: number): void {
   const runTo = (at: number): unknown => network.runUntil(() => false, at - network.now);
   for (const { at, bytes } of sent.filter((each) => each.at >= network.now && each.at <= end)) {
     const [rumor, node] = [rumorIn(bytes), network.node(own)];

@@ -19,7 +19,7 @@ import {
   type Obstacle,
   ObstacleFinder,
 } from '../../checker/missing-rumors.js';
-import { checkOfAll, isRunning, makeConvergenceCheck } from '../../engines/convergence.js';
+import { isRunning, makeAllIndexesCheck, makeConvergenceCheck } from '../../engines/convergence.js';
 import type { Engine } from '../../engines/engine.js';
 import { formatNames } from '../../scenario/node-patterns.js';
 import { nodeNumber, selectNodes } from '../select-nodes.js';
@@ -132,7 +132,7 @@ function vectorCondition(
     if (selected === undefined && engine.state(node) !== 'up') return true;
     return versionVector.every(({ origin, lastId }) => engine.nextId(node, origin) > lastId);
   };
-  return { holds: checkOfAll(() => selected?.length ?? engine.names.length, holdsAt) };
+  return { holds: makeAllIndexesCheck(() => selected?.length ?? engine.names.length, holdsAt) };
 }
 
 /** Holds after so many matching events from now on. */

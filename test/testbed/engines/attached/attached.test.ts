@@ -11,18 +11,22 @@ import { settings } from '../../../../src/core/protocol/settings.js';
 import { peerAt } from '../../../../src/node/udp/addresses/address-book.js';
 import type { UdpNode } from '../../../../src/node/udp/udp-node.js';
 import {
+  AttachedEngine,
   AttachedLinks,
-  AttachedNetwork,
   AttachmentQueue,
 } from '../../../../src/testbed/engines/attached/attached-network.js';
 import { RunAttachment } from '../../../../src/testbed/engines/attached/node/attachable-node.js';
 import {
   encodeProbe,
-  OwnLinks,
+  OutboundLinks,
   type ReportedDatagram,
-  RunMark,
+  RunTag,
 } from '../../../../src/testbed/engines/attached/node/own-links.js';
-import { ClockOffset, LatestUpdate, NodeAttachment } from '../../../../src/testbed/engines/attached/node-attachment.js';
+import {
+  ClockOffset,
+  NodeAttachment,
+  UpdateCoalescer,
+} from '../../../../src/testbed/engines/attached/node-attachment.js';
 import type { LinksContext } from '../../../../src/testbed/engines/sockets/real-network.js';
 import type { AttachedNode } from '../../../../src/testbed/scenario/attached-node.js';
 import { ActiveFaults } from '../../../../src/testbed/scenario/faults/active-faults.js';
@@ -33,60 +37,60 @@ import { openTestEngine } from '../test-engine.js';
 const [BOB, EVE] = [peerAt('10.0.0.2', 5_000, 4), peerAt('10.0.0.3', 5_000, 4)];
 const HELLO = Uint8Array.of(1, 2, 3);
 /** HELLO as it appears on the wire, with the run's tag. */
-const SENT_HELLO = new RunMark('run').add(HELLO);
+const TAGGED_HELLO = new RunTag('run').add(HELLO);
 
-let links: OwnLinks;
+let links: OutboundLinks;
 
 /**
  * Creates the links of node ann, whose only neighbor is bob. Returns the list of sent datagrams, excluding probe
  * requests.
  */
-function linksOfAnn(): Uint8Array[] {
+function openAnnLinks(): Uint8Array[] {
   const sent: Uint8Array[] = [];
-  const question = encodeProbe({ kind: 'question', name: 'ann' }).toString();
-  links = new OwnLinks({
+  const probeRequest = encodeProbe({ kind: 'request', name: 'ann' }).toString();
+  links = new OutboundLinks({
     run: 'run',
     name: 'ann',
     seed: 1,
-    send: (bytes) => void (bytes.toString() === question || sent.push(bytes)),
+    send: (bytes) => void (bytes.toString() === probeRequest || sent.push(bytes)),
   });
   onTestFinished(() => links.close());
   links.update({ names: ['ann', 'bob', 'eve'], neighbors: [{ name: 'bob', peer: BOB }], faults: [] });
   return sent;
 }
 
-test("OutboundLinks drops datagrams from non-neighbors and records their addresses", () => {
-  linksOfAnn();
-  expect([links.receive(SENT_HELLO, '10.0.0.2', 5_000), links.receive(SENT_HELLO, '::ffff:10.0.0.3', 5_000)]).toEqual([
-    HELLO,
-    undefined,
-  ]);
+test('OutboundLinks drops datagrams from non-neighbors and records their addresses', () => {
+  openAnnLinks();
+  expect([
+    links.receive(TAGGED_HELLO, '10.0.0.2', 5_000),
+    links.receive(TAGGED_HELLO, '::ffff:10.0.0.3', 5_000),
+  ]).toEqual([HELLO, undefined]);
   expect(links.unknownSenders).toEqual(['10.0.0.3:5000']);
 });
 
-test("OutboundLinks greets a manually added peer, accepts a peer that greets it, and blocks a removed link", () => {
-  const sent = linksOfAnn();
+test('OutboundLinks greets a manually added peer, accepts a peer that greets it, and blocks a removed link', () => {
+  const sent = openAnnLinks();
   links.send(HELLO, EVE);
-  expect(sent).toEqual([encodeProbe({ kind: 'greeting', name: 'ann' }), SENT_HELLO]);
+  expect(sent).toEqual([encodeProbe({ kind: 'greeting', name: 'ann' }), TAGGED_HELLO]);
   // dan is not part of this run.
   expect(links.receive(encodeProbe({ kind: 'greeting', name: 'dan' }), '10.0.0.4', 5_000)).toBeUndefined();
-  expect(links.receive(SENT_HELLO, '10.0.0.4', 5_000)).toBeUndefined();
+  expect(links.receive(TAGGED_HELLO, '10.0.0.4', 5_000)).toBeUndefined();
   expect(links.receive(encodeProbe({ kind: 'greeting', name: 'eve' }), '10.0.0.5', 5_000)).toBeUndefined();
-  expect(links.receive(SENT_HELLO, '10.0.0.5', 5_000)).toEqual(HELLO);
+  expect(links.receive(TAGGED_HELLO, '10.0.0.5', 5_000)).toEqual(HELLO);
   links.update({ names: ['ann', 'bob', 'eve'], neighbors: [], faults: [] });
   sent.length = 0;
   links.send(HELLO, BOB);
-  expect([sent, links.receive(SENT_HELLO, '10.0.0.2', 5_000)]).toEqual([[], undefined]);
+  expect([sent, links.receive(TAGGED_HELLO, '10.0.0.2', 5_000)]).toEqual([[], undefined]);
 });
 
 test("OutboundLinks drops a neighbor's datagrams if they are untagged or belong to another run", () => {
-  linksOfAnn();
-  for (const bytes of [HELLO, new RunMark('another run').add(HELLO)])
+  openAnnLinks();
+  for (const bytes of [HELLO, new RunTag('another run').add(HELLO)])
     expect(links.receive(bytes, '10.0.0.2', 5_000)).toBeUndefined();
 });
 
-test("OutboundLinks delivers datagrams of the maximum size", () => {
-  const sent = linksOfAnn();
+test('OutboundLinks delivers datagrams of the maximum size', () => {
+  const sent = openAnnLinks();
   for (const length of [LIMITS.datagramBytes, LIMITS.datagramBytes - 7, LIMITS.datagramBytes - 8]) {
     const datagram = new Uint8Array(length).fill(7);
     links.send(datagram, BOB);
@@ -97,15 +101,15 @@ test("OutboundLinks delivers datagrams of the maximum size", () => {
 });
 
 test("OutboundLinks answers a probe and records the neighbor's name without passing the probe to the node", () => {
-  const sent = linksOfAnn();
+  const sent = openAnnLinks();
   expect(links.neighbors.map(({ reportedName }) => reportedName)).toEqual(['']);
-  expect(links.receive(encodeProbe({ kind: 'question', name: 'bob' }), '10.0.0.2', 5_000)).toBeUndefined();
+  expect(links.receive(encodeProbe({ kind: 'request', name: 'bob' }), '10.0.0.2', 5_000)).toBeUndefined();
   expect(links.neighbors.map(({ reportedName }) => reportedName)).toEqual(['bob']);
-  expect(sent).toEqual([encodeProbe({ kind: 'answer', name: 'ann' })]);
+  expect(sent).toEqual([encodeProbe({ kind: 'response', name: 'ann' })]);
 });
 
-test("OutboundLinks adds and removes faults with each view and preserves the state of unchanged faults", async () => {
-  const sent = linksOfAnn();
+test('OutboundLinks adds and removes faults with each view and preserves the state of unchanged faults', async () => {
+  const sent = openAnnLinks();
   const view = { names: ['ann', 'bob', 'eve'], neighbors: [{ name: 'bob', peer: BOB }] };
   const cut = { id: 'cut', on: { links: 'all' }, fault: { kind: 'linkFailure' } } as const;
   const narrow = {
@@ -122,11 +126,11 @@ test("OutboundLinks adds and removes faults with each view and preserves the sta
   const sentDatagrams = (await reports.next()).value as readonly ReportedDatagram[];
   // The third datagram is dropped because the second still fills the queue of the unchanged fault.
   expect(sentDatagrams.map(({ delay }) => delay)).toEqual([DROP, 31_000, DROP, 0]);
-  expect(sent).toEqual([SENT_HELLO]);
+  expect(sent).toEqual([TAGGED_HELLO]);
   await reports.return(undefined);
 });
 
-test("ClockOffset uses the round trip with the smallest error", () => {
+test('ClockOffset uses the round trip with the smallest error', () => {
   const clock = new ClockOffset();
   expect([clock.ms, clock.error]).toEqual([0, Number.POSITIVE_INFINITY]);
   clock.add(1_000, 1_100, 6_090);
@@ -135,34 +139,36 @@ test("ClockOffset uses the round trip with the smallest error", () => {
   expect([clock.ms, clock.error]).toEqual([5_001, 5]);
 });
 
-test("ClockOffset discards old round trips to follow clock drift", () => {
+test('ClockOffset discards old round trips to follow clock drift', () => {
   const clock = new ClockOffset();
   clock.add(0, 0, 10);
   for (let trip = 0; trip < 16; trip++) clock.add(100, 102, 151);
   expect(clock.ms).toBe(50);
 });
 
-test("UpdateCoalescer merges the requests made during an update into one update with the latest state", async () => {
+test('UpdateCoalescer merges the requests made during an update into one update with the latest state', async () => {
   let state = 1;
-  const shown: number[] = [];
-  const answers: ((error?: Error) => void)[] = [];
-  const updates = new LatestUpdate(() => {
-    shown.push(state);
-    return new Promise((resolve, reject) => answers.push((error) => (error === undefined ? resolve() : reject(error))));
+  const sentStates: number[] = [];
+  const responses: ((error?: Error) => void)[] = [];
+  const updates = new UpdateCoalescer(() => {
+    sentStates.push(state);
+    return new Promise((resolve, reject) =>
+      responses.push((error) => (error === undefined ? resolve() : reject(error))),
+    );
   });
   const first = updates.request();
   const [second, third] = [updates.request(), updates.request()];
   state = 2;
-  expect(shown).toEqual([1]);
-  answers[0]?.(new Error('lost'));
+  expect(sentStates).toEqual([1]);
+  responses[0]?.(new Error('lost'));
   await expect(first).rejects.toThrow('lost');
-  await expect.poll(() => shown).toEqual([1, 2]);
-  answers[1]?.();
+  await expect.poll(() => sentStates).toEqual([1, 2]);
+  responses[1]?.();
   await Promise.all([second, third]);
-  expect(shown).toEqual([1, 2]);
+  expect(sentStates).toEqual([1, 2]);
 });
 
-test("AttachmentQueue attaches the node with the lowest address before all other nodes", async () => {
+test('AttachmentQueue attaches the node with the lowest address before all other nodes', async () => {
   const nodes = ['b:1', 'a:1', 'c:1'].map((gossip) => ({ gossip }) as AttachedNode);
   const queue = new AttachmentQueue(nodes);
   const taken: string[] = [];
@@ -181,39 +187,41 @@ test("AttachedEngine fails to open, instead of hanging, if the first node's toke
     { name: 'n0', api: '127.0.0.1:1', gossip: '127.0.0.1:2', tokenFile: '/no/tokens' },
     { name: 'n1', api: '127.0.0.1:1', gossip: '127.0.0.1:3' },
   ];
-  const playedLinks = { faults: new ActiveFaults(new Random(1), ['n0', 'n1']), described: [] };
-  const opened = openTestEngine((options) => AttachedNetwork.open(options), {
+  const linkFaults = { faults: new ActiveFaults(new Random(1), ['n0', 'n1']), described: [] };
+  const opened = openTestEngine((options) => AttachedEngine.open(options), {
     nodes: 2,
     topology: 'line',
     attached,
-    playedLinks,
+    linkFaults,
   });
   await expect(opened).rejects.toThrow('there is no /no/tokens');
 });
 
 test("awaitNeighbors fails immediately if the wrong node responds at a neighbor's address", async () => {
-  let asked = 0;
+  let refreshCount = 0;
   const names = ['ann', 'bob'];
-  const played = { faults: new ActiveFaults(new Random(1), names), described: [] };
-  const between = new AttachedLinks({ names } as unknown as LinksContext, played, (name) => ({
+  const linkFaults = { faults: new ActiveFaults(new Random(1), names), described: [] };
+  const attachedLinks = new AttachedLinks({ names } as unknown as LinksContext, linkFaults, (name) => ({
     name,
     api: '',
     gossip: `${name}:1`,
   }));
   const state = { neighbors: [{ address: '10.0.0.2:1', reportedName: 'eve' }], unknownSenders: [] };
   const done = async () => {};
-  await between.add(0, {
+  await attachedLinks.add(0, {
     state,
     watchDatagrams: done,
     update: done,
-    refresh: async () => void asked++,
+    refresh: async () => void refreshCount++,
   } as unknown as NodeAttachment);
-  await between.link(0, 1);
-  await expect(between.awaitNeighbors()).rejects.toThrow('ann found eve at bob:1 instead of bob; correct "gossip"');
-  expect(asked).toBe(1);
+  await attachedLinks.link(0, 1);
+  await expect(attachedLinks.awaitNeighbors()).rejects.toThrow(
+    'ann found eve at bob:1 instead of bob; correct "gossip"',
+  );
+  expect(refreshCount).toBe(1);
 });
 
-test("RunAttachment adds new neighbors as peers and removes former neighbors", async () => {
+test('RunAttachment adds new neighbors as peers and removes former neighbors', async () => {
   const changes: string[] = [];
   const note = (change: string) => (peer: Peer) => void changes.push(`${change} ${formatAddress(peer)}`);
   const core = { listPeers: () => [], addPeer: note('add'), removePeer: note('remove') };
@@ -223,7 +231,7 @@ test("RunAttachment adds new neighbors as peers and removes former neighbors", a
   const options = {
     run: 'run',
     holder: 'me',
-    lease: 60_000,
+    leaseMs: 60_000,
     settings: settings({}),
     strategy: 'tree',
     hasStorage: false,
@@ -242,9 +250,9 @@ test("RunAttachment adds new neighbors as peers and removes former neighbors", a
 });
 
 test("NodeAttachment prefixes an error with the node's name even if the name is a single letter", () => {
-  const place = { name: 'a', api: '127.0.0.1:1', gossip: '127.0.0.1:2' };
-  const attachment = new NodeAttachment({ place } as ConstructorParameters<typeof NodeAttachment>[0]);
-  expect(attachment.explain(new Error('what was read is late')).message).toBe(
+  const entry = { name: 'a', api: '127.0.0.1:1', gossip: '127.0.0.1:2' };
+  const attachment = new NodeAttachment({ entry } as ConstructorParameters<typeof NodeAttachment>[0]);
+  expect(attachment.toAttachmentError(new Error('what was read is late')).message).toBe(
     'a at 127.0.0.1:1: what was read is late',
   );
 });

@@ -2,10 +2,10 @@ import { expect, test } from 'vitest';
 import type { Node } from '../../../../src/core/node.js';
 import { privateMessage } from '../../../../src/core/protocol/packet.js';
 import { MessageLog } from '../../../../src/core/rumors/log.js';
-import { Invariants } from '../../../../src/testbed/engines/emulated/invariants.js';
+import { InvariantChecker } from '../../../../src/testbed/engines/emulated/invariants.js';
 
 /** A fake node whose log and version vector the test can set to any value, valid or not. */
-class Liar {
+class FakeNode {
   vectorVersion = 0;
   readonly log = new MessageLog();
   readonly neighbors = [];
@@ -15,14 +15,14 @@ class Liar {
 
   accept(origin: string, id: number, text: string): void {
     this.log.append({ kind: 'rumor', origin, id, text, destination: undefined, receivedFrom: undefined, at: 0 });
-    this.tell(origin, id + 1);
+    this.setNextId(origin, id + 1);
   }
 
-  keep(origin: string, destination: string, text: string): void {
+  storePrivate(origin: string, destination: string, text: string): void {
     this.log.append({ kind: 'private', origin, id: 0, text, destination, receivedFrom: undefined, at: 0 });
   }
 
-  tell(origin: string, nextId: number): void {
+  setNextId(origin: string, nextId: number): void {
     this.nextIds.set(origin, nextId);
     this.vectorVersion++;
   }
@@ -33,8 +33,8 @@ class Liar {
 }
 
 function createPeers() {
-  const [ann, bob] = [new Liar('ann'), new Liar('bob')];
-  const invariants = new Invariants();
+  const [ann, bob] = [new FakeNode('ann'), new FakeNode('bob')];
+  const invariants = new InvariantChecker();
   const network = { now: 7, names: ['ann', 'bob'], node: (index: number) => [ann, bob][index] as unknown as Node };
   const publish = (id: number, text: string): void => {
     invariants.onPublish('ann', text);
@@ -44,13 +44,13 @@ function createPeers() {
   return { bob, publish, invariants, node: network.node(1), check: () => invariants.check(network, 1) };
 }
 
-test("InvariantChecker accepts in-order rumors with gaps for route rumors", () => {
+test('InvariantChecker accepts in-order rumors with gaps for route rumors', () => {
   const { bob, publish, check } = createPeers();
   publish(1, 'one');
   publish(3, 'three'); // ID 2 was a route rumor.
   bob.accept('ann', 1, 'one');
   check();
-  bob.tell('ann', 3);
+  bob.setNextId('ann', 3);
   check();
   bob.accept('ann', 3, 'three');
   check();
@@ -60,7 +60,7 @@ type Peers = ReturnType<typeof createPeers>;
 
 test.each<[string, string, (peers: Peers) => void]>([
   [
-    'a rumor that comes twice',
+    'a rumor that is accepted twice',
     'at 7 ms bob accepted rumor ann:1 twice',
     ({ bob }) => {
       bob.accept('ann', 1, 'one');
@@ -68,46 +68,50 @@ test.each<[string, string, (peers: Peers) => void]>([
     },
   ],
   [
-    'a rumor before an earlier one',
+    'a rumor that is accepted out of order',
     'bob advanced past rumor ann:1 without accepting it',
     ({ bob }) => bob.accept('ann', 2, 'two'),
   ],
   [
-    'a vector that goes back',
+    'a version vector entry that decreases',
     'bob decreased its next ID for origin ann from 2 to 1',
     ({ bob, check }) => {
       bob.accept('ann', 1, 'one');
       check();
-      bob.tell('ann', 1);
+      bob.setNextId('ann', 1);
     },
   ],
-  ['a vector that claims what was not accepted', 'bob advanced past rumor ann:1', ({ bob }) => bob.tell('ann', 2)],
-  ['what nobody published', 'which was never published', ({ bob }) => bob.accept('ann', 1, 'won')],
   [
-    'a private message that nobody sent',
+    'a version vector that covers a missing rumor',
+    'bob advanced past rumor ann:1',
+    ({ bob }) => bob.setNextId('ann', 2),
+  ],
+  ['a rumor that was never published', 'which was never published', ({ bob }) => bob.accept('ann', 1, 'won')],
+  [
+    'a private message that was never sent',
     'bob stored the private message "sacred" from ann to bob, which was never sent',
     ({ bob, check }) => {
-      bob.keep('ann', 'bob', 'secret');
+      bob.storePrivate('ann', 'bob', 'secret');
       check();
-      bob.keep('ann', 'bob', 'sacred');
+      bob.storePrivate('ann', 'bob', 'sacred');
     },
   ],
   [
-    'a private message at a node that it does not concern',
+    'a private message stored by a third party',
     'bob stored a private message from ann to cid',
-    ({ bob }) => bob.keep('ann', 'cid', 'psst'),
+    ({ bob }) => bob.storePrivate('ann', 'cid', 'psst'),
   ],
-])("InvariantChecker detects %s", (_what, message, lie) => {
+])('InvariantChecker detects %s', (_what, message, violate) => {
   const peers = createPeers();
   peers.publish(1, 'one');
   peers.publish(2, 'two');
   peers.invariants.onPublish('ann', 'secret', 'bob');
   peers.invariants.onPublish('ann', 'psst', 'cid');
-  lie(peers);
+  violate(peers);
   expect(peers.check).toThrow(message);
 });
 
-test("InvariantChecker rejects a packet whose hop limit is out of range", () => {
+test('InvariantChecker rejects a packet whose hop limit is out of range', () => {
   const { invariants, node } = createPeers();
   invariants.allowHops(10);
   const send = (hops: number) => () => invariants.checkPacket(node, privateMessage('ann', 1, 'x', 'cid', hops), 7);

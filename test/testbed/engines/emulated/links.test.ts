@@ -5,21 +5,21 @@ import { Random } from '../../../../src/core/protocol/random.js';
 import { VirtualPeer } from '../../../../src/testbed/engines/emulated/emulated-node.js';
 import { LinkTable } from '../../../../src/testbed/engines/emulated/links.js';
 import { NodeAddresses } from '../../../../src/testbed/engines/emulated/node-addresses.js';
-import { peersOf } from '../../../../src/testbed/engines/emulated/node-options.js';
+import { createPeerList } from '../../../../src/testbed/engines/emulated/node-options.js';
 import { makeLinks } from '../../../../src/testbed/scenario/topology/registry.js';
 
-const FEW = 6;
+const SMALL_NODE_COUNT = 6;
 
-test("LinkTable matches a reference model after any sequence of link additions and removals", () => {
+test('LinkTable matches a reference model after any sequence of link additions and removals', () => {
   const topologies = fc.constantFrom('ring', 'complete', 'star');
-  const pairs = fc.array(fc.tuple(fc.nat(FEW - 1), fc.nat(FEW - 1)), { maxLength: 60 });
+  const pairs = fc.array(fc.tuple(fc.nat(SMALL_NODE_COUNT - 1), fc.nat(SMALL_NODE_COUNT - 1)), { maxLength: 60 });
   fc.assert(
     fc.property(topologies, pairs, (topology, changes) => {
-      const base = makeLinks(topology, FEW, new Random(1));
+      const base = makeLinks(topology, SMALL_NODE_COUNT, new Random(1));
       const linkTable = new LinkTable(base);
       const model = new Set<string>();
       const key = (a: number, b: number) => `${Math.min(a, b)} ${Math.max(a, b)}`;
-      for (let node = 0; node < FEW; node++)
+      for (let node = 0; node < SMALL_NODE_COUNT; node++)
         for (let at = 0; at < base.degree(node); at++) model.add(key(node, base.neighbor(node, at)));
       const cuts = new Map<string, number>();
       for (const [a, b] of changes) {
@@ -34,10 +34,10 @@ test("LinkTable matches a reference model after any sequence of link additions a
         }
       }
       expect(linkTable.count).toBe(model.size);
-      for (let a = 0; a < FEW; a++) {
+      for (let a = 0; a < SMALL_NODE_COUNT; a++) {
         const neighbors = [...linkTable.of(a)];
         expect(new Set(neighbors).size).toBe(linkTable.degree(a));
-        for (let b = 0; b < FEW; b++) {
+        for (let b = 0; b < SMALL_NODE_COUNT; b++) {
           if (a === b) continue;
           expect([linkTable.has(a, b), neighbors.includes(b)]).toEqual([model.has(key(a, b)), model.has(key(a, b))]);
           expect(linkTable.cutsOf(a, b)).toBe(cuts.get(key(a, b)) ?? 0);
@@ -48,7 +48,7 @@ test("LinkTable matches a reference model after any sequence of link additions a
   );
 });
 
-test("LinkTable gives a new node no neighbors until a link is added", () => {
+test('LinkTable gives a new node no neighbors until a link is added', () => {
   const linkTable = new LinkTable(makeLinks('ring', 3, new Random(1)));
   linkTable.addNode();
   expect([linkTable.nodes, [...linkTable.of(3)]]).toEqual([4, []]);
@@ -57,7 +57,7 @@ test("LinkTable gives a new node no neighbors until a link is added", () => {
   expect(new Set([...linkTable.of(1)])).toEqual(new Set([0, 2, 3]));
 });
 
-test("LinkTable updates a complete graph of a million nodes without materializing it", () => {
+test('LinkTable updates a complete graph of a million nodes without materializing it', () => {
   const linkTable = new LinkTable(makeLinks('complete', 1_000_000, new Random(1)));
   linkTable.remove(5, 999_999);
   linkTable.remove(5, 7);
@@ -78,29 +78,29 @@ test("LinkTable updates a complete graph of a million nodes without materializin
 const NODES = 40;
 const PEERS = Array.from({ length: NODES }, (_, index) => new VirtualPeer(index));
 
-describe.each(['complete', 'regular:8', 'star', 'line'])("createPeerList in a %s topology", (topology) => {
+describe.each(['complete', 'regular:8', 'star', 'line'])('createPeerList in a %s topology', (topology) => {
   const links = makeLinks(topology, NODES, new Random(1));
 
   test("the peer list contains exactly the node's neighbors, in graph order", () => {
     for (let node = 0; node < NODES; node++) {
-      const list = peersOf(node, new LinkTable(links), PEERS);
+      const list = createPeerList(node, new LinkTable(links), PEERS);
       const listed = Array.from({ length: list.length }, (_, at) => list.at(at));
       expect(listed).toEqual(Array.from({ length: links.degree(node) }, (_, at) => PEERS[links.neighbor(node, at)]));
       listed.forEach((peer, at) => expect(list.indexOf(peer as VirtualPeer)).toBe(at));
-      const strangers = PEERS.filter((peer) => !listed.includes(peer));
-      for (const stranger of strangers) expect(list.indexOf(stranger)).toBe(-1);
+      const nonNeighbors = PEERS.filter((peer) => !listed.includes(peer));
+      for (const nonNeighbor of nonNeighbors) expect(list.indexOf(nonNeighbor)).toBe(-1);
     }
   });
 
-  test("the peer list keeps consistent positions after peers are removed", () => {
+  test('the peer list keeps consistent positions after peers are removed', () => {
     for (let node = 0; node < NODES; node++) {
-      let list: PeerList = peersOf(node, new LinkTable(links), PEERS);
+      let list: PeerList = createPeerList(node, new LinkTable(links), PEERS);
       const model = [...list];
-      for (const leaver of [3, 0, 30, 3]) {
-        if (leaver >= model.length || list.without === undefined) continue;
-        list = list.without(leaver);
-        const [gone] = model.splice(leaver, 1);
-        expect(list.indexOf(gone as VirtualPeer)).toBe(-1);
+      for (const position of [3, 0, 30, 3]) {
+        if (position >= model.length || list.without === undefined) continue;
+        list = list.without(position);
+        const [removed] = model.splice(position, 1);
+        expect(list.indexOf(removed as VirtualPeer)).toBe(-1);
       }
       expect([list.length, [...list]]).toEqual([model.length, model]);
       model.forEach((peer, at) => expect([list.at(at), list.indexOf(peer)]).toEqual([peer, at]));
@@ -109,20 +109,20 @@ describe.each(['complete', 'regular:8', 'star', 'line'])("createPeerList in a %s
   });
 });
 
-describe("createPeerList after link changes", () => {
+describe('createPeerList after link changes', () => {
   const linkTable = new LinkTable(makeLinks('complete', NODES, new Random(1)));
   linkTable.remove(0, 1);
 
-  test("a node with changed links gets its current neighbors, and other nodes get a view of the graph", () => {
-    expect([...peersOf(0, linkTable, PEERS)]).toEqual(PEERS.slice(2));
-    expect([...peersOf(2, linkTable, PEERS)]).toEqual(PEERS.filter((peer) => peer.port !== 2));
-    expect(Array.isArray(peersOf(2, linkTable, PEERS))).toBe(false);
+  test('a node with changed links gets its current neighbors, and other nodes get a view of the graph', () => {
+    expect([...createPeerList(0, linkTable, PEERS)]).toEqual(PEERS.slice(2));
+    expect([...createPeerList(2, linkTable, PEERS)]).toEqual(PEERS.filter((peer) => peer.port !== 2));
+    expect(Array.isArray(createPeerList(2, linkTable, PEERS))).toBe(false);
   });
 });
 
-test("NodeAddresses maps each node to an address and back", () => {
+test('NodeAddresses maps each node to an address and back', () => {
   const addresses = new NodeAddresses();
-  expect(addresses.textOf(0)).toBe('10.0.0.1:5000');
-  for (const node of [0, 254, 255, 65_535, 1_000_000]) expect(addresses.nodeOf(addresses.textOf(node))).toBe(node);
+  expect(addresses.format(0)).toBe('10.0.0.1:5000');
+  for (const node of [0, 254, 255, 65_535, 1_000_000]) expect(addresses.nodeOf(addresses.format(node))).toBe(node);
   expect(addresses.nodeOf('127.0.0.1:5000')).toBeUndefined();
 });

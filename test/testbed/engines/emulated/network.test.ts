@@ -4,9 +4,9 @@ import { rumor } from '../../../../src/core/protocol/packet.js';
 import { Random } from '../../../../src/core/protocol/random.js';
 import { settings } from '../../../../src/core/protocol/settings.js';
 import { Digest } from '../../../../src/testbed/engines/digest.js';
-import { EmulatedNetwork } from '../../../../src/testbed/engines/emulated/emulated-network.js';
+import { EmulatedEngine } from '../../../../src/testbed/engines/emulated/emulated-network.js';
 import type { EmulatedOptions } from '../../../../src/testbed/engines/emulated/simulator.js';
-import type { VirtualNode } from '../../../../src/testbed/engines/emulated/virtual-node.js';
+import type { EmulatedNodeControl } from '../../../../src/testbed/engines/emulated/virtual-node.js';
 import { VirtualTime } from '../../../../src/testbed/engines/emulated/virtual-time.js';
 import { EVENT_LOOP, type EventLoop } from '../../../../src/testbed/engines/time-slicing.js';
 import { RELIABLE_DISK } from '../../../../src/testbed/scenario/disk-behavior.js';
@@ -14,15 +14,15 @@ import { uniformDelay } from '../../../../src/testbed/scenario/faults/fault.js';
 import { makeLinks } from '../../../../src/testbed/scenario/topology/registry.js';
 import { seeds } from '../../../support/seeds.js';
 import { openSimulator, type SimulatorOptions } from '../../../support/simulator.js';
-import { engineStatements } from '../statements.js';
+import { testEngineContract } from '../statements.js';
 import { IDEAL_LINKS } from '../test-engine.js';
 
 const QUIET = settings({ antiEntropy: 0, idRecoveryTimeout: 0, startupStatusPeers: 0 });
 
-function open(options: Partial<EmulatedOptions> = {}): EmulatedNetwork {
+function open(options: Partial<EmulatedOptions> = {}): EmulatedEngine {
   const links = makeLinks('line', 3, new Random(1));
   const nodes = ['ann', 'bob', 'cid'].map((name) => ({ name }));
-  const network = EmulatedNetwork.open({
+  const network = EmulatedEngine.open({
     seed: 1,
     settings: QUIET,
     behavior: { ...IDEAL_LINKS, transitTime: () => 20 },
@@ -34,19 +34,19 @@ function open(options: Partial<EmulatedOptions> = {}): EmulatedNetwork {
   return network;
 }
 
-describe("EmulatedEngine", () => {
-  engineStatements((options) => EmulatedNetwork.open({ ...options, audit: { invariants: true, digest: undefined } }));
+describe('EmulatedEngine', () => {
+  testEngineContract((options) => EmulatedEngine.open({ ...options, audit: { invariants: true, digest: undefined } }));
 });
 
-test("virtual time stops at the exact millisecond at which the condition becomes true", async () => {
+test('virtual time stops at the exact millisecond at which the condition becomes true', async () => {
   const network = open();
   await network.publish(0, 'hello');
   expect(await network.time.until(() => network.nextId(2, 'ann') > 1, 10_000)).toBe(true);
   expect(network.time.now).toBe(40);
-  expect(network.time.wall(network.time.now)).toBe(Date.UTC(2000, 0, 1) + 40);
+  expect(network.time.toWall(network.time.now)).toBe(Date.UTC(2000, 0, 1) + 40);
 });
 
-test("concurrent waits each resolve at their own virtual time", async () => {
+test('concurrent waits each resolve at their own virtual time', async () => {
   const network = open();
   const times: number[] = [];
   const note = () => void times.push(network.time.now);
@@ -60,7 +60,7 @@ test("concurrent waits each resolve at their own virtual time", async () => {
   expect(times).toEqual([20, 33, 40, 500]);
 });
 
-test("a waiting caller resumes before an action that is scheduled for the same millisecond", async () => {
+test('a waiting caller resumes before an action that is scheduled for the same millisecond', async () => {
   const network = open();
   const done: string[] = [];
   network.time.at(20, () => done.push('planned'));
@@ -76,14 +76,14 @@ test("a waiting caller resumes before an action that is scheduled for the same m
   expect(done).toEqual(['answered', 'planned']);
 });
 
-test("a busy millisecond is split across event-loop iterations, and conditions see only its final state", async () => {
+test('a busy millisecond is split across event-loop iterations, and conditions see only its final state', async () => {
   const links = makeLinks('star', 10_000, new Random(1));
   const nodes = Array.from({ length: 10_000 }, (_, node) => ({ name: `n${node}` }));
-  let turns = 0;
+  let iterations = 0;
   const loop: EventLoop = {
     ...EVENT_LOOP,
     now: () => 0,
-    soon: (act) => void (turns++, setImmediate(act)),
+    soon: (act) => void (iterations++, setImmediate(act)),
     later: () => {},
   };
   const network = open({
@@ -97,27 +97,27 @@ test("a busy millisecond is split across event-loop iterations, and conditions s
   await network.time.until(() => seen.add(network.events).size < 0, 0);
   expect(network.time.now).toBe(0);
   expect(seen).toEqual(new Set([network.events]));
-  expect(turns).toBeGreaterThan(3);
+  expect(iterations).toBeGreaterThan(3);
 });
 
-test("virtual time uses smaller slices in a network with stdio nodes", async () => {
-  const played: number[] = [];
-  const runUntil = (_condition: () => boolean, _limit: number, mostEvents: number): boolean =>
-    played.push(mostEvents) === 0;
+test('virtual time uses smaller slices in a network with stdio nodes', async () => {
+  const eventLimits: number[] = [];
+  const runUntil = (_condition: () => boolean, _limit: number, maxEvents: number): boolean =>
+    eventLimits.push(maxEvents) === 0;
   const simulation = {
     now: 0,
     events: 0,
-    isQuiet: false,
+    isIdle: false,
     isDue: true,
     isInterrupted: false,
     hasPrograms: true,
     runUntil,
   };
   await new VirtualTime(simulation, EVENT_LOOP, () => {}).until(() => false, 0);
-  expect(played).toEqual([200]);
+  expect(eventLimits).toEqual([200]);
 });
 
-test("cutting a link drops packets in flight, even if the link is restored before they would arrive", async () => {
+test('cutting a link drops packets in flight, even if the link is restored before they would arrive', async () => {
   const network = open();
   await network.publish(0, 'hello');
   network.time.at(5, () => void network.unlink(0, 1));
@@ -126,7 +126,7 @@ test("cutting a link drops packets in flight, even if the link is restored befor
   expect(network.nextId(1, 'ann')).toBe(1);
 });
 
-test("a paused node buffers up to 256 datagrams and receives them when it resumes", async () => {
+test('a paused node buffers up to 256 datagrams and receives them when it resumes', async () => {
   const network = open();
   await network.pause(1);
   await network.publish(0, 'hello');
@@ -142,7 +142,7 @@ test("a paused node buffers up to 256 datagrams and receives them when it resume
   expect(network.nextId(1, 'ann')).toBe(2 + 256);
 });
 
-test("a published message survives a power failure and is reported as accepted after the restart", async () => {
+test('a published message survives a power failure and is reported as accepted after the restart', async () => {
   const network = open({ storage: { ...RELIABLE_DISK, syncLatency: { min: 20, max: 20 }, powerLoss: 1 } });
   const accepted: string[] = [];
   network.observe({ onAccepted: (_at, node, origin, id) => void accepted.push(`${node} ${origin} ${id}`) });
@@ -153,18 +153,20 @@ test("a published message survives a power failure and is reported as accepted a
   expect([network.nextId(0, 'ann'), accepted]).toEqual([2, ['0 ann 1']]);
 });
 
-test("a restarted node sees the link changes that were made while it was down", async () => {
+test('a restarted node sees the link changes that were made while it was down', async () => {
   const network = open();
   await network.crash(1);
   await network.unlink(0, 1);
   await network.link(0, 2);
   await network.restart(1, 'kept');
   const peersOf = (node: number) =>
-    (network.control(node) as VirtualNode).query((at) => Array.from(at.neighbors, (peer) => network.nodeOf(peer)));
+    (network.control(node) as EmulatedNodeControl).query((at) =>
+      Array.from(at.neighbors, (peer) => network.nodeOf(peer)),
+    );
   expect([0, 1, 2].map(peersOf)).toEqual([[2], [2], [1, 0]]);
 });
 
-test("a wait without a timeout idles in a quiet network and continues after the next command", async () => {
+test('a wait without a timeout idles in a quiet network and continues after the next command', async () => {
   const network = open();
   const waiting = network.time.until(() => network.nextId(2, 'ann') > 1, Number.POSITIVE_INFINITY);
   await new Promise(setImmediate);
@@ -172,19 +174,19 @@ test("a wait without a timeout idles in a quiet network and continues after the 
   expect(await waiting).toBe(true);
 });
 
-test("virtual time advances in proportion to real time while a speed is set", async () => {
+test('virtual time advances in proportion to real time while a speed is set', async () => {
   let real = 0;
-  const turns: (() => void)[] = [];
+  const iterations: (() => void)[] = [];
   const loop: EventLoop = {
     ...EVENT_LOOP,
     now: () => real,
-    soon: (act) => turns.push(act),
-    later: (_ms, act) => turns.push(act),
+    soon: (act) => iterations.push(act),
+    later: (_ms, act) => iterations.push(act),
   };
   const network = open({ loop });
   const pass = (ms: number) => {
     real += ms;
-    for (const turn of turns.splice(0)) turn();
+    for (const iteration of iterations.splice(0)) iteration();
   };
   network.time.setSpeed(10);
   void network.publish(0, 'hello');
@@ -199,15 +201,15 @@ test("virtual time advances in proportion to real time while a speed is set", as
   expect(network.time.now).toBe(1_020);
 });
 
-test("setSpeed rejects negative, infinite and NaN speeds", () => {
+test('setSpeed rejects negative, infinite and NaN speeds', () => {
   const network = open();
   for (const speed of [-1, Number.NaN, Number.POSITIVE_INFINITY])
     expect(() => network.time.setSpeed(speed)).toThrow('real time');
 });
 
-test("an error in a scheduled action stops the clock, closes the nodes and rejects all waits", async () => {
+test('an error in a scheduled action stops the clock, closes the nodes and rejects all waits', async () => {
   const network = open({ audit: { invariants: true, digest: undefined } });
-  const control = network.control(0) as VirtualNode;
+  const control = network.control(0) as EmulatedNodeControl;
   const waiting = network.time.until(() => false, 10_000);
   network.time.at(10, () => {
     throw new Error('it rains');
@@ -217,11 +219,11 @@ test("an error in a scheduled action stops the clock, closes the nodes and rejec
   await expect(network.time.until(() => true, 0)).rejects.toThrow('it rains');
 });
 
-test("EmulatedEngine rejects duplicate node names", () => {
+test('EmulatedEngine rejects duplicate node names', () => {
   expect(() => open({ nodes: ['ann', 'bob', 'ann'].map((name) => ({ name })) })).toThrow('"ann"');
 });
 
-test("a condition that throws rejects only its own wait", async () => {
+test('a condition that throws rejects only its own wait', async () => {
   const network = open();
   const odd = network.time.until(() => {
     throw new Error('odd');
@@ -234,20 +236,23 @@ test("a condition that throws rejects only its own wait", async () => {
 const simulate = (options: Partial<SimulatorOptions> = {}) =>
   openSimulator({ links: makeLinks('ring', 10, new Random(1)), seed: 1, settings: settings({}), ...options });
 
-test("the event queue drains if anti-entropy is disabled", () => {
+test('the event queue drains if anti-entropy is disabled', () => {
   const simulator = simulate({ settings: settings({ antiEntropy: 0, idRecoveryTimeout: 0 }), linkRule: () => 5 });
-  expect(simulator.runUntil(() => simulator.isQuiet, 100_000)).toBe(true);
+  expect(simulator.runUntil(() => simulator.isIdle, 100_000)).toBe(true);
   expect(simulator.now).toBeLessThan(100_000);
   simulator.run(10_000_000);
-  expect(simulator.isQuiet).toBe(true);
+  expect(simulator.isIdle).toBe(true);
 });
 
 test("interrupting the simulator at an event limit does not change the run's digest", () => {
-  const simulators = [Number.POSITIVE_INFINITY, 3].map((most) => {
+  const simulators = [Number.POSITIVE_INFINITY, 3].map((maxEvents) => {
     const digest = new Digest();
     const simulator = simulate({ digest, linkRule: () => 20 });
     let stops = 0;
-    for (const fact = (): boolean => simulator.now >= 2_000; !simulator.runUntil(fact, 2_000 - simulator.now, most); )
+    for (
+      const condition = (): boolean => simulator.now >= 2_000;
+      !simulator.runUntil(condition, 2_000 - simulator.now, maxEvents);
+    )
       stops += simulator.network.isInterrupted ? 1 : 0;
     return { stops, digest: digest.hex() };
   });
@@ -256,7 +261,7 @@ test("interrupting the simulator at an event limit does not change the run's dig
   expect(simulators[1]?.digest).toBe(simulators[0]?.digest);
 });
 
-test("a run has the same traffic whether packets and bundles travel as objects or as bytes", () => {
+test('a run has the same traffic whether packets and bundles travel as objects or as bytes', () => {
   const run = (encoded: boolean) => {
     const random = new Random(3);
     const simulator = simulate({
@@ -279,19 +284,19 @@ test("a run has the same traffic whether packets and bundles travel as objects o
 });
 
 test("a custom strategy's first message is sent immediately, without a greeting", async () => {
-  const heard: number[] = [];
+  const receivedAt: number[] = [];
   const strategy = factoryOfFunction((node) => {
     for (const peer of node.peers) node.sendMessage(Uint8Array.of(1), peer);
-    return { onMessage: () => void heard.push(node.now) };
+    return { onMessage: () => void receivedAt.push(node.now) };
   });
   const network = open({ strategy: { name: 'greeting', ...strategy } });
   const others: string[] = [];
   network.observe({ onPacket: (_at, _from, _to, kind) => void others.push(kind) });
   await network.time.until(() => false, 1_000);
-  expect([heard, others]).toEqual([[20, 20, 20, 20], []]);
+  expect([receivedAt, others]).toEqual([[20, 20, 20, 20], []]);
 });
 
-test.each(seeds(40))("waits complete when link delays are fractions of a millisecond (seed %i)", async (seed) => {
+test.each(seeds(40))('waits complete when link delays are fractions of a millisecond (seed %i)', async (seed) => {
   const behavior = { ...IDEAL_LINKS, transitTime: uniformDelay({ min: 0.001, max: 5 }, new Random(seed)) };
   const network = open({ seed, behavior, settings: settings({ antiEntropy: 50 }) });
   for (let text = 0; text < 20; text++) {

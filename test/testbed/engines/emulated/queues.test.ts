@@ -6,7 +6,7 @@ import { TimeQueue } from '../../../../src/testbed/engines/time-queue.js';
 
 const item = fc.record({ time: fc.integer({ min: 0, max: 40 }), later: fc.option(fc.integer({ min: 0, max: 20 })) });
 
-test("TimeQueue returns items by time and then by insertion order, including items added while draining", () => {
+test('TimeQueue returns items by time and then by insertion order, including items added while draining', () => {
   fc.assert(
     fc.property(fc.array(item, { maxLength: 200 }), (items) => {
       const queue = new TimeQueue<string>();
@@ -31,7 +31,7 @@ test("TimeQueue returns items by time and then by insertion order, including ite
   );
 });
 
-test("TimeQueue accepts an earlier item while the items of a later time are being removed", () => {
+test('TimeQueue accepts an earlier item while the items of a later time are being removed', () => {
   const queue = new TimeQueue<string>();
   for (const name of ['a', 'b', 'c']) queue.put(5, name);
   expect(queue.take(5)).toBe('a');
@@ -41,7 +41,7 @@ test("TimeQueue accepts an earlier item while the items of a later time are bein
   expect([1, 2, 3, 4, 5].map(() => queue.take(5))).toEqual(['early', 'b', 'c', 'd', undefined]);
 });
 
-test("TimingWheel returns items in the same order as TimeQueue for whole, fractional, distant and past times", () => {
+test('TimingWheel returns items in the same order as TimeQueue for whole, fractional, distant and past times', () => {
   const ahead = fc.constantFrom(-3, 0, 0.25, 0.75, 1, 2, 1_024, 2_047, 2_048, 2_049, 4_096, 2 ** 31);
   const step = fc.record({ kind: fc.constantFrom('put', 'put', 'take', 'wait'), ms: ahead });
   fc.assert(
@@ -59,35 +59,37 @@ test("TimingWheel returns items in the same order as TimeQueue for whole, fracti
   );
 });
 
-test("ActionQueue runs actions by time and then by insertion order, skipping canceled actions", () => {
-  const asked = fc.array(fc.record({ at: fc.nat(20), isOff: fc.boolean() }), { maxLength: 60 });
+test('ActionQueue runs actions by time and then by insertion order, skipping canceled actions', () => {
+  const schedule = fc.array(fc.record({ at: fc.nat(20), isOff: fc.boolean() }), { maxLength: 60 });
   fc.assert(
-    fc.property(asked, (list) => {
-      const acts = new ActionQueue();
+    fc.property(schedule, (list) => {
+      const actions = new ActionQueue();
       const done: number[] = [];
-      const callOff = list.map(({ at }, index) => acts.add(at, () => done.push(index)));
-      list.forEach(({ isOff }, index) => isOff && callOff[index]?.());
+      const cancel = list.map(({ at }, index) => actions.add(at, () => done.push(index)));
+      list.forEach(({ isOff: isCanceled }, index) => isCanceled && cancel[index]?.());
       for (let now = 0; now <= 20; now++) {
-        acts.run(now);
-        expect(acts.next).toBeGreaterThan(now);
+        actions.run(now);
+        expect(actions.next).toBeGreaterThan(now);
       }
-      const wanted = list.map(({ at, isOff }, index) => ({ at, isOff, index })).filter(({ isOff }) => !isOff);
+      const wanted = list
+        .map(({ at, isOff: isCanceled }, index) => ({ at, isOff: isCanceled, index }))
+        .filter(({ isOff: isCanceled }) => !isCanceled);
       expect(done).toEqual(wanted.toSorted((a, b) => a.at - b.at || a.index - b.index).map(({ index }) => index));
-      expect(acts.next).toBe(Number.POSITIVE_INFINITY);
+      expect(actions.next).toBe(Number.POSITIVE_INFINITY);
     }),
   );
 });
 
-test("ActionQueue lets an action schedule further actions, even for the current time", () => {
-  const acts = new ActionQueue();
+test('ActionQueue lets an action schedule further actions, even for the current time', () => {
+  const actions = new ActionQueue();
   const done: string[] = [];
-  acts.add(5, () => {
+  actions.add(5, () => {
     done.push('first');
-    acts.add(5, () => done.push('second'));
-    acts.add(6, () => done.push('later'));
+    actions.add(5, () => done.push('second'));
+    actions.add(6, () => done.push('later'));
   });
-  acts.run(5);
+  actions.run(5);
   expect(done).toEqual(['first', 'second']);
-  acts.run(6);
+  actions.run(6);
   expect(done).toEqual(['first', 'second', 'later']);
 });

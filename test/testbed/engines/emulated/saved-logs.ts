@@ -1,6 +1,6 @@
-import type { EmulatedNetwork } from '../../../../src/testbed/engines/emulated/emulated-network.js';
+import type { EmulatedEngine } from '../../../../src/testbed/engines/emulated/emulated-network.js';
 
-interface Answer {
+interface Acknowledgment {
   readonly node: number;
   readonly incarnation: string;
   readonly id: number;
@@ -12,16 +12,16 @@ interface Answer {
  * survives every crash, and neither a visible log position nor a node's own rumor ID ever refers to a different
  * message.
  */
-export class SavedLogs {
-  readonly faults = new Set<string>();
-  private readonly answers: Answer[] = [];
+export class DurabilityChecker {
+  readonly failures = new Set<string>();
+  private readonly acknowledgments: Acknowledgment[] = [];
   /** Payloads seen so far, keyed by node, incarnation, and log position or rumor ID. */
-  private readonly texts = new Map<string, string>();
+  private readonly payloads = new Map<string, string>();
 
-  constructor(private readonly network: EmulatedNetwork) {}
+  constructor(private readonly network: EmulatedEngine) {}
 
-  onAnswered(node: number, id: number, text: string): void {
-    this.answers.push({ node, incarnation: this.incarnationOf(node), id, text });
+  onAcknowledged(node: number, id: number, text: string): void {
+    this.acknowledgments.push({ node, incarnation: this.incarnationOf(node), id, text });
   }
 
   /**
@@ -32,16 +32,16 @@ export class SavedLogs {
       if (this.network.state(node) !== 'up') continue;
       const incarnation = this.incarnationOf(node);
       const { log } = this.network.node(node);
-      const ownTexts = new Map<number, string>();
+      const ownPayloads = new Map<number, string>();
       for (let at = log.oldest; at < log.next; at++) {
         const { kind, origin, id, text } = log.at(at);
         const isOwn = kind === 'rumor' && origin === name;
-        if (isOwn) ownTexts.set(id, text);
+        if (isOwn) ownPayloads.set(id, text);
         if (at >= log.end) continue; // This entry is not visible to readers yet.
         this.compare(`${name} ${incarnation} position ${at}`, text);
         if (isOwn) this.compare(`${name} ${incarnation} id ${id}`, text);
       }
-      this.findLost(node, incarnation, ownTexts);
+      this.findLost(node, incarnation, ownPayloads);
     }
   }
 
@@ -49,16 +49,22 @@ export class SavedLogs {
    * Reports acknowledged messages that are missing. Earlier incarnations are exempt, because disk damage starts a new
    * incarnation and may lose messages.
    */
-  private findLost(node: number, incarnation: string, ownTexts: ReadonlyMap<number, string>): void {
-    for (const answer of this.answers)
-      if (answer.node === node && answer.incarnation === incarnation && ownTexts.get(answer.id) !== answer.text)
-        this.faults.add(`${this.network.names[node]} has lost ${answer.id} "${answer.text}", which it had answered`);
+  private findLost(node: number, incarnation: string, ownPayloads: ReadonlyMap<number, string>): void {
+    for (const acknowledgment of this.acknowledgments)
+      if (
+        acknowledgment.node === node &&
+        acknowledgment.incarnation === incarnation &&
+        ownPayloads.get(acknowledgment.id) !== acknowledgment.text
+      )
+        this.failures.add(
+          `${this.network.names[node]} has lost ${acknowledgment.id} "${acknowledgment.text}", which it had acknowledged`,
+        );
   }
 
-  private compare(place: string, text: string): void {
-    const before = this.texts.get(place);
-    if (before !== undefined && before !== text) this.faults.add(`${place} was "${before}" and is "${text}"`);
-    this.texts.set(place, text);
+  private compare(key: string, text: string): void {
+    const before = this.payloads.get(key);
+    if (before !== undefined && before !== text) this.failures.add(`${key} was "${before}" and is "${text}"`);
+    this.payloads.set(key, text);
   }
 
   private incarnationOf(node: number): string {

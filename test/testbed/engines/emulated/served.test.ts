@@ -3,19 +3,18 @@
 import { Status } from 'nice-grpc';
 import { expect, test } from 'vitest';
 import { toDuration } from '../../../../clients/typescript/src/durations.js';
-import { EmulatedNetwork } from '../../../../src/testbed/engines/emulated/emulated-network.js';
+import { EmulatedEngine } from '../../../../src/testbed/engines/emulated/emulated-network.js';
 import { callError, messagesOf, startTestServer, stepReader } from '../../../api/test-server.js';
 import { IDEAL_LINKS, openTestEngine } from '../test-engine.js';
 
 const SLOW_LINKS = { ...IDEAL_LINKS, transitTime: () => 20 };
-const open = () => openTestEngine((options) => EmulatedNetwork.open(options), { nodes: 5, behavior: SLOW_LINKS });
+const open = () => openTestEngine((options) => EmulatedEngine.open(options), { nodes: 5, behavior: SLOW_LINKS });
 
-const clientOf = async (network: EmulatedNetwork, node: number) =>
-  (await startTestServer(network.control(node))).client;
+const clientOf = async (network: EmulatedEngine, node: number) => (await startTestServer(network.control(node))).client;
 const seconds = (count: number) => toDuration(count * 1_000);
 const all = { versionVector: [{ origin: 'n0', lastId: 1 }] };
 
-test("AwaitRumors times out after exactly the requested virtual time", async () => {
+test('AwaitRumors times out after exactly the requested virtual time', async () => {
   const network = await open();
   const client = await clientOf(network, 2);
   const { code, reason } = await callError(client.awaitRumors({ ...all, timeout: seconds(3_600) }));
@@ -23,7 +22,7 @@ test("AwaitRumors times out after exactly the requested virtual time", async () 
   expect(network.time.now).toBe(3_600_000);
 });
 
-test("WatchRumors receives messages as virtual time passes but does not advance time itself", async () => {
+test('WatchRumors receives messages as virtual time passes but does not advance time itself', async () => {
   const network = await open();
   const client = await clientOf(network, 2);
   const stream = stepReader(client.watchRumors({}));
@@ -51,7 +50,7 @@ test("AddPeer accepts an emulated node's name or virtual address and creates a l
     expect((await callError(client.addPeer({ address }))).reason).toBe('INVALID_ADDRESS');
 });
 
-test("a resume token stays valid after Shutdown and a restart with memory", async () => {
+test('a resume token stays valid after Shutdown and a restart with memory', async () => {
   const network = await open();
   const { client } = await startTestServer(network.control(0));
   const { resumeToken } = await client.sendMessage({ text: 'hello' });
@@ -67,7 +66,7 @@ test("a resume token stays valid after Shutdown and a restart with memory", asyn
   expect((await (await clientOf(network, 0)).getNode({})).node?.incarnation).toBe('1-0-1');
 });
 
-test("a paused emulated node answers queries but rejects commands", async () => {
+test('a paused emulated node answers queries but rejects commands', async () => {
   const network = await open();
   const client = await clientOf(network, 0);
   await network.time.until(() => false, 1_000);
@@ -76,7 +75,7 @@ test("a paused emulated node answers queries but rejects commands", async () => 
   expect((await callError(client.sendMessage({ text: 'hello' }))).reason).toBe('INVALID_STATE');
 });
 
-test("SearchFiles advances virtual time until the search ends", async () => {
+test('SearchFiles advances virtual time until the search ends', async () => {
   const network = await open();
   const responses = stepReader((await clientOf(network, 0)).searchFiles({ keywords: ['holiday'] }));
   const last = (await responses.rest()).at(-1);

@@ -8,14 +8,14 @@ import { Random } from '../../../../src/core/protocol/random.js';
 import { type Settings, settings } from '../../../../src/core/protocol/settings.js';
 import { ConvergenceTarget, makeConvergenceCheck } from '../../../../src/testbed/engines/convergence.js';
 import { Digest } from '../../../../src/testbed/engines/digest.js';
-import { EmulatedNetwork } from '../../../../src/testbed/engines/emulated/emulated-network.js';
-import type { VirtualNode } from '../../../../src/testbed/engines/emulated/virtual-node.js';
+import { EmulatedEngine } from '../../../../src/testbed/engines/emulated/emulated-network.js';
+import type { EmulatedNodeControl } from '../../../../src/testbed/engines/emulated/virtual-node.js';
 import type { DiskBehavior } from '../../../../src/testbed/scenario/disk-behavior.js';
 import { ActiveFaults } from '../../../../src/testbed/scenario/faults/active-faults.js';
 import type { Fault } from '../../../../src/testbed/scenario/faults/fault.js';
 import type { NamedStrategy, NodeState } from '../../../../src/testbed/scenario/scenario-node.js';
 import { makeLinks } from '../../../../src/testbed/scenario/topology/registry.js';
-import { SavedLogs } from './saved-logs.js';
+import { DurabilityChecker } from './saved-logs.js';
 
 interface StormOptions {
   /** Dissemination strategy. The default is mongering. */
@@ -29,7 +29,7 @@ interface StormOptions {
 interface StormResult {
   readonly digest: string;
   /** Descriptions of the failed checks. Empty if the run passed. */
-  readonly faults: readonly string[];
+  readonly failures: readonly string[];
   readonly published: number;
   /** Virtual time from healing until convergence, in milliseconds. */
   readonly healingTime: number;
@@ -51,25 +51,25 @@ const TOPOLOGIES = [
   'complete',
 ];
 /** Maximum virtual time from healing until convergence, in milliseconds. */
-const HEAL_TIMEOUT = 120_000;
+const HEAL_TIMEOUT_MS = 120_000;
 /** Interval at which nodes that exited because of a disk failure are restarted, in virtual milliseconds. */
-const RESTART_INTERVAL = 1_000;
+const RESTART_INTERVAL_MS = 1_000;
 
 /** One randomized stress run. The same seed and options reproduce the same run. */
 class Storm {
   private readonly random: Random;
   private readonly digest = new Digest();
   private readonly faults: ActiveFaults;
-  private readonly network: EmulatedNetwork;
-  private readonly texts: ConvergenceTarget;
+  private readonly network: EmulatedEngine;
+  private readonly target: ConvergenceTarget;
   /** Names of the nodes that have restarted without their memory. */
   private readonly memoryLost = new Set<string>();
   private readonly sendsRoutes: boolean;
-  private readonly logs: SavedLogs | undefined;
+  private readonly logs: DurabilityChecker | undefined;
   private requested = 0;
   private privateMessages = 0;
   private published = 0;
-  private refused = 0;
+  private rejected = 0;
   /** The payloads published under each `origin:id`. */
   private readonly issued = new Map<string, Set<string>>();
 
@@ -80,12 +80,12 @@ class Storm {
     this.random = new Random(seed).fork('storm');
     const nodes = disks === undefined ? 6 + 2 * this.random.below(6) : 10;
     const names = Array.from({ length: nodes }, (_, at) => `n${at}`);
-    const slowest = 1 + this.random.below(80);
-    const delay: Fault = { kind: 'delay', distribution: 'uniform', min: 1, max: slowest };
+    const maxDelay = 1 + this.random.below(80);
+    const delay: Fault = { kind: 'delay', distribution: 'uniform', min: 1, max: maxDelay };
     this.faults = new ActiveFaults(this.random.fork('faults'), names, [{ on: { links: 'all' }, fault: delay }]);
     const drawn = settings({ ...this.drawSettings(), signatures: isSigned ? 1 : 0 });
     this.sendsRoutes = drawn.routeRumorInterval > 0;
-    this.network = EmulatedNetwork.open({
+    this.network = EmulatedEngine.open({
       seed,
       settings: drawn,
       nodes: names.map((name) => ({ name })),
@@ -95,8 +95,8 @@ class Storm {
       strategy,
       storage: disks,
     });
-    this.logs = disks && new SavedLogs(this.network);
-    this.texts = new ConvergenceTarget(this.network);
+    this.logs = disks && new DurabilityChecker(this.network);
+    this.target = new ConvergenceTarget(this.network);
     this.network.observe({
       onNodeChange: (_at, node, change) => {
         if (change === 'added') this.faults.addNode(this.network.names[node] as string);
@@ -106,31 +106,31 @@ class Storm {
     });
   }
 
-  async play(): Promise<StormResult> {
+  async run(): Promise<StormResult> {
     const { network, random } = this;
     const steps = 20 + random.below(30);
     for (let step = 0; step < steps; step++) {
-      this.doSomething();
+      this.runRandomAction();
       await network.time.until(() => false, random.below(400));
       this.logs?.check();
     }
     this.heal();
     const { now } = network.time;
-    const isConverged = makeConvergenceCheck(network, this.texts);
-    const isHealed = (): boolean => this.refused + this.published === this.requested && isConverged();
+    const isConverged = makeConvergenceCheck(network, this.target);
+    const isHealed = (): boolean => this.rejected + this.published === this.requested && isConverged();
     let hasConverged = false;
-    while (!hasConverged && network.time.now - now < HEAL_TIMEOUT) {
-      hasConverged = await network.time.until(isHealed, RESTART_INTERVAL);
+    while (!hasConverged && network.time.now - now < HEAL_TIMEOUT_MS) {
+      hasConverged = await network.time.until(isHealed, RESTART_INTERVAL_MS);
       if (!hasConverged && this.logs !== undefined) this.restartFailed();
     }
     const healing = network.time.now - now;
     this.logs?.check();
     await network.close();
-    const faults = hasConverged ? this.differences() : [`after ${HEAL_TIMEOUT} ms: ${this.vectors()}`];
-    if (this.logs !== undefined) faults.push(...this.logs.faults);
+    const faults = hasConverged ? this.differences() : [`after ${HEAL_TIMEOUT_MS} ms: ${this.vectors()}`];
+    if (this.logs !== undefined) faults.push(...this.logs.failures);
     return {
       digest: this.digest.hex(),
-      faults,
+      failures: faults,
       published: this.published,
       healingTime: healing,
       events: network.events,
@@ -148,18 +148,18 @@ class Storm {
     };
   }
 
-  private doSomething(): void {
+  private runRandomAction(): void {
     const { random, network } = this;
     const choice = random.below(20);
     if (choice < 7) return this.publish();
     if (choice === 7) return this.sendPrivate();
     if (choice < 10) return this.addFault();
     if (choice === 10) return void this.faults.healAll();
-    if (choice < 13) return this.commandOne('up', (node) => network.crash(node));
+    if (choice < 13) return this.commandRandomNode('up', (node) => network.crash(node));
     if (choice < 15)
-      return this.commandOne('down', (node) => network.restart(node, random.chance(0.5) ? 'kept' : 'lost'));
-    if (choice === 15) return this.commandOne('up', (node) => network.pause(node));
-    if (choice === 16) return this.commandOne('paused', (node) => network.resume(node));
+      return this.commandRandomNode('down', (node) => network.restart(node, random.chance(0.5) ? 'kept' : 'lost'));
+    if (choice === 15) return this.commandRandomNode('up', (node) => network.pause(node));
+    if (choice === 16) return this.commandRandomNode('paused', (node) => network.resume(node));
     if (choice === 17) return this.changeNodes();
     return this.toggleLink();
   }
@@ -171,9 +171,9 @@ class Storm {
     this.network.publish(node, text).then(
       (id) => {
         this.published++;
-        this.logs?.onAnswered(node, id, text);
+        this.logs?.onAcknowledged(node, id, text);
       },
-      () => this.refused++,
+      () => this.rejected++,
     );
   }
 
@@ -181,7 +181,10 @@ class Storm {
   private sendPrivate(): void {
     const [node, other] = [this.drawNode('up'), this.drawNode('up')];
     if (node === undefined || other === undefined) return;
-    const [control, destination] = [this.network.control(node) as VirtualNode, this.network.names[other] as string];
+    const [control, destination] = [
+      this.network.control(node) as EmulatedNodeControl,
+      this.network.names[other] as string,
+    ];
     const isKnown = control.query((at) => at.routes.nextHop(destination) !== undefined);
     if (isKnown)
       control.command((at) =>
@@ -211,7 +214,7 @@ class Storm {
   private changeNodes(): void {
     const { network, random } = this;
     const neighbor = this.drawNode('up');
-    if (random.chance(0.4)) return this.commandOne('down', (node) => network.remove(node));
+    if (random.chance(0.4)) return this.commandRandomNode('down', (node) => network.remove(node));
     if (neighbor === undefined) return;
     const number = network.names.length;
     void network.add({ name: `n${number}` });
@@ -250,9 +253,9 @@ class Storm {
    * memory may have reused an ID for another message or a route rumor, and each peer keeps only one version.
    */
   private differences(): string[] {
-    const holdings = this.living().map((node) => ({ node, held: this.heldBy(node) }));
-    const all = new Map(holdings.flatMap(({ held: rumors }) => [...rumors]));
-    return holdings.flatMap(({ node, held: rumors }) =>
+    const logs = this.living().map((node) => ({ node, held: this.rumorsOf(node) }));
+    const all = new Map(logs.flatMap(({ held: rumors }) => [...rumors]));
+    return logs.flatMap(({ node, held: rumors }) =>
       [...all]
         .filter(([rumor, text]) => rumors.get(rumor) !== text && !this.mayDiffer(rumor, rumors.has(rumor)))
         .map(([rumor, text]) => `n${node} has ${rumors.get(rumor)} for ${rumor} ${text}`),
@@ -268,7 +271,7 @@ class Storm {
     return [...this.issued.values()].filter(({ size }) => size > 1).length;
   }
 
-  private heldBy(node: number): Map<string, string> {
+  private rumorsOf(node: number): Map<string, string> {
     const { log } = this.network.node(node);
     const rumors = new Map<string, string>();
     for (let at = log.oldest; at < log.next; at++) {
@@ -281,7 +284,7 @@ class Storm {
   /** Records the payload that a node has published under an ID. */
   private recordIssued(node: number, origin: string, id: number): void {
     const rumor = `${origin}:${id}`;
-    const text = this.heldBy(node).get(rumor) as string;
+    const text = this.rumorsOf(node).get(rumor) as string;
     this.issued.set(rumor, (this.issued.get(rumor) ?? new Set()).add(text));
   }
 
@@ -298,7 +301,7 @@ class Storm {
     return this.network.names.flatMap((_, node) => (this.network.state(node) === 'up' ? [node] : []));
   }
 
-  private commandOne(state: NodeState, command: (node: number) => Promise<void>): void {
+  private commandRandomNode(state: NodeState, command: (node: number) => Promise<void>): void {
     const node = this.drawNode(state);
     if (node !== undefined) void command(node);
   }
@@ -314,5 +317,5 @@ class Storm {
 }
 
 export async function storm(seed: number, options: StormOptions = {}): Promise<StormResult> {
-  return new Storm(seed, options).play();
+  return new Storm(seed, options).run();
 }

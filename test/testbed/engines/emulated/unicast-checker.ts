@@ -32,7 +32,7 @@ const MAX_REQUESTS = 1 + 3 + 7 + 15 + 31;
  * destination and at most once, and that searches stay within their budgets and find only existing files.
  */
 export class UnicastChecker implements NetworkObserver {
-  readonly faults: string[] = [];
+  readonly failures: string[] = [];
   /**
    * Whether a routing loop counts as a failure. Nodes that lost their memory can cause loops until newer rumors arrive.
    */
@@ -63,7 +63,7 @@ export class UnicastChecker implements NetworkObserver {
   onDeparture(datagram: Datagram): void {
     if (datagram instanceof Uint8Array) return;
     if ('hopLimit' in datagram && !(datagram.hopLimit >= 0 && datagram.hopLimit < DEFAULT_SETTINGS.hopLimit))
-      this.faults.push(`a packet left with ${datagram.hopLimit} hops before it`);
+      this.failures.push(`a packet was sent with invalid hop limit ${datagram.hopLimit}`);
     if (datagram.kind !== 'searchRequest') return;
     const tracked = this.searches.get(datagram.keywords[0] as string);
     if (tracked !== undefined) tracked.requests++;
@@ -131,9 +131,9 @@ export class UnicastChecker implements NetworkObserver {
   checkSearches(): void {
     for (const [keyword, { search, requests, maxRequests }] of this.searches) {
       if (requests > maxRequests)
-        this.faults.push(`${keyword} made ${requests} requests; its budget allows ${maxRequests}`);
+        this.failures.push(`${keyword} made ${requests} requests; its budget allows ${maxRequests}`);
       if ((search?.fullMatchCount ?? 0) > (this.sharers.get(keyword) as Set<number>).size)
-        this.faults.push(`${keyword} has too many full matches`);
+        this.failures.push(`${keyword} has too many full matches`);
     }
   }
 
@@ -141,8 +141,8 @@ export class UnicastChecker implements NetworkObserver {
     const seen = new Set<number>();
     for (let at: number | undefined = from; at !== undefined && this.nameOf(at) !== destination; ) {
       if (seen.has(at))
-        return void this.faults.push(
-          `at ${this.current.now} ms the way from ${from} to ${destination} comes back to ${at}`,
+        return void this.failures.push(
+          `at ${this.current.now} ms the route from ${from} to ${destination} loops at ${at}`,
         );
       seen.add(at);
       at = this.current.node(at).routes.nextHop(destination)?.port;
@@ -151,9 +151,10 @@ export class UnicastChecker implements NetworkObserver {
 
   private onPrivate(node: number, text: string, hopLimit: number): void {
     const message = this.messages.get(text);
-    if (message === undefined || message.to !== node) return void this.faults.push(`${text} came to ${node}`);
-    if (++message.delivered > 1) this.faults.push(`${text} came ${message.delivered} times`);
-    if (hopLimit < 0 || hopLimit > 9) this.faults.push(`${text} came with hop limit ${hopLimit}`);
+    if (message === undefined || message.to !== node)
+      return void this.failures.push(`${text} was misdelivered to ${node}`);
+    if (++message.delivered > 1) this.failures.push(`${text} arrived ${message.delivered} times`);
+    if (hopLimit < 0 || hopLimit > 9) this.failures.push(`${text} arrived with hop limit ${hopLimit}`);
   }
 
   private onFound(node: number, fileName: string, holder: string): void {
@@ -161,8 +162,8 @@ export class UnicastChecker implements NetworkObserver {
     const tracked = this.searches.get(keyword);
     const has = [...(this.sharers.get(keyword) ?? [])].some((sharer) => this.nameOf(sharer) === holder);
     if (tracked === undefined || tracked.from !== node || !has || holder === this.nameOf(node))
-      return void this.faults.push(`${node} found ${fileName} at ${holder}`);
-    if (tracked.reportedHolders.has(holder)) this.faults.push(`${node} was told twice of ${fileName} at ${holder}`);
+      return void this.failures.push(`${node} found ${fileName} at ${holder}`);
+    if (tracked.reportedHolders.has(holder)) this.failures.push(`${node} reported ${fileName} at ${holder} twice`);
     tracked.reportedHolders.add(holder);
   }
 

@@ -12,7 +12,7 @@ import { openSimulator, type Simulator } from '../../../support/simulator.js';
 import { UnicastChecker } from './unicast-checker.js';
 
 interface UnicastResult {
-  readonly faults: readonly string[];
+  readonly failures: readonly string[];
   /** Number of private messages sent during the fault phase, and how many of them arrived. */
   readonly messages: { readonly sent: number; readonly arrived: number };
 }
@@ -28,10 +28,10 @@ const TOPOLOGIES = [
   'preferential:2',
   'complete',
 ];
-const ROUTE_PERIOD = 2_000;
+const ROUTE_PERIOD_MS = 2_000;
 const STEPS = 16;
 /** Upper bound on a packet's travel time over ten hops of the slowest link, in milliseconds. */
-const MAX_TRANSIT_TIME = 700;
+const MAX_TRANSIT_MS = 700;
 
 /**
  * The variant of the scenario. For half of the seeds, restarted nodes lose their memory. For the other half, nodes keep
@@ -39,7 +39,7 @@ const MAX_TRANSIT_TIME = 700;
  */
 interface UnicastPlan {
   readonly size: number;
-  readonly forgets: boolean;
+  readonly losesMemory: boolean;
 }
 
 /** Runs the scenario on a small network with a topology and faults derived from the seed. */
@@ -48,39 +48,42 @@ export function runUnicastScenario(
   options: { readonly digest?: Digest; readonly encoded?: boolean } = {},
 ): UnicastResult {
   const random = new Random(seed).fork('errands');
-  const plan = { size: 10 * (1 + random.below(2)), forgets: random.chance(0.5) };
+  const plan = { size: 10 * (1 + random.below(2)), losesMemory: random.chance(0.5) };
   const faults = new LinkRules(uniformDelay({ min: 1, max: 1 + random.below(60) }, random.fork('delay')));
-  const duplicates = duplication(plan.forgets ? 0 : 0.2, random.fork('copies'));
-  const conditions = { isCalm: true };
+  const duplicates = duplication(plan.losesMemory ? 0 : 0.2, random.fork('copies'));
+  const conditions = { isFaultFree: true };
   const checker = new UnicastChecker();
   const simulator = openSimulator({
     links: makeLinks(TOPOLOGIES[random.below(TOPOLOGIES.length)] as string, plan.size, random.fork('topology')),
     seed,
-    settings: settings({ routeRumorInterval: ROUTE_PERIOD }),
+    settings: settings({ routeRumorInterval: ROUTE_PERIOD_MS }),
     linkRule: (...packet) => faults.transitTime(...packet),
-    copies: (...ends) => (conditions.isCalm ? 0 : duplicates(...ends)),
+    copies: (...ends) => (conditions.isFaultFree ? 0 : duplicates(...ends)),
     ...options,
     observer: checker,
     onDeparture: (datagram) => checker.onDeparture(datagram),
     // A node that lost its memory may reuse a rumor ID, which violates the rumor invariants.
-    invariants: !plan.forgets,
+    invariants: !plan.losesMemory,
   });
   checker.watch(simulator);
-  checker.forbidsLoops = !plan.forgets;
+  checker.forbidsLoops = !plan.losesMemory;
   waitForRoutes(simulator, checker);
-  conditions.isCalm = false;
-  const heals = [faults.add(loss(random.fraction() * 0.3, random.fork('loss'))), faults.add(halves(plan.size, random))];
+  conditions.isFaultFree = false;
+  const heals = [
+    faults.add(loss(random.fraction() * 0.3, random.fork('loss'))),
+    faults.add(randomPartition(plan.size, random)),
+  ];
   runWithFaults(simulator, checker, plan, random);
   for (const heal of heals) heal();
-  conditions.isCalm = true;
-  for (let node = 0; node < plan.size; node++) simulator.startNode(node, plan.forgets ? 'lost' : 'kept');
-  simulator.run(3 * ROUTE_PERIOD); // Give every node time to advertise a new route.
+  conditions.isFaultFree = true;
+  for (let node = 0; node < plan.size; node++) simulator.startNode(node, plan.losesMemory ? 'lost' : 'kept');
+  simulator.run(3 * ROUTE_PERIOD_MS); // Give every node time to advertise a new route.
   const messages = { sent: checker.sentCount, arrived: checker.arrivedCount };
   waitForRoutes(simulator, checker);
   checker.forbidsLoops = true;
   checkWithoutFaults(simulator, checker, random);
   checker.checkSearches();
-  return { faults: checker.faults, messages };
+  return { failures: checker.failures, messages };
 }
 
 /**
@@ -89,28 +92,28 @@ export function runUnicastScenario(
  */
 function waitForRoutes(simulator: Simulator, checker: UnicastChecker): void {
   const nodes = allNodes(simulator);
-  const lost = (): string[] =>
+  const missingRoutes = (): string[] =>
     nodes.flatMap((from) =>
-      nodes.flatMap((to) => (checker.hops(from, to) === undefined ? [`no way leads from ${from} to ${to}`] : [])),
+      nodes.flatMap((to) => (checker.hops(from, to) === undefined ? [`no route from ${from} to ${to}`] : [])),
     );
   const isKnown = (): boolean =>
     nodes.every((node) => simulator.node(node).routes.list().length === simulator.size - 1);
-  if (!simulator.runUntil(() => isKnown() && lost().length === 0, 60_000))
-    checker.faults.push('somebody does not know the way to everybody');
-  checker.faults.push(...lost());
+  if (!simulator.runUntil(() => isKnown() && missingRoutes().length === 0, 60_000))
+    checker.failures.push('the routing tables are incomplete after 60 s');
+  checker.failures.push(...missingRoutes());
 }
 
 function runWithFaults(
   simulator: Simulator,
   checker: UnicastChecker,
-  { size, forgets }: UnicastPlan,
+  { size, losesMemory }: UnicastPlan,
   random: Random,
 ): void {
   const anyNode = (): number => random.below(size);
   for (let step = 0; step < STEPS; step++) {
     const node = anyNode();
     if (random.chance(0.3)) simulator.stopNode(anyNode());
-    if (random.chance(0.3)) simulator.startNode(anyNode(), forgets ? 'lost' : 'kept');
+    if (random.chance(0.3)) simulator.startNode(anyNode(), losesMemory ? 'lost' : 'kept');
     if (simulator.isNodeUp(node) && simulator.node(node).isSettled) {
       simulator.publish(node, `text ${step}`);
       for (let messages = random.below(4); messages > 0; messages--) checker.send(node, otherThan(node, size, random));
@@ -125,12 +128,12 @@ function runWithFaults(
  * dropped, and routes of at most ten hops must work.
  */
 function checkWithoutFaults(simulator: Simulator, checker: UnicastChecker, random: Random): void {
-  const before = { sent: checker.sentCount, arrived: checker.arrivedCount, strayed: checker.dropped };
+  const before = { sent: checker.sentCount, arrived: checker.arrivedCount, dropped: checker.dropped };
   let reachablePairs = 0;
   for (const from of allNodes(simulator)) {
     for (const to of allNodes(simulator)) {
       if (from === to) continue;
-      if (!checker.send(from, to)) checker.faults.push(`${from} has no route to ${to}`);
+      if (!checker.send(from, to)) checker.failures.push(`${from} has no route to ${to}`);
       if ((checker.hops(from, to) ?? 11) <= 10) reachablePairs++;
     }
   }
@@ -138,18 +141,18 @@ function checkWithoutFaults(simulator: Simulator, checker: UnicastChecker, rando
   const from = otherThan(holders[0] as number, simulator.size, random);
   const search = checker.search(from, 1_000_000, holders);
   const reachable = new Set(holders.filter((holder) => holder !== from && (checker.hops(holder, from) ?? 11) <= 10));
-  simulator.run(MAX_TRANSIT_TIME);
+  simulator.run(MAX_TRANSIT_MS);
   const sent = checker.sentCount - before.sent;
   const arrived = checker.arrivedCount - before.arrived;
-  const dropped = checker.dropped - before.strayed;
+  const dropped = checker.dropped - before.dropped;
   if (arrived < reachablePairs - dropped)
-    checker.faults.push(`of ${reachablePairs} messages to near nodes only ${arrived} arrived`);
+    checker.failures.push(`only ${arrived} of ${reachablePairs} messages to reachable nodes arrived`);
   if (arrived + dropped < sent)
-    checker.faults.push(`of ${sent} messages ${arrived} arrived and ${dropped} are counted as dropped`);
+    checker.failures.push(`of ${sent} messages ${arrived} arrived and ${dropped} are counted as dropped`);
   if (search.matches.length + dropped < reachable.size)
-    checker.faults.push(`a flood found ${search.matches.length} of ${reachable.size}`);
+    checker.failures.push(`a flood found ${search.matches.length} of ${reachable.size}`);
   simulator.run(8_000);
-  if (search.endReason === undefined) checker.faults.push('a search does not end');
+  if (search.endReason === undefined) checker.failures.push('the search did not end');
 }
 
 function allNodes(simulator: Simulator): readonly number[] {
@@ -164,7 +167,7 @@ function otherThan(than: number, size: number, random: Random): number {
   return (than + 1 + random.below(size - 1)) % size;
 }
 
-function halves(size: number, random: Random): ReturnType<typeof cut> {
+function randomPartition(size: number, random: Random): ReturnType<typeof cut> {
   const sides = [new Set<number>(), new Set<number>()] as const;
   for (let node = 0; node < size; node++) sides[random.chance(0.5) ? 0 : 1].add(node);
   return cut(...sides);

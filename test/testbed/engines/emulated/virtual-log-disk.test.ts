@@ -30,27 +30,27 @@ function read(disk: VirtualLogDisk): string {
   return new TextDecoder().decode(bytes);
 }
 
-function createKept(disk: VirtualLogDisk): LogFile {
+function createCommitted(disk: VirtualLogDisk): LogFile {
   const file = disk.create('a');
   disk.keep('a', () => {});
   return file;
 }
 
 function writeBoth(disk: VirtualLogDisk): void {
-  const file = createKept(disk);
+  const file = createCommitted(disk);
   write(file, 0, 'synced,');
   sync(file);
   write(file, 7, 'written');
 }
 
-test("a process crash preserves all written data, including unsynced data", () => {
+test('a process crash preserves all written data, including unsynced data', () => {
   const disk = openDisk({});
   writeBoth(disk);
   disk.recover();
   expect([read(disk), disk.bootId]).toEqual(['synced,written', 'boot-0']);
 });
 
-test("a power failure preserves synced data and an arbitrary prefix of an unsynced write", () => {
+test('a power failure preserves synced data and an arbitrary prefix of an unsynced write', () => {
   const left = new Set<string>();
   for (const seed of seeds(50)) {
     const disk = openDisk({ powerLoss: 1 }, seed);
@@ -64,9 +64,9 @@ test("a power failure preserves synced data and an arbitrary prefix of an unsync
   expect(left.size).toBeGreaterThan(2);
 });
 
-test("a full disk writes a prefix, returns ENOSPC, and has free space again after a restart", () => {
+test('a full disk writes a prefix, returns ENOSPC, and has free space again after a restart', () => {
   const disk = openDisk({ capacity: 10 });
-  const file = createKept(disk);
+  const file = createCommitted(disk);
   expect([write(file, 0, 'synced,'), write(file, 7, 'written')]).toEqual([
     undefined,
     'ENOSPC: no space left on device, write',
@@ -76,10 +76,10 @@ test("a full disk writes a prefix, returns ENOSPC, and has free space again afte
   expect(write(disk.open('a'), 10, 'tten')).toBeUndefined();
 });
 
-test("data whose sync failed is lost in a power failure", () => {
+test('data whose sync failed is lost in a power failure', () => {
   const behavior = { syncErrors: 1, powerLoss: 1 };
   const disk = openDisk(behavior);
-  const file = createKept(disk);
+  const file = createCommitted(disk);
   write(file, 0, 'lost');
   expect(sync(file)).toBe('EIO: i/o error, fdatasync');
   disk.recover();

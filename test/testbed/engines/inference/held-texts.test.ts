@@ -1,32 +1,32 @@
 import { expect, test } from 'vitest';
-import { PrintedTexts, TextTable } from '../../../../src/testbed/engines/inference/held-texts.js';
-import { UNKNOWN_NODE } from '../../../../src/testbed/engines/inference/inferred-node.js';
+import { MessageTable, OutputInferredState } from '../../../../src/testbed/engines/inference/held-texts.js';
+import { UNKNOWN_SENDER } from '../../../../src/testbed/engines/inference/inferred-node.js';
 
 /**
  * Creates the states of nodes that print `HAVE <payload>` for each message. `accepted` collects the reported
  * acceptances.
  */
-function nodes(...names: readonly string[]) {
-  const [table, accepted] = [new TextTable(), [] as string[]];
+function createNodes(...names: readonly string[]) {
+  const [table, accepted] = [new MessageTable(), [] as string[]];
   const start = (name: string, node: number) => {
     const onAccepted = (
       { origin, id, text }: { origin: string; id: number; text: string },
       { at, from }: { at: number; from: number },
     ) =>
       void accepted.push(
-        `${name}: ${id} of ${origin} "${text}" at ${at} from ${from === UNKNOWN_NODE ? 'unknown' : (names[from] ?? 'itself')}`,
+        `${name}: ${id} of ${origin} "${text}" at ${at} from ${from === UNKNOWN_SENDER ? 'unknown' : (names[from] ?? 'itself')}`,
       );
-    return new PrintedTexts({ table, node, name, onAccepted }, /^HAVE (.*)/);
+    return new OutputInferredState({ table, node, name, onAccepted }, /^HAVE (.*)/);
   };
-  return { all: names.map(start) as [PrintedTexts, PrintedTexts, PrintedTexts], accepted, start };
+  return { all: names.map(start) as [OutputInferredState, OutputInferredState, OutputInferredState], accepted, start };
 }
 
 const DATAGRAM = new Uint8Array(1);
 
-test("a submitted message keeps its origin if another node prints it first, and duplicate payloads get a suffix", async () => {
-  const { all, accepted } = nodes('ann', 'bob');
+test('a submitted message keeps its origin if another node prints it first, and duplicate payloads get a suffix', async () => {
+  const { all, accepted } = createNodes('ann', 'bob');
   const [ann, bob] = all;
-  const [first, second] = [ann.give('hello', 10), bob.give('hello', 20)];
+  const [first, second] = [ann.prepareMessage('hello', 10), bob.prepareMessage('hello', 20)];
   const published = ann.waitForPublished(first, new AbortController().signal);
   bob.addDatagram(DATAGRAM, 0, 30);
   bob.addLine(`HAVE ${first}`, 31);
@@ -41,8 +41,8 @@ test("a submitted message keeps its origin if another node prints it first, and 
   expect([await published, ann.nextId('ann'), ann.nextId('bob')]).toEqual([1, 2, 1]);
 });
 
-test("an unsubmitted message originates at the first node that prints it, and arrives from a sender that has it", () => {
-  const { all, accepted } = nodes('ann', 'bob', 'cat');
+test('an unsubmitted message originates at the first node that prints it, and arrives from a sender that has it', () => {
+  const { all, accepted } = createNodes('ann', 'bob', 'cat');
   const [ann, bob, cat] = all;
   ann.addLine('2026 HAVE nothing', 1);
   ann.addLine('HAVE dan is down', 2);
@@ -58,7 +58,7 @@ test("an unsubmitted message originates at the first node that prints it, and ar
 });
 
 test("a restarted node's old message counts as received from a neighbor, not as published again", () => {
-  const { all, accepted, start } = nodes('ann', 'bob');
+  const { all, accepted, start } = createNodes('ann', 'bob');
   all[0].addLine('HAVE dan is down', 1);
   all[1].addLine('HAVE dan is down', 2);
   const restarted = start('ann', 0);

@@ -13,7 +13,7 @@ import {
   want,
 } from '../../../../src/core/protocol/packet.js';
 import { ExternalNodeRecord } from '../../../../src/testbed/engines/external-node.js';
-import type { ExternalState } from '../../../../src/testbed/engines/inference/inferred-node.js';
+import type { InferredState } from '../../../../src/testbed/engines/inference/inferred-node.js';
 import { TrafficInference } from '../../../../src/testbed/engines/inference/traffic-inference.js';
 import { type DatagramObserver, NetworkObservers } from '../../../../src/testbed/engines/network-observer.js';
 import { encode } from '../../../../src/wire/codec.js';
@@ -46,12 +46,12 @@ class Wire {
   }
 
   /** Starts tracking a new instance of a node. */
-  add(node: number): ExternalState {
+  add(node: number): InferredState {
     return this.inference.inferState(node, new ExternalNodeRecord(false, []));
   }
 
   /** Sends a packet, which arrives in the same millisecond unless `isLost` is true. */
-  pass(from: number, to: number, packet: Packet, isLost = false, dialect: Dialect = 'course'): void {
+  send(from: number, to: number, packet: Packet, isLost = false, dialect: Dialect = 'course'): void {
     const bytes = encode(packet, dialect);
     this.now++;
     for (const observer of this.datagramObservers) observer.sent?.(this.now, from, to, bytes);
@@ -64,68 +64,68 @@ class Wire {
   }
 
   /** Sends a Status with the given next IDs. */
-  says(from: number, to: number, wants: Readonly<Record<string, number>>, route?: string): void {
+  sendStatus(from: number, to: number, wants: Readonly<Record<string, number>>, route?: string): void {
     const list = Object.entries(wants).map(([origin, nextId]) => want(origin, nextId));
-    this.pass(from, to, status(list, ALL_ORIGINS, 0, route));
+    this.send(from, to, status(list, ALL_ORIGINS, 0, route));
   }
 }
 
-describe("TrafficInference", () => {
-  test("a rumor counts as published when its origin first sends it, even if the packet is lost", () => {
+describe('TrafficInference', () => {
+  test('a rumor counts as published when its origin first sends it, even if the packet is lost', () => {
     const wire = new Wire();
     wire.add(ANN);
-    wire.pass(ANN, BOB, rumor('ann', 1, 'hello'), true);
-    wire.pass(ANN, CAT, rumor('ann', 1, 'hello'));
+    wire.send(ANN, BOB, rumor('ann', 1, 'hello'), true);
+    wire.send(ANN, CAT, rumor('ann', 1, 'hello'));
     expect(wire.accepted).toEqual(['1: ann has ann 1 from -']);
   });
 
   test("a Status confirms a received rumor, and the acceptance is dated to the rumor's arrival", () => {
     const wire = new Wire();
     const bob = wire.add(BOB);
-    wire.pass(ANN, BOB, rumor('ann', 1, 'hello'));
+    wire.send(ANN, BOB, rumor('ann', 1, 'hello'));
     expect(bob.nextId('ann')).toBe(1);
-    wire.says(BOB, ANN, { ann: 2 });
+    wire.sendStatus(BOB, ANN, { ann: 2 });
     expect(wire.accepted).toEqual(['1: bob has ann 1 from ann']);
     expect(bob.vector()).toEqual([want('ann', 2)]);
   });
 
-  test("forwarding a received rumor confirms its acceptance", () => {
+  test('forwarding a received rumor confirms its acceptance', () => {
     const wire = new Wire();
     wire.add(BOB);
-    wire.pass(ANN, BOB, rumor('ann', 1, 'hello'));
-    wire.pass(BOB, CAT, rumor('ann', 1, 'hello'), true);
+    wire.send(ANN, BOB, rumor('ann', 1, 'hello'));
+    wire.send(BOB, CAT, rumor('ann', 1, 'hello'), true);
     expect(wire.accepted).toEqual(['1: bob has ann 1 from ann']);
   });
 
-  test("an out-of-order rumor that the node dropped is dated to its second arrival", () => {
+  test('an out-of-order rumor that the node dropped is dated to its second arrival', () => {
     const wire = new Wire();
     wire.add(BOB);
-    wire.pass(ANN, BOB, rumor('ann', 2, 'two'));
-    wire.pass(ANN, BOB, rumor('ann', 1, 'one'));
-    wire.says(BOB, ANN, { ann: 2 });
-    wire.pass(CAT, BOB, rumor('ann', 2, 'two'));
-    wire.says(BOB, CAT, { ann: 3 });
+    wire.send(ANN, BOB, rumor('ann', 2, 'two'));
+    wire.send(ANN, BOB, rumor('ann', 1, 'one'));
+    wire.sendStatus(BOB, ANN, { ann: 2 });
+    wire.send(CAT, BOB, rumor('ann', 2, 'two'));
+    wire.sendStatus(BOB, CAT, { ann: 3 });
     expect(wire.accepted).toEqual(['2: bob has ann 1 from ann', '4: bob has ann 2 from cat']);
   });
 
-  test("an out-of-order rumor that the node buffered is dated to the arrival of its predecessor", () => {
+  test('an out-of-order rumor that the node buffered is dated to the arrival of its predecessor', () => {
     const wire = new Wire();
     wire.add(BOB);
-    wire.pass(CAT, BOB, rumor('ann', 2, 'two'));
-    wire.pass(ANN, BOB, rumor('ann', 1, 'one'));
-    wire.says(BOB, ANN, { ann: 3 });
+    wire.send(CAT, BOB, rumor('ann', 2, 'two'));
+    wire.send(ANN, BOB, rumor('ann', 1, 'one'));
+    wire.sendStatus(BOB, ANN, { ann: 3 });
     expect(wire.accepted).toEqual(['2: bob has ann 1 from ann', '2: bob has ann 2 from cat']);
   });
 
-  test("forwarding an out-of-order rumor does not confirm the earlier rumors", () => {
+  test('forwarding an out-of-order rumor does not confirm the earlier rumors', () => {
     const wire = new Wire();
     const bob = wire.add(BOB);
-    wire.pass(ANN, BOB, rumor('ann', 3, 'three'));
-    wire.pass(BOB, CAT, rumor('ann', 3, 'three'));
+    wire.send(ANN, BOB, rumor('ann', 3, 'three'));
+    wire.send(BOB, CAT, rumor('ann', 3, 'three'));
     expect([bob.nextId('ann'), wire.accepted]).toEqual([1, []]);
-    wire.pass(ANN, BOB, rumor('ann', 1, 'one'));
-    wire.pass(CAT, BOB, rumor('ann', 2, 'two'));
-    wire.says(BOB, ANN, { ann: 4 });
+    wire.send(ANN, BOB, rumor('ann', 1, 'one'));
+    wire.send(CAT, BOB, rumor('ann', 2, 'two'));
+    wire.sendStatus(BOB, ANN, { ann: 4 });
     expect(wire.accepted).toEqual([
       '3: bob has ann 1 from ann',
       '4: bob has ann 2 from cat',
@@ -133,50 +133,50 @@ describe("TrafficInference", () => {
     ]);
   });
 
-  test("a rumor that a Status claims prematurely is reported only after it arrives", () => {
+  test('a rumor that a Status claims prematurely is reported only after it arrives', () => {
     const wire = new Wire();
     wire.add(BOB);
-    wire.pass(ANN, BOB, rumor('ann', 2, 'two'));
-    wire.says(BOB, ANN, { ann: 4_294_967_295 });
-    wire.pass(ANN, BOB, rumor('ann', 1, 'one'));
-    wire.says(BOB, ANN, { ann: 4_294_967_295 });
+    wire.send(ANN, BOB, rumor('ann', 2, 'two'));
+    wire.sendStatus(BOB, ANN, { ann: 4_294_967_295 });
+    wire.send(ANN, BOB, rumor('ann', 1, 'one'));
+    wire.sendStatus(BOB, ANN, { ann: 4_294_967_295 });
     expect(wire.accepted).toEqual(['1: bob has ann 2 from ann', '3: bob has ann 1 from ann']);
   });
 
   test("a node's own rumors are reported in ID order even if they are sent out of order", () => {
     const wire = new Wire();
     wire.add(ANN);
-    wire.pass(ANN, BOB, rumor('ann', 2, 'two'));
-    wire.pass(ANN, CAT, rumor('ann', 1, 'one'));
+    wire.send(ANN, BOB, rumor('ann', 2, 'two'));
+    wire.send(ANN, CAT, rumor('ann', 1, 'one'));
     expect(wire.accepted).toEqual(['2: ann has ann 1 from -', '2: ann has ann 2 from -']);
   });
 
   test("a gap in a node's own rumor IDs delays the report of later rumors by one second", () => {
     const wire = new Wire();
     wire.add(ANN);
-    wire.pass(ANN, BOB, rumor('ann', 2, 'two'));
-    wire.says(ANN, BOB, { ann: 3 });
+    wire.send(ANN, BOB, rumor('ann', 2, 'two'));
+    wire.sendStatus(ANN, BOB, { ann: 3 });
     expect(wire.accepted).toEqual([]);
     wire.wait(1_000);
-    wire.says(ANN, BOB, { ann: 3 });
+    wire.sendStatus(ANN, BOB, { ann: 3 });
     expect(wire.accepted).toEqual(['1: ann has ann 2 from -']);
   });
 
-  test("a new rumor counts as published even if the node ignored a higher ID from its previous instance", () => {
+  test('a new rumor counts as published even if the node ignored a higher ID from its previous instance', () => {
     const wire = new Wire();
     wire.add(ANN);
-    wire.pass(BOB, ANN, rumor('ann', 7, 'earlier'));
+    wire.send(BOB, ANN, rumor('ann', 7, 'earlier'));
     wire.wait(2_000);
-    wire.says(ANN, BOB, { ann: 1 });
-    wire.pass(ANN, BOB, rumor('ann', 1, 'hello'));
+    wire.sendStatus(ANN, BOB, { ann: 1 });
+    wire.send(ANN, BOB, rumor('ann', 1, 'hello'));
     expect(wire.accepted).toEqual(['2003: ann has ann 1 from -']);
   });
 
-  test("route rumors advance the version vector but are not reported to observers", () => {
+  test('route rumors advance the version vector but are not reported to observers', () => {
     const wire = new Wire();
     const ann = wire.add(ANN);
-    wire.pass(ANN, BOB, rumor('ann', 1, ''));
-    wire.pass(ANN, BOB, rumor('ann', 2, 'hello'));
+    wire.send(ANN, BOB, rumor('ann', 1, ''));
+    wire.send(ANN, BOB, rumor('ann', 2, 'hello'));
     expect(ann.nextId('ann')).toBe(3);
     expect(wire.accepted).toEqual(['2: ann has ann 2 from -']);
   });
@@ -184,37 +184,37 @@ describe("TrafficInference", () => {
   test("a reference node's route rumors consume no ID, and their acknowledgments are not version vectors", () => {
     const wire = new Wire();
     const [ann, bob] = [wire.add(ANN), wire.add(BOB)];
-    wire.says(ANN, BOB, {}, '');
-    wire.pass(ANN, BOB, rumor('ann', 1, ''));
-    wire.says(BOB, ANN, { ann: 9 }, 'ann');
+    wire.sendStatus(ANN, BOB, {}, '');
+    wire.send(ANN, BOB, rumor('ann', 1, ''));
+    wire.sendStatus(BOB, ANN, { ann: 9 }, 'ann');
     expect([ann.nextId('ann'), bob.nextId('ann')]).toEqual([1, 1]);
-    wire.pass(ANN, BOB, rumor('ann', 1, 'hello'));
-    wire.says(BOB, ANN, { ann: 2 }, '');
+    wire.send(ANN, BOB, rumor('ann', 1, 'hello'));
+    wire.sendStatus(BOB, ANN, { ann: 2 }, '');
     expect(wire.accepted).toEqual(['4: ann has ann 1 from -', '4: bob has ann 1 from ann']);
   });
 
-  test("private messages are decoded in both the course dialect and the reference dialect", () => {
+  test('private messages are decoded in both the course dialect and the reference dialect', () => {
     const wire = new Wire(['private', 'client']);
     wire.add(ANN);
     wire.add(BOB);
     for (const dialect of ['course', 'reference'] as const)
-      wire.pass(ANN, BOB, privateMessage('ann', 0, 'psst', 'bob', 9), false, dialect);
-    const [asked, came] = [
+      wire.send(ANN, BOB, privateMessage('ann', 0, 'psst', 'bob', 9), false, dialect);
+    const [submitted, received] = [
       wire.events.filter(({ kind }) => kind === 'client'),
       wire.events.filter(({ kind }) => kind === 'private'),
     ];
-    expect(asked).toEqual([1, 2].map(() => ({ kind: 'client', text: 'psst', destination: 'bob' })));
-    expect(came.map((event) => event.kind === 'private' && event.message.text)).toEqual(['psst', 'psst']);
+    expect(submitted).toEqual([1, 2].map(() => ({ kind: 'client', text: 'psst', destination: 'bob' })));
+    expect(received.map((event) => event.kind === 'private' && event.message.text)).toEqual(['psst', 'psst']);
   });
 
-  test("inferred events cover sent and received packets and identify peers by their proxy addresses", () => {
+  test('inferred events cover sent and received packets and identify peers by their proxy addresses', () => {
     const wire = new Wire(['rumor', 'status', 'mongering', 'client', 'found']);
     wire.add(BOB);
-    wire.pass(ANN, BOB, rumor('ann', 1, 'hello'));
-    wire.pass(ANN, BOB, rumor('ann', 1, 'hello'));
-    wire.says(ANN, BOB, { ann: 2 });
-    wire.pass(BOB, CAT, rumor('bob', 1, 'mine'));
-    wire.pass(CAT, BOB, searchReply('cat', 'bob', 9, [searchResult('a.txt', new Uint8Array(32), [1, 2], 2)]));
+    wire.send(ANN, BOB, rumor('ann', 1, 'hello'));
+    wire.send(ANN, BOB, rumor('ann', 1, 'hello'));
+    wire.sendStatus(ANN, BOB, { ann: 2 });
+    wire.send(BOB, CAT, rumor('bob', 1, 'mine'));
+    wire.send(CAT, BOB, searchReply('cat', 'bob', 9, [searchResult('a.txt', new Uint8Array(32), [1, 2], 2)]));
     expect(wire.events.map(({ kind }) => kind)).toEqual(['rumor', 'rumor', 'status', 'client', 'mongering', 'found']);
     const [first, again, , , mongering, found] = wire.events;
     expect([first, again].map((event) => event?.kind === 'rumor' && [event.isNew, event.from.port])).toEqual([
@@ -230,16 +230,16 @@ describe("TrafficInference", () => {
     });
   });
 
-  test("a new instance starts empty, and its old rumors count as received from peers", () => {
+  test('a new instance starts empty, and its old rumors count as received from peers', () => {
     const wire = new Wire();
     wire.add(ANN);
-    wire.pass(ANN, BOB, rumor('ann', 1, 'hello'));
-    const reborn = wire.add(ANN);
-    expect(reborn.vector()).toEqual([]);
-    wire.pass(BOB, ANN, rumor('ann', 1, 'hello'));
-    wire.says(ANN, BOB, { ann: 2 });
-    wire.pass(ANN, CAT, rumor('ann', 1, 'hello'));
-    wire.pass(ANN, CAT, rumor('ann', 2, 'again'));
+    wire.send(ANN, BOB, rumor('ann', 1, 'hello'));
+    const restarted = wire.add(ANN);
+    expect(restarted.vector()).toEqual([]);
+    wire.send(BOB, ANN, rumor('ann', 1, 'hello'));
+    wire.sendStatus(ANN, BOB, { ann: 2 });
+    wire.send(ANN, CAT, rumor('ann', 1, 'hello'));
+    wire.send(ANN, CAT, rumor('ann', 2, 'again'));
     expect(wire.accepted.slice(1)).toEqual(['2: ann has ann 1 from bob', '5: ann has ann 2 from -']);
   });
 
@@ -247,12 +247,12 @@ describe("TrafficInference", () => {
     const wire = new Wire();
     const ann = wire.add(ANN);
     const id = ann.waitForPublished('second', new AbortController().signal);
-    wire.pass(ANN, BOB, rumor('ann', 1, 'first'));
-    wire.pass(ANN, BOB, rumor('ann', 2, 'second'));
+    wire.send(ANN, BOB, rumor('ann', 1, 'first'));
+    wire.send(ANN, BOB, rumor('ann', 2, 'second'));
     expect(await id).toBe(2);
-    const given = new AbortController();
-    const never = ann.waitForPublished('third', given.signal);
-    given.abort(new Error('no longer'));
+    const controller = new AbortController();
+    const never = ann.waitForPublished('third', controller.signal);
+    controller.abort(new Error('no longer'));
     await expect(never).rejects.toThrow('no longer');
   });
 });
@@ -272,8 +272,8 @@ function setUp(isSimple = false): { packets: TrafficInference; bob: ExternalNode
 const toBob = { at: 5, from: ANN, to: BOB, bytes: new Uint8Array(9) };
 const fromBob = { at: 7, from: BOB, to: ANN, bytes: new Uint8Array(4) };
 
-describe("ExternalNodeRecord", () => {
-  test("an accepted rumor is logged with its payload and sender, and updates the route to its origin", () => {
+describe('ExternalNodeRecord', () => {
+  test('an accepted rumor is logged with its payload and sender, and updates the route to its origin', () => {
     const { packets, bob } = setUp();
     packets.arrived(rumor('ann', 1, 'hello'), toBob);
     expect(bob.log.end).toBe(0);
@@ -296,16 +296,16 @@ describe("ExternalNodeRecord", () => {
     expect(bob.routeList()).toEqual([]);
   });
 
-  test("a new instance can reuse a rumor ID for a different payload", () => {
+  test('a new instance can reuse a rumor ID for a different payload', () => {
     const { packets } = setUp();
     packets.sent(rumor('bob', 1, 'before'), fromBob);
-    const reborn = new ExternalNodeRecord(false, [TO_ANN]);
-    packets.inferState(BOB, reborn);
+    const restarted = new ExternalNodeRecord(false, [TO_ANN]);
+    packets.inferState(BOB, restarted);
     packets.sent(rumor('bob', 1, 'after'), fromBob);
-    expect(reborn.log.at(0).text).toBe('after');
+    expect(restarted.log.at(0).text).toBe('after');
   });
 
-  test("the log contains the private messages to and from the node, but not relayed messages", () => {
+  test('the log contains the private messages to and from the node, but not relayed messages', () => {
     const { packets, bob } = setUp();
     packets.arrived(privateMessage('ann', 0, 'psst', 'bob', 9), toBob);
     packets.arrived(privateMessage('ann', 0, 'not for bob', 'eve', 9), toBob);
@@ -314,7 +314,7 @@ describe("ExternalNodeRecord", () => {
     expect(bob.log.end).toBe(2);
   });
 
-  test("a SimpleMessage is logged only in simple mode and only if another node originated it", () => {
+  test('a SimpleMessage is logged only in simple mode and only if another node originated it', () => {
     for (const isSimple of [true, false]) {
       const { packets, bob } = setUp(isSimple);
       packets.arrived(simple('ann', '', 'hello'), toBob);
@@ -323,7 +323,7 @@ describe("ExternalNodeRecord", () => {
     }
   });
 
-  test("the peer list contains configured peers and senders until the node prints its own list", () => {
+  test('the peer list contains configured peers and senders until the node prints its own list', () => {
     const { packets, bob } = setUp();
     expect(bob.peers()).toEqual([{ peer: TO_ANN, configured: true, heardAt: undefined }]);
     packets.arrived(status([]), toBob);
@@ -336,7 +336,7 @@ describe("ExternalNodeRecord", () => {
     ]);
   });
 
-  test("chunk counts come only from search replies that are addressed to the node", () => {
+  test('chunk counts come only from search replies that are addressed to the node', () => {
     const { packets, bob } = setUp();
     const hash = new Uint8Array(32).fill(0xab);
     packets.arrived(searchReply('ann', 'bob', 9, [searchResult('a.txt', hash, [1], 3)]), toBob);
@@ -344,7 +344,7 @@ describe("ExternalNodeRecord", () => {
     expect([bob.chunkCount('ab'.repeat(32)), bob.chunkCount('00'.repeat(32))]).toEqual([3, 0]);
   });
 
-  test("sent and received packets update the counters and notify listeners", () => {
+  test('sent and received packets update the counters and notify listeners', () => {
     const { packets, bob } = setUp();
     let woken = 0;
     const stop = bob.onChange(() => woken++);

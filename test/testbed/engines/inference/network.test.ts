@@ -2,14 +2,14 @@ import { expect, test } from 'vitest';
 import { Random } from '../../../../src/core/protocol/random.js';
 import type { Engine } from '../../../../src/testbed/engines/engine.js';
 import { ExternalNodeRecord } from '../../../../src/testbed/engines/external-node.js';
-import type { ExternalState } from '../../../../src/testbed/engines/inference/inferred-node.js';
+import type { InferredState } from '../../../../src/testbed/engines/inference/inferred-node.js';
 import { TrafficInference } from '../../../../src/testbed/engines/inference/traffic-inference.js';
-import { LocalNetwork } from '../../../../src/testbed/engines/local/local-network.js';
+import { LocalEngine } from '../../../../src/testbed/engines/local/local-network.js';
 import { NetworkObservers } from '../../../../src/testbed/engines/network-observer.js';
 import type { EngineOptions } from '../../../../src/testbed/engines/options.js';
-import type { RealNetwork } from '../../../../src/testbed/engines/sockets/real-network.js';
+import type { SocketEngine } from '../../../../src/testbed/engines/sockets/real-network.js';
 import { ActiveFaults } from '../../../../src/testbed/scenario/faults/active-faults.js';
-import { openTestEngine, TIMEOUT, withShortPeriods } from '../test-engine.js';
+import { openTestEngine, TIMEOUT_MS, withShortPeriods } from '../test-engine.js';
 
 /** A node's acceptance of a rumor. */
 interface Acceptance {
@@ -22,14 +22,14 @@ interface Acceptance {
 interface AcceptanceReports {
   readonly reported: Acceptance[];
   readonly inferred: Acceptance[];
-  readonly states: readonly ExternalState[];
+  readonly states: readonly InferredState[];
 }
 
 /**
  * Starts collecting the reported and inferred acceptances of all current nodes. Call this function before publishing.
  */
 function observeAcceptance(engine: Engine): AcceptanceReports {
-  const network = engine as RealNetwork;
+  const network = engine as SocketEngine;
   const reported: Acceptance[] = [];
   const inferred: Acceptance[] = [];
   network.observe({ onAccepted: (_at, node, origin, id) => reported.push({ node, origin, id }) });
@@ -61,15 +61,17 @@ test("inferred acceptances match the nodes' own reports under packet loss, dupli
     { on: { links: 'all' }, fault: { kind: 'duplication', probability: 0.1 } },
     { on: { links: 'all' }, fault: { kind: 'delay', distribution: 'uniform', min: 0, max: 20 } },
   ]);
-  const network = await openTestEngine((options: EngineOptions) => LocalNetwork.open(withShortPeriods(options)), {
+  const network = await openTestEngine((options: EngineOptions) => LocalEngine.open(withShortPeriods(options)), {
     nodes: 5,
     behavior: faults,
   });
   const { reported, inferred, states } = observeAcceptance(network);
   for (let round = 0; round < 5; round++)
     for (const [node, name] of names.entries()) await network.publish(node, `${round} of ${name}`);
-  expect(await network.time.until(() => Math.min(reported.length, inferred.length) >= 5 * 5 * 5, TIMEOUT)).toBe(true);
+  expect(await network.time.until(() => Math.min(reported.length, inferred.length) >= 5 * 5 * 5, TIMEOUT_MS)).toBe(
+    true,
+  );
   expect(idsByOrigin(inferred)).toEqual(idsByOrigin(reported));
-  for (const [node, seenOf] of states.entries())
-    for (const name of names) expect(seenOf.nextId(name)).toBe(network.nextId(node, name));
+  for (const [node, state] of states.entries())
+    for (const name of names) expect(state.nextId(name)).toBe(network.nextId(node, name));
 });

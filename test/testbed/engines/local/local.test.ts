@@ -3,29 +3,29 @@ import { existsSync } from 'node:fs';
 import { createChannel, createClient } from 'nice-grpc';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { NodeServiceDefinition } from '../../../../src/gen/peerster/v1/node.js';
-import { LocalNetwork } from '../../../../src/testbed/engines/local/local-network.js';
+import { LocalEngine } from '../../../../src/testbed/engines/local/local-network.js';
 import type { EngineOptions } from '../../../../src/testbed/engines/options.js';
 import { RELIABLE_DISK } from '../../../../src/testbed/scenario/disk-behavior.js';
 import { refusal } from '../../../support/refusal.js';
-import { portOf, socketStatements } from '../socket-statements.js';
-import { engineStatements } from '../statements.js';
-import { eventuallyHolds, openTestEngine, withShortPeriods } from '../test-engine.js';
+import { portOf, testSocketContract } from '../socket-statements.js';
+import { testEngineContract } from '../statements.js';
+import { eventuallyReceives, openTestEngine, withShortPeriods } from '../test-engine.js';
 
-const opened = (options?: Parameters<typeof openTestEngine>[1]) =>
-  openTestEngine((all) => LocalNetwork.open(all), options);
+const openLocal = (options?: Parameters<typeof openTestEngine>[1]) =>
+  openTestEngine((all) => LocalEngine.open(all), options);
 
-function clientOf(network: LocalNetwork, node: number) {
+function clientOf(network: LocalEngine, node: number) {
   const channel = createChannel(network.uiAddress(node) ?? '');
   onTestFinished(() => channel.close());
   return createClient(NodeServiceDefinition, channel);
 }
 
-describe("LocalEngine", () => {
-  const open = (options: EngineOptions) => LocalNetwork.open(withShortPeriods(options));
-  engineStatements(open);
-  socketStatements(open);
+describe('LocalEngine', () => {
+  const open = (options: EngineOptions) => LocalEngine.open(withShortPeriods(options));
+  testEngineContract(open);
+  testSocketContract(open);
 
-  test("concurrent commands run in submission order", async () => {
+  test('concurrent commands run in submission order', async () => {
     const engine = await openTestEngine(open, { nodes: 3, topology: 'line' });
     await Promise.all([
       engine.crash(1),
@@ -36,11 +36,11 @@ describe("LocalEngine", () => {
       engine.link(0, 2),
     ]);
     await engine.publish(0, 'round');
-    for (const node of [1, 2]) expect(await eventuallyHolds(engine, node, 'n0', 1)).toBe(true);
+    for (const node of [1, 2]) expect(await eventuallyReceives(engine, node, 'n0', 1)).toBe(true);
   });
 
-  test("each local node serves the API on its own UIPort", async () => {
-    const network = await opened();
+  test('each local node serves the API on its own UIPort', async () => {
+    const network = await openLocal();
     const timeout = { seconds: 10n, nanos: 0 };
     await clientOf(network, 0).sendMessage({ text: 'hello' });
     for (const node of [1, 2, 3])
@@ -48,8 +48,8 @@ describe("LocalEngine", () => {
     expect(network.control(2)?.info.uiAddress).toBe(network.uiAddress(2));
   });
 
-  test("nodes learn only the proxy addresses of their neighbors", async () => {
-    const network = await opened();
+  test('nodes learn only the proxy addresses of their neighbors', async () => {
+    const network = await openLocal();
     for (const node of [0, 1, 2, 3]) await network.publish(node, 'hello');
     const all = () => [0, 1, 2, 3].every((node) => network.vector(node).length === 4);
     expect(await network.time.until(all, 10_000)).toBe(true);
@@ -64,21 +64,21 @@ describe("LocalEngine", () => {
     expect(ports.flat().filter((port) => real.includes(port))).toEqual([]);
   });
 
-  test("nodes get consecutive UIPorts from the configured port, including nodes that join later", async () => {
+  test('nodes get consecutive UIPorts from the configured port, including nodes that join later', async () => {
     const first = 20_000 + (process.pid % 10_000);
-    const network = await opened({ uiPort: first });
+    const network = await openLocal({ uiPort: first });
     await network.add({ name: 'late' });
     expect(network.names.map((_, node) => network.uiAddress(node))).toEqual(
       [0, 1, 2, 3, 4].map((node) => `127.0.0.1:${first + node}`),
     );
   });
 
-  test("LocalEngine rejects UIPorts above 65535", async () => {
-    expect((await refusal(opened({ uiPort: 65_534 }))).message).toMatch(/the highest port is 65535/);
+  test('LocalEngine rejects UIPorts above 65535', async () => {
+    expect((await refusal(openLocal({ uiPort: 65_534 }))).message).toMatch(/the highest port is 65535/);
   });
 
-  test("a node stopped by the Shutdown RPC is reported as down and can be restarted", async () => {
-    const network = await opened();
+  test('a node stopped by the Shutdown RPC is reported as down and can be restarted', async () => {
+    const network = await openLocal();
     await clientOf(network, 0).shutdown({});
     expect(await network.time.until(() => network.state(0) === 'down', 10_000)).toBe(true);
     await network.restart(0, 'lost');
@@ -86,8 +86,8 @@ describe("LocalEngine", () => {
     expect(await network.time.until(() => network.nextId(0, 'n1') === 2, 10_000)).toBe(true);
   });
 
-  test("a node with storage restores its log after a crash, and closing the network deletes the data", async () => {
-    const network = await opened({ storage: RELIABLE_DISK, nodes: 1, topology: 'line' });
+  test('a node with storage restores its log after a crash, and closing the network deletes the data', async () => {
+    const network = await openLocal({ storage: RELIABLE_DISK, nodes: 1, topology: 'line' });
     await network.publish(0, 'hello');
     await network.crash(0);
     await network.restart(0, 'lost');

@@ -8,7 +8,7 @@ import { beforeAll, describe, expect, test } from 'vitest';
 import { parseFlags } from '../../../../src/cli/go-flags.js';
 import { NODE_FLAGS, parseNodeArguments } from '../../../../src/cli/node/flags.js';
 import { settings } from '../../../../src/core/protocol/settings.js';
-import { nodeFlags } from '../../../../src/testbed/engines/processes/process-network.js';
+import { buildNodeFlags } from '../../../../src/testbed/engines/processes/process-network.js';
 import type { NodeInit } from '../../../../src/testbed/engines/sockets/node-instance.js';
 import { FreePorts } from '../../../../src/testbed/external/build/external-programs.js';
 import { findBuiltProgram } from '../../../../src/testbed/supervisor/built-program.js';
@@ -29,9 +29,9 @@ const { path: directory, write } = makeTestDirectory();
 type Ended = SupervisorMessage & { kind: 'ended' };
 
 /** Runs a shell script under supervision, with a slow reader of its output. Returns the exit message. */
-function run(script: string, more: Partial<LaunchOptions> = {}): Promise<Ended> {
+function run(script: string, options: Partial<LaunchOptions> = {}): Promise<Ended> {
   return new Promise((resolve) => {
-    const launch = { argv: ['sh', '-c', script], reportsLines: 'all' as const, ...more };
+    const launch = { argv: ['sh', '-c', script], reportsLines: 'all' as const, ...options };
     const send = (message: SupervisorMessage, onSent?: () => void): void => {
       if (message.kind === 'ended') resolve(message);
       if (onSent !== undefined) setTimeout(onSent, 50);
@@ -40,7 +40,7 @@ function run(script: string, more: Partial<LaunchOptions> = {}): Promise<Ended> 
   });
 }
 
-test("the exit message includes the last output line even if much output is still unread", async () => {
+test('the exit message includes the last output line even if much output is still unread', async () => {
   const { lines, status } = await run('seq 1 40000; exit 3');
   expect([lines.at(-1)?.text, status]).toEqual(['40000', 3]);
 });
@@ -51,7 +51,7 @@ test.each([
     '#!/usr/bin/no-such-shell\nexit 0\n',
     './start.sh requires the interpreter /usr/bin/no-such-shell, which is not installed',
   ],
-])("the supervisor explains why an existing script cannot be executed: %j", async (script, why) => {
+])('the supervisor explains why an existing script cannot be executed: %j', async (script, why) => {
   write('start.sh', script);
   chmodSync(join(directory, 'start.sh'), 0o755);
   for (const argv of [['./start.sh'], ['sh', '-c', './start.sh']])
@@ -65,12 +65,12 @@ test.each([
   );
 });
 
-test("a process that exceeds its output limit is killed with that reason", async () => {
+test('a process that exceeds its output limit is killed with that reason', async () => {
   const { why } = await run('yes', { limits: { output: 10 } });
   expect(why).toBe('exceeded the output limit of 10 bytes');
 });
 
-test("the supervisor distinguishes an external kill from its own kill", async () => {
+test('the supervisor distinguishes an external kill from its own kill', async () => {
   const supervisor = SupervisorClient.open(findBuiltProgram());
   const [killed, ended] = [
     supervisor.launch({ argv: ['sh', '-c', 'kill -9 $$'] }),
@@ -81,7 +81,7 @@ test("the supervisor distinguishes an external kill from its own kill", async ()
   await supervisor.close();
 });
 
-test("a process exits instead of blocking if the testbed never opens its pipes", async () => {
+test('a process exits instead of blocking if the testbed never opens its pipes', async () => {
   const pipes = { input: join(directory, 'input'), output: join(directory, 'output') };
   await makePipes(Object.values(pipes));
   expect((await run('cat', { pipes })).status).toBe(0);
@@ -93,9 +93,9 @@ test("a process's exit is reported even if a child process keeps its output open
 });
 
 test.each([
-  ['a zero byte in a text', ['echo', 'a\0b'], 'null bytes'],
-  ['a program in what is no directory', [`${process.execPath}/node`], 'ENOTDIR'],
-])("the supervisor survives a command that cannot be started: %s", async (_, argv, why) => {
+  ['a null byte in an argument', ['echo', 'a\0b'], 'null bytes'],
+  ['a path through a regular file', [`${process.execPath}/node`], 'ENOTDIR'],
+])('the supervisor survives a command that cannot be started: %s', async (_, argv, why) => {
   const messages: SupervisorMessage[] = [];
   const parent = Object.assign(new EventEmitter(), {
     connected: true,
@@ -108,7 +108,7 @@ test.each([
   await ended;
 });
 
-test("the line filter drops rumor lines and repeats of an unchanged PEERS line", () => {
+test('the line filter drops rumor lines and repeats of an unchanged PEERS line', () => {
   const lines = [
     'PEERS 1.2.3.4:5',
     'IN SYNC WITH 1.2.3.4:5',
@@ -119,7 +119,7 @@ test("the line filter drops rumor lines and repeats of an unchanged PEERS line",
   expect(lines.filter(makeLineFilter())).toEqual([lines[0], lines[1], lines[4]]);
 });
 
-test("LineSplitter joins lines across chunks and truncates very long lines", () => {
+test('LineSplitter joins lines across chunks and truncates very long lines', () => {
   const splitter = new LineSplitter();
   expect(splitter.read('starting\nru')).toEqual(['starting']);
   expect(splitter.read('nning on 5000')).toEqual([]);
@@ -128,7 +128,7 @@ test("LineSplitter joins lines across chunks and truncates very long lines", () 
   expect(splitter.read('\nx\n').map(({ length }) => length)).toEqual([65_536, 1]);
 });
 
-test("OutputTail returns the last lines with timestamps, including an unterminated line", () => {
+test('OutputTail returns the last lines with timestamps, including an unterminated line', () => {
   let now = 0;
   const tail = new OutputTail(() => ++now);
   for (const chunk of ['one\ntw', 'o\n\nthr', 'ee']) tail.add(chunk);
@@ -141,7 +141,7 @@ test("OutputTail returns the last lines with timestamps, including an unterminat
   expect(tail.lines(1)).toEqual([{ wall: 3, text: 'three' }]);
 });
 
-test("OutputTail keeps only the last 16,384 characters", () => {
+test('OutputTail keeps only the last 16,384 characters', () => {
   const tail = new OutputTail();
   for (let written = 0; written < 500; written++) tail.add(`${written}`.padEnd(999, '.').concat('\n'));
   tail.add('x'.repeat(1_000_000));
@@ -154,7 +154,7 @@ test("OutputTail keeps only the last 16,384 characters", () => {
 const linesOf = (...texts: readonly string[]) => texts.map((text) => ({ wall: 0, text }));
 const trace = Array.from({ length: 40 }, (_, at) => `frame ${at}`);
 
-test("the exit error shows the first line of a panic even if the stack trace is long", () => {
+test('the exit error shows the first line of a panic even if the stack trace is long', () => {
   const lines = linesOf('PEERS', 'panic: nil map', ...trace);
   const { message } = nodeEnded('n1', { why: 'exit status 2', lines });
   expect(message.split('\n')).toEqual([
@@ -163,22 +163,25 @@ test("the exit error shows the first line of a panic even if the stack trace is 
   ]);
 });
 
-test("the exit error shows the last ten output lines if there is no panic", () => {
+test('the exit error shows the last ten output lines if there is no panic', () => {
   const { message } = nodeEnded('n1', { why: 'exit status 1', lines: linesOf(...trace) });
   expect(message.split('\n').slice(1)).toEqual(trace.slice(-10).map((text) => `  ${text}`));
 });
 
-describe("findBuiltProgram", () => {
+describe('findBuiltProgram', () => {
   beforeAll(() => {
     for (const file of ['tree/dist/peerster.cjs', 'tree/test/some.mjs', 'alone.mjs']) write(file, '');
     symlinkSync(join(directory, 'tree', 'dist', 'peerster.cjs'), join(directory, 'peerster'));
   });
 
-  test.each(['tree/dist/peerster.cjs', 'peerster', 'tree/test/some.mjs'])("findBuiltProgram locates the bundle when running from %s", (running) => {
-    expect(findBuiltProgram(join(directory, running))).toBe(join(directory, 'tree', 'dist', 'peerster.cjs'));
-  });
+  test.each(['tree/dist/peerster.cjs', 'peerster', 'tree/test/some.mjs'])(
+    'findBuiltProgram locates the bundle when running from %s',
+    (running) => {
+      expect(findBuiltProgram(join(directory, running))).toBe(join(directory, 'tree', 'dist', 'peerster.cjs'));
+    },
+  );
 
-  test("findBuiltProgram suggests \"make build\" if there is no bundle", () => {
+  test('findBuiltProgram suggests "make build" if there is no bundle', () => {
     expect(refusalOf(() => findBuiltProgram(join(directory, 'alone.mjs')))).toMatchObject({
       code: 'UNSUPPORTED',
       message: expect.stringContaining('make build'),
@@ -195,7 +198,7 @@ test("buildNodeFlags passes the node's full configuration to the process", () =>
     data: '/data',
     settings: settings({ antiEntropy: 300, hopLimit: 5 }),
   } as unknown as NodeInit;
-  expect(parseNodeArguments(parseFlags(NODE_FLAGS, nodeFlags(init, '/key.pem', undefined), {}))).toMatchObject({
+  expect(parseNodeArguments(parseFlags(NODE_FLAGS, buildNodeFlags(init, '/key.pem', undefined), {}))).toMatchObject({
     name: 'ann',
     peers: ['127.0.0.1:1', '127.0.0.1:2'],
     seed: 7,
@@ -206,7 +209,7 @@ test("buildNodeFlags passes the node's full configuration to the process", () =>
   });
 });
 
-test("FreePorts returns distinct ports to concurrent callers", async () => {
+test('FreePorts returns distinct ports to concurrent callers', async () => {
   const free = new FreePorts();
   const ports = await Promise.all(Array.from({ length: 20 }, () => free.take()));
   expect(new Set(ports).size).toBe(20);

@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { Random } from '../../../../src/core/protocol/random.js';
 import { settings } from '../../../../src/core/protocol/settings.js';
-import { LocalNetwork } from '../../../../src/testbed/engines/local/local-network.js';
+import { LocalEngine } from '../../../../src/testbed/engines/local/local-network.js';
 import { checkCapacity, readSystemLimits } from '../../../../src/testbed/engines/sockets/capacity.js';
 import { closeOnFailure } from '../../../../src/testbed/engines/sockets/node-instance.js';
 import { makeLinks } from '../../../../src/testbed/scenario/topology/registry.js';
@@ -13,29 +13,29 @@ const MACHINE = { descriptors: 1_024, ports: 28_232, memory: 2 ** 30 };
 const NEEDS = { descriptors: 3, memory: 2 ** 20 };
 const linksOf = (topology: string, nodes: number) => makeLinks(topology, nodes, new Random(1));
 
-describe("checkCapacity", () => {
+describe('checkCapacity', () => {
   test.each([
     ['complete', 300, 'require 90,000 UDP ports, but only 28,232 are available'],
     ['ring', 200, 'require 1,000 open sockets in this process, but only 768 are available'],
-  ])("checkCapacity rejects a %s topology of %i nodes that exceeds the machine's limits", (topology, nodes, why) => {
-    expect(refusalOf(() => checkCapacity(linksOf(topology, nodes), NEEDS, MACHINE)).message).toContain(why);
+  ])("checkCapacity rejects a %s topology of %i nodes that exceeds the machine's limits", (topology, nodes, reason) => {
+    expect(refusalOf(() => checkCapacity(linksOf(topology, nodes), NEEDS, MACHINE)).message).toContain(reason);
   });
 
-  test("checkCapacity accepts a two-node network", () => {
+  test('checkCapacity accepts a two-node network', () => {
     expect(() => checkCapacity(linksOf('line', 2), NEEDS, MACHINE)).not.toThrow();
   });
 
-  test("checkCapacity rejects a network that needs too much memory", () => {
+  test('checkCapacity rejects a network that needs too much memory', () => {
     const attempt = () => checkCapacity(linksOf('line', 20), { descriptors: 1, memory: 64 * 2 ** 20 }, MACHINE);
     expect(refusalOf(attempt).message).toContain('require 1,280 MiB of memory, but only 1,024 are available');
   });
 
-  test("readSystemLimits returns plausible limits for this machine", () => {
+  test('readSystemLimits returns plausible limits for this machine', () => {
     const { descriptors, ports, memory } = readSystemLimits();
     expect(Math.min(descriptors, ports, memory)).toBeGreaterThan(100);
   });
 
-  test("LocalEngine rejects 100,000 nodes and suggests the emulated engine", async () => {
+  test('LocalEngine rejects 100,000 nodes and suggests the emulated engine', async () => {
     const nodes = Array.from({ length: 100_000 }, (_, node) => ({ name: `n${node}` }));
     const options = {
       seed: 1,
@@ -44,7 +44,7 @@ describe("checkCapacity", () => {
       links: linksOf('ring', nodes.length),
       behavior: IDEAL_LINKS,
     };
-    const { code, message } = await refusal(LocalNetwork.open(options));
+    const { code, message } = await refusal(LocalEngine.open(options));
     expect(code).toBe('INVALID_SETTING');
     expect(message).toMatch(
       /^100,000 nodes and 100,000 links on real sockets require 300,000 UDP ports, but only [\d,]+ are available; use a smaller network or the emulated engine/,
@@ -53,45 +53,45 @@ describe("checkCapacity", () => {
 });
 
 /** Creates a fake resource whose pending work fails when the resource is closed, as a network's startup does. */
-function complete() {
+function createResource() {
   let fail: (reason: Error) => void = () => {};
   const closed = new Promise<never>((_resolve, reject) => (fail = reject));
   closed.catch(() => {});
-  const it = {
+  const resource = {
     closes: 0,
     closed,
     close: async (): Promise<void> => {
-      it.closes++;
+      resource.closes++;
       fail(new Error('closed'));
     },
   };
-  return it;
+  return resource;
 }
 
-test("closeOnFailure closes the resource and throws the abort reason when the signal aborts", async () => {
-  const it = complete();
-  const ender = new AbortController();
-  const beginning = closeOnFailure(it, ender.signal, () => it.closed);
-  ender.abort(new Error('enough'));
-  await expect(beginning).rejects.toThrow('enough');
-  expect(it.closes).toBeGreaterThan(0);
+test('closeOnFailure closes the resource and throws the abort reason when the signal aborts', async () => {
+  const resource = createResource();
+  const controller = new AbortController();
+  const startup = closeOnFailure(resource, controller.signal, () => resource.closed);
+  controller.abort(new Error('enough'));
+  await expect(startup).rejects.toThrow('enough');
+  expect(resource.closes).toBeGreaterThan(0);
 });
 
-test("closeOnFailure does not start the work if the signal is already aborted", async () => {
-  const it = complete();
-  let hasBegun = false;
-  const begin = async (): Promise<void> => void (hasBegun = true);
-  await expect(closeOnFailure(it, AbortSignal.abort(new Error('enough')), begin)).rejects.toThrow('enough');
-  expect(hasBegun).toBe(false);
+test('closeOnFailure does not start the work if the signal is already aborted', async () => {
+  const resource = createResource();
+  let hasStarted = false;
+  const begin = async (): Promise<void> => void (hasStarted = true);
+  await expect(closeOnFailure(resource, AbortSignal.abort(new Error('enough')), begin)).rejects.toThrow('enough');
+  expect(hasStarted).toBe(false);
 });
 
-test("closeOnFailure closes the resource after a failure, but not after success or a later abort", async () => {
-  const [failed, begun] = [complete(), complete()];
+test('closeOnFailure closes the resource after a failure, but not after success or a later abort', async () => {
+  const [failed, begun] = [createResource(), createResource()];
   await expect(closeOnFailure(failed, undefined, () => Promise.reject(new Error('no port')))).rejects.toThrow(
     'no port',
   );
-  const ender = new AbortController();
-  await closeOnFailure(begun, ender.signal, () => Promise.resolve());
-  ender.abort();
+  const controller = new AbortController();
+  await closeOnFailure(begun, controller.signal, () => Promise.resolve());
+  controller.abort();
   expect([failed.closes, begun.closes]).toEqual([1, 0]);
 });

@@ -1,7 +1,7 @@
 // @module-tag real-time
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { NamedTimers } from '../../../../src/testbed/engines/emulated/program-node.js';
-import { ProgramInstance } from '../../../../src/testbed/engines/emulated/program-nodes.js';
+import { StdioNodeInstance } from '../../../../src/testbed/engines/emulated/program-nodes.js';
 import { readAction, StdioProcess } from '../../../../src/testbed/external/stdio/stdio-process.js';
 import { TurnLog } from '../../../../src/testbed/external/stdio/turn-log.js';
 import { SHARED, TurnWatcher } from '../../../../src/testbed/external/stdio/turn-watcher.js';
@@ -30,11 +30,11 @@ test('empty lines are left out, however many there are', () => {
     '',
     '{"done":true}',
   ]);
-  expect(program.answer(EVENT).actions).toEqual([{ kind: 'print', text: 'x' }]);
+  expect(program.respond(EVENT).actions).toEqual([{ kind: 'print', text: 'x' }]);
 });
 
 test('the empty line by which the watchdog ends the wait ends the turn', () => {
-  expect(() => programThatWrites(['', '', ''], 1).answer(EVENT)).toThrow(/did not finish its step within 10 s/);
+  expect(() => programThatWrites(['', '', ''], 1).respond(EVENT)).toThrow(/did not finish its step within 10 s/);
 });
 
 test('an answer that differs from the first run is shown by its first other line, however long the answer is', () => {
@@ -59,7 +59,7 @@ test('a text that a program refuses is not published', async () => {
   const network = { act: (_: number, command: () => unknown) => command(), time: { now: 0 } };
   const record = { simple: true, publishSimple: (_origin: string, text: string) => void published.push(text) };
   const inferredState = { waitForPublished: async () => 0 };
-  const instance = new ProgramInstance(
+  const instance = new StdioNodeInstance(
     node as never,
     0,
     network as never,

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import { PeersterError } from '../../../../src/core/protocol/errors.js';
 import { Digest } from '../../../../src/testbed/engines/digest.js';
-import type { ProgramAnswer, ProgramEvent } from '../../../../src/testbed/engines/stdio-protocol.js';
+import type { ProgramEvent, ProgramResponse } from '../../../../src/testbed/engines/stdio-protocol.js';
 import { type Failure, playScenario } from '../../../../src/testbed/runner/shrink/play.js';
 import {
   bridgeLinks,
@@ -48,7 +48,7 @@ async function smallestOf(text: string): Promise<Scenario> {
 }
 
 /** A program that says that it has the texts of its user, and sends them to nobody. */
-const keepsTexts = (event: ProgramEvent): ProgramAnswer => ({
+const keepsTexts = (event: ProgramEvent): ProgramResponse => ({
   actions: event.event === 'send' ? [{ kind: 'print', text: `HAVE ${event.text}` }] : [],
   lines: [],
 });
@@ -158,7 +158,7 @@ assert: noneLost`);
   });
 
   test('has the text in answer to which a program ended', async () => {
-    const answer = ({ event }: ProgramEvent): ProgramAnswer => {
+    const answer = ({ event }: ProgramEvent): ProgramResponse => {
       if (event === 'send') throw new PeersterError('PROGRAM_FAILED', 'n1 exited: killed');
       return { actions: [], lines: [] };
     };

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { PeersterError } from '../../../../src/core/protocol/errors.js';
 import { rumor, status } from '../../../../src/core/protocol/packet.js';
-import type { ProgramAnswer, ProgramEvent, ProgramProcess } from '../../../../src/testbed/engines/stdio-protocol.js';
+import type { ProgramEvent, ProgramProcess, ProgramResponse } from '../../../../src/testbed/engines/stdio-protocol.js';
 import { type Story, tellStory } from '../../../../src/testbed/runner/shrink/story.js';
 import type { Scenario } from '../../../../src/testbed/scenario/scenario.js';
 import { decode, encode } from '../../../../src/wire/codec.js';
@@ -13,7 +13,7 @@ const PROGRAM_BESIDE_OURS = 'nodes: 2\ntopology: line\nprograms: { nodes: n1, no
 const PROGRAM_BETWEEN_OURS = 'nodes: 3\ntopology: line\nprograms: { nodes: n2, node: cat, interface: stdio }';
 
 /** All programs answer in the same way. */
-function tell(scenario: Scenario, answer: ProgramProcess['answer']): Promise<Story | undefined> {
+function tell(scenario: Scenario, answer: ProgramProcess['respond']): Promise<Story | undefined> {
   return tellStory(scenario, { seed: 1, invariants: false, programStarter: fakePrograms(answer) });
 }
 
@@ -29,7 +29,7 @@ test('time never goes back for a program, also where the instance that is played
       ofProcess.push(now);
       return { actions: [], lines: [] };
     };
-    return { begin: () => true, answer, end: () => {} };
+    return { begin: () => true, respond: answer, end: () => {} };
   };
   const scenario = read(`${TWO_PROGRAMS}
 timeline:
@@ -44,7 +44,7 @@ end: 1 s
 });
 
 test('of a program that ends when it starts, the only step is its start, also where it joins late', async () => {
-  const answer = (event: ProgramEvent): ProgramAnswer => {
+  const answer = (event: ProgramEvent): ProgramResponse => {
     if (event.event === 'start' && event.name === 'late')
       throw new PeersterError('PROGRAM_FAILED', 'late exited: no reason');
     return { actions: [], lines: [] };
@@ -64,7 +64,7 @@ end: 1 s
 });
 
 test('of a program that ends, the last step is the event that it did not answer', async () => {
-  const answer = ({ event }: ProgramEvent): ProgramAnswer => {
+  const answer = ({ event }: ProgramEvent): ProgramResponse => {
     if (event === 'timer')
       throw new PeersterError('PROGRAM_FAILED', 'n1 exited: exit status 3; last output:\n  a line');
     return { actions: event === 'send' ? [{ kind: 'timer', timer: 'late', after: 500 }] : [], lines: [] };
@@ -87,7 +87,7 @@ end: 1 s
 });
 
 test('of a node that does not answer a Status, there are what was lost before and what a correct one sends', async () => {
-  const answer = (event: ProgramEvent): ProgramAnswer => {
+  const answer = (event: ProgramEvent): ProgramResponse => {
     if (event.event !== 'send') return { actions: [], lines: [] };
     const data = encode(rumor('n1', 1, event.text), 'course');
     return {
@@ -113,7 +113,7 @@ end: 3 s
 });
 
 test('of a node that changes a text and sends its Statuses later, which it may, there is the changed text', async () => {
-  const answer = (event: ProgramEvent): ProgramAnswer => {
+  const answer = (event: ProgramEvent): ProgramResponse => {
     const packet = event.event === 'datagram' ? decode(event.data, 'course') : undefined;
     if (event.event === 'timer')
       return { actions: [{ kind: 'send', data: encode(status([]), 'course'), to: event.timer }], lines: [] };
@@ -141,7 +141,7 @@ end: 3 s
 });
 
 test('what a correct node answers is true in the network, and follows from what is given', async () => {
-  const answer = (event: ProgramEvent): ProgramAnswer => {
+  const answer = (event: ProgramEvent): ProgramResponse => {
     if (event.event !== 'send') return { actions: [], lines: [] };
     return {
       actions: [{ kind: 'send', data: encode(rumor('n1', 1, event.text), 'course'), to: '10.0.0.2:5000' }],
@@ -163,7 +163,7 @@ assert: { conforms: { requirement: G5 } }
 });
 
 test('a Status that was damaged on its way is nothing by which a node is judged', async () => {
-  const answer = (event: ProgramEvent): ProgramAnswer => {
+  const answer = (event: ProgramEvent): ProgramResponse => {
     if (event.event !== 'send') return { actions: [], lines: [] };
     return {
       actions: [
@@ -182,7 +182,7 @@ end: 500 ms
 });
 
 test('a text that follows a route rumor has the next id, whenever a correct node would have sent one', async () => {
-  const answer = (event: ProgramEvent): ProgramAnswer => {
+  const answer = (event: ProgramEvent): ProgramResponse => {
     if (event.event === 'start') return { actions: [{ kind: 'timer', timer: 'route', after: 1_000 }], lines: [] };
     if (event.event !== 'send' && event.event !== 'timer') return { actions: [], lines: [] };
     const sent = event.event === 'send' ? rumor('n1', 2, event.text) : rumor('n1', 1, '');
@@ -198,7 +198,7 @@ end: 3 s
 
 test('a node is not blamed for passing a rumor on a moment later than another one', async () => {
   const passedOn = encode(rumor('n1', 1, 'a'), 'course');
-  const answer = (event: ProgramEvent): ProgramAnswer => {
+  const answer = (event: ProgramEvent): ProgramResponse => {
     if (event.event === 'timer') return { actions: [{ kind: 'send', data: passedOn, to: '10.0.0.3:5000' }], lines: [] };
     const packet = event.event === 'datagram' ? decode(event.data, 'course') : undefined;
     if (event.event !== 'datagram' || typeof packet !== 'object' || packet.kind !== 'rumor')

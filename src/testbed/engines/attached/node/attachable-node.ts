@@ -21,7 +21,7 @@ import { type DatagramPath, UdpSocket } from '../../../../node/udp/udp-socket.js
 import type { NodeState, RestartMemory } from '../../../scenario/scenario-node.js';
 import { parseStrategyReference } from '../../../scenario/strategy-reference.js';
 import { forkForNode } from '../../options.js';
-import { OwnLinks, type OwnView } from './own-links.js';
+import { type AttachedNetworkView, OutboundLinks } from './own-links.js';
 
 /** The configuration that a run requests from an attached node. */
 interface AttachmentOptions {
@@ -30,7 +30,7 @@ interface AttachmentOptions {
   /** Description of who started the run. Other runs see this string when they try to attach the node. */
   readonly holder: string;
   /** Time without a call from the run after which the node detaches itself, in milliseconds. */
-  readonly lease: number;
+  readonly leaseMs: number;
   readonly settings: Settings;
   /** Name of a built-in dissemination strategy, or the path of a strategy module on this machine. */
   readonly strategy: string;
@@ -41,13 +41,13 @@ interface AttachmentOptions {
 }
 
 /** The options with which the node's process was started. */
-type OwnOptions = Pick<UdpNodeOptions, 'directories'> & { readonly peers: readonly string[] };
+type StartupOptions = Pick<UdpNodeOptions, 'directories'> & { readonly peers: readonly string[] };
 
 /**
  * The node-side state of one run, from `attach` to `detach`. The state outlives restarts of the node within the run.
  */
 export class RunAttachment {
-  readonly links: OwnLinks;
+  readonly links: OutboundLinks;
   state: Exclude<NodeState, 'removed'> = 'up';
   /** Number of times that the node has started in this run. */
   instances = 0;
@@ -70,12 +70,12 @@ export class RunAttachment {
     private readonly onExpiry: () => void,
   ) {
     if (options.hasStorage || options.settings.signatures !== 0) this.directory = makeDirectory(name);
-    this.links = new OwnLinks({ run: options.run, name, seed: options.seed, send });
+    this.links = new OutboundLinks({ run: options.run, name, seed: options.seed, send });
     this.renew();
   }
 
   /** Returns the options that override the startup options for the node's next instance. */
-  changesOf({ directories }: OwnOptions) {
+  getOverrides({ directories }: StartupOptions) {
     const { settings, strategy, seed, hasStorage } = this.options;
     return {
       settings: { ...settings },
@@ -103,7 +103,7 @@ export class RunAttachment {
   }
 
   renew(): void {
-    const { lease } = this.options;
+    const { leaseMs: lease } = this.options;
     clearTimeout(this.lease);
     this.lease = setTimeout(this.onExpiry, lease).unref();
     this.expiresAt = performance.now() + lease;
@@ -117,7 +117,7 @@ export class RunAttachment {
   }
 
   /** Applies a new view of the network to the links and the node's peers. Propagates errors from `ActiveFaults.add`. */
-  async update(node: UdpNode, view: OwnView): Promise<void> {
+  async update(node: UdpNode, view: AttachedNetworkView): Promise<void> {
     this.links.update(view);
     await this.updatePeers(node);
   }
@@ -168,10 +168,10 @@ function makeDirectory(node: string): string {
 function nodeError(
   code: ErrorCode,
   node: string,
-  what: string,
+  problem: string,
   metadata: PeersterError['metadata'] = {},
 ): PeersterError {
-  return new PeersterError(code, `${node} ${what}`, { ...metadata, node });
+  return new PeersterError(code, `${node} ${problem}`, { ...metadata, node });
 }
 
 /**
@@ -193,13 +193,13 @@ export class AttachableNode {
    * Addresses (ip:port) of the configured peers from before the run. Peers that were added through the API are not
    * recorded anywhere else.
    */
-  private ownPeers: readonly string[] = [];
+  private originalPeers: readonly string[] = [];
 
   /** @param startupStrategy The strategy that the node was started with: a built-in name or the path of a module. */
-  constructor(private readonly ownStrategy: string) {}
+  constructor(private readonly startupStrategy: string) {}
 
   /** Whether a run is attached. */
-  get isTaken(): boolean {
+  get isAttached(): boolean {
     return this.attachment !== undefined;
   }
 
@@ -207,9 +207,9 @@ export class AttachableNode {
    * Returns the options for the next inner node: the startup options, with the overrides of the attached run if there
    * is one. Call this method immediately before opening the node.
    */
-  takeOptions<Own extends OwnOptions>(own: Own) {
+  takeOptions<Own extends StartupOptions>(own: Own) {
     this.isOutdated = false;
-    const changes = this.attachment?.changesOf(own) ?? { peers: [...own.peers, ...this.ownPeers] };
+    const changes = this.attachment?.getOverrides(own) ?? { peers: [...own.peers, ...this.originalPeers] };
     return { ...own, ...changes, wrapSocket: this.wrapSocket };
   }
 
@@ -235,7 +235,7 @@ export class AttachableNode {
   }
 
   /** Whether the attached run has paused or crashed the node. */
-  get standsStill(): boolean {
+  get isSuspended(): boolean {
     return this.attachment !== undefined && this.attachment.state !== 'up';
   }
 
@@ -246,22 +246,22 @@ export class AttachableNode {
   attach(request: AttachmentOptions): void {
     if (this.attachment?.options.run === request.run) return;
     this.attachment?.check(request.run);
-    this.checkHoldsNothing();
-    const ownPeers = this.current.query((core) => core.listPeers().filter(({ configured }) => configured));
+    this.checkNoVolatileData();
+    const originalPeers = this.current.query((core) => core.listPeers().filter(({ configured }) => configured));
     const attachment = new RunAttachment(
-      { ...request, strategy: this.strategyFor(request.strategy) },
+      { ...request, strategy: this.resolveLocalStrategy(request.strategy) },
       this.current.info.name,
       (bytes, to) => this.socket?.send(bytes, to),
       () => this.fail(new Error('the lease expired')),
     );
     this.attachment = attachment;
-    this.ownPeers = ownPeers.map(({ peer }) => formatAddress(peer as UdpPeer));
-    this.beginAnew();
+    this.originalPeers = originalPeers.map(({ peer }) => formatAddress(peer as UdpPeer));
+    this.requestRestart();
   }
 
   /** Renews the lease and returns the attachment. Throws INVALID_STATE if the node is not attached to this run. */
-  attachmentTo(run: string): RunAttachment {
-    if (this.attachment === undefined) throw this.notInRun(run);
+  requireAttachment(run: string): RunAttachment {
+    if (this.attachment === undefined) throw this.notAttachedError(run);
     this.attachment.check(run);
     this.attachment.renew();
     return this.attachment;
@@ -283,12 +283,12 @@ export class AttachableNode {
    * if another process took the gossip port while the node was down.
    */
   async setState(run: string, state: RunAttachment['state'], memory: RestartMemory): Promise<void> {
-    const attachment = this.attachmentTo(run);
+    const attachment = this.requireAttachment(run);
     const node = this.current;
     if (attachment.state === state) return;
     if (state === 'paused' && attachment.state === 'down')
       throw nodeError('INVALID_STATE', node.info.name, 'is down; restart it first');
-    if (attachment.state === 'down' && memory === 'lost') return this.beginAnew();
+    if (attachment.state === 'down' && memory === 'lost') return this.requestRestart();
     const before = attachment.state;
     attachment.state = state;
     if (state === 'down') node.detachSocket();
@@ -320,18 +320,18 @@ export class AttachableNode {
     await attachment?.end();
   }
 
-  private notInRun(run: string): PeersterError {
+  private notAttachedError(run: string): PeersterError {
     const reason = this.failure?.run === run ? this.failure.reason : 'the node was restarted';
     return nodeError('INVALID_STATE', this.current.info.name, `is no longer attached to this run: ${reason}`);
   }
 
   private async leave(): Promise<void> {
     const ended = this.close();
-    this.beginAnew();
+    this.requestRestart();
     await ended;
   }
 
-  private beginAnew(): void {
+  private requestRestart(): void {
     this.isOutdated = true;
     this.replace();
   }
@@ -346,7 +346,7 @@ export class AttachableNode {
    * Throws INVALID_STATE if attaching would discard messages or files. A node with a data directory recovers both after
    * the run.
    */
-  private checkHoldsNothing(): void {
+  private checkNoVolatileData(): void {
     const { info, storage } = this.current;
     if (storage !== undefined) return;
     const [messages, files] = this.current.query((core) => [
@@ -354,20 +354,20 @@ export class AttachableNode {
       [...core.files.localFiles].length,
     ]);
     if (messages === 0 && files === 0) return;
-    const held = messages > 0 ? formatCount(messages, 'message') : formatCount(files, 'file');
+    const contents = messages > 0 ? formatCount(messages, 'message') : formatCount(files, 'file');
     const advice = 'restart the node to discard them, or start it with -data to keep them';
-    throw nodeError('INVALID_STATE', info.name, `has ${held} in memory that attaching would discard; ${advice}`);
+    throw nodeError('INVALID_STATE', info.name, `has ${contents} in memory that attaching would discard; ${advice}`);
   }
 
   /**
    * Maps the run's strategy to a local strategy. Custom modules are matched by file name because their paths differ
    * between machines.
    */
-  private strategyFor(strategy: string): string {
+  private resolveLocalStrategy(strategy: string): string {
     if (isStrategyName(strategy)) return strategy;
-    const [own, wanted] = [this.ownStrategy, strategy].map((each) => fileNameOf(parseStrategyReference(each).path));
+    const [own, wanted] = [this.startupStrategy, strategy].map((each) => fileNameOf(parseStrategyReference(each).path));
     const [, parameters = ''] = /(\?.*)$/.exec(strategy) ?? [];
-    if (own === wanted) return parseStrategyReference(this.ownStrategy).path + parameters;
+    if (own === wanted) return parseStrategyReference(this.startupStrategy).path + parameters;
     const { name } = this.current.info;
     throw nodeError(
       'INVALID_SETTING',

@@ -36,7 +36,7 @@ import { VERSION } from '../../../../version.js';
 import { DROP } from '../../../scenario/links/link-rule.js';
 import { readFaultKind, readLinkSelection, readMemory } from '../../fault-messages.js';
 import type { AttachableNode, RunAttachment } from './attachable-node.js';
-import type { OwnNeighbor, OwnView, ReportedDatagram } from './own-links.js';
+import type { AttachedNeighbor, AttachedNetworkView, ReportedDatagram } from './own-links.js';
 
 /** Returns the RPC handlers of AttachmentService. */
 function attachmentService(node: AttachableNode): Handlers<typeof AttachmentServiceDefinition> {
@@ -44,7 +44,7 @@ function attachmentService(node: AttachableNode): Handlers<typeof AttachmentServ
     attach: (request) => attach(node, request),
     updateAttachment: (request) => update(node, request),
     setNodeState: (request) => setState(node, request),
-    watchDatagrams: ({ runId }, { signal }) => watchDatagrams(node.attachmentTo(runId), signal),
+    watchDatagrams: ({ runId }, { signal }) => watchDatagrams(node.requireAttachment(runId), signal),
     detach: ({ runId }) => {
       node.detach(runId);
       return {};
@@ -52,18 +52,18 @@ function attachmentService(node: AttachableNode): Handlers<typeof AttachmentServ
   };
 }
 
-const LEASE = { min: 1_000, max: 600_000 };
+const LEASE_LIMITS_MS = { min: 1_000, max: 600_000 };
 
 function attach(node: AttachableNode, request: AttachRequest) {
   const lease = request.leaseDuration === undefined ? 0 : toMilliseconds(request.leaseDuration, 'lease_duration');
   if (request.runId === '') throw invalidRequest('run_id is required; set it to a unique ID for the run');
-  if (lease < LEASE.min || lease > LEASE.max)
+  if (lease < LEASE_LIMITS_MS.min || lease > LEASE_LIMITS_MS.max)
     throw invalidRequest(`invalid lease_duration ${lease} ms: must be between 1 s and 10 min`);
   const described = describeNode(node.current, VERSION);
   node.attach({
     run: request.runId,
-    holder: request.holder === '' ? 'somebody' : request.holder,
-    lease,
+    holder: request.holder === '' ? 'an unknown client' : request.holder,
+    leaseMs: lease,
     settings: settings(request.settings),
     strategy: request.strategy,
     hasStorage: request.storage,
@@ -76,7 +76,7 @@ async function update(
   node: AttachableNode,
   { runId, links }: UpdateAttachmentRequest,
 ): Promise<UpdateAttachmentResponse> {
-  const attachment = node.attachmentTo(runId);
+  const attachment = node.requireAttachment(runId);
   const control = node.current;
   if (links !== undefined) await attachment.update(control, await readView(links, node));
   return {
@@ -92,7 +92,10 @@ async function update(
   };
 }
 
-async function readView({ names, neighbors, faults }: AttachedLinks, node: AttachableNode): Promise<OwnView> {
+async function readView(
+  { names, neighbors, faults }: AttachedLinks,
+  node: AttachableNode,
+): Promise<AttachedNetworkView> {
   return {
     names,
     neighbors: await Promise.all(neighbors.map((each) => resolve(each, node))),
@@ -103,12 +106,12 @@ async function readView({ names, neighbors, faults }: AttachedLinks, node: Attac
 async function resolve(
   { name, address }: AttachedLinks['neighbors'][number],
   node: AttachableNode,
-): Promise<OwnNeighbor> {
+): Promise<AttachedNeighbor> {
   const [parsed, bound] = [parseAddress(address, 'peer'), node.boundAddress];
   return { name, peer: peerAt(await resolveHost(parsed, bound), parsed.port, bound.family === 6 ? 6 : 4) };
 }
 
-function readFault({ id, selection, kind }: Fault): OwnView['faults'][number] {
+function readFault({ id, selection, kind }: Fault): AttachedNetworkView['faults'][number] {
   if (id === '') throw invalidRequest('every fault must have an ID');
   return { id, on: readLinkSelection(selection, (nodes) => nodes?.names ?? []), fault: readFaultKind(kind) };
 }
@@ -168,9 +171,9 @@ export async function serveAttachableNode(node: AttachableNode, options: ServeOp
   const routeTo: AttachableServer['routeTo'] = (control, observer) => {
     calls = observer;
     for (const method of server.methods) calls?.add(method);
-    route = new LocalNodeRoute(control.closing, (over) => {
-      const service = nodeService(new ServiceContext(control, options.version, over));
-      return nodeMethods(service, over, control, [AttachmentServiceDefinition.fullName]);
+    route = new LocalNodeRoute(control.closing, (signal) => {
+      const service = nodeService(new ServiceContext(control, options.version, signal));
+      return nodeMethods(service, signal, control, [AttachmentServiceDefinition.fullName]);
     });
   };
   return { ...server, routeTo };

@@ -16,36 +16,36 @@ import { UdpPeer } from '../../../../node/udp/addresses/address-book.js';
 import { SYSTEM_CLOCK } from '../../../../node/udp/system-clock.js';
 import { datagramKind, rumorsIn } from '../../../scenario/courses/peerster.js';
 import { type ActiveFault, ActiveFaults } from '../../../scenario/faults/active-faults.js';
-import { LinkPlayer } from '../../sockets/proxy/link-player.js';
+import { LinkEmulator } from '../../sockets/proxy/link-player.js';
 
 /** Interval between probes of a neighbor that has not responded yet, in milliseconds. */
-const PROBE_INTERVAL = 100;
+const PROBE_INTERVAL_MS = 100;
 
 /** Maximum number of unknown sender addresses to keep for diagnostics. */
-const MOST_SENDERS = 8;
+const MAX_UNKNOWN_SENDERS = 8;
 
 /** A neighbor of an attached node. */
-export interface OwnNeighbor {
+export interface AttachedNeighbor {
   readonly name: string;
   readonly peer: UdpPeer;
 }
 
-interface Link extends OwnNeighbor {
+interface Link extends AttachedNeighbor {
   /** The neighbor's node index in the network. */
-  readonly number: number;
+  readonly index: number;
   /** The name in the neighbor's most recent probe, or an empty string if no probe has arrived. */
   reportedName: string;
 }
 
 /** The part of a network's state that an attached node needs to run its links. */
-export interface OwnView {
+export interface AttachedNetworkView {
   /** Names of all nodes, in the order in which they joined. */
   readonly names: readonly string[];
-  readonly neighbors: readonly OwnNeighbor[];
+  readonly neighbors: readonly AttachedNeighbor[];
   readonly faults: readonly Pick<ActiveFault, 'id' | 'on' | 'fault'>[];
 }
 
-interface OwnLinksOptions {
+interface OutboundLinksOptions {
   /** Unique ID of the run. */
   readonly run: string;
   /** Name of this node. */
@@ -60,16 +60,16 @@ interface OwnLinksOptions {
  * The links of one attached node during a run. Outgoing datagrams are subject to the run's faults. Incoming datagrams
  * are dropped if they come from a former neighbor or from outside the run.
  */
-export class OwnLinks {
+export class OutboundLinks {
   readonly reports = new DatagramReports();
   private readonly faults: ActiveFaults;
-  private readonly player: LinkPlayer<Link>;
+  private readonly emulator: LinkEmulator<Link>;
   private readonly names: string[] = [];
   /** This node's index in `names`. */
-  private number = -1;
+  private index = -1;
   /** Current links, by the neighbor's address (ip:port). */
   private links: ReadonlyMap<string, Link> = new Map();
-  private refused: readonly string[] = [];
+  private unknownAddresses: readonly string[] = [];
   /**
    * The status of each address (ip:port), which is consulted only if no current link leads there. A user can add a peer
    * that the topology does not link. Traffic between such peers bypasses the faults, as it does in the engines with a
@@ -79,22 +79,22 @@ export class OwnLinks {
    * - `accepted`: a node of this run has sent a greeting or replied from the address.
    * - `linked`: the address belongs to a current or former neighbor. After the link is removed, its traffic is dropped.
    */
-  private readonly others = new Map<string, 'asked' | 'heard' | 'linked'>();
+  private readonly addressStatus = new Map<string, 'greeted' | 'accepted' | 'linked'>();
   /** JSON form of each active fault by fault ID, used to detect changes. */
-  private readonly playedFaults = new Map<string, string>();
-  private readonly mark: RunMark;
+  private readonly appliedFaults = new Map<string, string>();
+  private readonly tag: RunTag;
   private readonly probing: NodeJS.Timeout;
 
-  constructor(private readonly options: OwnLinksOptions) {
+  constructor(private readonly options: OutboundLinksOptions) {
     this.faults = new ActiveFaults(new Random(options.seed).fork('faults'));
-    this.mark = new RunMark(options.run);
-    this.player = new LinkPlayer({
+    this.tag = new RunTag(options.run);
+    this.emulator = new LinkEmulator({
       behavior: this.faults,
       clock: () => SYSTEM_CLOCK.now(),
       onSent: (now, link, bytes, delay) => this.report(now, link, bytes, delay),
-      deliver: ({ peer }, arriving) => options.send(this.mark.add(arriving), peer),
+      deliver: ({ peer }, arriving) => options.send(this.tag.add(arriving), peer),
     });
-    this.probing = setInterval(() => this.probe(), PROBE_INTERVAL).unref();
+    this.probing = setInterval(() => this.probe(), PROBE_INTERVAL_MS).unref();
   }
 
   /** The node's neighbors, in the order of the most recent view. */
@@ -104,16 +104,16 @@ export class OwnLinks {
 
   /** Addresses (ip:port) of non-neighbors whose datagrams were dropped since the last view update. */
   get unknownSenders(): readonly string[] {
-    return this.refused;
+    return this.unknownAddresses;
   }
 
   /** Applies a new view of the network. Propagates errors from `ActiveFaults.add`. */
-  update({ names, neighbors, faults }: OwnView): void {
+  update({ names, neighbors, faults }: AttachedNetworkView): void {
     for (const name of names.slice(this.names.length)) {
       this.names.push(name);
       this.faults.addNode(name);
     }
-    this.number = this.names.indexOf(this.options.name);
+    this.index = this.names.indexOf(this.options.name);
     this.setNeighbors(neighbors);
     this.setFaults(faults);
     this.probe();
@@ -123,14 +123,14 @@ export class OwnLinks {
   send(bytes: Uint8Array, to: UdpPeer): void {
     const address = formatAddress(to);
     const link = this.links.get(address);
-    if (link !== undefined) return this.player.send(this.number, link.number, bytes, link);
-    const other = this.others.get(address);
+    if (link !== undefined) return this.emulator.send(this.index, link.index, bytes, link);
+    const other = this.addressStatus.get(address);
     if (other === 'linked') return;
-    if (other !== 'heard') {
-      this.others.set(address, 'asked');
+    if (other !== 'accepted') {
+      this.addressStatus.set(address, 'greeted');
       this.sendProbe('greeting', to);
     }
-    this.options.send(this.mark.add(bytes), to);
+    this.options.send(this.tag.add(bytes), to);
   }
 
   /**
@@ -141,61 +141,62 @@ export class OwnLinks {
     const address = formatAddress({ host: canonicalHost(host), port });
     const probe = decodeProbe(bytes);
     // Respond to non-neighbors too, so that a node with a wrong address in its node list learns which node is there.
-    if (probe?.kind === 'question') this.sendProbe('answer', new UdpPeer(host, port, host, false));
+    if (probe?.kind === 'request') this.sendProbe('response', new UdpPeer(host, port, host, false));
     const link = this.links.get(address);
     if (link !== undefined && probe !== undefined) link.reportedName = probe.name;
-    const datagram = probe === undefined ? this.mark.remove(bytes) : undefined;
+    const datagram = probe === undefined ? this.tag.remove(bytes) : undefined;
     if (link !== undefined) return datagram;
     const isGreeting = probe?.kind === 'greeting' && this.names.includes(probe.name);
-    const other = this.others.get(address);
-    const isHeard = other !== 'linked' && (isGreeting || (datagram !== undefined && other !== undefined));
-    if (isHeard) this.others.set(address, 'heard');
-    return isHeard && !isGreeting ? datagram : this.refuse(address);
+    const other = this.addressStatus.get(address);
+    const isAccepted = other !== 'linked' && (isGreeting || (datagram !== undefined && other !== undefined));
+    if (isAccepted) this.addressStatus.set(address, 'accepted');
+    return isAccepted && !isGreeting ? datagram : this.dropFromUnknown(address);
   }
 
   close(): void {
     clearInterval(this.probing);
-    this.player.stop();
+    this.emulator.stop();
   }
 
   /** Records the address of a sender whose datagram is dropped. */
-  private refuse(address: string): undefined {
-    if (!this.refused.includes(address)) this.refused = [...this.refused, address].slice(-MOST_SENDERS);
+  private dropFromUnknown(address: string): undefined {
+    if (!this.unknownAddresses.includes(address))
+      this.unknownAddresses = [...this.unknownAddresses, address].slice(-MAX_UNKNOWN_SENDERS);
     return undefined;
   }
 
-  private setNeighbors(neighbors: readonly OwnNeighbor[]): void {
+  private setNeighbors(neighbors: readonly AttachedNeighbor[]): void {
     const links = neighbors.map(({ name, peer }): [string, Link] => {
       const address = formatAddress(peer);
       const known = this.links.get(address);
       return [
         address,
-        known?.name === name ? known : { name, peer, number: this.names.indexOf(name), reportedName: '' },
+        known?.name === name ? known : { name, peer, index: this.names.indexOf(name), reportedName: '' },
       ];
     });
     this.links = new Map(links);
-    for (const address of this.links.keys()) this.others.set(address, 'linked');
-    this.refused = [];
+    for (const address of this.links.keys()) this.addressStatus.set(address, 'linked');
+    this.unknownAddresses = [];
   }
 
   /** Replaces the active faults. Unchanged faults keep their state, for example a loss burst or a full queue. */
-  private setFaults(faults: OwnView['faults']): void {
+  private setFaults(faults: AttachedNetworkView['faults']): void {
     const wanted = new Map(
       faults.map(({ id, on, fault }) => [id, { text: JSON.stringify([on, fault]), fault: { id, on, fault } }]),
     );
-    for (const [id, text] of this.playedFaults) {
+    for (const [id, text] of this.appliedFaults) {
       if (wanted.get(id)?.text === text) continue;
       this.faults.remove(id);
-      this.playedFaults.delete(id);
+      this.appliedFaults.delete(id);
     }
     for (const [id, { text, fault }] of wanted) {
-      if (this.playedFaults.has(id)) continue;
+      if (this.appliedFaults.has(id)) continue;
       this.faults.add(fault);
-      this.playedFaults.set(id, text);
+      this.appliedFaults.set(id, text);
     }
   }
 
-  private report(now: number, { number: to }: Link, bytes: Uint8Array, delay: number): void {
+  private report(now: number, { index: to }: Link, bytes: Uint8Array, delay: number): void {
     if (!this.reports.isWatched) return;
     const wall = SYSTEM_CLOCK.toWall(now);
     this.reports.add({ wall, to, kind: datagramKind(bytes), bytes: bytes.length, delay, rumors: rumorsIn(bytes) });
@@ -203,73 +204,73 @@ export class OwnLinks {
 
   /** Probes the neighbors that have not responded yet. Probes bypass the faults. */
   private probe(): void {
-    for (const { reportedName, peer } of this.links.values()) if (reportedName === '') this.sendProbe('question', peer);
+    for (const { reportedName, peer } of this.links.values()) if (reportedName === '') this.sendProbe('request', peer);
   }
 
-  private sendProbe(kind: 'question' | 'answer' | 'greeting', to: UdpPeer): void {
+  private sendProbe(kind: 'request' | 'response' | 'greeting', to: UdpPeer): void {
     this.options.send(encodeProbe({ kind, name: this.options.name }), to);
   }
 }
 
 /** First byte of a probe. No gossip packet starts with this byte, so a node that is not attached drops probes. */
-const MARK = 0;
-const CODES = { question: 63, answer: 33, greeting: 43 } as const;
+const PROBE_PREFIX = 0;
+const PROBE_CODES = { request: 63, response: 33, greeting: 43 } as const;
 
 /**
  * A datagram with which attached nodes check connectivity and exchange names. A `request` triggers a `response`. A
  * `greeting` announces that the sender has the receiver as a peer although the run does not link the two nodes.
  */
 interface Probe {
-  readonly kind: keyof typeof CODES;
+  readonly kind: keyof typeof PROBE_CODES;
   /** Name of the sending node. */
   readonly name: string;
 }
 
 export function encodeProbe({ kind, name }: Probe): Uint8Array {
-  return Uint8Array.from([MARK, CODES[kind], ...new TextEncoder().encode(name)]);
+  return Uint8Array.from([PROBE_PREFIX, PROBE_CODES[kind], ...new TextEncoder().encode(name)]);
 }
 
 /** Decodes a probe. Returns undefined if the datagram is not a probe. */
 function decodeProbe(bytes: Uint8Array): Probe | undefined {
-  if (bytes[0] !== MARK) return undefined;
-  const kind = (Object.keys(CODES) as Probe['kind'][]).find((each) => CODES[each] === bytes[1]);
+  if (bytes[0] !== PROBE_PREFIX) return undefined;
+  const kind = (Object.keys(PROBE_CODES) as Probe['kind'][]).find((each) => PROBE_CODES[each] === bytes[1]);
   return kind && { kind, name: new TextDecoder().decode(bytes.subarray(2)) };
 }
 
 /** First two bytes of a run tag. No gossip packet starts with the first byte, and no probe has the second byte. */
-const BEGINNING = [0, 82] as const;
-const LENGTH = 8;
+const TAG_PREFIX = [0, 82] as const;
+const TAG_BYTES = 8;
 
 /**
  * A prefix that identifies the datagrams of one run. Nodes do not attach or detach simultaneously. Without the tag,
  * rumors would leak between the run and the nodes' own network during these transitions. A datagram that is too large
  * to be tagged is sent without a tag.
  */
-export class RunMark {
+export class RunTag {
   private readonly bytes: Uint8Array;
 
   constructor(run: string) {
     const hash = createHash('sha256').update(run).digest();
-    this.bytes = Uint8Array.of(...BEGINNING, ...hash.subarray(0, LENGTH - BEGINNING.length));
+    this.bytes = Uint8Array.of(...TAG_PREFIX, ...hash.subarray(0, TAG_BYTES - TAG_PREFIX.length));
   }
 
   add(datagram: Uint8Array): Uint8Array {
-    if (!hasRoom(datagram)) return datagram;
-    const marked = new Uint8Array(LENGTH + datagram.length);
-    marked.set(this.bytes);
-    marked.set(datagram, LENGTH);
-    return marked;
+    if (!hasRoomForTag(datagram)) return datagram;
+    const tagged = new Uint8Array(TAG_BYTES + datagram.length);
+    tagged.set(this.bytes);
+    tagged.set(datagram, TAG_BYTES);
+    return tagged;
   }
 
   /** Returns the datagram without its tag, or undefined if the datagram does not belong to this run. */
   remove(datagram: Uint8Array): Uint8Array | undefined {
-    if (this.bytes.every((byte, at) => datagram[at] === byte)) return datagram.subarray(LENGTH);
-    return hasRoom(datagram) ? undefined : datagram;
+    if (this.bytes.every((byte, at) => datagram[at] === byte)) return datagram.subarray(TAG_BYTES);
+    return hasRoomForTag(datagram) ? undefined : datagram;
   }
 }
 
-function hasRoom({ length }: Uint8Array): boolean {
-  return length + LENGTH <= LIMITS.datagramBytes;
+function hasRoomForTag({ length }: Uint8Array): boolean {
+  return length + TAG_BYTES <= LIMITS.datagramBytes;
 }
 
 /** A record of a datagram that an attached node sent on one of its links. */
@@ -287,7 +288,7 @@ export interface ReportedDatagram {
 }
 
 /** Maximum number of datagram reports to queue for a slow reader. */
-const MOST_WAITING = 200_000;
+const MAX_QUEUED_REPORTS = 200_000;
 
 /** Broadcasts reports of sent datagrams to WatchDatagrams streams. */
 class DatagramReports {
@@ -318,7 +319,7 @@ class DatagramReports {
       yield [];
       while (!signal.aborted) {
         const { waiting } = reader;
-        if (waiting.length > MOST_WAITING)
+        if (waiting.length > MAX_QUEUED_REPORTS)
           throw new PeersterError(
             'INVALID_STATE',
             `the client is reading too slowly: ${waiting.length} datagrams are queued`,

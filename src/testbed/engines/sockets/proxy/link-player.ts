@@ -4,7 +4,7 @@ import { LONGEST_TIMER } from '../../../../node/udp/system-clock.js';
 import { DROP, type LinkBehavior } from '../../../scenario/links/link-rule.js';
 import { TimeQueue } from '../../time-queue.js';
 
-interface LinkPlayerOptions<Link> {
+interface LinkEmulatorOptions<Link> {
   /** Decides the fate of each datagram when it is sent. */
   readonly behavior: LinkBehavior;
   /** Returns the current time in milliseconds, which is passed to `behavior` as `now`. */
@@ -25,11 +25,11 @@ interface DelayedDatagram<Link> {
 }
 
 /** Applies packet loss, delay, duplication and corruption to datagrams in real time. */
-export class LinkPlayer<Link> {
+export class LinkEmulator<Link> {
   private readonly delayed = new TimeQueue<DelayedDatagram<Link>>();
   private readonly timer: PreciseTimer;
 
-  constructor(private readonly options: LinkPlayerOptions<Link>) {
+  constructor(private readonly options: LinkEmulatorOptions<Link>) {
     this.timer = new PreciseTimer(() => this.deliverDue(), options.clock);
   }
 
@@ -37,11 +37,11 @@ export class LinkPlayer<Link> {
   send(from: number, to: number, bytes: Uint8Array, link: Link): void {
     const { behavior, clock, onSent } = this.options;
     const now = clock();
-    let more = behavior.extraCopies(from, to, now);
+    let extraCopies = behavior.extraCopies(from, to, now);
     const delay = behavior.transitTime(from, to, bytes.length, now);
     onSent(now, link, bytes, delay);
     this.forward(from, to, bytes, link, now, delay);
-    for (; more > 0; more--)
+    for (; extraCopies > 0; extraCopies--)
       this.forward(from, to, bytes, link, now, behavior.transitTime(from, to, bytes.length, now));
   }
 
@@ -71,10 +71,10 @@ export class LinkPlayer<Link> {
  * Maximum length of one blocking wait, in milliseconds: short compared with link delays, but long compared with an
  * event-loop iteration.
  */
-const POLL_WAIT = 0.1;
+const POLL_WAIT_MS = 0.1;
 
 /** A value that never changes, so that `Atomics.wait` on it acts as a sleep. */
-const NEVER = new Int32Array(new SharedArrayBuffer(4));
+const SLEEP_CELL = new Int32Array(new SharedArrayBuffer(4));
 
 /**
  * A one-shot timer with sub-millisecond precision, provided that the process is not busy. The timer fires at the
@@ -84,7 +84,7 @@ const NEVER = new Int32Array(new SharedArrayBuffer(4));
 class PreciseTimer {
   private due = Number.POSITIVE_INFINITY;
   private timer: NodeJS.Timeout | undefined;
-  private turn: NodeJS.Immediate | undefined;
+  private immediate: NodeJS.Immediate | undefined;
 
   /** @param clock Returns the current time in milliseconds. */
   constructor(
@@ -95,32 +95,32 @@ class PreciseTimer {
   set(due: number): void {
     if (due >= this.due) return;
     this.due = due;
-    if (this.turn === undefined) this.arm(due - this.clock());
+    if (this.immediate === undefined) this.arm(due - this.clock());
   }
 
   stop(): void {
     clearTimeout(this.timer);
-    clearImmediate(this.turn);
-    this.turn = undefined;
+    clearImmediate(this.immediate);
+    this.immediate = undefined;
     this.due = Number.POSITIVE_INFINITY;
   }
 
-  private arm(left: number): void {
+  private arm(remainingMs: number): void {
     clearTimeout(this.timer);
-    if (left >= 2) this.timer = setTimeout(this.check, Math.min(Math.floor(left - 1), LONGEST_TIMER));
-    else this.turn = setImmediate(this.poll);
+    if (remainingMs >= 2) this.timer = setTimeout(this.check, Math.min(Math.floor(remainingMs - 1), LONGEST_TIMER));
+    else this.immediate = setImmediate(this.poll);
   }
 
   private readonly poll = (): void => {
-    const left = this.due - this.clock();
-    if (left > 0) Atomics.wait(NEVER, 0, 0, Math.min(left, POLL_WAIT));
+    const remainingMs = this.due - this.clock();
+    if (remainingMs > 0) Atomics.wait(SLEEP_CELL, 0, 0, Math.min(remainingMs, POLL_WAIT_MS));
     this.check();
   };
 
   private readonly check = (): void => {
-    this.turn = undefined;
-    const left = this.due - this.clock();
-    if (left > 0) return this.arm(left);
+    this.immediate = undefined;
+    const remainingMs = this.due - this.clock();
+    if (remainingMs > 0) return this.arm(remainingMs);
     this.due = Number.POSITIVE_INFINITY;
     this.onDue();
   };

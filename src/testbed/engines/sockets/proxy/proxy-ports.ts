@@ -9,7 +9,7 @@ import type { DatagramFormat, SocketAddress } from '../../../scenario/courses/co
  * Maximum number of datagrams to buffer until the sender's address is known. A node starts sending before it reports
  * that it is up.
  */
-const MOST_EARLY = 16;
+const MAX_EARLY_DATAGRAMS = 16;
 
 /**
  * A UDP socket of the proxy. The socket serves a single port or, if packets name nodes by address, all ports that
@@ -100,7 +100,7 @@ export class ProxyPort {
 
   receive(datagram: ReceivedDatagram): void {
     const { bytes, host, port } = datagram;
-    if (this.target === undefined && this.early.length < MOST_EARLY) return void this.early.push(datagram);
+    if (this.target === undefined && this.early.length < MAX_EARLY_DATAGRAMS) return void this.early.push(datagram);
     if (port === this.target?.port && host === this.target.host)
       this.onDatagram(bytes, this); // Only `seenBy` may use this link.
     else this.strayPort = port;

@@ -13,7 +13,7 @@ import type { DatagramFormat, SocketAddress } from '../../../scenario/courses/co
 import { COURSE_2018 } from '../../../scenario/courses/peerster.js';
 import type { LinkBehavior } from '../../../scenario/links/link-rule.js';
 import type { DatagramObserver, NetworkObservers } from '../../network-observer.js';
-import { LinkPlayer } from './link-player.js';
+import { LinkEmulator } from './link-player.js';
 import { ProxyPort, ProxySocket } from './proxy-ports.js';
 
 export interface UdpProxyOptions {
@@ -41,7 +41,7 @@ export class UdpProxy {
   private readonly sockets = new Map<number, ProxySocket>();
   /** The actual socket address of each attached node. */
   private readonly nodeAddresses = new Map<number, SocketAddress>();
-  private readonly player: LinkPlayer<ProxyPort>;
+  private readonly emulator: LinkEmulator<ProxyPort>;
   /** Copy-on-write list, because an observer may remove itself during a notification. */
   private observers: readonly DatagramObserver[] = [];
   private isClosed = false;
@@ -49,7 +49,7 @@ export class UdpProxy {
 
   constructor(private readonly options: UdpProxyOptions) {
     this.format = options.format ?? COURSE_2018.datagrams;
-    this.player = new LinkPlayer({
+    this.emulator = new LinkEmulator({
       behavior: options.behavior,
       clock: options.clock,
       onSent: (now, ingress, bytes, delay) => this.onSent(now, ingress, bytes, delay),
@@ -128,7 +128,7 @@ export class UdpProxy {
 
   close(): void {
     this.isClosed = true;
-    this.player.stop();
+    this.emulator.stop();
     for (const node of this.ports.keys()) for (const port of this.neighborPorts(node)) this.closePort(port.node, node);
     for (const socket of this.sockets.values()) socket.close();
   }
@@ -136,7 +136,7 @@ export class UdpProxy {
   private open(node: number, seenBy: number): void {
     const socket = this.socketOf(node);
     const port = new ProxyPort(node, seenBy, socket, (bytes, ingress) =>
-      this.player.send(seenBy, node, this.hideSender(bytes, seenBy), ingress),
+      this.emulator.send(seenBy, node, this.hideSender(bytes, seenBy), ingress),
     );
     port.attach(this.nodeAddresses.get(seenBy));
     this.ports.set(seenBy, (this.ports.get(seenBy) ?? new Map<number, ProxyPort>()).set(node, port));

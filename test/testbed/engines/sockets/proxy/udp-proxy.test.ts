@@ -56,7 +56,7 @@ class Stub {
 }
 
 /** Creates a proxy with three fully connected stub nodes. */
-async function linked(behavior: LinkBehavior, packet?: NetworkObserver['onPacket'], course: Course = COURSE_2018) {
+async function openProxy(behavior: LinkBehavior, packet?: NetworkObserver['onPacket'], course: Course = COURSE_2018) {
   const networkObservers = new NetworkObservers();
   if (packet !== undefined) networkObservers.add({ onPacket: packet });
   const proxy = new UdpProxy({ behavior, clock: () => performance.now(), networkObservers, format: course.datagrams });
@@ -72,7 +72,7 @@ async function linked(behavior: LinkBehavior, packet?: NetworkObserver['onPacket
   return { proxy, a: stubs[0], b: stubs[1], c: stubs[2] };
 }
 
-const textOf = ({ host, port }: SocketAddress) => `${host}:${port}`;
+const toAddressString = ({ host, port }: SocketAddress) => `${host}:${port}`;
 const address = (proxy: UdpProxy, node: number, seenBy: number) => proxy.addressOf(node, seenBy) as SocketAddress;
 const datagram = (id: number) => encode(rumor('a', id, 'x'.repeat(100)), 'course');
 const idOf = (bytes: Uint8Array) => {
@@ -80,15 +80,15 @@ const idOf = (bytes: Uint8Array) => {
   return typeof packet !== 'string' && packet.kind === 'rumor' ? packet.id : undefined;
 };
 
-describe("UdpProxy with packets that name nodes by address", () => {
-  test("the proxy gives a node one address and rewrites its packets, even from another socket or after a crash", async () => {
+describe('UdpProxy with packets that name nodes by address', () => {
+  test('the proxy gives a node one address and rewrites its packets, even from another socket or after a crash', async () => {
     const crash = (): void => proxy.attach(0, undefined);
-    const { proxy, a, b, c } = await linked(new LinkRules(() => 20), crash, COURSE_SINCE_2021);
+    const { proxy, a, b, c } = await openProxy(new LinkRules(() => 20), crash, COURSE_SINCE_2021);
     const [known, own] = [
-      [0, 1, 2].map((node) => textOf(address(proxy, node, (node + 1) % 3))),
-      [a, b, c].map((stub) => textOf(stub.address)),
+      [0, 1, 2].map((node) => toAddressString(address(proxy, node, (node + 1) % 3))),
+      [a, b, c].map((stub) => toAddressString(stub.address)),
     ];
-    expect(textOf(address(proxy, 0, 2))).toBe(known[0]);
+    expect(toAddressString(address(proxy, 0, 2))).toBe(known[0]);
     const packet = (from: unknown, to: unknown) => ({
       Header: { Source: from, RelayedBy: from, Destination: to },
       Msg: { Type: 'status', Payload: { [`${known[2]}`]: 1 } },
@@ -100,9 +100,9 @@ describe("UdpProxy with packets that name nodes by address", () => {
   });
 });
 
-describe("UdpProxy", () => {
-  test("the proxy reports the source port of a node that sends from a second socket", async () => {
-    const { proxy, a } = await linked(new LinkRules());
+describe('UdpProxy', () => {
+  test('the proxy reports the source port of a node that sends from a second socket', async () => {
+    const { proxy, a } = await openProxy(new LinkRules());
     const other = await Stub.open();
     other.send(datagram(1), address(proxy, 1, 0));
     await expect.poll(() => proxy.strayPortOf(0)).toBe(other.address.port);
@@ -111,7 +111,7 @@ describe("UdpProxy", () => {
   });
 
   test("the proxy forwards a datagram unchanged from the sender's proxy port", async () => {
-    const { proxy, a, b } = await linked(new LinkRules());
+    const { proxy, a, b } = await openProxy(new LinkRules());
     a.send(datagram(1), address(proxy, 1, 0));
     const [arrival] = await b.arrived(1);
     expect(arrival?.bytes).toEqual(Buffer.from(datagram(1)));
@@ -119,7 +119,7 @@ describe("UdpProxy", () => {
   });
 
   test("a reply to a datagram's source address reaches the original sender", async () => {
-    const { proxy, a, b } = await linked(new LinkRules());
+    const { proxy, a, b } = await openProxy(new LinkRules());
     a.send(datagram(1), address(proxy, 1, 0));
     const [arrival] = await b.arrived(1);
     b.send(datagram(2), { port: arrival?.port ?? 0 });
@@ -128,7 +128,7 @@ describe("UdpProxy", () => {
   });
 
   test("the proxy replaces the relay address in a SimpleMessage with the relay's proxy port", async () => {
-    const { proxy, a, b } = await linked(new LinkRules());
+    const { proxy, a, b } = await openProxy(new LinkRules());
     a.send(encode(simple('origin', `127.0.0.1:${a.address.port}`, 'hello'), 'course'), address(proxy, 1, 0));
     const [arrival] = await b.arrived(1);
     const port = address(proxy, 0, 1);
@@ -137,15 +137,15 @@ describe("UdpProxy", () => {
     );
   });
 
-  test("the proxy forwards a malformed datagram unchanged", async () => {
-    const { proxy, a, b } = await linked(new LinkRules());
+  test('the proxy forwards a malformed datagram unchanged', async () => {
+    const { proxy, a, b } = await openProxy(new LinkRules());
     const garbage = Uint8Array.of(0x0a, 0xff, 0xff, 1, 2, 3);
     a.send(garbage, address(proxy, 1, 0));
     expect((await b.arrived(1))[0]?.bytes).toEqual(Buffer.from(garbage));
   });
 
-  test("the proxy drops datagrams from a node that is not an endpoint of the link", async () => {
-    const { proxy, a, b, c } = await linked(new LinkRules());
+  test('the proxy drops datagrams from a node that is not an endpoint of the link', async () => {
+    const { proxy, a, b, c } = await openProxy(new LinkRules());
     c.send(datagram(666), address(proxy, 1, 0));
     a.send(datagram(1), address(proxy, 1, 0));
     await b.arrived(1);
@@ -153,9 +153,9 @@ describe("UdpProxy", () => {
     expect((await b.arrived(2)).map(({ bytes }) => idOf(bytes))).toEqual([1, 2]);
   });
 
-  test("the proxy delivers every delayed datagram, and none before its delay has elapsed", async () => {
+  test('the proxy delivers every delayed datagram, and none before its delay has elapsed', async () => {
     const leaving: { at: number; delay: number }[] = [];
-    const { proxy, a, b } = await linked(
+    const { proxy, a, b } = await openProxy(
       new LinkRules(uniformDelay({ min: 5, max: 60 }, new Random(4))),
       (at, _from, _to, _kind, _bytes, ms) => leaving.push({ at, delay: ms }),
     );
@@ -167,10 +167,10 @@ describe("UdpProxy", () => {
     expect(new Set(leaving.map((one) => one.delay)).size).toBeGreaterThan(30);
   });
 
-  test("an observer receives the kind, size, delay and rumor count of each sent datagram", async () => {
+  test('an observer receives the kind, size, delay and rumor count of each sent datagram', async () => {
     const seen: unknown[] = [];
     const rules = new LinkRules(() => 3);
-    const { proxy, a, b, c } = await linked(rules, (_at, ...facts) => seen.push(facts));
+    const { proxy, a, b, c } = await openProxy(rules, (_at, ...details) => seen.push(details));
     const packets = [rumor('a', 1, 'text'), simple('a', '127.0.0.1:1', 'text'), status([]), status([], ALL_ORIGINS, 1)];
     const datagrams = [
       ...packets.map((packet) => encode(packet, 'course')),
@@ -187,22 +187,25 @@ describe("UdpProxy", () => {
     expect(seen.at(-1)).toEqual([2, 1, 'unknown', 1, DROP, 0]);
   });
 
-  test("the proxy delays and corrupts each copy of a duplicated datagram independently", async () => {
+  test('the proxy delays and corrupts each copy of a duplicated datagram independently', async () => {
     const delays = [2, 1];
     const behavior = {
       transitTime: () => delays.shift() ?? PASS,
       extraCopies: () => 1,
       changeOf: () => (delays.length === 0 ? (bytes: Uint8Array) => Uint8Array.of(bytes.length) : undefined),
     };
-    const { proxy, a, b } = await linked(behavior);
+    const { proxy, a, b } = await openProxy(behavior);
     a.send(datagram(1), address(proxy, 1, 0));
     const arrivals = await b.arrived(2);
     expect(arrivals.map(({ bytes }) => [...bytes])).toEqual([[datagram(1).length], [...datagram(1)]]);
   });
 
-  test("removing and recreating a link drops the datagrams in flight", async () => {
+  test('removing and recreating a link drops the datagrams in flight', async () => {
     let sent = 0;
-    const { proxy, a, b } = await linked(new LinkRules((_from, _to, bytes) => (bytes === 1 ? 20 : 40)), () => sent++);
+    const { proxy, a, b } = await openProxy(
+      new LinkRules((_from, _to, bytes) => (bytes === 1 ? 20 : 40)),
+      () => sent++,
+    );
     a.send(Uint8Array.of(1), address(proxy, 1, 0));
     await until(() => sent === 1);
     proxy.unlink(0, 1);
@@ -212,8 +215,8 @@ describe("UdpProxy", () => {
     expect((await b.arrived(1)).map(({ bytes }) => idOf(bytes))).toEqual([2]);
   });
 
-  test("removing a link releases its proxy port", async () => {
-    const { proxy } = await linked(new LinkRules());
+  test('removing a link releases its proxy port', async () => {
+    const { proxy } = await openProxy(new LinkRules());
     const { host, port } = address(proxy, 1, 0);
     proxy.unlink(0, 1);
     const socket = createSocket('udp4').bind(port, host);
@@ -222,7 +225,7 @@ describe("UdpProxy", () => {
   });
 
   test("the proxy buffers a node's datagrams until the node's address is known", async () => {
-    const { proxy, a, b, c } = await linked(new LinkRules());
+    const { proxy, a, b, c } = await openProxy(new LinkRules());
     proxy.attach(0, undefined);
     a.send(datagram(1), address(proxy, 1, 0));
     c.send(datagram(2), address(proxy, 1, 0));
@@ -231,8 +234,8 @@ describe("UdpProxy", () => {
     expect((await b.arrived(1)).map(({ bytes }) => idOf(bytes))).toEqual([1]);
   });
 
-  test("nodeOf maps a proxy address to the node that it represents", async () => {
-    const { proxy, a } = await linked(new LinkRules());
+  test('nodeOf maps a proxy address to the node that it represents', async () => {
+    const { proxy, a } = await openProxy(new LinkRules());
     expect([proxy.nodeOf(address(proxy, 2, 0)), proxy.nodeOf(address(proxy, 1, 2)), proxy.nodeOf(a.address)]).toEqual([
       2,
       1,
@@ -240,9 +243,9 @@ describe("UdpProxy", () => {
     ]);
   });
 
-  test("the proxy drops datagrams for a detached node and resumes delivery at its new address", async () => {
+  test('the proxy drops datagrams for a detached node and resumes delivery at its new address', async () => {
     let sent = 0;
-    const { proxy, a, b } = await linked(new LinkRules(), () => sent++);
+    const { proxy, a, b } = await openProxy(new LinkRules(), () => sent++);
     proxy.attach(1, undefined);
     a.send(datagram(1), address(proxy, 1, 0));
     await until(() => sent === 1);
@@ -255,6 +258,6 @@ describe("UdpProxy", () => {
 });
 
 /** Polls until the condition is true. */
-async function until(fact: () => boolean): Promise<void> {
-  while (!fact()) await new Promise((resolve) => setImmediate(resolve));
+async function until(condition: () => boolean): Promise<void> {
+  while (!condition()) await new Promise((resolve) => setImmediate(resolve));
 }
