@@ -102,7 +102,7 @@ class MessageSender {
     await this.awaitReplicas(
       response.id,
       minReplicas,
-      (node) => node.replication.holdersOf(response.id) >= minReplicas - 1,
+      (node) => node.replication.countReplicas(response.id) >= minReplicas - 1,
       wait,
     );
     return response;
@@ -117,10 +117,10 @@ class MessageSender {
   ): Promise<void> {
     const { control, notifier } = this.context;
     const callOff = control.command((node) =>
-      node.replication.demand(id, id === 0 ? Number.POSITIVE_INFINITY : minReplicas - 1),
+      node.replication.requestReplicas(id, id === 0 ? Number.POSITIVE_INFINITY : minReplicas - 1),
     );
     if (await awaitChange(control, notifier, () => control.query(holds), wait).finally(callOff)) return;
-    const held = id === 0 ? 0 : 1 + control.query((node) => node.replication.holdersOf(id));
+    const held = id === 0 ? 0 : 1 + control.query((node) => node.replication.countReplicas(id));
     const sentence: ApiSentence = (say) =>
       id === 0
         ? `the message was not published because too few neighbors responded; it is safe to retry with the same ${say('request_id')}`

@@ -16,14 +16,14 @@ export function lowerBound(low: number, high: number, isBelow: (index: number) =
 }
 
 /** Shared empty array, which saves one allocation for each empty list. Add items with `appendItem`. */
-export const NOTHING: readonly never[] = [];
+export const EMPTY: readonly never[] = [];
 
 /**
  * Appends an item to a list and returns the resulting list. A non-empty list is modified in place, so the caller must
  * own it. An empty list is replaced by a new one-element array, because the first `push` on an empty array makes V8
  * reserve 17 slots.
  */
-export function withAnother<T>(list: readonly T[], item: T): T[] {
+export function appendItem<T>(list: readonly T[], item: T): T[] {
   if (list.length === 0) return [item];
   const own = list as T[];
   own.push(item);
@@ -33,14 +33,14 @@ export function withAnother<T>(list: readonly T[], item: T): T[] {
 /**
  * A value that can be stored in a `LinkedMap`. Initialize `previous` and `next` to undefined; the map maintains them.
  */
-export interface Linked<K, V> {
+export interface LinkedMapEntry<K, V> {
   readonly key: K;
   previous: V | undefined;
   next: V | undefined;
 }
 
 /** Maximum size at which a linear search is faster than a Map lookup. */
-const FEW = 8;
+const MAX_LINEAR_SEARCH_SIZE = 8;
 
 /**
  * An insertion-ordered map that is implemented as an intrusive doubly linked list. While the map is small, adding and
@@ -52,7 +52,7 @@ const FEW = 8;
  * A deleted value retains its links. An iteration may therefore delete the current value, but no other value. A
  * reference to a deleted value prevents its former neighbors from being garbage collected.
  */
-export class LinkedMap<K, V extends Linked<K, V>> implements Iterable<V> {
+export class LinkedMap<K, V extends LinkedMapEntry<K, V>> implements Iterable<V> {
   first: V | undefined = undefined;
   size = 0;
   private last: V | undefined = undefined;
@@ -73,7 +73,7 @@ export class LinkedMap<K, V extends Linked<K, V>> implements Iterable<V> {
     else this.last.next = value;
     this.last = value;
     this.byKey?.set(value.key, value);
-    if (++this.size > FEW) this.byKey ??= new Map(Array.from(this, (each) => [each.key, each]));
+    if (++this.size > MAX_LINEAR_SEARCH_SIZE) this.byKey ??= new Map(Array.from(this, (each) => [each.key, each]));
     return value;
   }
 

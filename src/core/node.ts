@@ -15,13 +15,13 @@
 
 import { AntiEntropy, Reconciliation } from './dissemination/anti-entropy.js';
 import { BUILT_IN_STRATEGIES, type DisseminationFactory } from './dissemination/built-in-strategies.js';
-import type { Dissemination, Parts } from './dissemination/dissemination.js';
-import { Replication } from './dissemination/replication.js';
+import type { Dissemination, NodeParts } from './dissemination/dissemination.js';
+import { ReplicaTracker } from './dissemination/replication.js';
 import { SimpleMode } from './dissemination/simple-mode.js';
 import type { FileHost } from './files/file-host.js';
 import type { FileSharing } from './files/files.js';
 import { RumorReceiver } from './node/rumor-receiver.js';
-import { SaveGate } from './node/save-gate.js';
+import { DurabilityGate } from './node/save-gate.js';
 import { UnicastServices } from './node/unicast-services.js';
 import { type PeerInfo, Peers } from './peers/peers.js';
 import type { Connections, Context, GuardedOutbox, Outbox, Peer, PeerList } from './protocol/context.js';
@@ -73,16 +73,16 @@ export type { PositionedEntry } from './rumors/log.js';
  */
 export class Node {
   readonly simple: boolean;
-  private readonly parts: NodeParts;
+  private readonly parts: NodeRuntime;
   /** Detects IDs that a previous run of this node has used. Undefined after the recovery is complete. */
   sequenceRecovery: SequenceRecovery | undefined;
   /** Time at which the first Status arrived from any peer, in milliseconds, or undefined if none has arrived. */
-  metAt: number | undefined = undefined;
+  firstStatusAt: number | undefined = undefined;
   /** The dissemination strategy, or undefined until it is first needed. Custom strategies are created at startup. */
   dissemination: Dissemination | undefined = undefined;
   /** Created when this node first sends or receives a version vector fingerprint. */
   private vectorReconciliation: Reconciliation | undefined = undefined;
-  private knownReplication: Replication | undefined = undefined;
+  private replicaTracker: ReplicaTracker | undefined = undefined;
   private readonly simpleMode: SimpleMode | undefined;
   private rumorReceiver: RumorReceiver | undefined = undefined;
   private unicastServices: UnicastServices | undefined = undefined;
@@ -95,11 +95,11 @@ export class Node {
     const { settings, simple } = options;
     this.simple = simple;
     this.strategyFactory = options.strategy ?? BUILT_IN_STRATEGIES.mongering;
-    this.parts = new NodeParts(options, this.strategyFactory, this);
+    this.parts = new NodeRuntime(options, this.strategyFactory, this);
     this.simpleMode = simple ? new SimpleMode(this.parts, this.parts.peers, this.log, options.address) : undefined;
     this.fileHost = options.fileHost;
     if (simple) validateSimpleModeSettings(settings);
-    if (settings.signatures === 1) this.signer = this.makeSigner(options);
+    if (settings.signatures === 1) this.signer = this.createSigner(options);
     const mustWait = !simple && this.parts.peers.count > 0;
     this.sequenceRecovery = new SequenceRecovery(
       this.parts,
@@ -112,7 +112,7 @@ export class Node {
       this,
     );
     if (!simple) this.startAntiEntropy();
-    if (!simple && this.strategyFactory.isMadeAtStart) this.dissemination = this.strategyFactory.create(this.parts);
+    if (!simple && this.strategyFactory.isEager) this.dissemination = this.strategyFactory.create(this.parts);
     if (!simple && settings.routeRumorInterval > 0) this.startRouteRumors(settings.routeRumorInterval);
   }
 
@@ -149,19 +149,19 @@ export class Node {
   get areIdsFinal(): boolean {
     return (
       this.isSettled &&
-      (this.sequenceRecovery?.isFinal !== false || this.replication.holdersOf(0) >= this.neighbors.length)
+      (this.sequenceRecovery?.isFinal !== false || this.replication.countReplicas(0) >= this.neighbors.length)
     );
   }
 
   /** Tracks which neighbors have stored this node's rumors. Tracking starts with the first access. */
-  get replication(): Replication {
-    this.knownReplication ??= new Replication(this.parts, this);
-    return this.knownReplication;
+  get replication(): ReplicaTracker {
+    this.replicaTracker ??= new ReplicaTracker(this.parts, this);
+    return this.replicaTracker;
   }
 
   /** Counter that changes whenever the replica counts may have changed. */
   get replicationVersion(): number {
-    return this.knownReplication?.version ?? 0;
+    return this.replicaTracker?.version ?? 0;
   }
 
   /**
@@ -187,7 +187,7 @@ export class Node {
   }
 
   /** Sets the node's clock to `now` (monotonic milliseconds) and fires all timers that are due. */
-  at(now: number): this {
+  advanceTo(now: number): this {
     this.parts.now = now;
     this.parts.timers.fire(now);
     return this;
@@ -201,10 +201,10 @@ export class Node {
   receive(packet: Packet, from: Peer, bytes = this.parts.sizeOf(packet)): void {
     const reason = validatePacket(packet);
     if (reason !== undefined) return this.drop(reason, from);
-    this.parts.peers.hear(from, packet, bytes);
+    this.parts.peers.onPacket(from, packet, bytes);
     this.routeRumors?.onPacketReceived();
     if ((packet.kind === 'simple') !== this.simple) return this.drop('wrong-mode', from);
-    if (this.log.durable?.isBacklogFull === true && this.isNews(packet)) return this.drop('busy', from);
+    if (this.log.durable?.isBacklogFull === true && this.wouldAppend(packet)) return this.drop('busy', from);
     if (packet.kind === 'rumor') return this.receiver.receive(packet, from);
     this.checkSignatures();
     switch (packet.kind) {
@@ -231,15 +231,15 @@ export class Node {
    * Returns whether a packet would add a message to the log. While the log's write backlog is full, such packets are
    * dropped without an acknowledgment, so that the sender does not retransmit immediately.
    */
-  private isNews(packet: Packet): boolean {
+  private wouldAppend(packet: Packet): boolean {
     if (packet.kind === 'rumor') return packet.id >= this.nextId(packet.origin);
     return packet.kind === 'simple' || (packet.kind === 'private' && packet.destination === this.name);
   }
 
   /** Ends an event-loop iteration. Verifies pending signatures and sends the batched acknowledgments. */
-  endTurn(): void {
+  endIteration(): void {
     this.checkSignatures();
-    this.dissemination?.endTurn();
+    this.dissemination?.endIteration();
     this.signer?.flush();
   }
 
@@ -294,13 +294,13 @@ export class Node {
   }
 
   /** Returns whether a peer has announced a capability. */
-  peerCan(peer: Peer, capability: number): boolean {
-    return this.parts.peers.can(peer, capability);
+  peerHasCapability(peer: Peer, capability: number): boolean {
+    return this.parts.peers.hasCapability(peer, capability);
   }
 
   /** Returns whether a discovered peer has not yet proved that it receives packets at its address. */
-  isStranger(peer: Peer): boolean {
-    return this.parts.peers.isStranger(peer);
+  isUnvalidated(peer: Peer): boolean {
+    return this.parts.peers.isUnvalidated(peer);
   }
 
   /**
@@ -309,12 +309,12 @@ export class Node {
    *
    * @param isKeyStored Returns whether an origin's key is already stored in a metadata record.
    */
-  listOriginsBeyondLog(isKeyNoted: (name: string) => boolean): readonly RestoredOrigin[] {
+  listOriginsBeyondLog(isKeyStored: (name: string) => boolean): readonly RestoredOrigin[] {
     const chains = this.signer?.chains;
-    const isLacking = (origin: Origin): boolean =>
+    const isKeyMissing = (origin: Origin): boolean =>
       chains !== undefined &&
-      (chains.hasLostKey(origin) || (chains.keyOf(origin.name) !== undefined && !isKeyNoted(origin.name)));
-    return this.parts.rumors.listOriginsToPersist(isLacking).map(({ name, storedNextId, nextHop }) => ({
+      (chains.hasLostKey(origin) || (chains.keyOf(origin.name) !== undefined && !isKeyStored(origin.name)));
+    return this.parts.rumors.listOriginsToPersist(isKeyMissing).map(({ name, storedNextId, nextHop }) => ({
       name,
       nextId: storedNextId,
       nextHop,
@@ -370,19 +370,19 @@ export class Node {
     this.checkSignatures();
     const { rumor, position } = this.parts.rumors.issue(text, this.signer);
     this.sequenceRecovery?.onIssued(rumor.id);
-    this.strategy.onOwn(rumor);
+    this.strategy.onPublished(rumor);
     return position;
   }
 
   /** Verifies the signed rumors that have arrived in this event-loop iteration and accepts the valid ones. */
   private checkSignatures(): void {
-    if (this.signer !== undefined) this.rumorReceiver?.settle();
+    if (this.signer !== undefined) this.rumorReceiver?.verifyPending();
   }
 
   /** Called when a peer is removed explicitly or evicted from the full peer table. */
-  onRemoved(peer: Peer): void {
-    this.dissemination?.onRemoved(peer);
-    this.knownReplication?.forget(peer);
+  onPeerRemoved(peer: Peer): void {
+    this.dissemination?.onPeerRemoved(peer);
+    this.replicaTracker?.removePeer(peer);
   }
 
   /** The dissemination strategy, which is created on first access. */
@@ -397,7 +397,7 @@ export class Node {
     return this.vectorReconciliation;
   }
 
-  private makeSigner({ name, signing, storage }: NodeOptions): RumorSigner {
+  private createSigner({ name, signing, storage }: NodeOptions): RumorSigner {
     if (signing === undefined)
       throw new PeersterError('UNSUPPORTED', 'cannot enable signatures: this node has no signing key');
     if (this.parts.rumors.spreadsOutOfOrder)
@@ -438,25 +438,25 @@ export class Node {
 
   private receiveStatus(status: Status, from: Peer): void {
     const { peers } = this.parts;
-    const unanswered = peers.unansweredBefore(status, from);
+    const deferred = peers.releaseDeferredStatus(status, from);
     // Process the deferred Status before the peer is validated. The tree strategy would otherwise assume that recent
     // rumors are already in transit to the peer.
-    if (unanswered !== undefined) this.strategy.onStatus(unanswered, from);
-    peers.recognize(status, from);
+    if (deferred !== undefined) this.strategy.onStatus(deferred, from);
+    peers.updateFromStatus(status, from);
     this.checkAddress(status, from);
     this.compare(status, from);
   }
 
   private compare(status: Status, from: Peer): void {
     const { outbox } = this.parts;
-    this.metAt ??= this.parts.now;
+    this.firstStatusAt ??= this.parts.now;
     if (outbox.wants('status')) outbox.emit({ kind: 'status', status, from });
     // An address challenge or an empty response contains no version vector to compare.
     if (status.challenge !== undefined || (status.response !== undefined && status.want.length === 0)) return;
-    if (!status.route) this.sequenceRecovery?.onStatus(status, this.parts.peers.isNamed(from));
-    if (!status.route) this.knownReplication?.onStatus(status, from);
+    if (!status.route) this.sequenceRecovery?.onStatus(status, this.parts.peers.isTrusted(from));
+    if (!status.route) this.replicaTracker?.onStatus(status, from);
     if (this.sequenceRecovery?.isDone) this.sequenceRecovery = undefined;
-    if (this.differs(status, from)) return;
+    if (this.fingerprintsDiffer(status, from)) return;
     if (status.want.length === 0 && this.parts.rumors.version === 0) this.emitInSync(from);
     else this.strategy.onStatus(status, from);
   }
@@ -465,8 +465,8 @@ export class Node {
    * Returns whether a Status contains fingerprints that could not be confirmed as equal. `Reconciliation` sends any
    * reply to such a Status.
    */
-  private differs({ fingerprints }: Status, from: Peer): boolean {
-    if (fingerprints === undefined || !this.parts.peers.can(from, Capability.bundles)) return false;
+  private fingerprintsDiffer({ fingerprints }: Status, from: Peer): boolean {
+    if (fingerprints === undefined || !this.parts.peers.hasCapability(from, Capability.bundles)) return false;
     return !this.reconciliation.compare(fingerprints, from);
   }
 
@@ -476,22 +476,23 @@ export class Node {
    */
   private checkAddress(status: Status, from: Peer): void {
     const { peers, outbox, vector } = this.parts;
-    if (status.challenge !== undefined && vector.capabilities !== 0) outbox.send(this.answerTo(status), from);
-    const question =
-      peers.isStranger(from) && peers.can(from, Capability.bundles) ? peers.challengeFor(from) : undefined;
-    if (question !== undefined) outbox.send(addressValidationStatus(question, undefined, vector.capabilities), from);
+    if (status.challenge !== undefined && vector.capabilities !== 0)
+      outbox.send(this.challengeResponseFor(status), from);
+    const challenge =
+      peers.isUnvalidated(from) && peers.hasCapability(from, Capability.bundles) ? peers.challengeFor(from) : undefined;
+    if (challenge !== undefined) outbox.send(addressValidationStatus(challenge, undefined, vector.capabilities), from);
   }
 
-  private answerTo({ challenge, want: asked, scope }: Status): Status {
-    const held =
-      scope.kind === 'listed' ? asked.map(({ identifier }) => want(identifier, this.nextId(identifier))) : [];
-    return { ...addressValidationStatus(undefined, challenge, this.parts.vector.capabilities), want: held };
+  private challengeResponseFor({ challenge, want: requested, scope }: Status): Status {
+    const entries =
+      scope.kind === 'listed' ? requested.map(({ identifier }) => want(identifier, this.nextId(identifier))) : [];
+    return { ...addressValidationStatus(undefined, challenge, this.parts.vector.capabilities), want: entries };
   }
 
   /** Reports that this node and the peer are in sync because neither has any rumors. */
   private emitInSync(peer: Peer): void {
     const { outbox } = this.parts;
-    this.parts.peers.isBack(peer);
+    this.parts.peers.markSynced(peer);
     if (outbox.wants('in-sync')) outbox.emit({ kind: 'in-sync', with: peer });
   }
 
@@ -528,7 +529,7 @@ export interface NodeOptions {
   /** The dissemination strategy. Defaults to rumor mongering. */
   readonly strategy?: DisseminationFactory | undefined;
   /** Returns the capabilities of a peer that has not announced them yet, if the host has that information. */
-  readonly capabilitiesOf?: Parts['capabilitiesOf'];
+  readonly capabilitiesOf?: NodeParts['capabilitiesOf'];
   readonly connections?: Connections | undefined;
   /** Returns the signing options for the named node. Called once if the `signatures` setting is enabled. */
   readonly signing?: ((name: string) => SigningOptions) | undefined;
@@ -540,7 +541,7 @@ export interface NodeOptions {
  * The context, timers, outbox and shared state that all components of a node receive. These roles are combined in one
  * object to save memory in networks of a million nodes.
  */
-class NodeParts extends Timers implements Context, Parts, GuardedOutbox {
+class NodeRuntime extends Timers implements Context, NodeParts, GuardedOutbox {
   readonly name: string;
   now: number;
   readonly random: Random;
@@ -548,16 +549,16 @@ class NodeParts extends Timers implements Context, Parts, GuardedOutbox {
   readonly peers: Peers;
   readonly rumors: RumorStore;
   readonly vector: LocalVersionVector;
-  readonly capabilitiesOf: Parts['capabilitiesOf'];
+  readonly capabilitiesOf: NodeParts['capabilitiesOf'];
   readonly connections: Connections | undefined;
   private readonly host: Outbox;
   /** Delays outgoing packets until the data that they depend on is durable. Undefined if the log is not persistent. */
-  private readonly gate: SaveGate | undefined;
+  private readonly gate: DurabilityGate | undefined;
 
   constructor(
     options: NodeOptions,
     { capabilities = 0, takesAnyOrder = false }: DisseminationFactory,
-    listener: { onRemoved(peer: Peer): void },
+    listener: { onPeerRemoved(peer: Peer): void },
   ) {
     super();
     this.name = options.name;
@@ -565,7 +566,7 @@ class NodeParts extends Timers implements Context, Parts, GuardedOutbox {
     this.random = options.random;
     const { storage } = options;
     this.host = options.outbox;
-    this.gate = storage && new SaveGate(options.name, options.outbox, storage.log);
+    this.gate = storage && new DurabilityGate(options.name, options.outbox, storage.log);
     this.settings = options.settings;
     this.capabilitiesOf = options.capabilitiesOf;
     this.connections = options.connections;
@@ -597,7 +598,7 @@ class NodeParts extends Timers implements Context, Parts, GuardedOutbox {
   }
 
   send(packet: Packet, to: Peer): boolean {
-    const isAllowed = this.peers.charge(packet, to) || isRequestOf(this.name, packet);
+    const isAllowed = this.peers.charge(packet, to) || isOwnRequest(this.name, packet);
     if (isAllowed) (this.gate ?? this.host).send(packet, to);
     return isAllowed;
   }
@@ -619,7 +620,7 @@ class NodeParts extends Timers implements Context, Parts, GuardedOutbox {
  * Returns whether a packet is a request from this node's own user, which is exempt from the amplification limit.
  * `UnicastServices.forward` prevents packets that forge this node's name from using the exemption.
  */
-function isRequestOf(name: string, packet: Packet): boolean {
+function isOwnRequest(name: string, packet: Packet): boolean {
   return (
     (packet.kind === 'private' || packet.kind === 'dataRequest' || packet.kind === 'searchRequest') &&
     packet.origin === name

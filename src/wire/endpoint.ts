@@ -40,17 +40,17 @@ export class Endpoint implements Outbox {
     if (typeof packet === 'string') return this.drop(packet, from, bytes.length);
     this.options.counters.countIn(counterLabelOf(packet), bytes.length);
     if (packet.kind === 'rumor') this.sendQueue.cacheReceived(packet, bytes);
-    this.node.at(now);
+    this.node.advanceTo(now);
     receiveDatagram(this.node, packet, from, bytes.length);
   }
 
   /** Advances the node to `now`, runs `command` and returns its result. */
   execute<T>(now: number, command: (node: Node) => T): T {
-    return command(this.node.at(now));
+    return command(this.node.advanceTo(now));
   }
 
   wake(now: number): void {
-    this.node.at(now);
+    this.node.advanceTo(now);
   }
 
   /**
@@ -58,7 +58,7 @@ export class Endpoint implements Outbox {
    * scheduled.
    */
   flush(): void {
-    this.node.endTurn();
+    this.node.endIteration();
     this.sendQueue.flush(this.node);
     this.options.host.wakeAt(this.node.nextDeadline);
   }
@@ -142,7 +142,8 @@ export class BundlingQueue {
     for (let index = 0; index < count; index++) {
       const packet = packets[index] as Packet;
       const to = peers[index] as Peer;
-      const canBundle = packet.kind === 'tree' || (packet.kind === 'rumor' && node.peerCan(to, Capability.bundles));
+      const canBundle =
+        packet.kind === 'tree' || (packet.kind === 'rumor' && node.peerHasCapability(to, Capability.bundles));
       if (!canBundle) send(packet, to);
       else {
         packets[left] = packet;

@@ -16,7 +16,7 @@ import { NodeHarness, peer, peers, vector } from './node-harness.js';
 test('anti-entropy sends the version vector to one peer in every period', () => {
   const node = new NodeHarness({ peers: [peer(1)], settings: { antiEntropy: 1_000, antiEntropyJitter: 0, coin: 0 } })
     .publish('x')
-    .skip();
+    .clear();
   const statuses = node.wait(500_000).takeStatuses();
   expect(statuses).toHaveLength(500);
   expect(statuses.every(({ status, to }) => to === peer(1) && status.want[0]?.nextId === 2)).toBe(true);
@@ -24,8 +24,8 @@ test('anti-entropy sends the version vector to one peer in every period', () => 
 
 test('anti-entropy eventually contacts every peer', () => {
   const node = new NodeHarness({ peers: peers(5), settings: { antiEntropy: 100 } });
-  const told = node.wait(10_000).takeStatuses();
-  expect(new Set(told.map(({ to }) => to)).size).toBe(5);
+  const contacted = node.wait(10_000).takeStatuses();
+  expect(new Set(contacted.map(({ to }) => to)).size).toBe(5);
 });
 
 test('anti-entropy adds jitter to its period so that nodes do not synchronize', () => {
@@ -51,9 +51,9 @@ test('anti-entropy sends nothing without peers and starts sending once a peer is
   const node = new NodeHarness({ settings: { antiEntropy: 1_000 } });
   expect(node.wait(5_000).takeSent()).toEqual([]);
   node.node.addPeer(peer(1));
-  const told = node.wait(1_200).takeStatuses();
-  expect(told.length).toBeGreaterThanOrEqual(1);
-  expect(new Set(told.map(({ to }) => to))).toEqual(new Set([peer(1)]));
+  const contacted = node.wait(1_200).takeStatuses();
+  expect(contacted.length).toBeGreaterThanOrEqual(1);
+  expect(new Set(contacted.map(({ to }) => to))).toEqual(new Set([peer(1)]));
 });
 
 describe('early Statuses', () => {
@@ -69,7 +69,7 @@ describe('early Statuses', () => {
       settings: { coin: 0, antiEntropy: 1_000_000, ...settings },
     });
     for (const peer of [a, b, c, d]) harness.receive(peer, vector());
-    return harness.wait(10).skip();
+    return harness.wait(10).clear();
   }
 
   /**
@@ -78,11 +78,11 @@ describe('early Statuses', () => {
    */
   function endMongering(harness: NodeHarness): Peer {
     const to = harness.receive(a, rumor('Ann', 1, 'x')).takeRumors()[0]?.to as Peer;
-    harness.wait(1).receive(to, vector('Ann', 2)).skip();
+    harness.wait(1).receive(to, vector('Ann', 2)).clear();
     return to;
   }
 
-  const told = (harness: NodeHarness, ms: number) =>
+  const contacted = (harness: NodeHarness, ms: number) =>
     harness
       .wait(ms)
       .takeStatuses()
@@ -93,8 +93,8 @@ describe('early Statuses', () => {
       const harness = node();
       const to = endMongering(harness);
       const others = [b, c, d].filter((peer) => peer !== to);
-      expect(new Set(told(harness, 60))).toEqual(new Set(others));
-      expect(told(harness, 10_000)).toEqual([]);
+      expect(new Set(contacted(harness, 60))).toEqual(new Set(others));
+      expect(contacted(harness, 10_000)).toEqual([]);
     });
 
     test('a neighbor that sends its version vector first receives no early Status', () => {
@@ -102,7 +102,7 @@ describe('early Statuses', () => {
       const to = endMongering(harness);
       const [one, other] = [b, c, d].filter((peer) => peer !== to) as [Peer, Peer];
       harness.receive(one, vector('Ann', 2));
-      expect(told(harness, 1_000)).toEqual([other]);
+      expect(contacted(harness, 1_000)).toEqual([other]);
     });
 
     test('a neighbor that sent only a private message still receives an early Status', () => {
@@ -110,21 +110,21 @@ describe('early Statuses', () => {
       const to = endMongering(harness);
       const others = [b, c, d].filter((peer) => peer !== to) as [Peer, Peer];
       harness.receive(others[0], privateMessage('Bob', 0, 'hello', 'Me', 9));
-      expect(new Set(told(harness, 1_000))).toEqual(new Set(others));
+      expect(new Set(contacted(harness, 1_000))).toEqual(new Set(others));
     });
 
     test.each([{ earlyStatusDelay: 0 }, { antiEntropy: 0 }])('no early Status is sent with settings %o', (settings) => {
       const harness = node(settings);
       endMongering(harness);
-      expect(told(harness, 10_000)).toEqual([]);
+      expect(contacted(harness, 10_000)).toEqual([]);
     });
 
     test('anti-entropy skips only the period in which an early Status was sent', () => {
       const harness = node({ antiEntropy: 1_000, antiEntropyJitter: 0 });
-      harness.wait(10_000).skip();
+      harness.wait(10_000).clear();
       endMongering(harness);
-      expect(told(harness, 100)).toHaveLength(2);
-      expect(told(harness, 2_899).length).toBe(2);
+      expect(contacted(harness, 100)).toHaveLength(2);
+      expect(contacted(harness, 2_899).length).toBe(2);
     });
   });
 
@@ -133,12 +133,12 @@ describe('early Statuses', () => {
     const harness = new NodeHarness({ peers: [a, b, c, d], settings: { coin: 0, ...settings } });
     for (const peer of [a, b, c, d]) harness.receive(peer, status([], LISTED_ORIGINS, Capability.bundles));
     for (let at = 0; at < 500; at++) harness.receive(a, rumor(`an origin with the number ${at}`, 1, 'x'));
-    harness.wait(10_000).skip();
+    harness.wait(10_000).clear();
     const sent: Status[] = [];
     for (let id = 1; id <= 20; id++) {
       const rumors = harness.receive(a, rumor('Ann', id, 'x')).takeRumors();
       for (const { to } of rumors)
-        harness.receive(to, status([want('Ann', id + 1)], LISTED_ORIGINS, Capability.bundles)).skip();
+        harness.receive(to, status([want('Ann', id + 1)], LISTED_ORIGINS, Capability.bundles)).clear();
       sent.push(
         ...harness
           .wait(500)
@@ -162,14 +162,14 @@ describe('early Statuses', () => {
         .filter(({ to }) => to !== a).length;
     }
     expect(statuses).toBeLessThanOrEqual(5); // A few are sent before the node detects the burst.
-    expect(told(harness, 2_000).length).toBeLessThanOrEqual(2);
+    expect(contacted(harness, 2_000).length).toBeLessThanOrEqual(2);
   });
 
   test('a node may immediately request more rumors from a peer that has just delivered a new rumor', () => {
     const harness = node();
     expect(harness.receive(b, vector('Ann', 2)).takeStatuses()).toHaveLength(1);
     expect(harness.receive(b, vector('Ann', 2)).takeStatuses()).toEqual([]);
-    harness.receive(b, rumor('Ann', 1, 'x')).skip();
+    harness.receive(b, rumor('Ann', 1, 'x')).clear();
     expect(harness.receive(b, vector('Ann', 3)).takeStatuses()).toHaveLength(1);
   });
 });

@@ -3,7 +3,7 @@
 import { describe, expect, test } from 'vitest';
 import {
   customStrategyFactory,
-  factoryOfFunction,
+  factoryFromFunction,
   strategyHash,
 } from '../../src/core/dissemination/custom-strategy.js';
 import type { Strategy, StrategyContext, StrategyFactory } from '../../src/core/dissemination/strategy.js';
@@ -46,7 +46,7 @@ describe('simple mode', () => {
 
   test("simple mode reports a node's own returning message but does not relay or log it again", () => {
     const node = simpleHarness().publish('hi');
-    node.skip();
+    node.clear();
     node.receive(b, simple('Me', '10.0.0.1:2', 'hi'));
     expect(node.takeSent()).toEqual([]);
     expect(node.takeEvents('simple')).toHaveLength(1);
@@ -72,7 +72,7 @@ describe('simple mode', () => {
 });
 
 const BYTES = Uint8Array.of(1, 2, 3);
-const TEXT = rumor('n0', 1, 'hello');
+const RUMOR = rumor('n0', 1, 'hello');
 
 /** A strategy that never forwards rumors. */
 const idle: StrategyFactory = () => ({});
@@ -84,13 +84,13 @@ const flood: StrategyFactory = (node) => ({
   },
 });
 
-interface Opened {
+interface Ring {
   readonly network: MemoryNetwork;
   readonly nodes: readonly MemoryNode[];
 }
 
 /** Creates a ring with one node per strategy. A node whose strategy is undefined uses rumor mongering. */
-function openRing(strategies: readonly (StrategyFactory | undefined)[], settings: Partial<Settings> = {}): Opened {
+function openRing(strategies: readonly (StrategyFactory | undefined)[], settings: Partial<Settings> = {}): Ring {
   const network = new MemoryNetwork(1);
   const size = strategies.length;
   const nodes = strategies.map((create, index) =>
@@ -99,7 +99,7 @@ function openRing(strategies: readonly (StrategyFactory | undefined)[], settings
       index,
       peers: [...new Set([(index + 1) % size, (index + size - 1) % size])],
       settings: { idRecoveryTimeout: 0, ...settings },
-      ...(create !== undefined && { strategy: factoryOfFunction(create) }),
+      ...(create !== undefined && { strategy: factoryFromFunction(create) }),
     }),
   );
   return { network, nodes };
@@ -110,22 +110,22 @@ function spy(): { readonly create: StrategyFactory; readonly views: StrategyCont
   const [views, calls]: [StrategyContext[], unknown[][]] = [[], []];
   const create = (node: StrategyContext): Strategy => {
     views.push(node);
-    const note =
+    const recordCall =
       (name: string) =>
       (...values: unknown[]): void =>
         void calls.push([node.name, name, ...values]);
     return {
-      onRumor: note('rumor'),
-      onDuplicate: note('duplicate'),
-      onMessage: note('message'),
-      onPeerRemoved: note('removed'),
+      onRumor: recordCall('rumor'),
+      onDuplicate: recordCall('duplicate'),
+      onMessage: recordCall('message'),
+      onPeerRemoved: recordCall('removed'),
     };
   };
   return { create, views, calls };
 }
 
-const textsOf = ({ nodes }: Opened): readonly (readonly string[])[] => nodes.map((node) => node.texts());
-const sent = ({ nodes }: Opened, kind: 'rumor' | 'strategy_message' | 'status'): number =>
+const textsOf = ({ nodes }: Ring): readonly (readonly string[])[] => nodes.map((node) => node.texts());
+const sent = ({ nodes }: Ring, kind: 'rumor' | 'strategy_message' | 'status'): number =>
   nodes.reduce((sum, { counters }) => sum + counters.byKind[kind].packetsOut, 0);
 
 describe('custom strategies', () => {
@@ -217,17 +217,17 @@ describe('custom strategies', () => {
   test.each([
     [
       'an undefined peer',
-      (node: StrategyContext) => node.send(TEXT, node.randomPeer(node.peers.at(0)) as Peer),
+      (node: StrategyContext) => node.send(RUMOR, node.randomPeer(node.peers.at(0)) as Peer),
       /randomPeer returns undefined if/,
     ],
     [
       'a name instead of a peer',
-      (node: StrategyContext) => node.send(TEXT, 'n1' as unknown as Peer),
+      (node: StrategyContext) => node.send(RUMOR, 'n1' as unknown as Peer),
       /an element of node\.peers.*the string "n1"$/,
     ],
     [
       'a string instead of a rumor',
-      (node: StrategyContext) => node.send(TEXT.text as unknown as Rumor, node.peers.at(0) as Peer),
+      (node: StrategyContext) => node.send(RUMOR.text as unknown as Rumor, node.peers.at(0) as Peer),
       /must be a rumor.*"hello"$/,
     ],
     [
@@ -271,7 +271,7 @@ describe('custom strategies', () => {
       strategy.every(100, () => calls.push(strategy.now));
       return {};
     };
-    const node = new NodeHarness({ strategy: factoryOfFunction(create) });
+    const node = new NodeHarness({ strategy: factoryFromFunction(create) });
     node.now = 1_050;
     node.run(() => {});
     node.wait(100);
@@ -387,8 +387,8 @@ describe('strategy messages', () => {
   test('a spoofed strategy message triggers at most one reply, which is never a strategy message', () => {
     const answer: StrategyFactory = (node) => ({
       onMessage(content, from) {
-        const held = node.rumor('n0', 1);
-        if (held !== undefined) node.send(held, from);
+        const stored = node.rumor('n0', 1);
+        if (stored !== undefined) node.send(stored, from);
         for (let copy = 0; copy < 10; copy++) node.sendMessage(content, from);
       },
     });
@@ -410,16 +410,16 @@ describe('strategy messages', () => {
   test('a strategy message to a newly connected address waits for the reply to a small, rate-limited greeting', () => {
     const { create, views } = spy();
     const node = new NodeHarness({
-      strategy: factoryOfFunction(create),
+      strategy: factoryFromFunction(create),
       settings: { extensions: 1, amplificationLimit: 3 },
     });
     const [strategy] = views as [StrategyContext];
     const victims = peers(1_000).map(({ port }) => `${port}`);
-    const tell = () =>
+    const sendToVictims = () =>
       [...victims, ...victims].forEach((victim) =>
         strategy.sendMessage(new Uint8Array(1_000), strategy.connect(victim) as Peer),
       );
-    node.run(tell);
+    node.run(sendToVictims);
     const greetings = node.takeSent();
     expect(greetings).toHaveLength(LIMITS.unvalidatedGreetingRate);
     for (const { packet } of greetings) expect(encodedSize(packet) + IP_UDP_HEADER_BYTES).toBeLessThanOrEqual(100);

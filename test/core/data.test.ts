@@ -4,7 +4,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { LinkedMap } from '../../src/core/collections.js';
-import { VectorSums } from '../../src/core/dissemination/anti-entropy.js';
+import { VectorFingerprinter } from '../../src/core/dissemination/anti-entropy.js';
 import { validateName } from '../../src/core/protocol/node-name.js';
 import { Random } from '../../src/core/protocol/random.js';
 import { DEFAULT_SETTINGS, SETTING_DEFINITIONS, SETTING_NAMES, settings } from '../../src/core/protocol/settings.js';
@@ -212,7 +212,7 @@ describe('version vector fingerprints', () => {
 
   test('a fingerprint equals the sum of the entry hashes that the protocol specifies', () => {
     const vector = { Ann: 2, Bob: 2 ** 32 - 1, Zoë: 300, '😀': 7 };
-    const sums = new VectorSums({ sorted: originsOf(vector), version: 1 });
+    const sums = new VectorFingerprinter({ sorted: originsOf(vector), version: 1 });
     for (const salt of [0, 1, 2 ** 32 - 1]) {
       const expected = Object.entries(vector).reduce(
         (sum, [name, nextId]) => (sum + hashOf(name, nextId, salt)) % 2n ** 53n,
@@ -225,19 +225,19 @@ describe('version vector fingerprints', () => {
 
   test('an origin without rumors does not affect the fingerprint', () => {
     const [known, met] = [originsOf({ Ann: 2 }), originsOf({ Ann: 2, Bob: 1 })].map(
-      (sorted) => new VectorSums({ sorted, version: 1 }),
+      (sorted) => new VectorFingerprinter({ sorted, version: 1 }),
     );
-    const whole = (sums: VectorSums | undefined) => sums?.fingerprint(sums.find('', undefined), 5);
+    const whole = (sums: VectorFingerprinter | undefined) => sums?.fingerprint(sums.find('', undefined), 5);
     expect(whole(met)).toBe(whole(known));
   });
 
   test('a range with reversed bounds has the fingerprint of an empty range', () => {
-    const sums = new VectorSums({ sorted: originsOf({ Ann: 2, Bob: 2, Zoë: 2 }), version: 1 });
+    const sums = new VectorFingerprinter({ sorted: originsOf({ Ann: 2, Bob: 2, Zoë: 2 }), version: 1 });
     expect(sums.fingerprint(sums.find('Zoë', 'Ann'), 1)).toBe(0);
   });
 
   test('computed fingerprints match the test vectors in docs/extension-vectors.json', () => {
-    const sums = new VectorSums({ sorted: originsOf({ A: 2, B: 5, Zoë: 300 }), version: 1 });
+    const sums = new VectorFingerprinter({ sorted: originsOf({ A: 2, B: 5, Zoë: 300 }), version: 1 });
     const vectors = ['extension.status.fingerprints', 'extension.status.fingerprints.ranges'].map((name) => {
       const packet = decode(fromHex(extensionVectors.find((vector) => vector.name === name)?.hex ?? ''), 'course');
       return typeof packet === 'string' || packet.kind !== 'status' ? undefined : packet.fingerprints;

@@ -23,13 +23,13 @@ describe('the reference dialect', () => {
     const node = new NodeHarness()
       .receive(a, reference())
       .receive(b, ...texts.map((text, at) => rumor('Ann', at + 1, text)));
-    node.skip().receive(a, rumor('Ann', lastText, 'x'));
+    node.clear().receive(a, rumor('Ann', lastText, 'x'));
     expect(node.takeStatuses().at(-1)?.status.want).toEqual(vector('Ann', lastText + 1).want);
   });
 
   test('a reference node that is missing only trailing route rumors counts as in sync', () => {
     const node = new NodeHarness({ peers: [b] }).receive(b, rumor('Ann', 1, 'x'), rumor('Ann', 2, ''));
-    node.skip();
+    node.clear();
     expect(node.receive(a, reference('Ann', 2)).takeSent()).toEqual([]);
     expect(node.takeEvents('in-sync')).toHaveLength(1);
   });
@@ -38,22 +38,22 @@ describe('the reference dialect', () => {
     const node = new NodeHarness({ peers: [a, b], settings: { coin: 0 } })
       .receive(a, reference())
       .receive(a, rumor('Ann', 1, ''));
-    node.wait(2_000).skip();
+    node.wait(2_000).clear();
     expect(node.receive(a, rumor('Ann', 1, 'x')).takeRumors()).toMatchObject([{ rumor: { id: 1, text: 'x' } }]);
   });
 });
 
 describe('route rumors from a reference node', () => {
-  const heard = () => new NodeHarness({ peers: [a, b] }).receive(a, reference());
+  const withReferencePeer = () => new NodeHarness({ peers: [a, b] }).receive(a, reference());
 
   test("a reference node's route rumor is acknowledged but neither stored nor forwarded", () => {
-    const node = heard().receive(a, rumor('Ann', 1, ''));
+    const node = withReferencePeer().receive(a, rumor('Ann', 1, ''));
     expect(node.takeSent().map(({ packet, to }) => [packet.kind, to])).toEqual([['status', a]]);
     expect(node.node.nextId('Ann')).toBe(1);
   });
 
   test("later messages wait for the message that reuses the ID of a reference node's route rumor", () => {
-    const node = heard().receive(a, rumor('Ann', 1, ''), rumor('Ann', 2, 'y'));
+    const node = withReferencePeer().receive(a, rumor('Ann', 1, ''), rumor('Ann', 2, 'y'));
     expect(node.log).toEqual([]);
     expect(node.receive(a, rumor('Ann', 1, 'x')).log).toEqual(['Ann 1 x', 'Ann 2 y']);
   });
@@ -62,9 +62,9 @@ describe('route rumors from a reference node', () => {
     const node = new NodeHarness({ peers: [a, b, peer(3)] })
       .receive(a, rumor('Ann', 1, ''))
       .wait(5_000)
-      .skip();
-    const told = node.receive(a, rumor('Ann', 1, 'x')).takeRumors();
-    expect(told.map(({ to }) => to)).toEqual([b, peer(3)]);
+      .clear();
+    const sent = node.receive(a, rumor('Ann', 1, 'x')).takeRumors();
+    expect(sent.map(({ to }) => to)).toEqual([b, peer(3)]);
     expect(node.log).toEqual(['Ann 1 x']);
   });
 });
@@ -74,7 +74,7 @@ describe('a Status with a non-empty route field', () => {
 
   test('a Status with a route is not compared as a version vector', () => {
     const node = new NodeHarness({ peers: [b] }).receive(b, rumor('Bob', 1, 'x'));
-    node.skip();
+    node.clear();
     expect(node.receive(a, acknowledgment).takeSent()).toEqual([]);
     expect(node.takeEvents('in-sync')).toEqual([]);
   });
@@ -82,7 +82,7 @@ describe('a Status with a non-empty route field', () => {
   test("a Status with a route acknowledges that origin's route rumor and causes one coin flip", () => {
     const node = new NodeHarness({ peers: [a, b], settings: { coin: 0 } }).receive(b, rumor('Ann', 1, ''));
     expect(rumorsOf(node)).toEqual(['Ann 1 to 1']);
-    expect(coinsOf(node.skip().receive(a, acknowledgment))).toEqual(['Ann 1']);
+    expect(coinsOf(node.clear().receive(a, acknowledgment))).toEqual(['Ann 1']);
     expect(node.wait(5_000).takeEvents('coin')).toEqual([]);
   });
 });

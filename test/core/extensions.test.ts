@@ -15,14 +15,14 @@ import { formatRumor, NodeHarness, peer, vector } from './node-harness.js';
 
 const [a, b] = [peer(1), peer(2)];
 /** Builds a Status from a peer that supports bundles. */
-const ours = (scope: StatusScope | undefined, ...entries: readonly (string | number)[]) =>
+const extendedStatus = (scope: StatusScope | undefined, ...entries: readonly (string | number)[]) =>
   status(vector(...entries).want, scope, Capability.bundles);
 
 /** Returns a node with extensions enabled that has received Ann's rumors 1 to 3 and Bob's rumor 1 from `b`. */
-function knowing(settings = {}): NodeHarness {
+function nodeWithRumors(settings = {}): NodeHarness {
   const node = new NodeHarness({ peers: [b], settings: { coin: 0, extensions: 1, ackDelay: 0, ...settings } });
   node.receive(b, rumor('Ann', 1, 'x'), rumor('Ann', 2, 'y'), rumor('Ann', 3, 'z'), rumor('Bob', 1, 'w'));
-  return node.skip();
+  return node.clear();
 }
 
 describe('capabilities', () => {
@@ -34,37 +34,41 @@ describe('capabilities', () => {
   });
 
   test("a node takes a peer's capabilities from its last Status and ignores them if extensions are disabled", () => {
-    const node = knowing().receive(a, ours(undefined));
-    expect(node.node.peerCan(a, Capability.bundles)).toBe(true);
-    expect(node.receive(a, vector()).node.peerCan(a, Capability.bundles)).toBe(false);
-    expect(knowing({ extensions: 0 }).receive(a, ours(undefined)).node.peerCan(a, Capability.bundles)).toBe(false);
+    const node = nodeWithRumors().receive(a, extendedStatus(undefined));
+    expect(node.node.peerHasCapability(a, Capability.bundles)).toBe(true);
+    expect(node.receive(a, vector()).node.peerHasCapability(a, Capability.bundles)).toBe(false);
+    expect(
+      nodeWithRumors({ extensions: 0 })
+        .receive(a, extendedStatus(undefined))
+        .node.peerHasCapability(a, Capability.bundles),
+    ).toBe(false);
   });
 });
 
 describe('partial Statuses', () => {
-  const drawn = (scope: StatusScope, ...entries: readonly (string | number)[]) =>
-    knowing()
-      .receive(a, ours(scope, ...entries))
+  const rumorsSentFor = (scope: StatusScope, ...entries: readonly (string | number)[]) =>
+    nodeWithRumors()
+      .receive(a, extendedStatus(scope, ...entries))
       .takeRumors()
       .map((one) => formatRumor(one.rumor));
 
   test('a Status with a list scope is compared only for the listed origins', () => {
-    expect(drawn(LISTED_ORIGINS, 'Ann', 2)).toEqual(['Ann 2', 'Ann 3']);
-    expect(drawn(LISTED_ORIGINS, 'Bob', 2)).toEqual([]);
+    expect(rumorsSentFor(LISTED_ORIGINS, 'Ann', 2)).toEqual(['Ann 2', 'Ann 3']);
+    expect(rumorsSentFor(LISTED_ORIGINS, 'Bob', 2)).toEqual([]);
   });
 
   test('a Status with a range scope marks unlisted origins as missing only within the range', () => {
-    expect(drawn({ kind: 'range', after: 'Ann', upTo: undefined }, 'Bob', 1)).toEqual(['Bob 1']);
-    expect(drawn({ kind: 'range', after: '', upTo: 'Ann' })).toEqual(['Ann 1', 'Ann 2', 'Ann 3']);
-    expect(drawn({ kind: 'range', after: 'Bob', upTo: undefined })).toEqual([]);
+    expect(rumorsSentFor({ kind: 'range', after: 'Ann', upTo: undefined }, 'Bob', 1)).toEqual(['Bob 1']);
+    expect(rumorsSentFor({ kind: 'range', after: '', upTo: 'Ann' })).toEqual(['Ann 1', 'Ann 2', 'Ann 3']);
+    expect(rumorsSentFor({ kind: 'range', after: 'Bob', upTo: undefined })).toEqual([]);
   });
 });
 
 describe('peers that support bundles', () => {
   test('an acknowledgment contains the full version vector if the vector is small', () => {
-    const node = knowing()
-      .receive(a, ours(undefined, 'Ann', 4, 'Bob', 2))
-      .skip();
+    const node = nodeWithRumors()
+      .receive(a, extendedStatus(undefined, 'Ann', 4, 'Bob', 2))
+      .clear();
     const [answer] = node.receive(a, rumor('Zoe', 1, 'v')).takeStatuses();
     expect(answer).toMatchObject({
       to: a,
@@ -73,14 +77,14 @@ describe('peers that support bundles', () => {
   });
 
   test('an acknowledgment under load lists only the affected origins', () => {
-    const node = knowing().receive(a, ours(undefined, 'Ann', 4, 'Bob', 2));
+    const node = nodeWithRumors().receive(a, extendedStatus(undefined, 'Ann', 4, 'Bob', 2));
     node.receive(b, ...Array.from({ length: 100 }, (_, at) => rumor('Kim', at + 1, 'x'))).takeSent();
     const [answer] = node.receive(a, rumor('Zoe', 1, 'v')).takeStatuses();
     expect(answer).toMatchObject({ to: a, status: { scope: LISTED_ORIGINS, want: [want('Zoe', 2)] } });
   });
 
   test('an acknowledgment lists the recently changed origins if the version vector is large', () => {
-    const node = knowing().receive(a, ours(undefined, 'Ann', 4, 'Bob', 2));
+    const node = nodeWithRumors().receive(a, extendedStatus(undefined, 'Ann', 4, 'Bob', 2));
     const origin = (at: number) => `an origin with a name of some length, number ${at}`;
     for (let at = 0; at < 300; at++) node.wait(10).receive(b, rumor(origin(at), 1, 'x'));
     node.takeSent();
@@ -93,13 +97,13 @@ describe('peers that support bundles', () => {
 
   test('an acknowledgment under load is delayed so that one Status covers several rumors', () => {
     const burst = Array.from({ length: 100 }, (_, at) => rumor('Bea', at + 1, 'x'));
-    const node = knowing({ ackDelay: 2 }).receive(a, ours(undefined, 'Ann', 4, 'Bob', 2));
+    const node = nodeWithRumors({ ackDelay: 2 }).receive(a, extendedStatus(undefined, 'Ann', 4, 'Bob', 2));
     const answersIn = (ms: number) => node.wait(ms).takeStatuses();
-    node.skip().receive(a, rumor('Zoe', 1, 'v'));
+    node.clear().receive(a, rumor('Zoe', 1, 'v'));
     expect(node.takeStatuses()).toHaveLength(1);
     node
       .receive(b, ...burst)
-      .skip()
+      .clear()
       .receive(a, rumor('Zoe', 2, 'u'))
       .wait(1)
       .receive(a, rumor('Zoe', 3, 'w'));
@@ -109,14 +113,14 @@ describe('peers that support bundles', () => {
 
   test('a peer that supports bundles gets a larger send window', () => {
     const many = Array.from({ length: 100 }, (_, at) => rumor('Zoe', at + 1, 'x'));
-    const node = knowing()
+    const node = nodeWithRumors()
       .receive(b, ...many)
-      .skip();
-    expect(node.receive(a, ours(undefined, 'Ann', 4, 'Bob', 2)).takeRumors()).toHaveLength(100);
+      .clear();
+    expect(node.receive(a, extendedStatus(undefined, 'Ann', 4, 'Bob', 2)).takeRumors()).toHaveLength(100);
   });
 
   test('a peer without extensions is acknowledged with the full version vector', () => {
-    const [answer] = knowing()
+    const [answer] = nodeWithRumors()
       .receive(a, rumor('Zoe', 1, 'v'))
       .takeStatuses();
     expect(answer?.status).toMatchObject({ scope: { kind: 'all' }, want: vector('Ann', 4, 'Bob', 2, 'Zoe', 2).want });
@@ -127,11 +131,11 @@ describe('oversized version vectors', () => {
   const NAMES = Array.from({ length: 200 }, (_, at) => `origin-${String(at).padStart(4, '0')}`);
 
   /** Returns a node that has 200 origins and limits each Status to 1,000 bytes. */
-  function large(): NodeHarness {
+  function nodeWithLargeVector(): NodeHarness {
     const node = new NodeHarness({
       settings: { coin: 0, extensions: 1, antiEntropy: 1_000, maxStatusBytes: 1_000, maxStatusPartBytes: 1_000 },
     });
-    node.receive(a, ours(undefined));
+    node.receive(a, extendedStatus(undefined));
     node.receive(b, ...NAMES.map((name) => rumor(name, 1, 'x')));
     node.takeSent();
     return node;
@@ -146,7 +150,7 @@ describe('oversized version vectors', () => {
   }
 
   test('an oversized version vector is sent as a fingerprint, then in parts if the fingerprints differ', () => {
-    const node = large();
+    const node = nodeWithLargeVector();
     node.node.removePeer(b);
     const [sent, ...more] = nextStatuses(node);
     expect(more).toEqual([]);
@@ -165,7 +169,7 @@ describe('oversized version vectors', () => {
   });
 
   test('an oversized version vector is truncated for a peer that does not support partial vectors', () => {
-    const node = large();
+    const node = nodeWithLargeVector();
     node.node.removePeer(a);
     const statuses = nextStatuses(node);
     expect(statuses).toHaveLength(1);

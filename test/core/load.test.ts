@@ -9,89 +9,89 @@ import { formatRumor, NodeHarness, peer, vector } from './node-harness.js';
 const [a, b] = [peer(1), peer(2)];
 
 /** Returns a node that has received `count` of Ann's rumors from `b`. */
-function knowing(count: number, settings = {}): NodeHarness {
+function nodeWithRumors(count: number, settings = {}): NodeHarness {
   const node = new NodeHarness({ peers: [b], settings: { coin: 0, ...settings } });
   for (let id = 1; id <= count; id++) node.receive(b, rumor('Ann', id, 'x'));
-  return node.skip();
+  return node.clear();
 }
 
 const ids = (node: NodeHarness) => node.takeRumors().map((one) => one.rumor.id);
 
 describe('sending under load', () => {
   test('a node answers a Status with as many missing rumors as the send window allows', () => {
-    expect(ids(knowing(20).receive(a, vector('Ann', 1)))).toEqual([1, 2, 3, 4, 5, 6, 7, 8]);
+    expect(ids(nodeWithRumors(20).receive(a, vector('Ann', 1)))).toEqual([1, 2, 3, 4, 5, 6, 7, 8]);
   });
 
   describe('with many origins', () => {
     /** Returns a node that has one rumor from each of 1,200 origins. */
-    function rich(settings = {}): NodeHarness {
+    function nodeWithManyOrigins(settings = {}): NodeHarness {
       const node = new NodeHarness({ peers: [a, b], settings: { coin: 0, ...settings } });
       for (let at = 0; at < 1_200; at++) node.receive(b, rumor(`origin ${at}`, 1, 'x'));
-      return node.skip();
+      return node.clear();
     }
 
     test('a small Status is compared with only a sample of the origins, and later Statuses cover the rest', () => {
-      const node = rich({ amplificationLimit: 3 });
+      const node = nodeWithManyOrigins({ amplificationLimit: 3 });
       expect(countCalls('sendableEnd', () => node.receive(peer(3), vector()))).toBeLessThan(1_000);
-      const held = new Set<string>();
-      for (let round = 0; round < 300 && held.size < 1_200; round++) {
-        for (const got of node.takeRumors()) held.add(got.rumor.origin);
-        node.wait(20).receive(a, vector(...[...held].flatMap((name) => [name, 2])));
+      const received = new Set<string>();
+      for (let round = 0; round < 300 && received.size < 1_200; round++) {
+        for (const got of node.takeRumors()) received.add(got.rumor.origin);
+        node.wait(20).receive(a, vector(...[...received].flatMap((name) => [name, 2])));
       }
-      expect(held.size).toBe(1_200);
+      expect(received.size).toBe(1_200);
     });
 
     test("a Status with a reversed range does not replenish the sender's comparison budget", () => {
-      const node = rich().receive(a, vector());
+      const node = nodeWithManyOrigins().receive(a, vector());
       const reversed = status([], { kind: 'range', after: 'z', upTo: 'a' });
       expect(countCalls('sendableEnd', () => node.receive(a, reversed, vector()))).toBeLessThan(1_000);
     });
 
     test("a node stops scanning a lagging peer's origins when the send window is full", () => {
-      const node = rich();
+      const node = nodeWithManyOrigins();
       expect(countCalls('skipImplied', () => node.receive(a, vector()))).toBeLessThan(200);
     });
   });
 
   test('the send window slides forward as Statuses acknowledge rumors', () => {
-    const node = knowing(20).receive(a, vector('Ann', 1)).skip();
+    const node = nodeWithRumors(20).receive(a, vector('Ann', 1)).clear();
     expect(ids(node.receive(a, vector('Ann', 4)))).toEqual([9, 10, 11]);
     expect(ids(node.receive(a, vector('Ann', 9)))).toEqual([12, 13, 14, 15, 16]);
   });
 
   test('rumors that fill an earlier gap are sent even if the send window is full', () => {
-    const node = knowing(20).receive(a, vector('Ann', 21));
+    const node = nodeWithRumors(20).receive(a, vector('Ann', 21));
     for (let id = 21; id <= 28; id++) node.receive(b, rumor('Ann', id, 'x'));
     expect(ids(node)).toEqual([21, 22, 23, 24, 25, 26, 27, 28]);
     expect(ids(node.receive(a, vector('Ann', 5)))).toEqual([5, 6, 7, 8, 9, 10, 11, 12]);
   });
 
   test('duplicate Statuses do not cause rumors in flight to be resent', () => {
-    const node = knowing(20).receive(a, vector('Ann', 1)).skip();
+    const node = nodeWithRumors(20).receive(a, vector('Ann', 1)).clear();
     for (let i = 0; i < 20; i++) node.receive(a, vector('Ann', 1));
     expect(ids(node)).toEqual([]);
   });
 
   test('a mongered rumor counts as in flight and is not resent in reply to a Status', () => {
-    const node = new NodeHarness({ peers: [a] }).publish('x').skip();
+    const node = new NodeHarness({ peers: [a] }).publish('x').clear();
     expect(node.receive(a, vector()).takeRumors()).toEqual([]);
   });
 
   test('a lost rumor is retransmitted based on the round-trip time, well before ackTimeout', () => {
-    const node = knowing(20).receive(a, vector('Ann', 1));
+    const node = nodeWithRumors(20).receive(a, vector('Ann', 1));
     node.wait(2).receive(a, vector('Ann', 2));
     node.takeSent();
     expect(new Set(ids(node.wait(200)))).toContain(2);
   });
 
   test('a node backs off from an unresponsive peer and resumes when the peer sends a Status', () => {
-    const node = knowing(100).receive(a, vector('Ann', 1)).skip();
+    const node = nodeWithRumors(100).receive(a, vector('Ann', 1)).clear();
     expect(node.wait(60_000).takeRumors().length).toBeLessThan(30);
     expect(ids(node.receive(a, vector('Ann', 1)))).toContain(1);
   });
 
   test('a node backs off from a peer that becomes unresponsive during catch-up', () => {
-    const node = knowing(2_000, { catchUpRate: 100 });
+    const node = nodeWithRumors(2_000, { catchUpRate: 100 });
     node.wait(60_000).receive(a, vector('Ann', 1));
     node.takeSent();
     expect(node.wait(60_000).takeRumors().length).toBeLessThan(60);
@@ -99,17 +99,17 @@ describe('sending under load', () => {
   });
 
   test('all rumors reach a peer that has 20% packet loss and no reorder buffer', () => {
-    const node = knowing(500);
-    const dice = new Random(7);
-    let held = 0;
+    const node = nodeWithRumors(500);
+    const random = new Random(7);
+    let received = 0;
     node.receive(a, vector('Ann', 1));
-    for (let turn = 0; turn < 12_000 && held < 500; turn++) {
-      const arrived = node.takeRumors().filter(() => !dice.chance(0.2));
-      for (const one of arrived) if (one.rumor.id === held + 1) held++;
-      if (arrived.length > 0) node.receive(a, vector('Ann', held + 1));
+    for (let step = 0; step < 12_000 && received < 500; step++) {
+      const arrived = node.takeRumors().filter(() => !random.chance(0.2));
+      for (const one of arrived) if (one.rumor.id === received + 1) received++;
+      if (arrived.length > 0) node.receive(a, vector('Ann', received + 1));
       node.wait(5);
     }
-    expect(held).toBe(500);
+    expect(received).toBe(500);
   });
 
   test("a burst of published rumors is limited to the peer's send window", () => {
@@ -124,23 +124,23 @@ describe('sending under load', () => {
     const node = new NodeHarness({ peers: [a], settings: { coin: 0 } });
     node.publish(...Array.from({ length: 1_000 }, () => 'x'));
     const got: number[] = [];
-    for (let news = ids(node); news.length > 0; news = ids(node)) {
-      got.push(...news);
-      node.receive(a, vector('Me', (news.at(-1) as number) + 1));
+    for (let batch = ids(node); batch.length > 0; batch = ids(node)) {
+      got.push(...batch);
+      node.receive(a, vector('Me', (batch.at(-1) as number) + 1));
     }
     expect(got).toEqual(Array.from({ length: 1_000 }, (_, at) => at + 1));
   });
 
   test('a returning peer receives its missing rumors at catchUpRate', () => {
-    const node = knowing(2_000, { catchUpRate: 100 });
+    const node = nodeWithRumors(2_000, { catchUpRate: 100 });
     node.wait(60_000).receive(a, vector('Ann', 1));
-    let held = 0;
+    let received = 0;
     const start = node.now;
     while (node.now < start + 5_000) {
-      for (const one of node.takeRumors()) if (one.rumor.id === held + 1) held++;
-      node.receive(a, vector('Ann', held + 1)).wait(10);
+      for (const one of node.takeRumors()) if (one.rumor.id === received + 1) received++;
+      node.receive(a, vector('Ann', received + 1)).wait(10);
     }
-    expect(held).toBeGreaterThan(400);
-    expect(held).toBeLessThanOrEqual(520);
+    expect(received).toBeGreaterThan(400);
+    expect(received).toBeLessThanOrEqual(520);
   });
 });

@@ -6,7 +6,7 @@ import { rumor } from '../../src/core/protocol/packet.js';
 import { Origin } from '../../src/core/rumors/origin.js';
 import { EmulatedSignatures } from '../../src/testbed/engines/emulated/node-options.js';
 import { NodeHarness, peer, vector } from './node-harness.js';
-import { rumorEntry, SavedLog } from './saved-log.js';
+import { FakeDurableLog, rumorEntry } from './saved-log.js';
 
 const [ann, bob, cid, elsewhere] = [peer(1), peer(2), peer(3), peer(4)];
 const NAMES = new Map([
@@ -18,12 +18,12 @@ const NAMES = new Map([
 /** A fully connected network that delivers packets between running nodes every 50 ms. */
 class Network {
   private readonly nodes = new Map<Peer, NodeHarness>();
-  private readonly logs: SavedLog[] = [];
+  private readonly logs: FakeDurableLog[] = [];
   private readonly signing = new EmulatedSignatures(1).open;
 
   constructor(private readonly settings: { readonly extensions?: number; readonly signatures?: number } = {}) {}
 
-  start(address: Peer, storage = new SavedLog()): NodeHarness {
+  start(address: Peer, storage = new FakeDurableLog()): NodeHarness {
     const settings = { antiEntropy: 1_000, idRecoveryTimeout: 200, extensions: 1, ...this.settings };
     const peers = [...NAMES.keys()].filter((other) => other !== address);
     const node = new NodeHarness({
@@ -46,7 +46,7 @@ class Network {
   run(seconds: number): void {
     for (let step = 0; step < seconds * 20; step++) {
       for (const node of this.nodes.values()) node.wait(50);
-      for (const log of this.logs) log.save();
+      for (const log of this.logs) log.sync();
       for (const [from, node] of this.nodes)
         for (const { packet, to } of node.takeSent()) this.nodes.get(to)?.receive(from, packet);
     }
@@ -65,7 +65,7 @@ describe.each([{ extensions: 1 }, { extensions: 0 }, { signatures: 1 }])(
     /** Sets up a network in which Ann has lost her last two messages. Only Bob has them, and Bob is stopped. */
     const start = () => {
       const network = new Network(settings);
-      const [log, holder] = [new SavedLog(), new SavedLog()];
+      const [log, holder] = [new FakeDurableLog(), new FakeDurableLog()];
       const node = network.start(ann, log);
       network.start(bob, holder);
       network.run(2);
@@ -114,11 +114,11 @@ describe.each([{ extensions: 1 }, { extensions: 0 }])('a node with a damaged log
 
   test('a node keeps requesting lost messages and does not send route rumors in their place', () => {
     const network = new Network(settings);
-    const node = network.start(ann, new SavedLog({ entries: texts(1, 2, 5, 6), losses: 'all' }));
+    const node = network.start(ann, new FakeDurableLog({ entries: texts(1, 2, 5, 6), losses: 'all' }));
     const third = network.start(cid);
     network.run(120);
     expect(third.node.nextId('Bob')).toBe(3);
-    network.start(bob, new SavedLog({ entries: texts(...ALL) }));
+    network.start(bob, new FakeDurableLog({ entries: texts(...ALL) }));
     network.run(10);
     for (const each of [node, third]) expect(textsOf(each, 'Bob')).toEqual(LINES);
   });
@@ -126,21 +126,21 @@ describe.each([{ extensions: 1 }, { extensions: 0 }])('a node with a damaged log
   test('a node recovers lost messages even if its version vector does not fit in a datagram', () => {
     const network = new Network(settings);
     const others = Array.from({ length: 300 }, (_, at) => rumorEntry(`${at}`.padStart(250, '0'), 1, 'text 1', bob));
-    const node = network.start(ann, new SavedLog({ entries: [...others, ...texts(1, 2, 5, 6)], losses: 'all' }));
-    network.start(bob, new SavedLog({ entries: [...others, ...texts(...ALL)] }));
+    const node = network.start(ann, new FakeDurableLog({ entries: [...others, ...texts(1, 2, 5, 6)], losses: 'all' }));
+    network.start(bob, new FakeDurableLog({ entries: [...others, ...texts(...ALL)] }));
     network.run(10);
     expect(textsOf(node, 'Bob')).toEqual(LINES);
   });
 
   test('early Statuses do not suppress the requests for lost messages', () => {
     const peers = [ann, bob, cid, elsewhere];
-    const storage = new SavedLog({ entries: texts(1, 2, 5, 6), losses: 'all' });
+    const storage = new FakeDurableLog({ entries: texts(1, 2, 5, 6), losses: 'all' });
     const node = new NodeHarness({ peers, storage, settings: { coin: 0, antiEntropy: 1_000, ...settings } });
     for (const peer of peers) node.receive(peer, vector('Bob', 3));
     let questions = 0;
     for (let id = 1; id <= 20; id++) {
       for (const { to } of node
-        .skip()
+        .clear()
         .receive(ann, rumor('Ann', id, 'x'))
         .takeRumors())
         node.receive(to, vector('Bob', 3, 'Ann', id + 1));
@@ -155,9 +155,9 @@ describe.each([{ extensions: 1 }, { extensions: 0 }])('a node with a damaged log
 
   test('a node with gaps in its log still serves later messages to a peer that is past the first gap', () => {
     const network = new Network(settings);
-    network.start(ann, new SavedLog({ entries: texts(1, 3, 4, 6), losses: 'all' }));
+    network.start(ann, new FakeDurableLog({ entries: texts(1, 3, 4, 6), losses: 'all' }));
     // This peer has already evicted the first two messages.
-    const third = network.start(cid, new SavedLog({ nextIds: new Map([['Bob', 3]]) }));
+    const third = network.start(cid, new FakeDurableLog({ nextIds: new Map([['Bob', 3]]) }));
     network.run(10);
     expect(textsOf(third, 'Bob')).toEqual(['3 text 3', '4 text 4']);
   });

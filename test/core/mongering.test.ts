@@ -69,7 +69,7 @@ describe('sending acknowledgments', () => {
   });
 
   test('a duplicate rumor is not forwarded again', () => {
-    const node = new NodeHarness({ peers: [a, b, c] }).receive(a, rumor('Ann', 1, 'x')).skip();
+    const node = new NodeHarness({ peers: [a, b, c] }).receive(a, rumor('Ann', 1, 'x')).clear();
     expect(node.receive(b, rumor('Ann', 1, 'x')).takeRumors()).toEqual([]);
   });
 });
@@ -79,7 +79,7 @@ describe('receiving acknowledgments', () => {
   function inFlight(count: number, coin = 1): NodeHarness {
     const node = new NodeHarness({ peers: [a], settings: { coin } });
     for (let id = 1; id <= count; id++) node.publish(`text ${id}`);
-    return node.skip();
+    return node.clear();
   }
 
   test('a Status causes one coin flip for each rumor in flight that it acknowledges', () => {

@@ -102,23 +102,23 @@ export class NodeHarness {
 
   /** Delivers one or more packets from a peer in a single event-loop iteration. */
   receive(from: Peer, ...packets: readonly Packet[]): this {
-    this.node.at(this.now);
+    this.node.advanceTo(this.now);
     for (const packet of packets) this.node.receive(packet, from);
-    this.node.endTurn();
+    this.node.endIteration();
     return this;
   }
 
   /** Runs a command in its own event-loop iteration and returns the result. */
   run<T>(command: (node: Node) => T): T {
-    const value = command(this.node.at(this.now));
-    this.node.endTurn();
+    const value = command(this.node.advanceTo(this.now));
+    this.node.endIteration();
     return value;
   }
 
   publish(...texts: readonly string[]): this {
-    this.node.at(this.now);
+    this.node.advanceTo(this.now);
     for (const text of texts) this.node.publish(text);
-    this.node.endTurn();
+    this.node.endIteration();
     return this;
   }
 
@@ -127,10 +127,10 @@ export class NodeHarness {
     const until = this.now + ms;
     for (let due = this.node.nextDeadline; due <= until; due = this.node.nextDeadline) {
       this.now = Math.max(this.now, due);
-      this.node.at(this.now).endTurn();
+      this.node.advanceTo(this.now).endIteration();
     }
     this.now = until;
-    this.node.at(until).endTurn();
+    this.node.advanceTo(until).endIteration();
     return this;
   }
 
@@ -142,7 +142,7 @@ export class NodeHarness {
   }
 
   /** Discards all packets and events that have been recorded so far. */
-  skip(): this {
+  clear(): this {
     this.sent = [];
     this.events = [];
     return this;
@@ -205,6 +205,6 @@ export function dropsOf(node: NodeHarness): readonly string[] {
 
 /** Publishes messages in one event-loop iteration and returns the rumors that the node sends. */
 export function publishRumors(node: NodeHarness, ...texts: readonly string[]): Rumor[] {
-  node.skip().publish(...texts);
+  node.clear().publish(...texts);
   return node.takeRumors().map((sent) => sent.rumor);
 }

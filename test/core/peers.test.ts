@@ -91,12 +91,12 @@ test('a long peer list stays consistent when peers are added and removed', () =>
 
 test('anti-entropy rarely chooses a discovered peer that has been silent for many periods', () => {
   const settings = { antiEntropy: 1_000, antiEntropyJitter: 0, peerIdlePeriods: 10 };
-  const node = new NodeHarness({ peers: [b, c], settings }).receive(a, vector()).skip();
-  const toLearned = (ms: number) => {
-    const told = node.wait(ms).takeStatuses();
-    return told.filter(({ to }) => to === a).length;
+  const node = new NodeHarness({ peers: [b, c], settings }).receive(a, vector()).clear();
+  const countToDiscovered = (ms: number) => {
+    const statuses = node.wait(ms).takeStatuses();
+    return statuses.filter(({ to }) => to === a).length;
   };
-  const [early, late] = [toLearned(10_000), (node.wait(990_000), node.takeSent(), toLearned(300_000))];
+  const [early, late] = [countToDiscovered(10_000), (node.wait(990_000), node.takeSent(), countToDiscovered(300_000))];
   expect(early).toBeGreaterThan(0);
   expect(late / 300).toBeLessThan(0.03);
 });
@@ -104,8 +104,8 @@ test('anti-entropy rarely chooses a discovered peer that has been silent for man
 test("listPeers reports each peer's last receive time and dialect", () => {
   const node = new NodeHarness({ peers: [a, b] }).wait(70).receive(a, vector());
   node.receive(c, { ...vector(), route: '' });
-  const facts = node.node.listPeers().map(({ heardAt, dialect }) => [heardAt, dialect]);
-  expect(facts).toEqual([
+  const states = node.node.listPeers().map(({ heardAt, dialect }) => [heardAt, dialect]);
+  expect(states).toEqual([
     [70, 'course'],
     [undefined, undefined],
     [70, 'reference'],
@@ -113,23 +113,26 @@ test("listPeers reports each peer's last receive time and dialect", () => {
 });
 
 describe('the amplification limit', () => {
-  const [friend, stranger] = [peer(1), peer(2)];
+  const [configuredPeer, unvalidated] = [peer(1), peer(2)];
   const bundles = status([], ALL_ORIGINS, Capability.bundles);
 
   /** A payload whose size lets the budget from one empty Status cover one rumor but not two. */
   const TEXT = 'x'.repeat(40);
 
   /** Returns a node with the amplification limit enabled that has received Ann's rumors 1 to 20 from its only peer. */
-  function guarded(settings = {}, text = TEXT): NodeHarness {
-    const node = new NodeHarness({ peers: [friend], settings: { coin: 0, amplificationLimit: 3, ...settings } });
-    node.receive(friend, ...Array.from({ length: 20 }, (_, at) => rumor('Ann', at + 1, text)));
-    return node.skip();
+  function guardedNode(settings = {}, text = TEXT): NodeHarness {
+    const node = new NodeHarness({
+      peers: [configuredPeer],
+      settings: { coin: 0, amplificationLimit: 3, ...settings },
+    });
+    node.receive(configuredPeer, ...Array.from({ length: 20 }, (_, at) => rumor('Ann', at + 1, text)));
+    return node.clear();
   }
 
   /** Returns a guarded node 1 ms after the unvalidated peer has sent it a rumor. */
-  function introduced(text = 'x'): NodeHarness {
-    const node = guarded().receive(stranger, rumor('Zoe', 1, text));
-    return node.wait(1).skip();
+  function nodeAfterFirstContact(text = 'x'): NodeHarness {
+    const node = guardedNode().receive(unvalidated, rumor('Zoe', 1, text));
+    return node.wait(1).clear();
   }
 
   /** Returns the rumor label or packet kind of each packet that was sent to the unvalidated peer. */
@@ -137,85 +140,85 @@ describe('the amplification limit', () => {
     return node
       .takeSent()
       .flatMap(({ packet, to }) =>
-        to !== stranger ? [] : packet.kind === 'rumor' ? formatRumor(packet) : packet.kind,
+        to !== unvalidated ? [] : packet.kind === 'rumor' ? formatRumor(packet) : packet.kind,
       );
   }
 
   describe('unvalidated peers', () => {
     test('an unvalidated peer receives its first missing rumor immediately and no retransmissions', () => {
-      const node = guarded().receive(stranger, vector());
+      const node = guardedNode().receive(unvalidated, vector());
       expect(sentTo(node)).toEqual(['Ann 1']);
       expect(sentTo(node.wait(60_000))).toEqual([]);
     });
 
     test('a peer receives a full window of rumors after it acknowledges the first one', () => {
-      const node = guarded().receive(stranger, vector()).wait(1).skip();
-      expect(sentTo(node.receive(stranger, vector('Ann', 2)))).toHaveLength(8);
+      const node = guardedNode().receive(unvalidated, vector()).wait(1).clear();
+      expect(sentTo(node.receive(unvalidated, vector('Ann', 2)))).toHaveLength(8);
     });
 
     test('an unvalidated peer that sent one short rumor receives only one new rumor', () => {
-      const node = introduced('here I am');
+      const node = nodeAfterFirstContact('here I am');
       const sent = () => sentTo(node).filter((each) => each !== 'status');
-      for (let id = 21; id <= 30; id++) node.receive(friend, rumor('Ann', id, TEXT)).wait(1);
+      for (let id = 21; id <= 30; id++) node.receive(configuredPeer, rumor('Ann', id, TEXT)).wait(1);
       expect(sent()).toHaveLength(1);
       expect(sentTo(node.wait(60_000)).filter((each) => each !== 'status')).toEqual([]);
     });
 
     test.each([1, 50])(
       'each unvalidated peer diverts at most one rumor from real peers, regardless of its budget (%i peers)',
-      (strangers) => {
-        const node = guarded();
-        for (let at = 0; at < strangers; at++) node.receive(peer(10 + at), rumor('Zoe', 1, 'x'.repeat(8_000)));
+      (peerCount) => {
+        const node = guardedNode();
+        for (let at = 0; at < peerCount; at++) node.receive(peer(10 + at), rumor('Zoe', 1, 'x'.repeat(8_000)));
         const isLate = (id: number) => {
-          const sent = rumorsOf(node.wait(1).skip().publish('x'));
-          node.receive(friend, vector('Ann', 21, 'Zoe', 2, 'Me', id + 1));
+          const sent = rumorsOf(node.wait(1).clear().publish('x'));
+          node.receive(configuredPeer, vector('Ann', 21, 'Zoe', 2, 'Me', id + 1));
           return !sent.includes(`Me ${id} to 1`);
         };
-        expect(Array.from({ length: 200 }, (_, at) => at + 1).filter(isLate).length).toBeLessThanOrEqual(strangers);
+        expect(Array.from({ length: 200 }, (_, at) => at + 1).filter(isLate).length).toBeLessThanOrEqual(peerCount);
       },
     );
 
     test('an evicted unvalidated peer receives nothing when its buffered rumor is released', () => {
-      const node = guarded().receive(stranger, rumor('Zoe', 2, 'too early'));
+      const node = guardedNode().receive(unvalidated, rumor('Zoe', 2, 'too early'));
       for (let other = 0; other < LIMITS.discoveredPeers; other++) node.receive(peer(10 + other), vector());
-      node.skip();
-      expect(sentTo(node.receive(friend, rumor('Zoe', 1, 'x')).wait(1))).toEqual([]);
+      node.clear();
+      expect(sentTo(node.receive(configuredPeer, rumor('Zoe', 1, 'x')).wait(1))).toEqual([]);
       expect(node.node.nextId('Zoe')).toBe(3);
     });
 
     test('a peer can validate its address by acknowledging a rumor other than the latest one', () => {
-      const node = guarded().receive(stranger, vector()).wait(1).receive(stranger, vector()).wait(1).skip();
-      expect(sentTo(node.receive(stranger, vector('Ann', 2))).length).toBeGreaterThan(1);
+      const node = guardedNode().receive(unvalidated, vector()).wait(1).receive(unvalidated, vector()).wait(1).clear();
+      expect(sentTo(node.receive(unvalidated, vector('Ann', 2))).length).toBeGreaterThan(1);
     });
 
     test('a peer stays unvalidated if it acknowledges rumors that were never sent to it', () => {
-      const node = guarded().receive(stranger, vector()).wait(1).skip();
-      expect(sentTo(node.receive(stranger, vector('Ann', 15)))).toHaveLength(1);
+      const node = guardedNode().receive(unvalidated, vector()).wait(1).clear();
+      expect(sentTo(node.receive(unvalidated, vector('Ann', 15)))).toHaveLength(1);
     });
 
     test.each([
       [100, 1],
       [1_000, 19],
     ])('an unvalidated peer receives a %i-character rumor after answering %i probes', (characters, times) => {
-      const node = guarded({}, 'x'.repeat(characters));
-      const answer = () => sentTo(node.wait(1).receive(stranger, vector()));
-      let questions = 0;
-      for (let sent = answer(); !sent.includes('Ann 1'); sent = sent.flatMap(answer)) questions += sent.length;
-      expect(questions).toBe(times);
+      const node = guardedNode({}, 'x'.repeat(characters));
+      const answer = () => sentTo(node.wait(1).receive(unvalidated, vector()));
+      let probes = 0;
+      for (let sent = answer(); !sent.includes('Ann 1'); sent = sent.flatMap(answer)) probes += sent.length;
+      expect(probes).toBe(times);
     });
 
     test('an unvalidated peer receives a Status instead of a new rumor that exceeds its budget', () => {
-      const node = introduced();
-      node.receive(friend, rumor('Ann', 21, 'x'.repeat(1_000)));
-      expect(node.takeStatuses().filter(({ to }) => to === stranger)).toMatchObject([{ status: vector('Ann', 22) }]);
+      const node = nodeAfterFirstContact();
+      node.receive(configuredPeer, rumor('Ann', 21, 'x'.repeat(1_000)));
+      expect(node.takeStatuses().filter(({ to }) => to === unvalidated)).toMatchObject([{ status: vector('Ann', 22) }]);
     });
 
     test('an unvalidated peer receives one file block per request, subject to a shared rate limit', () => {
-      const node = introduced();
+      const node = nodeAfterFirstContact();
       const block = dataReply('Ann', 'Zoe', 9, new Uint8Array(32), new Uint8Array(8_192));
       const request = dataRequest('Zoe', 'Ann', 9, new Uint8Array(32));
       const blocksFor = (requests: number) => {
-        for (let at = 0; at < requests; at++) node.receive(stranger, request).receive(friend, block, block);
+        for (let at = 0; at < requests; at++) node.receive(unvalidated, request).receive(configuredPeer, block, block);
         return sentTo(node).length;
       };
       expect(blocksFor(1)).toBe(1);
@@ -223,49 +226,49 @@ describe('the amplification limit', () => {
     });
 
     test('the acknowledgment to an unvalidated peer is truncated to fit its budget', () => {
-      const node = guarded();
-      for (let at = 0; at < 500; at++) node.receive(friend, rumor(`origin ${at}`, 1, 'x'));
+      const node = guardedNode();
+      for (let at = 0; at < 500; at++) node.receive(configuredPeer, rumor(`origin ${at}`, 1, 'x'));
       const [answer] = node
-        .skip()
-        .receive(stranger, rumor('Zoe', 1, 'x'))
+        .clear()
+        .receive(unvalidated, rumor('Zoe', 1, 'x'))
         .takeStatuses();
       expect(answer?.status.want[0]).toEqual({ identifier: 'Zoe', nextId: 2 });
       expect(encodedSize(answer?.status ?? vector())).toBeLessThan(50);
     });
 
     test('a route rumor from an unvalidated peer of unknown dialect is stored only on its fourth arrival', () => {
-      const node = guarded().receive(stranger, rumor('Zoe', 1, 'x'));
+      const node = guardedNode().receive(unvalidated, rumor('Zoe', 1, 'x'));
       const nextIds = Array.from({ length: 4 }, () =>
         node
           .wait(1)
-          .receive(stranger, rumor('Zoe', 2, ''))
+          .receive(unvalidated, rumor('Zoe', 2, ''))
           .node.nextId('Zoe'),
       );
       expect(nextIds).toEqual([2, 2, 2, 3]);
     });
 
     test('addPeer lifts the amplification limit for an unvalidated peer', () => {
-      const node = guarded().receive(stranger, vector());
-      node.run((core) => core.addPeer(stranger));
-      expect(sentTo(node.wait(2_000).skip().receive(stranger, vector()))).toHaveLength(8);
+      const node = guardedNode().receive(unvalidated, vector());
+      node.run((core) => core.addPeer(unvalidated));
+      expect(sentTo(node.wait(2_000).clear().receive(unvalidated, vector()))).toHaveLength(8);
     });
 
     test('an unvalidated peer cannot redirect the replies to its requests to other peers', () => {
-      const node = guarded();
+      const node = guardedNode();
       node
-        .receive(stranger, searchRequest('Ann', 9, ['*']))
-        .receive(stranger, dataRequest('Ann', 'Me', 9, new Uint8Array(32)));
-      expect(node.takeSent().filter(({ to }) => to !== stranger)).toEqual([]);
+        .receive(unvalidated, searchRequest('Ann', 9, ['*']))
+        .receive(unvalidated, dataRequest('Ann', 'Me', 9, new Uint8Array(32)));
+      expect(node.takeSent().filter(({ to }) => to !== unvalidated)).toEqual([]);
       expect(dropsOf(node)).toEqual(['no-route', 'no-route']);
     });
 
     test("a peer's requests are served after it acknowledges the rumor sent in response to its first request", () => {
       const request = searchRequest('Ann', 9, ['*']);
-      const node = guarded().receive(stranger, request);
+      const node = guardedNode().receive(unvalidated, request);
       expect(sentTo(node)).toEqual(['Ann 20']);
-      node.wait(1_000).receive(stranger, vector('Ann', 21)).skip();
-      expect(node.receive(stranger, request).takeSent()).toMatchObject([
-        { packet: { kind: 'searchRequest' }, to: friend },
+      node.wait(1_000).receive(unvalidated, vector('Ann', 21)).clear();
+      expect(node.receive(unvalidated, request).takeSent()).toMatchObject([
+        { packet: { kind: 'searchRequest' }, to: configuredPeer },
       ]);
     });
   });
@@ -276,11 +279,11 @@ describe('the amplification limit', () => {
      * the node sends in reply.
      */
     function sentAfter(answer: (challenge: number) => number): readonly string[] {
-      const node = guarded({ extensions: 1 }).receive(stranger, { ...bundles, want: vector('Ann', 21).want });
+      const node = guardedNode({ extensions: 1 }).receive(unvalidated, { ...bundles, want: vector('Ann', 21).want });
       const challenge = node.takeStatuses()[0]?.status.challenge ?? 0;
       expect(challenge).toBeGreaterThan(0);
-      node.wait(1).receive(stranger, addressValidationStatus(undefined, answer(challenge), Capability.bundles));
-      return sentTo(node.wait(1).skip().receive(stranger, bundles));
+      node.wait(1).receive(unvalidated, addressValidationStatus(undefined, answer(challenge), Capability.bundles));
+      return sentTo(node.wait(1).clear().receive(unvalidated, bundles));
     }
 
     test('a peer is validated when it echoes the challenge', () => {
@@ -293,11 +296,11 @@ describe('the amplification limit', () => {
   });
 
   test('a node echoes an address challenge', () => {
-    const node = new NodeHarness({ peers: [friend], settings: { extensions: 1 } }).receive(
-      friend,
+    const node = new NodeHarness({ peers: [configuredPeer], settings: { extensions: 1 } }).receive(
+      configuredPeer,
       addressValidationStatus(7, undefined, Capability.bundles),
     );
-    expect(node.takeStatuses()).toMatchObject([{ to: friend, status: { response: 7, want: [] } }]);
+    expect(node.takeStatuses()).toMatchObject([{ to: configuredPeer, status: { response: 7, want: [] } }]);
   });
 });
 
@@ -305,9 +308,9 @@ test('unvalidated and removed peers do not count as replicas', () => {
   const node = new NodeHarness({ peers: [a], settings: { amplificationLimit: 3 } }).publish('x');
   const { replication } = node.node;
   node.receive(b, vector('Me', 2));
-  expect(replication.holdersOf(1)).toBe(0);
+  expect(replication.countReplicas(1)).toBe(0);
   node.receive(a, vector('Me', 2));
-  expect(replication.holdersOf(1)).toBe(1);
+  expect(replication.countReplicas(1)).toBe(1);
   node.run((core) => core.removePeer(a));
-  expect(replication.holdersOf(1)).toBe(0);
+  expect(replication.countReplicas(1)).toBe(0);
 });

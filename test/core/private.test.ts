@@ -8,20 +8,20 @@ import { dropsOf, NodeHarness, peer } from './node-harness.js';
 const [a, b] = [peer(1), peer(2)];
 
 /** Returns a node with a route to Ann through `a` and a route to Bob through `b`. */
-function knowing(): NodeHarness {
+function nodeWithRoutes(): NodeHarness {
   const node = new NodeHarness({ peers: [a, b] }).receive(a, rumor('Ann', 1, 'x')).receive(b, rumor('Bob', 1, 'x'));
-  return node.skip();
+  return node.clear();
 }
 
 describe('sending private messages', () => {
   test('a private message is sent to the next hop with a decremented hop limit and ID 0', () => {
-    const node = knowing();
+    const node = nodeWithRoutes();
     node.run((core) => core.services.sendPrivate('hi', 'Ann'));
     expect(node.takeSent()).toEqual([{ packet: privateMessage('Me', 0, 'hi', 'Ann', 9), to: a }]);
   });
 
   test('a sent private message is logged without consuming a rumor ID', () => {
-    const node = knowing();
+    const node = nodeWithRoutes();
     const { position, entry } = node.run((core) => core.services.sendPrivate('hi', 'Ann'));
     expect(entry).toEqual({
       kind: 'private',
@@ -37,7 +37,7 @@ describe('sending private messages', () => {
   });
 
   test('sendPrivate emits a client event even if there is no route', () => {
-    const node = knowing();
+    const node = nodeWithRoutes();
     node.run((core) => core.services.sendPrivate('hi', 'Ann'));
     expect(() => node.run((core) => core.services.sendPrivate('hi', 'Nobody'))).toThrow(
       'no route to "Nobody": no packet from that node has been received yet',
@@ -48,7 +48,7 @@ describe('sending private messages', () => {
   test.each(['Nobody', 'Me', 'x'.repeat(300)])(
     'sendPrivate to %s fails with NO_ROUTE and neither sends nor logs the message',
     (to) => {
-      const node = knowing();
+      const node = nodeWithRoutes();
       const before = node.node.log.end;
       const refused = expect.objectContaining({ code: 'NO_ROUTE', metadata: { destination: to } });
       expect(() => node.run((core) => core.services.sendPrivate('hi', to))).toThrow(refused);
@@ -58,7 +58,7 @@ describe('sending private messages', () => {
   );
 
   test.each(['', 'é'.repeat(4_097)])('sendPrivate rejects an empty or oversized message', (text) => {
-    const node = knowing();
+    const node = nodeWithRoutes();
     expect(() => node.run((core) => core.services.sendPrivate(text, 'Ann'))).toThrow(
       expect.objectContaining({ code: expect.stringMatching('TEXT') as string }),
     );
@@ -68,7 +68,7 @@ describe('sending private messages', () => {
 
 describe('receiving private messages', () => {
   test('a received private message emits one event and is logged with the peer that delivered it', () => {
-    const node = knowing().receive(b, privateMessage('Ann', 0, 'hi', 'Me', 0));
+    const node = nodeWithRoutes().receive(b, privateMessage('Ann', 0, 'hi', 'Me', 0));
     expect(node.takeEvents('private')).toEqual([
       { kind: 'private', message: privateMessage('Ann', 0, 'hi', 'Me', 0), from: b },
     ]);
@@ -84,11 +84,11 @@ describe('receiving private messages', () => {
 
   test('private messages with ID 0 are not deduplicated', () => {
     const message = privateMessage('Ann', 0, 'hi', 'Me', 5);
-    expect(knowing().receive(a, message, message).takeEvents('private')).toHaveLength(2);
+    expect(nodeWithRoutes().receive(a, message, message).takeEvents('private')).toHaveLength(2);
   });
 
   test('private messages with a nonzero ID are deduplicated by origin, ID and text', () => {
-    const node = knowing()
+    const node = nodeWithRoutes()
       .receive(a, privateMessage('Ann', 7, 'hi', 'Me', 5))
       .receive(b, privateMessage('Ann', 7, 'hi', 'Me', 3));
     const others = [
@@ -97,14 +97,14 @@ describe('receiving private messages', () => {
       privateMessage('Ann', 7, 'ho', 'Me', 5),
     ];
     const events = node.receive(b, ...others).takeEvents('private', 'dropped');
-    const told = events.map((event) =>
+    const outcomes = events.map((event) =>
       event.kind === 'private' ? `${event.message.origin} ${event.message.id}` : event.reason,
     );
-    expect(told).toEqual(['Ann 7', 'duplicate', 'Ann 8', 'Bob 7', 'Ann 7']);
+    expect(outcomes).toEqual(['Ann 7', 'duplicate', 'Ann 8', 'Bob 7', 'Ann 7']);
   });
 
   test('the deduplication cache for private messages evicts its oldest ID when it is full', () => {
-    const node = knowing();
+    const node = nodeWithRoutes();
     for (let id = 1; id <= LIMITS.privateMessageIds + 1; id++)
       node.receive(a, privateMessage('Ann', id, 'hi', 'Me', 5));
     node.takeEvents();
@@ -115,7 +115,7 @@ describe('receiving private messages', () => {
 
 describe('forwarding private messages', () => {
   test('a private message for another node is forwarded with a decremented hop limit and is not logged', () => {
-    const node = knowing();
+    const node = nodeWithRoutes();
     const before = node.node.log.end;
     expect(node.receive(a, privateMessage('Ann', 0, 'hi', 'Bob', 4)).takeSent()).toEqual([
       { packet: privateMessage('Ann', 0, 'hi', 'Bob', 3), to: b },
@@ -125,7 +125,7 @@ describe('forwarding private messages', () => {
   });
 
   test('forwarding caps the hop limit and drops a private message whose hop limit is 0', () => {
-    const node = knowing().receive(
+    const node = nodeWithRoutes().receive(
       a,
       ...[2 ** 32 - 1, 1, 0].map((hops) => privateMessage('Ann', 0, 'hi', 'Bob', hops)),
     );
@@ -134,7 +134,7 @@ describe('forwarding private messages', () => {
   });
 
   test('a private message for an unknown destination is dropped with reason no-route', () => {
-    const node = knowing().receive(a, privateMessage('Ann', 0, 'hi', 'Nobody', 5));
+    const node = nodeWithRoutes().receive(a, privateMessage('Ann', 0, 'hi', 'Nobody', 5));
     expect(node.takeSent()).toEqual([]);
     expect(dropsOf(node)).toEqual(['no-route']);
   });
@@ -145,7 +145,7 @@ describe('forwarding private messages', () => {
       .receive(b, rumor('Bob', 1, 'x'))
       .receive(a, rumor('Ann', 1, 'x'));
     node
-      .skip()
+      .clear()
       .receive(a, privateMessage('Ann', 7, 'hi', 'Bob', 5))
       .receive(b, privateMessage('Bob', 8, 'hi', 'Ann', 5));
     expect(node.takePackets('private').map((one) => [one.to, one.packet.id])).toEqual([
@@ -157,7 +157,7 @@ describe('forwarding private messages', () => {
   test.each([privateMessage('', 0, 'hi', 'Bob', 5), privateMessage('Ann', 0, 'hi', '', 5)])(
     'a private message with an empty origin or destination is dropped: %j',
     (message) => {
-      const node = knowing().receive(a, message);
+      const node = nodeWithRoutes().receive(a, message);
       expect(node.takeSent()).toEqual([]);
       expect(dropsOf(node)).toEqual(['bad-name']);
     },

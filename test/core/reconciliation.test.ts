@@ -1,7 +1,7 @@
 // Tests range-based reconciliation of large version vectors (X18 to X20 in docs/protocol.md).
 
 import { describe, expect, test } from 'vitest';
-import { VectorSums } from '../../src/core/dissemination/anti-entropy.js';
+import { VectorFingerprinter } from '../../src/core/dissemination/anti-entropy.js';
 import type { Peer } from '../../src/core/protocol/context.js';
 import { LIMITS } from '../../src/core/protocol/limits.js';
 import {
@@ -26,12 +26,12 @@ const SETTINGS = { coin: 0, extensions: 1, ackDelay: 0, antiEntropyJitter: 0 } a
  * Returns a node that has one rumor from each origin in `names`, plus the rumors in `more`. Its only peer, `other`,
  * supports fingerprints.
  */
-function holding(names: readonly string[], other: Peer, ...more: readonly Rumor[]): NodeHarness {
+function nodeWithOrigins(names: readonly string[], other: Peer, ...more: readonly Rumor[]): NodeHarness {
   const node = new NodeHarness({ peers: [source], settings: { ...SETTINGS, antiEntropy: other === b ? 1_000 : 0 } });
   node.receive(source, ...names.map((name) => rumor(name, 1, 'x')), ...more);
   node.node.removePeer(source);
   node.node.addPeer(other);
-  return node.receive(other, status([], LISTED_ORIGINS, Capability.bundles)).skip();
+  return node.receive(other, status([], LISTED_ORIGINS, Capability.bundles)).clear();
 }
 
 /**
@@ -54,7 +54,7 @@ function exchange(first: NodeHarness, second: NodeHarness) {
 
 describe('reconciliation of 5,000 origins', () => {
   test('two nodes with equal version vectors confirm that they are in sync with one 30-byte packet', () => {
-    const [first, second] = [holding(NAMES, b), holding(NAMES.toReversed(), a)];
+    const [first, second] = [nodeWithOrigins(NAMES, b), nodeWithOrigins(NAMES.toReversed(), a)];
     const sent = exchange(first, second);
     expect(sent.packets).toBe(1);
     expect(sent.bytes).toBeLessThanOrEqual(30);
@@ -64,9 +64,12 @@ describe('reconciliation of 5,000 origins', () => {
   test.each([
     ['the initiator', 0],
     ['the responder', 1],
-  ])('reconciliation finds the one rumor that %s is missing within eight packets', (_, lacking) => {
+  ])('reconciliation finds the one rumor that %s is missing within eight packets', (_, laggingIndex) => {
     const most = NAMES.filter((name) => name !== 'origin-4711');
-    const nodes = [holding(lacking === 0 ? most : NAMES, b), holding(lacking === 1 ? most : NAMES, a)] as const;
+    const nodes = [
+      nodeWithOrigins(laggingIndex === 0 ? most : NAMES, b),
+      nodeWithOrigins(laggingIndex === 1 ? most : NAMES, a),
+    ] as const;
     const sent = exchange(...nodes);
     expect(nodes.map(({ node }) => node.nextId('origin-4711'))).toEqual([2, 2]);
     expect(sent.packets).toBeLessThanOrEqual(8);
@@ -74,13 +77,13 @@ describe('reconciliation of 5,000 origins', () => {
   });
 
   test('reconciliation finds the one origin that has a newer rumor', () => {
-    const nodes = [holding(NAMES, b, rumor('origin-0', 2, 'news')), holding(NAMES, a)] as const;
+    const nodes = [nodeWithOrigins(NAMES, b, rumor('origin-0', 2, 'news')), nodeWithOrigins(NAMES, a)] as const;
     exchange(...nodes);
     expect(nodes[1].log.at(-1)).toBe('origin-0 2 news');
   });
 
   test('two nodes with equal version vectors exchange no rumors on first contact', () => {
-    const [first, second] = [holding(NAMES, b), holding(NAMES, a)];
+    const [first, second] = [nodeWithOrigins(NAMES, b), nodeWithOrigins(NAMES, a)];
     for (const [node, other] of [
       [first, b],
       [second, a],
@@ -95,7 +98,7 @@ describe('reconciliation of 5,000 origins', () => {
   });
 
   test('each anti-entropy period uses a new salt, so crafted names cannot hide a difference', () => {
-    const node = holding(NAMES, b);
+    const node = nodeWithOrigins(NAMES, b);
     const sent = node.wait(20_000).takeStatuses();
     expect(new Set(sent.map(({ status: { fingerprints } }) => fingerprints?.salt)).size).toBe(sent.length);
     expect(new Set(sent.map(({ status: { fingerprints } }) => fingerprints?.ranges[0]?.fingerprint)).size).toBe(
@@ -105,14 +108,14 @@ describe('reconciliation of 5,000 origins', () => {
 });
 
 test('a small version vector is sent in full instead of as a fingerprint', () => {
-  const [{ status: sent } = { status: undefined }] = holding(NAMES.slice(0, 50), b).wait(1_000).takeStatuses();
+  const [{ status: sent } = { status: undefined }] = nodeWithOrigins(NAMES.slice(0, 50), b).wait(1_000).takeStatuses();
   expect(sent?.want).toHaveLength(50);
   expect(sent?.fingerprints).toBeUndefined();
 });
 
 describe('forged fingerprints', () => {
   /** Builds ranges of 50 origins, each with an incorrect fingerprint. */
-  const lies = (salt: number): Fingerprints => {
+  const forgedFingerprints = (salt: number): Fingerprints => {
     const sorted = NAMES.toSorted();
     const ends = sorted.filter((_, at) => at % 50 === 49);
     return { salt, ranges: ends.map((upTo, at) => ({ after: ends[at - 1] ?? '', upTo, fingerprint: 1 })) };
@@ -121,19 +124,20 @@ describe('forged fingerprints', () => {
     node.takeSent().reduce((sum, { packet }) => sum + encodedSize(packet), 0);
 
   test("replies to forged fingerprints are limited by the peer's budget per period", () => {
-    const node = holding(NAMES, b);
-    for (let salt = 0; salt < 100; salt++) node.receive(b, fingerprintStatus(lies(salt), Capability.bundles));
+    const node = nodeWithOrigins(NAMES, b);
+    for (let salt = 0; salt < 100; salt++)
+      node.receive(b, fingerprintStatus(forgedFingerprints(salt), Capability.bundles));
     const part = DEFAULT_SETTINGS.maxStatusPartBytes;
     expect(bytesTo(node)).toBeLessThan(3.2 * part);
-    node.receive(b, fingerprintStatus(lies(1), Capability.bundles));
+    node.receive(b, fingerprintStatus(forgedFingerprints(1), Capability.bundles));
     expect(bytesTo(node)).toBe(0);
   });
 
   test('every differing range is eventually answered despite the reply budget', () => {
-    const node = holding(NAMES, b);
+    const node = nodeWithOrigins(NAMES, b);
     const listed = new Set<string>();
     for (let period = 0; period < 100; period++) {
-      node.wait(1_000).receive(b, fingerprintStatus(lies(period), Capability.bundles));
+      node.wait(1_000).receive(b, fingerprintStatus(forgedFingerprints(period), Capability.bundles));
       for (const { status: answer } of node.takeStatuses())
         for (const { identifier } of answer.want) listed.add(identifier);
     }
@@ -142,8 +146,8 @@ describe('forged fingerprints', () => {
 
   test('fingerprints from an unvalidated peer trigger only an address challenge', () => {
     const node = new NodeHarness({ settings: { ...SETTINGS, amplificationLimit: 3 } });
-    node.receive(source, ...NAMES.slice(0, 1_000).map((name) => rumor(name, 1, 'x'))).skip();
-    node.receive(b, fingerprintStatus(lies(1), Capability.bundles));
+    node.receive(source, ...NAMES.slice(0, 1_000).map((name) => rumor(name, 1, 'x'))).clear();
+    node.receive(b, fingerprintStatus(forgedFingerprints(1), Capability.bundles));
     const [answer, ...more] = node.takeSent();
     expect(more).toEqual([]);
     // The only reply is an address challenge.
@@ -154,8 +158,8 @@ describe('forged fingerprints', () => {
     const compared = (settings: { readonly amplificationLimit: number }, time = 0) => {
       const node = new NodeHarness({ settings: { ...SETTINGS, ...settings } })
         .receive(source, rumor('Ann', 1, 'x'))
-        .skip();
-      const entry = new VectorSums({
+        .clear();
+      const entry = new VectorFingerprinter({
         sorted: [Object.assign(new Origin('Ann', undefined, 0), { nextId: 2 })],
         version: 1,
       });
@@ -176,7 +180,7 @@ describe('forged fingerprints', () => {
   });
 
   test('a fingerprint range whose bounds exceed the maximum name length is dropped', () => {
-    const node = holding(NAMES, b);
+    const node = nodeWithOrigins(NAMES, b);
     const ranges = [{ after: '', upTo: 'x'.repeat(LIMITS.nameBytes + 1), fingerprint: 1 }];
     node.receive(b, fingerprintStatus({ salt: 1, ranges }, Capability.bundles));
     expect(dropsOf(node)).toEqual(['bad-name']);

@@ -5,16 +5,16 @@ import { rumor } from '../../src/core/protocol/packet.js';
 import { NodeHarness, peer, vector } from './node-harness.js';
 
 const a = peer(1);
-const waiting = () => new NodeHarness({ peers: [a], settings: { idRecoveryTimeout: 200, coin: 0 } });
+const recoveringNode = () => new NodeHarness({ peers: [a], settings: { idRecoveryTimeout: 200, coin: 0 } });
 
 test('a node with configured peers waits for a Status before it assigns its first ID', () => {
-  const node = waiting();
+  const node = recoveringNode();
   expect(node.node.isSettled).toBe(false);
   expect(node.receive(a, vector('Ann', 3)).node.isSettled).toBe(true);
 });
 
 test('a node stops waiting for a Status after idRecoveryTimeout', () => {
-  const node = waiting().wait(199);
+  const node = recoveringNode().wait(199);
   expect(node.node.isSettled).toBe(false);
   expect(node.wait(1).node.isSettled).toBe(true);
 });
@@ -24,7 +24,7 @@ test('a node without configured peers can assign IDs immediately', () => {
 });
 
 test('a restarted node continues after the highest ID that its peers have', () => {
-  const node = waiting().receive(a, vector('Me', 4));
+  const node = recoveringNode().receive(a, vector('Me', 4));
   expect(node.node.isSettled).toBe(false);
   node.receive(a, rumor('Me', 1, 'x'), rumor('Me', 2, 'y'), rumor('Me', 3, 'z')).receive(a, vector('Me', 4));
   expect(node.wait(200).node.isSettled).toBe(true);
@@ -41,13 +41,13 @@ test('a message is republished if a peer has higher IDs from a previous run', ()
 });
 
 test('a message is republished if its ID collides, even if no higher ID is in use', () => {
-  const node = waiting().wait(200).publish('mine', 'more');
+  const node = recoveringNode().wait(200).publish('mine', 'more');
   node.receive(a, rumor('Me', 1, 'x'), rumor('Me', 2, 'more')).wait(1_000);
   expect(node.log).toEqual(['Me 1 mine', 'Me 2 more', 'Me 3 mine']);
 });
 
 test('a colliding message is republished even if the first peer to reply was missing the old message', () => {
-  const node = waiting()
+  const node = recoveringNode()
     .receive(a, vector('Me', 2), rumor('Me', 1, 'x'))
     .receive(a, vector('Me', 2))
     .publish('mine');
@@ -70,7 +70,7 @@ test('republishing skips an old message that replaced a route rumor', () => {
 });
 
 test('republishing skips an old message whose ID lies between two new messages', () => {
-  const node = waiting().wait(200).publish('mine');
+  const node = recoveringNode().wait(200).publish('mine');
   node
     .receive(a, rumor('Me', 1, 'x'), rumor('Me', 2, 'earlier'))
     .publish('more')
@@ -79,33 +79,33 @@ test('republishing skips an old message whose ID lies between two new messages',
 });
 
 test('a peer that claims IDs without sending the rumors cannot prevent republishing', () => {
-  const node = waiting().wait(200).publish('mine');
+  const node = recoveringNode().wait(200).publish('mine');
   for (let i = 0; i < 100; i++)
     node.receive(a, vector('Me', 2 ** 32 - 1), rumor('Me', 1, 'x'), rumor('Me', 2, 'y')).wait(100);
   expect(node.log).toEqual(['Me 1 mine', 'Me 2 y', 'Me 3 mine']);
 });
 
 test('a message is republished at most once, even after repeated collisions', () => {
-  const node = waiting().wait(200).publish('mine');
+  const node = recoveringNode().wait(200).publish('mine');
   for (let id = 1; id < 50; id++) node.receive(a, vector('Me', id + 1), rumor('Me', id, 'x')).wait(300);
   expect(node.log.filter((entry) => entry.endsWith(' mine'))).toHaveLength(2);
 });
 
 test('a forged rumor does not cause republishing after the IDs have become final', () => {
-  const node = waiting().receive(a, vector()).wait(10_000).publish('mine');
+  const node = recoveringNode().receive(a, vector()).wait(10_000).publish('mine');
   node.receive(a, rumor('Me', 2, 'forged')).wait(10_000);
   expect(node.log).toEqual(['Me 1 mine', 'Me 2 forged']);
   expect(node.publish('next').log.at(-1)).toBe('Me 3 next');
 });
 
 test('a forged rumor does not cause republishing after a configured peer has reported no previous run', () => {
-  const node = waiting().wait(200).publish('mine').receive(a, vector());
+  const node = recoveringNode().wait(200).publish('mine').receive(a, vector());
   node.receive(a, rumor('Me', 2, 'forged')).wait(10_000);
   expect(node.log).toEqual(['Me 1 mine', 'Me 2 forged']);
 });
 
 test("an empty Status from a discovered peer does not make the node's IDs final", () => {
-  const node = waiting().wait(200).publish('mine').receive(peer(9), vector());
+  const node = recoveringNode().wait(200).publish('mine').receive(peer(9), vector());
   node.receive(a, rumor('Me', 1, 'x')).wait(10_000);
   expect(node.log).toEqual(['Me 1 mine', 'Me 2 mine']);
 });
@@ -116,30 +116,30 @@ test('a rumor with a known ID and a different payload is dropped with reason col
 });
 
 test('a peer that claims IDs without sending the rumors cannot prevent the node from publishing', () => {
-  const node = waiting();
+  const node = recoveringNode();
   for (let i = 0; i < 100; i++) node.receive(a, vector('Me', 2 ** 32 - 1)).wait(100);
   expect(node.node.isSettled).toBe(true);
   expect(node.publish('x').log).toEqual(['Me 1 x']);
 });
 
 describe('name conflict detection', () => {
-  const isNews = (node: NodeHarness) => node.takeEvents('name-conflict').length > 0;
+  const hasNameConflict = (node: NodeHarness) => node.takeEvents('name-conflict').length > 0;
 
   test("a rumor with the node's own name that arrives long after first contact is a name conflict", () => {
-    const node = waiting().receive(a, vector()).publish('mine').wait(3_000);
-    expect(isNews(node.receive(a, rumor('Me', 2, 'not mine')))).toBe(true);
-    expect(isNews(node.receive(a, rumor('Me', 1, 'not mine either')))).toBe(true);
+    const node = recoveringNode().receive(a, vector()).publish('mine').wait(3_000);
+    expect(hasNameConflict(node.receive(a, rumor('Me', 2, 'not mine')))).toBe(true);
+    expect(hasNameConflict(node.receive(a, rumor('Me', 1, 'not mine either')))).toBe(true);
   });
 
   test("rumors with the node's own name that arrive soon after first contact are not a name conflict", () => {
-    const node = waiting().wait(60_000).publish('mine').receive(a, vector('Me', 21));
+    const node = recoveringNode().wait(60_000).publish('mine').receive(a, vector('Me', 21));
     for (let id = 1; id <= 20; id++) node.wait(1_000).receive(a, rumor('Me', id, 'earlier'));
-    expect(isNews(node)).toBe(false);
+    expect(hasNameConflict(node)).toBe(false);
   });
 
   test("rumors with the node's own name that keep arriving for more than 30 s are a name conflict", () => {
-    const node = waiting().receive(a, vector()).publish('mine');
+    const node = recoveringNode().receive(a, vector()).publish('mine');
     for (let id = 2; id <= 40; id++) node.wait(1_000).receive(a, rumor('Me', id, 'not mine'));
-    expect(isNews(node)).toBe(true);
+    expect(hasNameConflict(node)).toBe(true);
   });
 });

@@ -83,7 +83,7 @@ describe('return routes', () => {
   ])('a packet of kind $kind creates a return route to its origin', (packet) => {
     const node = new NodeHarness().receive(a, packet);
     expect(routes(node)).toEqual([['Ann', a, 0]]);
-    node.skip().run(({ services }) => services.sendPrivate('hello', 'Ann'));
+    node.clear().run(({ services }) => services.sendPrivate('hello', 'Ann'));
     expect(node.takePackets('private').map(({ to }) => to)).toEqual([a]);
   });
 
@@ -120,14 +120,14 @@ describe('return routes', () => {
 });
 
 describe('route rumors from a reference node', () => {
-  const heard = () => new NodeHarness({ peers: [a, b] }).receive(a, { ...vector(), route: '' });
+  const withReferencePeer = () => new NodeHarness({ peers: [a, b] }).receive(a, { ...vector(), route: '' });
 
   test("a reference node's route rumor creates a route to an unknown origin", () => {
-    expect(routes(heard().receive(a, rumor('Ref', 1, '')))).toEqual([['Ref', a, 1]]);
+    expect(routes(withReferencePeer().receive(a, rumor('Ref', 1, '')))).toEqual([['Ref', a, 1]]);
   });
 
   test("a reference node's route rumor ranks between the previous message and the message with the same ID", () => {
-    const node = heard()
+    const node = withReferencePeer()
       .receive(a, rumor('Ref', 1, ''))
       .receive(b, rumor('Ref', 1, 'x'));
     expect(routes(node)).toEqual([['Ref', b, 1]]);
@@ -135,7 +135,7 @@ describe('route rumors from a reference node', () => {
   });
 
   test('a duplicate or outdated route rumor from a reference node does not change the route', () => {
-    const node = heard()
+    const node = withReferencePeer()
       .receive(b, { ...vector(), route: '' })
       .receive(a, rumor('Ref', 1, ''));
     expect(routes(node.receive(b, rumor('Ref', 1, '')))).toEqual([['Ref', a, 1]]);
@@ -143,7 +143,7 @@ describe('route rumors from a reference node', () => {
   });
 
   test("a reference node's route rumor is ignored if its ID is above the origin's next ID", () => {
-    const node = heard().receive(b, rumor('Ref', 1, 'x'));
+    const node = withReferencePeer().receive(b, rumor('Ref', 1, 'x'));
     expect(routes(node.receive(a, rumor('Ref', 3, ''), rumor('Ref', 4_000_000_000, '')))).toEqual([['Ref', b, 1]]);
   });
 });

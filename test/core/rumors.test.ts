@@ -80,13 +80,13 @@ describe('receiving rumors', () => {
   });
 
   test('a rumor with an invalid ID or origin is dropped, and its sender is not added as a peer', () => {
-    const none = [
+    const invalid = [
       rumor('Ann', 0, 'x'),
       rumor('Ann', 2 ** 32 - 1, 'x'),
       rumor('', 1, 'x'),
       rumor('n'.repeat(256), 1, 'x'),
     ];
-    const node = new NodeHarness().receive(a, ...none);
+    const node = new NodeHarness().receive(a, ...invalid);
     expect(dropsOf(node)).toEqual(['bad-id', 'bad-id', 'bad-name', 'bad-name']);
     expect(node.node.listPeers()).toEqual([]);
     expect(node.takeSent()).toEqual([]);
@@ -151,11 +151,11 @@ const bundles = status([], ALL_ORIGINS, Capability.bundles);
 
 describe('log eviction', () => {
   test('the log evicts and reports its oldest entries when it exceeds its byte limit', () => {
-    const gone: number[] = [];
-    const log = new MessageLog(1_000, 100, { onEvicted: ({ id }) => gone.push(id) });
+    const evicted: number[] = [];
+    const log = new MessageLog(1_000, 100, { onEvicted: ({ id }) => evicted.push(id) });
     for (let id = 0; id < 10; id++) log.append(rumorEntry('Ann', id, 'x'.repeat(30)));
     expect(log.oldest).toBe(7);
-    expect(gone).toEqual([0, 1, 2, 3, 4, 5, 6]);
+    expect(evicted).toEqual([0, 1, 2, 3, 4, 5, 6]);
   });
 
   test('the log keeps its newest entry even if that entry exceeds the byte limit', () => {
@@ -193,7 +193,7 @@ test('the reorder buffer evicts its oldest rumor when it reaches its byte limit'
 
 describe('origin limits', () => {
   /** Sends route rumors for `count` fake origins and returns how many origins the node accepted. */
-  function taken(node: NodeHarness, from: typeof a, names: string, count: number): number {
+  function countAccepted(node: NodeHarness, from: typeof a, names: string, count: number): number {
     const before = node.node.vector().length;
     for (let at = 0; at < count; at++) node.node.receive(rumor(`${names} ${at}`, 1, ''), from);
     node.takeSent();
@@ -203,18 +203,18 @@ describe('origin limits', () => {
   test('one discovered peer can use at most half of the shared origin quota, and configured peers are unaffected', () => {
     const node = new NodeHarness({ peers: [a] });
     const half = LIMITS.discoveredPeerOrigins / 2;
-    expect(taken(node, b, 'b', LIMITS.discoveredPeerOrigins)).toBe(half);
-    expect(taken(node, c, 'c', LIMITS.discoveredPeerOrigins)).toBeLessThan(half);
-    expect(taken(node, a, 'a', LIMITS.discoveredPeerOrigins)).toBe(LIMITS.discoveredPeerOrigins);
+    expect(countAccepted(node, b, 'b', LIMITS.discoveredPeerOrigins)).toBe(half);
+    expect(countAccepted(node, c, 'c', LIMITS.discoveredPeerOrigins)).toBeLessThan(half);
+    expect(countAccepted(node, a, 'a', LIMITS.discoveredPeerOrigins)).toBe(LIMITS.discoveredPeerOrigins);
   });
 
   test('the origin quota for discovered peers does not apply if no peers are configured', () => {
-    expect(taken(new NodeHarness(), b, 'b', LIMITS.discoveredPeerOrigins)).toBe(LIMITS.discoveredPeerOrigins);
+    expect(countAccepted(new NodeHarness(), b, 'b', LIMITS.discoveredPeerOrigins)).toBe(LIMITS.discoveredPeerOrigins);
   });
 
   test('an origin over the quota is not requested and is reported as received to a peer that supports bundles', () => {
     const node = new NodeHarness({ peers: [a], settings: { extensions: 1, ackDelay: 0 } });
-    taken(node, b, 'b', LIMITS.discoveredPeerOrigins);
+    countAccepted(node, b, 'b', LIMITS.discoveredPeerOrigins);
     node.receive(b, bundles).takeSent();
     node.receive(b, rumor('refused', 1, 'x'));
     expect(node.takeStatuses().map((one) => one.status.want)).toEqual([[{ identifier: 'refused', nextId: 2 }]]);
@@ -228,8 +228,8 @@ describe('origin limits', () => {
 
   test('rumors of an origin over the quota are acknowledged at a limited rate to a peer without bundle support', () => {
     const node = new NodeHarness({ peers: [a] });
-    taken(node, b, 'b', LIMITS.discoveredPeerOrigins);
-    node.node.endTurn();
+    countAccepted(node, b, 'b', LIMITS.discoveredPeerOrigins);
+    node.node.endIteration();
     node.wait(2_000).takeSent();
     for (let time = 0; time < 100; time++) node.receive(b, rumor('refused', 1, 'x')).wait(10);
     expect(node.takeStatuses().length).toBeLessThanOrEqual(2);

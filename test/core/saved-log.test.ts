@@ -1,7 +1,7 @@
 // Tests a node with a persistent log: write-ahead ordering, full disks and the state after a restart.
 
 import { describe, expect, test } from 'vitest';
-import { SaveGate } from '../../src/core/node/save-gate.js';
+import { DurabilityGate } from '../../src/core/node/save-gate.js';
 import { PeersterError } from '../../src/core/protocol/errors.js';
 import {
   fingerprintStatus,
@@ -15,31 +15,31 @@ import {
 } from '../../src/core/protocol/packet.js';
 import { type DurableLog, type LogEntry, MessageLog } from '../../src/core/rumors/log.js';
 import { formatRumor, NodeHarness, peer, vector } from './node-harness.js';
-import { restoreEntries, rumorEntry, SavedLog } from './saved-log.js';
+import { FakeDurableLog, restoreEntries, rumorEntry } from './saved-log.js';
 
 const [a, b] = [peer(1), peer(2)];
 const FULL = new PeersterError('DISK_FAILED', 'full');
-const open = (storage: SavedLog, settings = {}): NodeHarness =>
+const open = (storage: FakeDurableLog, settings = {}): NodeHarness =>
   new NodeHarness({ peers: [a, b], settings: { coin: 0, ...settings }, storage });
 
 test('a published rumor is sent only after it is durable', () => {
-  const log = new SavedLog();
+  const log = new FakeDurableLog();
   const node = open(log).publish('mine');
   expect(node.takeSent()).toEqual([]);
-  log.save();
+  log.sync();
   expect(node.takeRumors().map((sent) => formatRumor(sent.rumor))).toEqual(['Me 1']);
 });
 
 test('a received message becomes visible to readers only after it is durable', () => {
-  const log = new SavedLog();
+  const log = new FakeDurableLog();
   const node = open(log).receive(a, rumor('Ann', 1, 'x'));
   expect(node.log).toEqual([]);
-  log.save();
+  log.sync();
   expect(node.log).toEqual(['Ann 1 x']);
 });
 
 test('a node with a full disk rejects publishing and accepts new rumors only until its write backlog is full', () => {
-  const log = new SavedLog();
+  const log = new FakeDurableLog();
   const node = open(log).receive(a, rumor('Ann', 1, 'x'));
   log.full = FULL;
   expect(() => node.publish('mine')).toThrow(FULL);
@@ -47,54 +47,54 @@ test('a node with a full disk rejects publishing and accepts new rumors only unt
   node.run((core) => core.issueRoute());
   node.receive(a, rumor('Ann', 2, 'y'));
   log.isBacklogFull = true;
-  node.skip().receive(a, rumor('Ann', 3, 'z'));
+  node.clear().receive(a, rumor('Ann', 3, 'z'));
   expect([node.takeSent(), node.node.nextId('Ann'), node.node.nextId('Me')]).toEqual([[], 3, 1]);
   node.receive(a, rumor('Ann', 2, 'y'));
   expect(node.takeSent()).toMatchObject([{ packet: { kind: 'status' }, to: a }]);
 });
 
 test('a private message is sent only after it is durable', () => {
-  const log = new SavedLog();
+  const log = new FakeDurableLog();
   const node = open(log)
     .receive(a, rumor('Ann', 1, 'x'))
-    .skip();
+    .clear();
   const { position } = node.run((core) => core.services.sendPrivate('hello', 'Ann'));
   expect(position).toBe(1);
   expect(node.takePackets('private')).toEqual([]);
-  log.save();
+  log.sync();
   expect(node.takePackets('private')).toHaveLength(1);
 });
 
 test('a restarted node continues with its previous log positions and IDs', () => {
-  const log = new SavedLog();
+  const log = new FakeDurableLog();
   open(log)
     .publish('one')
     .receive(a, rumor('Ann', 1, 'x'), rumor('Ann', 2, ''), rumor('Ann', 3, 'y'));
   const next = log.restart();
   const node = open(next).publish('two');
-  next.save();
+  next.sync();
   expect(node.log).toEqual(['Me 1 one', 'Ann 1 x', 'Ann 3 y', 'Me 2 two']);
   expect(node.node.vector().map(({ identifier, nextId }) => `${identifier} ${nextId}`)).toEqual(['Me 3', 'Ann 4']);
 });
 
 test('the ID of a published route rumor is not reused after a restart', () => {
-  const log = new SavedLog();
+  const log = new FakeDurableLog();
   open(log, { routeRumorInterval: 1_000 });
   expect(log.lines).toEqual(['Me 1']);
-  const next = new SavedLog({ origins: [{ name: 'Me', nextId: 2, nextHop: undefined }] });
+  const next = new FakeDurableLog({ origins: [{ name: 'Me', nextId: 2, nextHop: undefined }] });
   expect(open(next).publish('text').node.nextId('Me')).toBe(3);
 });
 
 test('a restarted node restores its routes and treats its restored peers as validated', () => {
   const origins = [{ name: 'Bob', nextId: 4, nextHop: b }];
   const { node } = new NodeHarness({
-    storage: new SavedLog({ entries: [rumorEntry('Ann', 1, 'x', a)], origins, peers: [a, b] }),
+    storage: new FakeDurableLog({ entries: [rumorEntry('Ann', 1, 'x', a)], origins, peers: [a, b] }),
   });
   expect(node.listPeers().map(({ peer: each, configured }) => [each, configured])).toEqual([
     [a, false],
     [b, false],
   ]);
-  expect(node.isStranger(a)).toBe(false);
+  expect(node.isUnvalidated(a)).toBe(false);
   expect(node.routes.list().map(({ destination, nextHop }) => [destination, nextHop])).toEqual([
     ['Ann', a],
     ['Bob', b],
@@ -102,19 +102,19 @@ test('a restarted node restores its routes and treats its restored peers as vali
 });
 
 test('a restarted node waits for a Status and continues after the highest ID that its peers have', () => {
-  const log = new SavedLog({ entries: [rumorEntry('Me', 1, 'old')] });
+  const log = new FakeDurableLog({ entries: [rumorEntry('Me', 1, 'old')] });
   const node = open(log, { idRecoveryTimeout: 200 });
   expect(node.node.isSettled).toBe(false);
   node
     .receive(a, vector('Me', 4), rumor('Me', 2, 'lost'), rumor('Me', 3, 'too'))
     .receive(a, vector('Me', 4))
     .publish('new');
-  log.save();
+  log.sync();
   expect(node.log).toEqual(['Me 1 old', 'Me 2 lost', 'Me 3 too', 'Me 4 new']);
 });
 
 describe('a node whose log is missing IDs that it has used', () => {
-  const log = () => new SavedLog({ entries: [rumorEntry('Me', 1, 'old')], nextOwnId: 4 });
+  const log = () => new FakeDurableLog({ entries: [rumorEntry('Me', 1, 'old')], nextOwnId: 4 });
 
   test('a node without peers immediately skips the IDs that are missing from its log', () => {
     const node = new NodeHarness({ storage: log() }).publish('new');
@@ -127,7 +127,7 @@ describe('a node whose log is missing IDs that it has used', () => {
     const node = open(storage, { idRecoveryTimeout: 200 });
     node.wait(1_000).receive(a, vector('Me', 4), rumor('Me', 2, 'lost'), rumor('Me', 3, 'too'));
     node.wait(200).publish('new');
-    storage.save();
+    storage.sync();
     expect(node.log).toEqual(['Me 1 old', 'Me 2 lost', 'Me 3 too', 'Me 4 new']);
   });
 
@@ -140,18 +140,18 @@ describe('a node whose log is missing IDs that it has used', () => {
 });
 
 test('a node with possible data loss waits 5 s for its peers before it assigns IDs', () => {
-  const node = open(new SavedLog({ mayHaveLostData: true }), { idRecoveryTimeout: 200 }).wait(4_900);
+  const node = open(new FakeDurableLog({ mayHaveLostData: true }), { idRecoveryTimeout: 200 }).wait(4_900);
   expect([node.node.isSettled, node.wait(100).node.isSettled]).toEqual([false, true]);
 });
 
 test("a collision with one of the node's own IDs is reported to the persistent log", () => {
-  const log = new SavedLog({ entries: [rumorEntry('Me', 1, 'mine')] });
+  const log = new FakeDurableLog({ entries: [rumorEntry('Me', 1, 'mine')] });
   open(log).receive(a, rumor('Me', 1, 'other'));
   expect(log.conflicts).toBe(1);
 });
 
 test('a restarted node does not request messages that were evicted from disk', () => {
-  const node = open(new SavedLog({ start: 7, nextIds: new Map([['Ann', 5]]) }));
+  const node = open(new FakeDurableLog({ start: 7, nextIds: new Map([['Ann', 5]]) }));
   node.receive(a, vector('Ann', 5));
   expect(node.node.nextId('Ann')).toBe(5);
   expect(node.node.log.oldest).toBe(7);
@@ -160,12 +160,12 @@ test('a restarted node does not request messages that were evicted from disk', (
 describe('restored logs', () => {
   const entry = (id: number, text = `text ${id}`) => rumorEntry('Ann', id, text, a);
   const open = (...entries: readonly LogEntry[]) =>
-    new NodeHarness({ settings: { coin: 0 }, storage: new SavedLog({ entries }) });
+    new NodeHarness({ settings: { coin: 0 }, storage: new FakeDurableLog({ entries }) });
 
   /** Returns the rumors that the node sends to a peer whose next ID for Ann is `nextId`. */
   const sentTo = (node: NodeHarness, nextId: number) =>
     node
-      .skip()
+      .clear()
       .receive(b, vector('Ann', nextId))
       .takeRumors()
       .map((sent) => `${sent.rumor.id} ${sent.rumor.text}`);
@@ -192,19 +192,22 @@ describe('restored logs', () => {
   });
 
   test('restored entries are evicted first, in log order', () => {
-    const gone: number[] = [];
-    const log = new MessageLog(3, 1_000, { onEvicted: ({ id }) => gone.push(id) });
+    const evicted: number[] = [];
+    const log = new MessageLog(3, 1_000, { onEvicted: ({ id }) => evicted.push(id) });
     log.restore(restoreEntries(10, [entry(1), { ...entry(2, 'to Bob'), kind: 'private' }, entry(3), entry(4)]));
     expect([log.oldest, log.next, log.at(11).text, log.seek(0, 'private')]).toEqual([11, 14, 'to Bob', 11]);
     for (let id = 5; id <= 8; id++) log.append(entry(id));
-    expect(gone).toEqual([1, 2, 3, 4, 5]);
+    expect(evicted).toEqual([1, 2, 3, 4, 5]);
     expect([log.oldest, log.next, log.at(15).id, log.bytes]).toEqual([15, 18, 6, 18]);
     expect(() => log.at(14)).toThrow('the oldest available offset is 16');
   });
 
   test('a node does not serve restored messages after they are evicted', () => {
     const long = 'x'.repeat(60_000);
-    const node = new NodeHarness({ memory: 8_000_000, storage: new SavedLog({ entries: [entry(1), entry(2, long)] }) });
+    const node = new NodeHarness({
+      memory: 8_000_000,
+      storage: new FakeDurableLog({ entries: [entry(1), entry(2, long)] }),
+    });
     for (let id = 3; id <= 18; id++) node.receive(a, rumor('Ann', id, long));
     expect(node.node.log.oldest).toBe(2);
     expect(sentTo(node, 1)).toEqual([]);
@@ -237,23 +240,23 @@ describe('DurabilityGate', () => {
   const ENTRY = rumorEntry('Me', 1, 'x');
 
   test("only packets that reveal the node's own IDs or messages wait for the log to sync", () => {
-    const log = new SavedLog();
+    const log = new FakeDurableLog();
     const { gate, sent } = openGate(log);
     gate.append(ENTRY, undefined);
     for (const packet of [...OWN, ...OTHERS]) gate.send(packet, peer(1));
     expect(sent).toEqual(OTHERS);
-    log.save();
+    log.sync();
     expect(sent).toEqual([...OTHERS, ...OWN]);
   });
 
   test('while the disk is full, Statuses omit unsynced IDs and other affected packets are dropped', () => {
-    const log = new SavedLog();
+    const log = new FakeDurableLog();
     const { gate, sent } = openGate(log);
     gate.append({ ...ENTRY, id: 4 }, undefined);
     log.full = FULL;
     for (const packet of [...OWN, vector('Ann', 2, 'Me', 5)]) gate.send(packet, peer(1));
     expect(sent).toEqual([vector('Ann', 2, 'Me', 2), vector('Ann', 2, 'Me', 4)]);
-    log.save();
+    log.sync();
     expect(sent).toHaveLength(2);
   });
 
@@ -280,9 +283,9 @@ describe('DurabilityGate', () => {
     expect(sent).toEqual([first, second, third]);
   });
 
-  function openGate(log: DurableLog): { readonly gate: SaveGate; readonly sent: readonly Packet[] } {
+  function openGate(log: DurableLog): { readonly gate: DurabilityGate; readonly sent: readonly Packet[] } {
     const sent: Packet[] = [];
     const outbox = { send: (packet: Packet) => void sent.push(packet), sizeOf: () => 0, wants: () => false, emit() {} };
-    return { gate: new SaveGate('Me', outbox, log), sent };
+    return { gate: new DurabilityGate('Me', outbox, log), sent };
   }
 });

@@ -12,16 +12,16 @@ import {
 } from '../../src/core/rumors/log.js';
 
 /** A log entry together with the raw bytes of its rumor (see `Rumor.raw`). */
-type SavedEntry = LogEntry & { readonly raw?: Uint8Array | undefined };
+type StoredEntry = LogEntry & { readonly raw?: Uint8Array | undefined };
 
-interface SavedState extends Omit<RestoredState, 'entries'> {
+interface StoredState extends Omit<RestoredState, 'entries'> {
   /** Log position of the first entry. */
   readonly start: number;
-  readonly entries: readonly SavedEntry[];
+  readonly entries: readonly StoredEntry[];
 }
 
 /** A fake persistent log. Appended entries become durable when the test calls `sync`. */
-export class SavedLog implements DurableLog, OpenedLog {
+export class FakeDurableLog implements DurableLog, OpenedLog {
   readonly log = this;
   readonly restored: RestoredState;
   savedEnd: number;
@@ -29,11 +29,11 @@ export class SavedLog implements DurableLog, OpenedLog {
   isBacklogFull = false;
   conflicts = 0;
   private readonly vouched: RestoredOrigin[] = [];
-  private readonly appended: SavedEntry[] = [];
+  private readonly appended: StoredEntry[] = [];
   private end: number;
   private waiting: (() => void)[] = [];
 
-  constructor(private readonly state: Partial<SavedState> = {}) {
+  constructor(private readonly state: Partial<StoredState> = {}) {
     const {
       start = 0,
       entries = [],
@@ -74,7 +74,7 @@ export class SavedLog implements DurableLog, OpenedLog {
     this.vouched.push({ name, nextId: 1, nextHop: undefined, impliedRange: vouched });
   }
 
-  save(): void {
+  sync(): void {
     const { waiting } = this;
     this.waiting = [];
     this.savedEnd = this.end;
@@ -87,10 +87,10 @@ export class SavedLog implements DurableLog, OpenedLog {
   }
 
   /** Returns the log that the node would open after a restart. `changes` simulates modifications to the disk. */
-  restart(changes: Partial<SavedState> = {}): SavedLog {
+  restart(changes: Partial<StoredState> = {}): FakeDurableLog {
     const { state, appended } = this;
     const entries = [...(state.entries ?? []), ...appended.filter(({ text }) => text !== '')];
-    return new SavedLog({ ...state, entries, origins: [...(state.origins ?? []), ...this.vouched], ...changes });
+    return new FakeDurableLog({ ...state, entries, origins: [...(state.origins ?? []), ...this.vouched], ...changes });
   }
 }
 
@@ -104,9 +104,9 @@ export function rumorEntry(
   return { kind: 'rumor', origin, id, text, destination: undefined, receivedFrom, at: 0 };
 }
 
-export function restoreEntries(start: number, entries: readonly SavedEntry[]): RestoredEntries {
+export function restoreEntries(start: number, entries: readonly StoredEntry[]): RestoredEntries {
   const read = (position: number) => {
-    const entry = entries[position - start] as SavedEntry;
+    const entry = entries[position - start] as StoredEntry;
     return { ...entry, raw: entry.raw, size: entry.text.length };
   };
   const restored = new RestoredEntries(start, { read, release() {} });

@@ -23,8 +23,8 @@ describe('matchesKeywords', () => {
     ['aba', 'ab*ba', false],
     ['a.b', 'a?b', false],
     ['a[b', '[', true],
-  ])('matching the file name %s against the keyword %s returns %s', (name, keyword, is) => {
-    expect(matchesKeywords(name, ['nothing', keyword])).toBe(is);
+  ])('matching the file name %s against the keyword %s returns %s', (name, keyword, expected) => {
+    expect(matchesKeywords(name, ['nothing', keyword])).toBe(expected);
   });
 
   test('a wildcard keyword matches the same names as the equivalent regular expression', () => {

@@ -16,12 +16,12 @@ const [X, Y] = [hash('a1'), hash('b2')];
 const search = (node: NodeHarness, keywords: readonly string[], budget = 0) =>
   node.run(({ services }) => services.searches.start(keywords, budget));
 /** Starts a search for "f" on a node with one peer. Returns the node and the search. */
-function searching(budget = 0) {
+function startSearch(budget = 0) {
   const node = new NodeHarness({ peers: [a] });
   return { node, one: search(node, ['f'], budget) };
 }
-const asked = (node: NodeHarness) => node.takePackets('searchRequest');
-const budgets = (node: NodeHarness) => asked(node).map(({ packet }) => packet.budget);
+const takeRequests = (node: NodeHarness) => node.takePackets('searchRequest');
+const budgets = (node: NodeHarness) => takeRequests(node).map(({ packet }) => packet.budget);
 /** Builds a search reply in which `node` has the given chunks of a file with `count` chunks. */
 const reply = (node: string, name: string, metahash: string, chunks: readonly number[], count: number) =>
   searchReply(node, 'Me', 5, [searchResult(name, bytesOf(metahash), chunks, count)]);
@@ -36,7 +36,7 @@ const lines = (node: NodeHarness) =>
 
 describe('searches without a budget', () => {
   test('a search without a budget doubles its budget every second from 2 to 32 and then ends', () => {
-    const { node, one } = searching();
+    const { node, one } = startSearch();
     const rounds = [budgets(node)];
     for (let second = 1; second <= 4; second++) rounds.push(budgets(node.wait(999)), budgets(node.wait(1)));
     expect(rounds.flat()).toEqual([1, 3, 7, 15, 31]);
@@ -47,7 +47,7 @@ describe('searches without a budget', () => {
   });
 
   test('a search stops sending requests after two full matches and reports completion once', () => {
-    const { node, one } = searching();
+    const { node, one } = startSearch();
     node.receive(a, reply('Ann', 'f1', X, [1, 2], 2));
     expect(one.endReason).toBeUndefined();
     node.receive(a, reply('Bob', 'f1', X, [1, 2], 2));
@@ -65,7 +65,7 @@ describe('searches with a budget', () => {
     const node = new NodeHarness({ peers: [a, b, c] });
     search(node, ['f'], 10);
     expect(
-      asked(node).map(({ packet: request, to }) => [to, request.budget, request.origin, request.keywords]),
+      takeRequests(node).map(({ packet: request, to }) => [to, request.budget, request.origin, request.keywords]),
     ).toEqual([
       [a, 3, 'Me', ['f']],
       [b, 3, 'Me', ['f']],
@@ -83,52 +83,56 @@ describe('searches with a budget', () => {
   });
 
   test('a search with a budget finishes after two full matches', () => {
-    const { node } = searching(5);
+    const { node } = startSearch(5);
     node.receive(a, reply('Ann', 'f1', X, [1], 1), reply('Ann', 'f2', Y, [1], 1));
     expect(lines(node)).toEqual(['f1 at Ann: 1', 'f2 at Ann: 1', 'finished']);
   });
 });
 
 describe('full matches', () => {
-  const fulls = (...replies: readonly ReturnType<typeof reply>[]) => {
-    const { node, one } = searching();
+  const countFullMatches = (...replies: readonly ReturnType<typeof reply>[]) => {
+    const { node, one } = startSearch();
     node.receive(a, ...replies);
     return one.fullMatchCount;
   };
 
   test('a complete file counts as one full match per node, even under several names', () => {
-    expect(fulls(reply('Ann', 'f1', X, [1, 2], 2), reply('Ann', 'f2', X, [1, 2], 2))).toBe(1);
-    expect(fulls(reply('Ann', 'f1', X, [1, 2], 2), reply('Ann', 'f2', Y, [1, 2], 2))).toBe(2);
+    expect(countFullMatches(reply('Ann', 'f1', X, [1, 2], 2), reply('Ann', 'f2', X, [1, 2], 2))).toBe(1);
+    expect(countFullMatches(reply('Ann', 'f1', X, [1, 2], 2), reply('Ann', 'f2', Y, [1, 2], 2))).toBe(2);
   });
 
   test('a partial file is not a full match', () => {
-    expect(fulls(reply('Ann', 'f1', X, [1, 3], 3))).toBe(0);
+    expect(countFullMatches(reply('Ann', 'f1', X, [1, 3], 3))).toBe(0);
   });
 
   test('a file whose chunks are spread over several nodes counts as one full match', () => {
-    expect(fulls(reply('Ann', 'f1', X, [1, 3], 3), reply('Bob', 'f1', X, [2, 3], 3))).toBe(1);
+    expect(countFullMatches(reply('Ann', 'f1', X, [1, 3], 3), reply('Bob', 'f1', X, [2, 3], 3))).toBe(1);
     expect(
-      fulls(reply('Ann', 'f1', X, [1, 3], 3), reply('Bob', 'f1', X, [2, 3], 3), reply('Cid', 'f1', X, [1, 2, 3], 3)),
+      countFullMatches(
+        reply('Ann', 'f1', X, [1, 3], 3),
+        reply('Bob', 'f1', X, [2, 3], 3),
+        reply('Cid', 'f1', X, [1, 2, 3], 3),
+      ),
     ).toBe(1);
   });
 });
 
 describe('search replies', () => {
   test('a match is reported once per file and node, and again only if its chunks change', () => {
-    const { node } = searching();
+    const { node } = startSearch();
     const first = reply('Ann', 'f1', X, [2, 1], 3);
     node.receive(a, first, first, reply('Ann', 'f1', X, [1, 2, 3], 3), reply('Bob', 'f1', X, [1], 3));
     expect(lines(node)).toEqual(['f1 at Ann: 1,2', 'f1 at Ann: 1,2,3', 'f1 at Bob: 1']);
   });
 
   test('a chunk map that contains 0 is interpreted as zero-based', () => {
-    const { node } = searching();
+    const { node } = startSearch();
     node.receive(a, reply('Ann', 'f1', X, [0, 1, 2], 3));
     expect(lines(node)).toEqual(['f1 at Ann: 1,2,3']);
   });
 
   test('a late reply is still reported and indexed, and can finish an exhausted search', () => {
-    const { node, one } = searching(5);
+    const { node, one } = startSearch(5);
     node.receive(a, reply('Ann', 'f1', X, [1], 1)).wait(60_000);
     expect(one.endReason).toBe('exhausted');
     node.receive(a, reply('Bob', 'f1', X, [1], 1));
@@ -145,7 +149,7 @@ describe('search replies', () => {
   });
 
   test('a reply is added to the active search instead of an ended search with the same keywords', () => {
-    const { node, one: early } = searching(5);
+    const { node, one: early } = startSearch(5);
     node.receive(a, reply('Ann', 'f1', X, [1], 1)).wait(60_000);
     const late = search(node, ['f'], 5);
     node.receive(a, reply('Ann', 'f1', X, [1], 1), reply('Bob', 'f1', X, [1], 1));
@@ -174,12 +178,12 @@ describe('search replies', () => {
     ['only out-of-range chunks', searchResult('f', bytesOf(X), [2, 3], 1)],
     ['an oversized chunk map', searchResult('f', bytesOf(X), new Array<number>(LIMITS.chunkMapEntries + 1).fill(1), 1)],
   ])('a search result with %s is ignored', (_what, result) => {
-    const { node } = searching();
+    const { node } = startSearch();
     expect(lines(node.receive(a, searchReply('Ann', 'Me', 5, [result])))).toEqual([]);
   });
 
   test('a search reply for another node is forwarded with a decremented hop limit', () => {
-    const node = new NodeHarness().receive(b, rumor('Bob', 1, 'x')).skip();
+    const node = new NodeHarness().receive(b, rumor('Bob', 1, 'x')).clear();
     const other = searchReply('Ann', 'Bob', 4, [searchResult('f', bytesOf(X), [1], 1)]);
     expect(node.receive(a, other).takeSent()).toEqual([{ packet: { ...other, hopLimit: 3 }, to: b }]);
   });
@@ -187,7 +191,7 @@ describe('search replies', () => {
   test.each([1, LIMITS.chunkMapEntries])(
     'the match index evicts its oldest matches when it is full (%i chunks per file)',
     (chunkCount) => {
-      const { node } = searching();
+      const { node } = startSearch();
       const chunks = Array.from({ length: chunkCount }, (_, at) => at + 1);
       const files = Math.floor(LIMITS.searchResultChunks / (chunkCount + 64)) + 1;
       const metahash = (file: number) => file.toString(16).padStart(64, '0');
@@ -201,7 +205,7 @@ describe('search replies', () => {
 
 describe('canceling searches', () => {
   test('a canceled search sends no requests, reports no matches and cannot be canceled again', () => {
-    const { node, one } = searching();
+    const { node, one } = startSearch();
     const cancel = () => node.run(({ services }) => services.searches.cancel(one.id));
     expect([cancel(), cancel()]).toEqual([true, false]);
     expect(one.endReason).toBe('canceled');
@@ -247,7 +251,9 @@ describe('forwarding search requests', () => {
 
   test('a search request is forwarded with its remaining budget to all neighbors except the sender', () => {
     const node = new NodeHarness({ peers: [a, b, c] }).receive(a, request('Ann', 5, 'f', 'g'));
-    expect(asked(node).map(({ packet: { origin, budget, keywords }, to }) => [to, origin, budget, keywords])).toEqual([
+    expect(
+      takeRequests(node).map(({ packet: { origin, budget, keywords }, to }) => [to, origin, budget, keywords]),
+    ).toEqual([
       [b, 'Ann', 2, ['f', 'g']],
       [c, 'Ann', 2, ['f', 'g']],
     ]);
@@ -270,13 +276,13 @@ describe('forwarding search requests', () => {
       rumor('Carl', 1, 'x'),
     );
     node.takeSent();
-    expect(asked(node.receive(a, request('Ann', 5, 'f'))).map(({ packet: { budget }, to }) => [to, budget])).toEqual([
-      [b, 4],
-    ]);
+    expect(
+      takeRequests(node.receive(a, request('Ann', 5, 'f'))).map(({ packet: { budget }, to }) => [to, budget]),
+    ).toEqual([[b, 4]]);
   });
 
   test.each([0, 1])('a search request with budget %d is not forwarded', (budget) => {
-    expect(asked(new NodeHarness({ peers: [a, b] }).receive(a, request('Ann', budget, 'f')))).toEqual([]);
+    expect(takeRequests(new NodeHarness({ peers: [a, b] }).receive(a, request('Ann', budget, 'f')))).toEqual([]);
   });
 
   test('a duplicate search request is dropped for 500 ms and accepted afterward', () => {
@@ -301,7 +307,7 @@ describe('forwarding search requests', () => {
 
   test('a node drops its own search request when it comes back', () => {
     const node = new NodeHarness({ peers: [a, b] }).receive(a, request('Me', 5, 'f'));
-    expect([asked(node), dropsOf(node)]).toEqual([[], ['duplicate']]);
+    expect([takeRequests(node), dropsOf(node)]).toEqual([[], ['duplicate']]);
   });
 
   test('a search request with an empty origin is dropped', () => {

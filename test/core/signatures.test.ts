@@ -22,7 +22,7 @@ import {
   rumorsOf,
   vector,
 } from './node-harness.js';
-import { SavedLog } from './saved-log.js';
+import { FakeDurableLog } from './saved-log.js';
 
 const [a, b] = [peer(1), peer(2)];
 const keys = new EmulatedSignatures(1);
@@ -57,13 +57,13 @@ class Signer {
   }
 }
 
-const checking = ({ settings, ...options }: NodeHarnessOptions = {}) =>
+const verifyingNode = ({ settings, ...options }: NodeHarnessOptions = {}) =>
   new NodeHarness({ peers: [a, b], signing: keys.open, settings: { signatures: 1, coin: 0, ...settings }, ...options });
 
 describe('signature verification', () => {
   test('a node accepts signed rumors, and unsigned rumors from origins that have never signed', () => {
     const ann = new Signer('Ann');
-    const node = checking().receive(a, ann.sign(1, 'x'), ann.sign(2, 'y'), rumor('Bob', 1, 'plain'));
+    const node = verifyingNode().receive(a, ann.sign(1, 'x'), ann.sign(2, 'y'), rumor('Bob', 1, 'plain'));
     expect(node.log.toSorted()).toEqual(['Ann 1 x', 'Ann 2 y', 'Bob 1 plain']);
   });
 
@@ -71,7 +71,7 @@ describe('signature verification', () => {
     const ann = new Signer('Ann');
     const [first, second] = [ann.sign(1, 'x'), ann.sign(2, 'y')];
     const forged = new Signer('Eve').sign(3, 'z');
-    const node = checking().receive(a, first, second, rumor('Ann', 3, 'z', forged.raw));
+    const node = verifyingNode().receive(a, first, second, rumor('Ann', 3, 'z', forged.raw));
     expect(node.log).toEqual(['Ann 1 x', 'Ann 2 y']);
     expect(dropsOf(node)).toEqual(['forged']);
   });
@@ -79,7 +79,7 @@ describe('signature verification', () => {
   test('a node accepts signed rumors that arrive out of order from several peers', () => {
     const ann = new Signer('Ann');
     const run = Array.from({ length: 6 }, (_, at) => ann.sign(at + 1, `text ${at + 1}`));
-    const node = checking()
+    const node = verifyingNode()
       .receive(a, run[4] as Rumor)
       .receive(b, run[2] as Rumor, run[5] as Rumor);
     node.receive(a, run[1] as Rumor, run[0] as Rumor, run[3] as Rumor);
@@ -88,7 +88,7 @@ describe('signature verification', () => {
 
   test('a rumor that fails verification is acknowledged but emits no rumor event', () => {
     const ann = new Signer('Ann');
-    const node = checking().receive(a, ann.sign(1, 'x')).skip();
+    const node = verifyingNode().receive(a, ann.sign(1, 'x')).clear();
     node.receive(b, rumor('Ann', 2, 'forged'));
     expect(node.takeEvents('rumor', 'dropped')).toMatchObject([{ kind: 'dropped', reason: 'unsigned' }]);
     expect(node.takeStatuses()).toMatchObject([{ to: b }]);
@@ -96,7 +96,7 @@ describe('signature verification', () => {
 
   test('a node binds an origin to its first key and rejects rumors with another key', () => {
     const [ann, other] = [new Signer('Ann'), new EmulatedSignatures(2).open('Ann').signatures];
-    const node = checking().receive(a, ann.sign(1, 'x'));
+    const node = verifyingNode().receive(a, ann.sign(1, 'x'));
     const key = Uint8Array.from(other.key, (byte) => byte ^ 1);
     node.receive(
       b,
@@ -115,27 +115,27 @@ describe('signature verification', () => {
     const [ann, eve] = [new Signer('Ann'), new EmulatedSignatures(2).open('Ann').signatures];
     const first = ann.sign(1, 'x');
     const forged = { runId: 1, previousId: 1, previousHash: ann.signatures.hash(first), key: ann.signatures.key };
-    const node = checking().receive(a, first);
+    const node = verifyingNode().receive(a, first);
     node.receive(b, eve.sign(rumor('Ann', 2, 'y'), forged));
     expect([node.log, dropsOf(node)]).toEqual([['Ann 1 x'], ['forged']]);
   });
 
   test('a signed rumor cannot take over an origin that has published unsigned messages', () => {
     const forged = new Signer('Bob').sign(2, 'I am Bob');
-    const node = checking()
+    const node = verifyingNode()
       .receive(a, rumor('Bob', 1, 'one'))
       .receive(b, forged)
       .receive(a, rumor('Bob', 3, 'three'));
     expect(node.log).toEqual(['Bob 1 one', 'Bob 2 I am Bob', 'Bob 3 three']);
     expect(dropsOf(node)).toEqual([]);
-    node.skip().receive(peer(3), vector('Bob', 2));
+    node.clear().receive(peer(3), vector('Bob', 2));
     expect(node.takeRumors()[0]?.rumor).toEqual(rumor('Bob', 2, 'I am Bob'));
   });
 
   test('a node with a key list accepts rumors only from the listed origins', () => {
     const [ann, eve] = [new Signer('Ann'), new Signer('Eve')];
     const list = new Map(['Me', 'Ann'].map((name) => [name, keys.open(name).signatures.key]));
-    const node = checking({ peers: [a], signing: (name) => ({ ...keys.open(name), keys: list }) });
+    const node = verifyingNode({ peers: [a], signing: (name) => ({ ...keys.open(name), keys: list }) });
     node.receive(a, ann.sign(1, 'x'), eve.sign(1, 'y'), rumor('Bob', 1, 'z'));
     expect(node.log).toEqual(['Ann 1 x']);
     expect(dropsOf(node).toSorted()).toEqual(['forged', 'unsigned']);
@@ -143,9 +143,9 @@ describe('signature verification', () => {
 
   test('a signature implies the missing route rumors, and the last route rumor is forwarded with its signature', () => {
     const ann = new Signer('Ann');
-    const node = checking().receive(a, ann.sign(1, 'x'), ann.sign(7, 'y'));
+    const node = verifyingNode().receive(a, ann.sign(1, 'x'), ann.sign(7, 'y'));
     const route = ann.sign(9, '');
-    node.receive(a, route).skip().receive(peer(3), vector('Ann', 8));
+    node.receive(a, route).clear().receive(peer(3), vector('Ann', 8));
     expect(node.log).toEqual(['Ann 1 x', 'Ann 7 y']);
     expect(node.takeRumors()[0]).toEqual({ rumor: route, to: peer(3) });
   });
@@ -153,7 +153,7 @@ describe('signature verification', () => {
   test('a signed rumor is buffered until the preceding message arrives', () => {
     const ann = new Signer('Ann');
     const [first, second, third] = [ann.sign(1, 'x'), ann.sign(2, 'y'), ann.sign(3, 'z')];
-    const node = checking().receive(a, first, third);
+    const node = verifyingNode().receive(a, first, third);
     expect(node.log).toEqual(['Ann 1 x']);
     expect(node.receive(a, second).log).toEqual(['Ann 1 x', 'Ann 2 y', 'Ann 3 z']);
   });
@@ -161,40 +161,46 @@ describe('signature verification', () => {
 
 describe('signed series', () => {
   const signing = (name: string) => ({ ...keys.open(name), isHistoryKnown: true });
-  const signsOnce = () => checking({ name: 'Ann', peers: [a], signing, settings: { sendWindow: 1_000 } });
+  const seriesSigner = () => verifyingNode({ name: 'Ann', peers: [a], signing, settings: { sendWindow: 1_000 } });
   const { signatures } = keys.open('Ann');
   const texts = (node: NodeHarness) => node.log.map((line) => line.slice('Ann '.length));
 
   test('messages published in one event-loop iteration share one signature and are accepted in any order', () => {
-    const series = publishRumors(signsOnce(), 'x', 'y', 'z');
+    const series = publishRumors(seriesSigner(), 'x', 'y', 'z');
     expect(series.map((each) => signatures.read(each) !== undefined)).toEqual([true, false, false]);
-    const node = checking();
+    const node = verifyingNode();
     for (const each of series) node.receive(a, each);
     expect(texts(node)).toEqual(['1 x', '2 y', '3 z']);
-    expect(texts(checking().receive(a, ...series.toReversed()))).toEqual(['1 x', '2 y', '3 z']);
+    expect(texts(verifyingNode().receive(a, ...series.toReversed()))).toEqual(['1 x', '2 y', '3 z']);
   });
 
   test('a signed series starts a new signature after 256 messages', () => {
-    const series = publishRumors(signsOnce(), ...Array.from({ length: 300 }, () => 'x'));
+    const series = publishRumors(seriesSigner(), ...Array.from({ length: 300 }, () => 'x'));
     expect(series.flatMap((each) => (signatures.read(each) === undefined ? [] : [each.id]))).toEqual([1, 257]);
   });
 
   test('consecutive signed series form one hash chain, even across a route rumor', () => {
-    const ann = signsOnce();
+    const ann = seriesSigner();
     const [first, second] = [publishRumors(ann, 'x', 'y'), publishRumors(ann, 'z')];
     ann.run((node) => node.issueRoute());
     const third = publishRumors(ann, 'v', 'w');
-    expect(texts(checking().receive(a, ...first, ...second, ...third))).toEqual(['1 x', '2 y', '3 z', '5 v', '6 w']);
-    const node = checking();
+    expect(texts(verifyingNode().receive(a, ...first, ...second, ...third))).toEqual([
+      '1 x',
+      '2 y',
+      '3 z',
+      '5 v',
+      '6 w',
+    ]);
+    const node = verifyingNode();
     for (const each of [...first, ...second, ...third]) node.receive(a, each);
     expect(texts(node)).toEqual(['1 x', '2 y', '3 z', '5 v', '6 w']);
     expect(dropsOf(node)).toEqual([]);
   });
 
   test('messages in a signed series cannot be replaced, skipped or appended', () => {
-    const [x, y, z] = publishRumors(signsOnce(), 'x', 'y', 'z') as [Rumor, Rumor, Rumor];
-    const other = publishRumors(signsOnce(), 'x', 'not y', 'z');
-    const node = checking()
+    const [x, y, z] = publishRumors(seriesSigner(), 'x', 'y', 'z') as [Rumor, Rumor, Rumor];
+    const other = publishRumors(seriesSigner(), 'x', 'not y', 'z');
+    const node = verifyingNode()
       .receive(a, x)
       .receive(b, other[1] as Rumor);
     expect(dropsOf(node)).toEqual(['forged']);
@@ -205,16 +211,16 @@ describe('signed series', () => {
   });
 
   test('an unsigned rumor that follows a signed series is rejected, whichever arrives first', () => {
-    const [x] = publishRumors(signsOnce(), 'x') as [Rumor];
+    const [x] = publishRumors(seriesSigner(), 'x') as [Rumor];
     const plain = rumor('Ann', 2, 'plain');
-    for (const node of [checking().receive(a, x, plain), checking().receive(b, plain).receive(a, x)]) {
+    for (const node of [verifyingNode().receive(a, x, plain), verifyingNode().receive(b, plain).receive(a, x)]) {
       expect(texts(node)).toEqual(['1 x']);
       expect(dropsOf(node)).toEqual(['unsigned']);
     }
   });
 
   test('a signed rumor that contradicts a series is a fork, even before the original message arrives', () => {
-    const series = publishRumors(signsOnce(), 'x', 'y');
+    const series = publishRumors(seriesSigner(), 'x', 'y');
     const [x, y] = series as [Rumor, Rumor];
     const { runId, key } = signatures.read(x) as RumorSignature;
     const second = signatures.sign(rumor('Ann', 2, 'not y'), {
@@ -223,19 +229,19 @@ describe('signed series', () => {
       previousId: 1,
       previousHash: signatures.hash(x),
     });
-    for (const held of [[x], [x, y]]) {
-      const node = checking()
-        .receive(a, ...held)
+    for (const stored of [[x], [x, y]]) {
+      const node = verifyingNode()
+        .receive(a, ...stored)
         .receive(b, second);
       expect(node.node.signing?.forkedOrigins).toEqual(['Ann']);
-      expect(texts(node)).toEqual(held.map(({ id, text }) => `${id} ${text}`));
+      expect(texts(node)).toEqual(stored.map(({ id, text }) => `${id} ${text}`));
     }
   });
 
   test('a restarted node can verify the rest of a series from its log or from the stored next hash', () => {
-    const [x, y, z] = publishRumors(signsOnce(), 'x', 'y', 'z') as [Rumor, Rumor, Rumor];
-    const log = new SavedLog();
-    const open = (storage: SavedLog) => checking({ storage });
+    const [x, y, z] = publishRumors(seriesSigner(), 'x', 'y', 'z') as [Rumor, Rumor, Rumor];
+    const log = new FakeDurableLog();
+    const open = (storage: FakeDurableLog) => verifyingNode({ storage });
     open(log).receive(a, x, y);
     const again = open(log.restart())
       .receive(b, signatures.prepare(rumor('Ann', 3, 'forged'), undefined))
@@ -243,13 +249,15 @@ describe('signed series', () => {
     expect([dropsOf(again), again.node.nextId('Ann')]).toEqual([['forged'], 4]);
 
     const { key } = signatures.read(x) as RumorSignature;
-    const noted = { name: 'Ann', nextId: 3, nextHop: a, key, nextHash: signatures.nextHash(y) };
-    const evicted = open(new SavedLog({ start: 2, nextIds: new Map([['Ann', 3]]), origins: [noted] })).receive(a, z);
+    const storedOrigin = { name: 'Ann', nextId: 3, nextHop: a, key, nextHash: signatures.nextHash(y) };
+    const evicted = open(
+      new FakeDurableLog({ start: 2, nextIds: new Map([['Ann', 3]]), origins: [storedOrigin] }),
+    ).receive(a, z);
     expect([dropsOf(evicted), evicted.node.nextId('Ann')]).toEqual([[], 4]);
   });
 
   test('a node that may have lost its history signs each message separately', () => {
-    const node = checking({ name: 'Ann' }).publish('x', 'y');
+    const node = verifyingNode({ name: 'Ann' }).publish('x', 'y');
     expect(node.takeRumors().map((sent) => signatures.read(sent.rumor) !== undefined)).toEqual([true, true]);
   });
 });
@@ -258,7 +266,7 @@ describe('fork detection', () => {
   test('a fork is reported once, and the node keeps the first branch and rejects the second', () => {
     const ann = new Signer('Ann');
     const first = ann.sign(1, 'x');
-    const node = checking().receive(a, first, ann.sign(2, 'y'));
+    const node = verifyingNode().receive(a, first, ann.sign(2, 'y'));
     const other = ann.sign(2, 'not y', first);
     node.receive(b, other, ann.sign(3, 'z', other)).receive(b, other);
     expect(node.log).toEqual(['Ann 1 x', 'Ann 2 y']);
@@ -268,7 +276,7 @@ describe('fork detection', () => {
 
   test('a conflicting rumor with a new run ID is not a fork, and later rumors are accepted', () => {
     const ann = new Signer('Ann');
-    const node = checking().receive(a, ann.sign(1, 'x'));
+    const node = verifyingNode().receive(a, ann.sign(1, 'x'));
     ann.restart();
     node.receive(a, ann.sign(1, 'again'), ann.sign(2, 'y'));
     expect(node.log).toEqual(['Ann 1 x', 'Ann 2 y']);
@@ -279,9 +287,9 @@ describe('fork detection', () => {
   test.each([
     ['a signed message', (ann: Signer) => ann.sign(1, 'x')],
     ['an unsigned route rumor', () => rumor('Ann', 1, '')],
-  ])('a node that has %s accepts a restarted origin whose next rumors are route rumors', (_, held) => {
+  ])('a node that has %s accepts a restarted origin whose next rumors are route rumors', (_, stored) => {
     const ann = new Signer('Ann');
-    const node = checking().receive(a, held(ann));
+    const node = verifyingNode().receive(a, stored(ann));
     ann.restart();
     for (const next of [ann.sign(1, 'again'), ann.sign(2, ''), ann.sign(3, ''), ann.sign(4, 'y')])
       node.receive(a, next);
@@ -294,17 +302,20 @@ describe('fork detection', () => {
 
 describe('signing rumors', () => {
   test('a node that has lost its log continues its hash chain from the rumors that its peers return', () => {
-    const said = publishRumors(checking({ name: 'Ann' }), 'x', 'y');
-    const [next] = publishRumors(checking({ name: 'Ann' }).receive(a, ...said), 'z') as [Rumor];
+    const published = publishRumors(verifyingNode({ name: 'Ann' }), 'x', 'y');
+    const [next] = publishRumors(verifyingNode({ name: 'Ann' }).receive(a, ...published), 'z') as [Rumor];
     const { signatures } = keys.open('Ann');
-    expect(signatures.read(next)).toMatchObject({ previousId: 2, previousHash: signatures.hash(said[1] as Rumor) });
-    expect(checking().receive(b, ...said, next).log).toEqual(['Ann 1 x', 'Ann 2 y', 'Ann 3 z']);
+    expect(signatures.read(next)).toMatchObject({
+      previousId: 2,
+      previousHash: signatures.hash(published[1] as Rumor),
+    });
+    expect(verifyingNode().receive(b, ...published, next).log).toEqual(['Ann 1 x', 'Ann 2 y', 'Ann 3 z']);
   });
 
   test('a node without signature verification forwards signed rumors unchanged', () => {
-    const said = new Signer('Ann').sign(1, 'x');
-    const node = new NodeHarness({ peers: [a, b] }).receive(a, said);
-    expect(node.takeRumors()).toMatchObject([{ rumor: { raw: said.raw }, to: b }]);
+    const published = new Signer('Ann').sign(1, 'x');
+    const node = new NodeHarness({ peers: [a, b] }).receive(a, published);
+    expect(node.takeRumors()).toMatchObject([{ rumor: { raw: published.raw }, to: b }]);
   });
 
   test('signatures cannot be enabled in simple mode', () => {
@@ -316,15 +327,15 @@ describe('signing rumors', () => {
 
 describe('route rumors implied by a signature', () => {
   const c = peer(3);
-  const open = (storage = new SavedLog()) =>
-    checking({ storage, settings: { extensions: 1, sendWindow: 1_024, catchUpThreshold: 1_000_000 } });
+  const open = (storage = new FakeDurableLog()) =>
+    verifyingNode({ storage, settings: { extensions: 1, sendWindow: 1_024, catchUpThreshold: 1_000_000 } });
   const sign = (name: string, id: number) => new Signer(name).sign(id, 'x');
   const far = sign('Far', LIMITS.maxRumorId);
 
   test('a peer without signatures receives short runs of implied route rumors, but long runs are withheld', () => {
     const node = open()
       .receive(a, far, sign('Ann', 3), rumor('Bob', 1, 'x'))
-      .skip()
+      .clear()
       .receive(c, vector());
     expect(rumorsOf(node)).toEqual(['Bob 1 to 3', 'Ann 3 to 3', 'Ann 1 to 3', 'Ann 2 to 3']);
     expect(node.node.withheld).toEqual({ origin: 'Far', peer: c });
@@ -333,14 +344,14 @@ describe('route rumors implied by a signature', () => {
   test('a peer that verifies signatures receives only the signed rumor, not the implied route rumors', () => {
     const node = open()
       .receive(a, far)
-      .skip()
+      .clear()
       .receive(c, status([], ALL_ORIGINS, Capability.bundles | Capability.signatures));
     expect(rumorsOf(node)).toEqual([`Far ${LIMITS.maxRumorId} to 3`]);
     expect(node.node.withheld).toBeUndefined();
   });
 
   test('a long run of implied route rumors stays withheld after a restart', () => {
-    const log = new SavedLog();
+    const log = new FakeDurableLog();
     open(log).receive(a, far);
     expect(rumorsOf(open(log.restart()).receive(c, vector()))).toEqual([]);
   });
@@ -350,7 +361,7 @@ describe('route rumors implied by a signature', () => {
     for (let at = 0; at < 100; at++) node.receive(a, sign(`gap ${at}`, 201));
     const isOffered = (at: number) =>
       node
-        .skip()
+        .clear()
         .receive(peer(10 + at), status([want(`gap ${at}`, 1)], LISTED_ORIGINS))
         .takeRumors().length > 0;
     const offered = Array.from({ length: 100 }, (_, at) => at).filter(isOffered);

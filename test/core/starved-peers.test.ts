@@ -9,7 +9,7 @@ import { NodeHarness, type NodeHarnessOptions, peer, peers, vector } from './nod
 const [HUB, SOURCE] = [peer(100), peer(99)];
 
 /** Returns one rumor for each of `count` origins. */
-function texts(count: number, text = 'x', ending = ''): Rumor[] {
+function rumorsFromOrigins(count: number, text = 'x', ending = ''): Rumor[] {
   return Array.from({ length: count }, (_, at) => rumor(`origin ${at}${ending}`, 1, text));
 }
 
@@ -25,7 +25,7 @@ class Star {
   readonly hub: NodeHarness;
   readonly leaves: readonly NodeHarness[];
   /** Whether all links are down in both directions. */
-  isCut = false;
+  isLinkDown = false;
   private readonly isLost: (packet: Packet) => boolean;
 
   constructor(count: number, { settings, memory, isLost = () => false, seed = 1 }: StarOptions = {}) {
@@ -46,13 +46,13 @@ class Star {
 
   run(ms: number, isDone: () => boolean = () => false): this {
     for (const end = this.hub.now + ms; this.hub.now < end && !isDone(); ) {
-      const sent = this.hub.takeSent().filter(({ packet }) => !this.isCut && !this.isLost(packet));
+      const sent = this.hub.takeSent().filter(({ packet }) => !this.isLinkDown && !this.isLost(packet));
       const answers = this.leaves.map((leaf) => leaf.takeSent().map(({ packet }) => packet));
       this.hub.wait(1);
       for (const [at, leaf] of this.leaves.entries()) {
         const packets = sent.filter(({ to }) => to === peer(at + 1)).map(({ packet }) => packet);
         leaf.wait(1).receive(HUB, ...packets);
-        if (!this.isCut) this.hub.receive(peer(at + 1), ...(answers[at] as Packet[]));
+        if (!this.isLinkDown) this.hub.receive(peer(at + 1), ...(answers[at] as Packet[]));
       }
     }
     return this;
@@ -78,7 +78,7 @@ describe('a neighbor without extensions', () => {
         isLost: (packet) => encodedSize(packet) > 10_000,
         seed,
       }).run(3_000);
-      star.hub.receive(SOURCE, ...texts(16, 'x'.repeat(20_000)));
+      star.hub.receive(SOURCE, ...rumorsFromOrigins(16, 'x'.repeat(20_000)));
       expect(star.countDelivered(20)).toBe(20);
     },
   );
@@ -86,14 +86,14 @@ describe('a neighbor without extensions', () => {
   test('a neighbor with a full origin table still receives new messages from known origins', () => {
     const star = new Star(1, { settings: { extensions: 0 }, memory: 8_000_000 }).run(2_000);
     expect(star.countDelivered(1)).toBe(1);
-    star.hub.receive(SOURCE, ...texts(1_000));
+    star.hub.receive(SOURCE, ...rumorsFromOrigins(1_000));
     expect(star.run(10_000).countDelivered(20)).toBe(21);
   });
 
   test('a neighbor with a full origin table catches up within one period even if many other peers are behind', () => {
     const star = new Star(1, { settings: { extensions: 0, coin: 0 }, memory: 8_000_000 }).run(2_000);
     expect(star.countDelivered(1)).toBe(1);
-    star.hub.receive(SOURCE, ...texts(1_000));
+    star.hub.receive(SOURCE, ...rumorsFromOrigins(1_000));
     for (let port = 200; port < 330; port++) star.hub.receive(peer(port), vector('origin 0', 2));
     const hasAll = () => star.leaves[0]?.node.nextId('hub') === star.hub.node.nextId('hub');
     for (let time = 0; time < 5; time++) {
@@ -105,15 +105,15 @@ describe('a neighbor without extensions', () => {
 
   test('a neighbor receives new messages even if its version vector does not fit in a Status', () => {
     const star = new Star(1, { settings: { extensions: 0, coin: 0 } });
-    const [leaf, known] = [star.leaves[0] as NodeHarness, texts(3_000, 'x', ' with a longer name')];
+    const [leaf, known] = [star.leaves[0] as NodeHarness, rumorsFromOrigins(3_000, 'x', ' with a longer name')];
     star.hub
       .receive(SOURCE, ...known, rumor('Zoe', 1, 'x'))
       .wait(5_000)
-      .skip();
+      .clear();
     leaf
       .receive(HUB, ...known)
       .wait(5_000)
-      .skip();
+      .clear();
     const hasIt = () => leaf.node.nextId('Zoe') === 2;
     expect(star.run(120_000, hasIt) && hasIt()).toBe(true);
   });
@@ -124,8 +124,8 @@ test.each([1_000, 1_500, 3_000])('a neighbor catches up promptly after an outage
   for (let time = 0; time < 20; time++) star.hub.publish('before');
   star.run(2_000);
   for (let time = 0; time < 10; time++) star.hub.publish('during');
-  star.isCut = true;
-  star.run(outage).isCut = false;
+  star.isLinkDown = true;
+  star.run(outage).isLinkDown = false;
   const hasAll = () => star.leaves[0]?.node.nextId('hub') === star.hub.node.nextId('hub');
   expect(star.run(1_500, hasAll) && hasAll()).toBe(true);
 });
@@ -143,19 +143,22 @@ test('a message that replaces a route rumor reaches all 70 neighbors of a busy n
 test('catch-up on thousands of origins examines only a few origins at a time', () => {
   const star = new Star(1).run(3_000);
   star.hub
-    .receive(SOURCE, ...texts(4_000, 'x'.repeat(1_000)))
+    .receive(SOURCE, ...rumorsFromOrigins(4_000, 'x'.repeat(1_000)))
     .wait(60_000)
-    .skip();
+    .clear();
   const [leaf] = star.leaves as [NodeHarness];
-  leaf.wait(60_000).skip();
+  leaf.wait(60_000).clear();
   star.run(2_000, () => leaf.log.length > 0);
   expect(countCalls('skipImplied', () => void star.run(200))).toBeLessThan(20_000);
 });
 
 test('Statuses from 100 different ports cost less than twice as much to compare as from one port', () => {
-  const node = new NodeHarness({ peers: [SOURCE], settings: { coin: 0 } }).receive(SOURCE, ...texts(16_000));
+  const node = new NodeHarness({ peers: [SOURCE], settings: { coin: 0 } }).receive(
+    SOURCE,
+    ...rumorsFromOrigins(16_000),
+  );
   const cost = (portOf: (at: number) => number): number => {
-    node.wait(300).skip();
+    node.wait(300).clear();
     return countCalls('sendableEnd', () => {
       for (let at = 0; at < 100; at++) node.receive(peer(portOf(at)), vector('origin 0', 2));
     });

@@ -7,10 +7,10 @@ import { coinsOf, formatRumor, NodeHarness, peer, vector } from './node-harness.
 const [a, b] = [peer(1), peer(2)];
 
 /** Returns a node that has received Ann's rumors 1 to 3 and Bob's rumor 1 from `b` and is no longer mongering them. */
-function knowing(): NodeHarness {
+function nodeWithRumors(): NodeHarness {
   const node = new NodeHarness({ peers: [b], settings: { coin: 0 } });
   node.receive(b, rumor('Ann', 1, 'x'), rumor('Ann', 2, 'y'), rumor('Ann', 3, 'z'), rumor('Bob', 1, 'w'));
-  return node.skip();
+  return node.clear();
 }
 
 const labels = (node: NodeHarness) => node.takeRumors().map(({ rumor: one }) => formatRumor(one));
@@ -23,31 +23,31 @@ describe('a peer that is behind', () => {
     ['everything (next IDs of 1)', vector('Ann', 1, 'Bob', 1), ['Ann 1', 'Ann 2', 'Ann 3', 'Bob 1']],
     ['everything (next IDs of 0)', vector('Bob', 0, 'Ann', 0), ['Bob 1', 'Ann 1', 'Ann 2', 'Ann 3']],
   ])('a peer that is missing %s receives the rumors in ID order and no Status', (_what, status, expected) => {
-    const node = knowing().receive(a, status);
+    const node = nodeWithRumors().receive(a, status);
     const sent = node.takeSent();
     expect(sent.every(({ to, packet }) => to === a && packet.kind === 'rumor')).toBe(true);
     expect(sent.map(({ packet }) => formatRumor(packet as ReturnType<typeof rumor>))).toEqual(expected);
   });
 
   test('a node sends missing rumors to a peer that is also ahead on another origin', () => {
-    const node = knowing().receive(a, vector('Ann', 4, 'Zoe', 2));
+    const node = nodeWithRumors().receive(a, vector('Ann', 4, 'Zoe', 2));
     expect(node.takeSent().map(({ packet }) => packet.kind)).toEqual(['rumor']);
   });
 
   test('a node sends missing rumors to a peer that has a longer version vector', () => {
-    expect(labels(knowing().receive(a, vector('Ann', 4, 'Bob', 1, 'Zoe', 2, 'Yan', 2)))).toEqual(['Bob 1']);
+    expect(labels(nodeWithRumors().receive(a, vector('Ann', 4, 'Bob', 1, 'Zoe', 2, 'Yan', 2)))).toEqual(['Bob 1']);
   });
 
   test('sending a missing rumor emits a mongering event instead of an in-sync event', () => {
-    const node = knowing().receive(a, vector('Ann', 4));
+    const node = nodeWithRumors().receive(a, vector('Ann', 4));
     expect(node.takeEvents('mongering', 'in-sync')).toMatchObject([
       { kind: 'mongering', to: a, rumor: { origin: 'Bob', id: 1 } },
     ]);
   });
 
   test('each acknowledged repair rumor causes a coin flip', () => {
-    const node = knowing().receive(a, vector('Ann', 2, 'Bob', 2));
-    expect(coinsOf(node.skip().receive(a, vector('Ann', 4, 'Bob', 2)))).toEqual(['Ann 2', 'Ann 3']);
+    const node = nodeWithRumors().receive(a, vector('Ann', 2, 'Bob', 2));
+    expect(coinsOf(node.clear().receive(a, vector('Ann', 4, 'Bob', 2)))).toEqual(['Ann 2', 'Ann 3']);
   });
 });
 
@@ -56,7 +56,7 @@ describe('a peer that is ahead', () => {
     ['a later rumor', vector('Ann', 5, 'Bob', 2)],
     ['an unknown origin', vector('Ann', 4, 'Bob', 2, 'Zoe', 2)],
   ])("a peer that has %s receives only the node's Status", (_what, status) => {
-    const node = knowing().receive(a, status);
+    const node = nodeWithRumors().receive(a, status);
     const sent = node.takeSent();
     expect(sent.map(({ packet, to }) => `${packet.kind} to ${to.port}`)).toEqual(['status to 1']);
     expect(sent[0]?.packet).toMatchObject({ want: vector('Ann', 4, 'Bob', 2).want });
@@ -64,7 +64,7 @@ describe('a peer that is ahead', () => {
   });
 
   test('a node rate-limits its replies to a flood of Statuses', () => {
-    const node = knowing();
+    const node = nodeWithRumors();
     for (let i = 0; i < 50; i++) node.receive(a, vector('Ann', 9, 'Bob', 2)).wait(1);
     expect(node.takeStatuses()).toHaveLength(1);
     node.wait(100).receive(a, vector('Ann', 9, 'Bob', 2));
@@ -75,8 +75,8 @@ describe('a peer that is ahead', () => {
     const [left, right] = [new NodeHarness({ name: 'L', peers: [a] }), new NodeHarness({ name: 'R', peers: [a] })];
     let inbox = [vector('Ghost', 5)];
     let exchanged = 0;
-    for (let turn = 0; turn < 1_000 && inbox.length > 0; turn++) {
-      const node = turn % 2 === 0 ? left : right;
+    for (let step = 0; step < 1_000 && inbox.length > 0; step++) {
+      const node = step % 2 === 0 ? left : right;
       for (const status of inbox) node.receive(a, status);
       inbox = node
         .takeStatuses()
@@ -94,14 +94,14 @@ describe('a peer that is in sync', () => {
     ['in a different order', vector('Bob', 2, 'Ann', 4)],
     ['with additional empty origins', vector('Ann', 4, 'Bob', 2, 'Zoe', 1, 'Yan', 0)],
   ])('an equal version vector %s emits an in-sync event and gets no reply', (_what, status) => {
-    const node = knowing().receive(a, status);
+    const node = nodeWithRumors().receive(a, status);
     expect(node.takeSent()).toEqual([]);
     expect(node.takeEvents('in-sync')).toEqual([{ kind: 'in-sync', with: a }]);
   });
 
   test('a Status that acknowledges the last rumor in flight emits an in-sync event and gets no reply', () => {
     const node = new NodeHarness({ peers: [a], settings: { coin: 0 } }).publish('x');
-    node.skip();
+    node.clear();
     expect(node.receive(a, vector('Me', 2)).takeSent()).toEqual([]);
     expect(node.takeEvents('in-sync')).toEqual([{ kind: 'in-sync', with: a }]);
   });

@@ -17,22 +17,22 @@ import { decode, encode } from '../../src/wire/codec.js';
 import { NodeHarness, peer, peers, rumorsOf } from './node-harness.js';
 
 const [a, b, c] = [peer(1), peer(2), peer(3)];
-const KNOWS_TREES = status([], ALL_ORIGINS, Capability.bundles | Capability.trees);
+const TREE_SUPPORT = status([], ALL_ORIGINS, Capability.bundles | Capability.trees);
 
 /** Returns a node that uses the tree strategy and whose neighbors all support trees. */
-function inTree(...neighbors: readonly Peer[]): NodeHarness {
+function treeNode(...neighbors: readonly Peer[]): NodeHarness {
   const node = new NodeHarness({ strategy: BUILT_IN_STRATEGIES.tree, peers: neighbors, settings: { extensions: 1 } });
-  for (const neighbor of neighbors) node.receive(neighbor, KNOWS_TREES);
-  return node.skip();
+  for (const neighbor of neighbors) node.receive(neighbor, TREE_SUPPORT);
+  return node.clear();
 }
 
 /** Builds a packet with one tree entry. */
-function says(origin: string, nextId: number, isWanted = false, age = 0, hops = 0) {
+function treeEntry(origin: string, nextId: number, isWanted = false, age = 0, hops = 0) {
   return treeStatus([{ origin, nextId, age, isWanted, hops }]);
 }
 
 /** Returns the tree entries that were sent, formatted as `Ann 2 wanted from 1` or `Ann 2 advertised to 1`. */
-function told(node: NodeHarness): readonly string[] {
+function sentEntries(node: NodeHarness): readonly string[] {
   const format = ({ origin, nextId, isWanted }: TreeEntry, to: Peer) =>
     `${origin} ${nextId} ${isWanted ? 'wanted from' : 'advertised to'} ${to.port}`;
   return node
@@ -48,7 +48,7 @@ function reachedBy(node: NodeHarness): ReadonlySet<Peer> {
 }
 
 /** Returns the sent packets that fail to decode after encoding. */
-function unreadable(node: NodeHarness): readonly Packet[] {
+function undecodablePackets(node: NodeHarness): readonly Packet[] {
   return node
     .takeSent()
     .flatMap(({ packet }) => (typeof decode(encode(packet, 'course'), 'course') === 'string' ? [packet] : []));
@@ -56,18 +56,18 @@ function unreadable(node: NodeHarness): readonly Packet[] {
 
 describe('the tree strategy', () => {
   test('an origin sends its first rumor to all neighbors and later rumors only to subscribers', () => {
-    const node = inTree(a, b, c);
+    const node = treeNode(a, b, c);
     expect(rumorsOf(node.publish('x'))).toEqual(['Me 1 to 1', 'Me 1 to 2', 'Me 1 to 3']);
     node
-      .receive(a, says('Me', 2, true))
-      .receive(b, says('Me', 2))
-      .receive(c, says('Me', 2, true));
+      .receive(a, treeEntry('Me', 2, true))
+      .receive(b, treeEntry('Me', 2))
+      .receive(c, treeEntry('Me', 2, true));
     expect(rumorsOf(node.publish('y'))).toEqual(['Me 2 to 1', 'Me 2 to 3']);
   });
 
   test("a node sends only one tree entry if an origin's first rumor arrives while a request is queued", () => {
-    const node = inTree(a).receive(a, says('Ann', 2));
-    expect(told(node.receive(a, rumor('Ann', 1, 'x')))).toEqual(['Ann 2 wanted from 1']);
+    const node = treeNode(a).receive(a, treeEntry('Ann', 2));
+    expect(sentEntries(node.receive(a, rumor('Ann', 1, 'x')))).toEqual(['Ann 2 wanted from 1']);
   });
 
   // The queues of the parent and the next 14 neighbors use the bitmap, so test both sides of that boundary.
@@ -75,55 +75,55 @@ describe('the tree strategy', () => {
     'a rumor is advertised once to the last of %i neighbors, unless that neighbor is up to date',
     (count) => {
       const [parent, last] = [peer(99), peer(count)];
-      const node = inTree(parent, ...Array.from({ length: count }, (_, at) => peer(at + 1)));
-      const toldToLast = () => told(node.wait(300)).filter((entry) => entry.endsWith(` ${count}`));
+      const node = treeNode(parent, ...Array.from({ length: count }, (_, at) => peer(at + 1)));
+      const advertisedToLast = () => sentEntries(node.wait(300)).filter((entry) => entry.endsWith(` ${count}`));
       node.receive(parent, rumor('Ann', 1, 'x'));
-      for (let at = 1; at <= count; at++) node.receive(peer(at), says('Ann', 2, at < count));
-      node.wait(300).skip();
-      for (const id of [2, 3]) node.receive(parent, rumor('Ann', id, 'x')).receive(last, says('Ann', id + 1));
-      expect(toldToLast()).toEqual([]);
-      node.receive(parent, rumor('Ann', 4, 'x')).receive(last, says('Ann', 5));
+      for (let at = 1; at <= count; at++) node.receive(peer(at), treeEntry('Ann', 2, at < count));
+      node.wait(300).clear();
+      for (const id of [2, 3]) node.receive(parent, rumor('Ann', id, 'x')).receive(last, treeEntry('Ann', id + 1));
+      expect(advertisedToLast()).toEqual([]);
+      node.receive(parent, rumor('Ann', 4, 'x')).receive(last, treeEntry('Ann', 5));
       for (const id of [5, 6]) node.receive(parent, rumor('Ann', id, 'x'));
-      expect(toldToLast()).toEqual([`Ann 7 advertised to ${count}`]);
+      expect(advertisedToLast()).toEqual([`Ann 7 advertised to ${count}`]);
     },
   );
 
   test('a rumor is pushed to subscribers and advertised to other neighbors in a delayed batch', () => {
-    const node = inTree(a, b, c)
+    const node = treeNode(a, b, c)
       .receive(a, rumor('Ann', 1, 'x'))
       .wait(1_000);
     node
-      .receive(b, says('Ann', 2, true))
-      .receive(c, says('Ann', 2))
+      .receive(b, treeEntry('Ann', 2, true))
+      .receive(c, treeEntry('Ann', 2))
       .wait(1_000)
-      .skip();
+      .clear();
     expect(rumorsOf(node.receive(a, rumor('Ann', 2, 'y')).receive(a, rumor('Ann', 3, 'z')))).toEqual([
       'Ann 2 to 2',
       'Ann 3 to 2',
     ]);
-    expect(told(node.wait(1_000)).toSorted()).toEqual(['Ann 4 advertised to 3', 'Ann 4 wanted from 1']);
+    expect(sentEntries(node.wait(1_000)).toSorted()).toEqual(['Ann 4 advertised to 3', 'Ann 4 wanted from 1']);
   });
 
   test("an origin's first rumor is pushed to all neighbors near the origin and to none far from it", () => {
-    const node = inTree(a, b, c);
-    const meet = (origin: string, hops: number) =>
-      rumorsOf(node.skip().receive(a, rumor(origin, 1, 'x'), says(origin, 2, false, 0, hops)));
-    for (let known = 0; known < 40; known++) meet(`x${known}`, 4);
-    expect(meet('Ann', 2)).toEqual(['Ann 1 to 2', 'Ann 1 to 3']);
-    expect(meet('Bob', 6)).toEqual([]);
+    const node = treeNode(a, b, c);
+    const deliverFirst = (origin: string, hops: number) =>
+      rumorsOf(node.clear().receive(a, rumor(origin, 1, 'x'), treeEntry(origin, 2, false, 0, hops)));
+    for (let known = 0; known < 40; known++) deliverFirst(`x${known}`, 4);
+    expect(deliverFirst('Ann', 2)).toEqual(['Ann 1 to 2', 'Ann 1 to 3']);
+    expect(deliverFirst('Bob', 6)).toEqual([]);
   });
 
   test('a rumor is announced to all 100 neighbors if they may have no other source', () => {
     const neighbors = peers(100);
-    expect(reachedBy(inTree(...neighbors).receive(a, rumor('Ann', 1, 'x')))).toEqual(new Set(neighbors.slice(1)));
+    expect(reachedBy(treeNode(...neighbors).receive(a, rumor('Ann', 1, 'x')))).toEqual(new Set(neighbors.slice(1)));
   });
 
   test('a rumor is announced to neighbors whose only known sources are in their own subtrees', () => {
     const neighbors = peers(40);
-    const node = inTree(...neighbors);
+    const node = treeNode(...neighbors);
     for (const each of neighbors)
-      node.receive(each, rumor(`behind ${each.port}`, 1, 'x'), says(`behind ${each.port}`, 2, false, 0, 2));
-    node.wait(1_000).skip();
+      node.receive(each, rumor(`behind ${each.port}`, 1, 'x'), treeEntry(`behind ${each.port}`, 2, false, 0, 2));
+    node.wait(1_000).clear();
     expect(reachedBy(node.receive(a, rumor('Ann', 1, 'x')))).toEqual(new Set(neighbors.slice(1)));
   });
 
@@ -132,8 +132,8 @@ describe('the tree strategy', () => {
       strategy: BUILT_IN_STRATEGIES.tree,
       peers: [a],
       settings: { extensions: 1 },
-    }).skip();
-    expect(told(node.receive(a, says('Ann', 2)).wait(1))).toEqual(['Ann 1 wanted from 1']);
+    }).clear();
+    expect(sentEntries(node.receive(a, treeEntry('Ann', 2)).wait(1))).toEqual(['Ann 1 wanted from 1']);
   });
 
   test('a node subscribes to a neighbor that sends a rumor together with its first tree entries', () => {
@@ -141,167 +141,169 @@ describe('the tree strategy', () => {
       strategy: BUILT_IN_STRATEGIES.tree,
       peers: [a],
       settings: { extensions: 1 },
-    }).skip();
-    expect(told(node.receive(a, rumor('Ann', 1, 'x'), says('Ann', 2, false, 0, 1), KNOWS_TREES).wait(1_000))).toEqual([
-      'Ann 2 wanted from 1',
-    ]);
+    }).clear();
+    expect(
+      sentEntries(node.receive(a, rumor('Ann', 1, 'x'), treeEntry('Ann', 2, false, 0, 1), TREE_SUPPORT).wait(1_000)),
+    ).toEqual(['Ann 2 wanted from 1']);
   });
 
   test('a node subscribes to the neighbor that delivered a rumor first and not to the second', () => {
-    const node = inTree(a, b)
+    const node = treeNode(a, b)
       .receive(a, rumor('Ann', 1, 'x'))
       .receive(b, rumor('Ann', 1, 'x'));
-    expect(told(node.wait(1_000))).toEqual(expect.arrayContaining(['Ann 2 wanted from 1', 'Ann 2 advertised to 2']));
+    expect(sentEntries(node.wait(1_000))).toEqual(
+      expect.arrayContaining(['Ann 2 wanted from 1', 'Ann 2 advertised to 2']),
+    );
   });
 
   test('a node subscribes to the fastest of 100 neighbors', () => {
     const neighbors = peers(100);
-    const node = inTree(...neighbors)
+    const node = treeNode(...neighbors)
       .wait(1_000)
       .receive(a, rumor('Ann', 1, 'x'))
       .wait(100)
-      .skip();
+      .clear();
     for (const { port } of neighbors.slice(1))
-      node.receive(neighbors[port - 1] as Peer, says('Ann', 2, false, port === 100 ? 400 : 0));
-    expect(told(node.wait(1_000))).toContain('Ann 2 wanted from 100');
+      node.receive(neighbors[port - 1] as Peer, treeEntry('Ann', 2, false, port === 100 ? 400 : 0));
+    expect(sentEntries(node.wait(1_000))).toContain('Ann 2 wanted from 100');
   });
 
   test.each([2, 50])(
     'a node subscribes to the last of %i neighbors as soon as that neighbor would have been faster',
     (count) => {
-      const node = inTree(...peers(count))
+      const node = treeNode(...peers(count))
         .wait(1_000)
         .receive(a, rumor('Ann', 1, 'x'))
         .wait(300)
-        .skip();
-      expect(told(node.receive(peer(count), says('Ann', 2, false, 400)).wait(300))).toContain(
+        .clear();
+      expect(sentEntries(node.receive(peer(count), treeEntry('Ann', 2, false, 400)).wait(300))).toContain(
         `Ann 2 wanted from ${count}`,
       );
     },
   );
 
   test('a node subscribes to a neighbor with tree support even if a neighbor without it was faster', () => {
-    const node = inTree(a)
+    const node = treeNode(a)
       .receive(b, status([]), rumor('Ann', 1, 'x'))
       .receive(a, rumor('Ann', 1, 'x'));
-    expect(told(node.wait(1_000))).toContain('Ann 2 wanted from 1');
+    expect(sentEntries(node.wait(1_000))).toContain('Ann 2 wanted from 1');
   });
 
   test('a node requests an advertised rumor from one neighbor and then retries with the next', () => {
-    const node = inTree(a, b).receive(a, says('Ann', 2)).receive(b, says('Ann', 2));
-    expect(told(node.wait(0))).toEqual(['Ann 1 wanted from 1']);
-    expect(told(node.wait(300))).toEqual(['Ann 1 wanted from 2']);
+    const node = treeNode(a, b).receive(a, treeEntry('Ann', 2)).receive(b, treeEntry('Ann', 2));
+    expect(sentEntries(node.wait(0))).toEqual(['Ann 1 wanted from 1']);
+    expect(sentEntries(node.wait(300))).toEqual(['Ann 1 wanted from 2']);
   });
 
   test('a node requests a lost rumor when a later rumor reveals the gap', () => {
-    const node = inTree(a, b)
+    const node = treeNode(a, b)
       .receive(a, rumor('Ann', 1, 'x'))
       .wait(1_000)
-      .skip();
-    expect(told(node.receive(a, rumor('Ann', 3, 'z')).wait(50))).toContain('Ann 2 wanted from 1');
+      .clear();
+    expect(sentEntries(node.receive(a, rumor('Ann', 3, 'z')).wait(50))).toContain('Ann 2 wanted from 1');
   });
 
   test("a node acknowledges a burst of rumors immediately so that the sender's window does not fill up", () => {
-    const node = inTree(a, b);
+    const node = treeNode(a, b);
     node.receive(a, ...Array.from({ length: 150 }, (_, index) => rumor('Ann', index + 1, 'x')));
-    expect(told(node)).toContain('Ann 151 wanted from 1');
+    expect(sentEntries(node)).toContain('Ann 151 wanted from 1');
   });
 
   test('a node subscribes to two neighbors that alternate in delivering rumors, but only to one under load', () => {
-    const bring = (every: number) => {
-      const node = inTree(a, b);
+    const deliverAlternately = (every: number) => {
+      const node = treeNode(a, b);
       for (let id = 1; id <= 100; id++) node.receive(id % 2 === 0 ? a : b, rumor('Ann', id, 'x')).wait(every);
-      return told(
+      return sentEntries(
         node
-          .skip()
+          .clear()
           .receive(a, rumor('Ann', 101, 'x'))
           .wait(300),
       ).filter((entry) => entry.includes('101 wanted') || entry.includes('102 wanted'));
     };
-    expect(new Set(bring(50).map((entry) => entry.at(-1)))).toEqual(new Set(['1', '2']));
-    expect(new Set(bring(0).map((entry) => entry.at(-1))).size).toBe(1);
+    expect(new Set(deliverAlternately(50).map((entry) => entry.at(-1)))).toEqual(new Set(['1', '2']));
+    expect(new Set(deliverAlternately(0).map((entry) => entry.at(-1))).size).toBe(1);
   });
 
   test('a node under load pushes rumors to a former parent that has since subscribed', () => {
-    const node = inTree(a, b, c);
+    const node = treeNode(a, b, c);
     for (let id = 1; id <= 100; id++) node.receive(a, rumor('Ann', id, 'x'));
     node
-      .receive(a, says('Ann', 101))
-      .receive(b, says('Ann', 101, true))
-      .receive(c, says('Ann', 101));
+      .receive(a, treeEntry('Ann', 101))
+      .receive(b, treeEntry('Ann', 101, true))
+      .receive(c, treeEntry('Ann', 101));
     const wanted = (id: number) => node.takeRumors().flatMap((sent) => (sent.rumor.id === id ? [sent.to] : []));
     node
       .receive(a, rumor('Ann', 101, 'x'))
-      .receive(a, says('Ann', 102, true))
+      .receive(a, treeEntry('Ann', 102, true))
       .receive(c, rumor('Ann', 102, 'x'));
     expect(wanted(102)).toEqual([a, b]);
   });
 
   test('an origin does not subscribe to its own rumors', () => {
-    const node = inTree(a, b)
+    const node = treeNode(a, b)
       .publish('x')
-      .skip()
+      .clear()
       .receive(a, rumor('Me', 1, 'x'));
-    expect(told(node.wait(1_000))).toEqual(['Me 2 advertised to 1']);
+    expect(sentEntries(node.wait(1_000))).toEqual(['Me 2 advertised to 1']);
   });
 
   test('a new subscriber receives rumors starting at its first missing ID', () => {
-    const node = inTree(a, b).publish('x', 'y').receive(a, says('Me', 3)).wait(2_000).skip();
-    expect(rumorsOf(node.receive(b, says('Me', 2, true)))).toEqual(['Me 2 to 2']);
+    const node = treeNode(a, b).publish('x', 'y').receive(a, treeEntry('Me', 3)).wait(2_000).clear();
+    expect(rumorsOf(node.receive(b, treeEntry('Me', 2, true)))).toEqual(['Me 2 to 2']);
   });
 
   test('an origin sends its rumor to all neighbors that have never sent a packet', () => {
-    const unmet = peers(12);
+    const unknownPeers = peers(12);
     const node = new NodeHarness({
       strategy: BUILT_IN_STRATEGIES.tree,
-      peers: unmet,
+      peers: unknownPeers,
       settings: { extensions: 1 },
-    }).skip();
+    }).clear();
     expect(new Set(rumorsOf(node.publish('x'))).size).toBe(12);
   });
 
   test('a peer without tree support receives rumors by mongering and is acknowledged with a Status', () => {
-    const node = inTree(a).receive(b, status([])).skip();
+    const node = treeNode(a).receive(b, status([])).clear();
     expect(rumorsOf(node.publish('x'))).toEqual(['Me 1 to 1', 'Me 1 to 2']);
     expect(node.receive(b, rumor('Bob', 1, 'x')).takeStatuses()).toMatchObject([{ to: b }]);
   });
 });
 
 test('tree entries remain decodable after an origin has been silent for 100 days', () => {
-  const node = inTree(a)
+  const node = treeNode(a)
     .receive(a, rumor('Ann', 1, 'x'))
     .wait(100 * 24 * 3_600_000)
-    .skip()
+    .clear()
     .receive(a, rumor('Ann', 1, 'x'))
     .wait(1_000);
-  expect(unreadable(node)).toEqual([]);
+  expect(undecodablePackets(node)).toEqual([]);
 });
 
 describe('removing a neighbor from a tree', () => {
   test('a removed neighbor stops being the parent even if it never sent tree entries', () => {
-    const node = inTree(a, b)
+    const node = treeNode(a, b)
       .receive(a, rumor('Ann', 1, 'x'))
       .wait(1_000);
     node.node.removePeer(a);
     node.node.addPeer(a);
     node
-      .receive(a, KNOWS_TREES)
+      .receive(a, TREE_SUPPORT)
       .receive(b, rumor('Ann', 2, 'y'))
       .wait(1_000);
-    expect(told(node)).toContain('Ann 3 wanted from 2');
+    expect(sentEntries(node)).toContain('Ann 3 wanted from 2');
   });
 
   test('a node does not request missing rumors from a removed neighbor', () => {
-    const node = inTree(a, b).receive(a, rumor('Ann', 2, 'y'));
+    const node = treeNode(a, b).receive(a, rumor('Ann', 2, 'y'));
     node.node.removePeer(a);
-    const sent = node.skip().wait(5_000).takeSent();
+    const sent = node.clear().wait(5_000).takeSent();
     expect(sent.filter(({ to }) => to === a)).toEqual([]);
   });
 });
 
 describe('malicious neighbors in a tree', () => {
   test('a node sends a bounded number of requests for fake origins that a neighbor advertises', () => {
-    const node = inTree(a);
+    const node = treeNode(a);
     for (let from = 0; from < 10_000; from += 100)
       node.receive(
         a,
@@ -315,50 +317,52 @@ describe('malicious neighbors in a tree', () => {
           })),
         ),
       );
-    const asked = told(node.wait(60_000));
+    const asked = sentEntries(node.wait(60_000));
     expect(asked.length).toBeLessThan(10_000 + 8 * 4_096 + 1);
-    expect(told(node.wait(60_000))).toEqual([]);
+    expect(sentEntries(node.wait(60_000))).toEqual([]);
     expect(node.node.vector()).toEqual([]);
   });
 
   test('the entry queue is flushed early if a neighbor causes endless additions and cancellations', () => {
-    const node = inTree(a, b)
+    const node = treeNode(a, b)
       .receive(b, rumor('Ann', 1, 'x'))
-      .skip();
-    for (let round = 1; round < LIMITS.origins; round++) node.receive(a, KNOWS_TREES, says('Ann', 2));
-    expect(told(node.receive(a, KNOWS_TREES))).toContain('Ann 2 advertised to 1');
+      .clear();
+    for (let round = 1; round < LIMITS.origins; round++) node.receive(a, TREE_SUPPORT, treeEntry('Ann', 2));
+    expect(sentEntries(node.receive(a, TREE_SUPPORT))).toContain('Ann 2 advertised to 1');
   });
 
   test('a flood of fake origins does not prevent requests to honest neighbors', () => {
-    const node = inTree(a, b).receive(b, rumor('Ann', 1, 'x'));
-    const invented = Array.from({ length: 5_000 }, (_, at) => ({
+    const node = treeNode(a, b).receive(b, rumor('Ann', 1, 'x'));
+    const fakeEntries = Array.from({ length: 5_000 }, (_, at) => ({
       origin: `x${at}`,
       nextId: 2,
       age: 0,
       isWanted: false,
       hops: 0,
     }));
-    node.receive(a, treeStatus(invented)).skip();
-    expect(told(node.receive(b, says('Ann', 3), says('Bob', 2)).wait(100))).toEqual(
+    node.receive(a, treeStatus(fakeEntries)).clear();
+    expect(sentEntries(node.receive(b, treeEntry('Ann', 3), treeEntry('Bob', 2)).wait(100))).toEqual(
       expect.arrayContaining(['Ann 2 wanted from 2', 'Bob 1 wanted from 2']),
     );
   });
 
   test('an extreme hop count from a neighbor does not make outgoing packets undecodable', () => {
-    const node = inTree(a, b).receive(a, rumor('Ann', 1, 'x'), says('Ann', 2, false, 0, 2 ** 32 - 1));
-    expect(unreadable(node)).toEqual([]);
+    const node = treeNode(a, b).receive(a, rumor('Ann', 1, 'x'), treeEntry('Ann', 2, false, 0, 2 ** 32 - 1));
+    expect(undecodablePackets(node)).toEqual([]);
   });
 
   test('a neighbor that claims to be faster replaces the parent only after it delivers a rumor first', () => {
-    const node = inTree(a, b).receive(b, rumor('Ann', 1, 'x'));
+    const node = treeNode(a, b).receive(b, rumor('Ann', 1, 'x'));
     const entries: string[] = [];
     for (let id = 2; id < 12; id++) {
-      entries.push(...told(node.receive(a, says('Ann', id, false, 500)).wait(500)));
+      entries.push(...sentEntries(node.receive(a, treeEntry('Ann', id, false, 500)).wait(500)));
       node.receive(b, rumor('Ann', id, 'x'));
     }
     expect(entries).toContain('Ann 2 wanted from 1');
     expect(entries.filter((entry) => entry.endsWith('advertised to 2'))).toEqual([]);
     node.receive(a, rumor('Ann', 12, 'x')).receive(b, rumor('Ann', 12, 'x'));
-    expect(told(node.wait(500))).toEqual(expect.arrayContaining(['Ann 13 wanted from 1', 'Ann 13 advertised to 2']));
+    expect(sentEntries(node.wait(500))).toEqual(
+      expect.arrayContaining(['Ann 13 wanted from 1', 'Ann 13 advertised to 2']),
+    );
   });
 });

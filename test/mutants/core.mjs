@@ -21,8 +21,8 @@ export const CORE = [
   [
     'unlisted-origin-is-not-a-lack',
     'dissemination/replicator.ts',
-    'else if (!this.isOfListed && this.listedCount < rumors.origins.length)',
-    'else if (status.want.length === 0 && !this.isOfListed)',
+    'else if (!this.isListedOnly && this.listedCount < rumors.origins.length)',
+    'else if (status.want.length === 0 && !this.isListedOnly)',
   ],
   [
     'lost-texts-pass-for-route-rumors',
@@ -39,13 +39,13 @@ export const CORE = [
   [
     'lack-begins-one-too-high',
     'dissemination/replicator.ts',
-    'withAnother(this.behind, { origin, from })',
-    'withAnother(this.behind, { origin, from: from + 1 })',
+    'appendItem(this.behind, { origin, from })',
+    'appendItem(this.behind, { origin, from: from + 1 })',
   ],
   [
     'lost-acknowledgment-ends-mongering',
     'dissemination/session.ts',
-    'this.strategy.flip(rumor, session.peer);',
+    'this.strategy.flipCoin(rumor, session.peer);',
     'void rumor;',
   ],
   [
@@ -108,8 +108,8 @@ export const CORE = [
   [
     'full-window-waits-for-its-acknowledgment',
     'dissemination/tree-updates.ts',
-    'isHalfFull ? 0 : ACK_DELAY',
-    'ACK_DELAY',
+    'isQuarterFull ? 0 : TREE_ACK_DELAY_MS',
+    'TREE_ACK_DELAY_MS',
   ],
   ['canceled-entry-is-sent', 'dissemination/tree-updates.ts', 'this.stateOf(branch) === OPTIONAL', 'false'],
   [
@@ -120,7 +120,12 @@ export const CORE = [
   ],
   ['queue-of-entries-has-no-bound', 'dissemination/tree-updates.ts', 'updates.queue.length >= LIMITS.origins', 'false'],
   ['tree-asks-for-nothing', 'dissemination/tree-updates.ts', 'this.request(missing.origin, holder);', 'void holder;'],
-  ['tree-goes-to-who-does-not-want-it', 'dissemination/tree.ts', 'if (wish !== undefined) return wish;', ''],
+  [
+    'tree-goes-to-who-does-not-want-it',
+    'dissemination/tree.ts',
+    'if (subscription !== undefined) return subscription;',
+    '',
+  ],
   [
     'status-in-sync-is-answered',
     'dissemination/replicator.ts',
@@ -130,7 +135,7 @@ export const CORE = [
   [
     'status-answers-are-not-limited',
     'dissemination/replicator.ts',
-    '< this.parts.settings.minStatusReplyInterval)\n      return;',
+    '< this.parts.settings.minStatusReplyInterval\n    )\n      return;',
     '< 0) return;',
   ],
   [
@@ -178,7 +183,7 @@ export const CORE = [
     'this.parts.context.timers.arm(this, now + Math.ceil(wait));',
     'void wait;',
   ],
-  ['peers-are-not-learned', 'peers/peers.ts', 'this.learn(peer);', ';'],
+  ['peers-are-not-learned', 'peers/peers.ts', 'this.discover(peer);', ';'],
   ['own-address-is-a-peer', 'peers/peer-table.ts', '.filter((peer) => !isSelf(peer))', ''],
   ['route-by-an-older-rumor', 'unicast/routing-table.ts', 'if (freshness <= entry.freshness || ', 'if ('],
   [
@@ -317,8 +322,8 @@ export const CORE = [
   [
     'who-answers-does-not-forward',
     'search/search-requests.ts',
-    'this.flood.send(\n      limitBudget(request, this.peers.isStranger(from)',
-    'if (collectResults(this.files, request.keywords, 1).next().done === true) this.flood.send(limitBudget(request, this.peers.isStranger(from)',
+    'this.flood.send(\n      limitBudget(request, this.peers.isUnvalidated(from)',
+    'if (collectResults(this.files, request.keywords, 1).next().done === true) this.flood.send(limitBudget(request, this.peers.isUnvalidated(from)',
   ],
   ['replies-are-not-split', 'search/search-requests.ts', 'batch !== undefined && size > bytesLeft', 'size < 0'],
   [
@@ -485,8 +490,8 @@ export const CORE = [
   [
     'strategy-without-anti-entropy-is-repaired',
     'dissemination/custom-strategy.ts',
-    'this.isAlone ? NO_REPAIRS : undefined',
-    'this.isAlone && status === undefined ? NO_REPAIRS : undefined',
+    'this.isRepairDisabled ? NO_REPAIRS : undefined',
+    'this.isRepairDisabled && status === undefined ? NO_REPAIRS : undefined',
   ],
   [
     'message-of-another-strategy-is-taken',
@@ -494,7 +499,7 @@ export const CORE = [
     'if (strategy !== this.options.hash) return false;',
     '',
   ],
-  ['strategy-keeps-values-of-peers-that-left', 'dissemination/custom-strategy.ts', 'this.node.forget(peer);', ''],
+  ['strategy-keeps-values-of-peers-that-left', 'dissemination/custom-strategy.ts', 'this.node.removePeer(peer);', ''],
   [
     'paused-strategy-makes-up-for-missed-calls',
     'dissemination/strategy-context.ts',
@@ -504,7 +509,7 @@ export const CORE = [
   [
     'greetings-flood-whom-a-strategy-was-told-of',
     'peers/strangers.ts',
-    '||\n      !this.greetings.tryAcquire(NO_PEER, this.context.now)',
+    '|| !this.greetings.tryAcquire(NO_PEER, this.context.now)',
     '',
   ],
   [
@@ -522,15 +527,15 @@ export const CORE = [
   [
     'stranger-gets-a-strategy-message-before-it-answers',
     'dissemination/strategy-context.ts',
-    'peers.isStranger(peer)',
+    'peers.isUnvalidated(peer)',
     'false',
   ],
-  ['stranger-counts-as-holder', 'dissemination/replication.ts', ' || peers.isStranger(from)) return;', ') return;'],
+  ['stranger-counts-as-holder', 'dissemination/replication.ts', '|| peers.isUnvalidated(from)) return;', ') return;'],
   [
     'removed-peer-counts-as-holder',
     'dissemination/replication.ts',
-    'forget(peer: Peer): void {\n    this.nextIds.delete(peer);',
-    'forget(_peer: Peer): void {',
+    'removePeer(peer: Peer): void {\n    this.nextIds.delete(peer);',
+    'removePeer(_peer: Peer): void {',
   ],
   [
     'asking-without-pause-raises-the-rate',
@@ -545,5 +550,5 @@ export const CORE = [
     'this.isBehind ?',
   ],
   ['deleted-value-is-found-among-many', 'collections.ts', 'this.byKey?.delete(key);', 'void key;'],
-  ['origin-in-flight-again-is-not-timed', 'dissemination/session.ts', 'progress.isFlying = false;', ''],
+  ['origin-in-flight-again-is-not-timed', 'dissemination/session.ts', 'progress.isInFlightListed = false;', ''],
 ];

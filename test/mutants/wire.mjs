@@ -15,8 +15,8 @@ export const WIRE = [
   [
     'answers-leave-a-turn-too-late',
     'endpoint.ts',
-    'this.node.endTurn();\n    this.sendQueue.flush(this.node);',
-    'this.sendQueue.flush(this.node);\n    this.node.endTurn();',
+    'this.node.endIteration();\n    this.sendQueue.flush(this.node);',
+    'this.sendQueue.flush(this.node);\n    this.node.endIteration();',
   ],
   ['what-came-beside-a-rumor-is-passed-on', 'endpoint.ts', 'if (!hasOnlyMessage(datagram)) return;', ''],
   [
@@ -28,7 +28,7 @@ export const WIRE = [
   [
     'course-nodes-get-bundles',
     'endpoint.ts',
-    "packet.kind === 'rumor' && node.peerCan(to, Capability.bundles)",
+    "packet.kind === 'rumor' && node.peerHasCapability(to, Capability.bundles)",
     "packet.kind === 'rumor'",
   ],
   [

@@ -11,7 +11,7 @@ import type { Peer } from '../protocol/peer.js';
 import type { Timer } from '../protocol/timers.js';
 import type { Origin } from '../rumors/origin.js';
 import { MAX_STATUS_ENTRIES } from '../rumors/version-vector.js';
-import { CHEAP_STATUS_BYTES, type Parts, statusBytesFor, wholeVector } from './dissemination.js';
+import { fullStatusFor, MAX_CHEAP_STATUS_BYTES, type NodeParts, statusBudgetFor } from './dissemination.js';
 import type { PeerSessions } from './session.js';
 
 /** Collects the pending acknowledgments of one node and sends them when they are due. */
@@ -27,7 +27,7 @@ export class Acknowledgments implements Timer {
   private acknowledgedAt: Map<Peer, number> | undefined = undefined;
 
   constructor(
-    private readonly parts: Parts,
+    private readonly parts: NodeParts,
     private readonly sessions: PeerSessions,
   ) {}
 
@@ -42,7 +42,7 @@ export class Acknowledgments implements Timer {
   }
 
   /** Sends the acknowledgments that are due and arms the timer for the delayed ones. */
-  endTurn(): void {
+  endIteration(): void {
     if (this.pending.size === 0) return;
     const { now } = this.parts.context;
     for (let pending = this.pending.first; pending !== undefined; pending = pending.next) {
@@ -54,11 +54,11 @@ export class Acknowledgments implements Timer {
   }
 
   fire(): void {
-    this.endTurn();
+    this.endIteration();
   }
 
   /** Discards the pending acknowledgment and the rate limit state of a removed peer. */
-  forget(peer: Peer): void {
+  removePeer(peer: Peer): void {
     const pending = this.pending.get(peer);
     if (pending !== undefined) this.pending.delete(pending);
     this.acknowledgedAt?.delete(peer);
@@ -69,7 +69,7 @@ export class Acknowledgments implements Timer {
    * is full.
    */
   private addUnknownOrigin(pending: PendingAck, { origin, id }: Rumor): void {
-    if (id === 1) pending.refusedCount++;
+    if (id === 1) pending.rejectedCount++;
     pending.unknownWants ??= [];
     pending.unknownWants.push(want(origin, id === 1 ? 2 : 1));
   }
@@ -90,14 +90,17 @@ export class Acknowledgments implements Timer {
    * for the acknowledgment before it flips its coin.
    */
   private isDelayAllowed(pending: PendingAck): boolean {
-    return this.sessions.isLoaded && (!pending.hasNewRumor || this.parts.peers.can(pending.peer, Capability.bundles));
+    return (
+      this.sessions.isLoaded &&
+      (!pending.hasNewRumor || this.parts.peers.hasCapability(pending.peer, Capability.bundles))
+    );
   }
 
   private acknowledge(pending: PendingAck, now: number): void {
     const { peer } = pending;
-    if (this.parts.peers.can(peer, Capability.bundles)) return this.acknowledgeExtended(pending);
+    if (this.parts.peers.hasCapability(peer, Capability.bundles)) return this.acknowledgeExtended(pending);
     if (this.mayAcknowledge(pending, now))
-      this.parts.context.outbox.send(wholeVector(this.parts, peer, pending.origins), peer);
+      this.parts.context.outbox.send(fullStatusFor(this.parts, peer, pending.origins), peer);
   }
 
   /**
@@ -111,18 +114,18 @@ export class Acknowledgments implements Timer {
    * version vector for a complete one and resends the omitted origins. A peer also keeps resending the rumors that this
    * node rejects because its origin table is full.
    */
-  private mayAcknowledge({ peer, refusedCount, rumorCount, hasNewRumor }: PendingAck, now: number): boolean {
-    const bytes = statusBytesFor(this.parts, peer);
-    if (refusedCount < rumorCount && this.parts.vector.fits(Math.min(CHEAP_STATUS_BYTES, bytes))) return true;
-    const isFruitless = refusedCount === rumorCount || !this.parts.vector.fits(bytes);
-    const pause = hasNewRumor
+  private mayAcknowledge({ peer, rejectedCount, rumorCount, hasNewRumor }: PendingAck, now: number): boolean {
+    const bytes = statusBudgetFor(this.parts, peer);
+    if (rejectedCount < rumorCount && this.parts.vector.fits(Math.min(MAX_CHEAP_STATUS_BYTES, bytes))) return true;
+    const isUnproductive = rejectedCount === rumorCount || !this.parts.vector.fits(bytes);
+    const minInterval = hasNewRumor
       ? 0
-      : isFruitless
+      : isUnproductive
         ? this.parts.settings.ackTimeout
         : this.parts.settings.minRetransmitTimeout;
     if (this.acknowledgedAt === undefined || this.acknowledgedAt.size > LIMITS.discoveredPeers)
       this.acknowledgedAt = new Map();
-    if (now - (this.acknowledgedAt.get(peer) ?? Number.NEGATIVE_INFINITY) < pause) return false;
+    if (now - (this.acknowledgedAt.get(peer) ?? Number.NEGATIVE_INFINITY) < minInterval) return false;
     this.acknowledgedAt.set(peer, now);
     return true;
   }
@@ -136,13 +139,14 @@ export class Acknowledgments implements Timer {
    */
   private acknowledgeExtended(pending: PendingAck): void {
     const { vector, context } = this.parts;
-    if (this.sessions.isLoaded || pending.unknownWants !== undefined) return this.sendDifference(pending);
-    if (vector.fits(CHEAP_STATUS_BYTES)) return void context.outbox.send(vector.all(), pending.peer);
-    for (const origin of this.parts.rumors.recentOrigins(context.now - RECENT_MS)) pending.addOrigin(origin);
-    this.sendDifference(pending);
+    if (this.sessions.isLoaded || pending.unknownWants !== undefined) return this.sendPartialStatus(pending);
+    if (vector.fits(MAX_CHEAP_STATUS_BYTES)) return void context.outbox.send(vector.all(), pending.peer);
+    for (const origin of this.parts.rumors.recentOrigins(context.now - RECENT_CHANGE_WINDOW_MS))
+      pending.addOrigin(origin);
+    this.sendPartialStatus(pending);
   }
 
-  private sendDifference(pending: PendingAck): void {
+  private sendPartialStatus(pending: PendingAck): void {
     const { peer, unknownWants, onlyOrigin } = pending;
     if (onlyOrigin !== undefined)
       return void this.parts.context.outbox.send(this.parts.vector.withEntry(onlyOrigin.want), peer);
@@ -159,7 +163,7 @@ export class Acknowledgments implements Timer {
 }
 
 /** How long a changed entry of a large version vector is included in every acknowledgment, in milliseconds. */
-const RECENT_MS = 1_000;
+const RECENT_CHANGE_WINDOW_MS = 1_000;
 
 /** An acknowledgment that has not been sent yet. It covers one or more rumors from a single peer. */
 class PendingAck {
@@ -172,7 +176,7 @@ class PendingAck {
   unknownWants: Want[] | undefined = undefined;
   rumorCount = 0;
   /** Number of rumors that were rejected because the origin table is full. */
-  refusedCount = 0;
+  rejectedCount = 0;
   /** Whether at least one of the rumors was new to this node. */
   hasNewRumor = false;
   /** Deadline for sending the Status, in milliseconds, or -1 if the Status has not been delayed. */

@@ -6,7 +6,7 @@
 // set reconciliation"). `Reconciliation` implements that exchange, and `VectorFingerprinter` computes its fingerprints.
 
 import { fingerprint } from '../hashing/fingerprint.js';
-import { QUESTION_BYTES } from '../peers/strangers.js';
+import { MAX_PROBE_BYTES } from '../peers/strangers.js';
 import type { Peer } from '../protocol/context.js';
 import { LIMITS } from '../protocol/limits.js';
 import {
@@ -19,7 +19,7 @@ import {
 import type { Timer } from '../protocol/timers.js';
 import type { Origin } from '../rumors/origin.js';
 import { indexAfter } from '../rumors/version-vector.js';
-import { type Dissemination, type Parts, wholeVector } from './dissemination.js';
+import { type Dissemination, fullStatusFor, type NodeParts } from './dissemination.js';
 
 /**
  * The periodic timer that sends this node's version vector to a random peer.
@@ -38,8 +38,8 @@ export class AntiEntropy implements Timer {
   private lastPeer: Peer | undefined = undefined;
 
   constructor(
-    private readonly parts: Parts,
-    private readonly node: MaintainedNode,
+    private readonly parts: NodeParts,
+    private readonly node: AntiEntropyHost,
   ) {
     const { context, settings } = parts;
     const first = Math.ceil(context.random.fraction() * settings.antiEntropy);
@@ -51,8 +51,8 @@ export class AntiEntropy implements Timer {
     const wait = antiEntropy * (1 + antiEntropyJitter * (2 * this.parts.context.random.fraction() - 1));
     this.parts.context.timers.arm(this, now + Math.ceil(wait));
     const { dissemination } = this.node;
-    dissemination?.tidy();
-    const silentPeer = dissemination?.missed();
+    dissemination?.prune();
+    const silentPeer = dissemination?.findSilentPeer();
     const isDone =
       this.parts.rumors.losses === undefined && dissemination?.hasSentVectorSince?.(now - antiEntropy) === true;
     if (isDone) return silentPeer === undefined ? undefined : this.sendVector(silentPeer);
@@ -72,19 +72,21 @@ export class AntiEntropy implements Timer {
    */
   sendVector(peer: Peer): void {
     const { context, peers, vector, rumors } = this.parts;
-    if (peers.roomFor(peer) < QUESTION_BYTES) return;
+    if (peers.sendBudgetFor(peer) < MAX_PROBE_BYTES) return;
     const lost = rumors.pickOriginsToRepair();
-    const readsParts = peers.can(peer, Capability.bundles);
-    if (readsParts && !vector.fits(SMALL_VECTOR_BYTES)) this.node.reconciliation.start(peer);
-    else if (readsParts || lost.length === 0) context.outbox.send(wholeVector(this.parts, peer), peer);
+    const supportsPartial = peers.hasCapability(peer, Capability.bundles);
+    if (supportsPartial && !vector.fits(MAX_SMALL_VECTOR_BYTES)) this.node.reconciliation.start(peer);
+    else if (supportsPartial || lost.length === 0) context.outbox.send(fullStatusFor(this.parts, peer), peer);
     if (lost.length === 0) return;
-    const asked = readsParts ? vector.withEntries(lost.map(({ want }) => want)) : wholeVector(this.parts, peer, lost);
-    context.outbox.send(rumors.rewindToLostIds(asked), peer);
+    const request = supportsPartial
+      ? vector.withEntries(lost.map(({ want }) => want))
+      : fullStatusFor(this.parts, peer, lost);
+    context.outbox.send(rumors.rewindToLostIds(request), peer);
   }
 }
 
 /** The parts of `Node` that anti-entropy uses. */
-interface MaintainedNode {
+interface AntiEntropyHost {
   /** The dissemination strategy, or undefined if the node has not needed it yet. */
   readonly dissemination: Dissemination | undefined;
   readonly reconciliation: Reconciliation;
@@ -94,7 +96,7 @@ interface MaintainedNode {
  * Maximum size of a version vector that is sent in full instead of as a fingerprint, in bytes. A datagram of this size
  * is not fragmented on common links.
  */
-const SMALL_VECTOR_BYTES = 1_200;
+const MAX_SMALL_VECTOR_BYTES = 1_200;
 
 /** The origin names for which `after < name <= upTo`. If `upTo` is undefined, the range has no upper bound. */
 interface NameRange {
@@ -112,20 +114,20 @@ interface NameRange {
  * Invariant: each reply covers smaller ranges than the packet that triggered it, so every exchange terminates.
  */
 export class Reconciliation {
-  private readonly sums: VectorSums;
+  private readonly fingerprinter: VectorFingerprinter;
   /** Bytes of reply budget that each peer has used in the current period. */
   private readonly costs = new Map<Peer, number>();
   private periodEndsAt = 0;
 
-  constructor(private readonly parts: Parts) {
-    this.sums = new VectorSums(parts.rumors);
+  constructor(private readonly parts: NodeParts) {
+    this.fingerprinter = new VectorFingerprinter(parts.rumors);
   }
 
   /** Starts an exchange by sending the fingerprint of the full version vector. */
   start(peer: Peer): void {
     const { context, vector } = this.parts;
     const salt = context.random.next();
-    const whole = this.describe('', undefined, this.sums.find('', undefined), salt);
+    const whole = this.describe('', undefined, this.fingerprinter.find('', undefined), salt);
     context.outbox.send(fingerprintStatus({ salt, ranges: [whole] }, vector.capabilities), peer);
   }
 
@@ -138,15 +140,16 @@ export class Reconciliation {
    * @returns True if the fingerprints were compared and all of them match.
    */
   compare({ salt, ranges }: Fingerprints, from: Peer): boolean {
-    if (this.parts.peers.isStranger(from) || this.bytesLeft(from) <= 0) return false;
-    this.charge(from, LEAST_COST);
+    if (this.parts.peers.isUnvalidated(from) || this.bytesLeft(from) <= 0) return false;
+    this.charge(from, MIN_COST_BYTES);
     const differing = ranges
-      .slice(0, MOST_FINGERPRINTS)
+      .slice(0, MAX_FINGERPRINTS)
       .filter(
-        ({ after, upTo, fingerprint }) => this.sums.fingerprint(this.sums.find(after, upTo), salt) !== fingerprint,
+        ({ after, upTo, fingerprint }) =>
+          this.fingerprinter.fingerprint(this.fingerprinter.find(after, upTo), salt) !== fingerprint,
       );
     if (differing.length === 0) return true;
-    this.answer(this.rotate(differing), salt, from);
+    this.reply(this.rotate(differing), salt, from);
     return false;
   }
 
@@ -160,13 +163,13 @@ export class Reconciliation {
     return [...ranges.slice(first), ...ranges.slice(0, first)];
   }
 
-  private answer(differing: readonly NameRange[], salt: number, to: Peer): void {
+  private reply(differing: readonly NameRange[], salt: number, to: Peer): void {
     const small: NameRange[] = [];
     const ranges: RangeFingerprint[] = [];
     for (const range of differing) {
-      const indices = this.sums.find(range.after, range.upTo);
-      if (indices.to - indices.from <= MOST_LISTED) addRange(small, range);
-      else if (ranges.length + FAN_OUT <= MOST_FINGERPRINTS) ranges.push(...this.split(range, indices, salt));
+      const indices = this.fingerprinter.find(range.after, range.upTo);
+      if (indices.to - indices.from <= MAX_LISTED_ORIGINS) addRange(small, range);
+      else if (ranges.length + SUBRANGE_COUNT <= MAX_FINGERPRINTS) ranges.push(...this.split(range, indices, salt));
     }
     if (ranges.length > 0) this.send(fingerprintStatus({ salt, ranges }, this.parts.vector.capabilities), to);
     for (const range of small) if (!this.list(range, to)) return;
@@ -183,24 +186,24 @@ export class Reconciliation {
   /** Splits a range into subranges that contain about the same number of this node's origins. */
   private split({ after, upTo }: NameRange, { from, to }: IndexRange, salt: number): readonly RangeFingerprint[] {
     const { sorted } = this.parts.rumors;
-    const indexOf = (part: number): number => from + Math.floor((part * (to - from)) / FAN_OUT);
+    const indexOf = (part: number): number => from + Math.floor((part * (to - from)) / SUBRANGE_COUNT);
     const nameBefore = (index: number): string => (sorted[index - 1] as Origin).name;
-    return Array.from({ length: FAN_OUT }, (_, part) => {
+    return Array.from({ length: SUBRANGE_COUNT }, (_, part) => {
       const indices = { from: indexOf(part), to: indexOf(part + 1) };
       const first = part === 0 ? after : nameBefore(indices.from);
-      return this.describe(first, part === FAN_OUT - 1 ? upTo : nameBefore(indices.to), indices, salt);
+      return this.describe(first, part === SUBRANGE_COUNT - 1 ? upTo : nameBefore(indices.to), indices, salt);
     });
   }
 
   private describe(after: string, upTo: string | undefined, indices: IndexRange, salt: number): RangeFingerprint {
-    return { after, upTo, fingerprint: this.sums.fingerprint(indices, salt) };
+    return { after, upTo, fingerprint: this.fingerprinter.fingerprint(indices, salt) };
   }
 
   /** Sends a reply and charges it to the peer's budget. Returns false if the reply was not sent. */
-  private send(answer: Status, to: Peer): boolean {
+  private send(reply: Status, to: Peer): boolean {
     const { outbox } = this.parts.context;
-    if (this.bytesLeft(to) <= 0 || !outbox.send(answer, to)) return false;
-    this.charge(to, Math.max(LEAST_COST, outbox.sizeOf(answer)));
+    if (this.bytesLeft(to) <= 0 || !outbox.send(reply, to)) return false;
+    this.charge(to, Math.max(MIN_COST_BYTES, outbox.sizeOf(reply)));
     return true;
   }
 
@@ -214,7 +217,7 @@ export class Reconciliation {
       this.costs.clear();
       this.periodEndsAt = context.now + (settings.antiEntropy || 1_000);
     }
-    return PARTS_PER_PERIOD * settings.maxStatusPartBytes - (this.costs.get(peer) ?? 0);
+    return MAX_PARTS_PER_PERIOD * settings.maxStatusPartBytes - (this.costs.get(peer) ?? 0);
   }
 }
 
@@ -230,21 +233,21 @@ function addRange(ranges: NameRange[], range: NameRange): void {
  * Maximum number of origins in a range that is listed instead of split. Listing takes about 1 KB, whereas splitting
  * takes a third of that plus another round trip.
  */
-const MOST_LISTED = 64;
+const MAX_LISTED_ORIGINS = 64;
 
 /** Number of subranges into which a large range is split. */
-const FAN_OUT = 16;
+const SUBRANGE_COUNT = 16;
 
 /**
  * Maximum number of fingerprints in one Status. This many just fit in a datagram if all names have the maximum length.
  */
-const MOST_FINGERPRINTS = 224;
+const MAX_FINGERPRINTS = 224;
 
 /** Reply budget of one peer per period, as a multiple of `maxStatusPartBytes`. */
-const PARTS_PER_PERIOD = 2;
+const MAX_PARTS_PER_PERIOD = 2;
 
 /** Minimum charge for a comparison or a reply, in bytes. The minimum accounts for the cost of many small datagrams. */
-const LEAST_COST = 500;
+const MIN_COST_BYTES = 500;
 
 /** The view of a node's version vector that `VectorFingerprinter` needs. */
 interface VectorSource {
@@ -266,7 +269,7 @@ interface IndexRange {
  * The class caches prefix sums of the entry hashes until the vector or the salt changes. The fingerprint of a range is
  * the difference of two prefix sums.
  */
-export class VectorSums {
+export class VectorFingerprinter {
   private sums = new Float64Array(1);
   private version = -1;
   private salt = 0;
@@ -311,6 +314,6 @@ function hashOf({ name, nextId }: Origin, salt: number): number {
 const MODULUS = 2 ** 53;
 
 function add(a: number, b: number): number {
-  const room = MODULUS - a;
-  return b >= room ? b - room : a + b;
+  const headroom = MODULUS - a;
+  return b >= headroom ? b - headroom : a + b;
 }

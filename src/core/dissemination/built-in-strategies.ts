@@ -4,9 +4,9 @@
 import { invalidRequest } from '../protocol/errors.js';
 import { Capability } from '../protocol/packet.js';
 import { suggestSpelling } from '../protocol/spelling.js';
-import type { Dissemination, Parts } from './dissemination.js';
+import type { Dissemination, NodeParts } from './dissemination.js';
 import { Mongering } from './mongering.js';
-import type { RecordMeasure } from './strategy-context.js';
+import type { MetricRecorder } from './strategy-context.js';
 import { Tree } from './tree.js';
 
 /** Describes a dissemination strategy and creates one `Dissemination` instance per node. */
@@ -22,7 +22,7 @@ export interface DisseminationFactory {
    * Whether the strategy is created when the node starts. By default, it is created on first use, because most nodes of
    * a large network are idle.
    */
-  readonly isMadeAtStart?: boolean;
+  readonly isEager?: boolean;
   /**
    * Whether the strategy receives rumors in arrival order. By default, it receives the rumors of each origin in ID
    * order.
@@ -31,7 +31,7 @@ export interface DisseminationFactory {
   /** Whether this entry selects simple mode, in which the node has no rumors and the strategy is never used. */
   readonly isSimple?: boolean;
   /** Creates the strategy for one node. `record` receives the metrics that a custom strategy records. */
-  readonly create: (parts: Parts, record?: RecordMeasure) => Dissemination;
+  readonly create: (parts: NodeParts, record?: MetricRecorder) => Dissemination;
 }
 
 /** The built-in dissemination strategies, keyed by the names that users select. */
@@ -62,10 +62,10 @@ export function isStrategyName(name: string): name is StrategyName {
 export function checkStrategyName(text: string): string {
   if (isStrategyName(text) || /[./\\]/.test(text)) return text;
   const names = Object.keys(BUILT_IN_STRATEGIES);
-  const near = suggestSpelling(text, names);
+  const suggestion = suggestSpelling(text, names);
   const advice =
-    near === undefined
+    suggestion === undefined
       ? `use ${names.join(', ')} or the path of a custom strategy, for example ./my-strategy.ts`
-      : `did you mean "${near}"?`;
+      : `did you mean "${suggestion}"?`;
   throw invalidRequest(`unknown dissemination strategy "${text}"; ${advice}`);
 }

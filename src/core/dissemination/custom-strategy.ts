@@ -9,11 +9,11 @@ import { invalidRequest, type PeersterError } from '../protocol/errors.js';
 import { type Rumor, type Status, type StrategyMessage, strategyCapabilityBits } from '../protocol/packet.js';
 import { suggestSpelling } from '../protocol/spelling.js';
 import type { DisseminationFactory } from './built-in-strategies.js';
-import type { Dissemination, Parts } from './dissemination.js';
+import type { Dissemination, NodeParts } from './dissemination.js';
 import type { StatusPolicy } from './replicator.js';
 import { Replicator } from './replicator.js';
 import type { Strategy, StrategyFactory, StrategyParameters } from './strategy.js';
-import { type RecordMeasure, type RunStrategy, StrategyContextView, StrategyMessages } from './strategy-context.js';
+import { type MetricRecorder, StrategyContextView, StrategyMessages, type StrategyRunner } from './strategy-context.js';
 
 interface CustomStrategyOptions {
   readonly create: StrategyFactory;
@@ -21,7 +21,7 @@ interface CustomStrategyOptions {
   readonly hash: number;
   readonly parameters: StrategyParameters;
   readonly takesAnyOrder?: boolean;
-  readonly run: RunStrategy;
+  readonly run: StrategyRunner;
 }
 
 /** Runs a custom strategy at one node by forwarding the node's events to the strategy's callbacks. */
@@ -31,9 +31,9 @@ class CustomStrategy extends Replicator implements Dissemination {
   private strategy: Strategy = {};
 
   constructor(
-    parts: Parts,
+    parts: NodeParts,
     private readonly options: CustomStrategyOptions,
-    record?: RecordMeasure,
+    record?: MetricRecorder,
   ) {
     super(parts);
     const { create, hash, parameters, run } = options;
@@ -43,7 +43,7 @@ class CustomStrategy extends Replicator implements Dissemination {
     run(() => (this.strategy = create(this.node)));
   }
 
-  onOwn(rumor: Rumor): void {
+  onPublished(rumor: Rumor): void {
     this.sessions.onAccepted();
     this.options.run(() => this.strategy.onRumor?.(rumor, undefined));
   }
@@ -56,17 +56,17 @@ class CustomStrategy extends Replicator implements Dissemination {
 
   onReplaced(rumor: Rumor, from: Peer): void {
     this.onNew(rumor, from);
-    if (!this.isAlone) this.sendToAll(rumor, from);
+    if (!this.isRepairDisabled) this.sendToAll(rumor, from);
   }
 
   onKnown(rumor: Rumor, from: Peer): void {
     this.onReceived(rumor, from, false);
-    const isHeld = this.node.rumor(rumor.origin, rumor.id) !== undefined;
-    if (isHeld) this.options.run(() => this.strategy.onDuplicate?.(rumor, from));
+    const isStored = this.node.rumor(rumor.origin, rumor.id) !== undefined;
+    if (isStored) this.options.run(() => this.strategy.onDuplicate?.(rumor, from));
   }
 
   onStatus(status: Status, from: Peer): void {
-    this.answer(status, from, this.isAlone ? NO_REPAIRS : undefined);
+    this.handleStatus(status, from, this.isRepairDisabled ? NO_REPAIRS : undefined);
     this.sessions.closeIfIdle(from);
     this.options.run(() => this.strategy.onStatus?.(status, from));
   }
@@ -77,33 +77,33 @@ class CustomStrategy extends Replicator implements Dissemination {
     return true;
   }
 
-  override onRemoved(peer: Peer): void {
-    super.onRemoved(peer);
-    this.messages.forget(peer);
-    this.node.forget(peer);
+  override onPeerRemoved(peer: Peer): void {
+    super.onPeerRemoved(peer);
+    this.messages.removePeer(peer);
+    this.node.removePeer(peer);
     this.options.run(() => this.strategy.onPeerRemoved?.(peer));
   }
 
-  override endTurn(): void {
-    this.messages.endTurn();
-    super.endTurn();
+  override endIteration(): void {
+    this.messages.endIteration();
+    super.endIteration();
   }
 
-  override tidy(): void {
-    this.messages.tidy();
-    super.tidy();
+  override prune(): void {
+    this.messages.prune();
+    super.prune();
   }
 
   /** Does nothing, because custom strategies leave unacknowledged rumors to anti-entropy. */
-  flip(): void {}
+  flipCoin(): void {}
 
-  private get isAlone(): boolean {
+  private get isRepairDisabled(): boolean {
     return this.parts.settings.antiEntropy === 0;
   }
 
   private send(rumor: Rumor, to: Peer): boolean {
     if (!this.parts.peers.has(to)) return false;
-    return this.isAlone ? this.parts.context.outbox.send(rumor, to) : this.sessions.sendAtOnce(rumor, to);
+    return this.isRepairDisabled ? this.parts.context.outbox.send(rumor, to) : this.sessions.sendImmediately(rumor, to);
   }
 }
 
@@ -114,7 +114,7 @@ export function customStrategyFactory(options: CustomStrategyOptions): Dissemina
   const { hash, takesAnyOrder = false } = options;
   return {
     capabilities: strategyCapabilityBits(hash),
-    isMadeAtStart: true,
+    isEager: true,
     takesAnyOrder,
     create: (parts, record) => new CustomStrategy(parts, options, record),
   };
@@ -124,7 +124,7 @@ export function customStrategyFactory(options: CustomStrategyOptions): Dissemina
  * Returns a factory for a custom strategy that is passed as a function. Exceptions from the strategy propagate to the
  * caller of the node. Two functions with the same source text count as the same strategy.
  */
-export function factoryOfFunction(create: StrategyFactory): DisseminationFactory {
+export function factoryFromFunction(create: StrategyFactory): DisseminationFactory {
   const createChecked: StrategyFactory = (node) => checkStrategy(create(node), 'strategy');
   return customStrategyFactory({
     create: createChecked,
@@ -140,7 +140,7 @@ export function strategyHash(source: string): number {
 }
 
 /** The names of all `Strategy` callbacks. The `satisfies` clause makes the compiler check that the list is complete. */
-const METHODS = Object.keys({
+const CALLBACK_NAMES = Object.keys({
   onRumor: true,
   onDuplicate: true,
   onMessage: true,
@@ -157,17 +157,18 @@ const METHODS = Object.keys({
  *   callback.
  */
 export function checkStrategy(strategy: Strategy | undefined, source: string): Strategy {
-  if (typeof strategy !== 'object' || strategy === null) throw notStrategy(source, String(strategy));
-  if ('then' in strategy) throw notStrategy(source, 'a promise');
+  if (typeof strategy !== 'object' || strategy === null) throw invalidStrategyError(source, String(strategy));
+  if ('then' in strategy) throw invalidStrategyError(source, 'a promise');
   const names = [...Object.keys(strategy), ...Object.getOwnPropertyNames(Object.getPrototypeOf(strategy) ?? {})];
-  const unknown = names.find((name) => /^on[A-Z]/.test(name) && !METHODS.includes(name));
+  const unknown = names.find((name) => /^on[A-Z]/.test(name) && !CALLBACK_NAMES.includes(name));
   if (unknown === undefined) return strategy;
-  const near = suggestSpelling(unknown, METHODS);
-  const advice = near === undefined ? `valid callbacks: ${METHODS.join(', ')}` : `did you mean "${near}"?`;
+  const suggestion = suggestSpelling(unknown, CALLBACK_NAMES);
+  const advice =
+    suggestion === undefined ? `valid callbacks: ${CALLBACK_NAMES.join(', ')}` : `did you mean "${suggestion}"?`;
   throw invalidRequest(`${source}: unknown strategy callback "${unknown}"; ${advice}`);
 }
 
-function notStrategy(source: string, found: string): PeersterError {
+function invalidStrategyError(source: string, found: string): PeersterError {
   return invalidRequest(
     `${source}: the strategy must be an object such as { onRumor(rumor, from) { … } }, got ${found}`,
   );

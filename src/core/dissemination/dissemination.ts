@@ -3,9 +3,9 @@
 // `Node` calls a `Dissemination` for every rumor and Status. The implementations are `Mongering`, `Tree` and
 // `CustomStrategy`. They access the rest of the node through `NodeParts`.
 
-import { NOTHING } from '../collections.js';
+import { EMPTY } from '../collections.js';
 import type { Peers } from '../peers/peers.js';
-import { QUESTION_BYTES } from '../peers/strangers.js';
+import { MAX_PROBE_BYTES } from '../peers/strangers.js';
 import type { Connections, Context, Peer } from '../protocol/context.js';
 import { Capability, type Rumor, type Status, type StrategyMessage, type TreeStatus } from '../protocol/packet.js';
 import type { Settings } from '../protocol/settings.js';
@@ -14,7 +14,7 @@ import type { RumorStore } from '../rumors/rumor-store.js';
 import type { LocalVersionVector } from '../rumors/version-vector.js';
 
 /** The components of a node that dissemination strategies and other services depend on. */
-export interface Parts {
+export interface NodeParts {
   readonly context: Context;
   readonly settings: Settings;
   readonly peers: Peers;
@@ -32,40 +32,40 @@ export interface Parts {
  * Returns the version vector as a Status that any peer can read. If the vector must be truncated, the origins in
  * `first` take priority.
  */
-export function wholeVector(parts: Parts, peer: Peer, first: readonly Origin[] = NOTHING): Status {
-  return parts.vector.toSingleStatus(first, statusBytesFor(parts, peer), parts.peers.dialect(peer) === 'reference');
+export function fullStatusFor(parts: NodeParts, peer: Peer, first: readonly Origin[] = EMPTY): Status {
+  return parts.vector.toSingleStatus(first, statusBudgetFor(parts, peer), parts.peers.dialect(peer) === 'reference');
 }
 
 /**
  * Returns the version vector as a Status with an address challenge (X11). A peer that supports extensions replies
  * immediately and thereby announces its capabilities. Other implementations ignore the challenge.
  */
-export function questionFor(parts: Parts, peer: Peer): Status {
-  return { ...wholeVector(parts, peer), challenge: parts.peers.challengeFor(peer) ?? QUESTION };
+export function challengeStatusFor(parts: NodeParts, peer: Peer): Status {
+  return { ...fullStatusFor(parts, peer), challenge: parts.peers.challengeFor(peer) ?? DEFAULT_CHALLENGE };
 }
 
 /** Returns the exclusive upper bound of the origin's IDs that can be sent to a peer whose next ID is `from`. */
-export function endFor({ peers }: Parts, origin: Origin, from: number, peer: Peer): number {
-  return origin.sendableEnd(from, peers.dialect(peer), peers.can(peer, Capability.signatures));
+export function sendableEndFor({ peers }: NodeParts, origin: Origin, from: number, peer: Peer): number {
+  return origin.sendableEnd(from, peers.dialect(peer), peers.hasCapability(peer, Capability.signatures));
 }
 
 /**
  * Challenge that is used only to trigger a reply. Any nonzero value works, because the echoed number is not checked.
  */
-export const QUESTION = 1;
+export const DEFAULT_CHALLENGE = 1;
 
 /** Maximum size of a Status that is cheap enough to send in response to every rumor, in bytes. */
-export const CHEAP_STATUS_BYTES = 4_096;
+export const MAX_CHEAP_STATUS_BYTES = 4_096;
 
 /**
  * Returns the number of bytes available for the entries of a Status to a peer. For an unvalidated peer, the result
  * reserves part of the budget for another Status or a short rumor, if possible.
  */
-export function statusBytesFor({ settings, peers }: Parts, peer: Peer): number {
-  const room = peers.roomFor(peer) - STATUS_HEADER_BYTES;
+export function statusBudgetFor({ settings, peers }: NodeParts, peer: Peer): number {
+  const budget = peers.sendBudgetFor(peer) - STATUS_HEADER_BYTES;
   return Math.min(
     settings.maxStatusBytes,
-    Math.max(0, room - 2 * QUESTION_BYTES, Math.min(room, QUESTION_BYTES - STATUS_HEADER_BYTES)),
+    Math.max(0, budget - 2 * MAX_PROBE_BYTES, Math.min(budget, MAX_PROBE_BYTES - STATUS_HEADER_BYTES)),
   );
 }
 
@@ -76,10 +76,15 @@ export function statusBytesFor({ settings, peers }: Parts, peer: Peer): number {
  * costs. Probes are sent until the expected replies cover the rumor or the budget runs out. Nothing is sent if the
  * origin's name is so long that a probe would cost more than it gains.
  */
-export function askStranger({ context, peers, vector }: Parts, peer: Peer, rumor: Rumor, { want }: Origin): void {
-  const question = vector.withEntry(want);
-  if (context.outbox.sizeOf(question) > QUESTION_BYTES) return;
-  while (!peers.willPayFor(rumor, peer) && context.outbox.send(question, peer));
+export function probeUnvalidatedPeer(
+  { context, peers, vector }: NodeParts,
+  peer: Peer,
+  rumor: Rumor,
+  { want }: Origin,
+): void {
+  const probe = vector.withEntry(want);
+  if (context.outbox.sizeOf(probe) > MAX_PROBE_BYTES) return;
+  while (!peers.willAfford(rumor, peer) && context.outbox.send(probe, peer));
 }
 
 /** Maximum size of a Status without its entries, in bytes. */
@@ -95,7 +100,7 @@ export interface Dissemination {
   /** Number of times that a rumor was resent to a peer that had not acknowledged it yet. */
   readonly retransmissionCount: number;
   /** Called when this node publishes a rumor. */
-  onOwn(rumor: Rumor): void;
+  onPublished(rumor: Rumor): void;
   /** Called when a new rumor arrives from a peer. */
   onNew(rumor: Rumor, from: Peer): void;
   /**
@@ -120,14 +125,14 @@ export interface Dissemination {
    */
   onStrategyMessage?(message: StrategyMessage, from: Peer): boolean;
   /** Called when a peer is removed. The strategy must discard all state for that peer. */
-  onRemoved(peer: Peer): void;
+  onPeerRemoved(peer: Peer): void;
   /** Called at the end of an event-loop iteration to acknowledge the rumors that arrived during the iteration. */
-  endTurn(): void;
+  endIteration(): void;
   /**
    * Discards state that has been idle for a long time. Called once per anti-entropy period, and never if anti-entropy
    * is disabled.
    */
-  tidy(): void;
+  prune(): void;
   /**
    * Returns whether the strategy has sent the full version vector unsolicited at or after `since` (in milliseconds). If
    * so, anti-entropy skips the current period.
@@ -137,5 +142,5 @@ export interface Dissemination {
    * Returns a configured peer that has stopped responding, if any. Anti-entropy also sends to this peer, so that the
    * peer catches up soon after it returns.
    */
-  missed(): Peer | undefined;
+  findSilentPeer(): Peer | undefined;
 }

@@ -9,13 +9,13 @@
 // Invariant: `flipCoin` is called once for each rumor in flight, when a Status acknowledges the rumor or the
 // acknowledgment times out.
 
-import { NOTHING, withAnother } from '../collections.js';
+import { appendItem, EMPTY } from '../collections.js';
 import type { Peer } from '../protocol/context.js';
 import { Capability, type Rumor, type Status } from '../protocol/packet.js';
 import type { Random } from '../protocol/random.js';
 import type { Timer } from '../protocol/timers.js';
 import type { LogEntry } from '../rumors/log.js';
-import { CHEAP_STATUS_BYTES, type Dissemination, type Parts, wholeVector } from './dissemination.js';
+import { type Dissemination, fullStatusFor, MAX_CHEAP_STATUS_BYTES, type NodeParts } from './dissemination.js';
 import { Replicator, type StatusPolicy } from './replicator.js';
 
 /**
@@ -32,8 +32,8 @@ export class Mongering extends Replicator implements Dissemination {
   private vectorSentAt = -1;
 
   constructor(
-    parts: Parts,
-    private readonly only?: MongeringPeers,
+    parts: NodeParts,
+    private readonly peerSubset?: MongeringPeers,
     /**
      * If true, a rumor whose acknowledgment times out is forwarded to another peer without a coin flip. The EPFL course
      * (CS-438) has required this behavior since 2021.
@@ -43,7 +43,7 @@ export class Mongering extends Replicator implements Dissemination {
     super(parts);
   }
 
-  onOwn(rumor: Rumor): void {
+  onPublished(rumor: Rumor): void {
     this.sessions.onAccepted();
     this.spread(rumor, undefined);
   }
@@ -65,7 +65,7 @@ export class Mongering extends Replicator implements Dissemination {
   }
 
   onStatus(status: Status, from: Peer, policy?: StatusPolicy): void {
-    for (const rumor of this.answer(status, from, policy)) this.flip(rumor, from, true);
+    for (const rumor of this.handleStatus(status, from, policy)) this.flipCoin(rumor, from, true);
     this.sessions.closeIfIdle(from);
   }
 
@@ -93,15 +93,15 @@ export class Mongering extends Replicator implements Dissemination {
   }
 
   private pick(except: Peer | undefined): Peer | undefined {
-    return this.only === undefined ? this.parts.peers.pick(except) : this.only.pick(except);
+    return this.peerSubset === undefined ? this.parts.peers.pick(except) : this.peerSubset.pick(except);
   }
 
   /**
    * Flips the coin for a rumor after peer `after` has acknowledged the rumor or timed out. On heads, the rumor is
    * offered to another random peer. On tails, or if the rumor cannot be sent, this node stops mongering the rumor.
    */
-  flip(rumor: Rumor, after: Peer, isAcknowledged = false): void {
-    if (this.only?.hasUnmet === false && !this.only.includes(after)) return;
+  flipCoin(rumor: Rumor, after: Peer, isAcknowledged = false): void {
+    if (this.peerSubset?.hasUnknownPeers === false && !this.peerSubset.includes(after)) return;
     this.coin ??= this.parts.context.random.fork('coin');
     const heads = (this.isPersistent && !isAcknowledged) || this.coin.chance(this.parts.settings.coin);
     const to = heads ? this.pick(after) : undefined;
@@ -112,7 +112,7 @@ export class Mongering extends Replicator implements Dissemination {
   }
 
   ackDelayOf(peer: Peer): number {
-    return this.only?.ackDelayOf(peer) ?? 0;
+    return this.peerSubset?.ackDelayOf(peer) ?? 0;
   }
 
   hasSentVectorSince(since: number): boolean {
@@ -127,10 +127,10 @@ export class Mongering extends Replicator implements Dissemination {
     return this.sessions.isLoaded;
   }
 
-  mayGetStatus(peer: Peer): boolean {
+  canReceiveStatus(peer: Peer): boolean {
     return (
-      this.only?.includes(peer) !== false &&
-      !this.parts.peers.isStranger(peer) &&
+      this.peerSubset?.includes(peer) !== false &&
+      !this.parts.peers.isUnvalidated(peer) &&
       this.sessions.get(peer)?.state !== 'silent'
     );
   }
@@ -165,7 +165,7 @@ export interface MongeringPeers {
    * Whether some peers have not announced their capabilities yet. Such a peer may leave the subset with its first
    * acknowledgment, and mongering must then continue with the remaining peers.
    */
-  readonly hasUnmet: boolean;
+  readonly hasUnknownPeers: boolean;
   /** Returns a random peer of the subset other than `except`, or undefined if none was found. */
   pick(except: Peer | undefined): Peer | undefined;
   /** Implements `SessionStrategy.ackDelayOf` for all peers, including peers outside the subset. */
@@ -189,53 +189,53 @@ class EarlyStatuses implements Timer {
    */
   private since = -1;
   /** The peer that delivered the newest rumor of this round. This peer needs no Status. */
-  private bringer: Peer | undefined = undefined;
+  private lastSender: Peer | undefined = undefined;
   /** The neighbors that have already been handled since the newest rumor arrived. */
-  private done: readonly Peer[] = NOTHING;
+  private visited: readonly Peer[] = EMPTY;
   /** Time at which the first neighbor in `visited` was sent a Status, in milliseconds, or -1 if none was sent. */
   private startedAt = -1;
   /** Maximum delay between two Statuses, in milliseconds. */
-  private pause = 0;
+  private maxDelay = 0;
   /** Position of the next neighbor to examine, modulo the number of peers. */
-  private at: number;
+  private cursor: number;
   /** Number of neighbors that remain to be examined. */
-  private left = 0;
+  private remaining = 0;
   /** Number of Statuses that may still be sent in this round. */
-  private allowance = 0;
+  private budget = 0;
 
   constructor(
-    private readonly parts: Parts,
+    private readonly parts: NodeParts,
     private readonly host: Mongering,
   ) {
-    this.at = parts.context.random.below(Math.max(1, parts.peers.count));
+    this.cursor = parts.context.random.below(Math.max(1, parts.peers.count));
   }
 
   /** Adds a rumor that this node has stopped mongering, and renews the budget of the round. */
   add({ at, receivedFrom }: LogEntry): void {
     const { context, peers, settings } = this.parts;
     if (this.startedAt >= 0 && at > this.startedAt) {
-      this.done = NOTHING; // The earlier Statuses did not include this rumor.
+      this.visited = EMPTY; // The earlier Statuses did not include this rumor.
       this.startedAt = -1;
     }
     if (at > this.since) {
       this.since = at;
-      this.bringer = receivedFrom;
+      this.lastSender = receivedFrom;
     }
-    this.left = Math.min(peers.count, MOST_LOOKED_AT);
-    this.allowance = MOST_STATUSES;
+    this.remaining = Math.min(peers.count, MAX_SCANNED_PEERS);
+    this.budget = MAX_EARLY_STATUSES;
     // Other nodes need about as long to monger the rumor as this node did, and may reach a neighbor in that time.
-    this.pause = Math.max(settings.earlyStatusDelay, Math.min(context.now - at, LONGEST_PAUSE));
+    this.maxDelay = Math.max(settings.earlyStatusDelay, Math.min(context.now - at, MAX_STATUS_DELAY_MS));
     if (!this.isArmed) this.wait();
   }
 
   fire(now: number): void {
     if (this.host.isLoaded) return this.postpone(now);
-    const peer = this.allowance > 0 ? this.nextPeer() : undefined;
+    const peer = this.budget > 0 ? this.nextPeer() : undefined;
     if (peer === undefined) return this.host.onRoundEnd();
-    this.allowance--;
-    this.left--;
-    this.at++;
-    this.done = withAnother(this.done, peer);
+    this.budget--;
+    this.remaining--;
+    this.cursor++;
+    this.visited = appendItem(this.visited, peer);
     if (this.send(peer) && this.startedAt < 0) this.startedAt = now;
     this.wait();
   }
@@ -245,26 +245,26 @@ class EarlyStatuses implements Timer {
    * neighbor may be missing rumors, even a neighbor that sent gossip during the load.
    */
   private postpone(now: number): void {
-    this.since = now + LOAD_PAUSE;
-    this.bringer = undefined;
+    this.since = now + LOAD_CHECK_INTERVAL_MS;
+    this.lastSender = undefined;
     this.parts.context.timers.arm(this, this.since);
   }
 
   private wait(): void {
     const { timers, now, random } = this.parts.context;
-    timers.arm(this, now + Math.ceil(random.fraction() * this.pause));
+    timers.arm(this, now + Math.ceil(random.fraction() * this.maxDelay));
   }
 
   /** Returns the next neighbor that may be missing a rumor of this round, or undefined if none is left. */
   private nextPeer(): Peer | undefined {
     const { peers } = this.parts;
-    for (; this.left > 0 && peers.count > 0; this.left--, this.at++) {
-      const peer = peers.at(this.at % peers.count);
+    for (; this.remaining > 0 && peers.count > 0; this.remaining--, this.cursor++) {
+      const peer = peers.at(this.cursor % peers.count);
       if (
-        peer !== this.bringer &&
-        peers.mayLack(peer, this.since) &&
-        !this.done.includes(peer) &&
-        this.host.mayGetStatus(peer)
+        peer !== this.lastSender &&
+        peers.mayBeBehind(peer, this.since) &&
+        !this.visited.includes(peer) &&
+        this.host.canReceiveStatus(peer)
       )
         return peer;
     }
@@ -277,25 +277,25 @@ class EarlyStatuses implements Timer {
    */
   private send(peer: Peer): boolean {
     const { context, peers, rumors, vector } = this.parts;
-    if (vector.fits(CHEAP_STATUS_BYTES)) {
-      const isSent = context.outbox.send(wholeVector(this.parts, peer), peer);
+    if (vector.fits(MAX_CHEAP_STATUS_BYTES)) {
+      const isSent = context.outbox.send(fullStatusFor(this.parts, peer), peer);
       if (isSent) this.host.onVectorSent();
       return isSent;
     }
-    if (!peers.can(peer, Capability.bundles)) return false;
+    if (!peers.hasCapability(peer, Capability.bundles)) return false;
     const recent = Array.from(rumors.recentOrigins(this.since), ({ want }) => want);
     return recent.length > 0 && context.outbox.send(vector.withEntries(recent), peer);
   }
 }
 
 /** Maximum number of early Statuses after a rumor is added to the round. */
-const MOST_STATUSES = 2;
+const MAX_EARLY_STATUSES = 2;
 
 /** Maximum number of neighbors to examine after a rumor is added to the round. */
-const MOST_LOOKED_AT = 64;
+const MAX_SCANNED_PEERS = 64;
 
 /** Upper bound for the adaptive delay between two early Statuses, in milliseconds. */
-const LONGEST_PAUSE = 100;
+const MAX_STATUS_DELAY_MS = 100;
 
 /** Interval between checks of whether the load has ended, in milliseconds. */
-const LOAD_PAUSE = 100;
+const LOAD_CHECK_INTERVAL_MS = 100;

@@ -7,10 +7,10 @@
 import { Capability, type Status, want } from '../protocol/packet.js';
 import type { Peer } from '../protocol/peer.js';
 import type { Timer } from '../protocol/timers.js';
-import { type Dissemination, type Parts, QUESTION, questionFor } from './dissemination.js';
+import { challengeStatusFor, DEFAULT_CHALLENGE, type Dissemination, type NodeParts } from './dissemination.js';
 
 /** Counts the replicas of this node's own rumors. Created on first use, so that other nodes do not pay for it. */
-export class Replication implements Timer {
+export class ReplicaTracker implements Timer {
   deadline = 0;
   isArmed = false;
   next: Timer | undefined = undefined;
@@ -21,10 +21,10 @@ export class Replication implements Timer {
    */
   private readonly nextIds = new Map<Peer, number>();
   /** Pending requests. Each request waits until `replicas` neighbors have stored this node's rumor `id`. */
-  private readonly demands = new Set<{ readonly id: number; readonly holders: number }>();
+  private readonly requests = new Set<{ readonly id: number; readonly replicas: number }>();
 
   constructor(
-    private readonly parts: Parts,
+    private readonly parts: NodeParts,
     private readonly node: { readonly strategy: Dissemination; nextId(origin: string): number },
   ) {}
 
@@ -32,10 +32,10 @@ export class Replication implements Timer {
    * Returns the number of neighbors that have stored this node's rumors up to and including `id`. For ID 0, returns the
    * number of neighbors that have reported their state.
    */
-  holdersOf(id: number): number {
-    let holders = 0;
-    for (const nextId of this.nextIds.values()) if (nextId > id) holders++;
-    return holders;
+  countReplicas(id: number): number {
+    let replicas = 0;
+    for (const nextId of this.nextIds.values()) if (nextId > id) replicas++;
+    return replicas;
   }
 
   /**
@@ -44,13 +44,13 @@ export class Replication implements Timer {
    *
    * @returns A function that cancels the request.
    */
-  demand(id: number, holders: number): () => void {
+  requestReplicas(id: number, replicas: number): () => void {
     const { now, timers } = this.parts.context;
-    const demand = { id, holders };
-    this.demands.add(demand);
+    const request = { id, replicas };
+    this.requests.add(request);
     // Wait for the next event-loop iteration, or the poll would be sent before the rumor that it asks about.
     if (!this.isArmed || this.deadline > now + 1) timers.arm(this, now + 1);
-    return () => void this.demands.delete(demand);
+    return () => void this.requests.delete(request);
   }
 
   /**
@@ -60,7 +60,7 @@ export class Replication implements Timer {
   onStatus({ want: wants, scope }: Status, from: Peer): void {
     const { context, peers } = this.parts;
     const entry = wants.find(({ identifier }) => identifier === context.name);
-    if ((entry === undefined && scope.kind !== 'all') || peers.isStranger(from)) return;
+    if ((entry === undefined && scope.kind !== 'all') || peers.isUnvalidated(from)) return;
     const nextId = entry?.nextId ?? 1;
     if (nextId === this.nextIds.get(from)) return;
     if (nextId > this.node.nextId(context.name)) this.nextIds.delete(from);
@@ -68,38 +68,41 @@ export class Replication implements Timer {
     this.version++;
   }
 
-  forget(peer: Peer): void {
+  removePeer(peer: Peer): void {
     this.nextIds.delete(peer);
   }
 
   fire(now: number): void {
-    const open = [...this.demands].filter(({ id, holders }) => this.holdersOf(id) < holders);
+    const open = [...this.requests].filter(({ id, replicas }) => this.countReplicas(id) < replicas);
     if (open.length === 0) return;
     const own = this.parts.rumors.find(this.parts.context.name);
     for (const { id } of open) {
       const rumor = own?.get(id);
       if (rumor !== undefined) this.node.strategy.offerToAll(rumor);
     }
-    this.ask(Math.max(...open.map(({ id }) => id)));
+    this.poll(Math.max(...open.map(({ id }) => id)));
     this.version++; // Wake up the callers that are also waiting for a timeout.
-    this.parts.context.timers.arm(this, now + PAUSE);
+    this.parts.context.timers.arm(this, now + POLL_INTERVAL_MS);
   }
 
   /**
    * Polls the neighbors that are not known to have the rumor `id`. Peers without bundle support are skipped because
    * they acknowledge each rumor immediately.
    */
-  private ask(id: number): void {
+  private poll(id: number): void {
     const { peers, vector, context } = this.parts;
-    const question = { ...vector.withEntry(want(context.name, this.node.nextId(context.name))), challenge: QUESTION };
+    const challenge = {
+      ...vector.withEntry(want(context.name, this.node.nextId(context.name))),
+      challenge: DEFAULT_CHALLENGE,
+    };
     for (let at = 0; at < peers.count; at++) {
       const peer = peers.at(at);
-      const isUnmet = !peers.hasShownDialect(peer); // The reply reveals whether the peer supports polling.
-      if ((this.nextIds.get(peer) ?? 0) <= id && (isUnmet || peers.can(peer, Capability.bundles)))
-        context.outbox.send(isUnmet ? questionFor(this.parts, peer) : question, peer);
+      const isUnknown = !peers.isDialectKnown(peer); // The reply reveals whether the peer supports polling.
+      if ((this.nextIds.get(peer) ?? 0) <= id && (isUnknown || peers.hasCapability(peer, Capability.bundles)))
+        context.outbox.send(isUnknown ? challengeStatusFor(this.parts, peer) : challenge, peer);
     }
   }
 }
 
 /** Interval between polls of the neighbors, in milliseconds. */
-const PAUSE = 100;
+const POLL_INTERVAL_MS = 100;

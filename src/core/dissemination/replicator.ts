@@ -7,7 +7,7 @@
 //
 // Invariant: a node replies to a Status with another Status only if the reply makes progress.
 
-import { NOTHING, withAnother } from '../collections.js';
+import { appendItem, EMPTY } from '../collections.js';
 import type { Peer } from '../protocol/context.js';
 import { LIMITS } from '../protocol/limits.js';
 import { Capability, type Rumor, type Status, type StatusScope, type Want, want } from '../protocol/packet.js';
@@ -15,7 +15,7 @@ import { utf8Length } from '../protocol/utf8.js';
 import type { Origin } from '../rumors/origin.js';
 import { indexAfter, MAX_STATUS_ENTRIES } from '../rumors/version-vector.js';
 import { Acknowledgments } from './acknowledgments.js';
-import { askStranger, endFor, type Parts, wholeVector } from './dissemination.js';
+import { fullStatusFor, type NodeParts, probeUnvalidatedPeer, sendableEndFor } from './dissemination.js';
 import { type PeerSession, PeerSessions, type SessionStrategy } from './session.js';
 
 /** Lets a dissemination strategy override the default repair actions for a Status. */
@@ -38,7 +38,7 @@ export abstract class Replicator implements SessionStrategy {
   /** Limits comparison work. Created once the node has more than `MAX_FULLY_COMPARED_ORIGINS` origins. */
   private unlisted: UnlistedOrigins | undefined = undefined;
 
-  constructor(protected readonly parts: Parts) {
+  constructor(protected readonly parts: NodeParts) {
     this.sessions = new PeerSessions(parts, this);
     this.acknowledgments = new Acknowledgments(parts, this.sessions);
   }
@@ -48,7 +48,7 @@ export abstract class Replicator implements SessionStrategy {
   }
 
   /** Called when the acknowledgment of a rumor that was sent to peer `after` times out. */
-  abstract flip(rumor: Rumor, after: Peer): void;
+  abstract flipCoin(rumor: Rumor, after: Peer): void;
 
   /**
    * Schedules the acknowledgment of a rumor. Under load, also records that the sender has this rumor and all earlier
@@ -56,8 +56,8 @@ export abstract class Replicator implements SessionStrategy {
    */
   onReceived(rumor: Rumor, from: Peer, isNew: boolean): void {
     this.acknowledgments.add(from, rumor, isNew);
-    if (this.sessions.isLoaded) this.sessions.noteHeld(rumor, from);
-    else if (isNew) this.sessions.onBrought(from);
+    if (this.sessions.isLoaded) this.sessions.recordPeerHas(rumor, from);
+    else if (isNew) this.sessions.onDelivered(from);
   }
 
   /**
@@ -68,7 +68,7 @@ export abstract class Replicator implements SessionStrategy {
     const { validated } = this.parts.peers;
     for (let at = 0; at < validated.length; at++) {
       const peer = validated.at(at) as Peer;
-      if (peer !== except) this.sessions.sendAtOnce(rumor, peer);
+      if (peer !== except) this.sessions.sendImmediately(rumor, peer);
     }
   }
 
@@ -80,29 +80,29 @@ export abstract class Replicator implements SessionStrategy {
     }
   }
 
-  onRemoved(peer: Peer): void {
-    this.acknowledgments.forget(peer);
+  onPeerRemoved(peer: Peer): void {
+    this.acknowledgments.removePeer(peer);
     this.sessions.remove(peer);
   }
 
-  endTurn(): void {
-    this.acknowledgments.endTurn();
+  endIteration(): void {
+    this.acknowledgments.endIteration();
   }
 
-  tidy(): void {
-    this.sessions.tidy();
+  prune(): void {
+    this.sessions.prune();
   }
 
   /** Returns a configured peer that has stopped responding, if any. */
-  missed(): Peer | undefined {
-    return this.sessions.findMissed();
+  findSilentPeer(): Peer | undefined {
+    return this.sessions.findSilentPeer();
   }
 
   /**
    * Processes a Status by sending and requesting missing rumors, except for the cases that `policy` handles. Returns
    * the rumors that the Status acknowledges.
    */
-  protected answer(status: Status, from: Peer, policy: StatusPolicy | undefined): readonly Rumor[] {
+  protected handleStatus(status: Status, from: Peer, policy: StatusPolicy | undefined): readonly Rumor[] {
     return status.route ? this.acknowledgeRoute(status.route, from) : this.compare(status, from, policy);
   }
 
@@ -120,30 +120,30 @@ export abstract class Replicator implements SessionStrategy {
       progress.inFlightCount > 0 &&
       progress.origin.get(progress.firstInFlightId)?.text === ''
     )
-      acknowledged.push(session.land(progress) as Rumor);
+      acknowledged.push(session.shiftInFlight(progress) as Rumor);
     return acknowledged;
   }
 
   private compare(status: Status, from: Peer, policy: StatusPolicy | undefined): readonly Rumor[] {
     const { peers, rumors, vector } = this.parts;
-    const isMany = rumors.origins.length > MANY_ORIGINS && status.scope.kind !== 'listed';
-    const unlisted = isMany
+    const hasManyOrigins = rumors.origins.length > MAX_FULLY_COMPARED_ORIGINS && status.scope.kind !== 'listed';
+    const unlisted = hasManyOrigins
       ? (this.unlisted ??= new UnlistedOrigins(this.parts)).choose(status.scope, from)
       : undefined;
     const existing = this.sessions.get(from);
-    if (existing === undefined && unlisted === undefined && vector.isFullVector(status) && !peers.wasAway(from))
+    if (existing === undefined && unlisted === undefined && vector.isFullVector(status) && !peers.needsSync(from))
       return this.emitInSync(from);
     const comparison = new VectorComparison(this.parts, status, from, unlisted);
     if (comparison.withheld !== undefined) rumors.withheld ??= { origin: comparison.withheld.name, peer: from };
-    const acknowledged = existing === undefined ? NOTHING : this.onHeard(existing, comparison);
-    const wasAway = peers.wasAway(from);
-    const wasMissing = wasAway && peers.wasMissing(from);
-    if (wasAway) peers.isBack(from);
+    const acknowledged = existing === undefined ? EMPTY : this.onHeard(existing, comparison);
+    const needsSync = peers.needsSync(from);
+    const hasReturned = needsSync && peers.hasReturned(from);
+    if (needsSync) peers.markSynced(from);
     if (existing === undefined && comparison.isEqual)
       return comparison.isPartial ? acknowledged : this.emitInSync(from);
     const session = existing ?? this.sessions.getOrOpen(from);
-    if (wasMissing || (wasAway && acknowledged.length === 0))
-      session.onReturned(this.lacksMuch(comparison, wasMissing));
+    if (hasReturned || (needsSync && acknowledged.length === 0))
+      session.onReturned(this.needsCatchUp(comparison, hasReturned));
     else session.onAnswered();
     this.addAllBehind(session, comparison, policy);
     this.reply(session, comparison, policy);
@@ -154,8 +154,8 @@ export abstract class Replicator implements SessionStrategy {
    * Returns whether a peer is far enough behind to need rate-limited catch-up. A peer that first appears under load
    * does not qualify, because it is probably missing only the current burst.
    */
-  private lacksMuch({ behindCount }: VectorComparison, wasMissing: boolean): boolean {
-    return behindCount > this.parts.settings.catchUpThreshold && (wasMissing || !this.sessions.isLoaded);
+  private needsCatchUp({ behindCount }: VectorComparison, hasReturned: boolean): boolean {
+    return behindCount > this.parts.settings.catchUpThreshold && (hasReturned || !this.sessions.isLoaded);
   }
 
   /** Updates the session from a Status and returns the rumors that the Status acknowledges. */
@@ -164,7 +164,7 @@ export abstract class Replicator implements SessionStrategy {
     const { want } = comparison.status;
     // Iterate over the shorter list, so that a small Status does not cause a scan of thousands of origins.
     if (want.length < session.progress.size) return this.acknowledgeListed(session, comparison);
-    let acknowledged: readonly Rumor[] = NOTHING;
+    let acknowledged: readonly Rumor[] = EMPTY;
     for (let progress = session.progress.first; progress !== undefined; progress = progress.next) {
       const nextId = comparison.nextIdOf(progress.origin);
       if (nextId !== undefined) acknowledged = this.sessions.acknowledge(session, progress, nextId, acknowledged);
@@ -173,7 +173,7 @@ export abstract class Replicator implements SessionStrategy {
   }
 
   private acknowledgeListed(session: PeerSession, comparison: VectorComparison): readonly Rumor[] {
-    let acknowledged: readonly Rumor[] = NOTHING;
+    let acknowledged: readonly Rumor[] = EMPTY;
     for (const { identifier } of comparison.status.want) {
       const progress = session.find(this.parts.rumors.find(identifier));
       if (progress === undefined) continue;
@@ -185,16 +185,15 @@ export abstract class Replicator implements SessionStrategy {
 
   private addAllBehind(session: PeerSession, comparison: VectorComparison, policy: StatusPolicy | undefined): void {
     if (comparison.behind.length === 0) return;
-    const isCheap = this.sessions.count > MANY_SESSIONS || this.parts.peers.isStranger(session.peer);
-    const maxBehind = isCheap ? MAX_BEHIND_OF_MANY : MAX_BEHIND;
+    const isRestricted =
+      this.sessions.count > MAX_UNRESTRICTED_SESSIONS || this.parts.peers.isUnvalidated(session.peer);
+    const maxBehind = isRestricted ? MAX_BEHIND_ORIGINS_RESTRICTED : MAX_BEHIND_ORIGINS;
     const { listedCount, behind, unlistedFrom } = comparison;
     const unlisted = behind.length - unlistedFrom;
-    const first = listedCount >= LONG_LIST && unlisted > 0 ? this.parts.context.random.below(unlisted) : 0;
+    const first = listedCount >= MIN_TRUNCATED_ENTRIES && unlisted > 0 ? this.parts.context.random.below(unlisted) : 0;
     for (let step = 0; step < behind.length && (step < unlistedFrom || session.behind.length < maxBehind); step++) {
-      const lack = behind[
-        step < unlistedFrom ? step : unlistedFrom + ((step - unlistedFrom + first) % unlisted)
-      ] as Lack;
-      if (!policy?.isServed(lack.origin, session.peer)) this.addBehind(session, lack, maxBehind);
+      const gap = behind[step < unlistedFrom ? step : unlistedFrom + ((step - unlistedFrom + first) % unlisted)] as Gap;
+      if (!policy?.isServed(gap.origin, session.peer)) this.addBehind(session, gap, maxBehind);
     }
   }
 
@@ -203,7 +202,7 @@ export abstract class Replicator implements SessionStrategy {
    * the peer listed can cause an eviction. They take priority because a peer with a full origin table may reject the
    * others.
    */
-  private addBehind(session: PeerSession, { origin, from }: Lack, maxBehind: number): void {
+  private addBehind(session: PeerSession, { origin, from }: Gap, maxBehind: number): void {
     const progress = session.progressOf(origin, 1);
     progress.nextId = from;
     if (!progress.isQueued && session.behind.length >= maxBehind)
@@ -219,7 +218,7 @@ export abstract class Replicator implements SessionStrategy {
     if (session.behind.length === 0) session.onUpToDate();
     if (comparison.ahead.length > 0) this.handleAhead(session, comparison, policy);
     else if (session.behind.length === 0 && !comparison.isPartial) this.emitInSync(session.peer);
-    if (session.behind.length > 0 && session.inFlightCount === 0 && this.parts.peers.isStranger(session.peer))
+    if (session.behind.length > 0 && session.inFlightCount === 0 && this.parts.peers.isUnvalidated(session.peer))
       this.defer(session);
   }
 
@@ -228,7 +227,8 @@ export abstract class Replicator implements SessionStrategy {
     if (policy?.onAhead(comparison.ahead, session.peer)) return;
     // A peer that supports bundles sends partial Statuses as acknowledgments, which would not reveal these gaps again.
     const isDone = session.behind.length === 0 || session.state === 'catch-up';
-    if (isDone || this.parts.peers.can(session.peer, Capability.bundles)) this.requestMissing(session, comparison);
+    if (isDone || this.parts.peers.hasCapability(session.peer, Capability.bundles))
+      this.requestMissing(session, comparison);
   }
 
   /**
@@ -240,8 +240,8 @@ export abstract class Replicator implements SessionStrategy {
     const { origin, nextId } = session.behind.reduce((a, b) => (b.origin.name.length < a.origin.name.length ? b : a));
     const missing = origin.get(nextId);
     session.clearBehind();
-    if (missing !== undefined && !this.parts.peers.can(session.peer, Capability.bundles))
-      askStranger(this.parts, session.peer, missing, origin);
+    if (missing !== undefined && !this.parts.peers.hasCapability(session.peer, Capability.bundles))
+      probeUnvalidatedPeer(this.parts, session.peer, missing, origin);
   }
 
   /**
@@ -253,16 +253,20 @@ export abstract class Replicator implements SessionStrategy {
    */
   private requestMissing(session: PeerSession, comparison: VectorComparison): void {
     const { now, outbox } = this.parts.context;
-    const isAsked = comparison.isOfListed && this.parts.rumors.version === 0;
-    if (!isAsked && session.requestedAt >= 0 && now - session.requestedAt < this.parts.settings.minStatusReplyInterval)
+    const isProbeReply = comparison.isListedOnly && this.parts.rumors.version === 0;
+    if (
+      !isProbeReply &&
+      session.requestedAt >= 0 &&
+      now - session.requestedAt < this.parts.settings.minStatusReplyInterval
+    )
       return;
     if (outbox.send(this.buildRequest(session.peer, comparison), session.peer)) session.requestedAt = now;
   }
 
   private buildRequest(peer: Peer, { ahead, status }: VectorComparison): Status {
-    if (this.parts.peers.can(peer, Capability.bundles))
+    if (this.parts.peers.hasCapability(peer, Capability.bundles))
       return this.parts.vector.withEntries(ahead.slice(0, MAX_STATUS_ENTRIES));
-    return wholeVector(
+    return fullStatusFor(
       this.parts,
       peer,
       status.want.flatMap(({ identifier }) => this.parts.rumors.find(identifier) ?? []),
@@ -276,9 +280,9 @@ export abstract class Replicator implements SessionStrategy {
    */
   private announceCapabilities(peer: Peer): void {
     if (
-      this.parts.peers.isStranger(peer) ||
-      !this.parts.peers.can(peer, Capability.bundles) ||
-      !this.parts.peers.greet(peer)
+      this.parts.peers.isUnvalidated(peer) ||
+      !this.parts.peers.hasCapability(peer, Capability.bundles) ||
+      !this.parts.peers.markGreeted(peer)
     )
       return;
     this.parts.context.outbox.send(this.parts.vector.withEntries([]), peer);
@@ -288,18 +292,18 @@ export abstract class Replicator implements SessionStrategy {
   private emitInSync(peer: Peer): readonly Rumor[] {
     const { outbox } = this.parts.context;
     if (outbox.wants('in-sync')) outbox.emit({ kind: 'in-sync', with: peer });
-    return NOTHING;
+    return EMPTY;
   }
 }
 
 /** Maximum number of origins for which every Status is compared in full, without a budget. */
-const MANY_ORIGINS = 1_024;
+const MAX_FULLY_COMPARED_ORIGINS = 1_024;
 /** Number of unlisted origins that are compared even if the peer's comparison budget is exhausted. */
-const SOME_ORIGINS = 512;
+const ORIGIN_SAMPLE_SIZE = 512;
 /** Interval at which comparison budgets are renewed, in milliseconds. A peer's budget covers one full comparison. */
-const SHARE_PERIOD = 250;
+const BUDGET_PERIOD_MS = 250;
 /** Comparison budget that all discovered peers share, as a multiple of the budget of one peer. */
-const SHARES_OF_LEARNED = 4;
+const DISCOVERED_BUDGET_FACTOR = 4;
 
 /** The origins to compare even though a Status does not list them. */
 interface Unlisted {
@@ -307,7 +311,7 @@ interface Unlisted {
   readonly isAll: boolean;
 }
 
-interface Share {
+interface ComparisonBudget {
   /** Number of origins that may still be compared in the period that started at `renewedAt` (in milliseconds). */
   left: number;
   renewedAt: number;
@@ -327,70 +331,73 @@ function originsIn(sorted: readonly Origin[], after: string, upTo: string | unde
  * exhausted, only a sample of the origins is compared, and the sample changes with each Status.
  */
 class UnlistedOrigins {
-  private readonly shares = new Map<Peer, Share>();
-  private readonly learned: Share = { left: 0, renewedAt: Number.NEGATIVE_INFINITY, next: 0 };
+  private readonly budgets = new Map<Peer, ComparisonBudget>();
+  private readonly discoveredBudget: ComparisonBudget = { left: 0, renewedAt: Number.NEGATIVE_INFINITY, next: 0 };
 
-  constructor(private readonly parts: Parts) {}
+  constructor(private readonly parts: NodeParts) {}
 
   /** Returns the origins to compare, or undefined if all origins should be compared in order of first appearance. */
   choose(scope: StatusScope, from: Peer): Unlisted | undefined {
     const { rumors, context } = this.parts;
     const range = scope.kind === 'range' ? originsIn(rumors.sorted, scope.after, scope.upTo) : undefined;
     const count = range?.length ?? rumors.origins.length;
-    const share = this.renew(this.shareOf(from), 1);
-    if (this.spend(count, share, from)) return range && { origins: range, isAll: true };
-    const first = range === undefined ? share.next : context.random.below(count);
-    if (range === undefined) share.next = (first + SOME_ORIGINS) % count;
+    const budget = this.renew(this.budgetOf(from), 1);
+    if (this.spend(count, budget, from)) return range && { origins: range, isAll: true };
+    const first = range === undefined ? budget.next : context.random.below(count);
+    if (range === undefined) budget.next = (first + ORIGIN_SAMPLE_SIZE) % count;
     const at = (index: number): Origin => (range ?? rumors.origins)[index % count] as Origin;
-    return { origins: Array.from({ length: SOME_ORIGINS }, (_, step) => at(first + step)), isAll: false };
+    return { origins: Array.from({ length: ORIGIN_SAMPLE_SIZE }, (_, step) => at(first + step)), isAll: false };
   }
 
   /** Deducts `count` comparisons from the applicable budgets if they allow it. Returns whether they did. */
-  private spend(count: number, share: Share, from: Peer): boolean {
+  private spend(count: number, budget: ComparisonBudget, from: Peer): boolean {
     const { peers } = this.parts;
-    const shares = peers.isConfigured(from) ? [share] : [share, this.renew(this.learned, SHARES_OF_LEARNED)];
-    const isAllowed = count <= SOME_ORIGINS || (!peers.isStranger(from) && shares.every(({ left }) => count <= left));
-    if (isAllowed) for (const each of shares) each.left -= count;
+    const budgets = peers.isConfigured(from)
+      ? [budget]
+      : [budget, this.renew(this.discoveredBudget, DISCOVERED_BUDGET_FACTOR)];
+    const isAllowed =
+      count <= ORIGIN_SAMPLE_SIZE || (!peers.isUnvalidated(from) && budgets.every(({ left }) => count <= left));
+    if (isAllowed) for (const each of budgets) each.left -= count;
     return isAllowed;
   }
 
-  private shareOf(peer: Peer): Share {
-    let share = this.shares.get(peer);
-    if (share !== undefined) return share;
-    if (this.shares.size >= LIMITS.discoveredPeers) this.shares.clear();
-    this.shares.set(peer, (share = { left: 0, renewedAt: Number.NEGATIVE_INFINITY, next: 0 }));
-    return share;
+  private budgetOf(peer: Peer): ComparisonBudget {
+    let budget = this.budgets.get(peer);
+    if (budget !== undefined) return budget;
+    if (this.budgets.size >= LIMITS.discoveredPeers) this.budgets.clear();
+    this.budgets.set(peer, (budget = { left: 0, renewedAt: Number.NEGATIVE_INFINITY, next: 0 }));
+    return budget;
   }
 
-  private renew(share: Share, times: number): Share {
+  private renew(budget: ComparisonBudget, times: number): ComparisonBudget {
     const { now } = this.parts.context;
-    if (now >= share.renewedAt + SHARE_PERIOD)
-      Object.assign(share, { left: times * this.parts.rumors.origins.length, renewedAt: now });
-    return share;
+    if (now >= budget.renewedAt + BUDGET_PERIOD_MS)
+      Object.assign(budget, { left: times * this.parts.rumors.origins.length, renewedAt: now });
+    return budget;
   }
 }
 
 /** Maximum number of origins that are queued for one lagging peer. The peer's next Status reveals the rest. */
-const MAX_BEHIND = 4_096;
+const MAX_BEHIND_ORIGINS = 4_096;
 
 /**
  * Lower queue limit for unvalidated peers and for nodes with many sessions. An attacker can claim to be missing
  * everything from any number of addresses.
  */
-const MAX_BEHIND_OF_MANY = 64;
-const MANY_SESSIONS = 128;
+const MAX_BEHIND_ORIGINS_RESTRICTED = 64;
+const MAX_UNRESTRICTED_SESSIONS = 128;
 
 /**
  * Number of entries at which a Status may have been truncated. The peer may then have origins that it did not list, so
  * this node starts sending the unlisted origins at a random position.
  */
-const LONG_LIST = 128;
+const MIN_TRUNCATED_ENTRIES = 128;
 
 /** Maximum number of peers that `offerToAll` offers a rumor to. */
 const MAX_OFFERED_PEERS = 64;
 
 /** An origin on which a peer is behind, and the first ID that the peer is missing. */
-interface Lack {
+interface Gap {
   readonly origin: Origin;
   readonly from: number;
 }
@@ -400,9 +407,9 @@ class VectorComparison {
   /** Number of this node's origins that the Status lists. */
   listedCount = 0;
   /** The origins on which the peer is behind. Origins that the Status lists come first. */
-  behind: readonly Lack[] = NOTHING;
+  behind: readonly Gap[] = EMPTY;
   /** This node's version vector entries for the origins on which the peer is ahead. */
-  ahead: readonly Want[] = NOTHING;
+  ahead: readonly Want[] = EMPTY;
   /** Index in `behind` of the first origin that the Status does not list. */
   readonly unlistedFrom: number = 0;
   /** Total number of rumors that the peer is missing. */
@@ -413,7 +420,7 @@ class VectorComparison {
    */
   withheld: Origin | undefined = undefined;
   /** Whether the Status covers only the origins that it lists. */
-  readonly isOfListed: boolean;
+  readonly isListedOnly: boolean;
   /** Whether only a sample of the unlisted origins was compared. */
   readonly isPartial: boolean;
   private readonly stamp = ++comparisonCount;
@@ -425,20 +432,20 @@ class VectorComparison {
 
   /** @param unlisted The origins to compare even though the Status does not list them, or undefined for all origins. */
   constructor(
-    private readonly parts: Parts,
+    private readonly parts: NodeParts,
     readonly status: Status,
     private readonly from: Peer,
     unlisted: Unlisted | undefined,
   ) {
     const { rumors, vector } = parts;
     this.isPartial = unlisted?.isAll === false;
-    this.isOfListed = status.scope.kind === 'listed';
+    this.isListedOnly = status.scope.kind === 'listed';
     this.isSame = vector.isFullVector(status);
     if (this.isSame) return;
     for (let at = 0; at < status.want.length; at++) this.compareOrigin(status.want[at] as Want, at);
     this.unlistedFrom = this.behind.length;
     if (unlisted !== undefined) for (const origin of unlisted.origins) this.addUnlisted(origin);
-    else if (!this.isOfListed && this.listedCount < rumors.origins.length)
+    else if (!this.isListedOnly && this.listedCount < rumors.origins.length)
       for (const origin of rumors.origins) if (isWithin(status.scope, origin.name)) this.addUnlisted(origin);
   }
 
@@ -457,10 +464,10 @@ class VectorComparison {
    * Compares one Status entry. Its position `index` serves as a lookup hint, because most nodes learn origins in the
    * same order.
    */
-  private compareOrigin({ identifier: name, nextId }: Want, place: number): void {
+  private compareOrigin({ identifier: name, nextId }: Want, index: number): void {
     const { rumors } = this.parts;
-    const near = rumors.origins[place];
-    const origin = near?.name === name ? near : rumors.find(name);
+    const hinted = rumors.origins[index];
+    const origin = hinted?.name === name ? hinted : rumors.find(name);
     if (origin === undefined) {
       if (nextId > 1 && rumors.hasOriginQuota(this.from) && utf8Length(name) <= LIMITS.nameBytes)
         this.addAhead(want(name, 1));
@@ -475,19 +482,19 @@ class VectorComparison {
   }
 
   private addAhead(own: Want): void {
-    this.ahead = withAnother(this.ahead, own);
+    this.ahead = appendItem(this.ahead, own);
   }
 
   private addUnlisted(origin: Origin): void {
     if (origin.comparisonId !== this.stamp) this.addBehind(origin, 1);
   }
 
-  private addBehind(origin: Origin, lacked: number): void {
-    const from = Math.max(lacked, 1);
-    const count = endFor(this.parts, origin, from, this.from) - from;
+  private addBehind(origin: Origin, peerNextId: number): void {
+    const from = Math.max(peerNextId, 1);
+    const count = sendableEndFor(this.parts, origin, from, this.from) - from;
     if (count <= 0 && origin.impliedRange !== undefined && from < origin.impliedRange.to) this.withheld = origin;
     if (count <= 0 || from < origin.firstRetainedId) return;
-    this.behind = withAnother(this.behind, { origin, from });
+    this.behind = appendItem(this.behind, { origin, from });
     this.behindCount += origin.impliedRange === undefined ? count : 1;
   }
 }

@@ -5,7 +5,7 @@ import type { Origin } from '../rumors/origin.js';
 
 /** Counts the events of the last 100 to 200 ms. Events are counted in fixed time slices so that recording is cheap. */
 export class LoadMeter {
-  private sliceStart = LONG_AGO;
+  private sliceStart = DISTANT_PAST_MS;
   private count = 0;
   private previousCount = 0;
 
@@ -16,7 +16,7 @@ export class LoadMeter {
 
   isHigh(now: number): boolean {
     this.advanceTo(now);
-    return this.count + this.previousCount >= HIGH_COUNT;
+    return this.count + this.previousCount >= HIGH_LOAD_THRESHOLD;
   }
 
   private advanceTo(now: number): void {
@@ -28,12 +28,12 @@ export class LoadMeter {
 }
 
 /** A time before any real timestamp. V8 stores a small integer inline, whereas -Infinity would need a heap object. */
-const LONG_AGO = -1_000_000;
+const DISTANT_PAST_MS = -1_000_000;
 
 const SLICE_MS = 100;
 
 /** Number of events in the current and previous slices at which the load counts as high. */
-const HIGH_COUNT = 64;
+const HIGH_LOAD_THRESHOLD = 64;
 
 /** A rate limiter that allows `perSecond` units per second and accumulates at most `burst` milliseconds of credit. */
 export class Pacer {
@@ -73,7 +73,7 @@ export class RttEstimator {
   /** Time until which further retransmissions do not increase the backoff, in milliseconds. */
   private backoffUntil = 0;
   /** Number of timeout periods with a retransmission since the last sample. */
-  private waitsWithoutSample = 0;
+  private timeoutsWithoutSample = 0;
   private timedOrigin: Origin | undefined = undefined;
   private isStuck = false;
   private timedId = 0;
@@ -101,12 +101,12 @@ export class RttEstimator {
    * Takes a sample if the timed rumor belongs to `origin` and its ID is below `nextId`. A sample above `maxRtt`
    * milliseconds is discarded because the rumor counts as lost by then.
    */
-  onAcknowledged(origin: Origin, nextId: number, now: number, longest: number): void {
+  onAcknowledged(origin: Origin, nextId: number, now: number, maxRtt: number): void {
     this.isStuck = false;
     if (this.timedOrigin !== origin || this.timedId >= nextId) return;
     this.timedOrigin = undefined;
-    this.backoff = this.waitsWithoutSample = 0;
-    if (now - this.timedAt <= longest) this.sample(now - this.timedAt);
+    this.backoff = this.timeoutsWithoutSample = 0;
+    if (now - this.timedAt <= maxRtt) this.sample(now - this.timedAt);
   }
 
   /** Returns the retransmission timeout, in milliseconds. */
@@ -122,8 +122,8 @@ export class RttEstimator {
   private increaseBackoff(now: number, max: number): void {
     this.timedOrigin = undefined;
     if (now < this.backoffUntil) return;
-    this.waitsWithoutSample++;
-    if (this.waitsWithoutSample > MAX_WAITS_WITHOUT_SAMPLE) this.smoothed = -1;
+    this.timeoutsWithoutSample++;
+    if (this.timeoutsWithoutSample > MAX_TIMEOUTS_WITHOUT_SAMPLE) this.smoothed = -1;
     if (this.smoothed < 0) this.backoff = Math.min(max / 4, this.backoff * 2 + 20);
     this.backoffUntil = now + this.timeout(20, 20);
   }
@@ -147,4 +147,4 @@ export class RttEstimator {
 }
 
 /** Maximum number of consecutive timeout periods without a sample before the RTT estimate is reset. */
-const MAX_WAITS_WITHOUT_SAMPLE = 16;
+const MAX_TIMEOUTS_WITHOUT_SAMPLE = 16;

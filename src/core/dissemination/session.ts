@@ -29,12 +29,12 @@
 // Sessions are short-lived. Without load, an idle session is closed after each Status, so that few nodes of a large
 // network have an open session at any time.
 
-import { LinkedMap, lowerBound, withAnother } from '../collections.js';
+import { appendItem, LinkedMap, lowerBound } from '../collections.js';
 import { Capability, type Rumor } from '../protocol/packet.js';
 import type { Peer } from '../protocol/peer.js';
 import type { Timer } from '../protocol/timers.js';
 import type { Origin } from '../rumors/origin.js';
-import { askStranger, endFor, type Parts } from './dissemination.js';
+import { type NodeParts, probeUnvalidatedPeer, sendableEndFor } from './dissemination.js';
 import { LoadMeter, Pacer, RttEstimator } from './session-meters.js';
 
 type SessionState = 'replicate' | 'catch-up' | 'silent';
@@ -81,7 +81,7 @@ export class PeerSession {
    * Head of a linked list of the origins with rumors in flight, which saves the timer a scan of all origins. Origins
    * without rumors in flight are removed lazily.
    */
-  private firstFlying: Progress | undefined = undefined;
+  private inFlightHead: Progress | undefined = undefined;
 
   constructor(readonly peer: Peer) {}
 
@@ -104,9 +104,9 @@ export class PeerSession {
   }
 
   /** Handles the peer's first Status after an absence. Rumors in flight to a silent peer are considered lost. */
-  onReturned(lacksMuch: boolean): void {
+  onReturned(needsCatchUp: boolean): void {
     if (this.state === 'silent') for (const progress of this.progress) this.inFlightCount -= progress.clearInFlight();
-    this.state = lacksMuch ? 'catch-up' : 'replicate';
+    this.state = needsCatchUp ? 'catch-up' : 'replicate';
   }
 
   /** Handles a Status from a peer that was not absent. */
@@ -148,7 +148,7 @@ export class PeerSession {
    * Removes the origin's lowest in-flight ID and returns its rumor, or undefined if the rumor is no longer stored. The
    * origin must have a rumor in flight.
    */
-  land(progress: Progress): Rumor | undefined {
+  shiftInFlight(progress: Progress): Rumor | undefined {
     this.inFlightCount--;
     return progress.origin.get(progress.shift());
   }
@@ -158,7 +158,7 @@ export class PeerSession {
    * based on the round-trip time.
    */
   get isBusy(): boolean {
-    return this.maxInFlight >= BUSY_FROM;
+    return this.maxInFlight >= BUSY_THRESHOLD;
   }
 
   /** Whether no rumors are in flight or queued. */
@@ -172,15 +172,15 @@ export class PeerSession {
    */
   findOldestSentAt(): number {
     let oldest = Number.POSITIVE_INFINITY;
-    let progress = this.firstFlying;
-    this.firstFlying = undefined;
+    let progress = this.inFlightHead;
+    this.inFlightHead = undefined;
     while (progress !== undefined) {
-      const { nextFlying } = progress;
+      const { nextInFlight } = progress;
       oldest = Math.min(oldest, progress.firstSentAt);
-      progress.isFlying = false;
-      progress.nextFlying = undefined;
-      if (progress.inFlightCount > 0) this.addFlying(progress);
-      progress = nextFlying;
+      progress.isInFlightListed = false;
+      progress.nextInFlight = undefined;
+      if (progress.inFlightCount > 0) this.linkInFlight(progress);
+      progress = nextInFlight;
     }
     return oldest;
   }
@@ -188,13 +188,13 @@ export class PeerSession {
   /** Records that a rumor was sent that was not already in flight. */
   onFirstSent(progress: Progress): void {
     this.maxInFlight = Math.max(this.maxInFlight, ++this.inFlightCount);
-    if (!progress.isFlying) this.addFlying(progress);
+    if (!progress.isInFlightListed) this.linkInFlight(progress);
   }
 
-  private addFlying(progress: Progress): void {
-    progress.isFlying = true;
-    progress.nextFlying = this.firstFlying;
-    this.firstFlying = progress;
+  private linkInFlight(progress: Progress): void {
+    progress.isInFlightListed = true;
+    progress.nextInFlight = this.inFlightHead;
+    this.inFlightHead = progress;
   }
 
   /** Returns the progress for an origin, or undefined if this session does not track the origin. */
@@ -203,7 +203,7 @@ export class PeerSession {
   }
 
   /** Returns whether any rumor of the origin is in flight to the peer or queued for it. */
-  isOwed(origin: Origin | undefined): boolean {
+  hasOutstanding(origin: Origin | undefined): boolean {
     const progress = this.find(origin);
     return progress !== undefined && (progress.inFlightCount > 0 || progress.isBehind);
   }
@@ -214,35 +214,35 @@ export class PeerSession {
   }
 
   /** Frees the progress of up-to-date origins if the session tracks more than `MAX_RETAINED_ORIGINS` origins. */
-  tidy(): void {
-    if (this.progress.size <= KEPT_PROGRESS) return;
+  prune(): void {
+    if (this.progress.size <= MAX_RETAINED_ORIGINS) return;
     for (const progress of this.progress)
       if (progress.inFlightCount === 0 && !progress.isQueued) this.progress.delete(progress);
   }
 }
 
 /** Number of rumors in flight at which a session counts as busy. */
-const BUSY_FROM = 4;
+const BUSY_THRESHOLD = 4;
 
 /**
  * Number of queued origins that `sendBehind` examines even when sending is blocked. Later origins are skipped until
  * sending is possible, because the queue can contain thousands.
  */
-const FIRST_BEHIND = 64;
+const MIN_SCANNED_ORIGINS = 64;
 
 /**
  * Number of pacer pauses after which catch-up moves on to the next origin. One to eight rumors are sent between two
  * pauses.
  */
-const PAUSES_OF_TURN = 128;
+const PAUSES_PER_ORIGIN = 128;
 
 /** Maximum number of origins that a session tracks without pruning. */
-const KEPT_PROGRESS = 64;
+const MAX_RETAINED_ORIGINS = 64;
 
 /** The callbacks that sessions need from the dissemination strategy. */
 export interface SessionStrategy {
   /** Decides whether to send a rumor to another peer after its acknowledgment has timed out. */
-  flip(rumor: Rumor, after: Peer): void;
+  flipCoin(rumor: Rumor, after: Peer): void;
   /**
    * Returns how long the peer may delay acknowledgments, in milliseconds. The delay is added to the minimum
    * retransmission timeout, like `max_ack_delay` in RFC 9002.
@@ -270,7 +270,7 @@ export class PeerSessions implements Timer {
   private redundantPacer: Pacer | undefined = undefined;
 
   constructor(
-    private readonly parts: Parts,
+    private readonly parts: NodeParts,
     private readonly strategy: SessionStrategy,
   ) {}
 
@@ -322,17 +322,17 @@ export class PeerSessions implements Timer {
   }
 
   /** Closes sessions that have been idle for a long time and prunes the others. */
-  tidy(): void {
+  prune(): void {
     const { now } = this.parts.context;
     for (let session = this.sessions.first; session !== undefined; session = session.next) {
-      const limit = session.state === 'silent' ? SILENT_IDLE_MS : IDLE_MS;
+      const limit = session.state === 'silent' ? SILENT_IDLE_TIMEOUT_MS : IDLE_TIMEOUT_MS;
       if (session.lastUsedAt < now - limit && session.isIdle) this.close(session);
-      else session.tidy();
+      else session.prune();
     }
   }
 
   /** Returns a configured peer whose session is silent, if any. */
-  findMissed(): Peer | undefined {
+  findSilentPeer(): Peer | undefined {
     for (let session = this.sessions.first; session !== undefined; session = session.next)
       if (session.state === 'silent' && this.parts.peers.isConfigured(session.peer)) return session.peer;
     return undefined;
@@ -360,15 +360,15 @@ export class PeerSessions implements Timer {
     const session = this.getOrOpen(to);
     if (
       origin.impliedRange !== undefined &&
-      rumor.id >= endFor(this.parts, origin, session.find(origin)?.nextId ?? 1, to)
+      rumor.id >= sendableEndFor(this.parts, origin, session.find(origin)?.nextId ?? 1, to)
     )
       return false;
     const progress = session.progressOf(origin, rumor.id);
     if (progress.sentAt(rumor.id) > context.now - settings.ackTimeout) return false;
-    if ((progress.nextId > rumor.id || (!announce && this.isKnownToHold(to, rumor))) && !this.allowsRedundant())
+    if ((progress.nextId > rumor.id || (!announce && this.isKnownToHave(to, rumor))) && !this.allowsRedundant())
       return false;
     this.track(session);
-    if (!(announce ? this.hasRoom(session) : this.mayRepeat(session))) {
+    if (!(announce ? this.hasWindowSpace(session) : this.mayRepeat(session))) {
       // Do not queue rumors for a silent peer, because the queue would refill the window after every timeout. The
       // peer's next Status will reveal what it is missing.
       if (progress.nextId <= rumor.id && session.state !== 'silent') session.addBehind(progress, true);
@@ -376,7 +376,7 @@ export class PeerSessions implements Timer {
     }
     const isSent = announce ? this.monger(session, progress, rumor) : this.send(session, progress, rumor);
     if (isSent) this.schedule(session);
-    else if (announce) askStranger(this.parts, to, rumor, origin);
+    else if (announce) probeUnvalidatedPeer(this.parts, to, rumor, origin);
     return isSent;
   }
 
@@ -384,7 +384,7 @@ export class PeerSessions implements Timer {
    * Sends a rumor to a peer, ignoring the send window. Returns false if the origin is unknown or the amplification
    * limit blocks the packet.
    */
-  sendAtOnce(rumor: Rumor, to: Peer): boolean {
+  sendImmediately(rumor: Rumor, to: Peer): boolean {
     const origin = this.parts.rumors.find(rumor.origin);
     if (origin === undefined) return false;
     const session = this.getOrOpen(to);
@@ -430,28 +430,28 @@ export class PeerSessions implements Timer {
    * periodically so that an origin with many rumors does not starve the others.
    */
   private sendBehind(session: PeerSession): void {
-    let kept = 0;
+    let retained = 0;
     session.isWaitingForPacer = false;
     const { behind } = session;
     for (let at = 0; at < behind.length; at++) {
       const progress = behind[at] as Progress;
-      const mayWait = at >= FIRST_BEHIND && progress.inFlightCount === 0;
+      const mayWait = at >= MIN_SCANNED_ORIGINS && progress.inFlightCount === 0;
       const waits =
         mayWait && (session.isWaitingForPacer || session.inFlightCount >= this.urgentWindowOf(session, progress));
       if (progress.isBehind && !waits) this.sendMissingOf(session, progress);
-      if (progress.isBehind) behind[kept++] = progress;
+      if (progress.isBehind) behind[retained++] = progress;
       else progress.isQueued = false;
     }
-    if (kept < behind.length) behind.length = kept;
-    if (session.isWaitingForPacer && ++session.pauseCount % PAUSES_OF_TURN === 0)
+    if (retained < behind.length) behind.length = retained;
+    if (session.isWaitingForPacer && ++session.pauseCount % PAUSES_PER_ORIGIN === 0)
       behind.push(behind.shift() as Progress);
   }
 
   private sendMissingOf(session: PeerSession, progress: Progress): void {
     const { now } = this.parts.context;
-    const end = endFor(this.parts, progress.origin, progress.nextId, session.peer);
+    const end = sendableEndFor(this.parts, progress.origin, progress.nextId, session.peer);
     const lostBefore = now - this.retransmitTimeout(session);
-    if (this.isFedByOthers(session, progress) || this.isRefused(session, progress)) return;
+    if (this.isServedByOthers(session, progress) || this.isSuspended(session, progress)) return;
     if (progress.nextId >= end || progress.nextId < progress.origin.firstRetainedId) progress.isBehind = false;
     for (
       let id = progress.origin.skipImplied(progress.nextId);
@@ -460,7 +460,7 @@ export class PeerSessions implements Timer {
     ) {
       const sentAt = progress.sentAt(id);
       if (sentAt > lostBefore) continue;
-      if (sentAt === Number.NEGATIVE_INFINITY && !this.hasRoom(session) && !this.isUrgent(session, progress, id))
+      if (sentAt === Number.NEGATIVE_INFINITY && !this.hasWindowSpace(session) && !this.isUrgent(session, progress, id))
         return;
       if (session.state === 'catch-up' && !this.catchUp.isReady(now)) {
         session.isWaitingForPacer = true;
@@ -485,7 +485,7 @@ export class PeerSessions implements Timer {
 
   // Flow control.
 
-  private hasRoom(session: PeerSession): boolean {
+  private hasWindowSpace(session: PeerSession): boolean {
     return session.inFlightCount < this.windowOf(session);
   }
 
@@ -494,13 +494,15 @@ export class PeerSessions implements Timer {
    * the peer.
    */
   private mayRepeat(session: PeerSession): boolean {
-    return session.inFlightCount === 0 || (this.hasRoom(session) && !this.isLoaded);
+    return session.inFlightCount === 0 || (this.hasWindowSpace(session) && !this.isLoaded);
   }
 
   private windowOf(session: PeerSession): number {
     const { settings, peers } = this.parts;
-    if (!peers.can(session.peer, Capability.bundles)) return settings.sendWindow;
-    return settings.signatures === 0 ? settings.bundleWindow : Math.ceil(settings.bundleWindow * SIGNED_SHARE);
+    if (!peers.hasCapability(session.peer, Capability.bundles)) return settings.sendWindow;
+    return settings.signatures === 0
+      ? settings.bundleWindow
+      : Math.ceil(settings.bundleWindow * SIGNED_WINDOW_FRACTION);
   }
 
   /**
@@ -528,14 +530,14 @@ export class PeerSessions implements Timer {
    * If a peer is still missing a rumor after repeated retransmissions, the datagram may be too large for the path. The
    * origin is then suspended for a while, so that it does not block other origins.
    */
-  private isRefused(session: PeerSession, progress: Progress): boolean {
+  private isSuspended(session: PeerSession, progress: Progress): boolean {
     const { now } = this.parts.context;
     const { ackTimeout } = this.parts.settings;
-    if (now < progress.restsUntil) return true;
-    if (progress.repetitions < MOST_REPETITIONS || now - progress.repeatedSince < ackTimeout) return false;
+    if (now < progress.suspendedUntil) return true;
+    if (progress.repetitions < MIN_RETRIES_BEFORE_SUSPENSION || now - progress.repeatedSince < ackTimeout) return false;
     session.inFlightCount -= progress.clearInFlight();
     progress.repetitions = 0;
-    progress.restsUntil = now + REST * ackTimeout;
+    progress.suspendedUntil = now + SUSPENSION_FACTOR * ackTimeout;
     return true;
   }
 
@@ -543,20 +545,20 @@ export class PeerSessions implements Timer {
    * Returns whether other neighbors are already sending this origin's rumors to the peer. Under load, several nodes see
    * the same gap at once, so this node waits until the peer stops making progress.
    */
-  private isFedByOthers(session: PeerSession, progress: Progress): boolean {
+  private isServedByOthers(session: PeerSession, progress: Progress): boolean {
     const { now } = this.parts.context;
     return (
       session.state !== 'catch-up' &&
-      progress.fedByOthersAt >= 0 &&
-      now - progress.fedByOthersAt < this.parts.settings.suppressionDelay &&
+      progress.servedByOthersAt >= 0 &&
+      now - progress.servedByOthersAt < this.parts.settings.suppressionDelay &&
       this.isLoaded
     );
   }
 
-  private isKnownToHold(peer: Peer, rumor: Rumor): boolean {
+  private isKnownToHave(peer: Peer, rumor: Rumor): boolean {
     if (this.isLoaded) return false;
     const entry = this.parts.rumors.recentEntry(rumor);
-    return entry !== undefined && (entry.receivedFrom === peer || !this.parts.peers.mayLack(peer, entry.at));
+    return entry !== undefined && (entry.receivedFrom === peer || !this.parts.peers.mayBeBehind(peer, entry.at));
   }
 
   /** Returns whether the rate limit allows sending a rumor that the peer already has, and consumes one unit if so. */
@@ -576,7 +578,7 @@ export class PeerSessions implements Timer {
 
   /** Returns the cost of a rumor in datagrams. The cost is a fraction if the rumor can share a bundle. */
   private costOf(rumor: Rumor, session: PeerSession): number {
-    if (!this.parts.peers.can(session.peer, Capability.bundles)) return 1;
+    if (!this.parts.peers.hasCapability(session.peer, Capability.bundles)) return 1;
     return Math.min(1, (rumor.text.length + rumor.origin.length + 16) / this.parts.settings.maxBundleBytes);
   }
 
@@ -590,16 +592,16 @@ export class PeerSessions implements Timer {
     const { origin } = progress;
     const { now } = this.parts.context;
     const gained = nextId - progress.nextId;
-    if (gained > 0) progress.onGained();
+    if (gained > 0) progress.onProgress();
     if (gained > 0) session.rtt.onAcknowledged(origin, nextId, now, this.parts.settings.ackTimeout);
     else if (progress.inFlightCount > 0) session.rtt.onStuck();
     const before = earlier.length;
     let acknowledged = earlier;
     while (progress.firstInFlightId < nextId) {
-      const rumor = session.land(progress);
-      if (rumor !== undefined) acknowledged = withAnother(acknowledged, rumor);
+      const rumor = session.shiftInFlight(progress);
+      if (rumor !== undefined) acknowledged = appendItem(acknowledged, rumor);
     }
-    if (gained > 0 && (acknowledged.length - before) * 3 < gained * 2) progress.fedByOthersAt = now;
+    if (gained > 0 && (acknowledged.length - before) * 3 < gained * 2) progress.servedByOthersAt = now;
     progress.nextId = nextId;
     if (nextId >= origin.nextId) progress.isBehind = false;
     return acknowledged;
@@ -609,7 +611,7 @@ export class PeerSessions implements Timer {
    * Records that the sender of a rumor also has all earlier rumors of that origin. Does nothing if the strategy
    * forwards rumors out of order.
    */
-  noteHeld({ origin: name, id }: Rumor, by: Peer): void {
+  recordPeerHas({ origin: name, id }: Rumor, by: Peer): void {
     const origin = this.parts.rumors.find(name);
     if (origin === undefined || this.parts.rumors.spreadsOutOfOrder) return;
     const progress = this.getOrOpen(by).progressOf(origin, 1);
@@ -617,7 +619,7 @@ export class PeerSessions implements Timer {
   }
 
   /** Resets the request rate limit for a peer that has just delivered a new rumor (G15). */
-  onBrought(peer: Peer): void {
+  onDelivered(peer: Peer): void {
     const session = this.get(peer);
     if (session !== undefined) session.requestedAt = -1;
   }
@@ -628,7 +630,7 @@ export class PeerSessions implements Timer {
   private track(session: PeerSession): void {
     if (session.isTracked) return;
     session.isTracked = true;
-    this.tracked = withAnother(this.tracked, session);
+    this.tracked = appendItem(this.tracked, session);
   }
 
   private untrack(session: PeerSession): void {
@@ -681,17 +683,17 @@ export class PeerSessions implements Timer {
    * responded in that time, marks the session as silent and abandons all rumors in flight.
    */
   private expire(session: PeerSession, now: number): void {
-    const longAgo = now - this.parts.settings.ackTimeout;
-    const isUnanswered = session.unansweredSince >= 0 && session.unansweredSince <= longAgo;
+    const cutoff = now - this.parts.settings.ackTimeout;
+    const isUnanswered = session.unansweredSince >= 0 && session.unansweredSince <= cutoff;
     if (isUnanswered) session.onUnanswered();
-    if (!isUnanswered && session.findOldestSentAt() > longAgo) return;
-    for (const progress of session.progress) this.expireProgress(session, progress, isUnanswered ? now : longAgo);
+    if (!isUnanswered && session.findOldestSentAt() > cutoff) return;
+    for (const progress of session.progress) this.expireProgress(session, progress, isUnanswered ? now : cutoff);
   }
 
   private expireProgress(session: PeerSession, progress: Progress, sentBefore: number): void {
     while (progress.firstSentAt <= sentBefore) {
-      const rumor = session.land(progress);
-      if (rumor !== undefined) this.strategy.flip(rumor, session.peer);
+      const rumor = session.shiftInFlight(progress);
+      if (rumor !== undefined) this.strategy.flipCoin(rumor, session.peer);
     }
   }
 
@@ -747,7 +749,7 @@ export class PeerSessions implements Timer {
    * single rumor, `ackTimeout` is fast enough. Unvalidated peers are never probed.
    */
   private mayStall(session: PeerSession): boolean {
-    if (this.parts.peers.isStranger(session.peer)) return false;
+    if (this.parts.peers.isUnvalidated(session.peer)) return false;
     return session.behind.length > 0 || (session.isBusy && session.inFlightCount > 0);
   }
 
@@ -759,24 +761,24 @@ export class PeerSessions implements Timer {
 }
 
 /** Minimum number of retransmissions before an origin is suspended. They must also span at least `ackTimeout`. */
-const MOST_REPETITIONS = 3;
+const MIN_RETRIES_BEFORE_SUSPENSION = 3;
 /** Duration of an origin's suspension, as a multiple of `ackTimeout`. It is short because the path may recover. */
-const REST = 3;
+const SUSPENSION_FACTOR = 3;
 
 /** Idle time after which a session is closed, in milliseconds. */
-const IDLE_MS = 5_000;
+const IDLE_TIMEOUT_MS = 5_000;
 
 /**
  * Idle time after which a silent session is closed, in milliseconds. Until then, anti-entropy may send the peer
  * additional Statuses.
  */
-const SILENT_IDLE_MS = 60_000;
+const SILENT_IDLE_TIMEOUT_MS = 60_000;
 
 /**
  * Fraction of `bundleWindow` that is used when rumors are signed. Signed rumors need more than twice as many datagrams,
  * and all datagrams in flight must fit in the peer's receive buffer.
  */
-const SIGNED_SHARE = 0.4;
+const SIGNED_WINDOW_FRACTION = 0.4;
 
 /**
  * The delivery progress of one origin to one peer: the IDs that the peer has and the IDs in flight.
@@ -796,16 +798,16 @@ class Progress {
   /**
    * Last time at which the peer acknowledged rumors that came mostly from other nodes, in milliseconds, or -1 if never.
    */
-  fedByOthersAt = -1;
+  servedByOthersAt = -1;
   /** Number of times that the peer's first missing rumor has been retransmitted without progress. */
   repetitions = 0;
   /** Time of the first retransmission that `repetitions` counts, in milliseconds. */
   repeatedSince = 0;
   /** Time until which this origin's missing rumors are not sent, in milliseconds. See `isSuspended`. */
-  restsUntil = 0;
+  suspendedUntil = 0;
   /** Whether this object is in the session's in-flight list, which `nextInFlight` links. */
-  isFlying = false;
-  nextFlying: Progress | undefined = undefined;
+  isInFlightListed = false;
+  nextInFlight: Progress | undefined = undefined;
   inFlightCount = 0;
   /**
    * The lowest ID in flight, or 0 if there is none. It is stored outside `later` because usually only one ID is in
@@ -830,8 +832,8 @@ class Progress {
   }
 
   /** Resets the retransmission count and ends any suspension because the peer has made progress. */
-  onGained(): void {
-    this.repetitions = this.restsUntil = 0;
+  onProgress(): void {
+    this.repetitions = this.suspendedUntil = 0;
   }
 
   /** Counts a retransmission of the first rumor that the peer is missing. */
@@ -883,7 +885,7 @@ class Progress {
     this.firstId = later === undefined ? 0 : (later[this.head++] as number);
     if (later === undefined) return firstId;
     this.firstAt = later[this.head++] as number;
-    if (this.head === later.length || (this.head >= COMPACT_FROM && this.head * 2 > later.length)) {
+    if (this.head === later.length || (this.head >= COMPACTION_THRESHOLD && this.head * 2 > later.length)) {
       this.later = this.head === later.length ? undefined : later.slice(this.head);
       this.head = 0;
     }
@@ -918,4 +920,4 @@ class Progress {
 }
 
 /** Minimum number of consumed elements at the front of `later` before the array is compacted. */
-const COMPACT_FROM = 128;
+const COMPACTION_THRESHOLD = 128;

@@ -8,21 +8,21 @@ import { LIMITS } from '../protocol/limits.js';
 import { announcesStrategy, type Rumor, strategyMessage } from '../protocol/packet.js';
 import type { Random } from '../protocol/random.js';
 import type { Timer } from '../protocol/timers.js';
-import { type Parts, questionFor } from './dissemination.js';
+import { challengeStatusFor, type NodeParts } from './dissemination.js';
 import type { PerPeer, StrategyContext, StrategyParameters } from './strategy.js';
 
 /** Runs a callback of a custom strategy. The runner may catch exceptions that the callback throws. */
-export type RunStrategy = (act: () => void) => void;
+export type StrategyRunner = (act: () => void) => void;
 
 /** Receives a metric value that the custom strategy of a node has recorded. */
-export type RecordMeasure = (node: string, name: string, value: number) => void;
+export type MetricRecorder = (node: string, name: string, value: number) => void;
 
 interface StrategyContextViewOptions {
   readonly parameters: StrategyParameters;
   readonly messages: StrategyMessages;
   readonly sendRumor: (rumor: Rumor, to: Peer) => boolean;
-  readonly run: RunStrategy;
-  readonly record?: RecordMeasure | undefined;
+  readonly run: StrategyRunner;
+  readonly record?: MetricRecorder | undefined;
 }
 
 /** The `StrategyContext` of one node. It also owns the strategy's timers and per-peer values. */
@@ -32,7 +32,7 @@ export class StrategyContextView implements StrategyContext {
   private readonly values: PeerValues<unknown>[] = [];
 
   constructor(
-    private readonly parts: Parts,
+    private readonly parts: NodeParts,
     private readonly options: StrategyContextViewOptions,
   ) {
     this.random = parts.context.random.fork('rule');
@@ -69,7 +69,7 @@ export class StrategyContextView implements StrategyContext {
 
   connect(address: string): Peer | undefined {
     const peer = this.parts.connections?.open(checkAddress(address));
-    return peer !== undefined && this.parts.peers.meet(peer) ? peer : undefined;
+    return peer !== undefined && this.parts.peers.introduce(peer) ? peer : undefined;
   }
 
   disconnect(peer: Peer): void {
@@ -78,8 +78,8 @@ export class StrategyContextView implements StrategyContext {
 
   rumor(origin: string, id: number): Rumor | undefined {
     const known = this.parts.rumors.find(origin);
-    const held = known?.get(id) ?? this.parts.rumors.findEarly(origin, id);
-    return held !== undefined && known?.isLost(held) === true ? undefined : held;
+    const stored = known?.get(id) ?? this.parts.rumors.findEarly(origin, id);
+    return stored !== undefined && known?.isLost(stored) === true ? undefined : stored;
   }
 
   send(rumor: Rumor, to: Peer): boolean {
@@ -93,11 +93,11 @@ export class StrategyContextView implements StrategyContext {
   }
 
   after(ms: number, action: () => void): () => void {
-    return this.timers.plan(ms, false, () => this.options.run(action));
+    return this.timers.schedule(ms, false, () => this.options.run(action));
   }
 
   every(ms: number, action: () => void): () => void {
-    return this.timers.plan(ms, true, () => this.options.run(action));
+    return this.timers.schedule(ms, true, () => this.options.run(action));
   }
 
   record(name: string, value: number): void {
@@ -111,8 +111,8 @@ export class StrategyContextView implements StrategyContext {
   }
 
   /** Deletes the strategy's per-peer values for a removed peer. */
-  forget(peer: Peer): void {
-    for (const values of this.values) values.forget(peer);
+  removePeer(peer: Peer): void {
+    for (const values of this.values) values.removePeer(peer);
   }
 }
 
@@ -136,7 +136,7 @@ class PeerValues<T> implements PerPeer<T> {
     if (this.isNeighbor(peer)) this.values.set(peer, value);
   }
 
-  forget(peer: Peer): void {
+  removePeer(peer: Peer): void {
     this.values.delete(peer);
   }
 }
@@ -158,7 +158,7 @@ export class StrategyMessages {
 
   /** @param strategy The hash that identifies the strategy. */
   constructor(
-    private readonly parts: Parts,
+    private readonly parts: NodeParts,
     private readonly strategy: number,
   ) {}
 
@@ -175,35 +175,36 @@ export class StrategyMessages {
         `strategy message is too large: ${content.length} bytes (limit: ${LIMITS.strategyMessageBytes})`,
       );
     if (vector.capabilities === 0 || !peers.has(to)) return false;
-    if (peers.hasShownDialect(to) || this.parts.capabilitiesOf?.(to) !== undefined) return this.sendNow(content, to);
+    if (peers.isDialectKnown(to) || this.parts.capabilitiesOf?.(to) !== undefined) return this.sendNow(content, to);
     const waiting = this.waiting.get(to);
-    if (waiting === undefined || waiting.askedAt < this.parts.context.now - PATIENCE) this.greet(to, content);
+    if (waiting === undefined || waiting.askedAt < this.parts.context.now - GREETING_TIMEOUT_MS)
+      this.greet(to, content);
     else if (waiting.contents.length < LIMITS.pendingStrategyMessages) waiting.contents.push(content);
     return true;
   }
 
   /** Sends the queued messages for peers that have announced their capabilities in this event-loop iteration. */
-  endTurn(): void {
+  endIteration(): void {
     for (const [peer, { contents }] of this.waiting) {
-      if (!this.parts.peers.hasShownDialect(peer)) continue;
+      if (!this.parts.peers.isDialectKnown(peer)) continue;
       this.waiting.delete(peer);
       for (const content of contents) this.sendNow(content, peer);
     }
   }
 
   /** Discards the queued messages for peers that did not reply in time. */
-  tidy(): void {
-    const longAgo = this.parts.context.now - PATIENCE;
-    for (const [peer, { askedAt }] of this.waiting) if (askedAt < longAgo) this.waiting.delete(peer);
+  prune(): void {
+    const cutoff = this.parts.context.now - GREETING_TIMEOUT_MS;
+    for (const [peer, { askedAt }] of this.waiting) if (askedAt < cutoff) this.waiting.delete(peer);
   }
 
-  forget(peer: Peer): void {
+  removePeer(peer: Peer): void {
     this.waiting.delete(peer);
   }
 
   private sendNow(content: Uint8Array, to: Peer): boolean {
     const { peers, context, capabilitiesOf } = this.parts;
-    const capabilities = peers.hasShownDialect(to) ? peers.capabilities(to) : (capabilitiesOf?.(to) ?? 0);
+    const capabilities = peers.isDialectKnown(to) ? peers.capabilities(to) : (capabilitiesOf?.(to) ?? 0);
     return (
       announcesStrategy(capabilities, this.strategy) && context.outbox.send(strategyMessage(this.strategy, content), to)
     );
@@ -215,17 +216,17 @@ export class StrategyMessages {
    */
   private greet(peer: Peer, first: Uint8Array): void {
     const { context, peers } = this.parts;
-    const question = questionFor(this.parts, peer);
-    const isStranger = peers.isStranger(peer);
-    this.waiting.set(peer, { askedAt: context.now, contents: isStranger ? [first] : [] });
-    context.outbox.send(isStranger ? question : strategyMessage(this.strategy, first, question), peer);
+    const challenge = challengeStatusFor(this.parts, peer);
+    const isUnvalidated = peers.isUnvalidated(peer);
+    this.waiting.set(peer, { askedAt: context.now, contents: isUnvalidated ? [first] : [] });
+    context.outbox.send(isUnvalidated ? challenge : strategyMessage(this.strategy, first, challenge), peer);
   }
 }
 
 /** How long queued messages wait for a peer to announce its capabilities, in milliseconds. */
-const PATIENCE = 1_000;
+const GREETING_TIMEOUT_MS = 1_000;
 
-interface PlannedAction {
+interface ScheduledAction {
   /** Time of the next call on the node's clock, in milliseconds. */
   at: number;
   /** Interval between calls, in milliseconds, or undefined for a one-shot timer. */
@@ -239,7 +240,7 @@ class StrategyTimers implements Timer {
   isArmed = false;
   next: Timer | undefined = undefined;
   /** Scheduled actions, sorted so that the next action is last. Actions with equal times run in scheduling order. */
-  private readonly planned: PlannedAction[] = [];
+  private readonly scheduled: ScheduledAction[] = [];
 
   constructor(private readonly context: Context) {}
 
@@ -248,7 +249,7 @@ class StrategyTimers implements Timer {
    *
    * @throws RangeError if `ms` is negative or not finite.
    */
-  plan(ms: number, isPeriodic: boolean, run: () => void): () => void {
+  schedule(ms: number, isPeriodic: boolean, run: () => void): () => void {
     if (!(ms >= 0 && ms < Number.POSITIVE_INFINITY))
       throw new RangeError(`invalid timer delay ${ms}: must be a finite, non-negative number of milliseconds`);
     // Wait at least 1 ms, because a timer that reschedules itself with no delay would never let the clock advance.
@@ -261,8 +262,12 @@ class StrategyTimers implements Timer {
 
   fire(now: number): void {
     try {
-      for (let action = this.planned.at(-1); action !== undefined && action.at <= now; action = this.planned.at(-1)) {
-        this.planned.pop();
+      for (
+        let action = this.scheduled.at(-1);
+        action !== undefined && action.at <= now;
+        action = this.scheduled.at(-1)
+      ) {
+        this.scheduled.pop();
         if (action.period !== undefined) this.repeat(action, action.period, now);
         action.run();
       }
@@ -272,24 +277,28 @@ class StrategyTimers implements Timer {
   }
 
   /** Reschedules a periodic action, skipping any calls that were missed while the node was paused. */
-  private repeat(action: PlannedAction, period: number, now: number): void {
+  private repeat(action: ScheduledAction, period: number, now: number): void {
     action.at += period * (Math.floor((now - action.at) / period) + 1);
     this.insert(action);
   }
 
-  private cancel(action: PlannedAction): void {
-    const place = this.planned.indexOf(action);
-    if (place >= 0) this.planned.splice(place, 1);
+  private cancel(action: ScheduledAction): void {
+    const position = this.scheduled.indexOf(action);
+    if (position >= 0) this.scheduled.splice(position, 1);
     this.arm();
   }
 
-  private insert(action: PlannedAction): void {
-    const place = lowerBound(0, this.planned.length, (index) => (this.planned[index] as PlannedAction).at > action.at);
-    this.planned.splice(place, 0, action);
+  private insert(action: ScheduledAction): void {
+    const position = lowerBound(
+      0,
+      this.scheduled.length,
+      (index) => (this.scheduled[index] as ScheduledAction).at > action.at,
+    );
+    this.scheduled.splice(position, 0, action);
   }
 
   private arm(): void {
-    this.context.timers.arm(this, this.planned.at(-1)?.at ?? Number.POSITIVE_INFINITY);
+    this.context.timers.arm(this, this.scheduled.at(-1)?.at ?? Number.POSITIVE_INFINITY);
   }
 }
 

@@ -16,7 +16,7 @@ import type { Origin } from '../rumors/origin.js';
  */
 class ParentChoice {
   private parent: Peer | undefined = undefined;
-  private extraParents: readonly Peer[] = NOBODY;
+  private extraParents: readonly Peer[] = NO_PEERS;
   /** Number of new rumors received from this origin. */
   private count = 0;
   private lastId = 0;
@@ -28,7 +28,7 @@ class ParentChoice {
   private earliest: Peer | undefined = undefined;
   /** Time at which the parent delivered, or could have delivered, the latest rumor, in milliseconds. NaN if unknown. */
   private parentAt = Number.NaN;
-  private hasParentBrought = false;
+  private hasParentDelivered = false;
   /**
    * A neighbor that would have been faster than the parent. `lead` counts the rumors for which it was faster, and
    * `lastLeadId` is the ID of the last such rumor.
@@ -39,11 +39,11 @@ class ParentChoice {
 
   /** Returns the time since the latest rumor arrived or could have arrived, in milliseconds. */
   ageAt(now: number): number {
-    return Math.min(LONGEST_AGE, Math.max(0, Math.round(now - this.earliestAt)));
+    return Math.min(MAX_AGE_MS, Math.max(0, Math.round(now - this.earliestAt)));
   }
 
   isChosen(peer: Peer): boolean {
-    return peer === this.parent || this.isTried(peer) || this.extraParents.includes(peer);
+    return peer === this.parent || this.isOnTrial(peer) || this.extraParents.includes(peer);
   }
 
   /**
@@ -57,7 +57,7 @@ class ParentChoice {
   }
 
   /** Records that this node has published a rumor. */
-  onOwn(now: number): void {
+  onPublished(now: number): void {
     this.earliestAt = now;
   }
 
@@ -69,14 +69,14 @@ class ParentChoice {
    *   by random paths.
    */
   onNew(id: number, from: Peer | undefined, now: number): boolean | undefined {
-    const outcome = this.count >= CHANCE_RUMORS ? this.hasParentBrought : undefined;
+    const outcome = this.count >= RANDOM_PATH_RUMORS ? this.hasParentDelivered : undefined;
     this.count++;
     this.lastId = id;
     this.earliestAt = now;
     this.earliest = from;
     this.parentAt = Number.NaN;
-    this.hasParentBrought = from === undefined;
-    if (from !== undefined) this.onBrought(id, from, now);
+    this.hasParentDelivered = from === undefined;
+    if (from !== undefined) this.onDelivered(id, from, now);
     return outcome;
   }
 
@@ -84,10 +84,10 @@ class ParentChoice {
    * Records that a neighbor delivered a rumor, whether new or duplicate. Returns a neighbor whose trial starts now, if
    * any.
    */
-  onBrought(id: number, from: Peer, now: number): Peer | undefined {
+  onDelivered(id: number, from: Peer, now: number): Peer | undefined {
     this.parent ??= from;
-    if (id === this.lastId && id > this.lastLeadId && this.isTried(from)) this.endTrial(from);
-    if (id === this.lastId && from === this.parent) this.hasParentBrought = true;
+    if (id === this.lastId && id > this.lastLeadId && this.isOnTrial(from)) this.endTrial(from);
+    if (id === this.lastId && from === this.parent) this.hasParentDelivered = true;
     return this.compare(id, from, now);
   }
 
@@ -103,13 +103,13 @@ class ParentChoice {
       this.earliest = from;
     }
     const { earliest } = this;
-    if (earliest === undefined || earliest === this.parent || !(this.earliestAt + MARGIN < this.parentAt))
+    if (earliest === undefined || earliest === this.parent || !(this.earliestAt + LEAD_MARGIN_MS < this.parentAt))
       return undefined;
-    return this.noteLead(earliest, id) ? earliest : undefined;
+    return this.recordLead(earliest, id) ? earliest : undefined;
   }
 
   /** Puts a neighbor on trial as the parent, so that it is asked to send all rumors after `id`. */
-  try(peer: Peer, id: number): void {
+  startTrial(peer: Peer, id: number): void {
     if (peer === this.parent) return;
     this.rival = peer;
     this.lead = MIN_LEAD;
@@ -120,21 +120,21 @@ class ParentChoice {
    * Adds an extra parent if there are fewer than `limit`, and drops any beyond `limit`. Returns whether the peer was
    * added.
    */
-  addExtra(peer: Peer, most: number): boolean {
-    if (this.extraParents.length > most) this.extraParents = this.extraParents.slice(0, most);
-    if (this.extraParents.length === most || this.isChosen(peer)) return false;
+  addExtra(peer: Peer, limit: number): boolean {
+    if (this.extraParents.length > limit) this.extraParents = this.extraParents.slice(0, limit);
+    if (this.extraParents.length === limit || this.isChosen(peer)) return false;
     this.extraParents = [...this.extraParents, peer];
     return true;
   }
 
-  forget(peer: Peer): void {
+  removePeer(peer: Peer): void {
     this.extraParents = without(this.extraParents, peer);
     if (this.parent === peer) this.parent = undefined;
     if (this.earliest === peer) this.earliest = this.parent;
     if (this.rival === peer) this.rival = undefined;
   }
 
-  private isTried(peer: Peer): boolean {
+  private isOnTrial(peer: Peer): boolean {
     return peer === this.rival && this.lead >= MIN_LEAD;
   }
 
@@ -144,7 +144,7 @@ class ParentChoice {
    */
   private endTrial(peer: Peer): void {
     this.rival = undefined;
-    if (this.hasParentBrought) return;
+    if (this.hasParentDelivered) return;
     this.parent = peer;
     this.extraParents = without(this.extraParents, peer);
   }
@@ -153,8 +153,8 @@ class ParentChoice {
    * Counts a rumor for which the neighbor was faster than the parent, and returns whether its trial should start.
    * Requiring several such rumors prevents jitter from constantly changing the tree.
    */
-  private noteLead(peer: Peer, id: number): boolean {
-    if (this.rival !== peer) this.lead = this.count > FIRST_RUMORS ? 0 : MIN_LEAD - 1;
+  private recordLead(peer: Peer, id: number): boolean {
+    if (this.rival !== peer) this.lead = this.count > WARM_UP_RUMORS ? 0 : MIN_LEAD - 1;
     else if (this.lastLeadId === id) return false;
     this.rival = peer;
     this.lastLeadId = id;
@@ -177,7 +177,7 @@ export class Branch extends ParentChoice {
    * The neighbors that have stated a preference. The first `childCount` neighbors want the origin's rumors from this
    * node, and the others receive them elsewhere.
    */
-  private wishers: readonly Peer[] = NOBODY;
+  private knownPeers: readonly Peer[] = NO_PEERS;
   private childCount = 0;
 
   constructor(readonly origin: Origin) {
@@ -188,25 +188,25 @@ export class Branch extends ParentChoice {
    * Returns whether a neighbor wants the origin's rumors from this node, or undefined if it has not stated a
    * preference.
    */
-  wish(peer: Peer): boolean | undefined {
-    const at = this.wishers.indexOf(peer);
+  subscriptionOf(peer: Peer): boolean | undefined {
+    const at = this.knownPeers.indexOf(peer);
     return at < 0 ? undefined : at < this.childCount;
   }
 
-  setWish(peer: Peer, isWanted: boolean): void {
-    this.forgetWish(peer);
-    this.wishers = isWanted ? [peer].concat(this.wishers) : this.wishers.concat(peer);
+  setSubscription(peer: Peer, isWanted: boolean): void {
+    this.removeSubscription(peer);
+    this.knownPeers = isWanted ? [peer].concat(this.knownPeers) : this.knownPeers.concat(peer);
     if (isWanted) this.childCount++;
   }
 
-  override forget(peer: Peer): void {
-    this.forgetWish(peer);
-    super.forget(peer);
+  override removePeer(peer: Peer): void {
+    this.removeSubscription(peer);
+    super.removePeer(peer);
   }
 
-  private forgetWish(peer: Peer): void {
-    if (this.wish(peer) === true) this.childCount--;
-    this.wishers = without(this.wishers, peer);
+  private removeSubscription(peer: Peer): void {
+    if (this.subscriptionOf(peer) === true) this.childCount--;
+    this.knownPeers = without(this.knownPeers, peer);
   }
 }
 
@@ -214,19 +214,19 @@ function without(peers: readonly Peer[], peer: Peer): readonly Peer[] {
   return peers.includes(peer) ? peers.filter((each) => each !== peer) : peers;
 }
 
-const NOBODY: readonly Peer[] = [];
+const NO_PEERS: readonly Peer[] = [];
 
 /** Maximum age that a tree entry can encode, in milliseconds (about 49 days). */
-const LONGEST_AGE = 2 ** 32 - 1;
+const MAX_AGE_MS = 2 ** 32 - 1;
 
 /** Margin by which a neighbor must beat the parent to count as faster, in milliseconds. */
-const MARGIN = 1;
+const LEAD_MARGIN_MS = 1;
 
 /** Number of initial rumors per origin that arrive by random paths and are excluded from the loss estimate. */
-const CHANCE_RUMORS = 2;
+const RANDOM_PATH_RUMORS = 2;
 
 /** Number of initial rumors per origin during which a faster neighbor is put on trial immediately. */
-const FIRST_RUMORS = 6;
+const WARM_UP_RUMORS = 6;
 
 /** Number of rumors for which the same neighbor must be faster than the parent before its trial starts. */
 const MIN_LEAD = 3;

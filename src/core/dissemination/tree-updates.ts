@@ -4,7 +4,7 @@
 // requests rumors that a neighbor has advertised but the parent has not delivered, which corresponds to Plumtree's
 // graft.
 
-import { NOTHING, withAnother } from '../collections.js';
+import { appendItem, EMPTY } from '../collections.js';
 import type { Context, Peer } from '../protocol/context.js';
 import { LIMITS } from '../protocol/limits.js';
 import { type TreeEntry, treeStatus } from '../protocol/packet.js';
@@ -14,10 +14,10 @@ import type { RumorStore } from '../rumors/rumor-store.js';
 import type { Branch } from './tree-branch.js';
 
 /** Identifies the origin of a tree entry by its branch, or by its name if the origin has no branch yet. */
-export type Subject = Branch | string;
+export type EntrySubject = Branch | string;
 
 /** Builds the current tree entry about an origin for one peer. */
-type Describe = (subject: Subject, peer: Peer) => TreeEntry;
+type EntryBuilder = (subject: EntrySubject, peer: Peer) => TreeEntry;
 
 /** The tree entries that are waiting to be sent to one peer. */
 interface PeerUpdates {
@@ -47,7 +47,7 @@ export class TreeUpdates implements Timer {
   constructor(
     private readonly context: Context,
     private readonly settings: Settings,
-    private readonly describe: Describe,
+    private readonly describe: EntryBuilder,
   ) {}
 
   /**
@@ -57,9 +57,12 @@ export class TreeUpdates implements Timer {
   add(peer: Peer, branch: Branch, isAwaited: boolean): void {
     const updates = this.updatesFor(peer);
     updates.queue.add(branch, isAwaited);
-    this.hasten(updates, Math.max(this.context.now + ACK_DELAY, updates.sentAt + this.settings.treeUpdateInterval));
+    this.scheduleBy(
+      updates,
+      Math.max(this.context.now + TREE_ACK_DELAY_MS, updates.sentAt + this.settings.treeUpdateInterval),
+    );
     // Flush a long queue, because a peer can cause the same origin to be canceled and added indefinitely.
-    if (updates.queue.length >= LIMITS.origins) this.hasten(updates, this.context.now);
+    if (updates.queue.length >= LIMITS.origins) this.scheduleBy(updates, this.context.now);
   }
 
   /**
@@ -68,26 +71,26 @@ export class TreeUpdates implements Timer {
    */
   acknowledgeSoon(peer: Peer): void {
     const updates = this.updatesFor(peer);
-    const isHalfFull = ++updates.rumorCount * 4 >= this.settings.bundleWindow;
-    this.hasten(updates, this.context.now + (isHalfFull ? 0 : ACK_DELAY));
+    const isQuarterFull = ++updates.rumorCount * 4 >= this.settings.bundleWindow;
+    this.scheduleBy(updates, this.context.now + (isQuarterFull ? 0 : TREE_ACK_DELAY_MS));
   }
 
   /** Queues a tree entry and sends the peer's whole queue at the end of this event-loop iteration. */
-  addAtOnce(peer: Peer, subject: Subject): void {
+  addUrgent(peer: Peer, subject: EntrySubject): void {
     const updates = this.updatesFor(peer);
     updates.queue.add(subject, true);
-    this.hasten(updates, this.context.now);
+    this.scheduleBy(updates, this.context.now);
   }
 
   /**
    * Piggybacks the queued entries on rumors that are sent to the peer in this event-loop iteration, unless entries were
    * sent recently. Attaching entries to every rumor would make dissemination about a third slower.
    */
-  expedite(peer: Peer): void {
+  piggyback(peer: Peer): void {
     const { now } = this.context;
     const updates = this.byPeer.get(peer);
-    if (updates !== undefined && updates.queue.length > 0 && now - updates.sentAt >= LEAST_PAUSE)
-      this.hasten(updates, now);
+    if (updates !== undefined && updates.queue.length > 0 && now - updates.sentAt >= MIN_PIGGYBACK_INTERVAL_MS)
+      this.scheduleBy(updates, now);
   }
 
   /** Removes a queued entry because the peer is already up to date. Awaited entries stay in the queue. */
@@ -95,7 +98,7 @@ export class TreeUpdates implements Timer {
     this.byPeer.get(peer)?.queue.cancel(branch);
   }
 
-  forget(peer: Peer): void {
+  removePeer(peer: Peer): void {
     const updates = this.byPeer.get(peer);
     // This is the common case for unvalidated peers, which can change with every datagram.
     if (updates === undefined) return;
@@ -103,7 +106,7 @@ export class TreeUpdates implements Timer {
     this.byPeer.delete(peer);
   }
 
-  endTurn(): void {
+  endIteration(): void {
     const { now, timers } = this.context;
     if (this.nextDueAt <= now) this.sendDue(now);
     if (this.isArmed ? this.deadline !== this.nextDueAt : this.nextDueAt < Number.POSITIVE_INFINITY)
@@ -128,7 +131,7 @@ export class TreeUpdates implements Timer {
     return updates;
   }
 
-  private hasten(updates: PeerUpdates, dueAt: number): void {
+  private scheduleBy(updates: PeerUpdates, dueAt: number): void {
     if (updates.dueAt === Number.POSITIVE_INFINITY) this.waiting.add(updates);
     if (dueAt < updates.dueAt) updates.dueAt = dueAt;
     if (dueAt < this.nextDueAt) this.nextDueAt = dueAt;
@@ -149,19 +152,19 @@ export class TreeUpdates implements Timer {
     updates.dueAt = Number.POSITIVE_INFINITY;
     this.waiting.delete(updates);
     if (entries.length > 0) updates.sentAt = this.context.now;
-    for (let from = 0; from < entries.length; from += MOST_ENTRIES)
-      this.context.outbox.send(treeStatus(entries.slice(from, from + MOST_ENTRIES)), peer);
+    for (let from = 0; from < entries.length; from += MAX_ENTRIES_PER_PACKET)
+      this.context.outbox.send(treeStatus(entries.slice(from, from + MAX_ENTRIES_PER_PACKET)), peer);
   }
 }
 
 /** How long a tree entry that acknowledges rumors is delayed to allow batching, in milliseconds. */
-export const ACK_DELAY = 40;
+export const TREE_ACK_DELAY_MS = 40;
 
 /** Minimum interval between batches of tree entries that are piggybacked on rumors to one peer, in milliseconds. */
-const LEAST_PAUSE = 100;
+const MIN_PIGGYBACK_INTERVAL_MS = 100;
 
 /** Maximum number of tree entries per packet. This many just fit in a datagram if all names have the maximum length. */
-const MOST_ENTRIES = 240;
+const MAX_ENTRIES_PER_PACKET = 240;
 
 /** Queue state of an origin that has no pending entry. */
 const NOT_QUEUED = 0;
@@ -171,7 +174,7 @@ const OPTIONAL = 1;
 const AWAITED = 2;
 
 /** Number of queues whose two-bit states fit in `Branch.entryStates`. V8 stores a 30-bit integer without allocating. */
-const QUEUES_IN_BITS = 15;
+const MAX_BITMAP_QUEUES = 15;
 
 /**
  * The origins for which one neighbor needs a tree entry, without duplicates and in insertion order.
@@ -182,9 +185,9 @@ const QUEUES_IN_BITS = 15;
  */
 class EntryQueue {
   /** The queued origins, including canceled ones. If a canceled origin is added again, its last position applies. */
-  private subjects: readonly Subject[] = NOTHING;
+  private subjects: readonly EntrySubject[] = EMPTY;
   /** Queue states that are not stored in a branch: those of plain names, and all states if this queue has no bits. */
-  private states: Map<Subject, number> | undefined = undefined;
+  private states: Map<EntrySubject, number> | undefined = undefined;
 
   /** @param index Zero-based queue number, which is never reused within a node. */
   constructor(private readonly index: number) {}
@@ -194,11 +197,11 @@ class EntryQueue {
     return this.subjects.length;
   }
 
-  add(subject: Subject, isAwaited: boolean): void {
+  add(subject: EntrySubject, isAwaited: boolean): void {
     // The origin is already queued by name, because it was requested before it had a branch.
     if (typeof subject !== 'string' && this.states?.has(subject.origin.name)) return;
     const state = this.stateOf(subject);
-    if (state === NOT_QUEUED) this.subjects = withAnother(this.subjects, subject);
+    if (state === NOT_QUEUED) this.subjects = appendItem(this.subjects, subject);
     if (state !== AWAITED) this.setState(subject, isAwaited ? AWAITED : OPTIONAL);
   }
 
@@ -208,32 +211,32 @@ class EntryQueue {
   }
 
   /** Empties the queue and returns the origins that were not canceled. */
-  take(): Subject[] {
-    const taken: Subject[] = [];
+  take(): EntrySubject[] {
+    const taken: EntrySubject[] = [];
     for (let at = this.subjects.length - 1; at >= 0; at--) {
-      const subject = this.subjects[at] as Subject;
+      const subject = this.subjects[at] as EntrySubject;
       if (this.stateOf(subject) !== NOT_QUEUED) taken.push(subject);
       this.setState(subject, NOT_QUEUED);
     }
-    this.subjects = NOTHING;
+    this.subjects = EMPTY;
     this.states = undefined;
     return taken.reverse();
   }
 
-  private stateOf(subject: Subject): number {
+  private stateOf(subject: EntrySubject): number {
     return this.hasBitsIn(subject)
       ? (subject.entryStates >> (2 * this.index)) & 0b11
       : (this.states?.get(subject) ?? NOT_QUEUED);
   }
 
-  private setState(subject: Subject, state: number): void {
+  private setState(subject: EntrySubject, state: number): void {
     const shift = 2 * this.index;
     if (this.hasBitsIn(subject)) subject.entryStates = (subject.entryStates & ~(0b11 << shift)) | (state << shift);
     else (this.states ??= new Map()).set(subject, state);
   }
 
-  private hasBitsIn(subject: Subject): subject is Branch {
-    return this.index < QUEUES_IN_BITS && typeof subject !== 'string';
+  private hasBitsIn(subject: EntrySubject): subject is Branch {
+    return this.index < MAX_BITMAP_QUEUES && typeof subject !== 'string';
   }
 }
 
@@ -277,15 +280,15 @@ export class MissingRumors implements Timer {
    * Records a neighbor that has missing rumors. They are requested if they have not arrived `timeout` milliseconds
    * after `holder.at`.
    */
-  add(origin: string, holder: RumorHolder, patience: number): void {
-    const dueAt = Math.max(this.context.now, holder.at + patience);
+  add(origin: string, holder: RumorHolder, timeout: number): void {
+    const dueAt = Math.max(this.context.now, holder.at + timeout);
     let missing = this.byOrigin.get(origin);
     if (missing === undefined) {
-      if (this.byOrigin.size >= MOST_ORIGINS) return this.request(origin, holder);
+      if (this.byOrigin.size >= MAX_MISSING_ORIGINS) return this.request(origin, holder);
       this.byOrigin.set(origin, (missing = { origin, holders: [], asked: [], requests: 0, dueAt }));
     }
     const others = missing.holders.filter(({ peer }) => peer !== holder.peer);
-    if (others.length < MOST_HOLDERS) missing.holders = [...others, holder];
+    if (others.length < MAX_HOLDERS) missing.holders = [...others, holder];
     if (missing.requests === 0 && dueAt < missing.dueAt) missing.dueAt = dueAt;
     if (!this.isArmed || missing.dueAt < this.deadline) this.context.timers.arm(this, missing.dueAt);
   }
@@ -300,7 +303,7 @@ export class MissingRumors implements Timer {
     return holders.filter(({ nextId }) => nextId === id + 1);
   }
 
-  forget(peer: Peer): void {
+  removePeer(peer: Peer): void {
     for (const missing of this.byOrigin.values())
       missing.holders = missing.holders.filter((holder) => holder.peer !== peer);
   }
@@ -309,7 +312,7 @@ export class MissingRumors implements Timer {
     let next = Number.POSITIVE_INFINITY;
     for (const missing of this.byOrigin.values()) {
       if (missing.dueAt <= now) this.ask(missing, now);
-      if (missing.holders.length === 0 || missing.requests > MOST_REQUESTS) this.byOrigin.delete(missing.origin);
+      if (missing.holders.length === 0 || missing.requests > MAX_RETRIES) this.byOrigin.delete(missing.origin);
       else next = Math.min(next, missing.dueAt);
     }
     this.context.timers.arm(this, next);
@@ -324,7 +327,7 @@ export class MissingRumors implements Timer {
     const { peer } = holder;
     missing.asked = missing.asked.includes(peer) ? [peer] : [...missing.asked, peer];
     missing.requests++;
-    missing.dueAt = now + RETRY;
+    missing.dueAt = now + RETRY_INTERVAL_MS;
     this.request(missing.origin, holder);
   }
 }
@@ -335,13 +338,13 @@ const NO_HOLDERS: readonly RumorHolder[] = [];
  * Maximum number of origins whose missing rumors are tracked. The limit protects against forged names. Rumors of
  * further origins are requested immediately, without retries.
  */
-const MOST_ORIGINS = 4_096;
+const MAX_MISSING_ORIGINS = 4_096;
 
 /** Maximum number of holders that are tracked per origin. This is well above the number of requests. */
-const MOST_HOLDERS = 64;
+const MAX_HOLDERS = 64;
 
 /** Number of retries per origin, after which the missing rumors are left to anti-entropy. */
-const MOST_REQUESTS = 8;
+const MAX_RETRIES = 8;
 
 /** Time to wait before requesting missing rumors from the next holder, in milliseconds. */
-const RETRY = 250;
+const RETRY_INTERVAL_MS = 250;

@@ -28,11 +28,11 @@ import {
 } from '../protocol/packet.js';
 import type { Random } from '../protocol/random.js';
 import type { Origin } from '../rumors/origin.js';
-import type { Dissemination, Parts } from './dissemination.js';
+import type { Dissemination, NodeParts } from './dissemination.js';
 import { Mongering, type MongeringPeers } from './mongering.js';
 import type { StatusPolicy } from './replicator.js';
 import { Branch } from './tree-branch.js';
-import { ACK_DELAY, MissingRumors, type RumorHolder, type Subject, TreeUpdates } from './tree-updates.js';
+import { type EntrySubject, MissingRumors, type RumorHolder, TREE_ACK_DELAY_MS, TreeUpdates } from './tree-updates.js';
 
 /** The tree dissemination strategy at one node. */
 export class Tree implements Dissemination, StatusPolicy {
@@ -51,7 +51,7 @@ export class Tree implements Dissemination, StatusPolicy {
   /** The branch of each origin, indexed by `Origin.index`. */
   private readonly branches: (Branch | undefined)[] = [];
   /** Number of stored neighbor preferences, summed over all branches. */
-  private wishCount = 0;
+  private subscriptionCount = 0;
   /**
    * New rumors of the current event-loop iteration. They are forwarded at the end of the iteration, because the tree
    * entries that arrive with them contain the distance to their origins.
@@ -59,7 +59,7 @@ export class Tree implements Dissemination, StatusPolicy {
   private readonly arrived: { readonly rumor: Rumor; readonly branch: Branch; readonly from: Peer }[] = [];
   private readonly random: Random;
 
-  constructor(private readonly parts: Parts) {
+  constructor(private readonly parts: NodeParts) {
     const { context, peers, rumors, settings } = parts;
     this.mongeredPeers = new MongeredPeers(peers);
     this.mongering = new Mongering(parts, this.mongeredPeers);
@@ -73,9 +73,9 @@ export class Tree implements Dissemination, StatusPolicy {
     return this.mongering.retransmissionCount;
   }
 
-  onOwn(rumor: Rumor): void {
+  onPublished(rumor: Rumor): void {
     const branch = this.branchOf(rumor.origin);
-    branch.onOwn(this.parts.context.now);
+    branch.onPublished(this.parts.context.now);
     this.mongering.sessions.onAccepted();
     this.spread(rumor, branch, undefined);
   }
@@ -83,8 +83,12 @@ export class Tree implements Dissemination, StatusPolicy {
   onNew(rumor: Rumor, from: Peer): void {
     const branch = this.branchOf(rumor.origin);
     this.mongering.sessions.onAccepted();
-    const hasParentBrought = branch.onNew(rumor.id, this.knowsTrees(from) ? from : undefined, this.parts.context.now);
-    if (hasParentBrought !== undefined) this.losses.note(!hasParentBrought);
+    const hasParentDelivered = branch.onNew(
+      rumor.id,
+      this.supportsTrees(from) ? from : undefined,
+      this.parts.context.now,
+    );
+    if (hasParentDelivered !== undefined) this.losses.record(!hasParentDelivered);
     for (const { peer, at } of this.missing.remove(rumor.origin, rumor.id)) this.compare(branch, rumor.id, peer, at);
     this.acknowledge(rumor, branch, from, true);
     this.arrived.push({ rumor, branch, from });
@@ -96,11 +100,11 @@ export class Tree implements Dissemination, StatusPolicy {
 
   onKnown(rumor: Rumor, from: Peer): void {
     const branch = this.findBranch(rumor.origin);
-    if (this.knowsTrees(from)) {
+    if (this.supportsTrees(from)) {
       const { now, name } = this.parts.context;
       if (branch !== undefined && rumor.origin !== name)
-        this.announceTrial(branch, branch.onBrought(rumor.id, from, now));
-      this.noteHolder(rumor.origin, { peer: from, nextId: rumor.id, at: now }); // An out-of-order rumor reveals a gap.
+        this.announceTrial(branch, branch.onDelivered(rumor.id, from, now));
+      this.recordHolder(rumor.origin, { peer: from, nextId: rumor.id, at: now }); // An out-of-order rumor reveals a gap.
     }
     this.acknowledge(rumor, branch, from, false);
   }
@@ -110,47 +114,47 @@ export class Tree implements Dissemination, StatusPolicy {
   }
 
   onStatus(message: Status, from: Peer): void {
-    this.mongering.onStatus(message, from, this.knowsTrees(from) ? this : undefined);
+    this.mongering.onStatus(message, from, this.supportsTrees(from) ? this : undefined);
   }
 
   onTreeStatus({ entries }: TreeStatus, from: Peer): void {
-    this.parts.peers.noteCapability(from, Capability.trees);
+    this.parts.peers.addCapability(from, Capability.trees);
     // Unvalidated peers cannot join trees.
-    if (!this.knowsTrees(from)) return this.mongering.onStatus(statusOf(entries), from);
+    if (!this.supportsTrees(from)) return this.mongering.onStatus(statusOf(entries), from);
     for (const entry of entries) this.onEntry(entry, from);
     const session = this.mongering.sessions.get(from);
     const answered = entries.filter(
-      ({ origin, isWanted }) => isWanted || session?.isOwed(this.parts.rumors.find(origin)),
+      ({ origin, isWanted }) => isWanted || session?.hasOutstanding(this.parts.rumors.find(origin)),
     );
     this.mongering.onStatus(statusOf(answered), from, new WantedOnly(answered));
   }
 
-  onRemoved(peer: Peer): void {
-    this.mongering.onRemoved(peer);
-    this.updates.forget(peer);
+  onPeerRemoved(peer: Peer): void {
+    this.mongering.onPeerRemoved(peer);
+    this.updates.removePeer(peer);
     // Unvalidated peers have no tree state and can change with every datagram, so skip the scan of all branches.
-    if (this.parts.peers.isStranger(peer)) return;
+    if (this.parts.peers.isUnvalidated(peer)) return;
     this.servedElsewhere.delete(peer);
-    this.missing.forget(peer);
+    this.missing.removePeer(peer);
     for (const branch of this.branches) {
-      if (branch?.wish(peer) !== undefined) this.wishCount--;
-      branch?.forget(peer);
+      if (branch?.subscriptionOf(peer) !== undefined) this.subscriptionCount--;
+      branch?.removePeer(peer);
     }
   }
 
-  endTurn(): void {
+  endIteration(): void {
     for (const { rumor, branch, from } of this.arrived) this.spread(rumor, branch, from);
     if (this.arrived.length > 0) this.arrived.length = 0;
-    this.mongering.endTurn();
-    this.updates.endTurn();
+    this.mongering.endIteration();
+    this.updates.endIteration();
   }
 
-  tidy(): void {
-    this.mongering.tidy();
+  prune(): void {
+    this.mongering.prune();
   }
 
-  missed(): Peer | undefined {
-    return this.mongering.missed();
+  findSilentPeer(): Peer | undefined {
+    return this.mongering.findSilentPeer();
   }
 
   /**
@@ -159,7 +163,7 @@ export class Tree implements Dissemination, StatusPolicy {
    */
   isServed({ index }: Origin, peer: Peer): boolean {
     const branch = this.branches[index];
-    if (branch === undefined || branch.ageAt(this.parts.context.now) >= UNDER_WAY) return false;
+    if (branch === undefined || branch.ageAt(this.parts.context.now) >= MAX_TRANSIT_TIME_MS) return false;
     this.updates.add(peer, branch, false);
     return true;
   }
@@ -168,7 +172,7 @@ export class Tree implements Dissemination, StatusPolicy {
   onAhead(ahead: readonly Want[], peer: Peer): boolean {
     const { now } = this.parts.context;
     for (const { identifier, nextId } of ahead)
-      this.missing.add(identifier, { peer, nextId: nextId + 1, at: now }, UNDER_WAY);
+      this.missing.add(identifier, { peer, nextId: nextId + 1, at: now }, MAX_TRANSIT_TIME_MS);
     return true;
   }
 
@@ -176,27 +180,28 @@ export class Tree implements Dissemination, StatusPolicy {
     const { origin, nextId, age } = entry;
     const { context } = this.parts;
     const at = context.now - age;
-    const heldNextId = this.noteHolder(origin, { peer: from, nextId, at });
-    if (heldNextId === 1) return;
+    const localNextId = this.recordHolder(origin, { peer: from, nextId, at });
+    if (localNextId === 1) return;
     const branch = this.branchOf(origin);
-    this.noteWish(entry, branch, from);
-    if (nextId >= heldNextId) this.updates.cancel(from, branch);
+    this.recordSubscription(entry, branch, from);
+    if (nextId >= localNextId) this.updates.cancel(from, branch);
     if (origin === context.name) return;
     if (branch.adopt(from)) this.updates.add(from, branch, true);
-    if (nextId === heldNextId) this.compare(branch, nextId - 1, from, at);
+    if (nextId === localNextId) this.compare(branch, nextId - 1, from, at);
   }
 
   /** Records a neighbor's subscription preference and the distance to the origin from a tree entry. */
-  private noteWish({ isWanted, hops }: TreeEntry, branch: Branch, from: Peer): void {
-    const known = branch.wish(from);
-    const hasRoom = known !== undefined || this.wishCount < MOST_WISHES || this.parts.peers.isConfigured(from);
-    if (known === undefined && hasRoom) this.wishCount++;
-    if (known !== isWanted && hasRoom) branch.setWish(from, isWanted);
+  private recordSubscription({ isWanted, hops }: TreeEntry, branch: Branch, from: Peer): void {
+    const known = branch.subscriptionOf(from);
+    const hasCapacity =
+      known !== undefined || this.subscriptionCount < MAX_SUBSCRIPTIONS || this.parts.peers.isConfigured(from);
+    if (known === undefined && hasCapacity) this.subscriptionCount++;
+    if (known !== isWanted && hasCapacity) branch.setSubscription(from, isWanted);
     // A parent always unsubscribes, which does not show that it has another path to the rest of the network.
-    const isFromBehind = branch.isChosen(from);
-    if (!isWanted && !isFromBehind) this.servedElsewhere.add(from);
+    const isParent = branch.isChosen(from);
+    if (!isWanted && !isParent) this.servedElsewhere.add(from);
     if (branch.hops > 0 || hops === 0) return;
-    branch.hops = Math.min(hops, MOST_HOPS);
+    branch.hops = Math.min(hops, MAX_HOPS);
     this.firstRumors.addOrigin(branch.hops);
   }
 
@@ -204,18 +209,18 @@ export class Tree implements Dissemination, StatusPolicy {
    * Schedules a request if a neighbor has rumors of an origin that this node is missing. Returns this node's next ID
    * for the origin.
    */
-  private noteHolder(origin: string, holder: RumorHolder): number {
+  private recordHolder(origin: string, holder: RumorHolder): number {
     const { rumors, settings } = this.parts;
-    const heldNextId = rumors.find(origin)?.nextId ?? 1;
-    const isMissing = holder.nextId > heldNextId && (heldNextId > 1 || rumors.hasOriginQuota(holder.peer));
-    if (isMissing) this.missing.add(origin, holder, heldNextId === 1 ? 0 : settings.treeGraftTimeout);
-    return heldNextId;
+    const localNextId = rumors.find(origin)?.nextId ?? 1;
+    const isMissing = holder.nextId > localNextId && (localNextId > 1 || rumors.hasOriginQuota(holder.peer));
+    if (isMissing) this.missing.add(origin, holder, localNextId === 1 ? 0 : settings.treeGraftTimeout);
+    return localNextId;
   }
 
   /** Evaluates a neighbor as a parent, given the time at which it could have delivered a rumor. */
   private compare(branch: Branch, id: number, peer: Peer, at: number): void {
     this.announceTrial(branch, branch.compare(id, peer, at));
-    if (branch.addExtra(peer, this.extraParents)) this.updates.addAtOnce(peer, branch);
+    if (branch.addExtra(peer, this.extraParents)) this.updates.addUrgent(peer, branch);
   }
 
   /**
@@ -233,18 +238,18 @@ export class Tree implements Dissemination, StatusPolicy {
   private announceTrial(branch: Branch, tried: Peer | undefined): void {
     if (tried === undefined) return;
     const { peers } = this.parts;
-    for (let at = 0; at < Math.min(peers.count, MOST_ADVERTISED); at++)
-      if (this.knowsTrees(peers.at(at))) this.updates.add(peers.at(at), branch, true);
+    for (let at = 0; at < Math.min(peers.count, MAX_ADVERTISED_PEERS); at++)
+      if (this.supportsTrees(peers.at(at))) this.updates.add(peers.at(at), branch, true);
     this.updates.add(tried, branch, true);
   }
 
   private acknowledge(rumor: Rumor, branch: Branch | undefined, from: Peer, isNew: boolean): void {
-    if (branch === undefined || !this.knowsTrees(from)) return this.mongering.onReceived(rumor, from, isNew);
+    if (branch === undefined || !this.supportsTrees(from)) return this.mongering.onReceived(rumor, from, isNew);
     if (rumor.origin !== this.parts.context.name) branch.addExtra(from, this.extraParents);
     this.updates.add(from, branch, true);
     if (!this.mongering.sessions.isLoaded) return;
     // `spread` skips unsubscribed peers such as the parent, so there is no need to track which rumors they have.
-    if (branch.wish(from) !== false) this.mongering.sessions.noteHeld(rumor, from);
+    if (branch.subscriptionOf(from) !== false) this.mongering.sessions.recordPeerHas(rumor, from);
     this.updates.acknowledgeSoon(from);
   }
 
@@ -254,22 +259,24 @@ export class Tree implements Dissemination, StatusPolicy {
    */
   private spread(rumor: Rumor, branch: Branch, from: Peer | undefined): void {
     const { count, validated } = this.parts.peers;
-    const first = validated.length > MOST_ADVERTISED ? this.random.below(validated.length) : 0;
+    const first = validated.length > MAX_ADVERTISED_PEERS ? this.random.below(validated.length) : 0;
     let advertised = 0;
     // Unvalidated peers cannot join trees, so they are served by mongering.
     let hasMongeredPeer = count > validated.length;
-    this.mongeredPeers.hasUnmet = false;
+    this.mongeredPeers.hasUnknownPeers = false;
     for (let step = 0; step < validated.length; step++) {
       const peer = validated.at((first + step) % validated.length) as Peer;
       if (peer === from) continue;
-      const isUnmet = this.isUnmet(peer);
-      if (isUnmet) this.mongeredPeers.hasUnmet = true;
-      if (isUnmet && from === undefined) this.mongering.sessions.offer(rumor, peer, true);
-      else if (!this.knowsTrees(peer)) hasMongeredPeer = true;
+      const isUnknown = this.isUnknown(peer);
+      if (isUnknown) this.mongeredPeers.hasUnknownPeers = true;
+      if (isUnknown && from === undefined) this.mongering.sessions.offer(rumor, peer, true);
+      else if (!this.supportsTrees(peer)) hasMongeredPeer = true;
       else {
-        const wish = branch.wish(peer);
-        if (this.isSentTo(peer, branch, wish, from === undefined)) this.send(rumor, branch, wish, peer);
-        else if (advertised++ < MOST_ADVERTISED || !this.servedElsewhere.has(peer)) this.advertise(branch, wish, peer);
+        const subscription = branch.subscriptionOf(peer);
+        if (this.shouldPush(peer, branch, subscription, from === undefined))
+          this.send(rumor, branch, subscription, peer);
+        else if (advertised++ < MAX_ADVERTISED_PEERS || !this.servedElsewhere.has(peer))
+          this.advertise(branch, subscription, peer);
       }
     }
     if (hasMongeredPeer) this.mongering.spread(rumor, from);
@@ -279,41 +286,41 @@ export class Tree implements Dissemination, StatusPolicy {
    * Returns whether the peer's support for trees is still unknown. Such a peer may not have this node as a neighbor, in
    * which case it would never request a rumor.
    */
-  private isUnmet(peer: Peer): boolean {
-    return !this.parts.peers.hasShownDialect(peer) && this.mongering.mayGetStatus(peer);
+  private isUnknown(peer: Peer): boolean {
+    return !this.parts.peers.isDialectKnown(peer) && this.mongering.canReceiveStatus(peer);
   }
 
   /**
    * Returns whether to push a rumor to a neighbor. This node's own rumors (`isOwn`) go to all neighbors that have not
    * unsubscribed, because no other path can be faster.
    */
-  private isSentTo(peer: Peer, branch: Branch, wish: boolean | undefined, isOwn: boolean): boolean {
-    if (wish !== undefined) return wish;
+  private shouldPush(peer: Peer, branch: Branch, subscription: boolean | undefined, isOwn: boolean): boolean {
+    if (subscription !== undefined) return subscription;
     if (isOwn) return true;
     const neighbors = Math.max(1, this.parts.peers.count - 1);
-    return !branch.isChosen(peer) && this.firstRumors.isSent(branch.hops, neighbors, 1 + this.extraParents);
+    return !branch.isChosen(peer) && this.firstRumors.shouldSend(branch.hops, neighbors, 1 + this.extraParents);
   }
 
   /**
    * Pushes a rumor to a neighbor. A neighbor without a preference also receives a tree entry with the distance to the
    * origin.
    */
-  private send(rumor: Rumor, branch: Branch, wish: boolean | undefined, peer: Peer): void {
+  private send(rumor: Rumor, branch: Branch, subscription: boolean | undefined, peer: Peer): void {
     this.mongering.sessions.offer(rumor, peer, true);
-    if (wish === undefined) this.updates.addAtOnce(peer, branch);
-    else this.updates.expedite(peer);
+    if (subscription === undefined) this.updates.addUrgent(peer, branch);
+    else this.updates.piggyback(peer);
   }
 
   /**
    * Queues a tree entry for a neighbor. A neighbor without a preference receives the entry immediately, because it may
    * have no other source.
    */
-  private advertise(branch: Branch, wish: boolean | undefined, peer: Peer): void {
-    if (wish === undefined) this.updates.addAtOnce(peer, branch);
+  private advertise(branch: Branch, subscription: boolean | undefined, peer: Peer): void {
+    if (subscription === undefined) this.updates.addUrgent(peer, branch);
     else this.updates.add(peer, branch, false);
   }
 
-  private describe(subject: Subject, peer: Peer): TreeEntry {
+  private describe(subject: EntrySubject, peer: Peer): TreeEntry {
     if (typeof subject === 'string') return this.describeRequested(subject, peer);
     const { origin } = subject;
     return {
@@ -340,18 +347,18 @@ export class Tree implements Dissemination, StatusPolicy {
    * 0 if the distance is unknown or the neighbor has already stated a preference.
    */
   private hopsTo(peer: Peer, branch: Branch): number {
-    if (branch.origin.name === this.parts.context.name) return FROM_ORIGIN;
-    return branch.hops > 0 && branch.wish(peer) === undefined ? branch.hops + 1 : 0;
+    if (branch.origin.name === this.parts.context.name) return HOPS_FROM_ORIGIN;
+    return branch.hops > 0 && branch.subscriptionOf(peer) === undefined ? branch.hops + 1 : 0;
   }
 
   /** Requests rumors that the parent has not delivered from another neighbor, and puts that neighbor on trial. */
   private request(origin: string, { peer, nextId }: RumorHolder): void {
     const branch = this.findBranch(origin);
-    branch?.try(peer, nextId - 1);
-    this.updates.addAtOnce(peer, branch ?? origin);
+    branch?.startTrial(peer, nextId - 1);
+    this.updates.addUrgent(peer, branch ?? origin);
   }
 
-  private knowsTrees(peer: Peer): boolean {
+  private supportsTrees(peer: Peer): boolean {
     return !this.mongeredPeers.includes(peer);
   }
 
@@ -398,22 +405,22 @@ function statusOf(entries: readonly TreeEntry[]): Status {
  * Maximum number of stored neighbor preferences, at 8 bytes each. The limit is needed because every discovered peer can
  * state a preference for every origin. Configured peers are exempt.
  */
-const MOST_WISHES = 2_097_152;
+const MAX_SUBSCRIPTIONS = 2_097_152;
 
 /** How long a rumor may take to reach all nodes before a gap counts as a loss, in milliseconds. */
-const UNDER_WAY = 500;
+const MAX_TRANSIT_TIME_MS = 500;
 
 /** The value of `hops` in the tree entries that an origin sends about itself. */
-const FROM_ORIGIN = 1;
+const HOPS_FROM_ORIGIN = 1;
 
 /** Upper bound for the hop count that a peer reports, because the value is untrusted. */
-const MOST_HOPS = 64;
+const MAX_HOPS = 64;
 
 /**
  * Number of neighbors to which a rumor is advertised even though they have other sources. Every node does the same, so
  * almost every node receives at least one advertisement.
  */
-const MOST_ADVERTISED = 8;
+const MAX_ADVERTISED_PEERS = 8;
 
 /** The peers that the tree strategy serves by mongering: unvalidated peers and peers that do not support trees. */
 class MongeredPeers implements MongeringPeers {
@@ -421,20 +428,20 @@ class MongeredPeers implements MongeringPeers {
    * Whether some peers have not announced their capabilities yet. `Tree` updates this flag for each rumor that it
    * forwards.
    */
-  hasUnmet = false;
+  hasUnknownPeers = false;
 
   constructor(private readonly peers: Peers) {}
 
   includes(peer: Peer): boolean {
-    return !this.peers.can(peer, Capability.trees) || this.peers.isStranger(peer);
+    return !this.peers.hasCapability(peer, Capability.trees) || this.peers.isUnvalidated(peer);
   }
 
   ackDelayOf(peer: Peer): number {
-    return this.includes(peer) ? 0 : ACK_DELAY;
+    return this.includes(peer) ? 0 : TREE_ACK_DELAY_MS;
   }
 
   pick(except: Peer | undefined): Peer | undefined {
-    for (let draws = 0; draws < MOST_DRAWS; draws++) {
+    for (let draws = 0; draws < MAX_DRAWS; draws++) {
       const peer = this.peers.pick(except);
       if (peer === undefined || this.includes(peer)) return peer;
     }
@@ -443,7 +450,7 @@ class MongeredPeers implements MongeringPeers {
 }
 
 /** Maximum number of random draws when looking for a peer that is served by mongering. */
-const MOST_DRAWS = 16;
+const MAX_DRAWS = 16;
 
 /**
  * Decides which neighbors receive an origin's first rumors, before they have subscribed or unsubscribed (X14).
@@ -471,64 +478,67 @@ class FirstRumors {
    * @param neighbors Number of candidate neighbors.
    * @param copies Number of copies that each node needs, which is greater than 1 on lossy links.
    */
-  isSent(hops: number, neighbors: number, copies: number): boolean {
+  shouldSend(hops: number, neighbors: number, copies: number): boolean {
     if (hops === 0) return this.random.chance(1 / neighbors);
-    const share = (this.shareBeyond(hops) * copies - FEW) / (MANY - FEW);
-    return this.random.chance(Math.min(1, share) * Math.min(1, MOST_SENT / neighbors));
+    const fraction =
+      (this.fractionBeyond(hops) * copies - LOW_MISSING_FRACTION) / (HIGH_MISSING_FRACTION - LOW_MISSING_FRACTION);
+    return this.random.chance(Math.min(1, fraction) * Math.min(1, MAX_FIRST_RUMOR_FAN_OUT / neighbors));
   }
 
   /**
    * Returns the fraction of origins that are more than `hops` hops away. This approximates the fraction of nodes that
    * are still missing a rumor after that many hops.
    */
-  private shareBeyond(hops: number): number {
+  private fractionBeyond(hops: number): number {
     let within = 0;
     for (let at = 1; at <= hops; at++) within += this.counts[at] ?? 0;
-    return (this.total - within + GUESS_WEIGHT * GUESS) / (this.total + GUESS_WEIGHT);
+    return (this.total - within + PRIOR_WEIGHT * PRIOR_FRACTION) / (this.total + PRIOR_WEIGHT);
   }
 }
 
 /** Fraction of nodes missing a first rumor at or above which the rumor is sent with the highest probability. */
-const MANY = 0.32;
+const HIGH_MISSING_FRACTION = 0.32;
 /** Fraction of nodes missing a first rumor at or below which the rumor is not sent. Those nodes request it instead. */
-const FEW = 0.12;
+const LOW_MISSING_FRACTION = 0.12;
 
 /** Maximum expected number of neighbors that receive a first rumor from one node. */
-const MOST_SENT = 4;
+const MAX_FIRST_RUMOR_FAN_OUT = 4;
 
 /** Prior estimate for the fraction of origins that are farther away. It has the weight of `PRIOR_WEIGHT` origins. */
-const GUESS = 0.7;
-const GUESS_WEIGHT = 2;
+const PRIOR_FRACTION = 0.7;
+const PRIOR_WEIGHT = 2;
 
 /** Estimates the fraction of recent rumors that parents failed to deliver, and derives the number of extra parents. */
 class LossEstimate {
-  private share = 0;
+  private fraction = 0;
   private count = 0;
 
-  note(isLost: boolean): void {
+  record(isLost: boolean): void {
     this.count++;
-    this.share += ((isLost ? 1 : 0) - this.share) / Math.min(MEMORY, this.count + FIRST_WEIGHT);
+    this.fraction +=
+      ((isLost ? 1 : 0) - this.fraction) / Math.min(LOSS_WINDOW_RUMORS, this.count + INITIAL_LOSS_WEIGHT);
   }
 
   /** Number of extra parents that are needed to keep the fraction of late rumors at or below `TARGET_LATE_RATE`. */
   get extraParents(): number {
     let extra = 0;
-    if (this.share >= NEGLIGIBLE)
-      for (let late = this.share; late > LATE && extra < MOST_EXTRA; late *= this.share) extra++;
+    if (this.fraction >= NEGLIGIBLE_LOSS_RATE)
+      for (let late = this.fraction; late > TARGET_LATE_RATE && extra < MAX_EXTRA_PARENTS; late *= this.fraction)
+        extra++;
     return extra;
   }
 }
 
 /** Approximate number of recent rumors that the moving average of the loss rate covers. */
-const MEMORY = 32;
+const LOSS_WINDOW_RUMORS = 32;
 /** Number of loss-free rumors that the estimate starts with, so that one early loss does not dominate it. */
-const FIRST_WEIGHT = 4;
+const INITIAL_LOSS_WEIGHT = 4;
 
 /** Loss rate below which no extra parents are added. Such losses are repaired by requests. */
-const NEGLIGIBLE = 0.03;
+const NEGLIGIBLE_LOSS_RATE = 0.03;
 
 /** Acceptable fraction of rumors that none of the parents deliver. */
-const LATE = 0.01;
+const TARGET_LATE_RATE = 0.01;
 
 /** Maximum number of extra parents. At loss rates of around 50%, more copies would only increase the loss. */
-const MOST_EXTRA = 3;
+const MAX_EXTRA_PARENTS = 3;

@@ -7,7 +7,7 @@
 // Nodes of the reference dialect reuse the ID of a route rumor for their next message (D5 in docs/protocol.md). Their
 // route rumors therefore update the routing table but are not stored.
 
-import type { Dissemination, Parts } from '../dissemination/dissemination.js';
+import type { Dissemination, NodeParts } from '../dissemination/dissemination.js';
 import type { Context, Peer } from '../protocol/context.js';
 import type { DropReason } from '../protocol/events.js';
 import { type Rumor, rumor } from '../protocol/packet.js';
@@ -25,12 +25,12 @@ export class RumorReceiver {
   /**
    * The last route rumor that may have come from a reference node. `ambiguousCount` counts its consecutive arrivals.
    */
-  private doubtful: Rumor | undefined = undefined;
-  private doubtfulCount = 0;
+  private ambiguous: Rumor | undefined = undefined;
+  private ambiguousCount = 0;
 
   constructor(
-    private readonly parts: Parts,
-    private readonly node: ReceivingNode,
+    private readonly parts: NodeParts,
+    private readonly node: RumorReceiverHost,
     private readonly signer: RumorSigner | undefined,
   ) {
     this.routes = new RoutingTable(parts.context, parts.rumors, parts.peers, parts.settings.returnRouteTimeout);
@@ -43,7 +43,7 @@ export class RumorReceiver {
   }
 
   /** Verifies the signed rumors that have arrived since the last call. */
-  settle(): void {
+  verifyPending(): void {
     if (this.signedRumors?.hasPending !== true) return;
     this.signer?.flush();
     this.signedRumors.verifyPending();
@@ -57,7 +57,7 @@ export class RumorReceiver {
     const { outbox } = this.parts.context;
     this.node.strategy.onKnown(rumor, from);
     outbox.emit({ kind: 'dropped', reason, from, bytes: 0, rumor });
-    if (rumor.origin === this.parts.context.name) this.refuseOwn(rumor, from, reason);
+    if (rumor.origin === this.parts.context.name) this.rejectOwn(rumor, from, reason);
     if (reason === 'forked' && this.signer?.chains.markForked(rumor.origin) === true && outbox.wants('forked'))
       outbox.emit({ kind: 'forked', rumor, from });
   }
@@ -69,15 +69,15 @@ export class RumorReceiver {
    * messages, so new IDs must start above them (I5). Only the ID is recorded, because the unsigned payload could be
    * forged.
    */
-  private refuseOwn(refused: Rumor, from: Peer, reason: DropReason): void {
+  private rejectOwn(rejected: Rumor, from: Peer, reason: DropReason): void {
     const { rumors } = this.parts;
     const { sequenceRecovery } = this.node;
-    const isNext = refused.id === (rumors.find(refused.origin)?.nextId ?? 1);
+    const isNext = rejected.id === (rumors.find(rejected.origin)?.nextId ?? 1);
     if (reason === 'unsigned' && isNext && sequenceRecovery?.isSettled === false) {
-      rumors.receive(rumor(refused.origin, refused.id, ''), from);
-      sequenceRecovery.onOwnRumorReceived(refused.id);
+      rumors.receive(rumor(rejected.origin, rejected.id, ''), from);
+      sequenceRecovery.onOwnRumorReceived(rejected.id);
     }
-    this.detectNameConflict(refused, from);
+    this.detectNameConflict(rejected, from);
   }
 
   /** Processes a rumor that has a valid signature or does not need one. */
@@ -108,7 +108,7 @@ export class RumorReceiver {
     const isAnnounced =
       rumor.text === '' &&
       rumor.raw === undefined &&
-      (this.parts.peers.dialect(from) === 'reference' || this.isDoubtful(rumor, from));
+      (this.parts.peers.dialect(from) === 'reference' || this.isAmbiguous(rumor, from));
     return isAnnounced ? 'announced' : this.parts.rumors.receive(rumor, from);
   }
 
@@ -120,17 +120,17 @@ export class RumorReceiver {
    * is accepted, since earlier copies may be network duplicates. ID 1 is always accepted, because course nodes start
    * with that route rumor.
    */
-  private isDoubtful(rumor: Rumor, from: Peer): boolean {
+  private isAmbiguous(rumor: Rumor, from: Peer): boolean {
     const { peers } = this.parts;
-    if (rumor.id === 1 || !peers.isStranger(from) || peers.hasShownDialect(from)) return false;
-    return this.countDoubtful(rumor) < TAKEN_REPETITION;
+    if (rumor.id === 1 || !peers.isUnvalidated(from) || peers.isDialectKnown(from)) return false;
+    return this.countAmbiguous(rumor) < AMBIGUOUS_ACCEPT_COUNT;
   }
 
-  private countDoubtful(rumor: Rumor): number {
-    const isRepeated = this.doubtful?.origin === rumor.origin && this.doubtful.id === rumor.id;
-    this.doubtful = rumor;
-    this.doubtfulCount = isRepeated ? this.doubtfulCount + 1 : 1;
-    return this.doubtfulCount;
+  private countAmbiguous(rumor: Rumor): number {
+    const isRepeated = this.ambiguous?.origin === rumor.origin && this.ambiguous.id === rumor.id;
+    this.ambiguous = rumor;
+    this.ambiguousCount = isRepeated ? this.ambiguousCount + 1 : 1;
+    return this.ambiguousCount;
   }
 
   private learnAnnounced(rumor: Rumor, from: Peer): void {
@@ -175,20 +175,20 @@ export class RumorReceiver {
 
   private detectNameConflict(rumor: Rumor, from: Peer): void {
     this.nameConflictDetector ??= new NameConflictDetector(this.parts.context);
-    this.nameConflictDetector.onForeignRumor(rumor, from, this.node.metAt);
+    this.nameConflictDetector.onForeignRumor(rumor, from, this.node.firstStatusAt);
   }
 }
 
 /** The parts of `Node` that `RumorReceiver` uses. */
-interface ReceivingNode {
+interface RumorReceiverHost {
   readonly strategy: Dissemination;
   readonly sequenceRecovery: SequenceRecovery | undefined;
   /** Time at which the first Status arrived from any peer, in milliseconds, or undefined if none has arrived. */
-  readonly metAt: number | undefined;
+  readonly firstStatusAt: number | undefined;
 }
 
 /** Number of consecutive copies of an ambiguous route rumor at which the rumor is accepted. */
-const TAKEN_REPETITION = 4;
+const AMBIGUOUS_ACCEPT_COUNT = 4;
 
 function isAccepted(reception: ReceiveResult | 'announced'): reception is 'new' | 'replaced' {
   return reception === 'new' || reception === 'replaced';
@@ -202,7 +202,7 @@ function isAccepted(reception: ReceiveResult | 'announced'): reception is 'new' 
  */
 class NameConflictDetector {
   /** Time at which the last rumor from a previous run arrived, in milliseconds. */
-  private earlierAt = 0;
+  private lastRecoveredAt = 0;
 
   constructor(private readonly context: Context) {}
 
@@ -212,11 +212,13 @@ class NameConflictDetector {
    *
    * @param firstStatusAt Time of the first Status from any peer, in milliseconds, or undefined if none has arrived.
    */
-  onForeignRumor(rumor: Rumor, from: Peer, metAt: number | undefined): void {
+  onForeignRumor(rumor: Rumor, from: Peer, firstStatusAt: number | undefined): void {
     const { now, outbox } = this.context;
-    const isEarlier =
-      metAt === undefined || (now - metAt <= LONGEST_CATCH_UP && now - Math.max(metAt, this.earlierAt) <= LONG_PAUSE);
-    if (isEarlier) this.earlierAt = now;
+    const isFromPreviousRun =
+      firstStatusAt === undefined ||
+      (now - firstStatusAt <= MAX_RECOVERY_TIME_MS &&
+        now - Math.max(firstStatusAt, this.lastRecoveredAt) <= MAX_RECOVERY_GAP_MS);
+    if (isFromPreviousRun) this.lastRecoveredAt = now;
     else if (outbox.wants('name-conflict')) outbox.emit({ kind: 'name-conflict', rumor, from });
   }
 }
@@ -225,10 +227,10 @@ class NameConflictDetector {
  * Maximum gap between two rumors from a previous run, in milliseconds. This is two default anti-entropy periods, which
  * is enough to repair packet loss.
  */
-const LONG_PAUSE = 2_000;
+const MAX_RECOVERY_GAP_MS = 2_000;
 
 /**
  * Maximum time to receive all rumors from a previous run, in milliseconds. This is enough for roughly ten thousand
  * rumors at the default catch-up rate.
  */
-const LONGEST_CATCH_UP = 30_000;
+const MAX_RECOVERY_TIME_MS = 30_000;

@@ -11,17 +11,17 @@ import type { PeersterError } from '../protocol/errors.js';
 import type { Packet, Status } from '../protocol/packet.js';
 import type { DurableLog, IdRange, LogEntry } from '../rumors/log.js';
 
-interface HeldPacket {
+interface DelayedPacket {
   readonly packet: Packet;
   readonly to: Peer;
 }
 
 /** Wraps the persistent log and the outbox of a node, and delays packets until the messages in them are durable. */
-export class SaveGate implements DurableLog {
+export class DurabilityGate implements DurableLog {
   /** Packets that are waiting for this node's newest message to become durable. Undefined if no message is pending. */
-  private held: HeldPacket[] | undefined = undefined;
+  private delayed: DelayedPacket[] | undefined = undefined;
   /** The lowest ID of this node that may not be durable yet, or Infinity if no rumor is pending. */
-  private unsavedId = Number.POSITIVE_INFINITY;
+  private firstUnsyncedId = Number.POSITIVE_INFINITY;
 
   constructor(
     private readonly name: string,
@@ -44,8 +44,8 @@ export class SaveGate implements DurableLog {
   append(entry: LogEntry, raw: Uint8Array | undefined): void {
     this.log.append(entry, raw);
     if (entry.receivedFrom !== undefined) return;
-    if (entry.kind === 'rumor') this.unsavedId = Math.min(this.unsavedId, entry.id);
-    this.hold();
+    if (entry.kind === 'rumor') this.firstUnsyncedId = Math.min(this.firstUnsyncedId, entry.id);
+    this.delayUntilDurable();
   }
 
   whenSaved(act: () => void): void {
@@ -61,34 +61,34 @@ export class SaveGate implements DurableLog {
   }
 
   send(packet: Packet, to: Peer): void {
-    if (this.held === undefined || !showsOwn(packet, this.name)) this.outbox.send(packet, to);
-    else if (this.log.full === undefined) this.held.push({ packet, to });
+    if (this.delayed === undefined || !revealsOwnData(packet, this.name)) this.outbox.send(packet, to);
+    else if (this.log.full === undefined) this.delayed.push({ packet, to });
     else if (packet.kind === 'status' && packet.fingerprints === undefined)
-      this.outbox.send(this.withoutUnsaved(packet), to);
+      this.outbox.send(this.withoutUnsynced(packet), to);
   }
 
-  private withoutUnsaved(status: Status): Status {
+  private withoutUnsynced(status: Status): Status {
     const want = status.want.map((each) =>
-      each.identifier === this.name ? { ...each, nextId: Math.min(each.nextId, this.unsavedId) } : each,
+      each.identifier === this.name ? { ...each, nextId: Math.min(each.nextId, this.firstUnsyncedId) } : each,
     );
     return { ...status, want };
   }
 
-  private hold(): void {
-    const held: HeldPacket[] = [];
-    this.held = held;
+  private delayUntilDurable(): void {
+    const delayed: DelayedPacket[] = [];
+    this.delayed = delayed;
     this.log.whenSaved(() => {
-      if (this.held === held) {
-        this.held = undefined;
-        this.unsavedId = Number.POSITIVE_INFINITY;
+      if (this.delayed === delayed) {
+        this.delayed = undefined;
+        this.firstUnsyncedId = Number.POSITIVE_INFINITY;
       }
-      for (const { packet, to } of held) this.outbox.send(packet, to);
+      for (const { packet, to } of delayed) this.outbox.send(packet, to);
     });
   }
 }
 
 /** Returns whether a packet may reveal an ID or a message of the named node. */
-function showsOwn(packet: Packet, name: string): boolean {
+function revealsOwnData(packet: Packet, name: string): boolean {
   switch (packet.kind) {
     case 'rumor':
     case 'private':

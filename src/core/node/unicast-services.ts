@@ -1,7 +1,7 @@
 // Wires up the services that address nodes by name (private messages, search and file sharing) and dispatches their
 // packets. Packets for other nodes are forwarded hop by hop through the `Router`.
 
-import type { Parts } from '../dissemination/dissemination.js';
+import type { NodeParts } from '../dissemination/dissemination.js';
 import type { LocalFile } from '../files/catalog.js';
 import type { FileHost } from '../files/file-host.js';
 import { FileSharing } from '../files/files.js';
@@ -30,7 +30,7 @@ export class UnicastServices {
   private fileSharing: FileSharing | undefined = undefined;
 
   constructor(
-    private readonly parts: Parts,
+    private readonly parts: NodeParts,
     private readonly routes: RoutingTable,
     private readonly fileHost: ((name: string) => FileHost) | undefined,
     private readonly isSimple: boolean,
@@ -52,8 +52,8 @@ export class UnicastServices {
   sendPrivate(text: string, destination: string): PositionedEntry {
     validateMessageText(text);
     this.parts.rumors.log.checkDiskSpace();
-    const [called = destination] = this.routes.resolveDestinations([destination]);
-    const position = this.privateMessages.send(text, called);
+    const [resolved = destination] = this.routes.resolveDestinations([destination]);
+    const position = this.privateMessages.send(text, resolved);
     return { entry: this.parts.rumors.log.at(position), position };
   }
 
@@ -94,7 +94,7 @@ export class UnicastServices {
 
   /** Handles or forwards a packet. Returns the reason if the packet was dropped. */
   private dispatch(packet: UnicastPacket | SearchRequest, from: Peer): DropReason | undefined {
-    if ((packet.kind === 'searchRequest' || packet.kind === 'dataRequest') && this.isAimedElsewhere(packet, from)) {
+    if ((packet.kind === 'searchRequest' || packet.kind === 'dataRequest') && this.isReflected(packet, from)) {
       this.checkAddress(packet.origin, from);
       return 'no-route';
     }
@@ -115,19 +115,19 @@ export class UnicastServices {
    * Returns whether the replies to an unvalidated peer's request would be routed to a different peer, which would allow
    * a reflection attack (P9).
    */
-  private isAimedElsewhere({ origin }: DataRequest | SearchRequest, from: Peer): boolean {
+  private isReflected({ origin }: DataRequest | SearchRequest, from: Peer): boolean {
     const { peers } = this.parts;
-    return peers.isStranger(from) && this.routes.nextHop(origin) !== from;
+    return peers.isUnvalidated(from) && this.routes.nextHop(origin) !== from;
   }
 
   /**
    * Sends an origin's newest rumor to an unvalidated peer, so that the peer can validate its address by acknowledging
    * the rumor.
    */
-  private checkAddress(origin: string, stranger: Peer): void {
+  private checkAddress(origin: string, peer: Peer): void {
     const known = this.parts.rumors.find(origin);
     const newest = known?.get(known.nextId - 1);
-    if (newest !== undefined) this.parts.context.outbox.send(newest, stranger);
+    if (newest !== undefined) this.parts.context.outbox.send(newest, peer);
   }
 
   private receiveData(packet: DataRequest | DataReply, from: Peer): DropReason | undefined {
@@ -142,7 +142,7 @@ export class UnicastServices {
   private forward(packet: UnicastPacket): DropReason | undefined {
     const { context, peers } = this.parts;
     const nextHop = this.routes.nextHop(packet.destination);
-    if (packet.origin === context.name && nextHop !== undefined && peers.isStranger(nextHop)) return 'duplicate';
+    if (packet.origin === context.name && nextHop !== undefined && peers.isUnvalidated(nextHop)) return 'duplicate';
     const hopOrReason = this.router.send(packet);
     return typeof hopOrReason === 'string' ? hopOrReason : undefined;
   }

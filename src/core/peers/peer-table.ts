@@ -21,7 +21,7 @@ export class PeerTable {
    * The peer of the last `indexOf` or `at` call, cached with `lastIndex`. Most lookups in one event-loop iteration are
    * for the same peer.
    */
-  private lastSought: Peer | undefined = undefined;
+  private lastPeer: Peer | undefined = undefined;
   private lastIndex = -1;
 
   constructor(configured: PeerList, isSelf: (peer: Peer) => boolean) {
@@ -41,7 +41,7 @@ export class PeerTable {
   /** Returns the peer at an index of `all`, and caches it for the lookups that usually follow. */
   at(index: number): Peer {
     this.lastIndex = index;
-    return (this.lastSought = this.list.at(index) as Peer);
+    return (this.lastPeer = this.list.at(index) as Peer);
   }
 
   get configuredCount(): number {
@@ -49,7 +49,7 @@ export class PeerTable {
   }
 
   /** Returns whether the peer is configured. If the node has no configured peers, every peer is trusted. */
-  isNamed(peer: Peer): boolean {
+  isTrusted(peer: Peer): boolean {
     return this.configured === 0 || this.isConfigured(peer);
   }
 
@@ -68,21 +68,21 @@ export class PeerTable {
   }
 
   protected indexOf(peer: Peer): number {
-    if (peer === this.lastSought) return this.lastIndex;
-    this.lastSought = peer;
+    if (peer === this.lastPeer) return this.lastIndex;
+    this.lastPeer = peer;
     return (this.lastIndex = this.findIndex(peer));
   }
 
   private findIndex(peer: Peer): number {
     const { list } = this;
-    if (list.length <= LINEAR_SEARCH_MAX || !isArray(list)) return list.indexOf(peer);
+    if (list.length <= MAX_LINEAR_SEARCH_SIZE || !isArray(list)) return list.indexOf(peer);
     this.indexes ??= new Map(list.map((each, index) => [each, index]));
     return this.indexes.get(peer) ?? -1;
   }
 
   /** Returns the list as a mutable array and clears the lookup cache. Call this method before modifying the list. */
   private writableList(): Peer[] {
-    this.lastSought = undefined;
+    this.lastPeer = undefined;
     if (this.isView) this.list = [...this.list];
     return this.list as Peer[];
   }
@@ -98,7 +98,7 @@ export class PeerTable {
     const shorter = this.isView ? this.list.without?.(index) : undefined;
     // Build a new list, because a caller may be iterating over the current one.
     this.list = shorter ?? this.writableList().filter((_, at) => at !== index);
-    this.lastSought = undefined;
+    this.lastPeer = undefined;
   }
 
   protected replaceAt(index: number, peer: Peer): void {
@@ -110,7 +110,7 @@ export class PeerTable {
 }
 
 /** Maximum list length at which a linear search is faster than a Map lookup. */
-const LINEAR_SEARCH_MAX = 16;
+const MAX_LINEAR_SEARCH_SIZE = 16;
 
 function isArray(list: PeerList): list is readonly Peer[] {
   return Array.isArray(list);

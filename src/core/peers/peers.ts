@@ -18,7 +18,7 @@ import type { Dialect, Packet, Status } from '../protocol/packet.js';
 import type { Random } from '../protocol/random.js';
 import type { Settings } from '../protocol/settings.js';
 import { PeerStates, PeerTable } from './peer-table.js';
-import { Strangers } from './strangers.js';
+import { AmplificationLimiter } from './strangers.js';
 
 /** A node's neighbors, with the last receive time, dialect, capabilities and validation state of each neighbor. */
 export class Peers extends PeerTable {
@@ -26,7 +26,7 @@ export class Peers extends PeerTable {
   private states: PeerStates | undefined = undefined;
   private random: Random | undefined = undefined;
   /** Tracks the unvalidated peers. Created when the first peer needs validation. */
-  private strangers: Strangers | undefined = undefined;
+  private limiter: AmplificationLimiter | undefined = undefined;
   /** Cached value of `validated`, or undefined if it must be recomputed. */
   private validatedPeers: PeerList | undefined = undefined;
 
@@ -45,8 +45,8 @@ export class Peers extends PeerTable {
   /**
    * Restores the discovered peers of a previous run. They count as validated because they were validated in that run.
    */
-  restore(learned: readonly Peer[]): void {
-    for (const peer of learned)
+  restore(discovered: readonly Peer[]): void {
+    for (const peer of discovered)
       if (!this.has(peer) && !this.isSelf(peer)) this.insertWithState(this.list.length, peer, []);
   }
 
@@ -54,25 +54,25 @@ export class Peers extends PeerTable {
    * Records a valid packet from a peer, and adds the peer if it is new. `bytes` is the size of the datagram, or 0 for
    * all but the first packet of a datagram.
    */
-  hear(peer: Peer, packet: Packet, bytes: number): void {
-    this.noteHeard(peer, packet.kind === 'rumor' || packet.kind === 'status' || packet.kind === 'tree');
-    this.strangers?.onHeard(packet, bytes, peer);
+  onPacket(peer: Peer, packet: Packet, bytes: number): void {
+    this.recordReceive(peer, packet.kind === 'rumor' || packet.kind === 'status' || packet.kind === 'tree');
+    this.limiter?.onPacket(packet, bytes, peer);
   }
 
   /**
    * Adds a peer whose address was learned indirectly. An unvalidated peer is granted the budget for one small greeting.
    * Returns false if the address is this node's own.
    */
-  meet(peer: Peer): boolean {
+  introduce(peer: Peer): boolean {
     if (this.isSelf(peer)) return false;
     if (!this.has(peer)) this.addHeard(peer);
-    this.strangers?.allowGreeting(peer);
+    this.limiter?.allowGreeting(peer);
     return true;
   }
 
   /** Returns whether the peer has not yet proved that it receives packets at its address. */
-  isStranger(peer: Peer): boolean {
-    return this.strangers !== undefined && this.strangers.has(peer);
+  isUnvalidated(peer: Peer): boolean {
+    return this.limiter !== undefined && this.limiter.has(peer);
   }
 
   /**
@@ -80,37 +80,37 @@ export class Peers extends PeerTable {
    * unvalidated peers the majority.
    */
   get validated(): PeerList {
-    const { strangers, list } = this;
-    if (strangers === undefined || strangers.count === 0) return list;
-    return (this.validatedPeers ??= Array.from(list).filter((peer) => !strangers.has(peer)));
+    const { limiter, list } = this;
+    if (limiter === undefined || limiter.count === 0) return list;
+    return (this.validatedPeers ??= Array.from(list).filter((peer) => !limiter.has(peer)));
   }
 
   /** Marks the peer's address as validated, which lifts the amplification limit. */
-  trust(peer: Peer): void {
-    if (this.strangers?.delete(peer)) this.validatedPeers = undefined;
+  markValidated(peer: Peer): void {
+    if (this.limiter?.delete(peer)) this.validatedPeers = undefined;
   }
 
   /** Returns whether the peer's budget will cover a packet once the peer has replied to all outstanding Statuses. */
-  willPayFor(packet: Packet, peer: Peer): boolean {
-    return this.strangers === undefined || this.strangers.willPayFor(packet, peer);
+  willAfford(packet: Packet, peer: Peer): boolean {
+    return this.limiter === undefined || this.limiter.willAfford(packet, peer);
   }
 
   /**
    * If `status` is the correct response to an address challenge, lifts the peer's budget and returns its first Status,
    * which can now be answered in full. Otherwise returns undefined.
    */
-  unansweredBefore(status: Status, from: Peer): Status | undefined {
-    return this.strangers?.openBy(status, from);
+  releaseDeferredStatus(status: Status, from: Peer): Status | undefined {
+    return this.limiter?.releaseDeferredStatus(status, from);
   }
 
   /** Returns the address challenge to send to a peer now, or undefined if no challenge is due. */
   challengeFor(peer: Peer): number | undefined {
-    return this.strangers?.challengeFor(peer);
+    return this.limiter?.challengeFor(peer);
   }
 
   /** Returns the maximum size of the next datagram to a peer, in bytes. The result is Infinity for a validated peer. */
-  roomFor(peer: Peer): number {
-    return this.strangers === undefined ? Number.POSITIVE_INFINITY : this.strangers.roomFor(peer);
+  sendBudgetFor(peer: Peer): number {
+    return this.limiter === undefined ? Number.POSITIVE_INFINITY : this.limiter.sendBudgetFor(peer);
   }
 
   /**
@@ -118,79 +118,79 @@ export class Peers extends PeerTable {
    * peers that are not in the list are blocked too, because an unvalidated peer may be evicted before it is answered.
    */
   charge(packet: Packet, to: Peer): boolean {
-    return this.strangers === undefined || (this.has(to) && this.strangers.charge(packet, to));
+    return this.limiter === undefined || (this.has(to) && this.limiter.charge(packet, to));
   }
 
   /** Returns whether the peer is new or has returned from a long silence, and has not been marked as synced since. */
-  wasAway(peer: Peer): boolean {
-    return (this.known(peer) & (NEW | RETURNED)) !== 0;
+  needsSync(peer: Peer): boolean {
+    return (this.flagsOf(peer) & (NEW | RETURNED)) !== 0;
   }
 
   /**
    * Returns whether the peer may be missing rumors that arrived at time `since` (in milliseconds). This is assumed
    * unless its last packet was gossip and arrived after that time.
    */
-  mayLack(peer: Peer, since: number): boolean {
-    const heardAt = (this.known(peer) & NO_GOSSIP) === 0 ? this.lastHeard(peer) : undefined;
+  mayBeBehind(peer: Peer, since: number): boolean {
+    const heardAt = (this.flagsOf(peer) & NO_GOSSIP) === 0 ? this.lastHeard(peer) : undefined;
     return heardAt === undefined || heardAt <= since;
   }
 
   /** Returns whether a known peer has returned from a long silence and has not been marked as synced since. */
-  wasMissing(peer: Peer): boolean {
-    return (this.known(peer) & RETURNED) !== 0;
+  hasReturned(peer: Peer): boolean {
+    return (this.flagsOf(peer) & RETURNED) !== 0;
   }
 
   /** Clears the flags that mark a peer as new or returned. */
-  isBack(peer: Peer): void {
-    this.note(peer, this.known(peer) & ~(NEW | RETURNED));
+  markSynced(peer: Peer): void {
+    this.setFlags(peer, this.flagsOf(peer) & ~(NEW | RETURNED));
   }
 
   /**
    * Records that this node's capabilities are being announced to a peer. Returns true only for the first announcement
    * to a peer that has sent a packet.
    */
-  greet(peer: Peer): boolean {
-    const known = this.known(peer);
+  markGreeted(peer: Peer): boolean {
+    const known = this.flagsOf(peer);
     if (known === 0 || (known & GREETED) !== 0) return false;
-    this.note(peer, known | GREETED);
+    this.setFlags(peer, known | GREETED);
     return true;
   }
 
   /** Updates a peer's dialect, capabilities and validation state from its Status. Call `onPacket` first. */
-  recognize(status: Status, from: Peer): void {
-    if (this.strangers?.isAcknowledgedBy(status, from)) this.trust(from);
+  updateFromStatus(status: Status, from: Peer): void {
+    if (this.limiter?.isAcknowledgedBy(status, from)) this.markValidated(from);
     const capabilities = this.settings.extensions === 0 ? 0 : status.capabilities & CAPABILITIES_MASK;
     const dialect = status.route === undefined ? COURSE : REFERENCE;
-    this.note(
+    this.setFlags(
       from,
-      (this.known(from) & (HEARD | NEW | RETURNED | GREETED | NO_GOSSIP)) |
+      (this.flagsOf(from) & (HEARD | NEW | RETURNED | GREETED | NO_GOSSIP)) |
         dialect |
         (capabilities << CAPABILITIES_SHIFT),
     );
   }
 
   /** Records a capability that a peer has demonstrated by using it. The peer's first Status may arrive much later. */
-  noteCapability(from: Peer, capability: number): void {
-    if (this.settings.extensions !== 0) this.note(from, this.known(from) | (capability << CAPABILITIES_SHIFT));
+  addCapability(from: Peer, capability: number): void {
+    if (this.settings.extensions !== 0) this.setFlags(from, this.flagsOf(from) | (capability << CAPABILITIES_SHIFT));
   }
 
   /** Returns whether a peer has announced a capability. */
-  can(peer: Peer, capability: number): boolean {
+  hasCapability(peer: Peer, capability: number): boolean {
     return (this.capabilities(peer) & capability) !== 0;
   }
 
   /** Returns the capability bits that a peer has announced, or 0 if there are none. */
   capabilities(peer: Peer): number {
-    return this.known(peer) >>> CAPABILITIES_SHIFT;
+    return this.flagsOf(peer) >>> CAPABILITIES_SHIFT;
   }
 
   dialect(peer: Peer): Dialect {
-    return (this.known(peer) & REFERENCE) === 0 ? 'course' : 'reference';
+    return (this.flagsOf(peer) & REFERENCE) === 0 ? 'course' : 'reference';
   }
 
   /** Returns whether a Status from the peer has revealed its dialect and capabilities. */
-  hasShownDialect(peer: Peer): boolean {
-    return (this.known(peer) & (COURSE | REFERENCE)) !== 0;
+  isDialectKnown(peer: Peer): boolean {
+    return (this.flagsOf(peer) & (COURSE | REFERENCE)) !== 0;
   }
 
   /**
@@ -207,7 +207,7 @@ export class Peers extends PeerTable {
           'TOO_MANY_PEERS',
           `too many configured peers (limit: ${LIMITS.configuredPeers}); remove a peer first`,
         );
-      this.trust(peer);
+      this.markValidated(peer);
       const state = at < 0 ? [] : this.removeWithState(at, peer);
       this.insertWithState(this.configured++, peer, state);
     }
@@ -219,7 +219,7 @@ export class Peers extends PeerTable {
     if (at < 0) return false;
     this.removeWithState(at, peer);
     if (at < this.configured) this.configured--;
-    this.onRemoved(peer);
+    this.onPeerRemoved(peer);
     return true;
   }
 
@@ -244,15 +244,15 @@ export class Peers extends PeerTable {
       const peer = this.at(at);
       if (peer === except) continue;
       if (at < this.configured || this.isWorthTrying(peer)) return peer;
-      if (draws >= MAX_SILENT_DRAWS) return this.isStranger(peer) ? this.pickInsteadOf(peer, except) : peer;
+      if (draws >= MAX_SILENT_DRAWS) return this.isUnvalidated(peer) ? this.pickInsteadOf(peer, except) : peer;
     }
   }
 
   /** Returns a random validated peer other than `except`, or `unvalidated` if there is no such peer. */
-  private pickInsteadOf(stranger: Peer, except: Peer | undefined): Peer {
+  private pickInsteadOf(unvalidated: Peer, except: Peer | undefined): Peer {
     const { validated } = this;
     const at = (this.random as Random).below(Math.max(1, validated.length));
-    return [validated.at(at), validated.at((at + 1) % validated.length)].find((peer) => peer !== except) ?? stranger;
+    return [validated.at(at), validated.at((at + 1) % validated.length)].find((peer) => peer !== except) ?? unvalidated;
   }
 
   /**
@@ -262,20 +262,20 @@ export class Peers extends PeerTable {
    */
   private candidateCount(except: Peer | undefined): number {
     const { configured, list } = this;
-    if (list.length <= Math.max(2 * configured, UNBIASED_UP_TO)) return list.length;
+    if (list.length <= Math.max(2 * configured, MAX_UNBIASED_PEERS)) return list.length;
     const others = configured - (except !== undefined && this.isConfigured(except) ? 1 : 0);
     return others > 0 && (this.random as Random).chance(0.5) ? configured : list.length;
   }
 
-  private isWorthTrying(learned: Peer): boolean {
-    if (this.strangers?.isWorthTrying(learned) === false) return false;
-    const silence = this.context.now - (this.lastHeard(learned) ?? Number.NEGATIVE_INFINITY);
+  private isWorthTrying(discovered: Peer): boolean {
+    if (this.limiter?.isWorthTrying(discovered) === false) return false;
+    const silence = this.context.now - (this.lastHeard(discovered) ?? Number.NEGATIVE_INFINITY);
     const limit = this.settings.peerIdlePeriods * (this.settings.antiEntropy || 1_000);
     return silence <= limit || (this.random as Random).chance(limit / silence);
   }
 
   /** Silence after which a peer counts as absent, in milliseconds. It is well above two anti-entropy periods. */
-  private get longSilence(): number {
+  private get absenceThreshold(): number {
     return Math.max(2_500, 2.5 * this.settings.antiEntropy);
   }
 
@@ -283,31 +283,31 @@ export class Peers extends PeerTable {
    * Updates the peer's last receive time. `isGossip` is true for rumors, Statuses and tree entries, which trigger a
    * comparison of version vectors.
    */
-  private noteHeard(peer: Peer, isGossip: boolean): void {
+  private recordReceive(peer: Peer, isGossip: boolean): void {
     const { states, context } = this;
     const index = this.indexOf(peer);
     const known = states?.bits(peer, index);
     if (states === undefined || !known) return this.addHeard(peer);
-    const returned = context.now - states.heardAt(peer, index) > this.longSilence ? RETURNED : 0;
+    const returned = context.now - states.heardAt(peer, index) > this.absenceThreshold ? RETURNED : 0;
     states.set(peer, index, context.now, (known & ~NO_GOSSIP) | (isGossip ? 0 : NO_GOSSIP) | returned);
   }
 
   private addHeard(peer: Peer): void {
-    if (!this.has(peer)) this.learn(peer);
-    this.states ??= new PeerStates(this.list.length, this.isView && this.list.length > SPARSE_ABOVE);
+    if (!this.has(peer)) this.discover(peer);
+    this.states ??= new PeerStates(this.list.length, this.isView && this.list.length > MAX_DENSE_PEERS);
     this.states.set(peer, this.indexOf(peer), this.context.now, HEARD | NEW);
   }
 
-  private learn(peer: Peer): void {
+  private discover(peer: Peer): void {
     const { outbox } = this.context;
     const isFull = this.list.length - this.configured >= LIMITS.discoveredPeers;
-    const dropped = isFull ? this.replaceLongestSilent(peer) : undefined;
+    const dropped = isFull ? this.evictLongestSilent(peer) : undefined;
     if (!isFull) this.insertWithState(this.list.length, peer, []);
     if (this.settings.amplificationLimit > 0 && this.capabilitiesOf?.(peer) === undefined) {
-      this.strangers ??= new Strangers(this.context, this.settings);
-      this.strangers.add(peer);
+      this.limiter ??= new AmplificationLimiter(this.context, this.settings);
+      this.limiter.add(peer);
     }
-    if (dropped !== undefined) this.onRemoved(dropped);
+    if (dropped !== undefined) this.onPeerRemoved(dropped);
     if (outbox.wants('peer-discovered')) outbox.emit({ kind: 'peer-discovered', peer });
   }
 
@@ -315,7 +315,7 @@ export class Peers extends PeerTable {
    * Evicts the discovered peer that has been silent the longest, and returns it. The new peer takes the same index to
    * avoid shifting the list, because spoofed addresses can cause an eviction with every datagram.
    */
-  private replaceLongestSilent(peer: Peer): Peer {
+  private evictLongestSilent(peer: Peer): Peer {
     const { list } = this;
     let longestSilent = this.configured;
     let earliest = this.lastHeard(this.at(longestSilent), longestSilent) ?? 0;
@@ -326,15 +326,15 @@ export class Peers extends PeerTable {
       earliest = heardAt;
     }
     const dropped = this.at(longestSilent);
-    if (!this.isStranger(dropped)) this.validatedPeers = undefined;
+    if (!this.isUnvalidated(dropped)) this.validatedPeers = undefined;
     this.replaceAt(longestSilent, peer);
     this.states?.clear(dropped, longestSilent);
     return dropped;
   }
 
-  private onRemoved(peer: Peer): void {
-    this.listener.onRemoved(peer);
-    this.strangers?.delete(peer);
+  private onPeerRemoved(peer: Peer): void {
+    this.listener.onPeerRemoved(peer);
+    this.limiter?.delete(peer);
     if (this.context.outbox.wants('peer-removed')) this.context.outbox.emit({ kind: 'peer-removed', peer });
   }
 
@@ -344,13 +344,13 @@ export class Peers extends PeerTable {
   }
 
   /** Returns the peer's state flags, or 0 if it has never sent a packet. */
-  private known(peer: Peer): number {
+  private flagsOf(peer: Peer): number {
     return this.states === undefined ? 0 : this.states.bits(peer, this.indexOf(peer));
   }
 
   /** Sets the peer's state flags. Does nothing if the peer has never sent a packet. */
-  private note(peer: Peer, bits: number): void {
-    const known = this.known(peer);
+  private setFlags(peer: Peer, bits: number): void {
+    const known = this.flagsOf(peer);
     if (known !== 0 && known !== bits) this.states?.set(peer, this.indexOf(peer), this.lastHeard(peer) as number, bits);
   }
 
@@ -367,7 +367,7 @@ export class Peers extends PeerTable {
   }
 
   private info(peer: Peer, configured: boolean): PeerInfo {
-    const dialect = this.hasShownDialect(peer) ? this.dialect(peer) : undefined;
+    const dialect = this.isDialectKnown(peer) ? this.dialect(peer) : undefined;
     return { peer, configured, heardAt: this.lastHeard(peer), dialect, capabilities: this.capabilities(peer) };
   }
 }
@@ -375,7 +375,7 @@ export class Peers extends PeerTable {
 /** A component that stores per-peer state and must discard it when a peer is removed. */
 interface RemovalListener {
   /** Called after a peer has left the list. During this call, `isUnvalidated` still returns the peer's last state. */
-  onRemoved(peer: Peer): void;
+  onPeerRemoved(peer: Peer): void;
 }
 
 /** A snapshot of the state of one peer. */
@@ -393,10 +393,10 @@ export interface PeerInfo {
 const MAX_SILENT_DRAWS = 16;
 
 /** Maximum number of peers for which `pick` never favors configured peers. */
-const UNBIASED_UP_TO = 64;
+const MAX_UNBIASED_PEERS = 64;
 
 /** Maximum length of a peer list view that uses dense state. In a longer view, most peers never send a packet. */
-const SPARSE_ABOVE = 64;
+const MAX_DENSE_PEERS = 64;
 
 /** The first of the peer state flags. The peer's capabilities are stored in the bits above these flags. */
 const HEARD = 1;

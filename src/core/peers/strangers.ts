@@ -19,15 +19,15 @@ import type { Settings } from '../protocol/settings.js';
 import { RateLimiter } from './rate-limiter.js';
 
 /** The send budget and validation state of one unvalidated peer. */
-interface Allowance {
+interface PeerBudget {
   /** Remaining send budget, in bytes, including IP and UDP headers. */
   bytes: number;
   /** Time of the last datagram from the peer, in milliseconds. */
   heardAt: number;
   /** Number of Statuses sent to the peer that it has not answered yet. */
-  questions: number;
+  unansweredStatuses: number;
   /** Whether a rumor has been sent to the peer since its last datagram. Every node must acknowledge a rumor. */
-  owesAnswer: boolean;
+  awaitsAck: boolean;
   /** Number of block replies that may still exceed the budget. Each datagram with a block request adds one. */
   requests: number;
   /**
@@ -41,13 +41,16 @@ interface Allowance {
   /** The number that the peer must echo, or 0 if none has been chosen yet. */
   challenge: number;
   /** Time at which the last challenge was sent, in milliseconds, or -Infinity if none was sent. */
-  askedAt: number;
+  challengedAt: number;
 }
 
 /** Tracks a node's unvalidated peers and limits the traffic that is sent to them. */
-export class Strangers {
-  private readonly allowances = new Map<Peer, Allowance>();
-  private readonly blocks = new RateLimiter(LIMITS.unvalidatedBlockRate, LIMITS.unvalidatedBlockRate * BURST);
+export class AmplificationLimiter {
+  private readonly budgets = new Map<Peer, PeerBudget>();
+  private readonly blocks = new RateLimiter(
+    LIMITS.unvalidatedBlockRate,
+    LIMITS.unvalidatedBlockRate * BLOCK_BURST_SECONDS,
+  );
   private readonly greetings = new RateLimiter(LIMITS.unvalidatedGreetingRate, LIMITS.unvalidatedGreetingRate);
   private random: Random | undefined = undefined;
 
@@ -57,20 +60,20 @@ export class Strangers {
   ) {}
 
   has(peer: Peer): boolean {
-    return this.allowances.has(peer);
+    return this.budgets.has(peer);
   }
 
   add(peer: Peer): void {
-    this.allowances.set(peer, {
+    this.budgets.set(peer, {
       bytes: 0,
       heardAt: 0,
-      questions: 0,
-      owesAnswer: false,
+      unansweredStatuses: 0,
+      awaitsAck: false,
       requests: 0,
       status: undefined,
       rumors: [],
       challenge: 0,
-      askedAt: Number.NEGATIVE_INFINITY,
+      challengedAt: Number.NEGATIVE_INFINITY,
     });
   }
 
@@ -79,69 +82,65 @@ export class Strangers {
    * one rate limit, so an attacker gains nothing by advertising many addresses of the same victim.
    */
   allowGreeting(peer: Peer): void {
-    const allowance = this.allowances.get(peer);
-    if (
-      allowance === undefined ||
-      allowance.bytes >= GREETING_BYTES ||
-      !this.greetings.tryAcquire(NO_PEER, this.context.now)
-    )
+    const budget = this.budgets.get(peer);
+    if (budget === undefined || budget.bytes >= GREETING_BYTES || !this.greetings.tryAcquire(NO_PEER, this.context.now))
       return;
-    allowance.bytes = GREETING_BYTES;
+    budget.bytes = GREETING_BYTES;
   }
 
   get count(): number {
-    return this.allowances.size;
+    return this.budgets.size;
   }
 
   /** Stops tracking a peer that was validated or removed. Returns whether the peer was unvalidated. */
   delete(peer: Peer): boolean {
-    return this.allowances.delete(peer);
+    return this.budgets.delete(peer);
   }
 
   /**
    * Credits a received packet to the sender's budget. `bytes` is the size of the datagram, or 0 for all but the first
    * packet of a datagram.
    */
-  onHeard(packet: Packet, bytes: number, from: Peer): void {
-    const allowance = this.allowances.get(from);
-    if (allowance === undefined || bytes === 0) return;
-    allowance.bytes = Math.min(
-      allowance.bytes + this.settings.amplificationLimit * (bytes + IP_UDP_HEADER_BYTES),
+  onPacket(packet: Packet, bytes: number, from: Peer): void {
+    const budget = this.budgets.get(from);
+    if (budget === undefined || bytes === 0) return;
+    budget.bytes = Math.min(
+      budget.bytes + this.settings.amplificationLimit * (bytes + IP_UDP_HEADER_BYTES),
       LIMITS.datagramBytes + IP_UDP_HEADER_BYTES,
     );
-    const isAnswer = packet.kind === 'status' && this.context.now - allowance.heardAt < this.settings.ackTimeout;
-    allowance.questions = isAnswer ? Math.max(0, allowance.questions - 1) : 0;
-    allowance.heardAt = this.context.now;
-    allowance.owesAnswer = false;
-    if (packet.kind === 'dataRequest') allowance.requests++;
-    if (packet.kind === 'status' && packet.response === undefined && bytes <= SMALL_STATUS_BYTES)
-      allowance.status ??= packet;
+    const isAnswer = packet.kind === 'status' && this.context.now - budget.heardAt < this.settings.ackTimeout;
+    budget.unansweredStatuses = isAnswer ? Math.max(0, budget.unansweredStatuses - 1) : 0;
+    budget.heardAt = this.context.now;
+    budget.awaitsAck = false;
+    if (packet.kind === 'dataRequest') budget.requests++;
+    if (packet.kind === 'status' && packet.response === undefined && bytes <= MAX_DEFERRED_STATUS_BYTES)
+      budget.status ??= packet;
   }
 
   /**
    * If `answer` echoes the peer's challenge, makes the budget unlimited and returns the peer's first Status. Otherwise
    * returns undefined.
    */
-  openBy(answer: Status, from: Peer): Status | undefined {
-    const allowance = this.allowances.get(from);
-    if (allowance === undefined || answer.response === undefined || !this.isAcknowledgedBy(answer, from))
-      return undefined;
-    allowance.bytes = Number.POSITIVE_INFINITY;
-    return allowance.status;
+  releaseDeferredStatus(answer: Status, from: Peer): Status | undefined {
+    const budget = this.budgets.get(from);
+    if (budget === undefined || answer.response === undefined || !this.isAcknowledgedBy(answer, from)) return undefined;
+    budget.bytes = Number.POSITIVE_INFINITY;
+    return budget.status;
   }
 
   /** Returns whether the peer's budget will cover a packet once the peer has replied to all outstanding Statuses. */
-  willPayFor(packet: Packet, peer: Peer): boolean {
-    const allowance = this.allowances.get(peer);
-    if (allowance === undefined) return true;
-    const answers = allowance.questions * this.settings.amplificationLimit * (LEAST_ANSWER_BYTES + IP_UDP_HEADER_BYTES);
-    return allowance.bytes + answers >= this.context.outbox.sizeOf(packet) + IP_UDP_HEADER_BYTES;
+  willAfford(packet: Packet, peer: Peer): boolean {
+    const budget = this.budgets.get(peer);
+    if (budget === undefined) return true;
+    const answers =
+      budget.unansweredStatuses * this.settings.amplificationLimit * (MIN_REPLY_BYTES + IP_UDP_HEADER_BYTES);
+    return budget.bytes + answers >= this.context.outbox.sizeOf(packet) + IP_UDP_HEADER_BYTES;
   }
 
   /** Returns the maximum size of the next datagram to a peer, in bytes. The result is Infinity for a validated peer. */
-  roomFor(peer: Peer): number {
-    const allowance = this.allowances.get(peer);
-    return allowance === undefined ? Number.POSITIVE_INFINITY : Math.max(0, allowance.bytes - IP_UDP_HEADER_BYTES);
+  sendBudgetFor(peer: Peer): number {
+    const budget = this.budgets.get(peer);
+    return budget === undefined ? Number.POSITIVE_INFINITY : Math.max(0, budget.bytes - IP_UDP_HEADER_BYTES);
   }
 
   /**
@@ -149,7 +148,7 @@ export class Strangers {
    * Otherwise one large spoofed datagram could attract many rumors and delay their delivery to real peers.
    */
   isWorthTrying(peer: Peer): boolean {
-    return this.allowances.get(peer)?.owesAnswer !== true && this.roomFor(peer) >= QUESTION_BYTES;
+    return this.budgets.get(peer)?.awaitsAck !== true && this.sendBudgetFor(peer) >= MAX_PROBE_BYTES;
   }
 
   /**
@@ -157,23 +156,23 @@ export class Strangers {
    * not be sent.
    */
   charge(packet: Packet, to: Peer): boolean {
-    const allowance = this.allowances.get(to);
-    if (allowance === undefined) return true;
+    const budget = this.budgets.get(to);
+    if (budget === undefined) return true;
     const bytes = this.context.outbox.sizeOf(packet) + IP_UDP_HEADER_BYTES;
-    if (bytes <= allowance.bytes) allowance.bytes -= bytes;
-    else if (!this.isAskedBlock(packet, allowance)) return false;
-    allowance.owesAnswer ||= packet.kind === 'rumor';
-    if (packet.kind === 'rumor' && allowance.rumors.push(packet) > REMEMBERED_RUMORS) allowance.rumors.shift();
-    if (packet.kind === 'status') allowance.questions++;
-    if (packet.kind === 'status' && packet.challenge !== undefined) allowance.askedAt = this.context.now;
+    if (bytes <= budget.bytes) budget.bytes -= bytes;
+    else if (!this.isRequestedBlock(packet, budget)) return false;
+    budget.awaitsAck ||= packet.kind === 'rumor';
+    if (packet.kind === 'rumor' && budget.rumors.push(packet) > MAX_TRACKED_RUMORS) budget.rumors.shift();
+    if (packet.kind === 'status') budget.unansweredStatuses++;
+    if (packet.kind === 'status' && packet.challenge !== undefined) budget.challengedAt = this.context.now;
     return true;
   }
 
   /** Returns whether a packet is a requested file block that may exceed the budget, and consumes one request if so. */
-  private isAskedBlock(packet: Packet, allowance: Allowance): boolean {
-    if (packet.kind !== 'dataReply' || packet.more.length > 0 || allowance.requests === 0) return false;
+  private isRequestedBlock(packet: Packet, budget: PeerBudget): boolean {
+    if (packet.kind !== 'dataReply' || packet.more.length > 0 || budget.requests === 0) return false;
     if (!this.blocks.tryAcquire(NO_PEER, this.context.now)) return false;
-    allowance.requests--;
+    budget.requests--;
     return true;
   }
 
@@ -183,11 +182,11 @@ export class Strangers {
    */
   challengeFor(peer: Peer): number | undefined {
     const { now } = this.context;
-    const allowance = this.allowances.get(peer);
-    if (allowance === undefined || now - allowance.askedAt < this.settings.ackTimeout) return undefined;
+    const budget = this.budgets.get(peer);
+    if (budget === undefined || now - budget.challengedAt < this.settings.ackTimeout) return undefined;
     this.random ??= this.context.random.fork('challenges');
-    if (allowance.challenge === 0) allowance.challenge = 1 + this.random.below(LAST_CHALLENGE);
-    return allowance.challenge;
+    if (budget.challenge === 0) budget.challenge = 1 + this.random.below(MAX_CHALLENGE);
+    return budget.challenge;
   }
 
   /**
@@ -196,9 +195,9 @@ export class Strangers {
    * high ID.
    */
   isAcknowledgedBy({ response, route, want }: Status, from: Peer): boolean {
-    const allowance = this.allowances.get(from);
-    if (allowance === undefined) return false;
-    const { rumors, challenge } = allowance;
+    const budget = this.budgets.get(from);
+    if (budget === undefined) return false;
+    const { rumors, challenge } = budget;
     if (response !== undefined) return response === challenge;
     if (route) return rumors.some(({ origin, text }) => route === origin && text === '');
     return rumors.some(({ origin, id }) =>
@@ -210,25 +209,25 @@ export class Strangers {
 /**
  * Maximum size of a probe, which is a Status with one origin, in bytes. Any reply earns more budget than a probe costs.
  */
-export const QUESTION_BYTES = 44;
+export const MAX_PROBE_BYTES = 44;
 
 /** Budget for the first datagram to an address that was learned indirectly, in bytes, including headers. */
 const GREETING_BYTES = 100;
 
 /** Size of the smallest possible reply, which is an empty Status, in bytes. */
-const LEAST_ANSWER_BYTES = 2;
+const MIN_REPLY_BYTES = 2;
 
 /**
  * Maximum size of a Status that is stored until validation, in bytes. A datagram of this size is not fragmented on
  * common links.
  */
-const SMALL_STATUS_BYTES = 1_200;
+const MAX_DEFERRED_STATUS_BYTES = 1_200;
 
 /** Number of recently sent rumors whose acknowledgment can validate a peer. */
-const REMEMBERED_RUMORS = 8;
+const MAX_TRACKED_RUMORS = 8;
 
 /** Burst size of the block rate limit, in seconds. At `unvalidatedBlockRate`, one burst covers a 2 MiB file. */
-const BURST = 4;
+const BLOCK_BURST_SECONDS = 4;
 
 /** Maximum challenge value, which is the largest unsigned 32-bit integer. */
-const LAST_CHALLENGE = 2 ** 32 - 1;
+const MAX_CHALLENGE = 2 ** 32 - 1;

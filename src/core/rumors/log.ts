@@ -7,7 +7,7 @@
 // With a `DurableLog`, readers see an entry only after the entry has been persisted. Entries from before a restart stay
 // on disk and are read on demand through `RestoredEntries`.
 
-import { lowerBound, withAnother } from '../collections.js';
+import { appendItem, lowerBound } from '../collections.js';
 import type { Peer } from '../protocol/context.js';
 import { PeersterError } from '../protocol/errors.js';
 import { LIMITS } from '../protocol/limits.js';
@@ -70,7 +70,7 @@ export class MessageLog {
     const extraBytes = raw === undefined ? 0 : raw.length + RAW_OVERHEAD_BYTES;
     this.durable?.append(entry, raw);
     if (extraBytes > 0) (this.extraBytes ??= new Map()).set(position, extraBytes);
-    this.entries = withAnother(this.entries, entry);
+    this.entries = appendItem(this.entries, entry);
     this.bytes += entry.text.length + extraBytes;
     if (entry.kind === 'private') (this.privatePositions ??= new PositionIndex()).add(position);
     this.evictExcess();

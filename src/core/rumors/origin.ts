@@ -13,7 +13,7 @@
 // 1. `nextId` never decreases.
 // 2. `restored` followed by `rumors` is sorted by ID, and all of these IDs are below `nextId`.
 
-import { lowerBound, withAnother } from '../collections.js';
+import { appendItem, lowerBound } from '../collections.js';
 import type { Peer } from '../protocol/context.js';
 import { LIMITS } from '../protocol/limits.js';
 import { type Dialect, type Rumor, rumor, type Want, want } from '../protocol/packet.js';
@@ -267,7 +267,7 @@ export class Origin {
   }
 
   private insertRumor(index: number, message: Rumor): void {
-    if (index === this.rumors.length) this.rumors = withAnother(this.rumors, message);
+    if (index === this.rumors.length) this.rumors = appendItem(this.rumors, message);
     else this.rumors.splice(index, 0, message);
   }
 

@@ -10,7 +10,7 @@
 // 2. A message is appended to the log in the step that accepts it, and is evicted from its `Origin` when the log evicts
 //    it.
 
-import { NOTHING, withAnother } from '../collections.js';
+import { appendItem, EMPTY } from '../collections.js';
 import { bytesEqual } from '../hashing/hash.js';
 import type { Context, Peer } from '../protocol/context.js';
 import { PeersterError } from '../protocol/errors.js';
@@ -31,7 +31,7 @@ import { Origin } from './origin.js';
 /** Stores the rumors of all origins and accepts new rumors in ID order. */
 export class RumorStore {
   /** The origins in order of first appearance. Callers must not modify or retain the array, which may be replaced. */
-  origins: readonly Origin[] = NOTHING;
+  origins: readonly Origin[] = EMPTY;
   /**
    * Index of the origins by name. Created only when needed, because most nodes in a large emulation have one origin.
    */
@@ -48,7 +48,7 @@ export class RumorStore {
   /** Total size of the buffered rumors that the strategy has already received out of order, in bytes. */
   private earlyBytes = 0;
   private messageLog: MessageLog | undefined = undefined;
-  private sortedCache: readonly Origin[] = NOTHING;
+  private sortedCache: readonly Origin[] = EMPTY;
   /** Number of origins that each peer introduced. Created only once the table is half full and the quotas matter. */
   private countByIntroducer: Map<Peer, number> | undefined = undefined;
   /** Number of origins that discovered peers introduced. */
@@ -171,7 +171,7 @@ export class RumorStore {
   getOrAddOrigin(name: string, from: Peer): Origin | undefined {
     const existing = this.find(name);
     if (existing !== undefined || !this.hasOriginQuota(from)) return existing;
-    return this.admit(name, from, this.peers.isNamed(from));
+    return this.admit(name, from, this.peers.isTrusted(from));
   }
 
   /**
@@ -183,7 +183,7 @@ export class RumorStore {
    * quota that honest nodes grant each other.
    */
   hasOriginQuota(from: Peer): boolean {
-    const isNamed = this.peers.isNamed(from);
+    const isNamed = this.peers.isTrusted(from);
     const free = Math.min(
       this.limits.origins - this.origins.length,
       isNamed ? this.limits.origins : LIMITS.discoveredPeerOrigins - this.countByDiscoveredPeers,
@@ -197,7 +197,7 @@ export class RumorStore {
     if (!isNamed) this.countByDiscoveredPeers++;
     if (from !== undefined) this.countByIntroducer?.set(from, (this.countByIntroducer.get(from) ?? 0) + 1);
     const origin = new Origin(name, from, this.origins.length);
-    this.origins = withAnother(this.origins, origin);
+    this.origins = appendItem(this.origins, origin);
     if (this.byName !== undefined) this.byName.set(name, origin);
     else if (this.origins.length > MAX_LINEAR_SEARCH_ORIGINS)
       this.byName = new Map(this.origins.map((each) => [each.name, each]));
@@ -286,7 +286,7 @@ export class RumorStore {
   }
 
   private restoreOrigin(name: string, from: Peer | undefined): Origin {
-    return this.find(name) ?? this.admit(name, from, from === undefined || this.peers.isNamed(from));
+    return this.find(name) ?? this.admit(name, from, from === undefined || this.peers.isTrusted(from));
   }
 
   private receiveNext(existing: Origin | undefined, rumor: Rumor, from: Peer): ReceiveResult {
@@ -373,7 +373,7 @@ export interface WithheldOrigin {
 
 /** Distinguishes configured peers from discovered peers. */
 interface ConfiguredPeers {
-  isNamed(peer: Peer): boolean;
+  isTrusted(peer: Peer): boolean;
 }
 
 /**

@@ -7,7 +7,7 @@ import { fingerprint } from '../hashing/fingerprint.js';
 import { fromHex } from '../hashing/hash.js';
 import type { Peers } from '../peers/peers.js';
 import { RateLimiter } from '../peers/rate-limiter.js';
-import { QUESTION_BYTES } from '../peers/strangers.js';
+import { MAX_PROBE_BYTES } from '../peers/strangers.js';
 import type { Context, PacketRouter, Peer } from '../protocol/context.js';
 import type { DropReason } from '../protocol/events.js';
 import { LIMITS } from '../protocol/limits.js';
@@ -29,7 +29,7 @@ export class SearchRequestHandler {
     private readonly router: PacketRouter,
     private readonly flood: SearchFlooder,
     private readonly files: SearchableFiles,
-    private readonly peers: Pick<Peers, 'isStranger' | 'roomFor'>,
+    private readonly peers: Pick<Peers, 'isUnvalidated' | 'sendBudgetFor'>,
   ) {
     this.recentRequests = new RecentRequests(settings.searchDedupWindow);
     this.rateLimiter = new RateLimiter(settings.searchRate, settings.searchRate);
@@ -43,7 +43,7 @@ export class SearchRequestHandler {
     if (keywordBytes(request) > LIMITS.searchKeywordBytes || !this.rateLimiter.tryAcquire(from, now)) return 'busy';
     if (this.recentRequests.isDuplicate(request, now)) return 'duplicate';
     this.flood.send(
-      limitBudget(request, this.peers.isStranger(from) ? LIMITS.unvalidatedSearchBudget : LIMITS.searchBudget),
+      limitBudget(request, this.peers.isUnvalidated(from) ? LIMITS.unvalidatedSearchBudget : LIMITS.searchBudget),
       from,
     );
     return this.reply(request, from);
@@ -52,7 +52,7 @@ export class SearchRequestHandler {
   private reply({ origin, keywords }: SearchRequest, from: Peer): DropReason | undefined {
     const { hopLimit, maxSearchReplyBytes } = this.settings;
     // Use only half of the peer's byte budget, because the reply also contains the names of both nodes.
-    const bytes = Math.min(maxSearchReplyBytes, this.peers.roomFor(from) / 2);
+    const bytes = Math.min(maxSearchReplyBytes, this.peers.sendBudgetFor(from) / 2);
     let count = 0;
     for (const { results, trees } of collectResults(this.files, keywords.slice(0, LIMITS.searchKeywords), bytes)) {
       count += results.length + trees.length;
@@ -174,13 +174,13 @@ export class SearchFlooder {
 
   constructor(
     private readonly context: Context,
-    private readonly neighbors: Pick<Peers, 'all' | 'roomFor'>,
+    private readonly neighbors: Pick<Peers, 'all' | 'sendBudgetFor'>,
   ) {}
 
   /** Sends a request to the eligible neighbors other than `except`, which is the peer that the request came from. */
   send({ origin, budget, keywords }: SearchRequest, except: Peer | undefined): void {
     const others = [...this.neighbors.all].filter(
-      (peer) => peer !== except && this.neighbors.roomFor(peer) >= QUESTION_BYTES,
+      (peer) => peer !== except && this.neighbors.sendBudgetFor(peer) >= MAX_PROBE_BYTES,
     );
     this.random ??= this.context.random.fork('search');
     splitBudget(budget, others.length, this.random).forEach((share, at) => {

@@ -20,7 +20,7 @@ interface NextHops {
 }
 
 interface PeerCapabilities {
-  can(peer: Peer, capability: number): boolean;
+  hasCapability(peer: Peer, capability: number): boolean;
 }
 
 /**
@@ -48,7 +48,7 @@ export class Router {
     if (packet.hopLimit <= 0) return 'hop-limit';
     const nextHop = this.nextHops.nextHop(packet.destination);
     if (nextHop === undefined) return 'no-route';
-    if (hasMore(packet) && !this.peers.can(nextHop, Capability.bundles)) return this.sendOneByOne(packet);
+    if (hasMore(packet) && !this.peers.hasCapability(nextHop, Capability.bundles)) return this.sendOneByOne(packet);
     const copy = this.forwardedPacket(packet, Math.min(packet.hopLimit, this.maxHops) - 1, nextHop);
     if (isEmptied(packet, copy)) return 'no-route';
     return this.context.outbox.send(copy, nextHop) ? nextHop : 'busy';
@@ -78,7 +78,7 @@ export class Router {
    */
   private forwardedPacket(packet: UnicastPacket, hopLimit: number, to: Peer): UnicastPacket {
     const { origin, destination } = packet;
-    const supportsExtensions = this.peers.can(to, Capability.bundles);
+    const supportsExtensions = this.peers.hasCapability(to, Capability.bundles);
     switch (packet.kind) {
       case 'private':
         return privateMessage(origin, supportsExtensions ? packet.id : 0, packet.text, destination, hopLimit);

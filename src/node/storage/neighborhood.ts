@@ -79,7 +79,7 @@ export class Neighborhood {
       const address = formatAddress(peer);
       const name = configured ? nameOf(peer) : address;
       if (configured && !this.given.has(name)) known.set(name, 'configured');
-      else if (!node.isStranger(peer) && (heardAt !== undefined || this.peers.has(address)))
+      else if (!node.isUnvalidated(peer) && (heardAt !== undefined || this.peers.has(address)))
         known.set(address, 'learnt');
     }
     return known;

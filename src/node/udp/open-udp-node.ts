@@ -7,7 +7,7 @@ import {
   type DisseminationFactory,
   isStrategyName,
 } from '../../core/dissemination/built-in-strategies.js';
-import { factoryOfFunction } from '../../core/dissemination/custom-strategy.js';
+import { factoryFromFunction } from '../../core/dissemination/custom-strategy.js';
 import type { StrategyFactory } from '../../core/dissemination/strategy.js';
 import { formatAddress } from '../../core/protocol/address.js';
 import type { Connections } from '../../core/protocol/context.js';
@@ -125,7 +125,7 @@ function checkOptions(options: UdpNodeOptions) {
 
 /** Throws INVALID_REQUEST. */
 function strategyOf(strategy: string | StrategyFactory): DisseminationFactory {
-  if (typeof strategy === 'function') return factoryOfFunction(strategy);
+  if (typeof strategy === 'function') return factoryFromFunction(strategy);
   if (isStrategyName(strategy)) return BUILT_IN_STRATEGIES[strategy];
   throw invalidRequest(
     `cannot load a strategy from the path ${checkStrategyName(strategy)}; pass a custom strategy as a function, for example (node) => ({ onRumor(rumor, from) { … } })`,

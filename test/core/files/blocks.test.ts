@@ -7,7 +7,7 @@ import { HashTree, HashTreeBuilder } from '../../../src/core/files/hash-tree.js'
 import { toHex } from '../../../src/core/hashing/hash.js';
 import { type SearchResult, searchReply, searchResult } from '../../../src/core/protocol/packet.js';
 import { courseMetahash, nativeSha256, seededBytes } from '../../support/bytes.js';
-import { passedOn } from './files-harness.js';
+import { forwardedPackets } from './files-harness.js';
 
 const CHUNK = 8_192;
 const MiB = 1_048_576;
@@ -25,7 +25,10 @@ const VECTORS = (
   }
 ).trees;
 
-function indexed(size: number, byteAt: (at: number) => number): { metahash: string; blocks: Map<string, Uint8Array> } {
+function indexFile(
+  size: number,
+  byteAt: (at: number) => number,
+): { metahash: string; blocks: Map<string, Uint8Array> } {
   const blocks = new Map<string, Uint8Array>();
   const indexer = new HashTreeBuilder(nativeSha256, (hash, block) => void blocks.set(toHex(hash), block));
   const bytes = new Uint8Array(size);
@@ -39,22 +42,22 @@ describe('metahashes', () => {
     'the metahash of a %i-byte file is the hash of its chunk hashes, as the course specifies',
     (size) => {
       const bytes = seededBytes(size);
-      expect(indexed(size, (at) => bytes[at] as number).metahash).toBe(courseMetahash(bytes));
+      expect(indexFile(size, (at) => bytes[at] as number).metahash).toBe(courseMetahash(bytes));
     },
   );
 
   test.each(VECTORS)(
     'the root tree block of a file above 2 MiB matches the test vector: $about',
     ({ size, metahash, block }) => {
-      const { metahash: made, blocks } = indexed(size, (at) => at % 251);
-      expect(made).toBe(metahash);
+      const { metahash: actual, blocks } = indexFile(size, (at) => at % 251);
+      expect(actual).toBe(metahash);
       expect(toHex(blocks.get(metahash) as Uint8Array)).toBe(block);
     },
   );
 
   test('a tree block cannot be mistaken for a metafile because its length is not a multiple of 32', () => {
     for (const size of [2 * MiB + 1, 3 * MiB]) {
-      const { metahash, blocks } = indexed(size, (at) => at & 0xff);
+      const { metahash, blocks } = indexFile(size, (at) => at & 0xff);
       expect((blocks.get(metahash) as Uint8Array).length % 32).toBe(16);
     }
   });
@@ -91,7 +94,7 @@ describe('metahashes', () => {
   });
 
   test('readHashBlock rejects a block whose level or size does not match its parent', () => {
-    const { metahash, blocks } = indexed(5 * MiB, (at) => at & 0xff);
+    const { metahash, blocks } = indexFile(5 * MiB, (at) => at & 0xff);
     const root = blocks.get(metahash) as Uint8Array;
     expect(readHashBlock(root, { level: 1, size: 5 * MiB })).toMatchObject({ level: 1, count: 3 });
     expect(readHashBlock(root, { level: 2, size: 5 * MiB })).toContain(
@@ -111,15 +114,15 @@ const answer = (results: readonly SearchResult[], trees?: readonly SearchResult[
 
 describe('search results for files above 2 MiB', () => {
   test('results for large files are forwarded to a neighbor that supports hash trees', () => {
-    expect(passedOn(answer([small], [large]), 1)).toEqual([searchReply('Ann', 'Bob', 8, [small], [large])]);
+    expect(forwardedPackets(answer([small], [large]), 1)).toEqual([searchReply('Ann', 'Bob', 8, [small], [large])]);
   });
 
   test('results for large files are removed from a reply to a neighbor without hash tree support', () => {
-    expect(passedOn(answer([small], [large]), 0)).toEqual([searchReply('Ann', 'Bob', 8, [small])]);
+    expect(forwardedPackets(answer([small], [large]), 0)).toEqual([searchReply('Ann', 'Bob', 8, [small])]);
   });
 
   test('a search reply that becomes empty is dropped, but a reply that arrived empty is forwarded', () => {
-    expect(passedOn(answer([], [large]), 0)).toEqual([]);
-    expect(passedOn(answer([]), 0)).toEqual([searchReply('Ann', 'Bob', 8, [])]);
+    expect(forwardedPackets(answer([], [large]), 0)).toEqual([]);
+    expect(forwardedPackets(answer([]), 0)).toEqual([searchReply('Ann', 'Bob', 8, [])]);
   });
 });

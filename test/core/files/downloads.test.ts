@@ -14,7 +14,7 @@ const MiB = 1_048_576;
 const bytesOfHash = (hash: string): Uint8Array => fromHex(hash) as Uint8Array;
 
 /** Shares a file at Bob and starts downloading it. Returns both harnesses, the metahash and the download. */
-function begun(bytes: Uint8Array, from: readonly string[] = ['Bob'], harness = new FilesHarness()) {
+function startDownload(bytes: Uint8Array, from: readonly string[] = ['Bob'], harness = new FilesHarness()) {
   const bob = new FilesHarness();
   const metahash = bob.share('film', bytes);
   return { harness, bob, metahash, download: harness.files.download(metahash, 'copy', from) };
@@ -24,7 +24,7 @@ describe('downloads', () => {
   test.each([1, CHUNK - 1, CHUNK, CHUNK + 1, 2 * CHUNK, 2 * MiB, 2 * MiB + 1])(
     'a download of %i bytes reproduces the file exactly',
     (size) => {
-      const { harness, bob, download } = begun(seededBytes(size));
+      const { harness, bob, download } = startDownload(seededBytes(size));
       transferAll(harness, bob);
       expect([download.state, download.error, download.file?.size]).toEqual(['done', undefined, size]);
       expect(Buffer.compare(harness.disk.results.get('copy') as Uint8Array, seededBytes(size))).toBe(0);
@@ -32,13 +32,13 @@ describe('downloads', () => {
   );
 
   test('a download completes if all chunks of the file are identical', () => {
-    const { harness, bob, download } = begun(new Uint8Array(300 * CHUNK));
+    const { harness, bob, download } = startDownload(new Uint8Array(300 * CHUNK));
     transferAll(harness, bob);
     expect([download.state, harness.disk.results.get('copy')?.length]).toEqual(['done', 300 * CHUNK]);
   });
 
   test('a download requests the metafile first and then a full window of chunks', () => {
-    const { harness, bob, metahash } = begun(seededBytes(100 * CHUNK));
+    const { harness, bob, metahash } = startDownload(seededBytes(100 * CHUNK));
     const [first, ...others] = harness.takeRequests();
     expect([first?.destination, first?.hopLimit, others]).toEqual(['Bob', 10, []]);
     expect(first?.hashValue).toEqual(bytesOfHash(metahash));
@@ -47,7 +47,7 @@ describe('downloads', () => {
   });
 
   test('a download batches block requests with at most 32 hashes per packet', () => {
-    const { harness, bob, metahash } = begun(
+    const { harness, bob, metahash } = startDownload(
       seededBytes(300 * CHUNK),
       ['Bob'],
       new FilesHarness({ downloadWindow: 100 }),
@@ -60,7 +60,7 @@ describe('downloads', () => {
   });
 
   test('a download accepts at most seven blocks from one reply', () => {
-    const { harness, bob, metahash, download } = begun(seededBytes(12 * CHUNK));
+    const { harness, bob, metahash, download } = startDownload(seededBytes(12 * CHUNK));
     harness.replyFrom(bob, bytesOfHash(metahash));
     const [first, ...more] = Array.from({ length: 9 }, (_, at) => {
       const data = seededBytes(12 * CHUNK).subarray(at * CHUNK, (at + 1) * CHUNK);
@@ -71,7 +71,7 @@ describe('downloads', () => {
   });
 
   test('a download allows seven blocks per reply after 64 replies without loss, and one block after a loss', () => {
-    const { harness, bob } = begun(seededBytes(400 * CHUNK));
+    const { harness, bob } = startDownload(seededBytes(400 * CHUNK));
     const waiting: DataRequest[] = [];
     const allowed = (answers: number): number => {
       for (let count = 0; count < answers; count++) {
@@ -87,7 +87,7 @@ describe('downloads', () => {
   });
 
   test('a download counts a long outage as one loss and soon allows seven blocks per reply again', () => {
-    const { harness, bob } = begun(seededBytes(400 * CHUNK));
+    const { harness, bob } = startDownload(seededBytes(400 * CHUNK));
     const allowed = (answers: number): number => {
       let last = 0;
       for (let count = 0; count < answers && harness.now < 59_000; harness.wait(10))
@@ -105,7 +105,7 @@ describe('downloads', () => {
   });
 
   test('a download rejects replies with corrupt or unrequested data', () => {
-    const { harness, metahash, download } = begun(seededBytes(1));
+    const { harness, metahash, download } = startDownload(seededBytes(1));
     harness.takeRequests();
     expect(harness.reply(bytesOfHash(metahash), seededBytes(32))).toBe('bad-data');
     expect(harness.reply(nativeSha256(seededBytes(5)), seededBytes(5))).toBe('unsolicited');
@@ -120,7 +120,7 @@ describe('downloads', () => {
   });
 
   test('a duplicate of the last reply does not affect a finished download', () => {
-    const { harness, bob, download } = begun(seededBytes(2 * CHUNK));
+    const { harness, bob, download } = startDownload(seededBytes(2 * CHUNK));
     transferAll(harness, bob);
     expect(harness.takeEvents('reconstructed')).toHaveLength(1);
     const last = seededBytes(2 * CHUNK).subarray(CHUNK);
@@ -134,17 +134,17 @@ describe('downloads', () => {
     ['a hash tree that exceeds the maximum file size', tree(1, 2 ** 40), 'size 1099511627776 bytes'],
     ['a hash tree with too few metafiles for its size', tree(1, 5 * MiB), 'does not match its declared size'],
     ['a hash tree for a file that is too small to need one', tree(1, 5), 'does not match its declared size'],
-  ])('a download of %s fails with CORRUPT_FILE', (_, metafile, why) => {
+  ])('a download of %s fails with CORRUPT_FILE', (_, metafile, reason) => {
     const harness = new FilesHarness();
     const hash = nativeSha256(metafile);
     const download = harness.files.download(Buffer.from(hash).toString('hex'), 'copy', ['Bob']);
     expect(harness.reply(hash, metafile)).toBeUndefined();
     expect([download.state, download.error?.code]).toEqual(['failed', 'CORRUPT_FILE']);
-    expect(download.error?.message).toContain(why);
+    expect(download.error?.message).toContain(reason);
   });
 
   test('a download retries with backoff, reports the request once and fails after 60 s without progress', () => {
-    const { harness, download } = begun(seededBytes(1));
+    const { harness, download } = startDownload(seededBytes(1));
     const asked: number[] = [];
     for (; download.state === 'running' && harness.now < 100_000; harness.wait(10))
       if (harness.takeRequests().length > 0) asked.push(harness.now);
@@ -161,17 +161,17 @@ describe('downloads', () => {
   });
 
   test('a slow download does not time out while it is making progress', () => {
-    const { harness, bob, download } = begun(seededBytes(3 * CHUNK));
-    const isTaken = ({ hashValue }: DataRequest): boolean => harness.replyFrom(bob, hashValue) === undefined;
+    const { harness, bob, download } = startDownload(seededBytes(3 * CHUNK));
+    const isAccepted = ({ hashValue }: DataRequest): boolean => harness.replyFrom(bob, hashValue) === undefined;
     for (let answers = 0; answers < 4; answers++) {
       harness.wait(40_000);
-      expect(harness.takeRequests().some(isTaken)).toBe(true);
+      expect(harness.takeRequests().some(isAccepted)).toBe(true);
     }
     expect(download.state).toBe('done');
   });
 
   test('a download that cannot be written fails with the disk error and discards the partial file', () => {
-    const { harness, bob, download } = begun(seededBytes(2 * CHUNK));
+    const { harness, bob, download } = startDownload(seededBytes(2 * CHUNK));
     const abandon = vi.spyOn(harness.disk, 'abandon');
     vi.spyOn(harness.disk, 'assemble').mockReturnValue();
     transferAll(harness, bob);
@@ -184,10 +184,10 @@ describe('downloads', () => {
   test('a download without a route searches for the file and continues once a route exists', () => {
     const harness = new FilesHarness();
     harness.unreachable.add('Bob');
-    const { bob, download } = begun(seededBytes(1), ['Bob'], harness);
+    const { bob, download } = startDownload(seededBytes(1), ['Bob'], harness);
     harness.wait(30_000);
     expect([download.state, harness.takeRequests()]).toEqual(['running', []]);
-    expect(new Set(harness.sought)).toEqual(new Set([download.spec.metahash]));
+    expect(new Set(harness.searchedHashes)).toEqual(new Set([download.spec.metahash]));
     harness.unreachable.clear();
     harness.wait(250);
     transferAll(harness, bob);
@@ -195,22 +195,22 @@ describe('downloads', () => {
   });
 
   test('a download switches to another source and sends few requests to an unresponsive one', () => {
-    const { harness, bob, download } = begun(seededBytes(200 * CHUNK), ['Nobody', 'Bob']);
-    let inVain = 0;
+    const { harness, bob, download } = startDownload(seededBytes(200 * CHUNK), ['Nobody', 'Bob']);
+    let unanswered = 0;
     const waiting: Uint8Array[] = [];
     while (!download.hasEnded && harness.now < 60_000) {
       for (const { destination, hashValue } of harness.takeRequests())
         if (destination === 'Bob') waiting.push(hashValue);
-        else inVain++;
+        else unanswered++;
       for (const hashValue of waiting.splice(0, 4)) harness.replyFrom(bob, hashValue);
       harness.wait(100);
     }
     expect(download.state).toBe('done');
-    expect(inVain).toBeLessThan(40);
+    expect(unanswered).toBeLessThan(40);
   });
 
   test('a download sends the next batch of requests when a quarter of the window is free', () => {
-    const { harness, bob, metahash } = begun(seededBytes(40 * CHUNK));
+    const { harness, bob, metahash } = startDownload(seededBytes(40 * CHUNK));
     const answer = (hashValue: Uint8Array): number => {
       harness.replyFrom(bob, hashValue);
       return harness.takeRequests().length;
@@ -229,7 +229,7 @@ describe('downloads', () => {
       { node: 'Odd', chunks: [1, 3] },
       { node: 'Even', chunks: [2, 4] },
     ];
-    const { bob, metahash } = begun(seededBytes(4 * CHUNK), [], harness);
+    const { bob, metahash } = startDownload(seededBytes(4 * CHUNK), [], harness);
     harness.takeRequests();
     harness.replyFrom(bob, bytesOfHash(metahash), 'Odd');
     const of = (node: string) =>
@@ -243,7 +243,7 @@ describe('downloads', () => {
   });
 
   test('a restarted download reuses the chunks of a canceled download', () => {
-    const { harness, bob, metahash, download } = begun(seededBytes(40 * CHUNK));
+    const { harness, bob, metahash, download } = startDownload(seededBytes(40 * CHUNK));
     const asked = [...harness.takeRequests()];
     for (let answers = 0; answers < 20; answers++) {
       const { hashValue } = asked[answers] as { hashValue: Uint8Array };
@@ -256,7 +256,7 @@ describe('downloads', () => {
     expect(download.error?.code).toBe('DOWNLOAD_CANCELED');
     harness.takeRequests();
     const again = harness.files.download(metahash, 'copy', ['Bob']);
-    harness.answerDisk();
+    harness.runDiskCallbacks();
     expect(again.file?.storedChunkCount).toBe(had);
     transferAll(harness, bob);
     expect(again.state).toBe('done');

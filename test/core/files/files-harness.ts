@@ -24,17 +24,17 @@ import { NodeHarness, peer } from '../node-harness.js';
 /** Runs one `FileSharing` service with a manual clock, an in-memory disk and routes that the test controls. */
 export class FilesHarness {
   readonly files: FileSharing;
-  readonly disk = new MemoryDisk((answer) => void this.diskAnswers.push(answer), nativeSha256);
+  readonly disk = new MemoryDisk((answer) => void this.diskCallbacks.push(answer), nativeSha256);
   /** Number of blocks in each request that was sent. */
   readonly requestSizes: number[] = [];
   /** Names of the nodes to which there is no route. */
   readonly unreachable = new Set<string>();
   holders: readonly FileHolder[] = [];
   /** The metahashes that the service has searched for. */
-  readonly sought: string[] = [];
+  readonly searchedHashes: string[] = [];
   now = 0;
   private readonly timers = new Timers();
-  private readonly diskAnswers: ((files: FileSharing) => void)[] = [];
+  private readonly diskCallbacks: ((files: FileSharing) => void)[] = [];
   private sent: (DataRequest | DataReply)[] = [];
   private events: NodeEvent[] = [];
 
@@ -60,7 +60,7 @@ export class FilesHarness {
       settings(changes),
       this.disk,
       { send: (packet) => this.send(packet as DataRequest | DataReply) },
-      { holders: () => this.holders, searchByMetahash: (metahash) => void this.sought.push(metahash) },
+      { holders: () => this.holders, searchByMetahash: (metahash) => void this.searchedHashes.push(metahash) },
     );
   }
 
@@ -70,9 +70,9 @@ export class FilesHarness {
   }
 
   receive(packet: DataRequest | DataReply, from: Peer = peer(1)): DropReason | undefined {
-    const fault = this.files.receive(packet, from);
-    this.answerDisk();
-    return fault;
+    const dropReason = this.files.receive(packet, from);
+    this.runDiskCallbacks();
+    return dropReason;
   }
 
   request(hashValue: Uint8Array): DropReason | undefined {
@@ -94,7 +94,7 @@ export class FilesHarness {
     for (let due = this.timers.next(); due <= until; due = this.timers.next()) {
       this.now = Math.max(this.now, due);
       this.timers.fire(this.now);
-      this.answerDisk();
+      this.runDiskCallbacks();
     }
     this.now = until;
   }
@@ -116,8 +116,8 @@ export class FilesHarness {
   }
 
   /** Runs all pending disk callbacks. */
-  answerDisk(): void {
-    for (let answer = this.diskAnswers.shift(); answer !== undefined; answer = this.diskAnswers.shift())
+  runDiskCallbacks(): void {
+    for (let answer = this.diskCallbacks.shift(); answer !== undefined; answer = this.diskCallbacks.shift())
       answer(this.files);
   }
 
@@ -155,12 +155,12 @@ export function transferAll(downloader: FilesHarness, sharer: FilesHarness): voi
  * Returns the packets that a node forwards when it receives `packet` from Ann. The next hop, Bob, announces the given
  * capabilities.
  */
-export function passedOn(packet: Packet, capabilities: number): readonly Packet[] {
+export function forwardedPackets(packet: Packet, capabilities: number): readonly Packet[] {
   const [ann, bob] = [peer(1), peer(2)];
   const harness = new NodeHarness({ peers: [ann, bob], settings: { extensions: 1 } });
   harness
     .receive(bob, rumor('Bob', 1, 'hello'), status([], LISTED_ORIGINS, capabilities))
-    .skip()
+    .clear()
     .receive(ann, packet);
   return harness.takeSent().map((sent) => sent.packet);
 }

@@ -5,14 +5,14 @@ import { fromHex } from '../../../src/core/hashing/hash.js';
 import { Capability, type DataBlock, dataReply, dataRequest, rumor } from '../../../src/core/protocol/packet.js';
 import { nativeSha256, seededBytes } from '../../support/bytes.js';
 import { dropsOf, NodeHarness, peer } from '../node-harness.js';
-import { FilesHarness, passedOn, transferAll } from './files-harness.js';
+import { FilesHarness, forwardedPackets, transferAll } from './files-harness.js';
 
 const CHUNK = 8_192;
 const [ann, bob] = [peer(1), peer(2)];
 
 describe('serving file blocks', () => {
   test('a node without files drops block requests and replies without responding', () => {
-    const harness = new NodeHarness({ peers: [ann, bob] }).receive(bob, rumor('Bob', 1, 'hello')).skip();
+    const harness = new NodeHarness({ peers: [ann, bob] }).receive(bob, rumor('Bob', 1, 'hello')).clear();
     harness.receive(bob, dataRequest('Bob', 'Me', 5, nativeSha256(seededBytes(1))));
     harness.receive(bob, dataReply('Bob', 'Me', 5, nativeSha256(seededBytes(1)), seededBytes(1)));
     expect(dropsOf(harness)).toEqual(['not-found', 'unsolicited']);
@@ -20,7 +20,7 @@ describe('serving file blocks', () => {
   });
 
   test('a node decrements the hop limit of forwarded data packets and drops them at 0', () => {
-    const harness = new NodeHarness({ peers: [ann, bob] }).receive(bob, rumor('Bob', 1, 'hello')).skip();
+    const harness = new NodeHarness({ peers: [ann, bob] }).receive(bob, rumor('Bob', 1, 'hello')).clear();
     for (const hops of [0, 1]) {
       harness.receive(ann, dataRequest('Ann', 'Bob', hops, nativeSha256(seededBytes(1))));
       harness.receive(ann, dataReply('Ann', 'Bob', hops, nativeSha256(seededBytes(1)), seededBytes(1)));
@@ -90,10 +90,10 @@ describe('serving file blocks', () => {
       data: seededBytes(byte),
     })) as [DataBlock];
     const packet = dataReply('Ann', 'Bob', 5, first.hashValue, first.data, more);
-    expect(passedOn(packet, Capability.bundles)).toEqual([
+    expect(forwardedPackets(packet, Capability.bundles)).toEqual([
       dataReply('Ann', 'Bob', 4, first.hashValue, first.data, more),
     ]);
-    expect(passedOn(packet, 0)).toEqual(
+    expect(forwardedPackets(packet, 0)).toEqual(
       [first, ...more].map(({ hashValue, data }) => dataReply('Ann', 'Bob', 4, hashValue, data)),
     );
   });
@@ -101,21 +101,23 @@ describe('serving file blocks', () => {
   test('a node splits a multi-block request only if the next hop does not support bundles', () => {
     const hashes = [1, 2, 3].map((byte) => new Uint8Array(32).fill(byte)) as [Uint8Array, Uint8Array, Uint8Array];
     const packet = dataRequest('Ann', 'Bob', 5, hashes[0], hashes.slice(1));
-    expect(passedOn(packet, Capability.bundles)).toEqual([dataRequest('Ann', 'Bob', 4, hashes[0], hashes.slice(1))]);
-    expect(passedOn(packet, 0)).toEqual(hashes.map((hash) => dataRequest('Ann', 'Bob', 4, hash)));
+    expect(forwardedPackets(packet, Capability.bundles)).toEqual([
+      dataRequest('Ann', 'Bob', 4, hashes[0], hashes.slice(1)),
+    ]);
+    expect(forwardedPackets(packet, 0)).toEqual(hashes.map((hash) => dataRequest('Ann', 'Bob', 4, hash)));
   });
 
   test('a node limits the blocks that it serves to one neighbor to uploadRate', () => {
     const harness = new FilesHarness({ uploadRate: 100 });
     harness.share('film', seededBytes(1));
-    const answered = (tries: number) =>
+    const served = (tries: number) =>
       Array.from({ length: tries }, () => harness.request(nativeSha256(seededBytes(1)))).filter(
-        (fault) => fault === undefined,
+        (dropReason) => dropReason === undefined,
       );
-    expect(answered(50)).toHaveLength(10);
+    expect(served(50)).toHaveLength(10);
     expect(harness.request(nativeSha256(seededBytes(1)))).toBe('busy');
     harness.wait(50);
-    expect(answered(50)).toHaveLength(5);
+    expect(served(50)).toHaveLength(5);
   });
 
   test('a node advertises and serves the chunks of an unfinished download', () => {

@@ -50,14 +50,14 @@ export const PLANTED_FAULTS = [
   planted(
     'the first rumor that a peer lacks is not sent to it',
     'dissemination/replicator.ts',
-    'withAnother(this.behind, { origin, from })',
-    'withAnother(this.behind, { origin, from: count > 1 && acts() ? from + 1 : from })',
+    'appendItem(this.behind, { origin, from })',
+    'appendItem(this.behind, { origin, from: count > 1 && acts() ? from + 1 : from })',
   ),
   planted(
     'a peer gets only the newest rumor of those that it lacks',
     'dissemination/replicator.ts',
-    'withAnother(this.behind, { origin, from })',
-    'withAnother(this.behind, { origin, from: count > 2 && acts() ? from + count - 1 : from })',
+    'appendItem(this.behind, { origin, from })',
+    'appendItem(this.behind, { origin, from: count > 2 && acts() ? from + count - 1 : from })',
   ),
   planted(
     'the third rumor of an origin is not counted',
@@ -101,14 +101,14 @@ export const PLANTED_FAULTS = [
   planted(
     'a neighbor that was away for long is ignored for good',
     'dissemination/replicator.ts',
-    'if (wasAway) peers.isBack(from);',
-    'if (wasMissing && acts()) return acknowledged;\n    if (wasAway) peers.isBack(from);',
+    'if (needsSync) peers.markSynced(from);',
+    'if (hasReturned && acts()) return acknowledged;\n    if (needsSync) peers.markSynced(from);',
   ),
   planted(
     'a neighbor that does not answer is given up',
     'dissemination/anti-entropy.ts',
-    'const silentPeer = dissemination?.missed();',
-    'const silentPeer = dissemination?.missed();\n    if (silentPeer !== undefined && acts()) this.parts.peers.remove(silentPeer);',
+    'const silentPeer = dissemination?.findSilentPeer();',
+    'const silentPeer = dissemination?.findSilentPeer();\n    if (silentPeer !== undefined && acts()) this.parts.peers.remove(silentPeer);',
   ),
   planted(
     'anti-entropy ends with its first round',

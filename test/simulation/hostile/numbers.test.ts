@@ -37,7 +37,7 @@ test('a packet with a hop limit of four billion, in a loop of forged routes, goe
 
 test('thousands of empty blocks in one answer are not passed on in a datagram each', () => {
   const empty = { hashValue: new Uint8Array(0), data: new Uint8Array(0) };
-  const node = new NodeHarness({ peers: [a, b] }).receive(a, rumor('Ann', 1, 'x')).skip();
+  const node = new NodeHarness({ peers: [a, b] }).receive(a, rumor('Ann', 1, 'x')).clear();
   node.receive(
     b,
     dataReply(
@@ -80,7 +80,7 @@ test('an origin with thousands of rumors does not hold up another one on the way
   node
     .receive(a, rumor('Ann', 1, 'x'))
     .wait(10_000)
-    .skip();
+    .clear();
   let next = 1;
   for (let hasAnn = false; node.now < 15_000 && !hasAnn; node.wait(10)) {
     node.receive(c, { ...vector('many', next), capabilities: Capability.bundles });

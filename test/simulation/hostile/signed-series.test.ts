@@ -66,7 +66,7 @@ test('a text under an id that its origin has signed as that of a route rumor is 
 
 test('an origin that gets an earlier text of its own under the id of its route rumor has not forked', () => {
   const [x, y, z] = publishRumors(open('Ann'), 'x', 'y', 'z') as [Rumor, Rumor, Rumor];
-  const ann = open('Ann', 2).receive(a, x, y).skip();
+  const ann = open('Ann', 2).receive(a, x, y).clear();
   ann.run((node) => node.issueRoute());
   const [route] = takeRumors(ann) as [Rumor];
   expect(route.id).toBe(z.id);

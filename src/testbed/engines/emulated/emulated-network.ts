@@ -2,7 +2,7 @@
 //
 // This file implements the `Engine` commands and queries: node lifecycle, links and publishing. The base class in
 // simulator.ts processes the events, and virtual-time.ts decides when time advances.
-import { NOTHING, withAnother } from '../../../core/collections.js';
+import { appendItem, EMPTY } from '../../../core/collections.js';
 import { Node, type NodeOptions } from '../../../core/node.js';
 import type { Connections, Peer } from '../../../core/protocol/context.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
@@ -157,7 +157,7 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
   private resumeWithMemory(index: number, change: NodeChange): void {
     const node = this.nodes.at(index);
     const { completions: answers, changes } = node;
-    [node.completions, node.changes, node.datagrams] = [NOTHING, NOTHING, NOTHING];
+    [node.completions, node.changes, node.datagrams] = [EMPTY, EMPTY, EMPTY];
     this.note(`up ${index} kept`);
     for (const completion of answers) this.schedule(index, 0, completion);
     this.wake(index);
@@ -167,7 +167,7 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
 
   private halt(index: number, from: readonly NodeState[], to: NodeState): void {
     const node = this.nodes.change(index, from, to);
-    node.datagrams = NOTHING;
+    node.datagrams = EMPTY;
     this.note(`down ${index}`);
     node.control?.end();
     this.stdioNodes?.onDown(index);
@@ -200,8 +200,8 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
       outbox: this,
       fileHost: this.openFileDisk,
       signing: instance === 0 && storage !== undefined ? this.signatures.openNew : this.signatures.open,
-      capabilitiesOf: strategy.isMadeAtStart === true ? this.capabilitiesOf : undefined,
-      connections: strategy.isMadeAtStart === true ? this.connectionsOf(index) : undefined,
+      capabilitiesOf: strategy.isEager === true ? this.capabilitiesOf : undefined,
+      connections: strategy.isEager === true ? this.connectionsOf(index) : undefined,
     };
     this.current = index;
     if (this.options.shouldCountPackets !== false && this.options.nodes.length <= MAX_NODES_WITH_COUNTERS)
@@ -280,7 +280,7 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
   private changeNode(index: number, change: NodeStep): void {
     const node = this.nodes.at(index);
     if (node.state === 'up') this.runStep(index, change);
-    else if (node.state !== 'removed') node.changes = withAnother(node.changes, change);
+    else if (node.state !== 'removed') node.changes = appendItem(node.changes, change);
   }
 
   private addLink(a: number, b: number): void {

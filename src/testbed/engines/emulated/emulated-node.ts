@@ -1,6 +1,6 @@
 // The node table of an emulated network. Each node has a slot that holds the node's current instance and the
 // simulator's bookkeeping, which outlives restarts. The table finds slots by index and by name.
-import { NOTHING } from '../../../core/collections.js';
+import { EMPTY } from '../../../core/collections.js';
 import type { Node } from '../../../core/node.js';
 import type { Peer } from '../../../core/protocol/context.js';
 import { PeersterError } from '../../../core/protocol/errors.js';
@@ -70,11 +70,11 @@ export class EmulatedNodeSlot {
   /** Log position up to which accepted rumors have been reported to observers. */
   reportedPosition = 0;
   /** Link changes that were deferred while the node was not up. */
-  changes: readonly NodeStep[] = NOTHING;
+  changes: readonly NodeStep[] = EMPTY;
   /** Disk completions that were deferred while the node was not up. */
-  completions: readonly NodeStep[] = NOTHING;
+  completions: readonly NodeStep[] = EMPTY;
   /** Datagrams that arrived while the node was paused. */
-  datagrams: readonly DatagramInTransit[] = NOTHING;
+  datagrams: readonly DatagramInTransit[] = EMPTY;
   /** The node's API adapter. This field and the next two are created on demand. */
   control: EmulatedNodeControl | undefined;
   counters: PacketCounters | undefined;
@@ -91,7 +91,7 @@ export class EmulatedNodeSlot {
     this.instance++;
     this.startedAt = now;
     this.reportedPosition = 0;
-    [this.changes, this.completions] = [NOTHING, NOTHING];
+    [this.changes, this.completions] = [EMPTY, EMPTY];
     this.counters &&= new PacketCounters();
     this.fileDisk = undefined;
   }

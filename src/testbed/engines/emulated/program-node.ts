@@ -33,7 +33,7 @@ type StartParameters = Omit<StartEvent, 'event' | 'now' | 'peers'>;
  * Drives one instance of a stdio node, in place of the core's `Node`. Each event is one step of the program. Times are
  * network times in milliseconds.
  */
-export class StdioNodeDriver implements Pick<Node, 'vectorVersion' | 'nextDeadline' | 'endTurn'> {
+export class StdioNodeDriver implements Pick<Node, 'vectorVersion' | 'nextDeadline' | 'endIteration'> {
   /** Always 0, because a stdio node's version vector is inferred from its traffic or output. */
   readonly vectorVersion = 0;
   /** The peers that have been announced to the program in events. */
@@ -63,7 +63,7 @@ export class StdioNodeDriver implements Pick<Node, 'vectorVersion' | 'nextDeadli
     return this;
   }
 
-  endTurn(): void {
+  endIteration(): void {
     // Nothing to flush, because the driver sends datagrams immediately.
   }
 

@@ -13,7 +13,7 @@
 //
 // - If a node is up, a wake-up is queued at or before its next deadline.
 // - A node that is not up runs no steps. Its inputs are deferred or dropped.
-import { withAnother } from '../../../core/collections.js';
+import { appendItem } from '../../../core/collections.js';
 import type { Node } from '../../../core/node.js';
 import type { Outbox, Peer } from '../../../core/protocol/context.js';
 import type { EventKind, NodeEvent } from '../../../core/protocol/events.js';
@@ -175,7 +175,7 @@ export abstract class Simulator implements Outbox {
     const { to, from, datagram, sent, bytes } = arrival;
     const node = this.nodes.at(to);
     if (node.state === 'paused' && node.datagrams.length < MAX_BUFFERED_DATAGRAMS)
-      node.datagrams = withAnother(node.datagrams, arrival);
+      node.datagrams = appendItem(node.datagrams, arrival);
     if (node.state === 'up') this.deliver(to, from, datagram, bytes, sent);
   }
 
@@ -192,7 +192,7 @@ export abstract class Simulator implements Outbox {
     const packet = program === undefined && datagram instanceof Uint8Array ? this.read(datagram, peer, core) : datagram;
     if (packet === undefined) return;
     const { vectorVersion } = core;
-    core.at(this.now);
+    core.advanceTo(this.now);
     if (program === undefined) receiveDatagram(core, packet as Packet | Bundle, peer, bytes);
     else program.receive(packet as Uint8Array, peer);
     this.finishStep(to, node, vectorVersion);
@@ -228,7 +228,7 @@ export abstract class Simulator implements Outbox {
     const { vectorVersion } = core;
     this.current = index;
     try {
-      return action(core.at(this.now), node);
+      return action(core.advanceTo(this.now), node);
     } finally {
       // End the step even if the action throws, because due timers may have queued packets.
       this.finishStep(index, node, vectorVersion);
@@ -246,7 +246,7 @@ export abstract class Simulator implements Outbox {
   /** Sends the node's queued packets and schedules its next wake-up. */
   protected flush(node: EmulatedNodeSlot): void {
     const { core } = node;
-    core.endTurn();
+    core.endIteration();
     this.outgoing.flush(core, this.transmitPacket);
     this.wakeAt(node, core.nextDeadline);
   }
@@ -278,7 +278,7 @@ export abstract class Simulator implements Outbox {
   schedule(index: number, ms: number, completion: NodeStep): void {
     this.queue.put(exactMs(this.now + ms), () => {
       const node = this.nodes.at(index);
-      if (node.state !== 'up') node.completions = withAnother(node.completions, completion);
+      if (node.state !== 'up') node.completions = appendItem(node.completions, completion);
       else this.runStep(index, completion);
       if (node.state === 'up' && this.logDisks?.hasFailed(index) === true) this.shutDown(index);
     });

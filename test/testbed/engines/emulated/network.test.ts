@@ -1,5 +1,5 @@
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { factoryOfFunction } from '../../../../src/core/dissemination/custom-strategy.js';
+import { factoryFromFunction } from '../../../../src/core/dissemination/custom-strategy.js';
 import { rumor } from '../../../../src/core/protocol/packet.js';
 import { Random } from '../../../../src/core/protocol/random.js';
 import { settings } from '../../../../src/core/protocol/settings.js';
@@ -285,7 +285,7 @@ test('a run has the same traffic whether packets and bundles travel as objects o
 
 test("a custom strategy's first message is sent immediately, without a greeting", async () => {
   const receivedAt: number[] = [];
-  const strategy = factoryOfFunction((node) => {
+  const strategy = factoryFromFunction((node) => {
     for (const peer of node.peers) node.sendMessage(Uint8Array.of(1), peer);
     return { onMessage: () => void receivedAt.push(node.now) };
   });
