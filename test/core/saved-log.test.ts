@@ -263,9 +263,9 @@ describe('DurabilityGate', () => {
   test('a delayed packet waits only for the messages that were appended before it', () => {
     const saves: (() => void)[] = [];
     const log = {
-      savedEnd: 0,
+      persistedEnd: 0,
       append() {},
-      whenSaved: (act: () => void) => void saves.push(act),
+      whenPersisted: (act: () => void) => void saves.push(act),
       onConflict() {},
       persistImpliedRange() {},
     };

@@ -24,7 +24,7 @@ interface StoredState extends Omit<RestoredState, 'entries'> {
 export class FakeDurableLog implements DurableLog, OpenedLog {
   readonly log = this;
   readonly restored: RestoredState;
-  savedEnd: number;
+  persistedEnd: number;
   full: PeersterError | undefined;
   isBacklogFull = false;
   conflicts = 0;
@@ -54,7 +54,7 @@ export class FakeDurableLog implements DurableLog, OpenedLog {
       losses,
     };
     this.end = this.restored.entries.end;
-    this.savedEnd = this.end;
+    this.persistedEnd = this.end;
   }
 
   append(entry: LogEntry, raw?: Uint8Array): void {
@@ -62,7 +62,7 @@ export class FakeDurableLog implements DurableLog, OpenedLog {
     if (entry.text !== '') this.end++;
   }
 
-  whenSaved(act: () => void): void {
+  whenPersisted(act: () => void): void {
     this.waiting.push(act);
   }
 
@@ -77,7 +77,7 @@ export class FakeDurableLog implements DurableLog, OpenedLog {
   sync(): void {
     const { waiting } = this;
     this.waiting = [];
-    this.savedEnd = this.end;
+    this.persistedEnd = this.end;
     for (const act of waiting) act();
   }
 

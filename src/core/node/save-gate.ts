@@ -29,8 +29,8 @@ export class DurabilityGate implements DurableLog {
     private readonly log: DurableLog,
   ) {}
 
-  get savedEnd(): number {
-    return this.log.savedEnd;
+  get persistedEnd(): number {
+    return this.log.persistedEnd;
   }
 
   get full(): PeersterError | undefined {
@@ -48,8 +48,8 @@ export class DurabilityGate implements DurableLog {
     this.delayUntilDurable();
   }
 
-  whenSaved(act: () => void): void {
-    this.log.whenSaved(act);
+  whenPersisted(act: () => void): void {
+    this.log.whenPersisted(act);
   }
 
   onConflict(): void {
@@ -77,7 +77,7 @@ export class DurabilityGate implements DurableLog {
   private delayUntilDurable(): void {
     const delayed: DelayedPacket[] = [];
     this.delayed = delayed;
-    this.log.whenSaved(() => {
+    this.log.whenPersisted(() => {
       if (this.delayed === delayed) {
         this.delayed = undefined;
         this.firstUnsyncedId = Number.POSITIVE_INFINITY;

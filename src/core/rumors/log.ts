@@ -39,7 +39,7 @@ export class MessageLog {
 
   /** The position after the last entry that readers may see. Entries that are not persisted yet are hidden. */
   get end(): number {
-    return this.durable === undefined ? this.next : Math.max(this.oldest, this.durable.savedEnd);
+    return this.durable === undefined ? this.next : Math.max(this.oldest, this.durable.persistedEnd);
   }
 
   /** The position at which the next entry will be appended. */
@@ -193,7 +193,7 @@ export interface DurableLog {
    * Entries below this position survive a crash. Readers see no later entries, because their positions could be
    * reassigned to other messages after a crash.
    */
-  readonly savedEnd: number;
+  readonly persistedEnd: number;
   /**
    * A DISK_FAILED error while the disk is full. In that state, the node publishes nothing, but still accepts and
    * forwards the rumors of other nodes and persists them once space is available.
@@ -212,7 +212,7 @@ export interface DurableLog {
    * Calls `callback` once all entries appended so far are persisted. Callbacks run in order, as a step of the node. No
    * callback runs after a write has failed.
    */
-  whenSaved(callback: () => void): void;
+  whenPersisted(callback: () => void): void;
   /**
    * Reports that a peer has a different message under one of this node's IDs. The node must have used the ID earlier,
    * with a different log.

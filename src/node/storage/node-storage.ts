@@ -114,7 +114,7 @@ export class NodeStorage implements DurableLog, StorageControl {
     return this.store.waitingBytes > MOST_WAITING_BYTES;
   }
 
-  get savedEnd(): number {
+  get persistedEnd(): number {
     return this.store.savedEnd;
   }
 
@@ -151,7 +151,7 @@ export class NodeStorage implements DurableLog, StorageControl {
     if (text !== '') this.turnPositions++;
   }
 
-  whenSaved(act: () => void): void {
+  whenPersisted(act: () => void): void {
     this.acts.push(act);
   }
 
