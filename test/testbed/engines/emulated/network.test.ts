@@ -238,10 +238,10 @@ const simulate = (options: Partial<SimulatorOptions> = {}) =>
 
 test('the event queue drains if anti-entropy is disabled', () => {
   const simulator = simulate({ settings: settings({ antiEntropy: 0, idRecoveryTimeout: 0 }), linkRule: () => 5 });
-  expect(simulator.runUntil(() => simulator.isIdle, 100_000)).toBe(true);
+  expect(simulator.runUntil(() => simulator.isQuiet, 100_000)).toBe(true);
   expect(simulator.now).toBeLessThan(100_000);
   simulator.run(10_000_000);
-  expect(simulator.isIdle).toBe(true);
+  expect(simulator.isQuiet).toBe(true);
 });
 
 test("interrupting the simulator at an event limit does not change the run's digest", () => {
