@@ -1,6 +1,6 @@
 import { Random } from '../../src/core/protocol/random.js';
 import { settings } from '../../src/core/protocol/settings.js';
-import { EmulatedEngine } from '../../src/testbed/engines/emulated/emulated-network.js';
+import { EmulatedEngine } from '../../src/testbed/engines/emulated/emulated-engine.js';
 import { runAll } from '../../src/testbed/runner/run-all.js';
 import { uniformDelay } from '../../src/testbed/scenario/faults/fault.js';
 import { makeLinks } from '../../src/testbed/scenario/topology/registry.js';

@@ -75,7 +75,7 @@ const withoutNode = {
     bundler.onResolve({ filter: /^\..*\.js$/ }, ({ path, kind, resolveDir }) => {
       if (resolveDir.includes('node_modules')) return undefined;
       // What is loaded late is another engine, the checks of its traffic, or a user's own strategy.
-      if (kind === 'dynamic-import' && !path.endsWith('/emulated-network.js')) return { path, external: true };
+      if (kind === 'dynamic-import' && !path.endsWith('/emulated-engine.js')) return { path, external: true };
       if (path.endsWith(ABOUT_PROCESSES)) return { path, namespace: 'node', sideEffects: false };
       return { path: join(resolveDir, path.replace(/\.js$/, '.ts')), sideEffects: false };
     });

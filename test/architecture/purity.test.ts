@@ -21,7 +21,7 @@ const PURE = [
   .concat(
     sourcesIn('src/node/storage/log').filter(({ path }) => !/\/(backup|directory-disk|compact-log)\.ts$/.test(path)),
   )
-  // program-nodes.ts connects external programs to the emulator.
+  // stdio-manager.ts connects external programs to the emulator.
   .filter(({ path }) => !/\/(program-nodes\.ts|.*\.d\.ts)$/.test(path));
 
 /** What would tie the protocol to a clock, to dice, to a machine or to a turn of somebody's event loop. */
@@ -29,7 +29,7 @@ const FORBIDDEN =
   /\b(async|await|Promise|Date|Buffer|process|performance|setTimeout|setInterval|setImmediate|queueMicrotask|require|console|globalThis)\b|\bMath\.(random|log\w*|exp\w*|pow|sin|cos|tan)\b/g;
 
 /** What stands between virtual time and those who wait for it knows promises; it has no clock and no dice either. */
-const MAY_PROMISE = ['emulated-network', 'virtual-time', 'virtual-node'].map(
+const MAY_PROMISE = ['emulated-engine', 'virtual-time', 'emulated-control'].map(
   (name) => `src/testbed/engines/emulated/${name}.ts`,
 );
 const PROMISES = ['async', 'await', 'Promise'];

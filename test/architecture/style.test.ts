@@ -67,7 +67,7 @@ describe('the style of the house', () => {
   test('object literals of a run have no getters, but for one', () => {
     const ofRuns = SOURCES.filter(({ path }) => /^src\/(core|testbed\/(?!checker)\w+)\//.test(path));
     expect(found(ofRuns, /(?<= {4})[gs]et \w+(?=\()/g)).toEqual([
-      'src/testbed/engines/emulated/emulated-network.ts: get incarnation',
+      'src/testbed/engines/emulated/emulated-engine.ts: get incarnation',
     ]);
   });
 

@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { fromHex } from '../../src/core/hashing/hash.js';
 import { LIMITS } from '../../src/core/protocol/limits.js';
 import { rumor, searchReply, searchRequest, searchResult } from '../../src/core/protocol/packet.js';
-import { MemoryDisk } from '../../src/testbed/engines/emulated/disks.js';
+import { MemoryDisk } from '../../src/testbed/engines/emulated/memory-disk.js';
 import { nativeSha256 } from '../support/bytes.js';
 import { dropsOf, NodeHarness, peer } from './node-harness.js';
 

@@ -1,11 +1,11 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Random } from '../../src/core/protocol/random.js';
-import { AttachedEngine } from '../../src/testbed/engines/attached/attached-network.js';
+import { AttachedEngine } from '../../src/testbed/engines/attached/attached-engine.js';
 import type { EngineOptions } from '../../src/testbed/engines/options.js';
 import type { AttachedNode } from '../../src/testbed/scenario/attached-node.js';
 import { ActiveFaults } from '../../src/testbed/scenario/faults/active-faults.js';
 import { thoroughly } from '../support/thorough.js';
-import { testNodeContract, testSettingsContract } from '../testbed/engines/statements.js';
+import { testNodeContract, testSettingsContract } from '../testbed/engines/engine-contract.js';
 import { openTestEngine, withShortPeriods } from '../testbed/engines/test-engine.js';
 import { TestProcesses } from './test-processes.js';
 

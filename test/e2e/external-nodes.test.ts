@@ -13,7 +13,7 @@ import {
   NodeMemory,
 } from '../../src/gen/peerster/v1alpha/network.js';
 import type { EngineOptions } from '../../src/testbed/engines/options.js';
-import { ProcessEngine } from '../../src/testbed/engines/processes/process-network.js';
+import { ProcessEngine } from '../../src/testbed/engines/processes/process-engine.js';
 import { FreePorts } from '../../src/testbed/external/build/external-programs.js';
 import { createLauncher } from '../../src/testbed/external/external-node-launcher.js';
 import type { Network } from '../../src/testbed/runner/network.js';
@@ -29,7 +29,7 @@ import { isAvailable, requires } from '../support/requires.js';
 import { runCommand } from '../support/run-command.js';
 import { playOnce } from '../support/scenarios.js';
 import { makeTestDirectory } from '../support/test-directory.js';
-import { testDeferredLinks } from '../testbed/engines/socket-statements.js';
+import { testDeferredLinks } from '../testbed/engines/socket-contract.js';
 import { codeOf, openTestEngine as engineStage, eventuallyConverges } from '../testbed/engines/test-engine.js';
 import { networkRequest, openTestServer, startTestServer, type TestServer } from '../testbed/server/test-server.js';
 import { TestProcesses } from './test-processes.js';

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import type { EngineOptions } from '../../src/testbed/engines/options.js';
-import { ProcessEngine } from '../../src/testbed/engines/processes/process-network.js';
+import { ProcessEngine } from '../../src/testbed/engines/processes/process-engine.js';
 import { createLauncher } from '../../src/testbed/external/external-node-launcher.js';
 import { SupervisorClient } from '../../src/testbed/supervisor/process-handle.js';
 import { PROGRAM } from '../support/build.js';
@@ -9,8 +9,8 @@ import { descendantsOf, running } from '../support/process-tree.js';
 import { requires } from '../support/requires.js';
 import { newDirectory } from '../support/test-directory.js';
 import { thoroughly } from '../support/thorough.js';
-import { testSocketContract } from '../testbed/engines/socket-statements.js';
-import { testNodeContract, testSettingsContract } from '../testbed/engines/statements.js';
+import { testNodeContract, testSettingsContract } from '../testbed/engines/engine-contract.js';
+import { testSocketContract } from '../testbed/engines/socket-contract.js';
 import { openTestEngine, withShortPeriods } from '../testbed/engines/test-engine.js';
 
 /** What other tests have left in this process: the compiler of strategies stays. */

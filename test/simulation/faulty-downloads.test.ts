@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import type { Download } from '../../src/core/files/download.js';
 import { Random } from '../../src/core/protocol/random.js';
 import { settings } from '../../src/core/protocol/settings.js';
-import type { MemoryDisk } from '../../src/testbed/engines/emulated/disks.js';
+import type { MemoryDisk } from '../../src/testbed/engines/emulated/memory-disk.js';
 import { duplication, loss, uniformDelay } from '../../src/testbed/scenario/faults/fault.js';
 import { makeLinks } from '../../src/testbed/scenario/topology/registry.js';
 import { isEqual, seededBytes } from '../support/bytes.js';

@@ -3,7 +3,7 @@ import { BUILT_IN_STRATEGIES } from '../../src/core/dissemination/built-in-strat
 import { Random } from '../../src/core/protocol/random.js';
 import { settings } from '../../src/core/protocol/settings.js';
 import { ConvergenceTarget, makeConvergenceCheck } from '../../src/testbed/engines/convergence.js';
-import { EmulatedEngine } from '../../src/testbed/engines/emulated/emulated-network.js';
+import { EmulatedEngine } from '../../src/testbed/engines/emulated/emulated-engine.js';
 import { ActiveFaults } from '../../src/testbed/scenario/faults/active-faults.js';
 import { replay, seeds } from '../support/seeds.js';
 import { seededLinks } from '../support/spread.js';

@@ -5,7 +5,7 @@ import type { NodeEvent } from '../../src/core/protocol/events.js';
 import { LIMITS } from '../../src/core/protocol/limits.js';
 import { Random } from '../../src/core/protocol/random.js';
 import { type Settings, settings } from '../../src/core/protocol/settings.js';
-import { MemoryDisk } from '../../src/testbed/engines/emulated/disks.js';
+import { MemoryDisk } from '../../src/testbed/engines/emulated/memory-disk.js';
 import { EmulatedSignatures } from '../../src/testbed/engines/emulated/node-options.js';
 import { TimeQueue } from '../../src/testbed/engines/time-queue.js';
 import { DROP } from '../../src/testbed/scenario/links/link-rule.js';

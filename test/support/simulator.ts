@@ -2,8 +2,8 @@ import type { DisseminationFactory } from '../../src/core/dissemination/built-in
 import type { Node, PositionedEntry } from '../../src/core/node.js';
 import type { Settings } from '../../src/core/protocol/settings.js';
 import type { Digest } from '../../src/testbed/engines/digest.js';
-import { EmulatedEngine } from '../../src/testbed/engines/emulated/emulated-network.js';
-import type { Datagram } from '../../src/testbed/engines/emulated/emulated-node.js';
+import { EmulatedEngine } from '../../src/testbed/engines/emulated/emulated-engine.js';
+import type { Datagram } from '../../src/testbed/engines/emulated/node-table.js';
 import type { NetworkObserver } from '../../src/testbed/engines/network-observer.js';
 import { type LinkBehavior, type LinkRule, PASS } from '../../src/testbed/scenario/links/link-rule.js';
 import type { Links } from '../../src/testbed/scenario/topology/links.js';

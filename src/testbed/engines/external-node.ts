@@ -23,7 +23,7 @@ import { type ParsedLine, parseLine } from '../../node/logging/line-reader.js';
 import { parseAddress } from '../../node/udp/addresses/address.js';
 import { counterLabelOf, PacketCounters } from '../../wire/packet-counters.js';
 import type { ClientCall, ClientPlaceholder } from '../scenario/programs/commands.js';
-import type { InferredState } from './inference/inferred-node.js';
+import type { InferredState } from './inference/inferred-state.js';
 import type { Time } from './time.js';
 
 /** The properties of an external node instance that are fixed when the instance starts. */

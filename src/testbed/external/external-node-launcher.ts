@@ -4,7 +4,7 @@ import { setTimeout } from 'node:timers/promises';
 import { PeersterError } from '../../core/protocol/errors.js';
 import { parseAddress } from '../../node/udp/addresses/address.js';
 import { type ExternalNodeEnvironment, type ExternalNodeInit, ExternalNodeRecord } from '../engines/external-node.js';
-import type { ExternalNodeLauncher } from '../engines/processes/process-network.js';
+import type { ExternalNodeLauncher } from '../engines/processes/process-engine.js';
 import type { NodeInit } from '../engines/sockets/node-instance.js';
 import {
   type ClientCall,

@@ -5,7 +5,7 @@ import type { Rumor } from '../../core/protocol/packet.js';
 import { validateMessageText } from '../../core/protocol/validation.js';
 import { extractJsonRumors, type JsonMessage, parseJsonPacket } from '../../wire/json-packets.js';
 import type { ExternalNodeInit } from '../engines/external-node.js';
-import { type MessageKey, type MessageTable, SelfReportedState } from '../engines/inference/held-texts.js';
+import { type MessageKey, type MessageTable, SelfReportedState } from '../engines/inference/self-reported-state.js';
 import type { NodeInit } from '../engines/sockets/node-instance.js';
 import type { ClientCall, ClientPlaceholder } from '../scenario/programs/commands.js';
 import { programFailed } from '../supervisor/process-handle.js';

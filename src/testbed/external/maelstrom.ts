@@ -12,7 +12,7 @@ import { UdpPeer } from '../../node/udp/addresses/address-book.js';
 import { timeoutSignal } from '../../node/udp/system-clock.js';
 import { UdpSocket } from '../../node/udp/udp-socket.js';
 import type { ExternalNodeEnvironment } from '../engines/external-node.js';
-import { SelfReportedState } from '../engines/inference/held-texts.js';
+import { SelfReportedState } from '../engines/inference/self-reported-state.js';
 import type { NodeInit } from '../engines/sockets/node-instance.js';
 import { findBroadcastNumbers } from '../scenario/courses/maelstrom.js';
 import { parseMessagesCommand } from '../scenario/programs/commands.js';

@@ -1,6 +1,6 @@
 // The engines: virtual time, sockets in this process, processes, and nodes that run already. Each is loaded when it is asked for.
 import { PeersterError } from '../../core/protocol/errors.js';
-import type { StdioNodeSupport } from '../engines/emulated/program-nodes.js';
+import type { StdioNodeSupport } from '../engines/emulated/stdio-manager.js';
 import type { Engine } from '../engines/engine.js';
 import type { EngineOptions } from '../engines/options.js';
 import { runInSlices } from '../engines/time-slicing.js';
@@ -15,7 +15,7 @@ type Open = (options: EngineOptions) => Engine | Promise<Engine>;
 /** The way to open each engine, which loads its code. */
 const ENGINES: Readonly<Record<EngineKind, () => Promise<Open>>> = {
   emulated: async () => {
-    const { EmulatedEngine: EmulatedEngine } = await import('../engines/emulated/emulated-network.js');
+    const { EmulatedEngine: EmulatedEngine } = await import('../engines/emulated/emulated-engine.js');
     return async (options) => {
       checkHeap(options.nodes.length);
       const programs = hasExternalNodes(options) ? await openProgramsOf(options) : undefined;
@@ -28,16 +28,16 @@ const ENGINES: Readonly<Record<EngineKind, () => Promise<Open>>> = {
     };
   },
   local: async () => {
-    const { LocalEngine: LocalEngine } = await import('../engines/local/local-network.js');
+    const { LocalEngine: LocalEngine } = await import('../engines/local/local-engine.js');
     return (options) => LocalEngine.open(options);
   },
   processes: async () => {
-    const { ProcessEngine: ProcessEngine } = await import('../engines/processes/process-network.js');
+    const { ProcessEngine: ProcessEngine } = await import('../engines/processes/process-engine.js');
     const { createLauncher } = await import('../external/external-node-launcher.js');
     return (options) => ProcessEngine.open(options, createLauncher);
   },
   attached: async () => {
-    const { AttachedEngine: AttachedEngine } = await import('../engines/attached/attached-network.js');
+    const { AttachedEngine: AttachedEngine } = await import('../engines/attached/attached-engine.js');
     return (options) => AttachedEngine.open(options);
   },
 };

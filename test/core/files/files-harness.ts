@@ -17,7 +17,7 @@ import {
 import { Random } from '../../../src/core/protocol/random.js';
 import { type Settings, settings } from '../../../src/core/protocol/settings.js';
 import { Timers } from '../../../src/core/protocol/timers.js';
-import { MemoryDisk } from '../../../src/testbed/engines/emulated/disks.js';
+import { MemoryDisk } from '../../../src/testbed/engines/emulated/memory-disk.js';
 import { nativeSha256 } from '../../support/bytes.js';
 import { NodeHarness, peer } from '../node-harness.js';
 

@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, test } from 'vitest';
 import type { Peer } from '../../../src/core/protocol/peer.js';
 import { ExternalNodeRecord } from '../../../src/testbed/engines/external-node.js';
-import { MessageTable, type SelfReportContext } from '../../../src/testbed/engines/inference/held-texts.js';
+import { MessageTable, type SelfReportContext } from '../../../src/testbed/engines/inference/self-reported-state.js';
 import type { NodeInit } from '../../../src/testbed/engines/sockets/node-instance.js';
 import { BroadcastSet, MaelstromInstance } from '../../../src/testbed/external/maelstrom.js';
 

@@ -1,9 +1,9 @@
 // The node under test as a stdio program, in virtual time: none passes while the node is waited for, so no machine is too slow for it.
 import { setImmediate } from 'node:timers/promises';
 import { settings } from '../../../core/protocol/settings.js';
-import { VirtualPeer } from '../../../testbed/engines/emulated/emulated-node.js';
 import { NodeAddresses } from '../../../testbed/engines/emulated/node-addresses.js';
-import { StdioNodeDriver } from '../../../testbed/engines/emulated/program-node.js';
+import { VirtualPeer } from '../../../testbed/engines/emulated/node-table.js';
+import { StdioNodeDriver } from '../../../testbed/engines/emulated/stdio-driver.js';
 import { ActionQueue } from '../../../testbed/engines/emulated/virtual-time.js';
 import { ProgramPool } from '../../../testbed/external/stdio/program-pool.js';
 import type { ClientCall } from '../../../testbed/scenario/programs/commands.js';

@@ -4,7 +4,7 @@
 import type { Node } from '../../../core/node.js';
 import { LIMITS } from '../../../core/protocol/limits.js';
 import { decode } from '../../../wire/codec.js';
-import type { Datagram } from './emulated-node.js';
+import type { Datagram } from './node-table.js';
 
 /** The part of the simulator that the invariant checker reads. */
 interface CheckedNetwork {

@@ -29,12 +29,12 @@ import { courseOfAll } from '../../scenario/programs/external-program.js';
 import type { Digest } from '../digest.js';
 import { type DatagramObserver, NetworkObservers } from '../network-observer.js';
 import type { EngineOptions } from '../options.js';
-import type { Datagram, DatagramInTransit, EmulatedNodeSlot, NodeStep } from './emulated-node.js';
-import { EmulatedNodeTable, encodeDatagram, NEVER } from './emulated-node.js';
 import { InvariantChecker } from './invariants.js';
 import { LinkTable } from './links.js';
 import { LogDisks } from './log-disks.js';
-import type { StdioNodeSupport } from './program-nodes.js';
+import type { Datagram, DatagramInTransit, EmulatedNodeSlot, NodeStep } from './node-table.js';
+import { EmulatedNodeTable, encodeDatagram, NEVER } from './node-table.js';
+import type { StdioNodeSupport } from './stdio-manager.js';
 import { TimingWheel } from './timing-wheel.js';
 
 /**

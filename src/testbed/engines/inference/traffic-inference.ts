@@ -18,8 +18,13 @@ import type { Engine } from '../engine.js';
 import type { ExternalNodeRecord } from '../external-node.js';
 import type { DatagramObserver, NetworkObservers, ObservedDatagram, PacketObserver } from '../network-observer.js';
 import type { UdpProxy } from '../sockets/proxy/udp-proxy.js';
-import { MessageTable, OutputInferredState, type SelfReportContext, type SelfReportedState } from './held-texts.js';
-import { type Arrival, type InferredState, TrafficInferredState } from './inferred-node.js';
+import { type Arrival, type InferredState, TrafficInferredState } from './inferred-state.js';
+import {
+  MessageTable,
+  OutputInferredState,
+  type SelfReportContext,
+  type SelfReportedState,
+} from './self-reported-state.js';
 
 /** The inferred state and the record of one external node instance. */
 interface TrackedInstance<State extends InferredState> {

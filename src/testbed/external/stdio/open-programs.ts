@@ -1,4 +1,4 @@
-import { StdioNodeManager, type StdioNodeSupport } from '../../engines/emulated/program-nodes.js';
+import { StdioNodeManager, type StdioNodeSupport } from '../../engines/emulated/stdio-manager.js';
 import type { EngineOptions } from '../../engines/options.js';
 import { programFor } from '../../scenario/programs/external-program.js';
 import { ProgramPool } from './program-pool.js';

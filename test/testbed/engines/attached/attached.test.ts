@@ -14,20 +14,20 @@ import {
   AttachedEngine,
   AttachedLinks,
   AttachmentQueue,
-} from '../../../../src/testbed/engines/attached/attached-network.js';
+} from '../../../../src/testbed/engines/attached/attached-engine.js';
 import { RunAttachment } from '../../../../src/testbed/engines/attached/node/attachable-node.js';
 import {
   encodeProbe,
   OutboundLinks,
   type ReportedDatagram,
   RunTag,
-} from '../../../../src/testbed/engines/attached/node/own-links.js';
+} from '../../../../src/testbed/engines/attached/node/outbound-links.js';
 import {
   ClockOffset,
   NodeAttachment,
   UpdateCoalescer,
 } from '../../../../src/testbed/engines/attached/node-attachment.js';
-import type { LinksContext } from '../../../../src/testbed/engines/sockets/real-network.js';
+import type { LinksContext } from '../../../../src/testbed/engines/sockets/socket-engine.js';
 import type { AttachedNode } from '../../../../src/testbed/scenario/attached-node.js';
 import { ActiveFaults } from '../../../../src/testbed/scenario/faults/active-faults.js';
 import { DROP } from '../../../../src/testbed/scenario/links/link-rule.js';

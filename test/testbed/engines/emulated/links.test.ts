@@ -2,10 +2,10 @@ import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { PeerList } from '../../../../src/core/protocol/context.js';
 import { Random } from '../../../../src/core/protocol/random.js';
-import { VirtualPeer } from '../../../../src/testbed/engines/emulated/emulated-node.js';
 import { LinkTable } from '../../../../src/testbed/engines/emulated/links.js';
 import { NodeAddresses } from '../../../../src/testbed/engines/emulated/node-addresses.js';
 import { createPeerList } from '../../../../src/testbed/engines/emulated/node-options.js';
+import { VirtualPeer } from '../../../../src/testbed/engines/emulated/node-table.js';
 import { makeLinks } from '../../../../src/testbed/scenario/topology/registry.js';
 
 const SMALL_NODE_COUNT = 6;

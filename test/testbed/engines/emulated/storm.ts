@@ -8,14 +8,14 @@ import { Random } from '../../../../src/core/protocol/random.js';
 import { type Settings, settings } from '../../../../src/core/protocol/settings.js';
 import { ConvergenceTarget, makeConvergenceCheck } from '../../../../src/testbed/engines/convergence.js';
 import { Digest } from '../../../../src/testbed/engines/digest.js';
-import { EmulatedEngine } from '../../../../src/testbed/engines/emulated/emulated-network.js';
-import type { EmulatedNodeControl } from '../../../../src/testbed/engines/emulated/virtual-node.js';
+import type { EmulatedNodeControl } from '../../../../src/testbed/engines/emulated/emulated-control.js';
+import { EmulatedEngine } from '../../../../src/testbed/engines/emulated/emulated-engine.js';
 import type { DiskBehavior } from '../../../../src/testbed/scenario/disk-behavior.js';
 import { ActiveFaults } from '../../../../src/testbed/scenario/faults/active-faults.js';
 import type { Fault } from '../../../../src/testbed/scenario/faults/fault.js';
 import type { NamedStrategy, NodeState } from '../../../../src/testbed/scenario/scenario-node.js';
 import { makeLinks } from '../../../../src/testbed/scenario/topology/registry.js';
-import { DurabilityChecker } from './saved-logs.js';
+import { DurabilityChecker } from './durability-checker.js';
 
 interface StormOptions {
   /** Dissemination strategy. The default is mongering. */

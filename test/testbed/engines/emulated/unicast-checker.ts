@@ -4,7 +4,7 @@ import { PeersterError } from '../../../../src/core/protocol/errors.js';
 import type { EventKind, NodeEvent } from '../../../../src/core/protocol/events.js';
 import { DEFAULT_SETTINGS } from '../../../../src/core/protocol/settings.js';
 import type { Search } from '../../../../src/core/search/searches.js';
-import type { Datagram } from '../../../../src/testbed/engines/emulated/emulated-node.js';
+import type { Datagram } from '../../../../src/testbed/engines/emulated/node-table.js';
 import type { NetworkObserver } from '../../../../src/testbed/engines/network-observer.js';
 import type { Simulator } from '../../../support/simulator.js';
 

@@ -3,12 +3,12 @@ import { existsSync } from 'node:fs';
 import { createChannel, createClient } from 'nice-grpc';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { NodeServiceDefinition } from '../../../../src/gen/peerster/v1/node.js';
-import { LocalEngine } from '../../../../src/testbed/engines/local/local-network.js';
+import { LocalEngine } from '../../../../src/testbed/engines/local/local-engine.js';
 import type { EngineOptions } from '../../../../src/testbed/engines/options.js';
 import { RELIABLE_DISK } from '../../../../src/testbed/scenario/disk-behavior.js';
 import { refusal } from '../../../support/refusal.js';
-import { portOf, testSocketContract } from '../socket-statements.js';
-import { testEngineContract } from '../statements.js';
+import { testEngineContract } from '../engine-contract.js';
+import { portOf, testSocketContract } from '../socket-contract.js';
 import { eventuallyReceives, openTestEngine, withShortPeriods } from '../test-engine.js';
 
 const openLocal = (options?: Parameters<typeof openTestEngine>[1]) =>

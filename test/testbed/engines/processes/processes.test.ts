@@ -8,7 +8,7 @@ import { beforeAll, describe, expect, test } from 'vitest';
 import { parseFlags } from '../../../../src/cli/go-flags.js';
 import { NODE_FLAGS, parseNodeArguments } from '../../../../src/cli/node/flags.js';
 import { settings } from '../../../../src/core/protocol/settings.js';
-import { buildNodeFlags } from '../../../../src/testbed/engines/processes/process-network.js';
+import { buildNodeFlags } from '../../../../src/testbed/engines/processes/process-engine.js';
 import type { NodeInit } from '../../../../src/testbed/engines/sockets/node-instance.js';
 import { FreePorts } from '../../../../src/testbed/external/build/external-programs.js';
 import { findBuiltProgram } from '../../../../src/testbed/supervisor/built-program.js';

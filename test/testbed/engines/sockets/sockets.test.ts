@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import { Random } from '../../../../src/core/protocol/random.js';
 import { settings } from '../../../../src/core/protocol/settings.js';
-import { LocalEngine } from '../../../../src/testbed/engines/local/local-network.js';
+import { LocalEngine } from '../../../../src/testbed/engines/local/local-engine.js';
 import { checkCapacity, readSystemLimits } from '../../../../src/testbed/engines/sockets/capacity.js';
 import { closeOnFailure } from '../../../../src/testbed/engines/sockets/node-instance.js';
 import { makeLinks } from '../../../../src/testbed/scenario/topology/registry.js';

@@ -1,7 +1,7 @@
 // @module-tag real-time
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
-import { NamedTimers } from '../../../../src/testbed/engines/emulated/program-node.js';
-import { StdioNodeInstance } from '../../../../src/testbed/engines/emulated/program-nodes.js';
+import { NamedTimers } from '../../../../src/testbed/engines/emulated/stdio-driver.js';
+import { StdioNodeInstance } from '../../../../src/testbed/engines/emulated/stdio-manager.js';
 import { readAction, StdioProcess } from '../../../../src/testbed/external/stdio/stdio-process.js';
 import { TurnLog } from '../../../../src/testbed/external/stdio/turn-log.js';
 import { SHARED, TurnWatcher } from '../../../../src/testbed/external/stdio/turn-watcher.js';

@@ -21,7 +21,7 @@ import { type DatagramPath, UdpSocket } from '../../../../node/udp/udp-socket.js
 import type { NodeState, RestartMemory } from '../../../scenario/scenario-node.js';
 import { parseStrategyReference } from '../../../scenario/strategy-reference.js';
 import { forkForNode } from '../../options.js';
-import { type AttachedNetworkView, OutboundLinks } from './own-links.js';
+import { type AttachedNetworkView, OutboundLinks } from './outbound-links.js';
 
 /** The configuration that a run requests from an attached node. */
 interface AttachmentOptions {

@@ -36,7 +36,7 @@ import { VERSION } from '../../../../version.js';
 import { DROP } from '../../../scenario/links/link-rule.js';
 import { readFaultKind, readLinkSelection, readMemory } from '../../fault-messages.js';
 import type { AttachableNode, RunAttachment } from './attachable-node.js';
-import type { AttachedNeighbor, AttachedNetworkView, ReportedDatagram } from './own-links.js';
+import type { AttachedNeighbor, AttachedNetworkView, ReportedDatagram } from './outbound-links.js';
 
 /** Returns the RPC handlers of AttachmentService. */
 function attachmentService(node: AttachableNode): Handlers<typeof AttachmentServiceDefinition> {

@@ -13,7 +13,7 @@ import type { DatagramFormat, SocketAddress } from '../../../scenario/courses/co
 import { COURSE_2018 } from '../../../scenario/courses/peerster.js';
 import type { LinkBehavior } from '../../../scenario/links/link-rule.js';
 import type { DatagramObserver, NetworkObservers } from '../../network-observer.js';
-import { LinkEmulator } from './link-player.js';
+import { LinkEmulator } from './link-emulator.js';
 import { ProxyPort, ProxySocket } from './proxy-ports.js';
 
 export interface UdpProxyOptions {

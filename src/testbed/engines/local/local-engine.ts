@@ -15,7 +15,7 @@ import { createConnections } from '../connections.js';
 import type { EngineOptions } from '../options.js';
 import { checkCapacity, readSystemLimits } from '../sockets/capacity.js';
 import type { NodeInit, NodeInstance } from '../sockets/node-instance.js';
-import { SocketEngine } from '../sockets/real-network.js';
+import { SocketEngine } from '../sockets/socket-engine.js';
 
 /**
  * Resources per node. The descriptors are the gossip socket, the UIPort and one API connection. An idle node was

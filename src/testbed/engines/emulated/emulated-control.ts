@@ -21,8 +21,8 @@ import type {
 } from '../../../node/control/node-control.js';
 import { ListenedNode } from '../../../node/control/node-listeners.js';
 import type { PacketCounters } from '../../../wire/packet-counters.js';
-import { concatenate, type MemoryDisk } from './disks.js';
 import type { LogDisks } from './log-disks.js';
+import { concatenate, type MemoryDisk } from './memory-disk.js';
 import type { VirtualTime } from './virtual-time.js';
 
 /** The part of the emulated engine that `EmulatedNodeControl` uses. */

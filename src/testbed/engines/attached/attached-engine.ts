@@ -25,9 +25,9 @@ import { faultsOfLink } from '../../scenario/links/described-links.js';
 import { DROP } from '../../scenario/links/link-rule.js';
 import { toFaultMessage } from '../fault-messages.js';
 import type { EngineOptions } from '../options.js';
-import { RemoteInstance } from '../processes/remote-node.js';
+import { RemoteInstance } from '../processes/remote-instance.js';
 import { closeOnFailure, type NodeInit, type NodeInstance } from '../sockets/node-instance.js';
-import { type LinksContext, SocketEngine, type SocketLinks } from '../sockets/real-network.js';
+import { type LinksContext, SocketEngine, type SocketLinks } from '../sockets/socket-engine.js';
 import { NodeAttachment } from './node-attachment.js';
 
 /** An engine that borrows running nodes for the duration of a run and then restores their original configuration. */

@@ -25,13 +25,13 @@ import type {
 } from '../network-observer.js';
 import { forkForNode, resolveNodeStrategy } from '../options.js';
 import { EVENT_LOOP } from '../time-slicing.js';
-import { MemoryDisk } from './disks.js';
-import type { NodeStep } from './emulated-node.js';
+import { type EmulatedControlHost, EmulatedNodeControl } from './emulated-control.js';
+import { MemoryDisk } from './memory-disk.js';
 import { NodeAddresses } from './node-addresses.js';
 import { createPeerList, EmulatedSignatures } from './node-options.js';
-import type { StdioNodeHost, StdioNodeLifecycle } from './program-nodes.js';
+import type { NodeStep } from './node-table.js';
 import { type EmulatedOptions, Simulator } from './simulator.js';
-import { type EmulatedControlHost, EmulatedNodeControl } from './virtual-node.js';
+import type { StdioNodeHost, StdioNodeLifecycle } from './stdio-manager.js';
 import { VirtualTime } from './virtual-time.js';
 
 /** Number of nodes to create between yields while the network is being built. */

@@ -14,7 +14,7 @@ import { TrafficInference } from '../inference/traffic-inference.js';
 import type { DatagramObserver, NetworkObservers, PacketObserver } from '../network-observer.js';
 import type { ProgramEvent, ProgramStarter, StepObserver } from '../stdio-protocol.js';
 import type { NodeAddresses } from './node-addresses.js';
-import { type StdioDriverHost, StdioNodeDriver } from './program-node.js';
+import { type StdioDriverHost, StdioNodeDriver } from './stdio-driver.js';
 import type { VirtualTime } from './virtual-time.js';
 
 /** The hooks that add support for stdio nodes to an emulated engine. */

@@ -10,8 +10,8 @@ import type { OutputLine } from '../../supervisor/protocol.js';
 import type { EngineOptions } from '../options.js';
 import { checkCapacity, readSystemLimits } from '../sockets/capacity.js';
 import type { NodeInit, NodeInstance } from '../sockets/node-instance.js';
-import { SocketEngine } from '../sockets/real-network.js';
-import { RemoteInstance } from './remote-node.js';
+import { SocketEngine } from '../sockets/socket-engine.js';
+import { RemoteInstance } from './remote-instance.js';
 
 /** Matches the line that `peerster node -ready` prints when it has started. */
 const READY_PATTERN = /^\{"ready":true,.*\}$/;

@@ -2,12 +2,12 @@ import { expect, test } from 'vitest';
 import { Random } from '../../../../src/core/protocol/random.js';
 import type { Engine } from '../../../../src/testbed/engines/engine.js';
 import { ExternalNodeRecord } from '../../../../src/testbed/engines/external-node.js';
-import type { InferredState } from '../../../../src/testbed/engines/inference/inferred-node.js';
+import type { InferredState } from '../../../../src/testbed/engines/inference/inferred-state.js';
 import { TrafficInference } from '../../../../src/testbed/engines/inference/traffic-inference.js';
-import { LocalEngine } from '../../../../src/testbed/engines/local/local-network.js';
+import { LocalEngine } from '../../../../src/testbed/engines/local/local-engine.js';
 import { NetworkObservers } from '../../../../src/testbed/engines/network-observer.js';
 import type { EngineOptions } from '../../../../src/testbed/engines/options.js';
-import type { SocketEngine } from '../../../../src/testbed/engines/sockets/real-network.js';
+import type { SocketEngine } from '../../../../src/testbed/engines/sockets/socket-engine.js';
 import { ActiveFaults } from '../../../../src/testbed/scenario/faults/active-faults.js';
 import { openTestEngine, TIMEOUT_MS, withShortPeriods } from '../test-engine.js';
 

@@ -16,7 +16,7 @@ import { UdpPeer } from '../../../../node/udp/addresses/address-book.js';
 import { SYSTEM_CLOCK } from '../../../../node/udp/system-clock.js';
 import { datagramKind, rumorsIn } from '../../../scenario/courses/peerster.js';
 import { type ActiveFault, ActiveFaults } from '../../../scenario/faults/active-faults.js';
-import { LinkEmulator } from '../../sockets/proxy/link-player.js';
+import { LinkEmulator } from '../../sockets/proxy/link-emulator.js';
 
 /** Interval between probes of a neighbor that has not responded yet, in milliseconds. */
 const PROBE_INTERVAL_MS = 100;

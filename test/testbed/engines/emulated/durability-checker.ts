@@ -1,4 +1,4 @@
-import type { EmulatedEngine } from '../../../../src/testbed/engines/emulated/emulated-network.js';
+import type { EmulatedEngine } from '../../../../src/testbed/engines/emulated/emulated-engine.js';
 
 interface Acknowledgment {
   readonly node: number;

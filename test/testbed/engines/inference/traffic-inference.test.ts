@@ -13,7 +13,7 @@ import {
   want,
 } from '../../../../src/core/protocol/packet.js';
 import { ExternalNodeRecord } from '../../../../src/testbed/engines/external-node.js';
-import type { InferredState } from '../../../../src/testbed/engines/inference/inferred-node.js';
+import type { InferredState } from '../../../../src/testbed/engines/inference/inferred-state.js';
 import { TrafficInference } from '../../../../src/testbed/engines/inference/traffic-inference.js';
 import { type DatagramObserver, NetworkObservers } from '../../../../src/testbed/engines/network-observer.js';
 import { encode } from '../../../../src/wire/codec.js';

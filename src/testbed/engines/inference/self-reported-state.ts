@@ -2,7 +2,7 @@
 // either in output lines or in responses to Maelstrom's `read`. Each message is mapped to a synthetic rumor with an
 // origin and an ID, so that reports and assertions work as they do for other nodes.
 import { type Rumor, rumor, type Want, want } from '../../../core/protocol/packet.js';
-import { type Arrival, InferredState, UNKNOWN_SENDER } from './inferred-node.js';
+import { type Arrival, InferredState, UNKNOWN_SENDER } from './inferred-state.js';
 
 /** The value by which nodes refer to a message: the payload itself, or a number that replaces the payload. */
 export type MessageKey = string | number;

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { MessageTable, OutputInferredState } from '../../../../src/testbed/engines/inference/held-texts.js';
-import { UNKNOWN_SENDER } from '../../../../src/testbed/engines/inference/inferred-node.js';
+import { UNKNOWN_SENDER } from '../../../../src/testbed/engines/inference/inferred-state.js';
+import { MessageTable, OutputInferredState } from '../../../../src/testbed/engines/inference/self-reported-state.js';
 
 /**
  * Creates the states of nodes that print `HAVE <payload>` for each message. `accepted` collects the reported

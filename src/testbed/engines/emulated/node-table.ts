@@ -11,9 +11,9 @@ import { type Bundle, encode } from '../../../wire/codec.js';
 import { PacketCounters } from '../../../wire/packet-counters.js';
 import type { NodeState, ScenarioNode } from '../../scenario/scenario-node.js';
 import { resolveNodeSettings } from '../options.js';
-import type { MemoryDisk } from './disks.js';
-import type { StdioNodeDriver } from './program-node.js';
-import type { EmulatedNodeControl } from './virtual-node.js';
+import type { EmulatedNodeControl } from './emulated-control.js';
+import type { MemoryDisk } from './memory-disk.js';
+import type { StdioNodeDriver } from './stdio-driver.js';
 
 /** A datagram in the emulator: either packet objects or their encoded bytes. */
 export type Datagram = Packet | Bundle | Uint8Array;

@@ -3,7 +3,7 @@
 import { Status } from 'nice-grpc';
 import { expect, test } from 'vitest';
 import { toDuration } from '../../../../clients/typescript/src/durations.js';
-import { EmulatedEngine } from '../../../../src/testbed/engines/emulated/emulated-network.js';
+import { EmulatedEngine } from '../../../../src/testbed/engines/emulated/emulated-engine.js';
 import { callError, messagesOf, startTestServer, stepReader } from '../../../api/test-server.js';
 import { IDEAL_LINKS, openTestEngine } from '../test-engine.js';
 
