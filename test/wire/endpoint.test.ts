@@ -147,7 +147,7 @@ test('SendQueue sends file blocks immediately and other packets in order on flus
   const block = dataReply('A', 'B', 9, new Uint8Array(32), new Uint8Array(5));
   const others = [status([want('A', 2)]), rumor('A', 1, 'x'), status([want('A', 3)]), rumor('A', 2, 'y')];
   for (const packet of [...others, block]) queue.add(packet, { host: '', port: 1 });
-  queue.flush({ peerCan: () => false } as unknown as Node);
+  queue.flush({ peerHasCapability: () => false } as unknown as Node);
   expect(sent).toEqual([block, ...others]);
 });
 
