@@ -16,12 +16,12 @@
 import { AntiEntropy, Reconciliation } from './dissemination/anti-entropy.js';
 import { BUILT_IN_STRATEGIES, type DisseminationFactory } from './dissemination/built-in-strategies.js';
 import type { Dissemination, NodeParts } from './dissemination/dissemination.js';
-import { ReplicaTracker } from './dissemination/replication.js';
+import { ReplicaTracker } from './dissemination/replica-tracker.js';
 import { SimpleMode } from './dissemination/simple-mode.js';
 import type { FileHost } from './files/file-host.js';
 import type { FileSharing } from './files/files.js';
+import { DurabilityGate } from './node/durability-gate.js';
 import { RumorReceiver } from './node/rumor-receiver.js';
-import { DurabilityGate } from './node/save-gate.js';
 import { UnicastServices } from './node/unicast-services.js';
 import { type PeerInfo, Peers } from './peers/peers.js';
 import type { Connections, Context, GuardedOutbox, Outbox, Peer, PeerList } from './protocol/context.js';

@@ -5,8 +5,8 @@ import { LIMITS } from '../../src/core/protocol/limits.js';
 import { ALL_ORIGINS, Capability, rumor, status } from '../../src/core/protocol/packet.js';
 import { MessageLog } from '../../src/core/rumors/log.js';
 import { ReorderBuffer } from '../../src/core/rumors/rumor-store.js';
+import { rumorEntry } from './fake-durable-log.js';
 import { dropsOf, NodeHarness, peer, vector } from './node-harness.js';
-import { rumorEntry } from './saved-log.js';
 
 const [a, b, c] = [peer(1), peer(2), peer(3)];
 

@@ -13,6 +13,7 @@ import {
 } from '../../src/core/protocol/packet.js';
 import type { RumorSignature, SignatureScheme } from '../../src/core/rumors/signatures.js';
 import { EmulatedSignatures } from '../../src/testbed/engines/emulated/node-options.js';
+import { FakeDurableLog } from './fake-durable-log.js';
 import {
   dropsOf,
   NodeHarness,
@@ -22,7 +23,6 @@ import {
   rumorsOf,
   vector,
 } from './node-harness.js';
-import { FakeDurableLog } from './saved-log.js';
 
 const [a, b] = [peer(1), peer(2)];
 const keys = new EmulatedSignatures(1);

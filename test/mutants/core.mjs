@@ -508,7 +508,7 @@ export const CORE = [
   ],
   [
     'greetings-flood-whom-a-strategy-was-told-of',
-    'peers/strangers.ts',
+    'peers/amplification-limiter.ts',
     '|| !this.greetings.tryAcquire(NO_PEER, this.context.now)',
     '',
   ],
@@ -530,10 +530,15 @@ export const CORE = [
     'peers.isUnvalidated(peer)',
     'false',
   ],
-  ['stranger-counts-as-holder', 'dissemination/replication.ts', '|| peers.isUnvalidated(from)) return;', ') return;'],
+  [
+    'stranger-counts-as-holder',
+    'dissemination/replica-tracker.ts',
+    '|| peers.isUnvalidated(from)) return;',
+    ') return;',
+  ],
   [
     'removed-peer-counts-as-holder',
-    'dissemination/replication.ts',
+    'dissemination/replica-tracker.ts',
     'removePeer(peer: Peer): void {\n    this.nextIds.delete(peer);',
     'removePeer(_peer: Peer): void {',
   ],

@@ -6,7 +6,7 @@
 // set reconciliation"). `Reconciliation` implements that exchange, and `VectorFingerprinter` computes its fingerprints.
 
 import { fingerprint } from '../hashing/fingerprint.js';
-import { MAX_PROBE_BYTES } from '../peers/strangers.js';
+import { MAX_PROBE_BYTES } from '../peers/amplification-limiter.js';
 import type { Peer } from '../protocol/context.js';
 import { LIMITS } from '../protocol/limits.js';
 import {

@@ -4,8 +4,8 @@
 // `CustomStrategy`. They access the rest of the node through `NodeParts`.
 
 import { EMPTY } from '../collections.js';
+import { MAX_PROBE_BYTES } from '../peers/amplification-limiter.js';
 import type { Peers } from '../peers/peers.js';
-import { MAX_PROBE_BYTES } from '../peers/strangers.js';
 import type { Connections, Context, Peer } from '../protocol/context.js';
 import { Capability, type Rumor, type Status, type StrategyMessage, type TreeStatus } from '../protocol/packet.js';
 import type { Settings } from '../protocol/settings.js';

@@ -17,8 +17,8 @@ import { LIMITS } from '../protocol/limits.js';
 import type { Dialect, Packet, Status } from '../protocol/packet.js';
 import type { Random } from '../protocol/random.js';
 import type { Settings } from '../protocol/settings.js';
+import { AmplificationLimiter } from './amplification-limiter.js';
 import { PeerStates, PeerTable } from './peer-table.js';
-import { AmplificationLimiter } from './strangers.js';
 
 /** A node's neighbors, with the last receive time, dialect, capabilities and validation state of each neighbor. */
 export class Peers extends PeerTable {

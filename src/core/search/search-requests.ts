@@ -5,9 +5,9 @@
 
 import { fingerprint } from '../hashing/fingerprint.js';
 import { fromHex } from '../hashing/hash.js';
+import { MAX_PROBE_BYTES } from '../peers/amplification-limiter.js';
 import type { Peers } from '../peers/peers.js';
 import { RateLimiter } from '../peers/rate-limiter.js';
-import { MAX_PROBE_BYTES } from '../peers/strangers.js';
 import type { Context, PacketRouter, Peer } from '../protocol/context.js';
 import type { DropReason } from '../protocol/events.js';
 import { LIMITS } from '../protocol/limits.js';

@@ -16,7 +16,7 @@ import { decode } from '../../src/wire/codec.js';
 import { refusalOf } from '../support/refusal.js';
 import { fromHex } from '../wire/support/hex.js';
 import { extensionVectors } from '../wire/support/vectors.js';
-import { rumorEntry } from './saved-log.js';
+import { rumorEntry } from './fake-durable-log.js';
 
 describe('Log', () => {
   test('the log assigns consecutive positions from 0 and evicts the oldest entries when it is full', () => {

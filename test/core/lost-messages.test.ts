@@ -5,8 +5,8 @@ import type { Peer } from '../../src/core/protocol/context.js';
 import { rumor } from '../../src/core/protocol/packet.js';
 import { Origin } from '../../src/core/rumors/origin.js';
 import { EmulatedSignatures } from '../../src/testbed/engines/emulated/node-options.js';
+import { FakeDurableLog, rumorEntry } from './fake-durable-log.js';
 import { NodeHarness, peer, vector } from './node-harness.js';
-import { FakeDurableLog, rumorEntry } from './saved-log.js';
 
 const [ann, bob, cid, elsewhere] = [peer(1), peer(2), peer(3), peer(4)];
 const NAMES = new Map([

@@ -1,7 +1,7 @@
 // Tests a node with a persistent log: write-ahead ordering, full disks and the state after a restart.
 
 import { describe, expect, test } from 'vitest';
-import { DurabilityGate } from '../../src/core/node/save-gate.js';
+import { DurabilityGate } from '../../src/core/node/durability-gate.js';
 import { PeersterError } from '../../src/core/protocol/errors.js';
 import {
   fingerprintStatus,
@@ -14,8 +14,8 @@ import {
   treeStatus,
 } from '../../src/core/protocol/packet.js';
 import { type DurableLog, type LogEntry, MessageLog } from '../../src/core/rumors/log.js';
+import { FakeDurableLog, restoreEntries, rumorEntry } from './fake-durable-log.js';
 import { formatRumor, NodeHarness, peer, vector } from './node-harness.js';
-import { FakeDurableLog, restoreEntries, rumorEntry } from './saved-log.js';
 
 const [a, b] = [peer(1), peer(2)];
 const FULL = new PeersterError('DISK_FAILED', 'full');
