@@ -56,7 +56,7 @@ export class RumorStore {
 
   constructor(
     private readonly context: Context,
-    private readonly peers: ConfiguredPeers,
+    private readonly peers: TrustedPeers,
     private readonly limits: MemoryLimits,
     /** Whether the dissemination strategy receives rumors as they arrive instead of in ID order. */
     readonly spreadsOutOfOrder: boolean,
@@ -183,18 +183,18 @@ export class RumorStore {
    * quota that honest nodes grant each other.
    */
   hasOriginQuota(from: Peer): boolean {
-    const isNamed = this.peers.isTrusted(from);
+    const isTrusted = this.peers.isTrusted(from);
     const free = Math.min(
       this.limits.origins - this.origins.length,
-      isNamed ? this.limits.origins : LIMITS.discoveredPeerOrigins - this.countByDiscoveredPeers,
+      isTrusted ? this.limits.origins : LIMITS.discoveredPeerOrigins - this.countByDiscoveredPeers,
     );
-    if ((isNamed ? this.origins.length : this.countByDiscoveredPeers) < free) return true;
+    if ((isTrusted ? this.origins.length : this.countByDiscoveredPeers) < free) return true;
     this.countByIntroducer ??= countByPeer(this.origins);
     return (this.countByIntroducer.get(from) ?? 0) < free;
   }
 
-  private admit(name: string, from: Peer | undefined, isNamed: boolean): Origin {
-    if (!isNamed) this.countByDiscoveredPeers++;
+  private admit(name: string, from: Peer | undefined, isTrusted: boolean): Origin {
+    if (!isTrusted) this.countByDiscoveredPeers++;
     if (from !== undefined) this.countByIntroducer?.set(from, (this.countByIntroducer.get(from) ?? 0) + 1);
     const origin = new Origin(name, from, this.origins.length);
     this.origins = appendItem(this.origins, origin);
@@ -372,7 +372,7 @@ export interface WithheldOrigin {
 }
 
 /** Distinguishes configured peers from discovered peers. */
-interface ConfiguredPeers {
+interface TrustedPeers {
   isTrusted(peer: Peer): boolean;
 }
 
