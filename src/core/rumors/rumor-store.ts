@@ -371,7 +371,7 @@ export interface WithheldOrigin {
   readonly peer: Peer;
 }
 
-/** Distinguishes configured peers from discovered peers. */
+/** Identifies the trusted peers, which are the configured peers or, if none are configured, all peers. */
 interface TrustedPeers {
   isTrusted(peer: Peer): boolean;
 }

@@ -104,8 +104,8 @@ export class SequenceRecovery implements Timer {
     this.unconfirmedTo = id;
   }
 
-  /** Handles a peer's version vector. Only a configured peer is trusted to confirm this node's IDs. */
-  onStatus(status: Status, isConfigured: boolean): void {
+  /** Handles a peer's version vector. Only a trusted peer can confirm this node's IDs. */
+  onStatus(status: Status, isTrusted: boolean): void {
     const { name, now } = this.context;
     this.unconfirmedUntil ??= now + MAX_TIMEOUT_FACTOR * this.context.settings.idRecoveryTimeout;
     let reportedNextId = 1;
@@ -113,7 +113,7 @@ export class SequenceRecovery implements Timer {
       if (identifier === name && nextId > reportedNextId) reportedNextId = nextId;
     if (reportedNextId > this.claimedNextId) this.claimedNextId = reportedNextId;
     const isComplete = reportedNextId === 1 || (now > this.unconfirmedUntil && reportedNextId <= this.nextId);
-    if (isConfigured && status.scope.kind === 'all' && isComplete) this.confirm();
+    if (isTrusted && status.scope.kind === 'all' && isComplete) this.confirm();
     if (!this.isSettled && !this.isBehind && status.scope.kind !== 'listed') this.settle();
   }
 
