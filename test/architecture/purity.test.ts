@@ -79,8 +79,8 @@ describe('core, wire, links, faults, topologies and emulated networks run anywhe
           name: 'Ann', settings: DEFAULT_SETTINGS, random: new Random(1), outbox, simple: false, isSelf: () => false,
           address: '127.0.0.1:5000', peers: [peer], now: 0,
         });
-        node.at(1000).publish('hello');
-        node.endTurn();
+        node.advanceTo(1000).publish('hello');
+        node.endIteration();
         const rumor = sent.find((packet) => packet.kind === 'rumor');
         JSON.stringify(decode(encode(rumor, 'course'), 'course'));
       }`,

@@ -78,7 +78,7 @@ class StdioHarness extends Harness {
 
   async tryClient({ text = '', dest }: ClientCall): Promise<ProcessExit> {
     this.record({ kind: 'client', text: dest === undefined ? text : `${text} (to ${dest})` });
-    const refusal = this.node.at(this.now).send(text, dest);
+    const refusal = this.node.advanceTo(this.now).send(text, dest);
     if (refusal === undefined) return { status: 0, why: '', lines: [] };
     return { status: 1, why: 'the message was rejected', lines: [{ wall: 0, text: refusal }] };
   }
@@ -95,14 +95,14 @@ class StdioHarness extends Harness {
   }
 
   protected send(bytes: Uint8Array, from: number): void {
-    this.after(DELAY, () => this.node.at(this.now).receive(bytes, new VirtualPeer(from + 1)));
+    this.after(DELAY, () => this.node.advanceTo(this.now).receive(bytes, new VirtualPeer(from + 1)));
   }
 
   /** Programs know whole ms. */
   protected async pass(ms: number): Promise<void> {
     this.now = Math.min(Math.ceil(this.now + ms), this.actions.next, this.node.nextDeadline);
     this.actions.run(this.now);
-    this.node.at(this.now).fireTimers();
+    this.node.advanceTo(this.now).fireTimers();
     await setImmediate(); // a signal may stop the run
   }
 

@@ -209,7 +209,7 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
     this.invariants?.allowHops(settings.hopLimit);
     node.program = this.stdioNodes?.create(index, options);
     node.core = (node.program as Node | undefined) ?? new Node(options);
-    while (node.program?.at(this.now).start() === false) yield { made: 'nodes', count: index };
+    while (node.program?.advanceTo(this.now).start() === false) yield { made: 'nodes', count: index };
     this.flush(node);
     this.logDisks?.attach(index);
   }

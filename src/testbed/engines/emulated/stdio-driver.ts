@@ -58,7 +58,8 @@ export class StdioNodeDriver implements Pick<Node, 'vectorVersion' | 'nextDeadli
     return this.timers.next;
   }
 
-  at(now: number): this {
+  /** Sets the time of the next step. The simulator calls this method as `Node.advanceTo`, so the names must match. */
+  advanceTo(now: number): this {
     this.now = now;
     return this;
   }
