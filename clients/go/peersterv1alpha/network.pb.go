@@ -734,7 +734,7 @@ type NetworkNode struct {
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// The current lifecycle state of the node.
 	State NodeState `protobuf:"varint,2,opt,name=state,proto3,enum=peerster.v1alpha.NodeState" json:"state,omitempty"`
-	// The UDP address (`ip:port`) on which the node gossips. Empty for emulated nodes.
+	// The address on which the node gossips: `ip:port`, or `virtual:N` for an emulated node.
 	GossipAddress string `protobuf:"bytes,3,opt,name=gossip_address,json=gossipAddress,proto3" json:"gossip_address,omitempty"`
 	// The address (`ip:port`) on which the node serves its own API. Empty if the node has no UIPort.
 	UiAddress string `protobuf:"bytes,4,opt,name=ui_address,json=uiAddress,proto3" json:"ui_address,omitempty"`

@@ -617,7 +617,7 @@ export interface NetworkNode {
   name: string;
   /** The current lifecycle state of the node. */
   state: NodeState;
-  /** The UDP address (`ip:port`) on which the node gossips. Empty for emulated nodes. */
+  /** The address on which the node gossips: `ip:port`, or `virtual:N` for an emulated node. */
   gossipAddress: string;
   /** The address (`ip:port`) on which the node serves its own API. Empty if the node has no UIPort. */
   uiAddress: string;

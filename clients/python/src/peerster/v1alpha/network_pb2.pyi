@@ -450,7 +450,7 @@ class NetworkNode(google.protobuf.message.Message):
     state: global___NodeState.ValueType
     """The current lifecycle state of the node."""
     gossip_address: builtins.str
-    """The UDP address (`ip:port`) on which the node gossips. Empty for emulated nodes."""
+    """The address on which the node gossips: `ip:port`, or `virtual:N` for an emulated node."""
     ui_address: builtins.str
     """The address (`ip:port`) on which the node serves its own API. Empty if the node has no UIPort."""
     link_count: builtins.int

@@ -174,7 +174,7 @@ export type NetworkNode = Message<"peerster.v1alpha.NetworkNode"> & {
   state: NodeState;
 
   /**
-   * The UDP address (`ip:port`) on which the node gossips. Empty for emulated nodes.
+   * The address on which the node gossips: `ip:port`, or `virtual:N` for an emulated node.
    *
    * @generated from field: string gossip_address = 3;
    */
