@@ -22,7 +22,7 @@ const PURE = [
     sourcesIn('src/node/storage/log').filter(({ path }) => !/\/(backup|directory-disk|compact-log)\.ts$/.test(path)),
   )
   // stdio-manager.ts connects external programs to the emulator.
-  .filter(({ path }) => !/\/(program-nodes\.ts|.*\.d\.ts)$/.test(path));
+  .filter(({ path }) => !/\/(stdio-manager\.ts|.*\.d\.ts)$/.test(path));
 
 /** What would tie the protocol to a clock, to dice, to a machine or to a turn of somebody's event loop. */
 const FORBIDDEN =
