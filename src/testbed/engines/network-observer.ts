@@ -27,7 +27,7 @@ export interface NetworkObserver {
    * external node's message is unknown.
    */
   onAccepted?(at: number, node: number, origin: string, id: number, from: number): void;
-  onNodeChange?(at: number, node: number, change: NodeChange): void;
+  onNodeChange?(at: number, node: number, change: NodeStateChange): void;
   onLinkChange?(at: number, a: number, b: number, isUp: boolean): void;
   /** Called for each node event whose kind `wants` accepts. */
   onEvent?(at: number, node: number, event: NodeEvent): void;
@@ -35,7 +35,7 @@ export interface NetworkObserver {
 }
 
 /** A change of a node's state. `restarted` means that the node kept its memory. */
-export type NodeChange =
+export type NodeStateChange =
   | 'added'
   | 'crashed'
   | 'restarted'
@@ -95,7 +95,7 @@ export class NetworkObservers {
     this.notifyListeners();
   }
 
-  onNodeChange(at: number, node: number, change: NodeChange): void {
+  onNodeChange(at: number, node: number, change: NodeStateChange): void {
     for (const observer of this.observers) observer.onNodeChange?.(at, node, change);
     this.notifyListeners();
   }

@@ -1,6 +1,6 @@
 // What dissemination strategies record by `node.record`. The latest values of each node are kept, and what these were at equal steps since the end of the warm-up: so
 // memory is bounded however often a strategy records. Each step divides the next longer one, so that runs of any length have times in common.
-import type { NodeChange } from '../engines/network-observer.js';
+import type { NodeStateChange } from '../engines/network-observer.js';
 import type { Time } from '../engines/time.js';
 import { type Distribution, distribution } from './statistics.js';
 
@@ -52,7 +52,7 @@ export class RecordedMeasures {
   };
 
   /** A node that is down has no values. One that comes back with its memory has those of before. */
-  onNodeChange(node: string, change: NodeChange): void {
+  onNodeChange(node: string, change: NodeStateChange): void {
     const values = this.latest.get(node) ?? this.resting.get(node);
     if (values === undefined || !/^(?:crashed|removed|restarted|restarted-without-state)$/.test(change)) return;
     this.samples(0);

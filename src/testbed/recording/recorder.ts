@@ -3,7 +3,7 @@
 import type { Peer } from '../../core/protocol/context.js';
 import { invalidRequest } from '../../core/protocol/errors.js';
 import type { EventKind, NodeEvent } from '../../core/protocol/events.js';
-import type { NetworkObserver, NodeChange } from '../engines/network-observer.js';
+import type { NetworkObserver, NodeStateChange } from '../engines/network-observer.js';
 import { exactMs } from '../scenario/links/link-rule.js';
 import { TrafficLoad } from './link-history.js';
 import { RecordedMeasures } from './measures.js';
@@ -84,7 +84,7 @@ export class Recorder implements NetworkObserver {
     this.usefulDatagrams++;
   }
 
-  onNodeChange(at: number, node: number, change: NodeChange): void {
+  onNodeChange(at: number, node: number, change: NodeStateChange): void {
     if (change === 'added' || change === 'restarted-without-state' || change === 'restarted')
       this.startTimes[node] = at;
     if (change !== 'restarted-without-state') return;

@@ -8,7 +8,7 @@ import {
   WatchRumorsResponse,
 } from '../../gen/peerster/v1/node.js';
 import type { Engine } from '../engines/engine.js';
-import type { NodeChange } from '../engines/network-observer.js';
+import type { NodeStateChange } from '../engines/network-observer.js';
 import type { GrpcProxy } from './grpc-proxy.js';
 
 interface OriginEpochs {
@@ -84,7 +84,7 @@ export class Epochs {
     origin.latestAt = Math.max(at, origin.latestAt);
   }
 
-  private onNodeChange(at: number, name: string, change: NodeChange): void {
+  private onNodeChange(at: number, name: string, change: NodeStateChange): void {
     if (change === 'crashed') this.originOf(name).latestAt = at;
   }
 

@@ -5,7 +5,12 @@ import { hasVersionVector, type Packet } from '../../../core/protocol/packet.js'
 import { validatePacket } from '../../../core/protocol/validation.js';
 import { LineFormatter, PRINTED_KINDS, visible } from '../../../node/logging/line-formatter.js';
 import type { Engine, PrintedLine } from '../../engines/engine.js';
-import type { NetworkObserver, NodeChange, ObservedDatagram, PacketObserver } from '../../engines/network-observer.js';
+import type {
+  NetworkObserver,
+  NodeStateChange,
+  ObservedDatagram,
+  PacketObserver,
+} from '../../engines/network-observer.js';
 import {
   CheckerState,
   type DetectedViolation,
@@ -88,7 +93,7 @@ export class TrafficChecker implements PacketObserver, NetworkObserver {
     if (isAltered) this.state.node(to).history.isIncomplete = true;
   }
 
-  onNodeChange(at: number, node: number, change: NodeChange): void {
+  onNodeChange(at: number, node: number, change: NodeStateChange): void {
     const isDown = change === 'crashed' || change === 'paused' || change === 'removed';
     this.state.node(node).upSince = isDown ? undefined : at;
     if (change === 'restarted-without-state') this.state.forget(node);

@@ -19,7 +19,7 @@ import type { ExternalNode } from '../external-node.js';
 import type {
   DatagramObserver,
   NetworkObserver,
-  NodeChange,
+  NodeStateChange,
   ObservedNodeInfo,
   PacketObserver,
 } from '../network-observer.js';
@@ -154,7 +154,7 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
   }
 
   /** Resumes a node that kept its memory, and delivers the disk completions and link changes that were deferred. */
-  private resumeWithMemory(index: number, change: NodeChange): void {
+  private resumeWithMemory(index: number, change: NodeStateChange): void {
     const node = this.nodes.at(index);
     const { completions: answers, changes } = node;
     [node.completions, node.changes, node.datagrams] = [EMPTY, EMPTY, EMPTY];
@@ -173,7 +173,7 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
     this.stdioNodes?.onDown(index);
   }
 
-  private reportChange(index: number, change: NodeChange): void {
+  private reportChange(index: number, change: NodeStateChange): void {
     this.note(`${change} ${index}`);
     this.observers.onNodeChange(this.now, index, change);
     this.time.scheduleSlice();

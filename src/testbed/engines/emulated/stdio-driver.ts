@@ -30,10 +30,17 @@ const MAX_DATAGRAMS_PER_SECOND = 20_000;
 type StartParameters = Omit<StartEvent, 'event' | 'now' | 'peers'>;
 
 /**
+ * The members of `Node` that the emulator uses on every node. The emulator casts a driver to `Node`, so this type makes
+ * the compiler check that the driver has them. The signatures in the second group differ from those of `Node`.
+ */
+type SimulatedCore = Pick<Node, 'vectorVersion' | 'nextDeadline' | 'endIteration'> &
+  Record<keyof Pick<Node, 'advanceTo' | 'neighbors' | 'addPeer' | 'removePeer'>, unknown>;
+
+/**
  * Drives one instance of a stdio node, in place of the core's `Node`. Each event is one step of the program. Times are
  * network times in milliseconds.
  */
-export class StdioNodeDriver implements Pick<Node, 'vectorVersion' | 'nextDeadline' | 'endIteration'> {
+export class StdioNodeDriver implements SimulatedCore {
   /** Always 0, because a stdio node's version vector is inferred from its traffic or output. */
   readonly vectorVersion = 0;
   /** The peers that have been announced to the program in events. */

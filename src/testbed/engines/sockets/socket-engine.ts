@@ -22,7 +22,12 @@ import { toTopology } from '../../scenario/topology/links.js';
 import { type Engine, memoryLostError, type Neighbors } from '../engine.js';
 import type { ExternalNode } from '../external-node.js';
 import { TrafficInference } from '../inference/traffic-inference.js';
-import { type NetworkObserver, NetworkObservers, type NodeChange, type ObservedNodeInfo } from '../network-observer.js';
+import {
+  type NetworkObserver,
+  NetworkObservers,
+  type NodeStateChange,
+  type ObservedNodeInfo,
+} from '../network-observer.js';
 import { type EngineOptions, resolveNodeConfig, resolveNodeSettings, resolveNodeStrategy } from '../options.js';
 import {
   closeOnFailure,
@@ -386,7 +391,7 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
     this.reportChange(node, 'crashed');
   }
 
-  private reportChange(node: number, change: NodeChange): void {
+  private reportChange(node: number, change: NodeStateChange): void {
     this.observers.onNodeChange(this.time.now, node, change);
   }
 

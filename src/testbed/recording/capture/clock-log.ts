@@ -2,7 +2,12 @@
 import type { EventKind, NodeEvent } from '../../../core/protocol/events.js';
 import { printable } from '../../../node/logging/line-formatter.js';
 import { describeDatagram } from '../../../wire/explain-text.js';
-import type { NodeChange, ObservedNodeInfo, RunObserver, RunObserverFactory } from '../../engines/network-observer.js';
+import type {
+  NodeStateChange,
+  ObservedNodeInfo,
+  RunObserver,
+  RunObserverFactory,
+} from '../../engines/network-observer.js';
 import { GrowingFile } from './growing-file.js';
 
 /** The regular expressions for events, and for the line before each run. ShiViz takes them from the first two lines of a file. */
@@ -68,7 +73,7 @@ class LoggedRun implements RunObserver {
     this.add(at, node, describeEvent(event));
   }
 
-  onNodeChange(at: number, node: number, change: NodeChange): void {
+  onNodeChange(at: number, node: number, change: NodeStateChange): void {
     this.add(at, node, describeChange(change));
   }
 
@@ -149,7 +154,7 @@ export function describeEvent(event: NodeEvent): string {
   return (DESCRIPTIONS[event.kind] as (event: NodeEvent) => string)(event);
 }
 
-const CHANGES: Readonly<Record<NodeChange, string>> = {
+const CHANGES: Readonly<Record<NodeStateChange, string>> = {
   added: 'joins',
   crashed: 'crashes',
   restarted: 'restarts with its state',
@@ -160,6 +165,6 @@ const CHANGES: Readonly<Record<NodeChange, string>> = {
 };
 
 /** The same for a change of a node from outside. */
-export function describeChange(change: NodeChange): string {
+export function describeChange(change: NodeStateChange): string {
   return CHANGES[change];
 }

@@ -5,7 +5,7 @@ import { PeersterError } from '../../../core/protocol/errors.js';
 import { Random } from '../../../core/protocol/random.js';
 import { checkAssertion, type Pair, pairsOf, type RecordedRun } from '../../checker/result.js';
 import { InvariantViolationError } from '../../engines/emulated/invariants.js';
-import type { NetworkObserver, NodeChange, RunObserverFactory } from '../../engines/network-observer.js';
+import type { NetworkObserver, NodeStateChange, RunObserverFactory } from '../../engines/network-observer.js';
 import type { ProgramStarter, StepObserver } from '../../engines/stdio-protocol.js';
 import type { RumorRecord } from '../../recording/recorder.js';
 import type { CheckedReport } from '../../report/results.js';
@@ -305,7 +305,7 @@ class OpenPaths implements NetworkObserver {
     this.changes.push({ at, apply: ({ neighbors }) => void (neighbors[a]?.[change](b), neighbors[b]?.[change](a)) });
   }
 
-  onNodeChange(at: number, node: number, change: NodeChange): void {
+  onNodeChange(at: number, node: number, change: NodeStateChange): void {
     const isUp = !['crashed', 'paused', 'removed'].includes(change);
     this.changes.push({ at, about: 'downtime', apply: (links) => void (links.isUp[node] = isUp) });
   }
