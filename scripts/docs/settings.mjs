@@ -38,11 +38,11 @@ function readConstant(file, name) {
  */
 function memoryRows(limits) {
   const behind =
-    readConstant('core/dissemination/replicator.ts', 'MANY_SESSIONS') *
-    readConstant('core/dissemination/replicator.ts', 'MAX_BEHIND');
+    readConstant('core/dissemination/replicator.ts', 'MAX_UNRESTRICTED_SESSIONS') *
+    readConstant('core/dissemination/replicator.ts', 'MAX_BEHIND_ORIGINS');
   const missing =
-    readConstant('core/dissemination/tree-updates.ts', 'MOST_ORIGINS') *
-    readConstant('core/dissemination/tree-updates.ts', 'MOST_HOLDERS');
+    readConstant('core/dissemination/tree-updates.ts', 'MAX_MISSING_ORIGINS') *
+    readConstant('core/dissemination/tree-updates.ts', 'MAX_HOLDERS');
   return [
     ['Log entries, with long origin names', 'core/rumors/log.ts', limits.logEntries, 550],
     ['Log payloads and signatures (two bytes per character)', 'core/rumors/log.ts', limits.logBytes, 2],
@@ -54,7 +54,7 @@ function memoryRows(limits) {
     [
       'Forwarding preferences of tree neighbors',
       'core/dissemination/tree.ts',
-      readConstant('core/dissemination/tree.ts', 'MOST_WISHES'),
+      readConstant('core/dissemination/tree.ts', 'MAX_SUBSCRIPTIONS'),
       8,
     ],
     ['Announcements of missing rumors', 'core/dissemination/tree-updates.ts', missing, 60],
