@@ -1,4 +1,8 @@
-// A network file as manifests for Kubernetes: nodes with the same settings are the pods of one StatefulSet.
+// Renders a scenario as Kubernetes manifests.
+//
+// Consecutively numbered nodes with identical flags become the pods of one StatefulSet. A headless Service gives every
+// pod a DNS name. The output also includes the node list for `peerster network run --attach` and, if needed, a
+// port-forwarding script.
 import type { Scenario } from '../scenario/scenario.js';
 import {
   CONTAINER_SECURITY,
@@ -18,10 +22,17 @@ import {
   toList,
 } from './rendered-network.js';
 
-/** Pods have a number after the name of their set, and Kubernetes a hash in a label: both must fit into 63 characters. */
+/**
+ * Maximum length of a StatefulSet name. Kubernetes appends an ordinal to form pod names and a hash to form a label
+ * value, and both results must fit in 63 characters.
+ */
 const LONGEST_NAME = 52;
 
-/** A StatefulSet for each group of equal nodes, and one Service without an address of its own, by which each pod has a name. Throws UNSUPPORTED. */
+/**
+ * Renders one StatefulSet for each group of identical nodes, and one headless Service that gives each pod a DNS name.
+ *
+ * @throws UNSUPPORTED if the scenario cannot run in containers.
+ */
 export function renderKubernetes(scenario: Scenario, options: Pick<NodeSet, 'image' | 'access'>): RenderedNetwork {
   const network = new DnsLabels(LONGEST_NAME).make(scenario.name);
   const labels = { 'app.kubernetes.io/name': 'peerster', 'app.kubernetes.io/instance': network };
@@ -67,7 +78,7 @@ function nodeSets(scenario: Scenario, common: Omit<NodeSet, 'name' | 'group'>): 
 
 function service(name: string, labels: Readonly<Record<string, string>>): object {
   const ports = NODE_PORTS.map(({ containerPort, ...port }) => ({ ...port, port: containerPort }));
-  const publishNotReadyAddresses = true; // a node that is not ready yet needs to hear its neighbors
+  const publishNotReadyAddresses = true; // A node must receive packets from its neighbors before it is ready.
   return {
     apiVersion: 'v1',
     kind: 'Service',
@@ -90,17 +101,17 @@ function listNodes(sets: readonly NodeSet[], access: PodAccess): string {
   return formatNodeList(nodes, apiOf, access.kind === 'tls' ? access.directory : undefined);
 }
 
-/** Nodes that differ in nothing but the number at the end of their names, which goes up by one from node to node; or a single node. */
+/** A single node, or a sequence of nodes that differ only in the consecutive numbers at the end of their names. */
 interface NodeGroup {
   readonly names: readonly string[];
-  /** What the names have in common; the whole name of a single node. */
+  /** Common prefix of the node names, or the full name if the group has a single node. */
   readonly prefix: string;
-  /** The number of the first node; undefined for a single one. */
+  /** Number at the end of the first node's name. Undefined if the group has a single node. */
   readonly first: number | undefined;
   readonly flags: readonly string[];
 }
 
-/** The groups of nodes that follow one another, in the order of the nodes. */
+/** Groups consecutively numbered nodes that have identical flags, preserving the order of the nodes. */
 function groupNodes(nodes: readonly RenderedNode[]): NodeGroup[] {
   const runs: RenderedNode[][] = [];
   for (const node of nodes) {
@@ -124,22 +135,31 @@ function toGroup(run: readonly RenderedNode[]): NodeGroup {
   return { names, prefix: numbered?.prefix ?? name, first: numbered?.number, flags };
 }
 
-/** `n12` as `n` and 12. Undefined for a name that does not end with a number as a count gives it: `n007`, `ann`. */
+/**
+ * Splits a name such as `n12` into the prefix `n` and the number 12. Returns undefined if the name does not end in a
+ * digit. Leading zeros remain in the prefix.
+ */
 function splitName(name: string): { readonly prefix: string; readonly number: number } | undefined {
   const [, prefix, digits] = /^(.*\D|)(0|[1-9]\d{0,8})$/su.exec(name) ?? [];
   return prefix === undefined ? undefined : { prefix, number: Number(digits) };
 }
 
-/** Who can call the nodes in a cluster. */
+/** Access control for the APIs of the nodes in a cluster. */
 export type PodAccess =
-  /** The API is open within its pod only, and `kubectl port-forward` leads there from this port on. */
+  /**
+   * The API listens only on the pod's loopback address. `kubectl port-forward` exposes the APIs on consecutive local
+   * ports, starting at `firstPort`.
+   */
   | { readonly kind: 'forwarded'; readonly firstPort: number }
-  /** Who reaches the pods and has a certificate. `files`: those of the server, by name; `directory`: that of the client, from the list of nodes. */
+  /**
+   * The API requires a client certificate. `files` maps the names of the server's certificate files to their contents.
+   * `directory` is the path of the client's certificates, relative to the node list.
+   */
   | { readonly kind: 'tls'; readonly files: Readonly<Record<string, string>>; readonly directory: string }
-  /** Who reaches the pods. */
+  /** The API accepts unauthenticated calls from any host that can reach the pod. */
   | { readonly kind: 'insecure' };
 
-/** Where pods have the Secret with the certificates of the server. */
+/** Mount path of the Secret that contains the server certificates. */
 const SECRET_DIRECTORY = '/tls';
 
 function accessEnvironment({ kind }: PodAccess): Environment {
@@ -148,7 +168,10 @@ function accessEnvironment({ kind }: PodAccess): Environment {
   return kind === 'insecure' ? { ...plain, PEERSTER_INSECURE: 'true' } : { ...plain, PEERSTER_UIADDR: '127.0.0.1' };
 }
 
-/** A shell script that connects ports of this machine with the APIs of pods, from `firstPort` on, until their Service is deleted. Its arguments go to kubectl. */
+/**
+ * Returns a shell script that forwards local ports, starting at `firstPort`, to the APIs of the pods until their
+ * Service is deleted. The script passes its arguments to kubectl.
+ */
 function formatPortForward(service: string, pods: readonly string[], firstPort: number): string {
   const lines = pods.map((pod, at) => `forward ${pod} ${firstPort + at}`);
   return `#!/bin/sh
@@ -179,23 +202,23 @@ wait
 `;
 }
 
-/** A group of nodes as a StatefulSet, and what it has in common with the others of its network. */
+/** The inputs for rendering a group of nodes as a StatefulSet. */
 interface NodeSet {
   readonly name: string;
   readonly group: NodeGroup;
-  /** The Service that gives its pods names. */
+  /** Name of the headless Service that gives the pods their DNS names. */
   readonly service: string;
-  /** Of all objects of the network. */
+  /** Labels that are applied to every Kubernetes object of the network. */
   readonly labels: Readonly<Record<string, string>>;
   readonly image: string;
   readonly access: PodAccess;
-  /** The name of the Secret with the certificates. */
+  /** Name of the Secret that contains the certificates. */
   readonly secret: string;
-  /** Whether each node has a disk, which outlives its pod and ends with the network. */
+  /** Whether each node has a persistent volume. The volume outlives the pod and is deleted with the network. */
   readonly hasDisk: boolean;
 }
 
-/** The names that Kubernetes gives to the pods of a set, in the order of its nodes. */
+/** Returns the names that Kubernetes assigns to the pods of a StatefulSet, in node order. */
 function podNames({ name, group: { names, first = 0 } }: NodeSet): string[] {
   return names.map((_, at) => `${name}-${first + at}`);
 }
@@ -238,7 +261,7 @@ function podSpec(set: NodeSet): object {
     containers: [container(set)],
     volumes: [
       ...(set.hasDisk ? [] : [{ name: 'data', emptyDir: {} }]),
-      { name: 'tmp', emptyDir: {} }, // for the log and the keys of a run
+      { name: 'tmp', emptyDir: {} }, // Stores the temporary log and keys of a run.
       ...(hasSecret ? [{ name: 'tls', secret: { secretName: set.secret, defaultMode: 0o440 } }] : []),
     ],
   };
@@ -267,7 +290,7 @@ function container({ group, image, access, hasDisk }: NodeSet): object {
   };
 }
 
-/** The number of a pod in its set, which is that of its node. */
+/** Environment variable that contains the pod's ordinal, which equals the number in the node's name. */
 const POD_NUMBER = {
   name: 'NUMBER',
   valueFrom: { fieldRef: { fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']" } },
@@ -275,14 +298,14 @@ const POD_NUMBER = {
 
 const { apiPort, gossipPort, metricsPort, user } = NODE_IMAGE;
 
-/** The ports of a container, as Kubernetes lists them. */
+/** The ports of a node container, in the Kubernetes format. */
 const NODE_PORTS = [
   { name: 'api', containerPort: apiPort },
   { name: 'gossip', containerPort: gossipPort, protocol: 'UDP' },
   { name: 'metrics', containerPort: metricsPort },
 ];
 
-/** What a pod may do: everything runs as nobody. */
+/** Pod security context that runs all processes as the unprivileged user `nobody`. */
 const POD_SECURITY = {
   runAsNonRoot: true,
   runAsUser: user,

@@ -1,5 +1,9 @@
-// The nodes of a network file as what a platform of containers needs: names, commands, environment, limits. And what makes of them a compose file, or a script
-// for podman, which run them on one machine.
+// Converts the nodes of a scenario into container definitions: names, commands, environment variables and resource
+// limits.
+//
+// This file contains the parts that all platforms share, followed by the renderers for Docker Compose and Podman, which
+// run the containers on one machine. The Kubernetes renderer is in kubernetes.ts. Containers start without neighbors;
+// the attached engine links them when a run starts.
 import { Document, isScalar, visit } from 'yaml';
 import { isStrategyName } from '../../core/dissemination/built-in-strategies.js';
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
@@ -12,29 +16,37 @@ import type { ScenarioNode } from '../scenario/scenario-node.js';
 import { checkSettingsWithoutStrategy, strategiesOf, strategyOf } from '../scenario/strategy.js';
 import { formatChangedSettings } from '../supervisor/built-program.js';
 
-/** What a network file is rendered to. */
+/** The generated files and shell commands that deploy a network on a container platform. */
 export interface RenderedNetwork {
-  /** Texts by the names of their files, which belong into one directory. */
+  /** File contents by file name. All files must be written to the same directory. */
   readonly files: Readonly<Record<string, string>>;
-  /** The file for the platform that runs the nodes. */
+  /** Name of the file in `files` that the container platform reads. */
   readonly manifest: string;
-  /** Shell commands, in that directory: they start the nodes and make their APIs reachable for a run. */
+  /** Shell commands that start the nodes and expose their APIs. The commands must run in the output directory. */
   readonly start: readonly string[];
-  /** The one that removes the nodes and all that they hold. */
+  /** Shell command that removes the nodes and all of their data. */
   readonly remove: string;
 }
 
-/** Where a network is rendered for its nodes to run. */
+/** The container platforms for which a network can be rendered. */
 export const PLATFORMS = ['kubernetes', 'compose', 'podman'] as const;
 export type Platform = (typeof PLATFORMS)[number];
 
-/** A node of a scenario as a container: its name, and the other flags of `peerster node`, which have its dissemination strategy and settings. */
+/**
+ * The name of a containerized node and its other `peerster node` flags, which set the dissemination strategy and the
+ * settings.
+ */
 export interface RenderedNode {
   readonly name: string;
   readonly flags: readonly string[];
 }
 
-/** All nodes of a scenario, those that join later, too. They know no neighbors: a run links them. Throws UNSUPPORTED. */
+/**
+ * Returns the container definitions of all nodes in a scenario, including nodes that join later. The nodes have no
+ * neighbors until a run links them.
+ *
+ * @throws UNSUPPORTED if the scenario cannot run in containers.
+ */
 export function renderNodes(scenario: Scenario): RenderedNode[] {
   checkRenderable(scenario);
   const nodes = [...scenario.nodes.map((node) => applyOverrides(node, scenario.overrides)), ...addedNodes(scenario)];
@@ -49,7 +61,13 @@ function flagsOf({ strategy, settings: own }: ScenarioNode, scenario: Scenario):
   ];
 }
 
-/** Throws UNSUPPORTED for a scenario with nodes that the image cannot run, or whose nodes are not known before it runs, and for what no run on them could play; INVALID_SETTING for settings that do nothing. */
+/**
+ * Checks that a scenario can run in containers.
+ *
+ * @throws UNSUPPORTED if the image cannot run a node, if the set of nodes is not known before the run, or if attached
+ *   nodes do not support one of the faults.
+ * @throws INVALID_SETTING if a setting would have no effect.
+ */
 function checkRenderable(scenario: Scenario): void {
   const problem = findProblem(scenario);
   if (problem !== undefined) throw new PeersterError('UNSUPPORTED', problem);
@@ -74,17 +92,23 @@ function findProblem(scenario: Scenario): string | undefined {
   return sizeProblem('attached', scenario.nodes.length);
 }
 
-/** Characters that DNS allows. */
+/** Maximum length of a DNS label, in characters (RFC 1035). */
 const LONGEST_LABEL = 63;
 
-/** Names that DNS and Kubernetes allow, made of any others: small letters, digits and hyphens, each name once. */
+/**
+ * Converts arbitrary names into unique labels that are valid in DNS and Kubernetes: lowercase letters, digits and
+ * hyphens.
+ */
 export class DnsLabels {
   private readonly taken = new Set<string>();
 
-  /** `longest`: characters that a label may have. */
+  /** @param maxLength Maximum length of a label, in characters. */
   constructor(private readonly longest = LONGEST_LABEL) {}
 
-  /** A new label like one of these texts, the first that is free: `Ann B.` becomes `ann-b`, and a second one `ann-b-2`. */
+  /**
+   * Returns an unused label based on the first available candidate. If all candidates are taken, a number is appended.
+   * For example, `Ann B.` becomes `ann-b` the first time and `ann-b-2` the second time.
+   */
   make(...texts: readonly [string, ...string[]]): string {
     const labels = texts.map((text) => toLabel(text).slice(0, this.longest).replace(/-+$/, ''));
     const label = labels.find((each) => !this.taken.has(each)) ?? this.number(labels[0] as string);
@@ -100,7 +124,7 @@ export class DnsLabels {
   }
 }
 
-/** Begins with a letter, as names of services must. */
+/** Converts text into a DNS label that starts with a letter, as Kubernetes requires for Service names. */
 function toLabel(text: string): string {
   const plain = text
     .normalize('NFKD')
@@ -113,7 +137,12 @@ function toLabel(text: string): string {
 
 const LAST_PORT = 65_535;
 
-/** Where this machine reaches the API of the node at this place: a port for each, the first one given. Throws INVALID_REQUEST where ports run out. */
+/**
+ * Returns the local address of the API of the node with the given index. Nodes use consecutive ports, starting at
+ * `firstPort`.
+ *
+ * @throws INVALID_REQUEST if the port would exceed 65535.
+ */
 export function localAddress(firstPort: number, at: number): string {
   const port = firstPort + at;
   if (port > LAST_PORT)
@@ -123,21 +152,23 @@ export function localAddress(firstPort: number, at: number): string {
   return `127.0.0.1:${port}`;
 }
 
-/** The image of examples/containers/Dockerfile: its ports, its user, and where it keeps what. */
+/** The ports, user and directories of the image that examples/containers/Dockerfile builds. */
 export const NODE_IMAGE = {
   apiPort: 10_000,
   gossipPort: 5_000,
   metricsPort: 9_100,
-  /** Nobody, who also owns its directories. */
+  /** UID of the user `nobody`, which owns the directories in the image. */
   user: 65_534,
   data: '/data',
-  /** The authority and the certificates that nodes make for themselves. */
+  /** Directory in which nodes generate their certificate authority and certificates. */
   certificates: '/data/tls',
 } as const;
 
 /**
- * The list of nodes for `peerster network run --attach`. `apiOf`: the address of the API of a host, by its place, too. `tls`: the directory with a client's
- * certificates, from this file.
+ * Formats the node list for `peerster network run --attach`.
+ *
+ * @param apiOf Returns the API address of a node, given the node's host name and index.
+ * @param tls Directory that contains the client certificates, relative to the node list.
  */
 export function formatNodeList(
   nodes: readonly Pick<PublishedNode, 'name' | 'host'>[],
@@ -152,42 +183,51 @@ export function formatNodeList(
   return formatManifest('peerster network run --attach', [{ ...(tls !== undefined && { tls }), nodes: addresses }]);
 }
 
-/** What a container of the image may do: no more than a program that writes into its own directory. */
+/** Container security context with no capabilities, no privilege escalation and a read-only root file system. */
 export const CONTAINER_SECURITY = {
   allowPrivilegeEscalation: false,
   readOnlyRootFilesystem: true,
   capabilities: { drop: ['ALL'] },
 };
 
-/** An idle node has 52 MiB. One with less than 2 GiB keeps fewer messages, so that it stays below its limit. */
+/**
+ * Memory request and limit of a node container. An idle node uses 52 MiB. A node with less than 2 GiB retains fewer
+ * messages to stay below its limit.
+ */
 export const NODE_MEMORY = { idle: '64Mi', most: '512Mi' } as const;
 
 export const RESOURCES = { requests: { cpu: '20m', memory: NODE_MEMORY.idle }, limits: { memory: NODE_MEMORY.most } };
 
-/** Environment variables of a container, over those of the image. */
+/** Environment variables of a container, which override the defaults of the image. */
 export type Environment = Readonly<Record<string, string>>;
 
-/** By the image a node keeps a log; an empty variable takes that back. */
+/**
+ * Returns the environment variables that control the on-disk log. The image enables the log by default, and an empty
+ * `PEERSTER_DATA` disables it.
+ */
 export function logEnvironment(hasLog: boolean): Environment {
   return hasLog ? {} : { PEERSTER_DATA: '' };
 }
 
-/** They as Kubernetes lists them. */
+/** Converts environment variables into the list format that Kubernetes uses. */
 export function toList(environment: Environment): { name: string; value: string }[] {
   return Object.entries(environment).map(([name, value]) => ({ name, value }));
 }
 
-/** Kubernetes and Compose put variables where there is a single $. */
+/** Doubles every `$` so that Kubernetes and Compose do not treat it as a variable reference. */
 export function escapeVariables(text: string): string {
   return text.replaceAll('$', '$$$$');
 }
 
-/** How each rendered file begins. */
+/** The comment at the start of every generated file. */
 export const RENDERED = '# Generated by peerster';
 
-/** YAML of these documents, one after another. Where an object occurs again, `shareObjects` makes it an alias of the first place. */
+/**
+ * Formats documents as a multi-document YAML file. If `shareObjects` is true, repeated objects are written as aliases
+ * of their first occurrence.
+ */
 export function formatManifest(use: string, documents: readonly object[], { shareObjects = false } = {}): string {
-  // Go and Python read YAML 1.1, where a plain `on` is true and `<<` takes over what an alias stands for.
+  // Go and Python parse YAML 1.1, in which an unquoted `on` means true and `<<` is the merge key.
   const options = {
     compat: 'yaml-1.1',
     merge: shareObjects,
@@ -198,10 +238,13 @@ export function formatManifest(use: string, documents: readonly object[], { shar
   return `${RENDERED} for use with "${use}".\n${texts.join('---\n')}`;
 }
 
-/** Texts that every reader takes as they are without quotes, and those of several lines. Python stumbles over `a?` in a list, and over `=` and `<<`. */
+/**
+ * Matches multi-line strings and strings that every YAML parser accepts without quotes. Python's parser rejects an
+ * unquoted `=`, `<<`, or `a?` in a list.
+ */
 const NEEDS_NO_QUOTES = /\n|^(?!=$)[\w ./:=$()-]*$/;
 
-/** A list of words is one line. */
+/** Formats a YAML document, quoting ambiguous strings and writing each list of scalars on one line. */
 function formatDocument(document: Document): string {
   visit(document, {
     Scalar: (place, scalar) => {
@@ -215,16 +258,19 @@ function formatDocument(document: Document): string {
   return document.toString({ lineWidth: 0, flowCollectionPadding: false });
 }
 
-/** Containers of one machine. Their APIs are ports of its loopback address; other containers reach them, too. */
+/**
+ * Options for containers that run on one machine. Their APIs are published on the host's loopback address and are also
+ * reachable from other containers.
+ */
 interface PublishedOptions {
   readonly image: string;
-  /** Of the first node; each other one has the next. */
+  /** Host port of the first node's API. The other nodes use the following ports. */
   readonly firstPort: number;
-  /** Without encryption. Otherwise the nodes make certificates for themselves, in a volume that they share. */
+  /** Whether TLS is disabled. Otherwise, the nodes generate certificates in a shared volume. */
   readonly isInsecure: boolean;
 }
 
-/** The directory for the copy of a client's certificates, beside the list of nodes. */
+/** Directory, next to the node list, into which the client certificates are copied. */
 const CLIENT_DIRECTORY = 'certificates';
 
 function publishedEnvironment({ storage }: Scenario, { isInsecure }: PublishedOptions): Environment {
@@ -235,11 +281,11 @@ function publishedEnvironment({ storage }: Scenario, { isInsecure }: PublishedOp
 }
 
 interface PublishedNode extends RenderedNode {
-  /** What the other nodes call it. */
+  /** Host name at which the other nodes reach this node. */
   readonly host: string;
 }
 
-/** The nodes of a scenario, each with a host of its own, which begins with `prefix`. Throws UNSUPPORTED. */
+/** Returns the nodes of a scenario, each with a unique host name that starts with `prefix`. */
 function publishedNodes(scenario: Scenario, prefix = ''): readonly PublishedNode[] {
   const labels = new DnsLabels();
   return renderNodes(scenario).map((node) => ({ ...node, host: labels.make(prefix + node.name) }));
@@ -249,7 +295,12 @@ function listPublishedNodes(nodes: readonly PublishedNode[], { firstPort, isInse
   return formatNodeList(nodes, (_, at) => localAddress(firstPort, at), isInsecure ? undefined : CLIENT_DIRECTORY);
 }
 
-/** A shell script that copies a client's certificates to the list of nodes, by its name; none where there are none. `copy`: the command that copies, with the container. */
+/**
+ * Returns a shell script, keyed by its file name, that copies the client certificates out of a container. Returns an
+ * empty object if TLS is disabled.
+ *
+ * @param copy The copy command, up to and including the container name.
+ */
 function certificateScript(copy: string, { isInsecure }: PublishedOptions): Readonly<Record<string, string>> {
   if (isInsecure) return {};
   const script = `#!/bin/sh
@@ -267,7 +318,11 @@ copy ca.pem && copy client-key.pem && copy client.pem
   return { 'certificates.sh': script };
 }
 
-/** A service for each node. Throws UNSUPPORTED. */
+/**
+ * Renders a Docker Compose file with one service for each node.
+ *
+ * @throws UNSUPPORTED if the scenario cannot run in containers.
+ */
 export function renderCompose(scenario: Scenario, options: PublishedOptions): RenderedNetwork {
   const nodes = publishedNodes(scenario);
   const shared = sharedLines(scenario, options);
@@ -298,17 +353,17 @@ export function renderCompose(scenario: Scenario, options: PublishedOptions): Re
   };
 }
 
-/** The volume with the authority and the certificates of all nodes. */
+/** Name of the volume that contains the certificate authority and the certificates of all nodes. */
 const CERTIFICATES = 'tls';
 
-/** What all services have in common. */
+/** Returns the Compose configuration that all services share. */
 function sharedLines(scenario: Scenario, options: PublishedOptions): object {
   return {
     image: options.image,
     environment: publishedEnvironment(scenario, options),
     restart: 'unless-stopped',
     read_only: true,
-    tmpfs: ['/tmp'], // for the log and the keys of a run
+    tmpfs: ['/tmp'], // Stores the temporary log and keys of a run.
     cap_drop: ['ALL'],
     security_opt: ['no-new-privileges:true'],
     mem_limit: NODE_MEMORY.most.toLowerCase().replace('i', ''),
@@ -316,10 +371,15 @@ function sharedLines(scenario: Scenario, options: PublishedOptions): object {
   };
 }
 
-/** A Pod for each node, for `podman kube play`, which knows no StatefulSets. Throws UNSUPPORTED. */
+/**
+ * Renders one Pod for each node, because `podman kube play` does not support StatefulSets.
+ *
+ * @throws UNSUPPORTED if the scenario cannot run in containers.
+ */
 export function renderPodman(scenario: Scenario, options: PublishedOptions): RenderedNetwork {
   const network = new DnsLabels().make(scenario.name);
-  const nodes = publishedNodes(scenario, `${network}-`); // all pods of the machine are one list
+  // The prefix avoids collisions because all pods on a machine share one namespace.
+  const nodes = publishedNodes(scenario, `${network}-`);
   const volume = `${network}-tls`;
   const environment = publishedEnvironment(scenario, options);
   const pods = nodes.map((node, at) => pod(node, at, { ...options, volume, environment }));
@@ -337,7 +397,7 @@ export function renderPodman(scenario: Scenario, options: PublishedOptions): Ren
 }
 
 interface PodOptions extends PublishedOptions {
-  /** That with the authority and the certificates of all nodes. */
+  /** Name of the volume that contains the certificate authority and the certificates of all nodes. */
   readonly volume: string;
   readonly environment: Environment;
 }
@@ -355,11 +415,13 @@ function pod({ name, host, flags }: PublishedNode, at: number, options: PodOptio
           image: options.image,
           args: ['node', ...flags],
           env: toList({
-            PEERSTER_NAME: name, // whether podman reads $$ as $ in arguments depends on its version
+            // The name is not passed as an argument because only some Podman versions unescape $$ in arguments.
+            PEERSTER_NAME: name,
             ...options.environment,
-            TMPDIR: NODE_IMAGE.data, // the log and the keys of a run need a place
+            TMPDIR: NODE_IMAGE.data, // A run needs a writable directory for its temporary log and keys.
           }),
-          ports: [{ containerPort: NODE_IMAGE.apiPort, hostIP, hostPort: Number(hostPort) }], // podman would publish all that stand here
+          // Only the API port is listed because Podman publishes every listed port.
+          ports: [{ containerPort: NODE_IMAGE.apiPort, hostIP, hostPort: Number(hostPort) }],
           resources: RESOURCES,
           securityContext: CONTAINER_SECURITY,
           ...(!options.isInsecure && { volumeMounts: [{ name: 'tls', mountPath: NODE_IMAGE.certificates }] }),

@@ -1,13 +1,17 @@
+// Assertions: conditions that every run of a scenario must satisfy.
+//
+// `ASSERTION_KINDS` is the single definition of each kind of assertion. The network file parser, the checker, the
+// generated reference and the shrinker all read it. Except for `inOrder` and `conforms`, an assertion specifies a
+// delivery deadline, bounds on a metric, or both.
+
 import { formatPercent } from '../../core/format.js';
 import type { KindDefinition, KindFields, KindValues } from './kinds.js';
 import type { NodePatterns } from './node-patterns.js';
 
 /**
- * Assertions: what every run of a network file is to keep. `ASSERTION_KINDS` defines each kind once; files, the checker, the references and
- * shrinking take it from there. All but `inOrder` are one of two things: a deadline by which rumors are to be at nodes, or bounds of a number.
+ * Requires a `fraction` of all (rumor, running node) pairs to be delivered. Only nodes that match `to` count. `within`
+ * is the maximum delay after publication and `by` is the latest time in the run, both in milliseconds.
  */
-
-/** Rumors are to be at these nodes: such a share of all pairs of a rumor and a living node, so long after its publication, and at that time. */
 export interface Deadline {
   readonly to: NodePatterns;
   readonly fraction: number;
@@ -16,7 +20,10 @@ export interface Deadline {
 }
 
 interface AssertionDefinition<F = KindFields, V = object> extends KindDefinition<F, V> {
-  /** By when which rumors must be where. Of a share: those whose absence breaks it. */
+  /**
+   * Returns the deliveries that the assertion requires. For an assertion that bounds a fraction, these are the
+   * deliveries whose absence can make it fail.
+   */
   deadline?(value: V): Deadline;
 }
 
@@ -26,7 +33,7 @@ function define<const F extends KindFields>(
   return definition;
 }
 
-/** Bounds of a number of the report. */
+/** Defines an assertion that sets lower and upper bounds on a metric of the report. */
 function bounded<const U extends 'share' | 'amount'>(unit: U, name: string, about: string) {
   return define({
     fields: {
@@ -43,9 +50,10 @@ const TO = {
   about: 'Nodes to check. Nodes that are not running at the end of the run are ignored.',
   default: ['*'],
 } as const;
+/** Requires every rumor to reach every node by the end of the run. */
 export const EVERYTHING: Deadline = { to: ['*'], fraction: 1 };
 
-/** Every kind, by its name in files. */
+/** The definition of each kind of assertion, keyed by its name in network files. */
 export const ASSERTION_KINDS = {
   delivered: define({
     fields: {
@@ -150,12 +158,12 @@ export const ASSERTION_KINDS = {
 } as const;
 
 type Definitions = typeof ASSERTION_KINDS;
-/** A demand on a run, as plain data: `{ kind: 'converged', by: 5_000 }`. */
+/** A condition that a run must satisfy, for example `{ kind: 'converged', by: 5_000 }`. */
 export type Assertion = {
   readonly [K in keyof Definitions]: { readonly kind: K } & KindValues<Definitions[K]['fields']>;
 }[keyof Definitions];
 
-/** One about a number. */
+/** An assertion that sets bounds on a metric. */
 export type BoundedAssertion = Extract<Assertion, { readonly kind: BoundedKind }>;
 type BoundedKind = {
   [K in keyof Definitions]: Definitions[K]['fields'] extends { atLeast: object } ? K : never;
@@ -166,15 +174,16 @@ interface Bounds {
   readonly atMost?: number | undefined;
 }
 
+/** The result of evaluating one assertion against a run. */
 export interface AssertionResult {
-  /** The assertion in words. */
+  /** Human-readable description of the assertion. */
   readonly assertion: string;
   readonly passed: boolean;
-  /** What was measured, in a few words. */
+  /** Short description of the measured value. */
   readonly measured: string;
-  /** It is broken, and no slow machine can be the reason. */
+  /** Whether the assertion failed in a way that an overloaded machine cannot explain. */
   readonly isCertain?: boolean;
-  /** Nothing shows whether it is broken. */
+  /** Whether the run produced no data from which the assertion could be evaluated. */
   readonly isInconclusive?: boolean;
 }
 
@@ -186,12 +195,15 @@ export function isBounded(assertion: Assertion): assertion is BoundedAssertion {
   return 'atLeast' in assertionDefinition(assertion).fields;
 }
 
-/** When rumors are to be where; undefined for an assertion about something else. */
+/** Returns the delivery deadline of an assertion, or undefined if the assertion is not about delivery. */
 export function deadlineOf(assertion: Assertion): Deadline | undefined {
   return assertionDefinition(assertion).deadline?.(assertion);
 }
 
-/** The fields of an assertion that are times of the run, with the ms since the end of the warm-up. */
+/**
+ * Returns the name and value of each time field of an assertion. Times are in milliseconds since the end of the
+ * warm-up.
+ */
 export function timesOfAssertion(assertion: Assertion): readonly (readonly [name: string, ms: number])[] {
   const { fields } = assertionDefinition(assertion);
   return Object.entries(assertion).filter(([name, value]) => fields[name]?.unit === 'time' && value !== undefined);
@@ -206,6 +218,7 @@ function boundsInWords({ atLeast, atMost }: Bounds, format: (value: number) => s
   return atMost === undefined ? `at least ${format(atLeast)}` : `between ${format(atLeast)} and ${format(atMost)}`;
 }
 
+/** Formats a duration in milliseconds for display, for example `250 ms` or `12.5 s`. */
 export function formatMs(value: number): string {
   return value < 10_000
     ? `${value < 100 ? Number(value.toPrecision(3)) : Math.round(value)} ms`

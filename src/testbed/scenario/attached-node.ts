@@ -1,18 +1,18 @@
-/** Where a node is that runs already. Directories and files are paths. */
+/** The addresses and credentials of a node that is already running. */
 export interface AttachedNode {
-  /** The name with which it was started. */
+  /** Name that the node was started with. */
   readonly name: string;
-  /** Where its API is reached, host:port. */
+  /** Address of the node's API, as host:port. */
   readonly api: string;
-  /** Where the other nodes reach it, host:port. */
+  /** Gossip address at which the other nodes reach this node, as host:port. */
   readonly gossip: string;
-  /** The directory of certificates for an API that speaks TLS. */
+  /** Path to the directory of client certificates, if the API uses TLS. */
   readonly tls?: string | undefined;
-  /** The file with a token for the API. */
+  /** Path to a file that contains a bearer token for the API. */
   readonly tokenFile?: string | undefined;
 }
 
-/** The same nodes with other paths to their credentials. */
+/** Returns copies of the nodes with `map` applied to their credential paths. */
 export function mapCredentials(nodes: readonly AttachedNode[], map: (path: string) => string): readonly AttachedNode[] {
   return nodes.map((node) => ({
     ...node,

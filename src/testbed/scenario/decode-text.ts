@@ -1,11 +1,14 @@
 import { invalidRequest } from '../../core/protocol/errors.js';
 
-/** Bytes in which an XML declaration is looked for. */
+/** Number of leading bytes that are searched for an XML declaration. */
 const HEAD_BYTES = 200;
 
 /**
- * The text of a file: UTF-16 where it has a byte order mark or a zero byte beside its first letter, as PowerShell writes it; what its XML declaration says; UTF-8
- * otherwise. Throws INVALID_REQUEST for other bytes.
+ * Decodes the contents of a text file. The file is read as UTF-16, which PowerShell writes, if it has a UTF-16 byte
+ * order mark or if one of its first two bytes is zero. Otherwise, the encoding comes from the XML declaration and
+ * defaults to UTF-8.
+ *
+ * @throws INVALID_REQUEST if the bytes are not valid in the detected encoding.
  */
 export function decodeText(bytes: Uint8Array): string {
   const encoding = detectEncoding(bytes);
@@ -18,7 +21,7 @@ export function decodeText(bytes: Uint8Array): string {
   }
 }
 
-/** The encoding of a text by its first bytes, as TextDecoder names it. */
+/** Detects the encoding of a file from its first bytes and returns a label that `TextDecoder` accepts. */
 export function detectEncoding(bytes: Uint8Array): string {
   const [first, second] = bytes;
   if ((first === 0xff && second === 0xfe) || (second === 0 && first !== 0)) return 'utf-16le';

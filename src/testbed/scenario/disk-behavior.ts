@@ -21,8 +21,8 @@ export const DISK_FIELDS = {
   },
 } as const satisfies KindFields;
 
-/** How the disks of emulated nodes are, and what goes wrong with them. */
+/** The latency, capacity and failure probabilities of the disks of emulated nodes. */
 export type DiskBehavior = KindValues<typeof DISK_FIELDS>;
 
-/** Nothing goes wrong. */
+/** A disk with unlimited capacity that never fails. */
 export const RELIABLE_DISK = defaultsOf(DISK_FIELDS) as DiskBehavior;

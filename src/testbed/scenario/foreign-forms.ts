@@ -1,12 +1,18 @@
-// Graphs and traces of well-known forms that are not read: refused by their names, with the line of Python that converts them where it is short. Those without first
-// words of their own would otherwise be read as another graph, or as wrong numbers.
+// Detects well-known graph and trace formats that Peerster does not support.
+//
+// The error message names the format and, if possible, includes a line of Python that converts the file. Formats that
+// have no signature are detected heuristically, because they would otherwise be silently misread as a different graph
+// or as the wrong numbers.
 import { invalidRequest, type PeersterError } from '../../core/protocol/errors.js';
 import { type AddNote, lineError, parseRows, type TextRow } from './text-rows.js';
 
-/** Characters by which a form is recognized. */
+/** Number of leading characters that are examined to detect a file format. */
 export const HEAD_LENGTH = 4_096;
 
-/** How a form begins, what it is called, and Python that reads it: what `networkx.Graph` takes, with all nodes, or the lines of a trace. */
+/**
+ * A file format's signature, its name, and optional Python code that reads it. For graphs, the code is an argument for
+ * `networkx.Graph`. For traces, the code prints the converted lines.
+ */
 type Form = readonly [begin: RegExp, name: string, python?: string];
 
 const GRAPHS: readonly Form[] = [
@@ -30,11 +36,12 @@ const METIS =
 const LGL =
   '{node.strip(): [line.split()[0] for line in lines if line.strip()] for node, *lines in map(str.splitlines, open("FILE").read().split("#")[1:])}';
 
-/** Throws INVALID_REQUEST for a text that is no graph that is read here, by how it begins. */
+/** Throws INVALID_REQUEST if the text starts with the signature of an unsupported graph format. */
 export function checkGraphForm(text: string): void {
   const head = text.slice(0, HEAD_LENGTH);
   const [, name, python] = GRAPHS.find(([begin]) => begin.test(head)) ?? [];
-  if (name === 'Pajek' && /^\*(?:edges|arcs)list/im.test(text)) throw refusedGraph(name); // of each list NetworkX reads one neighbor
+  // Suggest no Python code, because NetworkX reads only one neighbor from each of these lists.
+  if (name === 'Pajek' && /^\*(?:edges|arcs)list/im.test(text)) throw refusedGraph(name);
   if (name !== undefined) throw refusedGraph(name, python);
 }
 
@@ -53,7 +60,10 @@ function refused(name: string, advice: string, python?: string): PeersterError {
   );
 }
 
-/** The same by what the lines have in them. */
+/**
+ * Throws INVALID_REQUEST if the rows look like an unsupported graph format instead of an edge list or an adjacency
+ * list.
+ */
 export function checkLinkRows(text: string, rows: readonly TextRow[], addNote: AddNote): void {
   const [first, ...others] = rows;
   if (first === undefined) return;
@@ -81,7 +91,7 @@ export function checkLinkRows(text: string, rows: readonly TextRow[], addNote: A
   checkCounts(first, others, addNote);
 }
 
-/** Throws INVALID_REQUEST where one of the first two names of a line opens a bracket and does not close it. */
+/** Throws INVALID_REQUEST if one of the first two fields of a row has an unclosed bracket. */
 export function checkBrackets(rows: readonly TextRow[]): void {
   const open = rows.find(({ fields }) => fields.slice(0, 2).some((name) => /^[([{][^)\]}]*$/.test(name)));
   if (open !== undefined)
@@ -91,7 +101,11 @@ export function checkBrackets(rows: readonly TextRow[]): void {
     );
 }
 
-/** Throws INVALID_REQUEST for lines as `a:b,c`, each of another node, where one of these is a neighbor, too. Names may have colons, as addresses have. */
+/**
+ * Throws INVALID_REQUEST if the rows look like an adjacency list written as `a:b,c`: each row starts with a different
+ * node, and one of those nodes is also listed as a neighbor. Other colons are allowed because node names can be
+ * addresses.
+ */
 function checkColons(rows: readonly TextRow[]): void {
   if (!rows.every(({ text, fields: [first = ''] }) => first.includes(':') && text.split(':').length === 2)) return;
   const lists = rows.map(({ fields }) => fields.join(':').split(':'));
@@ -105,9 +119,13 @@ function checkColons(rows: readonly TextRow[]): void {
     );
 }
 
-/** Throws INVALID_REQUEST for a square of numbers, with the names of nodes above and before it, or with zeros from corner to corner. */
+/**
+ * Throws INVALID_REQUEST if the rows look like an adjacency matrix: a square table of numbers with matching row and
+ * column names or with a zero diagonal.
+ */
 function checkMatrix(first: TextRow, others: readonly TextRow[]): void {
-  const lacksCorner = first.fields.length === others.length; // as R writes it, and where it was a tab
+  // R omits the top-left cell, and trimming removes that cell from tab-separated files.
+  const lacksCorner = first.fields.length === others.length;
   const lines = [lacksCorner ? ['', ...first.fields] : first.fields, ...others.map(({ fields }) => fields)];
   if (lines.length < 3 || lines.some((cells) => cells.length !== lines.length)) return;
   const [[corner, ...names] = [], ...named] = lines;
@@ -120,7 +138,10 @@ function checkMatrix(first: TextRow, others: readonly TextRow[]): void {
   throw refusedGraph('adjacency matrix', `nx.from_pandas_adjacency(${table})`);
 }
 
-/** Throws INVALID_REQUEST for nodes that meet at times: these are neither links that stay nor positions. */
+/**
+ * Throws INVALID_REQUEST if the rows look like a trace of timestamped contacts, which contains neither permanent links
+ * nor positions.
+ */
 function checkContacts(rows: readonly TextRow[]): void {
   if (rows.some(({ fields }) => fields[1] === 'CONN' && fields.length === 5))
     throw refused('ONE simulator contact trace', 'convert the contacts to timeline entries', ONE_CONTACTS);
@@ -131,7 +152,10 @@ function checkContacts(rows: readonly TextRow[]): void {
     );
 }
 
-/** Whether times come first, in their order, and then two columns of nodes: these have names in common, and hardly any with the times. */
+/**
+ * Reports whether the rows look like nondecreasing timestamps followed by two node columns. The node columns must
+ * overlap much more with each other than with the timestamps.
+ */
 function haveTimes(rows: readonly TextRow[]): boolean {
   const follows = ([time, a, b]: readonly string[], previous = time): boolean =>
     isNumber(time) && Number(time) >= Number(previous) && b !== undefined && a !== b;
@@ -142,7 +166,9 @@ function haveTimes(rows: readonly TextRow[]): boolean {
   return times.size > 1 && countIn(others) > 2 * countIn(times);
 }
 
-/** Nodes with their labels, a line with only #, and links. */
+/**
+ * Reports whether the text is in Trivial Graph Format: labeled nodes, a line that contains only `#`, and then links.
+ */
 function isTgf(text: string): boolean {
   const [before = '', after, more] = text.split(/^#[ \t]*\r?$/m);
   if (after === undefined || more !== undefined) return false;
@@ -156,8 +182,9 @@ function isTgf(text: string): boolean {
 }
 
 /**
- * Throws INVALID_REQUEST for lines as `# ann`, each with the neighbors of that node below it, a line for each, maybe with a weight. Where names and weights
- * are numbers, these may as well be links under comments, and a note says so.
+ * Throws INVALID_REQUEST if the text is in LGL format, in which a line such as `# ann` is followed by one line per
+ * neighbor, with an optional weight. If names and weights are all numbers, the file could also be an edge list with
+ * comments, so it is accepted, possibly with a note.
  */
 function checkLgl(text: string, rows: readonly TextRow[], addNote: AddNote): void {
   const isNeighbor = ({ fields, separator }: TextRow): boolean =>
@@ -170,7 +197,10 @@ function checkLgl(text: string, rows: readonly TextRow[], addNote: AddNote): voi
     addNote('lines such as "# 1" are treated as comments; if the file is in LGL format, convert it to an edge list');
 }
 
-/** Whether each neighbor of a node has this node among its own, too: so it is in full lists of neighbors, and hardly ever in lists of links. */
+/**
+ * Reports whether every node is listed as a neighbor of each of its own neighbors. This is true of complete adjacency
+ * lists and rarely true of edge lists.
+ */
 export function areMutual(lists: readonly (readonly string[])[]): boolean {
   const neighbors = new Map(lists.map(([node, ...others]) => [node, new Set(others)]));
   return lists.every(([node = '', ...others]) =>
@@ -182,13 +212,16 @@ export function isNumber(text: string | undefined): boolean {
   return text !== undefined && text !== '' && Number.isFinite(Number(text));
 }
 
-/** Throws INVALID_REQUEST for a first line that has the numbers of nodes and links. Where it may as well be a link, a note says so. */
+/**
+ * Throws INVALID_REQUEST if the first row contains the node and link counts, as in the METIS format. Adds a note
+ * instead if the row could also be a link.
+ */
 function checkCounts(first: TextRow, others: readonly TextRow[], addNote: AddNote): void {
   const [nodes = 0, links = 0] = first.fields.map(Number);
   const [, , format = '0'] = first.fields;
   const values = others.flatMap(({ fields }) => fields.map(Number));
   if (values.length === 0 || !values.every((value) => Number.isInteger(value) && value >= 0)) return;
-  const perLink = format.endsWith('1') ? 4 : 2; // with its weight
+  const perLink = format.endsWith('1') ? 4 : 2; // Each link is listed at both endpoints, optionally with a weight.
   const isMetis = /^[01]{1,3}$/.test(format) && values.length === perLink * links + (Number(format) >= 10 ? nodes : 0);
   const arePairs = others.every(({ fields }) => fields.length === Math.max(2, first.fields.length));
   if (
@@ -223,7 +256,11 @@ const BONNMOTION =
 const ONE_CONTACTS =
   "for t, _, a, b, s in map(str.split, open(\"FILE\")): print(f\"- {{ at: {t} s, {'link' if s == 'up' else 'unlink'}: [{a}, {b}] }}\")";
 
-/** Throws INVALID_REQUEST for a text that is no trace that is read here. `header`: the first line of one. */
+/**
+ * Throws INVALID_REQUEST if the text is in an unsupported trace format.
+ *
+ * @param header The header line of the expected format, which is shown in the error message.
+ */
 export function checkTraceForm(text: string, rows: readonly TextRow[], header: string): void {
   const refuse = (name: string, python?: string): never => {
     throw refused(name, `convert the file to the columns "${header}"`, python?.includes(header) ? python : undefined);
@@ -232,7 +269,7 @@ export function checkTraceForm(text: string, rows: readonly TextRow[], header: s
   const [, name, python] = TRACES.find(([begin]) => begin.test(head)) ?? [];
   if (name !== undefined) refuse(name, python);
   const [first, second] = rows;
-  if (first?.fields.length !== 4) checkContacts(rows); // four are a position
+  if (first?.fields.length !== 4) checkContacts(rows); // A row with four fields is a position, not a contact.
   if (first === undefined || !first.fields.every(isNumber)) return;
   if (first.fields.length === 6 && second?.fields.length === 4)
     throw refused('ONE simulator movement trace', `replace the first line with "${header}"`);

@@ -1,72 +1,79 @@
+// The schema types from which faults, assertions, timeline actions and churn models are defined.
+//
+// Each of these comes in several kinds. A kind is defined once, by its fields and its behavior, and each field has a
+// unit. A value is plain data: the name of its kind plus its fields. Code that parses, formats or shrinks values works
+// from the units of the fields, so it needs no special case for individual kinds.
+
 import type { Settings } from '../../core/protocol/settings.js';
 import type { NodePatterns } from './node-patterns.js';
-
-/**
- * Faults, assertions and the actions of a timeline are of kinds, and each kind is defined once: by its fields, and by what it means. A value is plain
- * data, its kind with its fields. Whoever reads, writes or changes values does so by the units of their fields, and needs no word for a kind of its own.
- */
 
 interface Range {
   readonly min: number;
   readonly max: number;
 }
 
-/** How long something lasts, drawn each time, in ms. */
+/** A probability distribution of durations, in milliseconds. */
 export type DurationDistribution =
   | { readonly distribution: 'constant'; readonly ms: number }
   | { readonly distribution: 'exponential'; readonly mean: number }
-  /** At least `min`, longer than x with probability (min / x)^shape: few last very long. Of finite mean with a shape above 1. */
+  /**
+   * Heavy-tailed distribution in which a duration exceeds x ≥ `min` with probability (min / x)^shape. The mean is
+   * finite if `shape` is greater than 1.
+   */
   | { readonly distribution: 'pareto'; readonly min: number; readonly shape: number };
 
-/** What a field holds, by its unit. */
+/** Maps the name of each unit to the type of a field with that unit. */
 export interface UnitValues {
-  /** 0 to 1. */
+  /** A fraction or probability from 0 to 1. */
   readonly share: number;
-  /** Whole ms that something on a link takes. */
+  /** A link delay in milliseconds, with microsecond precision. */
   readonly ms: number;
   readonly bytes: number;
   readonly packets: number;
-  /** Whole, of anything else. */
+  /** An integer count of anything other than bytes or packets. */
   readonly count: number;
-  /** Bytes of a memory or a disk, of which there may be any number. */
+  /** A memory or disk size in bytes, with no upper bound. */
   readonly size: number;
-  /** Whole ms since the end of the warm-up. */
+  /** A point in time, in whole milliseconds since the end of the warm-up. */
   readonly time: number;
-  /** Whole ms of any length. */
+  /** A duration in whole milliseconds. */
   readonly duration: number;
-  /** Whole ms, from the shortest to the longest. */
+  /** An inclusive range of durations, in whole milliseconds. */
   readonly durations: Range;
-  /** How long sessions and absences are. */
+  /** A distribution of durations, for example the uptime of a node. */
   readonly length: DurationDistribution;
-  /** A number from 0 on. */
+  /** A non-negative number. */
   readonly amount: number;
-  /** Lengths per second, above 0. */
+  /** A range of positive speeds, in distance units per second. */
   readonly speeds: Range;
   readonly nodes: NodePatterns;
-  /** Of a node. */
+  /** A node name or another identifier. */
   readonly name: string;
-  /** The names of two neighbors. */
+  /** The names of the two endpoints of a link. */
   readonly ends: readonly [string, string];
-  /** Ids of faults; none: all. */
+  /** Fault IDs. An empty list means all faults. */
   readonly ids: readonly string[];
-  /** Of a restarted node: as before the crash, or empty. */
+  /** Whether a restarted node keeps or loses its in-memory state. */
   readonly memory: 'kept' | 'lost';
-  /** Of a node, over those of its network. */
+  /** Node settings that override the network-wide settings. */
   readonly settings: Partial<Settings>;
-  /** How a node spreads rumors, as `Scenario.strategy`. */
+  /** A dissemination strategy, in the same format as `Scenario.strategy`. */
   readonly strategy: string;
   readonly text: string;
 }
 
 type Unit = keyof UnitValues;
 
-/** A field of a kind. It has to be given, unless it has a default or may be undefined. */
+/**
+ * The definition of one field of a fault, assertion or action. The field is required unless it has a default or is
+ * optional.
+ */
 export interface KindField<U extends Unit = Unit> {
   readonly unit: U;
   readonly about: string;
   readonly default?: UnitValues[U];
   readonly isOptional?: true;
-  /** 0 unless said otherwise. */
+  /** Minimum allowed value. Defaults to 0. */
   readonly least?: number;
 }
 
@@ -76,26 +83,33 @@ export type KindValues<F extends KindFields> = {
   readonly [N in keyof F as F[N] extends Optional ? never : N]: UnitValues[F[N]['unit']];
 } & { readonly [N in keyof F as F[N] extends Optional ? N : never]?: UnitValues[F[N]['unit']] | undefined };
 
-/** What the fields are that nobody gives. */
+/** Returns an object that maps each field name to the field's default value. */
 export function defaultsOf<F extends KindFields>(fields: F): Partial<KindValues<F>> {
   return Object.fromEntries(Object.entries(fields).map(([name, { default: usual }]) => [name, usual])) as Partial<
     KindValues<F>
   >;
 }
 
+/** The fields and documentation of one kind of assertion or timeline action. */
 export interface KindDefinition<F = KindFields, V = object> {
   readonly fields: F;
   readonly about: string;
-  /** It may stand without its fields. */
+  /** Whether a network file can give the name of the kind without any fields. */
   readonly mayStandAlone?: boolean;
-  /** A value in words. */
+  /** Returns a human-readable description of a value of this kind. */
   inWords(value: V): string;
 }
 
-/** An hour, since longer delays are a cut; more bytes and packets than any link carries. */
+/**
+ * Maximum value for each bounded unit. A delay of more than one hour is effectively a link failure. The byte and packet
+ * limits exceed the capacity of any link.
+ */
 export const MOST = { share: 1, ms: 3_600_000, bytes: 1e12, packets: 1e9 } as const;
 
-/** What a value must be, as `a share from 0 to 1`; undefined where it is that, and for units without bounds. */
+/**
+ * Returns a description of the valid range, for example `a fraction between 0 and 1`, if the value is out of range.
+ * Returns undefined if the value is valid or the unit has no bounds.
+ */
 export function rangeProblem(
   { unit, least = 0 }: Pick<KindField, 'unit' | 'least'>,
   value: unknown,

@@ -1,16 +1,21 @@
+// Selects nodes by name, by glob pattern or by percentage.
+
 import { invalidRequest } from '../../core/protocol/errors.js';
 import type { Random } from '../../core/protocol/random.js';
 
 /**
- * Nodes by name, or by a pattern in which `*` stands for any characters and `?` for one. A pattern also takes nodes that join later; a
- * name must be known when it is used. A share, as `30%`, is drawn from those there are (`drawShares`).
+ * A list of node names, glob patterns and percentages.
+ *
+ * In a pattern, `*` matches any sequence of characters and `?` matches one character. Patterns also match nodes that
+ * join later, but a name must exist when it is used. A percentage such as `30%` selects existing nodes at random (see
+ * `resolvePercentages`).
  */
 export type NodePatterns = readonly string[];
 
-/** Patterns with * or ? in one list: each is compared with every node. */
+/** Maximum number of glob patterns in one list. The limit exists because each pattern is compared with every node. */
 const MOST_GLOBS = 100;
 
-/** So many names are found faster one by one than by a set of all nodes. */
+/** Maximum number of names for which a linear search is faster than building a set of all nodes. */
 const FEW_NAMES = 16;
 
 interface Split {
@@ -18,10 +23,12 @@ interface Split {
   readonly globs: readonly string[];
 }
 
-/** Of the lists that were used: one is asked for every node. */
+/** Cache of parsed pattern lists, because the same list is matched against every node. */
 const splits = new WeakMap<NodePatterns, Split>();
 
-/** Throws INVALID_REQUEST for more than 100 patterns. */
+/**
+ * Separates a list into exact names and glob patterns. Throws INVALID_REQUEST if there are more than 100 glob patterns.
+ */
 function split(patterns: NodePatterns): Split {
   const known = splits.get(patterns);
   if (known !== undefined) return known;
@@ -33,13 +40,18 @@ function split(patterns: NodePatterns): Split {
   return made;
 }
 
-/** Whether one of the patterns is, or fits, the name. Throws INVALID_REQUEST for more than 100 patterns. */
+/**
+ * Reports whether any name or pattern in the list matches a node name. Throws INVALID_REQUEST if there are more than
+ * 100 glob patterns.
+ */
 export function isNamed(patterns: NodePatterns, name: string): boolean {
   const { names, globs } = split(patterns);
   return names.has(name) || globs.some((pattern) => matchesGlob(pattern, name));
 }
 
-/** The patterns that fit none of the names. Throws INVALID_REQUEST for more than 100 patterns. */
+/**
+ * Returns the patterns that match none of the names. Throws INVALID_REQUEST if there are more than 100 glob patterns.
+ */
 export function unmatchedPatterns(patterns: NodePatterns, names: readonly string[]): NodePatterns {
   const { globs } = split(patterns);
   const known = patterns.length - globs.length > FEW_NAMES ? new Set(names) : undefined;
@@ -49,7 +61,10 @@ export function unmatchedPatterns(patterns: NodePatterns, names: readonly string
   );
 }
 
-/** Whether a name is one that a pattern stands for: `*` is any characters, `?` is one. In time that grows with length × length at most. */
+/**
+ * Reports whether a name matches a glob pattern with the wildcards `*` and `?`. The worst-case running time is
+ * proportional to the product of the two lengths.
+ */
 export function matchesGlob(pattern: string, name: string): boolean {
   let at = 0;
   let star = -1;
@@ -64,7 +79,7 @@ export function matchesGlob(pattern: string, name: string): boolean {
   return at === pattern.length;
 }
 
-/** 0 to 1; undefined for names and other patterns. */
+/** Parses a percentage such as `30%` into a fraction from 0 to 1. Returns undefined for names and glob patterns. */
 function shareOf(pattern: string): number | undefined {
   const [, percent] = /^(100|\d{1,2}(?:\.\d+)?) ?%$/.exec(pattern) ?? [];
   return percent === undefined ? undefined : Number(percent) / 100;
@@ -75,8 +90,10 @@ export function hasShares(groups: readonly NodePatterns[]): boolean {
 }
 
 /**
- * The groups with names in place of shares: of each as many of the nodes, at least one, and none that the groups name otherwise. Throws INVALID_REQUEST where
- * none is left.
+ * Replaces each percentage in the groups with that proportion of `names`, chosen at random. Each percentage selects at
+ * least one node, and never a node that is already named or selected.
+ *
+ * @throws INVALID_REQUEST if no nodes are left to select.
  */
 export function drawShares(
   groups: readonly NodePatterns[],
@@ -97,7 +114,10 @@ export function drawShares(
   return groups.map((patterns) => patterns.flatMap(draw));
 }
 
-/** So many of the names, or all, in their order (Knuth, The Art of Computer Programming 2, algorithm 3.4.2S). */
+/**
+ * Returns a random sample of up to `count` names in their original order (Knuth, The Art of Computer Programming,
+ * volume 2, Algorithm 3.4.2S).
+ */
 function drawSome(names: readonly string[], count: number, random: Random): string[] {
   const drawn: string[] = [];
   for (const [at, name] of names.entries())
@@ -109,7 +129,7 @@ export function isGlob(pattern: string): boolean {
   return /[*?]/.test(pattern);
 }
 
-/** As `a, b and 7 more`, with at most `most` names. */
+/** Formats a list of names, abbreviating it after `maxNames` names, for example `a, b and 7 more`. */
 export function formatNames(names: readonly string[], most = 5): string {
   return `${names.slice(0, most).join(', ')}${names.length > most ? ` and ${names.length - most} more` : ''}`;
 }

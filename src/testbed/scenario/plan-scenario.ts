@@ -1,4 +1,5 @@
-// What a scenario leaves to chance is drawn here, before its run: who comes and goes, who moves where, and so which links there are when.
+// Expands the random parts of a scenario, churn and mobility, into concrete links and timeline entries before a run
+// starts.
 import type { Random } from '../../core/protocol/random.js';
 import { planChurn } from './churn/churn.js';
 import { planMobility } from './mobility/plan-mobility.js';
@@ -7,15 +8,19 @@ import { stableNames } from './stable-names.js';
 import type { TimelineEntry } from './timeline/timeline-entry.js';
 import type { Incremental } from './topology/incremental.js';
 
-/** The links and commands that a seed gives a scenario's mobility and churn. */
+/** The initial links and the timeline of a scenario for one seed. */
 interface ScenarioPlan {
-  /** Links of the topology and of nodes that are within range at the beginning. */
+  /** The configured topology, plus links between moving nodes that are within range at the start. */
   readonly topology: ScenarioTopology;
-  /** The timeline of the scenario, and what comes of movement and churn, in no order. */
+  /** The scenario's timeline entries plus the entries that mobility and churn generate, unsorted. */
   readonly entries: readonly TimelineEntry[];
 }
 
-/** The same random numbers give the same. Throws INVALID_SETTING, INVALID_REQUEST, UNKNOWN_NODE. */
+/**
+ * Expands the mobility and churn models of a scenario. The result is deterministic for a given state of `random`.
+ *
+ * @throws INVALID_SETTING, INVALID_REQUEST or UNKNOWN_NODE if a model is invalid.
+ */
 export function* planScenario(scenario: Scenario, random: Random): Incremental<ScenarioPlan> {
   const names = scenario.nodes.map(({ name }) => name);
   const moved =
@@ -23,7 +28,8 @@ export function* planScenario(scenario: Scenario, random: Random): Incremental<S
       ? undefined
       : yield* planMobility(scenario.mobility, names, random.fork('mobility'));
   const churned: TimelineEntry[][] = [];
-  const churnNames = stableNames(scenario.churn.map((churn) => (churn.kind === 'trace' ? churn.kind : churn))); // a trace is long and draws nothing
+  // The contents of a trace are not hashed, because a trace can be long and uses no random numbers.
+  const churnNames = stableNames(scenario.churn.map((churn) => (churn.kind === 'trace' ? churn.kind : churn)));
   for (const [at, churn] of scenario.churn.entries())
     churned.push(yield* planChurn(churn, names, random.fork(`churn ${churnNames[at]}`)));
   const { topology } = scenario;

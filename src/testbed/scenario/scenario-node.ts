@@ -2,28 +2,38 @@ import type { DisseminationFactory } from '../../core/dissemination/built-in-str
 import type { Settings } from '../../core/protocol/settings.js';
 import type { ExternalProgram } from './programs/external-program.js';
 
-/** What runs the nodes: the simulator in virtual time, real sockets in this process, a process for each node, or whoever has started them already. */
+/**
+ * The engines that can run nodes: a simulator in virtual time, real sockets in this process, one process per node, or
+ * nodes that are already running.
+ */
 export const ENGINE_KINDS = ['emulated', 'local', 'processes', 'attached'] as const;
 export type EngineKind = (typeof ENGINE_KINDS)[number];
 
-/** `down`: crashed, may be restarted. `removed`: removed, its number is never used again. */
+/**
+ * The lifecycle state of a node. A node that is `down` has crashed and can be restarted. The index of a `removed` node
+ * is never reused.
+ */
 export type NodeState = 'up' | 'paused' | 'down' | 'removed';
 
-/** The memory of a restarted node: as before the crash, or empty. */
+/** Whether a restarted node keeps or loses the in-memory state that it had before the crash. */
 export type RestartMemory = 'kept' | 'lost';
 
-/** A dissemination strategy, and what a node in a process of its own gets it by: its name, or the absolute path of a user's module. */
+/**
+ * A dissemination strategy together with the name by which a node in another process can load it: a built-in name or
+ * the absolute path of a custom module.
+ */
 export interface NamedStrategy extends DisseminationFactory {
   readonly name: string;
 }
 
+/** The configuration of one node in a scenario. */
 export interface ScenarioNode {
-  /** Unique in its network, and never again in use after the node is gone. */
+  /** Name of the node. The name is unique within the network and is not reused after the node is removed. */
   readonly name: string;
-  /** Over the network's. */
+  /** Settings that override the network-wide settings. */
   readonly settings?: Partial<Settings> | undefined;
-  /** How it spreads rumors, if not as its network: as `Scenario.strategy`. */
+  /** Dissemination strategy that overrides the network-wide strategy, in the same format as `Scenario.strategy`. */
   readonly strategy?: string | undefined;
-  /** An external program in place of Peerster's own. */
+  /** External program to run instead of the built-in Peerster node. */
   readonly program?: ExternalProgram;
 }

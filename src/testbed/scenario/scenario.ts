@@ -1,3 +1,9 @@
+// Defines `Scenario`, the plain-data description of a network, its workload, its faults and its assertions.
+//
+// The rest of this directory parses and writes scenarios (yaml), validates them (checks), generates their graphs
+// (topology), expands them into timeline entries (timeline, churn, mobility) and models their links (faults, links).
+// The runner and the engines then execute the result.
+
 import type { Settings } from '../../core/protocol/settings.js';
 import type { Assertion } from './assertion.js';
 import type { AttachedNode } from './attached-node.js';
@@ -12,89 +18,100 @@ import type { TimelineEntry } from './timeline/timeline-entry.js';
 import type { DescribedLink } from './topology/formats/named-graph.js';
 import type { Workload } from './workload.js';
 
-/** Settings of some nodes, over the network's. */
+/** Overrides the network-wide settings or strategy for the nodes that match a list of patterns. */
 export interface NodeOverride {
   readonly nodes: NodePatterns;
   readonly settings: Partial<Settings>;
-  /** As `Scenario.strategy`. */
+  /** Dissemination strategy of these nodes, in the same format as `Scenario.strategy`. */
   readonly strategy: string | undefined;
 }
 
-/** The topology of a scenario: a graph by its name, as `ring` or `regular:4`, or link by link. */
+/**
+ * The topology of a scenario: a generator specification such as `ring` or `regular:4`, or an explicit list of links.
+ */
 export type ScenarioTopology = string | readonly (readonly [string, string])[];
 
-/** When a run is over. Times are ms since the end of the warm-up. */
+/** The condition that ends a run. Times are in milliseconds since the end of the warm-up. */
 export type EndCondition =
-  /** At this time. */
+  /** Ends the run at a fixed time. */
   | { readonly kind: 'at'; readonly ms: number }
-  /** Once everything planned has happened and every living node holds everything published; at this time at the latest. */
+  /**
+   * Ends the run when all scheduled events have occurred and every running node has every published message, or at
+   * `timeout` at the latest.
+   */
   | { readonly kind: 'converged'; readonly timeout: number };
 
 /**
- * A network and what happens to it, as plain data. Times are ms since the end of the
- * warm-up, unless noted otherwise; probabilities and shares are 0 to 1.
+ * A network and the events that happen to it, as plain data. Unless noted otherwise, times are in milliseconds since
+ * the end of the warm-up. Probabilities and fractions range from 0 to 1.
  */
 export interface Scenario {
   readonly name: string;
   readonly engine: EngineKind;
-  /** The seed of all random choices, unless a run is given another one. */
+  /** Seed for all random choices, unless the run specifies a different seed. */
   readonly seed: number | undefined;
-  /** One for each node of the topology. */
+  /** The initial nodes, one for each vertex of the topology. */
   readonly nodes: readonly ScenarioNode[];
   readonly topology: ScenarioTopology;
-  /** Settings of some nodes, by name or pattern. */
+  /** Per-node settings, selected by name or pattern. */
   readonly overrides: readonly NodeOverride[];
-  /** Which nodes run external programs; later entries win. The others run Peerster's own. */
+  /**
+   * External programs and the nodes that run them. Later entries take precedence. All other nodes run the built-in
+   * implementation.
+   */
   readonly programs: readonly ProgramAssignment[];
-  /** Of all nodes, over the defaults. */
+  /** Settings for all nodes, which override the defaults. */
   readonly settings: Partial<Settings>;
-  /** What links do from the beginning on. */
+  /** Link faults that are active from the start. */
   readonly links: readonly LinkFault[];
-  /** What single links do besides, as the file of the graph says. */
+  /** Delays and bandwidths of individual links, which apply in addition to the faults. */
   readonly describedLinks: readonly DescribedLink[];
-  /** Ms before anything else happens; reports leave them out. */
+  /** Duration of the warm-up before the first event, in milliseconds. Reports exclude the warm-up. */
   readonly warmUp: number;
   readonly workload: readonly Workload[];
   readonly timeline: readonly TimelineEntry[];
-  /** Nodes that come and go by chance. */
+  /** Models of nodes that crash, restart, join and leave at random. */
   readonly churn: readonly Churn[];
-  /** Nodes that move, and are linked while they are within range. */
+  /** Model of moving nodes, which are linked while they are within range of each other. */
   readonly mobility: Mobility | undefined;
   readonly end: EndCondition;
   readonly assertions: readonly Assertion[];
-  /** How nodes spread rumors: the name of a strategy, or the absolute path of a user's module; undefined: see `strategyOf`. */
+  /**
+   * Dissemination strategy: the name of a built-in strategy or the path of a custom module. If undefined, `strategyOf`
+   * chooses the default.
+   */
   readonly strategy: string | undefined;
-  /** The disks on which nodes have their logs, so that a restarted one goes on with it; undefined: none. */
+  /** Behavior of the disks on which nodes persist their logs across restarts. Undefined if nodes have no disks. */
   readonly storage: DiskBehavior | undefined;
-  /** Where the nodes are that run already, for the engine `attached`. */
+  /** Addresses of the running nodes that the `attached` engine uses. */
   readonly attached: readonly AttachedNode[];
-  /** A directory for captures of every link. */
+  /** Directory in which to write a packet capture for every link. */
   readonly pcap: string | undefined;
-  /** What its reader left out of its files, or took for granted: a line each. */
+  /** One-line notes about input that the parser ignored and assumptions that it made. */
   readonly notes: readonly string[];
 }
 
-/** When a run is over at the latest. */
+/** Returns the latest time at which a run can end, in milliseconds since the end of the warm-up. */
 export function latestEnd({ end }: Scenario): number {
   return end.kind === 'at' ? end.ms : end.timeout;
 }
 
-/** Nodes that the timeline adds. */
+/** Returns the nodes that `add` actions in the timeline create. */
 export function addedNodes({ timeline }: Pick<Scenario, 'timeline'>): readonly ScenarioNode[] {
   return timeline.flatMap(({ action }) => (action.do === 'add' ? [action] : []));
 }
 
-/** A scenario, or what an engine gets of it. */
+/** The nodes and programs of a scenario or of an engine's configuration. */
 interface NodesWithPrograms extends Pick<Scenario, 'nodes'> {
   readonly programs?: Scenario['programs'] | undefined;
 }
 
-/** Whether some node is an external program. */
+/** Reports whether any node runs an external program. */
 export function hasExternalNodes({ nodes, programs = [] }: NodesWithPrograms): boolean {
   return programs.length > 0 || nodes.some(({ program }) => program !== undefined);
 }
 
-/** A scenario without nodes and events, from which others are made. */
+/** A scenario with no nodes and no events, used as the base for constructing other scenarios. */
 export const EMPTY_SCENARIO: Scenario = {
   name: '',
   engine: 'emulated',
@@ -120,7 +137,10 @@ export const EMPTY_SCENARIO: Scenario = {
   notes: [],
 };
 
-/** The node with what the overrides say of it. Later ones win over earlier ones, the node's own settings over all. */
+/**
+ * Returns a node with all matching overrides applied. Later overrides take precedence over earlier ones, and the node's
+ * own values take precedence over all overrides.
+ */
 export function applyOverrides(node: ScenarioNode, overrides: readonly NodeOverride[]): ScenarioNode {
   const matching = overrides.filter(({ nodes }) => isNamed(nodes, node.name));
   if (matching.length === 0) return node;

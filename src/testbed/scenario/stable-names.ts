@@ -1,3 +1,8 @@
+// Derives names for random sequences from the contents of faults and churn models.
+//
+// Because a name depends on content instead of position, removing one part of a scenario does not change the random
+// numbers of the other parts.
+
 import { fingerprint } from '../../core/hashing/fingerprint.js';
 
 /**
@@ -21,17 +26,23 @@ export function seedWord(name: string): string {
   return SEED_WORDS[name] ?? name;
 }
 
-/** A name made of what plain data says: the same for equal data, wherever it stands. Fields may be in any order. */
+/**
+ * Returns a short hash of plain data for use as a random seed label. Equal data has the same hash regardless of key
+ * order.
+ */
 export function stableName(data: unknown): string {
   return fingerprint(JSON.stringify(data, withSeedWords)).toString(36);
 }
 
-/** The same text for equal data: fields may be in any order. */
+/** Serializes plain data as JSON with sorted keys, so that equal data produces identical text. */
 export function toSortedJson(data: unknown): string {
   return JSON.stringify(data, withSortedFields);
 }
 
-/** Different names for the parts of a list: that another part is missing changes none, unless it is an equal one. */
+/**
+ * Returns a distinct stable name for each item in a list. Removing an item does not change the names of the other
+ * items, except for later duplicates of that item.
+ */
 export function stableNames(parts: readonly unknown[]): string[] {
   const counts = new Map<string, number>();
   return parts.map((part) => {

@@ -1,9 +1,12 @@
 import type { StrategyParameters } from '../../core/dissemination/strategy.js';
 
-/** A module with a dissemination strategy and the parameters that it gets: in one text, `./my-strategy.ts?fanOut=3&eager=true`. */
+/**
+ * The path and parameters of a custom strategy module, parsed from a string such as
+ * `./my-strategy.ts?fanOut=3&eager=true`.
+ */
 interface StrategyReference {
   readonly path: string;
-  /** As texts: the module knows their types. */
+  /** Parameter values as strings. Their types are not known until the module is loaded. */
   readonly parameters: Readonly<Record<string, string>>;
 }
 
@@ -18,7 +21,10 @@ export function formatStrategyReference(path: string, parameters: StrategyParame
   return query === '' ? path : `${path}?${query}`;
 }
 
-/** The same reference with another path. Its parameters are no part of that: their slashes and dots stay. */
+/**
+ * Applies `toPath` to the path of a strategy reference. The query string is preserved exactly, including any slashes
+ * and dots.
+ */
 export function mapStrategyPath(reference: string, toPath: (path: string) => string): string {
   const { path } = parseStrategyReference(reference);
   return toPath(path) + reference.slice(path.length);

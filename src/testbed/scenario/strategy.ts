@@ -1,3 +1,6 @@
+// Determines which dissemination strategies a scenario uses, and detects settings that have no effect with those
+// strategies.
+
 import { DEFAULT_STRATEGY, isStrategyName } from '../../core/dissemination/built-in-strategies.js';
 import { invalidSetting } from '../../core/protocol/errors.js';
 import {
@@ -9,23 +12,31 @@ import {
 import { addedNodes, hasExternalNodes, type Scenario } from './scenario.js';
 import { parseStrategyReference } from './strategy-reference.js';
 
-/** A part of a scenario with nodes that may have a strategy of their own. */
+/** A part of a scenario that can set its own strategy and settings: a node, an override or the scenario itself. */
 interface StrategyHolder {
   readonly strategy?: string | undefined;
   readonly settings?: Partial<Settings> | undefined;
 }
 
-/** How the nodes of a scenario spread rumors. Where it does not say: as messages arrive soonest, and beside external programs as the course has it. */
+/**
+ * Returns the network-wide dissemination strategy. The default is `mongering` if there are external programs, for
+ * compatibility with course nodes, and `DEFAULT_STRATEGY` otherwise.
+ */
 export function strategyOf(scenario: Scenario): string {
   return scenario.strategy ?? (hasExternalNodes(scenario) ? 'mongering' : DEFAULT_STRATEGY);
 }
 
-/** Whether the requirements of the course say what a node with this strategy sends: external programs can have it too. */
+/**
+ * Reports whether the EPFL course specifies this strategy, which means that external programs can also implement it.
+ */
 export function isOfCourse(strategy: string): boolean {
   return strategy === 'mongering' || strategy === 'simple';
 }
 
-/** All strategies of a scenario's nodes, each once: that of `strategyOf`, and those of single nodes. */
+/**
+ * Returns the distinct strategies in a scenario: the network-wide strategy, followed by the strategies of individual
+ * nodes.
+ */
 export function strategiesOf(scenario: Scenario): string[] {
   const own = [scenario.overrides, scenario.nodes, addedNodes(scenario)].flatMap((parts) =>
     parts.flatMap(({ strategy }) => strategy ?? []),
@@ -33,7 +44,7 @@ export function strategiesOf(scenario: Scenario): string[] {
   return [...new Set([strategyOf(scenario), ...own])];
 }
 
-/** The same scenario with other paths of users' own strategies. */
+/** Returns a copy of a scenario with `toPath` applied to the references to custom strategies. */
 export function mapStrategies(scenario: Scenario, toPath: (written: string) => string): Scenario {
   const map = <T extends StrategyHolder>(part: T): T =>
     part.strategy === undefined || isStrategyName(part.strategy) ? part : { ...part, strategy: toPath(part.strategy) };
@@ -43,13 +54,17 @@ export function mapStrategies(scenario: Scenario, toPath: (written: string) => s
   return { ...map(scenario), overrides: scenario.overrides.map(map), timeline };
 }
 
-/** Throws INVALID_SETTING for a setting that would do nothing, because it is one of another strategy and the scenario chooses none. */
+/**
+ * Throws INVALID_SETTING if the scenario does not choose a strategy and a setting has no effect with the default
+ * strategy.
+ */
 export function checkSettingsWithoutStrategy(scenario: Scenario): void {
-  if (scenario.strategy !== undefined) return; // an option may play a file by any strategy
+  // Allow unused settings, because a flag can run the same file with a different strategy.
+  if (scenario.strategy !== undefined) return;
   for (const settings of settingsWithoutStrategy(scenario)) checkSettingsOfNodes(settings, strategyOf(scenario));
 }
 
-/** The settings of nodes for which the scenario chooses no strategy, or only strategies of the user's own. */
+/** Returns the settings of the nodes for which the scenario chooses no strategy or only custom strategies. */
 export function settingsWithoutStrategy(scenario: Scenario): Partial<Settings>[] {
   const { strategy, settings, overrides, nodes } = scenario;
   if (strategy !== undefined && strategiesOf(scenario).some(isStrategyName)) return [];
@@ -57,7 +72,10 @@ export function settingsWithoutStrategy(scenario: Scenario): Partial<Settings>[]
   return strategy === undefined && overrides.some((each) => each.strategy !== undefined) ? own : [settings, ...own];
 }
 
-/** Throws INVALID_SETTING for a setting that would do nothing. With a strategy of the user's own one of its parameters may have been meant. */
+/**
+ * Throws INVALID_SETTING if a setting has no effect with the given strategy. For a custom strategy, the message
+ * suggests using a strategy parameter instead.
+ */
 export function checkSettingsOfNodes(changes: Partial<Settings>, strategy: string): void {
   if (isStrategyName(strategy)) return validateStrategySettings(changes, strategy);
   const { path } = parseStrategyReference(strategy);
@@ -67,7 +85,10 @@ export function checkSettingsOfNodes(changes: Partial<Settings>, strategy: strin
   throw invalidSetting(`${describeUnusedSetting(idle)}; if you meant a parameter of the custom strategy, ${advice}`);
 }
 
-/** The notes on a file, and those that depend on the dissemination strategies, which options may have chosen since it was read. Of several scenarios, each note once. */
+/**
+ * Returns the distinct notes of one or more scenarios. Notes that depend on the strategy are computed here because
+ * flags can change the strategy after a file is parsed.
+ */
 export function notesOf(...scenarios: readonly Scenario[]): string[] {
   return [
     ...new Set(
@@ -93,7 +114,10 @@ function noteIdleSettings(scenario: Scenario): string[] {
     .map(describeUnusedSetting);
 }
 
-/** A strategy of the user's own may work by its timers alone, and nothing waits for these. */
+/**
+ * Warns that a run can end too early for a custom strategy that relies on timers, because the convergence check does
+ * not wait for timers.
+ */
 function noteEarlyEnd(scenario: Scenario): string[] {
   const { workload, timeline, churn, mobility, end } = scenario;
   if (end.kind !== 'converged' || isStrategyName(strategyOf(scenario))) return [];

@@ -1,27 +1,37 @@
+// A lenient parser for the delimited text files that contain edge lists and traces. The separator is detected for each
+// line.
+
 import { PeersterError } from '../../core/protocol/errors.js';
 
+/** One line of a delimited text file, split into fields. */
 export interface TextRow {
-  /** From 1. */
+  /** Line number, starting at 1. */
   readonly line: number;
   readonly text: string;
-  /** A tab, a semicolon or a comma; a blank where blanks separate. */
+  /** The field separator: a tab, semicolon, comma or vertical bar, or a space if fields are separated by whitespace. */
   readonly separator: string;
   readonly fields: readonly string[];
 }
 
-/** Takes what a reader of a file has to say besides its result: what it leaves out or takes for granted. */
+/** Callback through which a parser reports input that it ignored or an assumption that it made. */
 export type AddNote = (message: string) => void;
 
-/** Where times since 1970 begin in a run: at the first one that was read of the traces of one file. */
+/**
+ * The Unix time that corresponds to time 0 of a run. All traces of a network file share this value, and the first trace
+ * with Unix timestamps sets it.
+ */
 export interface WallClock {
-  /** ms since 1970. */
+  /** Start time, in milliseconds since the Unix epoch. */
   start?: number;
 }
 
-/** The first of these that a line has separates its fields; a bar does where it stands between words, or between blanks. */
+/**
+ * Field separators in order of precedence. If a line has none of these, a vertical bar between words or spaces is the
+ * separator.
+ */
 const SEPARATORS = ['\t', ';', ','];
 const BAR = /^[^\s|]+(?:\|[^\s|]+)+$|\s\|\s/;
-/** All that come, and never fewer: else a line of blanks is read again from each of them. */
+/** Matches leading spaces atomically. Backtracking would take quadratic time on a long run of spaces. */
 const BLANKS = '(?=( *))\\1';
 const QUOTED = '"([^"]*(?:""[^"]*)*)"';
 const FIELD_PATTERNS: ReadonlyMap<string, RegExp> = new Map([
@@ -31,15 +41,19 @@ const FIELD_PATTERNS: ReadonlyMap<string, RegExp> = new Map([
   ),
   [' ', new RegExp(`()(?:${QUOTED}|([^\\s;,"][^\\s;,]*))[\\s;,]+`, 'y')] as const,
 ]);
-/** What comes before a # between blanks that stands in no quotes. */
+/** Matches the text before a trailing comment, which starts with an unquoted `#` that is surrounded by whitespace. */
 const UNCOMMENTED = /^(?:"[^"]*"|[^"])*?(?=\s#(?:\s|$)|$)/;
-/** What NetworkX writes behind the two names of a link: a dictionary in Python's notation. */
+/** Matches a line that ends with a Python dictionary, which NetworkX writes after the two node names of a link. */
 const DICTIONARY = /^([^{]+)\{('.*)?\}$/;
 
 /**
- * The lines of a text with their fields, separated by tabs, semicolons, commas or bars, or by blanks in a line without these. A field in double quotes may
- * have any of them in it. Empty lines and those that begin with # or % are left out, and so is what follows a # between blanks. Throws INVALID_REQUEST for a quote
- * that is not closed.
+ * Splits text into rows of fields.
+ *
+ * Fields are separated by tabs, semicolons, commas or vertical bars, or by whitespace if a line has none of these. A
+ * double-quoted field can contain separators. Empty lines, lines that start with `#` or `%`, and trailing `#` comments
+ * are skipped.
+ *
+ * @throws INVALID_REQUEST if a quote is unterminated.
  */
 export function parseRows(text: string): TextRow[] {
   return text
@@ -57,7 +71,7 @@ export function parseRows(text: string): TextRow[] {
 
 function separatorOf(text: string): string {
   const unquoted = text.replaceAll(/"[^"]*"/g, '""');
-  // "1 2, 5" are three numbers, "New York, Boston" are two names.
+  // "1 2, 5" contains three numbers, but "New York, Boston" contains two names.
   if (/^[-\d.]+ +[-\d.]+ *[\t;,]/.test(unquoted)) return ' ';
   return SEPARATORS.find((each) => unquoted.includes(each)) ?? (BAR.test(unquoted) ? '|' : ' ');
 }
@@ -75,18 +89,24 @@ function splitFields(line: number, text: string, separator: string): string[] {
   return fields;
 }
 
-/** The words of the name of a column or an attribute: `LinkSpeedRaw` is `link speed raw`, `delay_ms` is `delay ms`. */
+/**
+ * Splits a column or attribute name into lowercase words. For example, `LinkSpeedRaw` becomes `link speed raw` and
+ * `delay_ms` becomes `delay ms`.
+ */
 export function wordsOf(name: string): string {
   return splitWords(name).toLowerCase();
 }
 
-/** The same with its capitals: `Mb` is not `MB`. Either character for micro is a `u`. */
+/**
+ * Splits a name into words and preserves case, because `Mb` and `MB` are different units. Both Unicode characters for
+ * micro become `u`.
+ */
 export function splitWords(name: string): string {
   const spaced = name.replaceAll(/[\u00b5\u03bc]/g, 'u').replaceAll(/([a-z\d])(?=[A-Z])/g, '$1 ');
   return spaced.replaceAll(/[^a-z\d]+/gi, ' ').trim();
 }
 
-/** A number of a row. Throws INVALID_REQUEST. */
+/** Parses a field of a row as a finite number. Throws INVALID_REQUEST if the field is not a number. */
 export function parseNumberField(row: TextRow, field: number, name: string): number {
   const text = row.fields[field] ?? '';
   const value = Number(text);
@@ -95,7 +115,10 @@ export function parseNumberField(row: TextRow, field: number, name: string): num
   return value;
 }
 
-/** The facts are its parts, for those that show the line in another way. */
+/**
+ * Creates an INVALID_REQUEST error for a line of a file. The metadata contains the line number and the description
+ * separately, for callers that format their own message.
+ */
 export function lineError(line: number, message: string): PeersterError {
   return new PeersterError('INVALID_REQUEST', `line ${line}: ${message}`, { line: String(line), description: message });
 }

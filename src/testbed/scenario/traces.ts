@@ -1,3 +1,5 @@
+// Parsers for churn traces (time, node, state) and position traces (time, node, x, y).
+
 import { DURATION_UNITS } from '../../core/units.js';
 import { checkTraceForm } from './foreign-forms.js';
 import type { MovementPath, Waypoint } from './mobility/plan-mobility.js';
@@ -12,18 +14,23 @@ import {
 } from './text-rows.js';
 import type { TimelineEntry } from './timeline/timeline-entry.js';
 
-/** A row of a trace and its time in ms. */
+/** A row of a trace file with its parsed time, in milliseconds. */
 interface TraceRow extends TextRow {
   readonly at: number;
 }
 
-/** ms since 1970: later times are no times of a run. */
+/**
+ * Smallest time, in milliseconds, that is interpreted as a Unix timestamp instead of an offset from the start of the
+ * run.
+ */
 const LEAST_WALL_TIME = 1e11;
 
 /**
- * The rows of a trace, each of which begins with a time. The first line may name the columns and with them the unit of time, as in `time_s node
- * state`; otherwise times are whole ms, and a note says so. `columns`: the names of those that follow the time. Throws INVALID_REQUEST with
- * the line.
+ * Parses the rows of a trace, each of which starts with a time. An optional header such as `time_s node state` sets the
+ * time unit. Without a unit, times are whole milliseconds and a note is added.
+ *
+ * @param columns Names of the columns that follow the time.
+ * @throws INVALID_REQUEST with the line number if the text is invalid.
  */
 function parseTraceRows(
   text: string,
@@ -53,7 +60,10 @@ function parseTraceRows(
   return sinceStart(timed, addNote, clock);
 }
 
-/** Times since 1970 are more than a run ever lasts: they count from the first one. Throws INVALID_REQUEST where another trace has begun later. */
+/**
+ * Converts Unix timestamps into offsets from the start of the first trace. Throws INVALID_REQUEST if this trace starts
+ * before the first trace.
+ */
 function sinceStart(rows: TraceRow[], addNote: AddNote, clock: WallClock): TraceRow[] {
   const [first, ...others] = rows;
   const earliest = others.reduce((least, row) => (row.at < (least?.at ?? 0) ? row : least), first);
@@ -92,9 +102,12 @@ function readTime(row: TextRow, unit: string | undefined, advice: string): numbe
 }
 
 /**
- * The commands of a trace of churn: lines of time, node and `up` or `down`, in the order of time. A node whose first line is
- * `up` is down from 0 on; all others are up until their first line. Whoever comes back has kept what it
- * held. Throws INVALID_REQUEST with the line.
+ * Parses a churn trace into timeline entries. Each line contains a time, a node and `up` or `down`, in time order.
+ *
+ * A node whose first line is `up` is down from time 0. All other nodes are running until their first line. Restarted
+ * nodes keep their in-memory state.
+ *
+ * @throws INVALID_REQUEST with the line number if the text is invalid.
  */
 export function parseChurnTrace(text: string, addNote?: AddNote, clock?: WallClock): TimelineEntry[] {
   const states = new Map<string, TextRow>();
@@ -131,7 +144,12 @@ function toEntries(row: TraceRow, states: Map<string, TextRow>): TimelineEntry[]
   return last === undefined ? [crash(0), restart] : [restart];
 }
 
-/** The paths of a trace of positions: lines of time, node, x and y; each node's in the order of time. Throws INVALID_REQUEST with the line. */
+/**
+ * Parses a position trace into one path per node. Each line contains a time, a node, x and y. The lines of each node
+ * must be in time order.
+ *
+ * @throws INVALID_REQUEST with the line number if the text is invalid.
+ */
 export function parsePositionTrace(text: string, addNote?: AddNote, clock?: WallClock): MovementPath[] {
   const paths = new Map<string, Waypoint[]>();
   for (const row of parseTraceRows(text, ['node', 'x', 'y'], addNote, clock)) {

@@ -1,4 +1,7 @@
-/** The requirements of docs/protocol.md that traffic can show to be broken, each as src/testbed/checker/traffic/ checks it. */
+/**
+ * The requirements in docs/protocol.md that can be checked from traffic, each with a summary of what
+ * src/testbed/checker/traffic/ checks.
+ */
 export const TRAFFIC_REQUIREMENTS = {
   W2: 'a datagram contains exactly one message',
   W5: 'fields are encoded in ascending order',

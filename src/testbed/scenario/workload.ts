@@ -1,39 +1,47 @@
+// Workloads: the schedules and contents of the messages that nodes publish during a run.
+
 import type { Random } from '../../core/protocol/random.js';
 import { EXPONENTIAL, quantileAt } from './links/quantiles.js';
 
-/** When the messages of a sender are due. */
+/** The timing of a sender's messages. Intervals are in milliseconds. */
 export type ArrivalProcess =
-  /** One every so many ms. */
+  /** One message at a fixed interval. */
   | { readonly kind: 'constant'; readonly every: number }
-  /** Independent of one another, so many ms apart on average. */
+  /** A Poisson process with mean interval `every`. */
   | { readonly kind: 'poisson'; readonly every: number }
-  /** So many at once, and again every so many ms. */
+  /** A burst of `messages` messages at a fixed interval. */
   | { readonly kind: 'burst'; readonly messages: number; readonly every: number };
 
-/** Bytes of a text. */
+/** An inclusive range of message sizes, in bytes. */
 interface SizeRange {
   readonly min: number;
   readonly max: number;
 }
 
-/** Messages that nodes publish at a rate. Times are ms since the end of the warm-up. */
+/** A stream of messages that nodes publish. Times are in milliseconds since the end of the warm-up. */
 export interface Workload {
-  /** Names or patterns (`car*`) of nodes, each of which sends at this rate; or `any`: a random running node for each message. */
+  /**
+   * Names or patterns of the senders, each of which publishes at the given rate. The value `any` picks a random running
+   * node for each message.
+   */
   readonly from: readonly string[] | 'any';
   readonly process: ArrivalProcess;
   readonly start: number;
-  /** No message after this. */
+  /** Time after which no more messages are published. */
   readonly end: number | undefined;
-  /** Of each sender; of all together where they are drawn. */
+  /** Number of messages per sender, or the total number if `from` is `any`. */
   readonly messages: number | undefined;
-  /** Of the texts; undefined where `text` is given. */
+  /** Size range of generated messages. Undefined if `text` is set or the default size is used. */
   readonly size: SizeRange | undefined;
   readonly text: string | undefined;
-  /** Each text is the content of a file, which all others are to download. */
+  /** Whether each message is shared as a file that all other nodes must download. */
   readonly files?: boolean | undefined;
 }
 
-/** When one sender's messages are due, in whole ms, ascending; it ends where the workload does. */
+/**
+ * Yields the publication times of one sender's messages in ascending order, in whole milliseconds, until the workload
+ * ends.
+ */
 export function* dueTimes({ process, start, end, messages }: Workload, random: Random): Generator<number> {
   const last = end ?? Number.POSITIVE_INFINITY;
   let due = start + (process.kind === 'poisson' ? gap(process, random) : 0);
@@ -52,7 +60,10 @@ function gap({ kind, every }: ArrivalProcess, random: Random): number {
 
 const LETTERS = 'abcdefghijklmnopqrstuvwxyz';
 
-/** The text of the `number`-th message of a workload. Sizes are drawn uniformly, both ends included. */
+/**
+ * Returns the text of the message with the given index in a workload. Sizes are drawn uniformly from the inclusive size
+ * range.
+ */
 export function createMessageText({ text, size }: Workload, index: number, random: Random): string {
   if (text !== undefined) return text.replaceAll('{n}', String(index));
   const { min, max } = size ?? { min: 32, max: 32 };

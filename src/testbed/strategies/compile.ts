@@ -1,21 +1,25 @@
+// Compiles custom strategy modules with esbuild, and maps errors in the compiled code back to source lines.
+
 import { SourceMap, type SourceMapPayload } from 'node:module';
 import { dirname, relative, resolve } from 'node:path';
 import type { build, Message } from 'esbuild';
 import { strategyHash } from '../../core/dissemination/custom-strategy.js';
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
 
-/** A compiled module with its source map. */
+/** A compiled strategy module with its source map. */
 export interface CompiledModule {
-  /** CommonJS. */
+  /** The bundled code, in CommonJS format. */
   readonly code: string;
   readonly map: SourceMap;
-  /** Of the sources: the same wherever they are compiled. */
+  /** Hash of the source code, which does not depend on the location of the files. */
   readonly hash: number;
 }
 
 /**
- * Compiles a TypeScript or JavaScript module with its relative imports. Throws INVALID_REQUEST with file and line where it does not
- * compile, UNSUPPORTED where the compiler is not installed.
+ * Compiles a TypeScript or JavaScript module and bundles its relative imports.
+ *
+ * @throws INVALID_REQUEST with the file and line if compilation fails.
+ * @throws UNSUPPORTED if esbuild is not installed.
  */
 export async function compileModule(path: string): Promise<CompiledModule> {
   const esbuild = await loadCompiler();
@@ -41,7 +45,9 @@ export async function compileModule(path: string): Promise<CompiledModule> {
   }
 }
 
-/** The paths of a module and of the local files that it imports; only its own where it does not compile. */
+/**
+ * Returns the paths of a module and of the local files that it imports, or only the module's path if compilation fails.
+ */
 export async function listSources(path: string): Promise<readonly string[]> {
   try {
     const { map } = await compileModule(path);
@@ -66,19 +72,25 @@ function formatMessage({ text, location }: Message, path: string): string {
   return `${displayPath(resolve(location.file))}:${location.line}:${location.column + 1}: ${text}`;
 }
 
-/** The path relative to the working directory, if it is in there. */
+/**
+ * Returns a path relative to the working directory if the path is inside that directory, or the unchanged path
+ * otherwise.
+ */
 export function displayPath(path: string): string {
   const near = relative(process.cwd(), path);
   return near === '' || near.startsWith('..') ? path : near;
 }
 
-/** The text of an error of a strategy, with the line of its source: `my-strategy.ts:12: …`. */
+/** Formats an error that a strategy threw, prefixed with its source location, for example `my-strategy.ts:12: …`. */
 export function formatStrategyError(error: unknown, path: string, compiled: CompiledModule): string {
   if (!(error instanceof Error)) return `${displayPath(path)}: the strategy threw ${String(error)}`;
   return `${placeOf(error.stack ?? '', path, compiled)}: ${error.name}: ${error.message}`;
 }
 
-/** The innermost place of a stack in a module, as `my-strategy.ts:12`; only the path where it has none. */
+/**
+ * Returns the source location of the innermost stack frame in a module, for example `my-strategy.ts:12`. Returns only
+ * the path if there is no such frame.
+ */
 export function placeOf(stack: string, path: string, { map }: CompiledModule): string {
   const at = stack.indexOf(`${path}.compiled:`);
   const [, line, column] = (at < 0 ? null : /:(\d+):(\d+)/.exec(stack.slice(at + path.length))) ?? [];

@@ -3,8 +3,12 @@ import type { NamedStrategy } from '../scenario/scenario-node.js';
 import type { StrategyModules } from './load-strategy.js';
 
 /**
- * The dissemination strategy of a name, or of a user's module, whose loader is imported only then, with the compiler. Throws INVALID_REQUEST with file and line.
- * `onFailure` is called with the first error that a user's strategy throws in a running network. `modules`: of the other strategies of that network.
+ * Returns the built-in dissemination strategy with the given name, or loads a custom strategy module. The loader and
+ * the compiler are imported only for custom strategies.
+ *
+ * @param onFailure Called with the first error that a custom strategy throws during a run.
+ * @param modules Cache of the modules that other strategies in the same network have loaded.
+ * @throws INVALID_REQUEST with the file and line if the module cannot be loaded.
  */
 export async function findStrategy(
   name: string,

@@ -1,3 +1,8 @@
+// Loads custom dissemination strategies and isolates nodes from their errors.
+//
+// Every call into a strategy is guarded. An exception is reported once with its source location and disables the
+// strategy. A watchdog thread terminates the process if a call does not return.
+
 import type { EventEmitter } from 'node:events';
 import { closeSync, writeSync } from 'node:fs';
 import type * as inspector from 'node:inspector';
@@ -14,7 +19,10 @@ import type { NamedStrategy } from '../scenario/scenario-node.js';
 import { parseStrategyReference } from '../scenario/strategy-reference.js';
 import { type CompiledModule, compileModule, displayPath, formatStrategyError, placeOf } from './compile.js';
 
-/** The modules of the strategies of one network, by their paths. Nodes that differ in their parameters share what is global in it. */
+/**
+ * Cache of the strategy modules of one network, keyed by path. Nodes that use the same module share its global state,
+ * even if their parameters differ.
+ */
 export type StrategyModules = Map<string, Promise<StrategyModule>>;
 
 interface StrategyModule {
@@ -23,9 +31,12 @@ interface StrategyModule {
 }
 
 /**
- * Loads a user's dissemination strategy: a module whose default export creates the strategy of a node. `reference`: its absolute path, with parameters after a `?`.
- * Throws INVALID_REQUEST with file and line. `onFailure` is called with the first error that the strategy throws in a running network; from then on
- * the strategy does nothing.
+ * Loads a custom dissemination strategy from a module whose default export creates the strategy for each node.
+ *
+ * @param reference Absolute path of the module, optionally followed by `?` and parameters.
+ * @param onFailure Called with the first error that the strategy throws during a run. After that error, the strategy is
+ *   no longer called.
+ * @throws INVALID_REQUEST with the file and line if the module cannot be loaded.
  */
 export async function loadStrategy(
   reference: string,
@@ -40,7 +51,8 @@ export async function loadStrategy(
     throw invalidRequest(
       `${displayPath(path)} does not export a strategy; add "export default (node) => ({ onRumor(rumor, from) { … } })" (see docs/strategies.md)`,
     );
-  const defaults = /\bparameters\b/.test(compiled.code) ? module['parameters'] : {}; // a module without the word reads none
+  // A module that never mentions `parameters` cannot use any, so all parameters are rejected.
+  const defaults = /\bparameters\b/.test(compiled.code) ? module['parameters'] : {};
   const factory = customStrategyFactory({
     create: (node) => {
       const strategy = (create as StrategyFactory)(node);
@@ -71,7 +83,10 @@ function runModule(path: string, code: string): Record<string, unknown> {
   return module.exports;
 }
 
-/** Runs calls of the strategy: an error of the user's code must not look like one of the node. */
+/**
+ * Returns a wrapper for strategy calls that reports errors in user code to `onFailure`, so they are not mistaken for
+ * errors in the node.
+ */
 function guardCalls(
   path: string,
   compiled: CompiledModule,
@@ -89,16 +104,19 @@ function guardCalls(
   };
 }
 
-/** A promise would go on after the step of the node, and nobody would catch what it throws. */
+/**
+ * Rejects async strategy functions, because they would continue after the node's step has ended and their errors would
+ * not be caught.
+ */
 function refusePromise(returned: unknown, path: string): void {
   if (!(returned instanceof Promise)) return;
-  returned.catch(() => {}); // the error below is enough
+  returned.catch(() => {}); // Suppress the unhandled rejection, because the error below reports the problem.
   throw invalidRequest(
     `${displayPath(path)}: strategy functions must not be async or return a promise; use node.after to schedule work for later`,
   );
 }
 
-/** Runs code of the user. Throws INVALID_REQUEST with file and line where that throws. */
+/** Runs user code under the watchdog and converts its exceptions into INVALID_REQUEST errors with the file and line. */
 function attempt<T>(act: () => T, path: string, compiled: CompiledModule): T {
   noteCall(1);
   try {
@@ -110,7 +128,7 @@ function attempt<T>(act: () => T, path: string, compiled: CompiledModule): T {
   }
 }
 
-/** Whether the strategy takes rumors in any order: what its module exports as `order`. */
+/** Validates a module's `order` export and reports whether the strategy accepts rumors in any order. */
 function readOrder(module: string, exported: unknown): boolean {
   if (exported === undefined || exported === 'any') return exported === 'any';
   throw invalidRequest(
@@ -121,8 +139,10 @@ function readOrder(module: string, exported: unknown): boolean {
 type ParameterValue = StrategyParameters[string];
 
 /**
- * The parameters of a strategy: those that its module exports, replaced by what the user has chosen, of the same types. Any are taken where it exports none.
- * Throws INVALID_REQUEST.
+ * Merges the user's parameter values into the defaults that a strategy module exports. Each value must have the type of
+ * its default. If the module exports no parameters, any parameter is accepted.
+ *
+ * @throws INVALID_REQUEST if a parameter is unknown or has the wrong type.
  */
 export function chooseParameters(
   module: string,
@@ -148,7 +168,7 @@ function describeUnknown(module: string, name: string, names: readonly string[])
   return `${module}: unknown parameter "${name}"; ${near === undefined ? `valid parameters: ${names.join(', ') || 'none'}` : `did you mean "${near}"?`}`;
 }
 
-/** A value of the type of the default. */
+/** Parses a parameter value as the type of its default value. */
 function readAs(module: string, name: string, fallback: ParameterValue, text: string): ParameterValue {
   const value = typeof fallback === 'string' ? text : guessValue(text);
   if (typeof value === typeof fallback) return value;
@@ -166,15 +186,17 @@ function isValue(value: unknown): value is ParameterValue {
   return typeof value === 'number' || typeof value === 'string' || typeof value === 'boolean';
 }
 
-/** Of all strategies of this process: odd while a call goes on. */
+/** Counter that is shared with the watchdog thread. Its value is odd while any strategy call is in progress. */
 const calls = new Int32Array(new SharedArrayBuffer(4));
-/** By path. */
+/** The modules that the watchdog monitors, keyed by path. */
 const watched = new Map<string, CompiledModule>();
 
 /**
- * Ends this process when a call of a user's strategy does not return. An endless loop keeps the thread from everything else, Ctrl-C included, so another thread
- * watches. (`node:vm` can end a call after a time, but takes 80 µs of processor time for each, which is far more than most calls.) Elsewhere than in the main thread nothing is
- * watched.
+ * Starts a watchdog that terminates the process if a call into a custom strategy does not return.
+ *
+ * An infinite loop blocks everything on its thread, including Ctrl-C, so the watchdog runs in a separate thread.
+ * `node:vm` supports timeouts but costs 80 µs of CPU time per call, which is far more than most calls take. Only
+ * strategies on the main thread are monitored.
  */
 function watchModule(path: string, compiled: CompiledModule): void {
   if (!isMainThread) return;
@@ -185,24 +207,28 @@ function watchModule(path: string, compiled: CompiledModule): void {
   watched.set(path, compiled);
 }
 
-/** Calls that have begun and not ended: a node may call its strategy within a call of that. */
+/** Nesting depth of strategy calls. A call from a strategy into its node can call the strategy again. */
 let depth = 0;
 
-/** A call begins (1), or ends (−1). */
+/** Records the start (1) or the end (−1) of a strategy call for the watchdog. */
 function noteCall(change: 1 | -1): void {
   if (depth === 0 || depth + change === 0) (calls[0] as number)++;
   depth += change;
 }
 
-/** The event of this process by which it is ended. */
+/** Name of the process event that the watchdog emits to terminate the process. */
 const STUCK = 'a strategy call did not return';
 
-/** Ms of processor time, so that neither a busy machine nor a process that was stopped ends a run. */
+/**
+ * Maximum CPU time of one strategy call. CPU time is used so that a busy machine or a suspended process does not
+ * trigger the watchdog.
+ */
 const LONGEST_CALL = 3_000;
 
 /**
- * Watches the calls of strategies from another thread, in which it runs by its text alone: it may use nothing from outside. After the limit it has the debugger
- * stop the call, and emit the event on top of it.
+ * The watchdog thread's entry point. When a call exceeds the limit, the watchdog pauses the main thread with the
+ * debugger and emits the event from the blocked call's stack. This function is serialized as source text, so it must
+ * not refer to anything outside its body.
  */
 function watchCalls(require: NodeJS.Require): void {
   const { Session } = require('node:inspector') as typeof inspector;
@@ -219,7 +245,8 @@ function watchCalls(require: NodeJS.Require): void {
     const usedMs = (user + system) / 1_000;
     if (call % 2 === 0 || call !== lastCall) [lastCall, since] = [call, usedMs];
     if (usedMs - since <= limit) return;
-    since = Number.POSITIVE_INFINITY; // once; the timer goes on, for without one the thread would end before the answer
+    // Trigger only once. The timer keeps running so that the thread stays alive until the debugger responds.
+    since = Number.POSITIVE_INFINITY;
     const session = new Session();
     session.connectToMainThread();
     session.on('Debugger.paused', ({ params }) => {
@@ -230,7 +257,10 @@ function watchCalls(require: NodeJS.Require): void {
   }, 200);
 }
 
-/** Runs on top of the call that does not return, which its own stack shows. */
+/**
+ * Reports the location of the blocked strategy call and exits. This function runs on top of that call, so its stack
+ * trace includes the location.
+ */
 function endProcess(): never {
   Error.stackTraceLimit = Number.POSITIVE_INFINITY;
   const { stack = '' } = new Error(STUCK);
@@ -240,6 +270,6 @@ function endProcess(): never {
     .map(([path, compiled]) => placeOf(stack, path, compiled))
     .join(', ');
   writeSync(2, `peerster: ${places}: a strategy call did not return after ${LONGEST_CALL / 1_000} s of CPU time\n`);
-  closeSync(2); // Node would add that it waits for a debugger
+  closeSync(2); // Prevent Node.js from printing that it is waiting for the debugger to disconnect.
   process.exit(1);
 }

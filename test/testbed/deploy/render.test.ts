@@ -20,7 +20,7 @@ interface PodSpec {
   readonly volumes: readonly object[];
 }
 
-/** What the tests read of an object of Kubernetes. */
+/** The fields of a Kubernetes object that these tests inspect. */
 interface Manifest {
   readonly kind: string;
   readonly metadata: { readonly name: string };
@@ -35,14 +35,17 @@ interface Manifest {
   };
 }
 
-/** Tests know how many there are; where one is missing, what they read of it fails. */
+/**
+ * An array whose first three elements can be destructured without undefined checks. A missing element fails the test
+ * when it is used.
+ */
 type Several<T> = [T, T, T, ...T[]];
 
 function scenarioOf(text: string): Scenario {
   return { ...parseNetworkFile(text, 'lab.yaml'), name: 'lab' };
 }
 
-/** The documents of a manifest, with the lines that several parts share in each of them. */
+/** Parses the documents of a manifest, with YAML merge keys expanded. */
 function documentsOf<T = Manifest>({ files, manifest }: RenderedNetwork): Several<T> {
   return parseAllDocuments(files[manifest] as string, { merge: true }).map((document) => document.toJS()) as Several<T>;
 }
@@ -61,7 +64,7 @@ interface ComposeFile {
   readonly volumes: object;
 }
 
-test('Compose has a service for each node', () => {
+test('renderCompose creates one service for each node', () => {
   const network = renderCompose(scenarioOf(TWO_KINDS), OPTIONS);
   const [{ name, services, volumes }] = documentsOf<ComposeFile>(network);
   expect([name, volumes]).toEqual(['lab', { tls: {} }]);
@@ -78,7 +81,7 @@ test('Compose has a service for each node', () => {
   expect(services.bob?.command.join()).not.toContain('antiEntropy=2000');
 });
 
-test('podman has a Pod for each node, named after the network, too, whose API is a port of this machine alone', () => {
+test('renderPodman creates one Pod per node, prefixed with the network name, and publishes its API on loopback only', () => {
   const network = renderPodman(scenarioOf(TWO_KINDS), { ...OPTIONS, isInsecure: true });
   const pods = documentsOf(network);
   expect(pods.map(({ kind, metadata }) => `${kind} ${metadata.name}`)).toEqual([
@@ -96,7 +99,7 @@ test('podman has a Pod for each node, named after the network, too, whose API is
 });
 
 test.each([renderCompose, renderPodman])(
-  '%o: the list names the certificates that the nodes have made, unless they have none',
+  '%o refers to the generated client certificates in the node list unless TLS is disabled',
   (render) => {
     const scenario = scenarioOf('nodes: 1\ntopology: line\n');
     const nodes = [{ name: 'n1', api: '127.0.0.1:20001', gossip: expect.stringMatching(/^(lab-)?n1:5000$/) }];
@@ -107,7 +110,7 @@ test.each([renderCompose, renderPodman])(
   },
 );
 
-test('names to which YAML gives a meaning stay names, also for readers of YAML 1.1', () => {
+test('renderPodman quotes node names that have a special meaning in YAML 1.1 or 1.2', () => {
   const names = ['yes', 'null', '1e3', '12:30', '<<', '=', '~', '*a', 'a: b', '$1', '?'];
   const network = renderPodman(scenarioOf(`nodes: ${JSON.stringify(names)}\ntopology: ring\n`), OPTIONS);
   expect(documentsOf(network).map(({ spec }) => spec.containers[0].env[0]?.value)).toEqual(names);
@@ -119,7 +122,7 @@ test('names to which YAML gives a meaning stay names, also for readers of YAML 1
   }
 });
 
-describe('every platform', () => {
+describe('container renderers', () => {
   const RENDERERS = {
     kubernetes: (text: string) =>
       renderKubernetes(scenarioOf(text), { image: 'peerster', access: { kind: 'insecure' } }),
@@ -127,13 +130,16 @@ describe('every platform', () => {
     podman: (text: string) => renderPodman(scenarioOf(text), OPTIONS),
   };
 
-  test.each(Object.entries(RENDERERS))('%s: the same file gives the same text', (_, render) => {
-    const text = 'nodes: 12\ntopology: regular:4\nstorage: true\nprofile: 2018\n';
-    expect(render(text)).toEqual(render(text));
-  });
+  test.each(Object.entries(RENDERERS))(
+    'the %s renderer produces identical output for the same network file',
+    (_, render) => {
+      const text = 'nodes: 12\ntopology: regular:4\nstorage: true\nprofile: 2018\n';
+      expect(render(text)).toEqual(render(text));
+    },
+  );
 
   test.each(Object.entries(RENDERERS))(
-    '%s: what containers of the image cannot be is refused by its key',
+    'the %s renderer rejects features that containers do not support and names the offending key',
     (_, render) => {
       const refused = {
         programs: 'programs: { node: "gossiper {gossip} {name} {peers}" }',
@@ -148,7 +154,7 @@ describe('every platform', () => {
   );
 
   test.each(Object.entries(RENDERERS))(
-    '%s: what no run on the nodes could play is refused before they are started',
+    'the %s renderer rejects faults and network sizes that the attached engine does not support',
     (_, render) => {
       const slow = 'slow: { packetsPerSecond: 5 }, on: { of: n1 }';
       for (const line of [`links: { ${slow} }`, `timeline: { at: 1 s, ${slow} }`])
@@ -184,13 +190,13 @@ function flagOf(set: Manifest, name: string): string | undefined {
     ?.slice(name.length + 2);
 }
 
-test('nodes start with all settings of the file, also with those of a strategy that only others have', () => {
+test('renderKubernetes passes all settings to the nodes, including settings of other strategies', () => {
   const [set] = setsOf('nodes: 2\ntopology: line\nstrategy: tree\nsettings: { coin: 0.8 }\n');
   const values = parseFlags(NODE_FLAGS, containerOf(set).args.slice(1), {});
   expect(parseNodeArguments(values)).toMatchObject({ strategy: 'tree', settings: { coin: 0.8 }, allowsAttach: true });
 });
 
-test('equal nodes are one StatefulSet, whose pods have their numbers', () => {
+test('renderKubernetes puts identical nodes in one StatefulSet whose pod ordinals match the node numbers', () => {
   const [set, ...others] = setsOf('nodes: 30\ntopology: ring\n');
   expect(others).toEqual([]);
   expect(set.metadata.name).toBe('lab-n');
@@ -204,7 +210,7 @@ test('equal nodes are one StatefulSet, whose pods have their numbers', () => {
   });
 });
 
-test('nodes that differ in more than their names are sets of their own', () => {
+test('renderKubernetes puts nodes with different settings in separate StatefulSets', () => {
   const sets = setsOf(`
 nodes: 6
 topology: ring
@@ -222,7 +228,7 @@ overrides: { nodes: n3, settings: { coin: 0.2 }, strategy: mongering }
   expect(sets[2].spec.ordinals).toEqual({ start: 4 });
 });
 
-test('the list has each node with its own port of this machine and its name in the cluster, and the script connects the two', () => {
+test('renderKubernetes lists a local port and a cluster address for each node and generates a port-forwarding script', () => {
   const network = render('nodes: [ann, "Bob $1"]\ntopology: line\n');
   expect(nodeListOf(network)).toEqual({
     nodes: [
@@ -234,15 +240,15 @@ test('the list has each node with its own port of this machine and its name in t
   const [service, , bob] = documentsOf(network);
   expect([service.kind, service.metadata.name, service.spec.clusterIP]).toEqual(['Service', 'lab', 'None']);
   expect(bob.spec.serviceName).toBe('lab');
-  expect(flagOf(bob, 'name')).toBe('Bob $$1'); // Kubernetes reads $$ as $
+  expect(flagOf(bob, 'name')).toBe('Bob $$1'); // Kubernetes unescapes $$ to $.
 });
 
-test('a node that joins later is there from the beginning', () => {
+test('renderKubernetes also deploys nodes that join later in the timeline', () => {
   const text = 'nodes: 2\ntopology: line\ntimeline: { at: 1 s, add: { name: eve, neighbors: n1 } }\n';
   expect(nodeListOf(render(text)).nodes.map(({ name }) => name)).toEqual(['n1', 'n2', 'eve']);
 });
 
-test('the API is open within its pod only, unless somebody says who may call it', () => {
+test("renderKubernetes binds the API to the pod's loopback address unless another access mode is chosen", () => {
   const text = 'nodes: 2\ntopology: line\n';
   expect(variablesOf(setsOf(text)[0])).toMatchObject({ PEERSTER_UIADDR: '127.0.0.1', PEERSTER_NODE_TLS: '' });
   const insecure = variablesOf(setsOf(text, { kind: 'insecure' })[0]);
@@ -250,7 +256,7 @@ test('the API is open within its pod only, unless somebody says who may call it'
   expect(insecure).not.toHaveProperty('PEERSTER_UIADDR');
 });
 
-test('certificates are a Secret that each pod has as a directory, and the list says where those of the client are', () => {
+test('renderKubernetes mounts the server certificates from a Secret and refers to the client certificates in the node list', () => {
   const network = render('nodes: 2\ntopology: line\n', {
     kind: 'tls',
     directory: '../certificates',
@@ -270,7 +276,7 @@ test('certificates are a Secret that each pod has as a directory, and the list s
   expect(network.files).not.toHaveProperty('forward.sh');
 });
 
-test('a log on disk has a volume that outlives its pod, and without one the node keeps none', () => {
+test('renderKubernetes gives nodes a persistent volume only if storage is enabled', () => {
   const [kept] = setsOf('nodes: 2\ntopology: line\nstorage: true\n');
   expect(kept.spec.volumeClaimTemplates).toMatchObject([{ metadata: { name: 'data' } }]);
   expect(variablesOf(kept)).not.toHaveProperty('PEERSTER_DATA');
@@ -279,7 +285,7 @@ test('a log on disk has a volume that outlives its pod, and without one the node
   expect(variablesOf(forgotten).PEERSTER_DATA).toBe('');
 });
 
-test('pods run as nobody, without rights and with probes and limits', () => {
+test('renderKubernetes runs pods as an unprivileged user, with health probes and resource limits', () => {
   const [set] = setsOf('nodes: 2\ntopology: line\n');
   const { securityContext, containers } = set.spec.template.spec;
   expect(securityContext).toMatchObject({ runAsNonRoot: true, runAsUser: 65_534, fsGroup: 65_534 });

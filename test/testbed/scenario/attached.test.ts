@@ -9,7 +9,7 @@ const nodes = [{ name: 'n1' }, { name: 'n2' }];
 const problemOf = (scenario: Partial<Scenario>) => () =>
   checkAttached({ ...EMPTY_SCENARIO, attached, nodes, ...scenario });
 
-test('nodes that no list has are named before a run, also those that join later', () => {
+test('checkAttached reports nodes that are missing from the node list, including nodes that join later', () => {
   expect(problemOf({})).not.toThrow();
   expect(problemOf({ attached: [] })).toThrow('--attach FILE');
   expect(problemOf({ nodes: [...nodes, { name: 'n3' }] })).toThrow('does not include n3');
@@ -18,7 +18,7 @@ test('nodes that no list has are named before a run, also those that join later'
   );
 });
 
-test('a fault that no node can play on its own links is refused before a run', () => {
+test('checkAttached rejects a slow fault that limits the packet rate', () => {
   const slow = {
     on: { links: 'all' },
     fault: { kind: 'slow', delay: 1, packetsPerSecond: 5, queuePackets: 1 },
@@ -37,14 +37,14 @@ nodes:
   - { name: n2, api: "10.0.0.2:10000", gossip: "n2.lab:5000", tls: /own, tokenFile: token }
 `;
 
-test('a list has the nodes with their addresses, and credentials for all of them or for one', () => {
+test('parseNodeList reads node addresses and lets per-node credentials override the shared credentials', () => {
   expect(parseNodeList(LIST)).toEqual([
     { name: 'n1', api: '10.0.0.1:10000', gossip: 'n1.lab:5000', tls: 'certificates', tokenFile: undefined },
     { name: 'n2', api: '10.0.0.2:10000', gossip: 'n2.lab:5000', tls: '/own', tokenFile: 'token' },
   ]);
 });
 
-test('a network file that names a list is for attached nodes, and credentials are paths from there', () => {
+test('the attach key selects the attached engine and resolves credential paths relative to the node list', () => {
   const { engine, attached } = parseNetworkFile(
     '{ nodes: 2, topology: line, attach: lab/nodes.yaml }',
     'file',
@@ -59,7 +59,7 @@ test('a network file that names a list is for attached nodes, and credentials ar
   ]);
 });
 
-test('a list that is not there yet is a note: a network file is rendered before its nodes run', () => {
+test('a missing node list produces a note instead of an error, so the network can be rendered first', () => {
   const missing = (): never => {
     throw new Error('there is no such file', { cause: { code: 'ENOENT' } });
   };
@@ -71,7 +71,7 @@ test('a list that is not there yet is a note: a network file is rendered before 
   expect([engine, attached, notes]).toEqual(['attached', [], ['nodes.yaml: there is no such file']]);
 });
 
-test('all mistakes of a list are told with their lines', () => {
+test('parseNodeList reports every error with its line number', () => {
   const list = `
 nodes:
   - { name: n1, api: "10.0.0.1", gossip: "n1:5000" }

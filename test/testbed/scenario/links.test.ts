@@ -9,7 +9,7 @@ import { DROP, type LinkRule, PASS } from '../../../src/testbed/scenario/links/l
 import { PairTable } from '../../../src/testbed/scenario/links/pair-table.js';
 import { EXPONENTIAL, exp, ln, NORMAL } from '../../../src/testbed/scenario/links/quantiles.js';
 
-/** Bytes of a datagram that takes 100 of a link, with its headers. */
+/** Payload size of a datagram that is 100 bytes long including its IP and UDP headers. */
 const FILLED = 72;
 
 const SEED = 11;
@@ -17,7 +17,7 @@ const ruleOf = (fault: Fault, random: Random): LinkRule =>
   definitionOf(fault).effect(fault, random, { isSender: () => true, isReceiver: () => true }).rule as LinkRule;
 const sample = (rule: LinkRule, count: number) => Array.from({ length: count }, () => rule(0, 1, 100, 0));
 
-test('each directed pair of nodes keeps numbers of its own, however many pairs come', () => {
+test('PairTable keeps separate values for each ordered pair of nodes as the table grows', () => {
   const table = new PairTable(2);
   const pairs = Array.from({ length: 10_000 }, (_, at) => [(at % 100) * 1_024, Math.floor(at / 100) * 1_024] as const);
   for (const round of ['new', 'known'])
@@ -29,12 +29,12 @@ test('each directed pair of nodes keeps numbers of its own, however many pairs c
 });
 
 describe('link rules', () => {
-  test('loss of 0 drops nothing and of 1 everything', () => {
+  test('a loss rule drops no datagrams with probability 0 and all datagrams with probability 1', () => {
     expect(new Set(sample(loss(0, new Random(SEED)), 1_000))).toEqual(new Set([PASS]));
     expect(new Set(sample(loss(1, new Random(SEED)), 1_000))).toEqual(new Set([DROP]));
   });
 
-  test('a range of delays is drawn from evenly, both ends included', () => {
+  test('a uniform delay is evenly distributed over its range, including both ends', () => {
     const delays = sample(
       ruleOf({ kind: 'delay', distribution: 'uniform', min: 100, max: 109 }, new Random(SEED)),
       100_000,
@@ -46,7 +46,7 @@ describe('link rules', () => {
     expect(Math.max(...delays)).toBe(109);
   });
 
-  test('a link with a delay and a bandwidth of its own has them in both directions, also as faults', () => {
+  test('the delay and bandwidth of a link apply in both directions, also when converted to faults', () => {
     const link = { ends: ['a', 'b'], delay: 20, bytesPerSecond: 10_000 } as const;
     const own = new DescribedLinks([link], ['a', 'b', 'c'], new ActiveFaults(new Random(1), ['a', 'b', 'c']));
     const faults = new ActiveFaults(new Random(1), ['a', 'b', 'c'], faultsOfLink(link));
@@ -65,14 +65,15 @@ const deviation = (numbers: readonly number[]) => {
   return Math.sqrt(mean(numbers.map((each) => (each - middle) ** 2)));
 };
 
-describe('delays that are not uniform', () => {
-  test('the tables hold the quantiles of their distributions', () => {
+describe('non-uniform delays', () => {
+  test('the quantile tables match the exponential and normal distributions', () => {
     for (const part of [0, 1, 1_000, 2_047, 4_000, 4_095]) {
       expect(Math.abs((EXPONENTIAL[part] as number) + 1_000 * Math.log(1 - (part + 0.5) / 4_096))).toBeLessThanOrEqual(
         0.5001,
       );
     }
-    // Φ⁻¹ of 0.5, 0.8413…, 0.97725 and 0.99865, to within a part.
+    // Table indexes for the probabilities 0.5, 0.8413, 0.97725 and 0.99865, which are 0 to 3 standard deviations above
+    // the mean.
     const close: readonly [number, number][] = [
       [2_048, 0],
       [3_446, 1_000],
@@ -85,7 +86,7 @@ describe('delays that are not uniform', () => {
     }
   });
 
-  test('normal delays have the mean and deviation asked for, and are whole and never negative', () => {
+  test('normal delays have the configured mean and standard deviation and are non-negative integers', () => {
     const delays = sample(
       ruleOf({ kind: 'delay', distribution: 'normal', mean: 80, jitter: 15 }, new Random(3)),
       100_000,
@@ -100,7 +101,7 @@ describe('delays that are not uniform', () => {
     ).toBe(true);
   });
 
-  test('exponential delays have their least and their mean', () => {
+  test('exponential delays have the configured minimum and mean', () => {
     const delays = sample(
       ruleOf({ kind: 'delay', distribution: 'exponential', min: 20, scale: 50 }, new Random(4)),
       100_000,
@@ -111,27 +112,28 @@ describe('delays that are not uniform', () => {
   });
 });
 
-test('logarithm and exponential function are those of the machine, to twelve digits', () => {
+test('ln and exp agree with Math.log and Math.exp to twelve digits', () => {
   for (const x of [1e-12, 1e-6, 0.001, 0.1, 0.3, 0.5, 0.75, 0.99, 1]) expect(ln(x)).toBeCloseTo(Math.log(x), 12);
   for (const x of [-20, -3, -0.5, 0, 0.2, 1, 5, 30]) expect(exp(x) / Math.exp(x)).toBeCloseTo(1, 12);
 });
 
-describe('the mixer of random numbers', () => {
-  // Of the file kat_vectors of Random123, the authors' own implementation: counter, key, second word.
+describe('threefry', () => {
+  // Test vectors from the kat_vectors file of Random123, the reference implementation. Each row contains the counter,
+  // the key and the second output word.
   test.each([
     [0x0000_0000, 0x0000_0000, 0x0000_0000, 0x0000_0000, 0x8bd5_0731],
     [0xffff_ffff, 0xffff_ffff, 0xffff_ffff, 0xffff_ffff, 0x2d17_272c],
     [0x243f_6a88, 0x85a3_08d3, 0x1319_8a2e, 0x0370_7344, 0xf27d_669e],
-  ])('gives what its authors publish for %i, %i', (counter0, counter1, key0, key1, word) => {
+  ])('threefry matches the published test vector for the counter %i, %i', (counter0, counter1, key0, key1, word) => {
     expect(threefry(key0, key1, counter0, counter1) >>> 0).toBe(word);
   });
 });
 
-describe('the random numbers of datagrams', () => {
+describe('LinkRandom', () => {
   const NODES = 24;
   const DATAGRAMS = 300;
 
-  /** By directed link, then by datagram, as fractions; of one fault, and of a second one beside it. */
+  /** Random fractions for two faults, indexed by directed link and then by datagram. */
   const [first, second] = drawAll();
   const all = first.flat();
 
@@ -153,13 +155,16 @@ describe('the random numbers of datagrams', () => {
     return drawn as [number[][], number[][]];
   }
 
-  /** In standard deviations of what independent numbers have: above 4.5 once in 150,000 cases. */
+  /**
+   * Returns the absolute z-score of the correlation of two samples. Independent samples exceed 4.5 once in 150,000
+   * trials.
+   */
   function correlation(a: readonly number[], b: readonly number[]): number {
     const sum = a.reduce((total, each, at) => total + (each - 0.5) * ((b[at] as number) - 0.5), 0);
     return Math.abs((12 * sum) / Math.sqrt(a.length));
   }
 
-  /** The same of a χ² with so many cells. */
+  /** Returns the absolute z-score of a χ² test for uniformity over `count` cells. */
   function unevenness(cells: Iterable<number>, count: number): number {
     const counts = new Float64Array(count);
     let total = 0;
@@ -172,7 +177,7 @@ describe('the random numbers of datagrams', () => {
     return Math.abs(sum - (count - 1)) / Math.sqrt(2 * (count - 1));
   }
 
-  test('are uniform', () => {
+  test('LinkRandom produces uniformly distributed high and low bits', () => {
     const highBits = all.map((each) => Math.floor(each * 1_024));
     const lowBits = all.map((each) => Math.floor(each * 2 ** 32) & 1_023);
     expect(unevenness(highBits, 1_024)).toBeLessThan(4.5);
@@ -183,22 +188,22 @@ describe('the random numbers of datagrams', () => {
     ['the next datagram on the same link', first.map((link) => link.slice(0, -1)), first.map((link) => link.slice(1))],
     ['the same datagram on the next link', first.slice(0, -1), first.slice(1)],
     ['the same datagram of the next sender', first.slice(0, -NODES), first.slice(NODES)],
-    ['the same datagram and another fault', first, second],
-  ])('do not depend on those of %s', (_name, links, others) => {
+    ['another fault on the same datagram', first, second],
+  ])('the random number of a datagram is independent of the number for %s', (_name, links, others) => {
     const [a, b] = [links.flat(), others.flat()];
     expect(correlation(a, b)).toBeLessThan(4.5);
     const cells = a.map((each, at) => 32 * Math.floor(32 * each) + Math.floor(32 * (b[at] as number)));
     expect(unevenness(cells, 1_024)).toBeLessThan(4.5);
   });
 
-  test('do not make the share of losses on links more alike or more different than chance does', () => {
+  test('the number of losses per link has the variance of a binomial distribution', () => {
     const lost = first.map((link) => link.filter((each) => each < 0.2).length);
     const variance = lost.reduce((sum, each) => sum + (each - 0.2 * DATAGRAMS) ** 2, 0) / lost.length;
     const relative = variance / (DATAGRAMS * 0.2 * 0.8);
     expect(Math.abs(relative - 1)).toBeLessThan(4.5 * Math.sqrt(2 / lost.length));
   });
 
-  test('are others for each copy, and for the way back', () => {
+  test('LinkRandom produces different numbers for each copy of a datagram and for each direction of a link', () => {
     const datagram = new CurrentDatagram();
     for (const name of ['a', 'b']) datagram.addNode(name);
     const random = new LinkRandom(new Random(1), datagram);

@@ -17,7 +17,7 @@ const NAMES = ['n1', 'n2', 'n3', 'm1'];
 const LOSS: LinkFault = { on: { links: 'all' }, fault: { kind: 'loss', probability: 0.1 } };
 const base = new ActiveFaults(new Random(1), NAMES, [LOSS]);
 
-/** A line of nodes that are up, with one base fault `loss-1`. */
+/** A line of running nodes with one initial fault, `loss-1`. */
 const START: InitialState = {
   random: new Random(1),
   names: () => NAMES,
@@ -42,8 +42,8 @@ const link = (at: number, a: string, b: string) => entry(at, { do: 'link', ends:
 const unlink = (at: number, a: string, b: string) => entry(at, { do: 'unlink', ends: [a, b] });
 const send = (at: number, node: string, text = 'hello') => entry(at, { do: 'publish', from: node, text });
 
-describe('the plan of a timeline', () => {
-  test('is in the order of time, and equal times in the order given', () => {
+describe('planTimeline', () => {
+  test('planTimeline sorts entries by time and keeps the order of entries with equal times', () => {
     const planned = planTimeline([send(5, 'n1'), on(2, 'crash', 'n2'), restart(2, 'n2')], START);
     expect(planned.map(({ at, action }) => [at, action.do])).toEqual([
       [2, 'crash'],
@@ -52,13 +52,13 @@ describe('the plan of a timeline', () => {
     ]);
   });
 
-  test('names the nodes that a pattern means by then', () => {
+  test('planTimeline expands a pattern into the nodes that exist at the time of the entry', () => {
     const planned = planTimeline([on(1, 'remove', 'n1'), add(2, 'n4', 'm*'), on(3, 'crash', 'n?')], START);
     expect(planned.at(-1)?.action).toEqual({ do: 'crash', nodes: ['n2', 'n3', 'n4'] });
     expect(planned[1]?.action).toEqual({ do: 'add', name: 'n4', neighbors: ['m1'] });
   });
 
-  test('draws a share of the nodes to which the command can be done then, and none twice', () => {
+  test('planTimeline resolves a percentage into distinct random nodes whose state allows the action', () => {
     const names = Array.from({ length: 10 }, (_, at) => `n${at}`);
     const planned = (seed: number) => {
       const random = new Random(seed);
@@ -88,7 +88,7 @@ describe('the plan of a timeline', () => {
     expect(planned(2)).not.toEqual(planned(1));
   });
 
-  test('gives every fault an id, and heals where its duration is over', () => {
+  test('planTimeline gives every fault an ID and schedules a heal at the end of its duration', () => {
     const planned = planTimeline(
       [fault(10, undefined, 5), fault(15, 'again', 5), heal(16, 'again'), fault(17, 'again')],
       START,
@@ -107,7 +107,7 @@ describe('the plan of a timeline', () => {
     ]);
   });
 
-  test('lets a fault begin when an earlier one of its name ends, wherever the two stand', () => {
+  test('a fault can reuse the ID of a fault that expires at the same time, regardless of entry order', () => {
     const planned = planTimeline([fault(15, 'again'), fault(10, 'again', 5)], START);
     expect(planned.map(({ at, action }) => [at, action.do])).toEqual([
       [10, 'fault'],
@@ -116,11 +116,11 @@ describe('the plan of a timeline', () => {
     ]);
   });
 
-  test('heals everything but the base where no ids are given', () => {
+  test('a heal without IDs heals all faults except the initial link faults', () => {
     expect(planTimeline([fault(1, 'a', 100), fault(2, 'b'), heal(3)], START).at(-1)).toEqual(heal(3, 'a', 'b'));
   });
 
-  test('lets a node crash, come back, be paused, go on, crash while it is paused and leave', () => {
+  test('planTimeline accepts a node that crashes, restarts, pauses, resumes, crashes while paused and is removed', () => {
     const life = [
       on(1, 'crash', 'n1'),
       restart(2, 'n1'),
@@ -139,53 +139,61 @@ describe('the plan of a timeline', () => {
       [send(-1, 'n1')],
       /^timeline entry 1 \(at -1 ms\): invalid time -1 ms: must be a non-negative integer$/,
     ],
-    ['half a ms', [send(0.5, 'n1')], /must be a non-negative integer/],
+    ['a fractional time', [send(0.5, 'n1')], /must be a non-negative integer/],
     [
-      'a restart of a node that is up',
+      'a restart of a running node',
       [restart(5, 'n1')],
       /at 5 ms\): cannot restart n1: its state is "up" \(since the start\); only a crashed node can be restarted/,
     ],
     [
-      'two crashes',
+      'a crash of a crashed node',
       [on(5, 'crash', 'n1'), on(6, 'crash', 'n1')],
       /entry 2 .*crash n1: its state is "down" \(since 5 ms\); only a running or paused node can crash/,
     ],
-    ['a resume of what was not paused', [on(1, 'resume', 'n1')], /only a paused node can be resumed/],
+    ['a resume of a node that is not paused', [on(1, 'resume', 'n1')], /only a paused node can be resumed/],
     [
-      'a text sent at a node that is down',
+      'a message from a crashed node',
       [on(1, 'crash', 'n1'), send(2, 'n1')],
       /publish from n1: its state is "down" \(since 1 ms\); only a running node can publish/,
     ],
-    ['an empty text', [send(2, 'n1', '')], /message text must not be empty/],
+    ['an empty message', [send(2, 'n1', '')], /message text must not be empty/],
     [
-      'something after a removal',
+      'an action on a removed node',
       [on(1, 'remove', 'n1'), on(2, 'pause', 'n1')],
       /pause n1: its state is "removed" \(since 1 ms\)/,
     ],
     [
-      'a name that is used again',
+      'a reused node name',
       [on(1, 'remove', 'n1'), add(2, 'n1')],
       /node name "n1" has already been used; choose a different name/,
     ],
-    ['a share that is no percentage', [on(1, 'crash', '0.3')], /use a percentage up to 100%, for example 30%/],
     [
-      'the name of nobody',
+      'a fraction that is not written as a percentage',
+      [on(1, 'crash', '0.3')],
+      /use a percentage up to 100%, for example 30%/,
+    ],
+    [
+      'an unknown node',
       [on(1, 'crash', 'x')],
       /node "x" does not exist at this point in the timeline; add the node first/,
     ],
     [
-      'a node before it is added',
+      'an action on a node that has not joined yet',
       [add(5, 'n4'), send(4, 'n4')],
       /entry 2 .*at 4 ms\): node "n4" does not exist at this point/,
     ],
-    ['a pattern that nobody fits', [on(1, 'crash', 'x*')], /no node matches "x\*" at this point in the timeline/],
-    ['no nodes', [on(1, 'crash')], /the node list is empty/],
-    ['a heal of what never was', [heal(1, 'storm')], /unknown fault "storm"; active faults: loss-1/],
-    ['a heal of what has ended', [fault(1, 'storm', 5), heal(7, 'storm')], /unknown fault "storm"/],
-    ['two faults of one id', [fault(1, 'storm'), fault(2, 'storm')], /fault "storm" is already active; heal it first/],
+    ['a pattern that matches no node', [on(1, 'crash', 'x*')], /no node matches "x\*" at this point in the timeline/],
+    ['an empty node list', [on(1, 'crash')], /the node list is empty/],
+    ['a heal of an unknown fault', [heal(1, 'storm')], /unknown fault "storm"; active faults: loss-1/],
+    ['a heal of an expired fault', [fault(1, 'storm', 5), heal(7, 'storm')], /unknown fault "storm"/],
+    [
+      'two active faults with the same ID',
+      [fault(1, 'storm'), fault(2, 'storm')],
+      /fault "storm" is already active; heal it first/,
+    ],
     ['a negative duration', [fault(1, 'storm', -5)], /invalid duration -5 ms/],
     [
-      'a partition that names nobody',
+      'a partition with an unknown node',
       [
         entry(1, {
           do: 'fault',
@@ -194,16 +202,16 @@ describe('the plan of a timeline', () => {
       ],
       /unknown node "x"/,
     ],
-    ['a link that is there', [link(1, 'n2', 'n1')], /cannot link n2 and n1: they are already linked/],
-    ['a link that is not there', [unlink(1, 'n1', 'n3')], /unlink n1 and n3: they are not linked/],
-    ['a link cut twice', [unlink(1, 'n1', 'n2'), unlink(2, 'n2', 'n1')], /entry 2 /],
-    ['a link with itself', [link(1, 'n1', 'n1')], /cannot link n1 to itself/],
-    ['a link to what is gone', [on(1, 'remove', 'n3'), link(2, 'n1', 'n3')], /node "n3" was removed at 1 ms/],
-  ])('refuses %s with what to do instead', (_name, entries, message) => {
+    ['a duplicate link', [link(1, 'n2', 'n1')], /cannot link n2 and n1: they are already linked/],
+    ['the removal of a nonexistent link', [unlink(1, 'n1', 'n3')], /unlink n1 and n3: they are not linked/],
+    ['a link that is removed twice', [unlink(1, 'n1', 'n2'), unlink(2, 'n2', 'n1')], /entry 2 /],
+    ['a self-loop', [link(1, 'n1', 'n1')], /cannot link n1 to itself/],
+    ['a link to a removed node', [on(1, 'remove', 'n3'), link(2, 'n1', 'n3')], /node "n3" was removed at 1 ms/],
+  ])('planTimeline rejects %s with a helpful message', (_name, entries, message) => {
     expect(() => planTimeline(entries, START)).toThrow(message);
   });
 
-  test('tells the place of the entry that is refused, from 0 and in the order given', () => {
+  test('planTimeline reports the 0-based input index of a rejected entry in the error metadata', () => {
     const { metadata } = refusalOf(() => planTimeline([send(9, 'n1'), on(5, 'resume', 'n1')], START));
     expect(metadata).toMatchObject({ entryIndex: '1' });
   });
@@ -222,13 +230,13 @@ function workload(process: ArrivalProcess, more: Partial<Workload> = {}): Worklo
   };
 }
 
-describe('when messages are due', () => {
-  test('at a constant rate from the start on, the end included', () => {
+describe('publicationTimes', () => {
+  test('a constant-rate workload publishes from its start time up to and including its end time', () => {
     const times = dueTimes(workload({ kind: 'constant', every: 250 }, { start: 100, end: 600 }), new Random(1));
     expect([...times]).toEqual([100, 350, 600]);
   });
 
-  test('no more than so many', () => {
+  test('a workload stops after the configured number of messages, even in the middle of a burst', () => {
     expect([...dueTimes(workload({ kind: 'constant', every: 10 }, { messages: 2 }), new Random(1))]).toEqual([0, 10]);
     expect([...dueTimes(workload({ kind: 'burst', messages: 3, every: 10 }, { messages: 4 }), new Random(1))]).toEqual([
       0, 0, 0, 10,
@@ -236,7 +244,7 @@ describe('when messages are due', () => {
   });
 
   test.each(seeds(5))(
-    'a Poisson process keeps its mean, and the deviation of its gaps is their mean (seed %i)',
+    'the intervals of a Poisson workload have the configured mean and an equal standard deviation (seed %i)',
     (seed) => {
       const times = [...dueTimes(workload({ kind: 'poisson', every: 200 }, { messages: 20_000 }), new Random(seed))];
       const gaps = times.map((time, at) => time - (times[at - 1] ?? 0));
@@ -247,7 +255,7 @@ describe('when messages are due', () => {
     },
   );
 
-  test('the same seed gives the same times', () => {
+  test('the times of a Poisson workload are deterministic for a seed and differ between seeds', () => {
     const times = (seed: number) => [
       ...dueTimes(workload({ kind: 'poisson', every: 50 }, { messages: 50 }), new Random(seed)),
     ];
@@ -256,15 +264,15 @@ describe('when messages are due', () => {
   });
 });
 
-describe('texts', () => {
-  test('have a size within the range, both ends included', () => {
+describe('createMessageText', () => {
+  test('generated messages cover the whole size range, including both ends', () => {
     const random = new Random(1);
     const spec = workload({ kind: 'constant', every: 1 }, { size: { min: 1, max: 3 } });
     const sizes = Array.from({ length: 200 }, (_, at) => createMessageText(spec, at + 1, random).length);
     expect(new Set(sizes)).toEqual(new Set([1, 2, 3]));
   });
 
-  test('of their own have their number put in', () => {
+  test('createMessageText replaces {n} in a custom text with the message number', () => {
     expect(createMessageText(workload({ kind: 'constant', every: 1 }, { text: 'fire {n}!' }), 7, new Random(1))).toBe(
       'fire 7!',
     );

@@ -9,7 +9,7 @@ import { read } from '../scenario/yaml/files.js';
 const { write } = makeTestDirectory();
 const [NODES, TEXTS] = [10, 1_000];
 
-/** A flood that records how many rumors of others it was given. */
+/** A flooding strategy that records how many rumors it receives from peers. */
 const FLOOD = `
 export default (node) => {
   let given = 0;
@@ -22,7 +22,7 @@ export default (node) => {
 };
 `;
 
-/** Notes by node the ids of the rumors in all datagrams that arrive there. */
+/** Creates an observer that records, for each node, the IDs of the rumors in all arriving datagrams. */
 function makeArrivals(): { readonly ids: readonly Set<number>[]; readonly observer: RunObserverFactory } {
   const ids = Array.from({ length: NODES }, () => new Set<number>());
   const observer: RunObserverFactory = () => ({
@@ -36,7 +36,9 @@ function makeArrivals(): { readonly ids: readonly Set<number>[]; readonly observ
   return { ids, observer };
 }
 
-/** A node publishes 1,000 texts in ten seconds; three tenths of all datagrams are lost, and nothing repairs that. */
+/**
+ * Runs a scenario in which one node publishes 1,000 messages in ten seconds, with 30% packet loss and no anti-entropy.
+ */
 async function playStream(strategy: string) {
   const scenario = read(`
 nodes: ${NODES}
@@ -57,7 +59,7 @@ end: 15 s
   return { report, given, logs, others: ids.slice(1), missing, obstacles };
 }
 
-/** How many ids from 1 on there are without a gap. */
+/** Returns the number of consecutive IDs in the set, starting at 1. */
 function countInOrder(ids: ReadonlySet<number>): number {
   let count = 0;
   while (ids.has(count + 1)) count++;
@@ -66,7 +68,7 @@ function countInOrder(ids: ReadonlySet<number>): number {
 
 const sum = (numbers: readonly number[]): number => numbers.reduce((total, each) => total + each, 0);
 
-test('a stream from one node counts up to the first loss, where the strategy takes rumors in order', async () => {
+test('an in-order strategy receives the rumors of an origin only up to the first lost rumor', async () => {
   const { report, given, logs, others } = await playStream(write('in-order.ts', FLOOD));
   const expected = sum(others.map(countInOrder));
   expect([report.order, report.deliveries, given, sum(logs)]).toEqual([
@@ -77,7 +79,7 @@ test('a stream from one node counts up to the first loss, where the strategy tak
   ]);
 });
 
-test('it counts in full where the strategy takes any order: each text that came, once', async () => {
+test('an any-order strategy receives every rumor that arrives exactly once, even after a gap', async () => {
   const { report, given, logs, others, missing, obstacles } = await playStream(
     write('any-order.ts', `export const order = 'any';${FLOOD}`),
   );

@@ -14,7 +14,10 @@ import { read } from '../scenario/yaml/files.js';
 const { path: directory, write } = makeTestDirectory();
 const FLOOD = join(ROOT, 'examples/strategies/flood.ts');
 
-/** Every node sends all addresses that it knows to all its peers. Once it has heard from everybody it lets them go, and begins anew with one. */
+/**
+ * A strategy in which each node sends all known addresses to its peers. After hearing from every other node, a node
+ * disconnects from all peers and reconnects to one.
+ */
 const MEET = `export default (node) => {
   const met = new Set();
   node.every(50, () => {
@@ -31,7 +34,7 @@ const MEET = `export default (node) => {
     onMessage(content, from) {
       const addresses = new TextDecoder().decode(content).split(',');
       if (addresses[0] !== node.addressOf(from)) throw new Error('names differ');
-      if (node.connect(node.address) ?? node.connect('nobody:1')) throw new Error('that is nobody');
+      if (node.connect(node.address) ?? node.connect('nobody:1')) throw new Error('connected to an invalid address');
       for (const address of addresses) node.connect(address);
       met.add(from);
       if (met.size === 11) node.record('met', 11);
@@ -52,15 +55,15 @@ timeout: 5 s
   return playOnce({ ...scenario, strategy, ...changes }, { seed: 1 });
 }
 
-describe("a strategy of the user's own", () => {
-  test('spreads in place of mongering: the flood of four lines takes the shortest ways and 2 (links) − (nodes − 1) payloads', async () => {
+describe('custom strategies', () => {
+  test('the flooding strategy uses shortest paths and sends at most 2 × links − (nodes − 1) rumor packets', async () => {
     const { report } = await run(FLOOD);
     expect(report.coverage.at(-1)).toEqual({ fraction: 1, ms: 6 * 20 });
     expect(report.maxHops).toBe(6);
     expect(report.traffic.find(({ kind }) => kind === 'rumor')?.packets).toBeLessThanOrEqual(2 * 12 - 11);
   });
 
-  test('is not accused on real sockets of what only mongering does, and of the rest it is asked', async () => {
+  test('a custom strategy on real sockets is checked against the general requirements but not the mongering requirements', async () => {
     const { result } = await run(FLOOD, {
       engine: 'local',
       settings: { antiEntropy: 200 },
@@ -72,7 +75,7 @@ describe("a strategy of the user's own", () => {
   });
 
   test.each(['emulated', 'local'] as const)(
-    'on the engine %s names its peers to others, which reach them, and lets go of them',
+    'a custom strategy can exchange addresses, connect and disconnect on the %s engine',
     async (engine) => {
       const { report } = await run(write('meet.ts', MEET), { engine, end: { kind: 'at', ms: 5_000 }, workload: [] });
       expect(report.customMetrics).toMatchObject({
@@ -94,27 +97,27 @@ describe("a strategy of the user's own", () => {
       /timer\.ts:3: Error: too late$/,
     ],
     [
-      'throws when it is made',
+      'throws when it is created',
       '\nexport default () => {\n  throw new Error("not today");\n};\n',
-      /made\.ts:3: Error: not today$/,
+      /created\.ts:3: Error: not today$/,
     ],
     [
-      'has a packet for no peer',
+      'sends to an invalid peer',
       'export default (node) => ({\n  onRumor(rumor) {\n    node.send(rumor, undefined);\n  },\n});\n',
       /peer\.ts:3: TypeError: peer must be an element of node\.peers/,
     ],
     [
-      'connects to a peer',
+      'calls connect with a peer',
       'export default (node) => {\n  node.connect(node.peers.at(0));\n};\n',
       /peer\.ts:2: TypeError: node\.connect requires an address string/,
     ],
     [
-      'has a misspelt method',
+      'has a misspelled method',
       'export default () => ({ onRumour() {} });\n',
       /method\.ts: unknown strategy callback "onRumour"; did you mean "onRumor"\?$/,
     ],
     [
-      'is of a class with another method',
+      'is a class with an unknown method',
       'class Strategy { onSomething() {} }\nexport default () => new Strategy();\n',
       /method\.ts: unknown strategy callback "onSomething"; valid callbacks: onRumor, onDuplicate, /,
     ],
@@ -123,7 +126,7 @@ describe("a strategy of the user's own", () => {
       'export default () => {};\n',
       /undefined\.ts: the strategy must be an object such as \{ onRumor\(rumor, from\) \{ … \} \}, got undefined$/,
     ],
-  ])('that %s ends the run, with the line of its source', async (what, text, message) => {
+  ])('a strategy that %s fails the run with an error that names its source file', async (what, text, message) => {
     await expect(run(write(`${what.split(' ').at(-1)}.ts`, text))).rejects.toThrow(message);
   });
 
@@ -131,7 +134,7 @@ describe("a strategy of the user's own", () => {
     ['method.ts', 'export default () => ({ async onRumor() { throw new Error("lost"); } });\n'],
     ['whole.ts', 'export default async () => ({});\n'],
     ['async-timer.ts', 'export default (node) => {\n  node.after(10, async () => {});\n  return {};\n};\n'],
-  ])('an async function is refused, for nobody would catch what it throws: %s', async (name, text) => {
+  ])('an async strategy function is rejected because its errors could not be caught: %s', async (name, text) => {
     const path = write(name, text);
     await expect(run(path)).rejects.toThrow(/\.ts: strategy functions must not be async or return a promise/);
   });
@@ -146,12 +149,12 @@ describe("a strategy of the user's own", () => {
     ],
     ['thrown.ts', '\nthrow new Error("at once");\n', /thrown\.ts:2: Error: at once/],
     ['imports.ts', 'import "./not-there.js";\n', /imports\.ts:1:8: Could not resolve "\.\/not-there\.js"/],
-  ])('%s is refused before anything is started', async (name, text, message) => {
+  ])('loadStrategy rejects the invalid module %s', async (name, text, message) => {
     const path = write(name, text);
     expect((await refusal(loadStrategy(path))).message).toMatch(message);
   });
 
-  test('has the hash of its sources, wherever they are, and another one when they change', async () => {
+  test('the hash of a strategy depends on its source code but not on its path', async () => {
     const flood = readFileSync(FLOOD, 'utf8');
     const copies = [
       write('one.ts', flood),
@@ -162,7 +165,7 @@ describe("a strategy of the user's own", () => {
     expect([one === two, one === three]).toEqual([true, false]);
   });
 
-  test('a file that is not there is refused', async () => {
+  test('loadStrategy rejects a module that does not exist', async () => {
     expect((await refusal(loadStrategy(join(directory, 'none.ts')))).message).toMatch(/Could not resolve/);
   });
 });
@@ -171,7 +174,7 @@ const DEFAULTS = { fanOut: 2, eager: false, label: '' };
 const choose = (query: string, exported: unknown = DEFAULTS) =>
   chooseParameters('my-strategy.ts', exported, parseStrategyReference(`my-strategy.ts?${query}`).parameters);
 
-test('a reference holds a path and any parameters', () => {
+test('a strategy reference preserves its path and parameters after formatting and parsing', () => {
   const parameters = { fanOut: 3, eager: true, label: 'a&b=c?d ü' };
   const reference = formatStrategyReference('../my strategy.ts', parameters);
   expect(parseStrategyReference(reference)).toEqual({
@@ -184,12 +187,12 @@ test('a reference holds a path and any parameters', () => {
   ]);
 });
 
-test('parameters have the types of those that the module exports, and are these unless told otherwise', () => {
+test("strategy parameters take their types and default values from the module's exports", () => {
   expect(choose('fanOut=3&label=12')).toEqual({ fanOut: 3, eager: false, label: '12' });
   expect(choose('')).toEqual(DEFAULTS);
 });
 
-test('a module that exports none takes any', () => {
+test('a strategy module that exports no parameters accepts any parameter', () => {
   expect(chooseParameters('my-strategy.ts', undefined, { a: '1.5', b: 'true', c: 'x', d: '' })).toEqual({
     a: 1.5,
     b: true,
@@ -203,11 +206,11 @@ test.each([
   ['speed=3', 'my-strategy.ts: unknown parameter "speed"; valid parameters: fanOut, eager, label'],
   ['fanOut=many', 'my-strategy.ts: invalid value "many" for parameter fanOut: must be a number'],
   ['eager=3', 'my-strategy.ts: invalid value "3" for parameter eager: must be true or false'],
-])('%s is refused', (query, message) => {
+])('resolveParameters rejects %s', (query, message) => {
   expect(() => choose(query)).toThrow(message);
 });
 
-test('what is exported as parameters must be values by names', () => {
+test('resolveParameters rejects exported parameters that are not numbers, strings or booleans', () => {
   expect(() => choose('', { fanOut: [3] })).toThrow(
     'my-strategy.ts: "parameters" must be an object whose values are numbers, strings or booleans, for example { fanOut: 3 }',
   );

@@ -1,16 +1,20 @@
+// Helpers that convert thrown errors into validation problems, so that all problems of a scenario can be reported
+// together.
+
 import { PeersterError } from '../../../core/protocol/errors.js';
 import { isNamed, type NodePatterns } from '../node-patterns.js';
 import type { ScenarioNode } from '../scenario-node.js';
 import type { Incremental } from '../topology/incremental.js';
 
+/** A validation error in a scenario. */
 export interface ScenarioProblem {
-  /** The part of the scenario that is to be changed; the scenario itself where there is none. */
+  /** The part of the scenario that must be changed, or the whole scenario if no single part is at fault. */
   readonly where: object;
-  /** One line, with what to do instead. */
+  /** One-line description of the problem and how to fix it. */
   readonly message: string;
 }
 
-/** The error that an attempt throws, if any. */
+/** Runs `attempt` and returns the `PeersterError` that it throws, if any. Other errors propagate. */
 export function errorOf(attempt: () => unknown): PeersterError | undefined {
   try {
     attempt();
@@ -21,13 +25,16 @@ export function errorOf(attempt: () => unknown): PeersterError | undefined {
   }
 }
 
-/** The problem that an attempt is refused with, at a part of the scenario; none where it is not refused. */
+/**
+ * Runs `attempt` and converts a thrown `PeersterError` into a problem located at `where`. Returns an empty list on
+ * success.
+ */
 export function problemOf(where: object, attempt: () => unknown): ScenarioProblem[] {
   const error = errorOf(attempt);
   return error === undefined ? [] : [{ where, message: error.message }];
 }
 
-/** The same of long work. */
+/** Runs an incremental task and converts a thrown `PeersterError` into a problem located at `where`. */
 export function* problemOfWork(where: object, work: Incremental<unknown>): Incremental<ScenarioProblem[]> {
   try {
     yield* work;
@@ -38,7 +45,10 @@ export function* problemOfWork(where: object, work: Incremental<unknown>): Incre
   }
 }
 
-/** The problems of something that is assigned to some nodes: `check` throws, or there are no such nodes. */
+/**
+ * Validates an override or a program assignment. Reports a problem if `check` throws or if the assignment matches no
+ * node.
+ */
 export function assignmentProblems(
   assignment: { readonly nodes: NodePatterns },
   nodes: readonly ScenarioNode[],

@@ -1,5 +1,8 @@
-// What contradicts itself in a scenario that was read without a mistake: unknown nodes, commands that find nothing to do, assertions that no run
-// could break.
+// Semantic validation of a scenario that has been parsed successfully.
+//
+// `checkScenario` finds inconsistencies such as unknown nodes, impossible timeline actions and assertions that cannot
+// fail. Problems are collected instead of thrown, so users can fix them all at once. Parts that are valid but have no
+// effect produce notes.
 
 import { invalidSetting, PeersterError } from '../../../core/protocol/errors.js';
 import { LIMITS } from '../../../core/protocol/limits.js';
@@ -29,12 +32,18 @@ import { TRAFFIC_REQUIREMENTS } from '../traffic-requirements.js';
 import type { Workload } from '../workload.js';
 import { assignmentProblems, errorOf, problemOf, problemOfWork, type ScenarioProblem } from './problem.js';
 
-/** Larger graphs are only made when their network is opened. */
+/**
+ * Maximum number of nodes for which validation generates the topology. Larger graphs are generated only when the
+ * network starts.
+ */
 const MOST_CHECKED_NODES = 20_000;
 
 /**
- * All problems of a scenario, so that they can be corrected at once. An empty list: it can be opened and played; then notes say what has no effect.
- * `isStrategyReplaced`: options choose the dissemination strategy, or bring programs or attached nodes, so settings need not fit that of the scenario.
+ * Validates a scenario and returns all of its problems. An empty list means that the scenario can run.
+ *
+ * @param addNote Receives a note for each part that has no effect. Called only if there are no problems.
+ * @param isStrategyReplaced Whether command-line options select the dissemination strategy, external programs or
+ *   attached nodes. If true, the settings need not match the scenario's own strategy.
  */
 export function* checkScenario(
   scenario: Scenario,
@@ -101,7 +110,10 @@ function isUnlinked({ nodes, topology, mobility, timeline }: Scenario): boolean 
   );
 }
 
-/** Nodes that an engine holds at the most. A real one takes two sockets a link and more, and its machine is one. Attached ones take a few connections each. */
+/**
+ * Maximum number of nodes for each engine. Nodes with real sockets share one machine and need at least two sockets per
+ * link. Attached nodes need a few connections each.
+ */
 const MOST_NODES: Readonly<Record<EngineKind, number>> = {
   emulated: 10_000_000,
   local: 300,
@@ -109,7 +121,7 @@ const MOST_NODES: Readonly<Record<EngineKind, number>> = {
   attached: 1_000,
 };
 
-/** Why an engine cannot hold so many nodes; undefined where it can. */
+/** Returns an error message if the engine does not support this many nodes, or undefined otherwise. */
 export function sizeProblem(engine: EngineKind, nodes: number): string | undefined {
   const most = MOST_NODES[engine];
   if (nodes <= most) return undefined;
@@ -118,7 +130,10 @@ export function sizeProblem(engine: EngineKind, nodes: number): string | undefin
   return `too many nodes (${nodes}) for the ${engine} engine; ${instead}`;
 }
 
-/** Comparisons of a node with what selects nodes: about a second. */
+/**
+ * Maximum number of comparisons between a node name and a node selector during validation. This many comparisons take
+ * about one second.
+ */
 const MOST_COMPARISONS = 20_000_000;
 
 function effortProblem({
@@ -136,7 +151,7 @@ function effortProblem({
   return `too many overrides, links, workloads and other entries (${selections}) for ${nodes.length} nodes; merge similar entries`;
 }
 
-/** Problems of the links: invalid faults, and selections of unknown nodes. */
+/** Reports initial link faults that have invalid values or that select unknown nodes. */
 function linkProblems({ links, nodes }: Scenario): readonly ScenarioProblem[] {
   const names = nodes.map(({ name }) => name);
   const faults = new ActiveFaults(new Random(0), names);
@@ -148,7 +163,7 @@ function* idleSettingProblems(scenario: Scenario): Generator<ScenarioProblem> {
     yield* problemOf(each, () => checkSettingsOfNodes(each, strategyOf(scenario)));
 }
 
-/** Problems of the nodes: invalid or repeated names, invalid settings, overrides of unknown nodes. */
+/** Reports invalid or duplicate node names, invalid settings, and overrides that match no node. */
 function* nodeProblems(scenario: Scenario): Generator<ScenarioProblem> {
   const { overrides, nodes } = scenario;
   const seen = new Set<string>();
@@ -165,10 +180,13 @@ function* nodeProblems(scenario: Scenario): Generator<ScenarioProblem> {
   for (const override of overrides) yield* assignmentProblems(override, nodes, () => settings(override.settings));
 }
 
-/** Contradictions reported at once. */
+/** Maximum number of timeline conflicts that are reported for one scenario. */
 const MOST_PROBLEMS = 20;
 
-/** Entries after the end, and those that contradict the network as it will be by then. Without `links` no link is known. */
+/**
+ * Reports timeline entries that come after the end of the run or that conflict with the state of the network at their
+ * time. If `links` is undefined, no nodes are considered linked initially.
+ */
 function* timelineProblems(scenario: Scenario, links: Links | undefined): Generator<ScenarioProblem> {
   const end = latestEnd(scenario);
   for (const entry of scenario.timeline)
@@ -180,7 +198,9 @@ function* timelineProblems(scenario: Scenario, links: Links | undefined): Genera
   yield* contradictions(scenario, links);
 }
 
-/** The contradictions, each reported once: after each one the timeline is checked again without its entry. */
+/**
+ * Reports each conflicting timeline entry once. After each conflict, the timeline is checked again without that entry.
+ */
 function* contradictions(scenario: Scenario, links: Links | undefined): Generator<ScenarioProblem> {
   let initial: InitialState | undefined;
   if (errorOf(() => (initial = initialStateOf(scenario, links))) !== undefined) return;
@@ -194,7 +214,10 @@ function* contradictions(scenario: Scenario, links: Links | undefined): Generato
   }
 }
 
-/** The network of a scenario before anything has happened. Throws what is thrown for impossible faults of its links. */
+/**
+ * Returns the state of a scenario's network before the first timeline entry. Throws if an initial link fault is
+ * invalid.
+ */
 export function initialStateOf({ nodes, links: base }: Scenario, links: Links | undefined): InitialState {
   const names = nodes.map(({ name }) => name);
   const numbers = new Map(names.map((name, node) => [name, node]));
@@ -212,7 +235,10 @@ export function initialStateOf({ nodes, links: base }: Scenario, links: Links | 
   };
 }
 
-/** Problems of the assertions: unknown nodes, no messages, no bounds, times after the end. */
+/**
+ * Reports assertions with unknown nodes, missing bounds or times after the end of the run, and assertions in a scenario
+ * that publishes no messages.
+ */
 function* assertionProblems(scenario: Scenario): Generator<ScenarioProblem> {
   const names = namesOf(scenario);
   const requirements = courseOfAll(scenario.programs).isOurs ? Object.keys(TRAFFIC_REQUIREMENTS) : [];
@@ -231,14 +257,15 @@ function* assertionProblems(scenario: Scenario): Generator<ScenarioProblem> {
       yield { where, message };
 }
 
-/** Those that join later too. */
+/** Returns the names of the nodes in a scenario, including nodes that join later. */
 function namesOf(scenario: Scenario): string[] {
   const named = [...scenario.nodes, ...addedNodes(scenario)].map(({ name }) => name);
-  const joined = scenario.churn.flatMap((each) => (each.kind === 'joins' ? [`${each.prefix}1`] : [])); // patterns fit the first of each kind
+  // The first node of each `joins` entry is enough to check whether a pattern matches.
+  const joined = scenario.churn.flatMap((each) => (each.kind === 'joins' ? [`${each.prefix}1`] : []));
   return [...named, ...joined];
 }
 
-/** `requirements`: those that traffic can show to be broken. */
+/** Yields the problems of one assertion. `requirements` lists the requirement IDs that can be checked from traffic. */
 function* problemsOfAssertion(
   assertion: Assertion,
   names: readonly string[],
@@ -261,7 +288,7 @@ function* problemsOfAssertion(
     yield `atLeast (${atLeast}) must not be greater than atMost (${atMost})`;
 }
 
-/** Problems of the workload: unknown senders, invalid texts, impossible times, and no end. */
+/** Reports workloads that have unknown senders, invalid messages, impossible times or no end. */
 function* workloadProblems(scenario: Scenario): Generator<ScenarioProblem> {
   for (const where of scenario.workload)
     for (const message of problemsOfWorkload(where, scenario)) yield { where, message };
@@ -314,7 +341,7 @@ function* mobilityProblems({ mobility, nodes, topology }: Scenario): Incremental
   return yield* problemOfWork(mobility, planMobility(mobility, names, new Random(1)));
 }
 
-/** Commands that change the state of churning nodes, or the links of moving ones. */
+/** Reports timeline entries that involve a node that is subject to churn or that change the links of a moving node. */
 function* conflictProblems(scenario: Scenario): Generator<ScenarioProblem> {
   const churned = scenario.churn.filter(({ kind }) => kind !== 'joins').flatMap(({ nodes }) => nodes);
   const moving = (scenario.mobility?.movements ?? []).flatMap((each) =>
@@ -348,7 +375,7 @@ function linkChanges(action: Action): readonly string[] {
   return 'ends' in action ? action.ends : [];
 }
 
-/** Problems of external programs: invalid ones, those of unknown nodes, and engines that cannot run them. */
+/** Reports external programs that are invalid, match no node, or cannot run on the selected engine. */
 function* programProblems(scenario: Scenario): Generator<ScenarioProblem> {
   const { programs, nodes, engine, strategy } = scenario;
   const [first] = programs;
@@ -363,22 +390,29 @@ function* programProblems(scenario: Scenario): Generator<ScenarioProblem> {
   yield* problemOf(first, () => checkProtocols(scenario));
 }
 
-/** Throws INVALID_SETTING where some nodes do not understand the others. */
+/**
+ * Checks that all nodes use the same protocol.
+ *
+ * @throws INVALID_SETTING if the scenario mixes protocols.
+ */
 export function checkProtocols(scenario: Scenario): void {
-  const known = scenario.programs.filter(({ program }) => !needsRecipe(program) || program.interface !== 'sockets'); // the files of others will show it
+  // Skip programs whose protocol is not known until their source files have been inspected.
+  const known = scenario.programs.filter(({ program }) => !needsRecipe(program) || program.interface !== 'sockets');
   const courses = [...new Set(known.map(({ program }) => courseOf(program)))];
   if (courses.length > 1 || (hasOwnNodes(scenario) && courses.some(({ isOurs }) => !isOurs)))
     throw invalidSetting(ONE_PROTOCOL);
 }
 
-/** Whether some node is not an external program. */
+/** Reports whether at least one node runs the built-in Peerster implementation instead of an external program. */
 export function hasOwnNodes({ programs, nodes }: Scenario): boolean {
   return nodes.some((node) => programFor(node, programs) === undefined);
 }
 
 /**
- * Adds a note on each part that is without effect: no mistake, since the same file may be played for longer or with another graph, but whoever wrote it expects
- * something. `links`: of the network at the beginning; undefined: not known.
+ * Adds a note for each part of the scenario that has no effect. These parts are not errors, because the same file may
+ * be run for longer or with another topology, but the author probably expects them to have an effect.
+ *
+ * @param links The initial links, or undefined if the topology was not generated.
  */
 function* notePartsWithoutEffect(scenario: Scenario, links: Links | undefined, addNote: AddNote): Incremental<void> {
   for (const note of [...lateMovement(scenario), ...lateChurn(scenario)]) addNote(note);
@@ -394,7 +428,10 @@ function* notePartsWithoutEffect(scenario: Scenario, links: Links | undefined, a
   }
 }
 
-/** Nodes are on their way to the first place after the end. */
+/**
+ * Yields a note if some waypoints have no effect because nodes would start moving toward them only after movement has
+ * ended.
+ */
 function* lateMovement({ mobility }: Scenario): Generator<string> {
   if (mobility === undefined) return;
   const { movements, until } = mobility;
@@ -448,8 +485,11 @@ function isOnSomeLink({ on }: LinkFault, { nodes }: Scenario, links: Links): boo
 }
 
 /**
- * Throws INVALID_SETTING for nodes of a scenario, also for those that join later, that are in no list, and UNSUPPORTED for what attached nodes cannot do:
- * before any of them is touched. The timeline has to contain what comes of churn and movement.
+ * Checks that a scenario can run on its attached nodes, before any node is contacted. The timeline must already include
+ * the entries that churn and mobility generate.
+ *
+ * @throws INVALID_SETTING if a node, including a node that joins later, is missing from the node list.
+ * @throws UNSUPPORTED if the scenario uses a feature that attached nodes do not support.
  */
 export function checkAttached({ attached, nodes, timeline, links, programs }: Scenario): void {
   if (attached.length === 0)

@@ -1,3 +1,9 @@
+// Churn models: nodes that crash, restart, join and leave at random times or according to a trace.
+//
+// `planChurn` expands a churn model into timeline entries before the run starts. The result is deterministic for a
+// given seed. Each node or event draws from its own fork of the random generator, so changing one part of a scenario
+// does not change the others.
+
 import { invalidRequest, invalidSetting } from '../../../core/protocol/errors.js';
 import type { Random } from '../../../core/protocol/random.js';
 import type { DurationDistribution, KindDefinition, KindFields, KindValues } from '../kinds.js';
@@ -6,7 +12,7 @@ import { isNamed, unmatchedPatterns } from '../node-patterns.js';
 import type { TimelineEntry } from '../timeline/timeline-entry.js';
 import type { Incremental } from '../topology/incremental.js';
 
-/** What all processes of churn have, but for `memory` where no node comes back. */
+/** Fields that all churn models share. `memory` does not apply to `joins`, because those nodes never restart. */
 export const CHURN_FIELDS = {
   from: { unit: 'time', about: 'Time at which churn starts.', default: 0 },
   until: { unit: 'time', about: 'Time at which churn ends. Nodes that are still down restart at this time.' },
@@ -24,7 +30,7 @@ export const CHURN_FIELDS = {
 
 const EVERY = { unit: 'duration', about: 'Mean interval between events, which follow a Poisson process.' } as const;
 
-/** Every kind but traces, by its name in files. */
+/** The definition of each random churn model, keyed by its name in network files. */
 export const CHURN_KINDS = {
   sessions: {
     about: 'Each node independently alternates between running and being down.',
@@ -55,27 +61,34 @@ export const CHURN_KINDS = {
 
 type Kinds = typeof CHURN_KINDS;
 
-/** A process of churn between two times of the network. Nodes that are down at its end restart then. */
+/**
+ * A churn model that is active between `from` and `until`. Nodes that are still down at `until` restart at that time.
+ */
 export type Churn = KindValues<typeof CHURN_FIELDS> &
   (
     | { readonly [K in keyof Kinds]: { readonly kind: K } & KindValues<Kinds[K]['fields']> }[keyof Kinds]
-    /** Crashes and restarts as they were seen somewhere, their times counted from `from`; `nodes` are those that they name. */
+    /**
+     * Recorded crashes and restarts, with times relative to `from`. `nodes` lists the nodes that appear in the trace.
+     */
     | { readonly kind: 'trace'; readonly entries: readonly TimelineEntry[] }
   );
 
 type ChurnOf<Kind extends Churn['kind']> = Extract<Churn, { kind: Kind }>;
 
-/** Whole ms, at least 1. */
+/** Samples a duration and rounds it to a whole number of milliseconds, with a minimum of 1. */
 export function drawDuration(durations: DurationDistribution, random: Random): number {
   return Math.max(1, Math.round(sampleDuration(durations, random)));
 }
 
-/** The ms to the next of events that come at random, so many ms apart on average (a Poisson process); not whole. */
+/**
+ * Samples the time until the next event of a Poisson process with the given mean interval. Both values are in
+ * milliseconds, and the result is not rounded.
+ */
 export function drawGap(mean: number, random: Random): number {
   return -mean * ln(drawProbability(random));
 }
 
-/** Throws INVALID_SETTING. */
+/** Throws INVALID_SETTING unless all parameters of the distribution are positive. */
 function checkDurations(name: string, durations: DurationDistribution): void {
   if (durations.distribution === 'constant') return checkPositive(name, durations.ms, 'ms');
   if (durations.distribution === 'exponential') return checkPositive(`mean ${name}`, durations.mean, 'ms');
@@ -83,7 +96,7 @@ function checkDurations(name: string, durations: DurationDistribution): void {
   checkPositive(`${name} shape`, durations.shape, '');
 }
 
-/** Throws INVALID_SETTING. */
+/** Throws INVALID_SETTING unless the value is finite and greater than 0. */
 function checkPositive(name: string, value: number, unit: string): void {
   if (Number.isFinite(value) && value > 0) return;
   throw invalidSetting(`invalid ${name} ${value}${unit === '' ? '' : ` ${unit}`}: must be greater than 0`);
@@ -95,19 +108,23 @@ function sampleDuration(durations: DurationDistribution, random: Random): number
   return durations.min * exp(-ln(drawProbability(random)) / durations.shape);
 }
 
-/** Above 0, at most 1. */
+/** Returns a uniform random number in the interval (0, 1]. */
 function drawProbability(random: Random): number {
   return 1 - random.fraction();
 }
 
-/** Commands of one process of churn: more would take too long. */
+/** Maximum number of timeline entries that one churn model may generate, which bounds the planning time. */
 const MOST_ENTRIES = 1_000_000;
-/** Commands planned in one step of the work. One may take a look at every node. */
+/** Number of entries to plan between yields. The value is small because planning one entry may scan every node. */
 const ENTRIES_PER_STEP = 16;
 
 /**
- * The commands of a process of churn among the nodes of these names, in no order: `planTimeline` sorts and checks them. The same random numbers
- * give the same commands. Throws INVALID_SETTING, and INVALID_REQUEST for unknown nodes or too many commands.
+ * Expands a churn model into unsorted timeline entries, which `planTimeline` then sorts and validates. The result is
+ * deterministic for a given state of `random`.
+ *
+ * @param names Names of all initial nodes.
+ * @throws INVALID_SETTING if a duration or an interval is not positive.
+ * @throws INVALID_REQUEST if the time range is empty, a node is unknown, or there are too many entries.
  */
 export function* planChurn(churn: Churn, names: readonly string[], random: Random): Incremental<TimelineEntry[]> {
   check(churn);
@@ -131,7 +148,10 @@ function entriesOf(churn: Churn, nodes: readonly string[], random: Random): Iter
   return churn.kind === 'joins' ? planJoins(churn, nodes, random) : planTrace(churn);
 }
 
-/** Each node has its own random sequence: another node does not change its sessions. */
+/**
+ * Plans alternating periods of uptime and downtime. Each node has its own random sequence, so other nodes do not affect
+ * its sessions.
+ */
 function* planSessions(churn: ChurnOf<'sessions'>, names: readonly string[], random: Random): Iterable<TimelineEntry> {
   for (const name of names) {
     const nodeRandom = random.fork(name);
@@ -159,7 +179,7 @@ function* planTrace({ from, until, entries, memory }: ChurnOf<'trace'>): Iterabl
   for (const name of down) yield { at: until, action: { do: 'restart', nodes: [name], memory } };
 }
 
-/** Beyond what each field is checked for where it is read. */
+/** Validates the constraints that the parser does not check for individual fields. */
 function check(churn: Churn): void {
   if (churn.until <= churn.from)
     throw invalidRequest(
@@ -171,10 +191,12 @@ function check(churn: Churn): void {
   if (churn.kind !== 'joins') checkDurations('downtime', churn.downtime);
 }
 
-/** Draws for a node that is up, after which all nodes are looked at. */
+/** Maximum number of random attempts to find a running node before falling back to a scan of all nodes. */
 const MOST_DRAWS = 16;
 
-/** A crash that finds no node up does not happen. Each has its own random numbers. */
+/**
+ * Plans crashes as a Poisson process. A crash is skipped if no node is running. Each crash has its own random sequence.
+ */
 function* planCrashes(churn: ChurnOf<'crashes'>, names: readonly string[], random: Random): Iterable<TimelineEntry> {
   const downUntil = new Float64Array(names.length);
   const gaps = random.fork('gaps');
@@ -185,7 +207,7 @@ function* planCrashes(churn: ChurnOf<'crashes'>, names: readonly string[], rando
     const crashRandom = random.fork(`${number}`);
     const node = drawRunning(downUntil, at, crashRandom);
     if (node === undefined) {
-      // Until one comes back nothing happens, however long that is. A Poisson process has no memory: it may begin anew.
+      // Skip ahead to the next restart. A Poisson process is memoryless, so it can resume from that time.
       time = downUntil.reduce((first, each) => Math.min(first, each), Number.POSITIVE_INFINITY);
       continue;
     }
@@ -211,7 +233,10 @@ interface JoinedNode {
   readonly leavesAt: number;
 }
 
-/** A node that joins is not linked with one that leaves in the same ms. Each has its own random numbers. */
+/**
+ * Plans nodes that join and later leave. A new node is never linked to a node that leaves in the same millisecond. Each
+ * new node has its own random sequence.
+ */
 function* planJoins(churn: ChurnOf<'joins'>, names: readonly string[], random: Random): Iterable<TimelineEntry> {
   let joined: JoinedNode[] = [];
   let number = 0;
@@ -231,7 +256,7 @@ function* planJoins(churn: ChurnOf<'joins'>, names: readonly string[], random: R
   }
 }
 
-/** So many different ones, or all. */
+/** Returns `count` distinct random names, or all names if there are fewer than `count`. */
 function chooseSome(names: readonly string[], count: number, random: Random): string[] {
   const chosen = new Set<string>();
   while (chosen.size < Math.min(count, names.length)) chosen.add(names[random.below(names.length)] as string);

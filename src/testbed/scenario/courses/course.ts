@@ -1,59 +1,83 @@
+// Describes how the gossip protocols of different courses and course years differ.
+//
+// The testbed detects, builds, starts and controls external programs, and interprets their packets and output,
+// according to a `Course` value. The other files in this directory define one value for each supported protocol.
+
 import type { Settings } from '../../../core/protocol/settings.js';
 
-/**
- * A course whose students write gossip nodes, with all that differs from one to the next. Programs are found, built, started and called by the value of their
- * course, and what they send and print is read by it: no other place asks for a year or a protocol.
- */
+/** The protocol, command-line conventions and requirements of a course in which students implement gossip nodes. */
 export interface Course {
-  /** What an outcome says beside itself; undefined: nothing. */
+  /** Optional note that is shown next to the outcome of a run. */
   readonly remark?: string;
-  /** Its nodes speak the protocol of docs/protocol.md, as those of this program do: its requirements are checked. */
+  /**
+   * Whether nodes use the Peerster protocol (docs/protocol.md). Protocol requirements are checked only if this is true.
+   */
   readonly isOurs: boolean;
-  /** A node takes the texts of an origin in their order, each once. */
+  /** Whether nodes deliver the messages of each origin in order and exactly once. */
   readonly isOrdered: boolean;
   readonly datagrams: DatagramFormat;
-  /** Undefined: its programs have no flags, and get everything by messages. */
+  /**
+   * Command-line conventions of the programs. Undefined if programs take no flags and are configured through messages.
+   */
   readonly programs?: ProgramForm;
-  /** How long a node waits for an acknowledgment, and between two Statuses of anti-entropy. ms. */
+  /** Default acknowledgment timeout and anti-entropy interval, in milliseconds. */
   readonly times: Pick<Settings, 'ackTimeout' | 'antiEntropy'>;
-  /** The requirements of docs/protocol.md that it asks for. All others are advice. */
+  /**
+   * IDs of the requirements in docs/protocol.md that are mandatory in this course. All other requirements are advisory.
+   */
   readonly asked: ReadonlySet<string>;
-  /** A node takes its own step off hop limits and budgets. Otherwise some do, and some do not. */
+  /**
+   * Whether the originating node must decrement hop limits and search budgets for its own hop. If false, both behaviors
+   * are accepted.
+   */
   readonly countsOwnStep: boolean;
 }
 
-/** The address of a socket. The host is numeric. */
+/** A socket address with a numeric host. */
 export interface SocketAddress {
   readonly host: string;
   readonly port: number;
 }
 
-/** How a network treats the datagrams of its nodes. */
+/** The operations that the testbed needs in order to classify and rewrite the datagrams of a protocol. */
 export interface DatagramFormat {
-  /** What a datagram carries, as reports name it, without decoding it. */
+  /** Returns the packet kind of a datagram, as shown in reports. */
   readonly kindOf: (datagram: Uint8Array) => string;
+  /** Returns the number of rumors in a datagram. */
   readonly rumorsIn: (datagram: Uint8Array) => number;
-  /** Replaces the address of a node in a datagram: the sender's, or, where nodes are named by their addresses, `former` wherever it stands. */
+  /**
+   * Replaces a node address inside a datagram with `address`. If the protocol identifies nodes by address, every
+   * occurrence of `former` is replaced. Otherwise, the sender's address is replaced.
+   */
   readonly readdress: (datagram: Uint8Array, address: SocketAddress, former?: SocketAddress) => Uint8Array;
-  /** The address of the sender that a datagram names. Undefined: nodes go by that of the socket, and their names are no addresses. */
+  /**
+   * Returns the sender address that a datagram contains. Undefined if nodes use the socket's source address and are not
+   * identified by address.
+   */
   readonly senderOf?: (datagram: Uint8Array) => SocketAddress | undefined;
-  /** The datagram that comes from the address of a new neighbor, so that a node learns it. */
+  /** Datagram that is sent from the address of a new neighbor so that a node discovers that neighbor. */
   readonly greeting: Uint8Array;
 }
 
-/** How the programs of a course are known among others, started and called. Flags stand by the names of their placeholders. */
+/**
+ * Describes how the programs of a course are recognized, started and controlled. Flags are keyed by placeholder name
+ * unless noted otherwise.
+ */
 export interface ProgramForm {
-  /** The flag that only a node has. */
+  /** A flag name that identifies a program as a node of this course. */
   readonly sign: string;
-  /** What a command begins with that starts a node. */
+  /** Prefix of the node command that sets environment variables. */
   readonly environment: string;
   readonly nodeFlags: Readonly<Record<string, string>>;
-  /** The placeholders without which a command cannot start several nodes. */
+  /** Placeholders that a node command must contain so that it can start several distinct nodes. */
   readonly needed: readonly string[];
-  /** Those that not every node has, by the names of the flags. */
+  /** Flags that only some programs support, keyed by flag name. */
   readonly optionalFlags: Readonly<Record<string, string>>;
-  /** Undefined: a node is controlled over HTTP. */
+  /** Flags of the client program. Undefined if nodes are controlled over HTTP. */
   readonly clientFlags?: Readonly<Record<string, string>>;
-  /** The directories for files that the course gave out beside the program. Archives lose them where they are empty. */
+  /**
+   * Directories that a program expects next to its executable. They must be recreated because archives omit empty
+   * directories.
+   */
   readonly directories: readonly string[];
 }

@@ -1,7 +1,10 @@
 import type { Course } from './course.js';
 import { COURSE_2018 } from './peerster.js';
 
-/** All numbers in a message of Maelstrom's protocol that may be broadcast ones, wherever a node puts them. */
+/**
+ * Returns every six-digit number in a Maelstrom message. Any of them may be a broadcast value, because nodes choose
+ * their own message formats.
+ */
 export function findBroadcastNumbers(message: Uint8Array): readonly number[] {
   return (
     Buffer.from(message)
@@ -10,7 +13,10 @@ export function findBroadcastNumbers(message: Uint8Array): readonly number[] {
   ).map(Number);
 }
 
-/** The broadcast workload of Maelstrom. Its nodes have no times of their own, and no requirements but its assertions. */
+/**
+ * The broadcast workload of Maelstrom. This workload defines no timers and no protocol requirements, so only assertions
+ * are checked.
+ */
 export const MAELSTROM: Course = {
   remark: 'in real time using the Maelstrom protocol',
   isOurs: false,

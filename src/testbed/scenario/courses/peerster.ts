@@ -1,4 +1,7 @@
-// The course of 2018 and 2019, whose protocol this program speaks, too: its values, how its datagrams are read without being decoded, and what it asked for.
+// The 2018 and 2019 editions of the EPFL course (CS-438), whose protocol Peerster implements.
+//
+// This file defines their flags, timers and mandatory requirements, and the functions that classify datagrams without
+// fully decoding them.
 import { formatAddress } from '../../../core/protocol/address.js';
 import { simple, status } from '../../../core/protocol/packet.js';
 import { countRumors, decode, encode, PACKET_FIELD_NUMBERS } from '../../../wire/codec.js';
@@ -6,11 +9,13 @@ import { COUNTER_LABELS, type CounterLabel } from '../../../wire/packet-counters
 import type { Course, DatagramFormat } from './course.js';
 
 /**
- * What nodes of the course were built and tested against, with the requirements that each asks for. docs/conform.md names them.
- * - scripts: test_1_ring.sh and test_2_ring.sh, which the course gave out.
- * - tests: github.com/Zorvalt/peerster_tests, the tests that students of 2019 shared.
- * - submissions: github.com/ageapps/Peerster, the node of 2018 from which this program descends, and most of 13 others that were checked.
- * - codec: github.com/dedis/protobuf, with which the nodes read what others write.
+ * The mandatory requirement IDs, grouped by the source that course nodes were built or tested against. See
+ * docs/conform.md.
+ * - scripts: test_1_ring.sh and test_2_ring.sh, which the course provided.
+ * - tests: github.com/Zorvalt/peerster_tests, a test suite that students shared in 2019.
+ * - submissions: github.com/ageapps/Peerster, the 2018 node from which this project descends, and most of the 13 other
+ *   submissions that were checked.
+ * - codec: github.com/dedis/protobuf, the library that course nodes use to decode packets.
  */
 export const SOURCES: Readonly<Record<string, readonly string[]>> = {
   scripts: ['W8', 'P1', 'S1', 'S2', 'G1', 'G2', 'G4', 'C2', 'C4', 'O3', 'O5', 'O6', 'O7', 'O8', 'O9', 'O10', 'O11'],
@@ -43,19 +48,22 @@ export const SOURCES: Readonly<Record<string, readonly string[]>> = {
   codec: ['W1', 'W2', 'W5', 'W7'],
 };
 
-/** By the first byte of a datagram: the tag of its one message, as every known encoder writes it. */
+/**
+ * Packet kinds indexed by the first byte of a datagram. With every known encoder, that byte starts the Protobuf tag of
+ * the datagram's message.
+ */
 const BY_FIRST_BYTE: (CounterLabel | undefined)[] = [];
 for (const [kind, field] of Object.entries(PACKET_FIELD_NUMBERS) as [keyof typeof PACKET_FIELD_NUMBERS, number][]) {
   BY_FIRST_BYTE[field < 16 ? (field << 3) | 2 : ((field << 3) & 0x7f) | 0x82] = COUNTER_LABELS[kind];
 }
 
-/** What a datagram carries, as counters name it, without decoding it; `unknown` for what no node would understand. */
+/** Returns the packet kind of a datagram without decoding it, or `unknown` if the first tag is not recognized. */
 export function datagramKind(datagram: Uint8Array): CounterLabel | 'unknown' {
   const kind = BY_FIRST_BYTE[datagram[0] ?? 0] ?? 'unknown';
   return kind === 'status' && isGreeting(datagram) ? 'strategy_message' : kind;
 }
 
-/** Whether something follows the Status at the beginning of a datagram: a message of a strategy. */
+/** Reports whether more data follows the Status at the start of a datagram. Such data is a strategy message. */
 function isGreeting(datagram: Uint8Array): boolean {
   let length = 0;
   let at = 1;
@@ -66,7 +74,7 @@ function isGreeting(datagram: Uint8Array): boolean {
   return at + length < datagram.length;
 }
 
-/** How many rumors a datagram holds. Only a bundle is decoded for that. */
+/** Returns the number of rumors in a datagram. Only bundles need to be decoded. */
 export function rumorsIn(datagram: Uint8Array): number {
   const kind = datagramKind(datagram);
   if (kind !== 'bundle') return kind === 'rumor' || kind === 'simple' ? 1 : 0;
@@ -75,17 +83,19 @@ export function rumorsIn(datagram: Uint8Array): number {
 }
 
 /**
- * Replaces the sender's address in a SimpleMessage by `address`, its proxy port: with the real one the receiver could bypass the link.
- * Every other datagram is returned unchanged.
+ * Replaces the relay address in a SimpleMessage with `address`, which is the sender's proxy port. With the real
+ * address, the receiver could bypass the simulated link. All other datagrams are returned unchanged.
  */
 const readdress: DatagramFormat['readdress'] = (bytes, address) => {
   const kind = datagramKind(bytes);
-  if (kind !== 'simple' && kind !== 'unknown') return bytes; // the order of fields is free: only a known beginning settles it
+  // Fields can appear in any order, so a datagram with an unrecognized first tag may still be a SimpleMessage.
+  if (kind !== 'simple' && kind !== 'unknown') return bytes;
   const packet = decode(bytes, 'course');
   if (typeof packet === 'string' || packet.kind !== 'simple') return bytes;
   return encode(simple(packet.originalName, formatAddress(address), packet.contents), 'course');
 };
 
+/** The 2018 edition of the EPFL course (CS-438). */
 export const COURSE_2018 = {
   isOurs: true,
   isOrdered: true,
@@ -112,7 +122,7 @@ export const COURSE_2018 = {
   countsOwnStep: false,
 } as const satisfies Course;
 
-/** The tests of this year ask for more: before, a route rumor used up no id. */
+/** The 2019 edition of the EPFL course (CS-438). Its tests also require route rumors to consume an ID. */
 export const COURSE_2019: Course = {
   ...COURSE_2018,
   times: { ackTimeout: 10_000, antiEntropy: 10_000 },
@@ -120,7 +130,10 @@ export const COURSE_2019: Course = {
   countsOwnStep: true,
 };
 
-/** A protocol that nobody else knows: its nodes print what they hold, and any datagram may bring a text. */
+/**
+ * A custom protocol that the testbed cannot decode. Nodes print the messages that they deliver, and every datagram
+ * counts as one rumor.
+ */
 export const OWN_PROTOCOL: Course = {
   ...COURSE_2018,
   remark: 'using a custom protocol',

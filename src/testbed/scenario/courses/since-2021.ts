@@ -3,8 +3,9 @@ import { extractJsonRumors, parseJsonPacket } from '../../../wire/json-packets.j
 import type { Course } from './course.js';
 
 /**
- * The course since 2021: packets are JSON, a node is called by its address, and a program is controlled over HTTP. It lists every message that it has processed,
- * so that nothing needs to be inferred. docs/course-since-2021.md has what its nodes do.
+ * The EPFL course (CS-438) since 2021. Packets are JSON, nodes are identified by their addresses, and programs are
+ * controlled over HTTP. Nodes list every message that they have processed, so deliveries need not be inferred from
+ * traffic. See docs/course-since-2021.md.
  */
 export const COURSE_SINCE_2021 = {
   remark: 'using the 2021 course protocol',
@@ -17,10 +18,11 @@ export const COURSE_SINCE_2021 = {
       return packet === undefined ? 0 : extractJsonRumors(packet).length;
     },
     senderOf: (datagram) => {
-      const [host, port] = String(parseJsonPacket(datagram)?.Header.RelayedBy).split(':'); // as text, an IPv4 address
+      // The address is an IPv4 host:port string.
+      const [host, port] = String(parseJsonPacket(datagram)?.Header.RelayedBy).split(':');
       return host === undefined || port === undefined ? undefined : { host, port: Number(port) };
     },
-    // In the text, wherever it stands: origins and routes are addresses, too.
+    // Replace every occurrence in the JSON text, because origins and routes are also addresses.
     readdress: (datagram, address, former = address) => {
       const text = Buffer.from(datagram).toString('latin1');
       return Buffer.from(text.replaceAll(`"${formatAddress(former)}"`, `"${formatAddress(address)}"`), 'latin1');

@@ -1,3 +1,10 @@
+// Tracks the active link faults of a network and applies them to datagrams.
+//
+// Faults on the same link compose: delays add up, losses are independent, and queues are connected in series. The
+// result does not depend on the order in which the faults were added. Each fault draws its own random number for each
+// datagram, so adding or removing one fault does not change the random choices of the others (see
+// docs/decisions/randomness.md).
+
 import { invalidRequest, PeersterError } from '../../../core/protocol/errors.js';
 import type { Random } from '../../../core/protocol/random.js';
 import { CurrentDatagram, LinkRandom } from '../links/link-random.js';
@@ -6,35 +13,38 @@ import { seedWord, stableName } from '../stable-names.js';
 import { checkFault, definitionOf, FAULT_NAMES, type FaultEffect, type FaultKind, type LinkFault } from './fault.js';
 import { checkSelector, createMatcher, drawLinks, type LinkMatcher } from './link-selector.js';
 
-/** Faults × nodes: each fault has a mark for every node, and is asked for every datagram. */
+/**
+ * Maximum product of the number of faults and the number of nodes. Each fault stores one mark per node and is evaluated
+ * for every datagram.
+ */
 const MOST_MARKS = 20_000_000;
 
-/** A fault in force. */
+/** A fault that has been injected and not yet healed. */
 export interface ActiveFault extends LinkFault {
   readonly id: string;
   readonly sequence: string;
-  /** Part of how the network is; `healAll` leaves it. */
+  /** Whether the fault is part of the network's initial link configuration. `healAll` does not heal such faults. */
   readonly isBase: boolean;
 }
 
-/** Called with a fault that begins or ends. */
+/** Callback that is invoked when a fault starts or ends. */
 type FaultListener = (id: string, isInForce: boolean) => void;
 
 interface CompiledFault {
   readonly active: ActiveFault;
   readonly rank: number;
-  /** Undefined: all links. */
+  /** Matcher for the affected links. Undefined if the fault applies to all links. */
   readonly matcher: LinkMatcher | undefined;
   readonly effect: FaultEffect;
 }
 
 /**
- * The faults in force in a network, and what its links do to datagrams because of them: an engine's `LinkBehavior`. The engine reports
- * every node that joins. For each datagram it asks `extraCopies`; then `transitTime` for it and for each of these, and at once `changeOf`
- * if it arrives. An engine that hands packets over as objects encodes one that is changed, and decodes the result like a datagram. Nothing is allocated per datagram.
+ * The set of active faults in a network. This class implements `LinkBehavior` for the engines.
  *
- * Faults on the same link add up: delays are added, losses are independent, queues stand behind one another. Which was added first does
- * not matter. Each has a random number of its own for each datagram (docs/decisions/randomness.md).
+ * An engine calls `addNode` for every node that joins. For each datagram, it calls `extraCopies` once and then
+ * `transitTime` for the original and for each extra copy. If a copy is not dropped, the engine calls `changeOf`
+ * immediately afterward. An engine that passes packets as objects must encode a corrupted packet, apply the change, and
+ * decode the result. These calls do not allocate per datagram.
  */
 export class ActiveFaults {
   private faults: readonly CompiledFault[] = [];
@@ -45,11 +55,11 @@ export class ActiveFaults {
   private readonly reserved = new Set<string>();
   private readonly names: string[] = [];
   private readonly listeners = new Set<FaultListener>();
-  /** The number of faults without an id so far, by kind. */
+  /** Number of IDs generated so far for each fault kind. */
   private readonly counts = new Map<string, number>();
   private readonly datagram = new CurrentDatagram();
 
-  /** `base`: what links do from the beginning on, as the first faults. Throws what `add` throws. */
+  /** @param base The initial link faults, which are added first with the same validation as in `add`. */
   constructor(
     private readonly random: Random,
     names: Iterable<string> = [],
@@ -59,13 +69,16 @@ export class ActiveFaults {
     for (const fault of base) this.add(fault, true);
   }
 
-  /** Calls `listener` for every fault that begins or ends, until the returned function is called. */
+  /** Calls `listener` whenever a fault starts or ends. Returns a function that unsubscribes the listener. */
   onChange(listener: FaultListener): () => void {
     this.listeners.add(listener);
     return () => void this.listeners.delete(listener);
   }
 
-  /** A node has joined; nodes are numbered in this order. Faults on patterns that fit its name concern it from now on. */
+  /**
+   * Registers a node. Nodes are numbered in registration order. Active faults whose patterns match the name apply to
+   * the new node immediately.
+   */
   addNode(name: string): void {
     const node = this.names.push(name) - 1;
     this.datagram.addNode(name);
@@ -73,8 +86,12 @@ export class ActiveFaults {
   }
 
   /**
-   * Puts a fault in force and returns its id. Throws INVALID_SETTING for impossible values, UNKNOWN_NODE for an unknown name,
-   * INVALID_REQUEST for a selection of nothing, NAME_IN_USE for the id of a fault in force.
+   * Activates a fault and returns its ID.
+   *
+   * @throws INVALID_SETTING if a parameter is out of range.
+   * @throws UNKNOWN_NODE if the selector names an unknown node.
+   * @throws INVALID_REQUEST if the selector is invalid or there are too many faults.
+   * @throws NAME_IN_USE if a fault with the same ID is already active.
    */
   add(linkFault: LinkFault, isBase = false): string {
     const { fault } = linkFault;
@@ -91,7 +108,8 @@ export class ActiveFaults {
     const on = drawLinks(linkFault.on, this.names, this.random.fork(`nodes of ${sequence}`));
     checkSelector(on, this.names);
     checkFault(linkFault);
-    const id = linkFault.id ?? this.freeId(fault.kind); // a refused fault takes none
+    // Generate the ID after validation so that a rejected fault does not consume an ID.
+    const id = linkFault.id ?? this.freeId(fault.kind);
     const matcher = createMatcher(on);
     const random = new LinkRandom(this.random.fork(`fault ${sequence}`), this.datagram);
     const isNamed = (node: number): boolean => matcher?.includesNode(node) ?? true;
@@ -110,13 +128,13 @@ export class ActiveFaults {
     return id;
   }
 
-  /** Heals one fault. Throws UNKNOWN_FAULT. */
+  /** Heals the fault with the given ID. Throws UNKNOWN_FAULT if that fault is not active. */
   remove(id: string): void {
     this.checkInForce(id);
     this.keep(({ active }) => active.id !== id);
   }
 
-  /** Throws UNKNOWN_FAULT. */
+  /** Throws UNKNOWN_FAULT unless a fault with the given ID is active. */
   checkInForce(id: string): void {
     if (!this.isInForce(id))
       throw new PeersterError('UNKNOWN_FAULT', `unknown fault "${id}"; ${this.describeActive()}`);
@@ -126,56 +144,56 @@ export class ActiveFaults {
     return this.faults.some(({ active }) => active.id === id);
   }
 
-  /** Whether a fault of this id was in force earlier. */
+  /** Reports whether a fault with this ID has been healed before. */
   hasEnded(id: string): boolean {
     return this.ended.has(id);
   }
 
-  /** Of faults that were in force earlier, the latest last. */
+  /** IDs of the faults that have been healed, oldest first. */
   get endedIds(): readonly string[] {
     return [...this.ended];
   }
 
-  /** Takes ids for those of faults that have ended: new ones get others. */
+  /** Records IDs as belonging to healed faults, so that they are not generated for new faults. */
   noteEnded(ids: readonly string[]): void {
     for (const id of ids) this.ended.add(id);
   }
 
-  /** Keeps ids for faults that are planned: those without an id get others. */
+  /** Reserves IDs for scheduled faults, so that they are not generated for other faults. */
   reserve(ids: readonly string[]): void {
     for (const id of ids) this.reserved.add(id);
   }
 
-  /** Returns a fault for later with an id, which is kept for it. */
+  /** Returns a copy of a scheduled fault with a reserved ID. An ID is generated if the fault has none. */
   withReservedId(fault: LinkFault): LinkFault {
     const id = fault.id ?? this.freeId(fault.fault.kind);
     this.reserved.add(id);
     return { ...fault, id };
   }
 
-  /** Of faults that have ended or are planned. */
+  /** IDs of healed and scheduled faults, which must not be generated again. */
   get takenIds(): readonly string[] {
     return [...this.ended, ...this.reserved];
   }
 
-  /** Heals all but what links do from the beginning on. Returns the ids. */
+  /** Heals all faults except the initial link faults and returns the IDs of the healed faults. */
   healAll(): readonly string[] {
     const ended = this.list().filter(({ isBase }) => !isBase);
     this.keep(({ active }) => active.isBase);
     return ended.map(({ id }) => id);
   }
 
-  /** The faults in force, in the order in which they were added. */
+  /** Returns the active faults in the order in which they were added. */
   list(): readonly ActiveFault[] {
     return this.faults.map(({ active }) => active);
   }
 
-  /** The faults in force on the link from one node to another. */
+  /** Returns the active faults that apply to the directed link between two nodes. */
   affecting(from: number, to: number): readonly ActiveFault[] {
     return this.faults.filter((entry) => affects(entry, from, to)).map(({ active }) => active);
   }
 
-  /** How many more copies of a datagram are sent that leaves now. */
+  /** Starts processing a new datagram and returns the number of duplicates to send in addition to the original. */
   extraCopies(from: number, to: number, now: number): number {
     this.datagram.begin(from, to);
     let copies = 0;
@@ -183,7 +201,9 @@ export class ActiveFaults {
     return copies;
   }
 
-  /** The ms that the datagram or a copy takes, or DROP. */
+  /**
+   * Returns the transit time of the next copy of the current datagram, in milliseconds, or `DROP` if the copy is lost.
+   */
   transitTime(from: number, to: number, bytes: number, now: number): number {
     const { rules } = this;
     this.datagram.copy++;
@@ -197,7 +217,7 @@ export class ActiveFaults {
     return delay;
   }
 
-  /** What becomes of the bytes of this copy; undefined: it arrives as it is. */
+  /** Returns the function that corrupts the current copy, or undefined if the copy arrives intact. */
   changeOf(from: number, to: number): ByteChange | undefined {
     let changed: ByteChange | undefined;
     for (const entry of this.changers) {
@@ -238,7 +258,10 @@ export class ActiveFaults {
     }
   }
 
-  /** Of a fault without an id: what it is. Equal ones that are in force together differ by a number. */
+  /**
+   * Derives the name of a random sequence from the contents of a fault that has no ID. Identical faults that are active
+   * at the same time get a numeric suffix.
+   */
   private freeSequence({ on, fault }: LinkFault): string {
     const name = `${seedWord(fault.kind)}-${stableName({ on, fault })}`;
     const isTaken = (sequence: string): boolean => this.faults.some(({ active }) => active.sequence === sequence);
@@ -253,7 +276,10 @@ export class ActiveFaults {
   }
 }
 
-/** The id, unless it only counts, as `loss-1`: such a one has a fault that was given none, and a replay names it so. */
+/**
+ * Returns the user-chosen ID of a fault. IDs that look generated, such as `loss-1`, are ignored because a replay passes
+ * them explicitly and must still use the original random sequence.
+ */
 function givenName({ id, fault }: LinkFault): string | undefined {
   return id !== undefined && new RegExp(`^${fault.kind}-\\d{1,5}$`).test(id) ? undefined : id;
 }

@@ -1,3 +1,13 @@
+// Link faults: packet loss, delay, bandwidth limits, duplication, corruption and link failures.
+//
+// `FAULT_KINDS` is the single definition of each kind of fault: its parameters with their units, defaults and bounds,
+// its effect on datagrams, and its description. Network files, the API, the command line, sweeps, the shrinker and the
+// generated references all read this table. Only the messages in network.proto are written by hand, and a test compares
+// them with the table.
+//
+// A fault is plain data, for example `{ kind: 'loss', probability: 0.2 }`. In network files and API messages, a fault
+// with a single parameter is written as just that value, for example `loss: 20%`.
+
 import { invalidRequest, invalidSetting, PeersterError } from '../../../core/protocol/errors.js';
 import { type KindField, type KindValues, type MOST, rangeProblem } from '../kinds.js';
 import type { RandomSource } from '../links/link-random.js';
@@ -8,36 +18,33 @@ import { bandwidth, RateLimitedQueue } from '../links/rate-limited-queue.js';
 import { writeDuration, writeDurationRange, writeShare } from '../yaml/write/values.js';
 import type { LinkSelector } from './link-selector.js';
 
-/**
- * The faults of links. `FAULT_KINDS` defines each kind once: its numbers with unit, default and bounds, what it does to datagrams, and how it
- * is said in words. Network files, the API, the command line, sweeps, shrinking and the references read all that from here; only the messages
- * of network.proto are written by hand, and a test compares them.
- *
- * A fault is plain data: its kind with its numbers, as `{ kind: 'loss', probability: 0.2 }`. In files and messages a kind with a single number
- * has just that as its value, as `loss: 20%`.
- */
-
-/** A number of a fault. */
+/** The definition of a numeric parameter of a fault. */
 export type FaultField = KindField<keyof typeof MOST>;
 export type FaultFields = Readonly<Record<string, FaultField>>;
 type Numbers<F extends FaultFields> = KindValues<F>;
 
-/** Ways to draw the numbers of a kind, by name. */
+/** The probability distributions that a fault kind supports, keyed by name. */
 type Distributions = Readonly<Record<string, { readonly about: string; readonly fields: FaultFields }>>;
 type Distributed<D extends Distributions> = {
   readonly [N in keyof D]: { readonly distribution: N } & Numbers<D[N]['fields']>;
 }[keyof D];
 
-/** What a fault does, as a function that is called for every datagram and allocates nothing: exactly one of these. */
+/**
+ * The effect of a fault on datagrams. Exactly one function is set. The function runs for every datagram and must not
+ * allocate.
+ */
 export interface FaultEffect {
   readonly rule?: LinkRule;
-  /** How many more copies of a datagram that leaves at `now` (ms) arrive; each takes its own time on the way. */
+  /**
+   * Returns the number of duplicates of a datagram that is sent at `now`, in milliseconds. Each duplicate gets its own
+   * transit time.
+   */
   readonly copies?: (from: number, to: number, now: number) => number;
-  /** What becomes of the bytes of a copy. Undefined: it arrives as it is. */
+  /** Returns the function that corrupts the current copy, or undefined if the copy arrives intact. */
   readonly changeOf?: () => ByteChange | undefined;
 }
 
-/** The nodes that a selection names, each as the end for which its direction asks. */
+/** Predicates that report whether a link selector includes a node as a sender or as a receiver. */
 interface SelectedEnds {
   readonly isSender: (node: number) => boolean;
   readonly isReceiver: (node: number) => boolean;
@@ -47,17 +54,19 @@ interface Behavior<V> {
   readonly about: string;
   effect(value: V, random: RandomSource, ends: SelectedEnds): FaultEffect;
   inWords(value: V): string;
-  /** The share of datagrams that are lost in the long run; none where it is not defined. */
+  /** Returns the long-run fraction of datagrams that the fault drops. If this method is absent, the fraction is 0. */
   lossShare?(value: V): number;
-  /** Links with it still bring everything: it only takes time. */
+  /** Whether the shrinker treats the fault as one that only slows down delivery and does not prevent it. */
   readonly isHarmless?: boolean;
-  /** What may do in its place when a scenario is shrunk, the simplest first. */
+  /** Returns the replacement faults that the shrinker can try, simplest first. */
   simpler?(value: V): readonly (V | 'linkFailure')[];
-  /** Why it cannot be, though each number is within its bounds. */
+  /**
+   * Returns an error message if parameters that are individually valid conflict with each other or with the selector.
+   */
   problem?(value: V, on: LinkSelector): string | undefined;
 }
 
-/** Either `fields` or `distributions`. */
+/** The definition of a fault kind. Exactly one of `fields` and `distributions` is set. */
 export interface FaultDefinition<V = object> extends Behavior<V> {
   readonly fields?: FaultFields;
   readonly distributions?: Distributions;
@@ -101,12 +110,15 @@ const DELAYS = {
   },
 } as const satisfies Distributions;
 
-/** How long a datagram is on its way. */
+/** The probability distribution of the delay of a datagram. */
 type DelayDistribution = Distributed<typeof DELAYS>;
 
 /**
- * Every kind, by its name in files, messages and commands, in the order in which faults are evaluated, whichever was added first. What is lost
- * takes no place in a queue; queues come before delays, so that each gets its datagrams in the order of time.
+ * The definition of each fault kind, keyed by its name in network files, API messages and commands.
+ *
+ * Faults are evaluated in the order of this table, regardless of the order in which they were added. Losses come first
+ * so that a dropped datagram does not occupy a queue. Queues come before delays so that each queue receives datagrams
+ * in time order.
  */
 export const FAULT_KINDS = {
   linkFailure: withNumbers({
@@ -243,15 +255,18 @@ export const FAULT_KINDS = {
 
 export type FaultKind = keyof typeof FAULT_KINDS;
 type ValueOf<K extends FaultKind> = (typeof FAULT_KINDS)[K] extends FaultDefinition<infer V> ? V : never;
-/** What links do to datagrams, as plain data. */
+/** A fault kind with its parameters, for example `{ kind: 'loss', probability: 0.2 }`. */
 export type Fault = { readonly [K in FaultKind]: { readonly kind: K } & ValueOf<K> }[FaultKind];
 
 export const FAULT_NAMES = Object.keys(FAULT_KINDS) as readonly FaultKind[];
 
+/** A fault together with the links that it applies to. */
 export interface LinkFault {
-  /** Under which it is healed. Without one it gets its kind and a number: `loss-1`. */
+  /** ID that is used to heal the fault. The default is the kind followed by a number, for example `loss-1`. */
   readonly id?: string;
-  /** The name of its random sequence. Without one it is the given id, and without that what the fault is. */
+  /**
+   * Name of the fault's random sequence. Defaults to the user-chosen ID, or to a hash of the fault and its selector.
+   */
   readonly sequence?: string;
   readonly on: LinkSelector;
   readonly fault: Fault;
@@ -261,20 +276,25 @@ export function definitionOf({ kind }: Pick<Fault, 'kind'>): FaultDefinition {
   return FAULT_KINDS[kind];
 }
 
-/** The numbers that a fault has. */
+/** Returns the definitions of a fault's numeric parameters. */
 export function fieldsOf(fault: Fault): FaultFields {
   const { fields, distributions } = definitionOf(fault);
   return fields ?? ('distribution' in fault ? distributions?.[fault.distribution]?.fields : undefined) ?? {};
 }
 
-/** Why a fault cannot last so many ms; undefined where it can. */
+/** Returns an error message if `ms` is not a valid fault duration, or undefined otherwise. */
 export function durationProblem(ms: number): string | undefined {
   return ms > 0
     ? undefined
     : 'fault duration must be greater than 0; omit the duration to keep the fault active until it is healed';
 }
 
-/** Throws INVALID_SETTING for a number out of its bounds, INVALID_REQUEST for numbers or links that do not go together. */
+/**
+ * Validates the parameters of a fault.
+ *
+ * @throws INVALID_SETTING if a parameter is out of range.
+ * @throws INVALID_REQUEST if the parameters conflict with each other or with the selector.
+ */
 export function checkFault({ on, fault }: LinkFault): void {
   for (const [name, field] of Object.entries(fieldsOf(fault))) {
     const value = (fault as unknown as Numbers<FaultFields>)[name] as number;
@@ -285,7 +305,10 @@ export function checkFault({ on, fault }: LinkFault): void {
   if (problem !== undefined) throw invalidRequest(problem);
 }
 
-/** Throws UNSUPPORTED for a fault that attached nodes cannot play: each plays faults on what it sends, and no other node sees its queue. */
+/**
+ * Throws UNSUPPORTED for a `slow` fault with a packet rate limit. Attached nodes apply faults to their own outgoing
+ * packets, so they cannot share a receiver's queue.
+ */
 export function checkAttachedFault({ id, fault }: LinkFault): void {
   if (fault.kind !== 'slow' || fault.packetsPerSecond === 0) return;
   throw new PeersterError(
@@ -294,17 +317,19 @@ export function checkAttachedFault({ id, fault }: LinkFault): void {
   );
 }
 
-/** A fault in words, as `loss of 20%`. */
+/** Returns a human-readable description of a fault, for example `20% packet loss`. */
 export function describeFault(fault: Fault): string {
   return definitionOf(fault).inWords(fault);
 }
 
-/** The share of datagrams that a fault loses in the long run, from 0 to 1. */
+/** Returns the long-run fraction of datagrams that a fault drops, from 0 to 1. */
 export function lossShareOf(fault: Fault): number {
   return definitionOf(fault).lossShare?.(fault) ?? 0;
 }
 
-/** The ms that a datagram takes at least, as far as that holds for all links. */
+/**
+ * Returns the minimum delay of any datagram, in milliseconds, counting only the delay faults that apply to all links.
+ */
 export function minimumDelay(links: readonly LinkFault[]): number {
   return links.reduce(
     (sum, { on, fault }) => sum + (on.links === 'all' && fault.kind === 'delay' ? minimumOf(fault) : 0),
@@ -312,12 +337,12 @@ export function minimumDelay(links: readonly LinkFault[]): number {
   );
 }
 
-/** Loses each datagram with the same probability, independently. */
+/** Returns a rule that drops each datagram independently with the given probability. */
 export function loss(probability: number, random: RandomSource): LinkRule {
   return () => (random.chance(probability) ? DROP : PASS);
 }
 
-/** One more copy with the given probability. */
+/** Returns a function that adds one duplicate of a datagram with the given probability. */
 export function duplication(probability: number, random: RandomSource): NonNullable<FaultEffect['copies']> {
   return () => (random.chance(probability) ? 1 : 0);
 }
@@ -326,22 +351,26 @@ function certain({ probability }: { readonly probability: number }): readonly { 
   return probability === 1 ? [] : [{ probability: 1 }];
 }
 
-/** A copy of a datagram with one bit flipped; an empty one as it is. The bytes themselves may be in flight elsewhere. */
+/**
+ * Returns a copy of a datagram with one random bit flipped, unless the datagram is empty. The input is not modified
+ * because it may be in flight on other links.
+ */
 function withFlippedBit(bytes: Uint8Array, random: RandomSource): Uint8Array {
-  const copy = new Uint8Array(bytes); // a Buffer's `slice` copies nothing
+  const copy = new Uint8Array(bytes); // `Buffer.slice` would return a view instead of a copy.
   if (copy.length === 0) return copy;
   const bit = random.below(8 * copy.length);
   copy[bit >>> 3]! ^= 1 << (bit & 7);
   return copy;
 }
 
-/** What is known of a directed link with bursts. */
+/** States of a directed link in the Gilbert-Elliott burst loss model. */
 const UNKNOWN = 0;
 const GOOD = 1;
 const BAD = 2;
 
 /**
- * Whether a link is bad for the next datagram. It begins as it would be after long traffic, so that the share of loss is the same from the
+ * Returns a function that advances the Gilbert-Elliott state of a link and reports whether the link is in the bad
+ * state. The initial state is drawn from the stationary distribution, so the expected loss rate is the same from the
  * first datagram on.
  */
 function badLinks(goodToBad: number, badToGood: number, changes: RandomSource): (from: number, to: number) => boolean {
@@ -378,18 +407,24 @@ function delayRule(delay: DelayDistribution, random: RandomSource): LinkRule {
   );
 }
 
-/** Whole ms where its numbers are such: so most datagrams of a large network share their times with others. */
+/**
+ * Returns a rule that samples a delay. If all parameters are integers, the delay is rounded to whole milliseconds so
+ * that many datagrams in a large network share an arrival time.
+ */
 function drawnIn(numbers: readonly number[], draw: () => number): LinkRule {
   return numbers.every(Number.isInteger) ? () => Math.round(draw()) : () => exactMs(draw());
 }
 
-/** Milliseconds, `min` to `max`. */
+/** An inclusive range of delays, in milliseconds. */
 export interface DelayRange {
   readonly min: number;
   readonly max: number;
 }
 
-/** Delays each datagram by a time drawn uniformly from the range, both ends included; so datagrams overtake one another. */
+/**
+ * Returns a rule that delays each datagram by a time drawn uniformly from an inclusive range. Variable delays can
+ * reorder datagrams.
+ */
 export function uniformDelay({ min, max }: DelayRange, random: RandomSource): LinkRule {
   if (min === max) return () => min;
   if (Number.isInteger(min) && Number.isInteger(max)) return () => min + random.below(max - min + 1);
@@ -397,7 +432,7 @@ export function uniformDelay({ min, max }: DelayRange, random: RandomSource): Li
   return () => exactMs(min + random.below(spread) / 1_000);
 }
 
-/** The ms that no datagram undercuts. */
+/** Returns the smallest delay that a distribution can produce, in milliseconds. */
 function minimumOf(delay: DelayDistribution): number {
   if (delay.distribution === 'constant') return delay.ms;
   if (delay.distribution === 'uniform') return delay.min;
@@ -412,7 +447,7 @@ function delayInWords(delay: DelayDistribution): string {
   return `${timeInWords(delay.min)} plus an average of ${timeInWords(delay.scale)}`;
 }
 
-/** With its unit also for 0, which needs none in a file. */
+/** Formats a duration with its unit. Unlike `writeDuration`, this function also adds a unit to 0. */
 function timeInWords(ms: number): string {
   return writeDuration(ms) || '0 ms';
 }

@@ -1,32 +1,39 @@
+// Link selectors, which specify the directed links that a fault applies to.
+//
+// `LINK_SELECTIONS` defines every kind of selector except `all`. The kinds differ in how many groups of nodes they take
+// and in which links between those groups they select. For fast matching, a selector is compiled into a `LinkMatcher`,
+// which stores for each node a number (its mark) that encodes the node's group membership.
+
 import { invalidRequest, PeersterError } from '../../../core/protocol/errors.js';
 import type { Random } from '../../../core/protocol/random.js';
 import { drawShares, formatNames, isGlob, isNamed, type NodePatterns, unmatchedPatterns } from '../node-patterns.js';
 
 /**
- * Selections of directed links, as a fault has one. `LINK_SELECTIONS` defines each kind but `all`; they differ in how many groups of nodes they name,
- * and in which links between these they mean. Files, messages and shrinking need no more than that.
+ * Reports whether a directed link is selected, given the marks of its endpoints. A node that is in no group has mark 0.
  */
-
-/** Whether a directed link is selected, by the marks of its ends. 0: a node that no group names. */
 type MarkTest = (from: number, to: number) => boolean;
 
+/** The definition of one kind of link selector. */
 export interface SelectionDefinition {
-  /** How many groups of nodes it names; undefined: two or more, and a node is in the first one that names it. */
+  /**
+   * Number of node groups that the selector takes. If undefined, it takes two or more groups, and each node belongs to
+   * the first group that matches it.
+   */
   readonly groups?: 1 | 2;
-  /** Not also the way back. */
+  /** Whether the selector includes only one direction of a link. */
   readonly isOneWay: boolean;
   readonly about: string;
   readonly selects: MarkTest;
-  /** `groups`: each in words. */
+  /** Returns a human-readable description of the selector, given a description of each group. */
   inWords(groups: readonly string[]): string;
 }
 
-/** Marks where there are two groups: a node may be in both. */
+/** Bit flags for the marks of selectors with exactly two groups. A node can belong to both groups. */
 const FIRST = 1;
 const SECOND = 2;
 const leads: MarkTest = (from, to) => (from & FIRST) !== 0 && (to & SECOND) !== 0;
 
-/** Every kind, by its name in files. */
+/** The definition of each kind of link selector, keyed by its name in network files. */
 export const LINK_SELECTIONS = {
   of: {
     groups: 1,
@@ -79,7 +86,7 @@ export const LINK_SELECTIONS = {
 
 export type SelectionKind = keyof typeof LINK_SELECTIONS;
 
-/** A selection as plain data: `{ links: 'between', groups: [['n1'], ['n2', 'n3']] }`. */
+/** Specifies a set of directed links, for example `{ links: 'between', groups: [['n1'], ['n2', 'n3']] }`. */
 export type LinkSelector = { readonly links: 'all' } | SelectedLinks;
 interface SelectedLinks {
   readonly links: SelectionKind;
@@ -90,7 +97,10 @@ export function selectionDefinition({ links }: SelectedLinks): SelectionDefiniti
   return LINK_SELECTIONS[links];
 }
 
-/** A selection in words, as `between n1 and n2`, with three names of each list at the most. */
+/**
+ * Returns a human-readable description of a selector, for example `between n1 and n2`. At most three names are listed
+ * per group.
+ */
 export function describeLinks(selector: LinkSelector): string {
   if (selector.links === 'all') return 'on all links';
   const definition = selectionDefinition(selector);
@@ -98,12 +108,12 @@ export function describeLinks(selector: LinkSelector): string {
   return definition.inWords(selector.groups.map((nodes) => (nodes.includes('*') ? all : formatNames(nodes, 3))));
 }
 
-/** A selection with names in place of shares of the nodes. */
+/** Returns a copy of a selector in which percentages such as `30%` are replaced with randomly chosen node names. */
 export function drawLinks(selector: LinkSelector, names: readonly string[], random: Random): LinkSelector {
   return selector.links === 'all' ? selector : { ...selector, groups: drawShares(selector.groups, names, random) };
 }
 
-/** A compiled selection of links: it holds a mark for each node, set when the node joins. */
+/** A compiled link selector. It computes the group membership of each node once, when the node joins. */
 export class LinkMatcher {
   private readonly marks: number[] = [];
 
@@ -116,18 +126,18 @@ export class LinkMatcher {
     return this.test(this.marks[from] as number, this.marks[to] as number);
   }
 
-  /** Whether the selection names the node itself. */
+  /** Reports whether the node belongs to any group of the selector. */
   includesNode(node: number): boolean {
     return (this.marks[node] as number) > 0;
   }
 
-  /** Nodes join in the order of their numbers. */
+  /** Records the group membership of a new node. Nodes must be added in index order. */
   addNode(node: number, name: string): void {
     this.marks[node] = this.markOf(name);
   }
 }
 
-/** Undefined: all links. */
+/** Compiles a link selector. Returns undefined if the selector matches all links. */
 export function createMatcher(selector: LinkSelector): LinkMatcher | undefined {
   if (selector.links === 'all') return undefined;
   const { groups: count, selects } = selectionDefinition(selector);
@@ -138,7 +148,10 @@ function bothMarks([first = [], second = []]: readonly NodePatterns[]): (name: s
   return (name) => (isNamed(first, name) ? FIRST : 0) | (isNamed(second, name) ? SECOND : 0);
 }
 
-/** Gives the number of the first list that names a node, from 1; 0: none does. */
+/**
+ * Returns a function that maps a node name to the 1-based index of the first group that matches it, or to 0 if no group
+ * matches.
+ */
 function groupNumbers(groups: readonly NodePatterns[]): (name: string) => number {
   const numbers = new Map(
     groups.flatMap((patterns, at) => patterns.map((name) => [name, at + 1] as const)).toReversed(),
@@ -151,10 +164,15 @@ function groupNumbers(groups: readonly NodePatterns[]): (name: string) => number
   };
 }
 
-/** Names in an error message. */
+/** Maximum number of node names that are listed in an error message. */
 const MOST_NAMES_SHOWN = 10;
 
-/** Throws INVALID_REQUEST for an empty selection, UNKNOWN_NODE for a name of none of these nodes. */
+/**
+ * Validates a link selector against the names of the existing nodes.
+ *
+ * @throws UNKNOWN_NODE if the selector names a node that does not exist.
+ * @throws INVALID_REQUEST if a group is empty, a pattern matches no node, or the groups cannot select a link.
+ */
 export function checkSelector(selector: LinkSelector, names: readonly string[]): void {
   if (selector.links === 'all') return;
   const { groups } = selector;

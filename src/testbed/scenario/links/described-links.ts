@@ -1,20 +1,31 @@
+// Per-link delays and bandwidth limits, as specified in a graph file or in the link list of a network file.
+
 import { checkFault, type Fault, type LinkFault } from '../faults/fault.js';
 import type { DescribedLink } from '../topology/formats/named-graph.js';
 import { type ByteChange, DROP, type LinkBehavior, type LinkRule, PASS } from './link-rule.js';
 import { PairTable } from './pair-table.js';
 import { bandwidth } from './rate-limited-queue.js';
 
-/** Bytes that wait before a link with a bandwidth: what it carries in 100 ms, as routers have it, and a datagram at the least. */
+/**
+ * Minimum queue size of a bandwidth-limited link, which fits any single datagram. Faster links buffer 100 ms of
+ * traffic, as routers typically do.
+ */
 const LEAST_QUEUE = 65_536;
 const QUEUE_SECONDS = 0.1;
 
-/** Links with a delay and a bandwidth of their own, each direction for itself; then come the faults in force. */
+/**
+ * Applies each link's own delay and bandwidth limit, independently in each direction, and then applies the active
+ * faults.
+ */
 export class DescribedLinks implements LinkBehavior {
-  /** 1 + the place of a directed link's rule; 0: none. */
+  /** For each directed link, the index of its rule plus 1, or 0 if the link has no rule. */
   private readonly places = new PairTable(1);
   private readonly rules: readonly LinkRule[];
 
-  /** `names`: of the nodes, by number. Throws INVALID_SETTING for a delay or a bandwidth out of bounds. */
+  /**
+   * @param names Node names, by node index.
+   * @throws INVALID_SETTING if a delay or a bandwidth is out of range.
+   */
   constructor(
     links: readonly DescribedLink[],
     names: readonly string[],
@@ -46,7 +57,9 @@ export class DescribedLinks implements LinkBehavior {
   }
 }
 
-/** The same as faults, for nodes that play them on links of their own. */
+/**
+ * Converts the delay and bandwidth of a link into equivalent faults, for nodes that apply faults to their own links.
+ */
 export function faultsOfLink({
   ends: [a, b],
   delay,
@@ -70,7 +83,10 @@ function ruleOf({ delay = 0, bytesPerSecond }: DescribedLink): LinkRule {
   return (from, to, bytes, now) => queue(from, to, bytes, now) + delay;
 }
 
-/** The ms that a datagram takes at least over any of so many links. */
+/**
+ * Returns the smallest per-link delay in a network with `links` links, in milliseconds. The result is 0 if any link has
+ * no delay of its own.
+ */
 export function minimumOwnDelay(described: readonly DescribedLink[], links: number): number {
   return described.length < links
     ? 0

@@ -1,28 +1,34 @@
+// Counter-based random numbers for link faults.
+//
+// Each random number is a pure function of the fault, the link's endpoints, the datagram's sequence number on that link
+// and the copy number. Traffic on other links therefore never changes what happens to a datagram, which keeps a failure
+// reproducible while the shrinker removes other parts of a scenario.
+
 import { fingerprint } from '../../../core/hashing/fingerprint.js';
 import type { Random } from '../../../core/protocol/random.js';
 import { PairTable } from './pair-table.js';
 
-/** A source of uniform random numbers for the rules of links: a generator, or numbers that belong to each datagram. */
+/** A source of uniform random numbers for link rules: either a sequential generator or a `LinkRandom`. */
 export interface RandomSource {
-  /** A 32-bit integer, 0 to 2³²−1. */
+  /** Returns an unsigned 32-bit integer. */
   next(): number;
-  /** An integer, 0 to n−1. */
+  /** Returns an integer from 0 to n − 1. */
   below(n: number): number;
-  /** True with the given probability. */
+  /** Returns true with the given probability. */
   chance(probability: number): boolean;
-  /** An independent source. */
+  /** Returns an independent source that is derived from this source and `name`. */
   fork(name: string): RandomSource;
 }
 
 /**
- * The random numbers of a fault: one for each datagram on each link, whatever else happens in the network. Until the next datagram it is the same:
- * a rule that needs two numbers for one forks.
+ * The random numbers of one fault: one number for each copy of each datagram on each link, independent of all other
+ * events. Repeated calls for the same copy return the same number, so a rule that needs two numbers must call `fork`.
  */
 export class LinkRandom implements RandomSource {
   private readonly key0: number;
   private readonly key1: number;
 
-  /** `random`: of this fault alone. */
+  /** @param random A generator that is used only by this fault. */
   constructor(
     private readonly random: Random,
     private readonly datagram: CurrentDatagram,
@@ -51,9 +57,11 @@ export class LinkRandom implements RandomSource {
 }
 
 /**
- * A random 32-bit integer, with a sign, that depends on four words and nothing else: the second word of Threefry-2x32 with 13 rounds (Salmon et al. 2011,
- * "Parallel random numbers: as easy as 1, 2, 3"), the fewest with which it passes all of BigCrush. Neighboring counters and neighboring keys
- * give independent numbers. It has no multiplication, which 32-bit words in this language would make slow.
+ * Returns a signed 32-bit pseudorandom integer that depends only on the four arguments.
+ *
+ * The result is the second word of Threefry-2x32 with 13 rounds, the fewest rounds that pass BigCrush (Salmon et al.
+ * 2011, "Parallel random numbers: as easy as 1, 2, 3"). Adjacent counters and adjacent keys give independent results.
+ * Threefry needs no multiplication, which is slow for 32-bit words in JavaScript.
  */
 export function threefry(key0: number, key1: number, counter0: number, counter1: number): number {
   const key2 = key0 ^ key1 ^ 0x1bd11bda;
@@ -84,32 +92,35 @@ function rotate(word: number, bits: number): number {
   return (word << bits) | (word >>> (32 - bits));
 }
 
-/** Odd: so each receiver makes another link of the same sender, and the way back is another link. */
+/**
+ * Multiplier for the receiver's hash. It is odd so that different receivers give different link keys, and it makes the
+ * two directions of a link differ.
+ */
 const TO_MULTIPLIER = 0x9e3779b1;
 
 /**
- * The datagram whose way over a link is being decided, as four words. They depend on the names of the link's ends and on the datagrams before it on this link
- * in this direction: other links, and nodes that join or are missing, do not change them.
+ * Identifies the datagram that is being processed with four 32-bit words. The words depend only on the names of the
+ * link's endpoints and on the earlier datagrams in the same direction, so other links and nodes do not affect them.
  */
 export class CurrentDatagram {
-  /** The link and its direction. */
+  /** First word of the hash that identifies the directed link. `link1` is the second word. */
   link0 = 0;
   link1 = 0;
-  /** Which datagram it is on the link since the network began, from 1. */
+  /** Sequence number of the datagram on its directed link, starting at 1. */
   number = 0;
-  /** Which of its copies is asked about; 1: itself. */
+  /** Number of the copy that is being processed. The original datagram is copy 1. */
   copy = 0;
   private readonly counts = new PairTable(1);
-  /** Two words for each node, made of its name. */
+  /** The hash of each node's name, stored as two 32-bit words per node. */
   private readonly names: number[] = [];
 
-  /** Nodes are numbered in the order in which they join. */
+  /** Registers a node. Nodes are numbered in registration order. */
   addNode(name: string): void {
     const hash = fingerprint(name);
     this.names.push(hash | 0, (hash / 4_294_967_296) | 0);
   }
 
-  /** The next datagram leaves. */
+  /** Advances to the next datagram on the given directed link. */
   begin(from: number, to: number): void {
     const { counts, names } = this;
     const at = counts.offsetOf(from, to);

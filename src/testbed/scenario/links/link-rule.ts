@@ -1,32 +1,40 @@
+// The interfaces through which engines ask how a link delays, drops, duplicates or corrupts a datagram.
+
 /**
- * What links do to datagrams, asked for each as it leaves: first `extraCopies`, then for it and each of these the rest. Nodes are numbers, times
- * ms of the network's time, exact to a µs. Faults come and go while the network runs.
+ * Decides what happens to each datagram at the moment it is sent. Engines call `extraCopies` first and then call the
+ * other methods for the original and for each duplicate. Nodes are identified by index. Times are in milliseconds of
+ * network time, with microsecond precision. The answers can change during a run as faults start and end.
  */
 export interface LinkBehavior {
-  /** How many more copies of the next datagram arrive. */
+  /** Returns the number of duplicates of the next datagram to send in addition to the original. */
   extraCopies(from: number, to: number, now: number): number;
-  /** The ms that a copy takes, or DROP. */
+  /** Returns the transit time of one copy, in milliseconds, or `DROP` if the copy is lost. */
   transitTime(from: number, to: number, bytes: number, now: number): number;
-  /** What becomes of the bytes of this copy; to be applied at once. Undefined: it arrives as it is. */
+  /**
+   * Returns the function that corrupts the current copy, or undefined if the copy arrives intact. The caller must apply
+   * the function immediately.
+   */
   changeOf(from: number, to: number, now: number): ByteChange | undefined;
 }
 
-/** Makes other bytes of those that were sent, which stay as they are: they may be in flight elsewhere. */
+/**
+ * Returns a corrupted copy of a datagram. The input must not be modified because it may be in flight on other links.
+ */
 export type ByteChange = (bytes: Uint8Array) => Uint8Array;
 
 /**
- * What happens to a datagram of `bytes` bytes that node `from` sends to node `to` at `now` (ms): the ms that this rule adds to its
- * way, or DROP. Rules add up, so a link's behavior is made of small ones, in any order. The same rules serve real sockets and
- * emulated links, so a rule gets its time and random numbers from outside.
+ * Returns the delay in milliseconds that a rule adds to a datagram of `bytes` bytes sent at `now`, or `DROP` if the
+ * datagram is lost. The delays of several rules on a link add up. Rules receive the time and their random numbers from
+ * the caller, so they work with both real sockets and emulated links.
  */
 export type LinkRule = (from: number, to: number, bytes: number, now: number) => number;
 
-/** A time of links, ms, to the nearest µs. What takes time at all takes one at least. */
+/** Rounds a delay in milliseconds to the nearest microsecond. A positive delay is never rounded to 0. */
 export function exactMs(ms: number): number {
   return Number.isInteger(ms) ? ms : Math.max(1, Math.round(1_000 * ms)) / 1_000;
 }
 
-/** The datagram goes on unchanged. */
+/** Result of a link rule that lets a datagram through without delay. */
 export const PASS = 0;
-/** The datagram is lost. */
+/** Result of a link rule that drops a datagram. */
 export const DROP = Number.POSITIVE_INFINITY;

@@ -1,33 +1,41 @@
-/** Words of a cell: the two nodes, and the number of their pair, from 1. 0: the cell is free. */
+// A compact hash table that stores per-link state, keyed by an ordered pair of node indexes.
+
+/**
+ * Number of words in a slot: the two node indexes and the 1-based number of the pair. A pair number of 0 marks an empty
+ * slot.
+ */
 const CELL = 3;
-/** Odd, so that no two first nodes are the same after it. */
+/** Hash multiplier for the first node index. It is odd, so distinct indexes have distinct products. */
 const FROM_MULTIPLIER = 0x85ebca6b;
-/** 2³² over the golden ratio: neighboring numbers land far apart (Knuth, "multiplicative hashing"). */
+/** 2³² divided by the golden ratio, which spreads consecutive keys far apart (Knuth's multiplicative hashing). */
 const GOLDEN = 0x9e3779b1;
 
 /**
- * Some numbers for each directed pair of nodes that was ever asked for, all 0 at first. It is asked for every datagram, and so is one hash table with
- * open addressing: a Map for each node takes five steps through memory, and one Map of all pairs would end at 2²⁴.
+ * Stores a fixed number of numeric values for each ordered pair of nodes. A pair's values are created as zeros on first
+ * access.
+ *
+ * The table is queried for every datagram, so it uses open addressing in one typed array. A `Map` per node would need
+ * five memory accesses per lookup, and a single `Map` is limited to 2²⁴ entries.
  */
 export class PairTable {
-  /** The numbers of all pairs; a pair's begin at its `offsetOf`. */
+  /** The values of all pairs. The values of one pair start at the index that `offsetOf` returns. */
   readonly values: number[] = [];
-  /** How many pairs there are. */
+  /** Number of pairs in the table. */
   size = 0;
-  /** 2 to the power of `bits` of them, at most three quarters taken. */
+  /** The 2^`bits` hash slots, of which at most three quarters are occupied. */
   private cells = new Int32Array(CELL << 4);
   private bits = 4;
 
-  /** `width`: how many numbers a pair has. */
+  /** @param width Number of values per pair. */
   constructor(private readonly width: number) {}
 
-  /** Where the numbers of a pair begin; they are there from now on. */
+  /** Returns the index in `values` of a pair's first value, adding the pair if necessary. */
   offsetOf(from: number, to: number): number {
     const at = this.find(from, to);
     return ((this.cells[at + 2] || this.add(at, from, to)) - 1) * this.width;
   }
 
-  /** Where the cell of a pair begins, or the free one that it would take. */
+  /** Returns the index of the slot that contains a pair, or of the empty slot in which the pair would be inserted. */
   private find(from: number, to: number): number {
     const { cells } = this;
     let at = CELL * (Math.imul(Math.imul(from, FROM_MULTIPLIER) ^ to, GOLDEN) >>> (32 - this.bits));
@@ -36,7 +44,7 @@ export class PairTable {
     return at;
   }
 
-  /** Returns the number of the new pair. */
+  /** Inserts a pair into an empty slot and returns the pair's 1-based number. */
   private add(at: number, from: number, to: number): number {
     this.fill(at, from, to, ++this.size);
     for (let i = 0; i < this.width; i++) this.values.push(0);

@@ -1,21 +1,26 @@
-/** Quantiles in thousandths, at the middles of so many equal parts of probability. A power of two: a draw is a shift. */
+// Quantile tables and elementary functions for sampling random delays deterministically.
+//
+// JavaScript leaves the last digits of `Math.log` and `Math.exp` up to the implementation. This file uses only basic
+// arithmetic and square roots, which give identical results on every platform, so a seed reproduces the same run
+// everywhere.
+
+/**
+ * Base-2 logarithm of the size of a quantile table. The size is a power of two so that sampling needs only a bit shift.
+ */
 const BITS = 12;
 const PARTS = 1 << BITS;
 
-/**
- * Made with nothing but the four operations and a square root, which give the same on every machine; logarithms need not. So a run is
- * the same wherever it runs.
- */
+/** Tabulates a quantile function, in thousandths, at the midpoints of `TABLE_SIZE` equal probability intervals. */
 function createTable(quantile: (probability: number) => number): Int32Array {
   return Int32Array.from({ length: PARTS }, (_, part) => Math.round(1_000 * quantile((part + 0.5) / PARTS)));
 }
 
-/** The thousandths at a uniform 32-bit integer. */
+/** Maps a uniform random 32-bit integer to a sample from a quantile table. The sample is in thousandths. */
 export function quantileAt(quantiles: Int32Array, uniform: number): number {
   return quantiles[uniform >>> (32 - BITS)] as number;
 }
 
-/** Acklam's coefficients, highest power first. */
+/** Coefficients of Acklam's approximation of the normal quantile function, highest power first. */
 const MIDDLE_ABOVE = [
   -3.969683028665376e1, 2.209460984245205e2, -2.759285104469687e2, 1.38357751867269e2, -3.066479806614716e1,
   2.506628277459239,
@@ -29,10 +34,13 @@ const TAIL_ABOVE = [
 ];
 const TAIL_BELOW = [7.784695709041462e-3, 3.224671290700398e-1, 2.445134137142996, 3.754408661907416, 1];
 
-/** Of the exponential distribution with mean 1. */
+/** Quantile table of the exponential distribution with mean 1. */
 export const EXPONENTIAL = createTable((probability) => -ln(1 - probability));
 
-/** Of the normal distribution with mean 0 and deviation 1 (Acklam's rational approximation, relative error 1.15e−9). */
+/**
+ * Quantile table of the standard normal distribution, computed with Acklam's rational approximation (relative error
+ * 1.15e−9).
+ */
 export const NORMAL = createTable((probability) => {
   if (probability > 0.5) return -lowerNormal(1 - probability);
   return lowerNormal(probability);
@@ -52,11 +60,9 @@ function horner(x: number, coefficients: readonly number[]): number {
 }
 
 /**
- * Elementary functions from the four operations alone, which give the same on every machine; the language leaves the last digits of its
- * own to each. So a run is the same wherever it runs.
+ * Returns the natural logarithm of x, for 0 < x ≤ 1. Scales x by powers of two and then sums the series of the inverse
+ * hyperbolic tangent.
  */
-
-/** The natural logarithm for 0 < x ≤ 1: halvings, then the series of the area hyperbolic tangent. */
 export function ln(x: number): number {
   let rest = x;
   let sum = 0;
@@ -70,7 +76,7 @@ export function ln(x: number): number {
   return sum;
 }
 
-/** The exponential function: halvings of the argument's whole part in powers of two, then its series. */
+/** Returns e raised to the power x. Factors out a power of two and then sums the Taylor series of the remainder. */
 export function exp(x: number): number {
   const twos = Math.round(x / Math.LN2);
   const rest = x - twos * Math.LN2;

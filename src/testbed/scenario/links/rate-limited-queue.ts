@@ -1,24 +1,29 @@
+// Leaky-bucket queues that model link bandwidth and the processing rate of slow nodes.
+
 import { IP_UDP_HEADER_BYTES } from '../../../core/protocol/limits.js';
 import { DROP, exactMs, type LinkRule } from './link-rule.js';
 import { PairTable } from './pair-table.js';
 
 /**
- * A queue that is served at a constant rate, with a limit for what waits: a leaky bucket for each directed pair
- * of nodes. What waits is counted in thousandths of a unit, so that the rate is units per second and thousandths per ms.
+ * A bounded queue that drains at a constant rate (a leaky bucket), with separate state for each ordered pair of nodes.
+ * The backlog is stored in thousandths of a unit, so a rate in units per second equals thousandths per millisecond.
  */
 export class RateLimitedQueue {
-  /** What waits, in thousandths, and the ms at which that was so. */
+  /** For each pair, the backlog in thousandths of a unit and the time at which the backlog was last updated. */
   private readonly table = new PairTable(2);
 
-  /** `rate`: units per second. `limit`: units that wait at the most, those not yet served of the one in service included. */
+  /**
+   * @param rate Drain rate, in units per second.
+   * @param limit Maximum backlog in units, including the remainder of the item that is being served.
+   */
   constructor(
     private readonly rate: number,
     private readonly limit: number,
   ) {}
 
   /**
-   * So many units come for a pair at `now`. Returns the ms until all of them have been served; DROP where they find no room.
-   * Into an empty queue a datagram of any size is accepted.
+   * Adds `units` to the queue of a pair at time `now`. Returns the number of milliseconds until those units have been
+   * served, or `DROP` if they do not fit. An empty queue accepts a datagram of any size.
    */
   enqueue(from: number, to: number, units: number, now: number): number {
     const offset = this.table.offsetOf(from, to);
@@ -35,8 +40,9 @@ export class RateLimitedQueue {
 }
 
 /**
- * A limited bandwidth of each directed link with a queue before it: a datagram takes bytes / rate, after those before it. `queueBytes`
- * is what may wait; beyond it the newest is lost (tail drop). The headers of IP and UDP count.
+ * Returns a rule that limits the bandwidth of each directed link. A datagram waits for earlier datagrams and then takes
+ * its size divided by the rate to transmit. Sizes include the IP and UDP headers. A datagram that would make the
+ * backlog exceed `queueBytes` is dropped (tail drop).
  */
 export function bandwidth(bytesPerSecond: number, queueBytes: number): LinkRule {
   const queue = new RateLimitedQueue(bytesPerSecond, queueBytes);

@@ -1,3 +1,9 @@
+// Mobility models: nodes that move in a plane and are linked while they are within radio range of each other.
+//
+// Nodes follow scripted paths or the random waypoint model. Before a run starts, `planMobility` samples all positions
+// at fixed time steps and converts changes in connectivity into `link` and `unlink` timeline entries. The result is
+// deterministic for a given seed.
+
 import { invalidRequest, invalidSetting, PeersterError } from '../../../core/protocol/errors.js';
 import type { Random } from '../../../core/protocol/random.js';
 import type { KindFields, KindValues } from '../kinds.js';
@@ -5,23 +11,27 @@ import { isNamed } from '../node-patterns.js';
 import type { TimelineEntry } from '../timeline/timeline-entry.js';
 import type { Incremental } from '../topology/incremental.js';
 
-/** Links that may come and go: more would take too long. */
+/** Maximum number of link changes that mobility may generate, which bounds the planning time. */
 const MOST_ENTRIES = 1_000_000;
-/** Places that all nodes together go to: about 50 bytes each. */
+/** Maximum total number of waypoints of all nodes. Each waypoint uses about 50 bytes of memory. */
 const MOST_WAYPOINTS = 10_000_000;
 
 interface MobilityPlan {
-  /** The paths of all moving nodes, in the order of `links`. */
+  /** The paths of all moving nodes. */
   readonly paths: readonly MovementPath[];
-  /** The pairs of nodes within range at 0, by name: the first links. */
+  /** The initial links: the pairs of nodes that are within range of each other at time 0. */
   readonly links: readonly (readonly [string, string])[];
-  /** The links that come and go after that, in the order of time. */
+  /** The link changes after time 0, in time order. */
   readonly entries: readonly TimelineEntry[];
 }
 
 /**
- * The paths of moving nodes, and the links that their range makes of them, at fixed steps. The same random numbers give the same. Throws
- * INVALID_SETTING for impossible values, INVALID_REQUEST for paths that are none.
+ * Computes the paths of the moving nodes and the resulting links at fixed time steps. The result is deterministic for a
+ * given state of `random`.
+ *
+ * @throws INVALID_SETTING if the range or the step is invalid.
+ * @throws INVALID_REQUEST if a path is invalid or a size limit is exceeded.
+ * @throws UNKNOWN_NODE if a path refers to an unknown node.
  */
 export function* planMobility(mobility: Mobility, names: readonly string[], random: Random): Incremental<MobilityPlan> {
   checkSteps(mobility);
@@ -51,7 +61,7 @@ function* planPaths(
   return paths;
 }
 
-/** What comes into range of each other, and what leaves it. */
+/** Computes the initial links and the entries for nodes that move into or out of range of each other. */
 function* planLinks(
   { until, step, range }: Mobility,
   paths: readonly MovementPath[],
@@ -75,7 +85,10 @@ function* planLinks(
   return { links, entries };
 }
 
-/** Both lists ascend. */
+/**
+ * Yields `link` and `unlink` entries for the difference between two lists of pair keys. Both lists must be sorted in
+ * ascending order.
+ */
 function* linkChanges(
   previous: readonly number[],
   current: readonly number[],
@@ -108,10 +121,13 @@ function* pathsOf(movement: Movement, names: readonly string[], until: number, r
   for (const node of movers) yield planRandomWaypoint(movement, node, until, random.fork(node));
 }
 
-/** Places of one node. */
+/** Maximum number of waypoints in the path of one node. */
 const MOST_PLACES_OF_A_NODE = 1_000_000;
 
-/** Johnson and Maltz 1996. It begins at a random place; over long times nodes are more often in the middle. Throws INVALID_REQUEST for endless paths. */
+/**
+ * Generates a path with the random waypoint model (Johnson and Maltz 1996), starting at a random position. In the long
+ * run, nodes concentrate near the center of the area. Throws INVALID_REQUEST if the path has too many waypoints.
+ */
 function planRandomWaypoint(movement: RandomWaypoint, node: string, until: number, random: Random): MovementPath {
   const { width, height, speed, pause } = movement;
   const place = (at: number): Waypoint => ({ at, x: width * random.fraction(), y: height * random.fraction() });
@@ -136,7 +152,10 @@ function distance(a: Waypoint, b: Waypoint): number {
   return Math.sqrt(x * x + y * y);
 }
 
-/** The pairs of nodes within range of each other, as keys a × nodes + b with a < b, in ascending order. */
+/**
+ * Returns the pairs of nodes that are within range of each other, in ascending order. A pair a < b is encoded as a ×
+ * (number of nodes) + b.
+ */
 function findContacts(positions: readonly PathPosition[], range: number): number[] {
   const cells = new Map<string, number[]>();
   const found: number[] = [];
@@ -165,11 +184,14 @@ function isWithin(position: PathPosition, x: number, y: number, range: number): 
   return dx * dx + dy * dy <= range * range;
 }
 
-/** The position of a node on its path, in the order of time. It is computed with the four operations: the same on every machine. */
+/**
+ * Interpolates the position of a node along its path as time advances. Only basic arithmetic is used, so the results
+ * are identical on every platform.
+ */
 export class PathPosition {
   x = 0;
   y = 0;
-  /** The waypoint that lies ahead. */
+  /** Index of the next waypoint on the path. */
   private next = 0;
 
   constructor(private readonly waypoints: readonly Waypoint[]) {}
@@ -185,16 +207,19 @@ export class PathPosition {
   }
 }
 
-/** Positions that may be computed: nodes × steps. */
+/** Maximum number of positions to compute, which is the number of nodes times the number of steps. */
 const MOST_POSITIONS = 100_000_000;
 
-/** Beyond what each field is checked for where it is read. Throws INVALID_SETTING. */
+/** Throws INVALID_SETTING if the radio range is not positive or the time step is less than 1 ms. */
 function checkSteps({ range, step }: Mobility): void {
   if (range <= 0) throw invalidSetting(`invalid mobility range ${range}: must be greater than 0`);
   if (step < 1) throw invalidSetting(`invalid mobility step ${step} ms: must be at least 1 ms`);
 }
 
-/** Throws INVALID_REQUEST, UNKNOWN_NODE. */
+/**
+ * Checks that each path belongs to a distinct, known node and has valid waypoints, and that the paths are not too
+ * expensive to sample.
+ */
 function checkPaths({ step, until }: Mobility, paths: readonly MovementPath[], names: readonly string[]): void {
   if (paths.length * (until / step) > MOST_POSITIONS)
     throw invalidRequest(
@@ -222,21 +247,30 @@ function checkWaypoints(node: string, waypoints: readonly Waypoint[]): void {
   }
 }
 
-/** Where a node is at a time. Lengths have any unit, the same for all; times are ms of the network's time. */
+/**
+ * The position of a node at a given time, in milliseconds. Coordinates can use any unit, as long as all distances use
+ * the same unit.
+ */
 export interface Waypoint {
   readonly at: number;
   readonly x: number;
   readonly y: number;
 }
 
-/** A node goes from each waypoint to the next at a constant speed; it stays at the first until its time, and at the last. */
+/**
+ * The path of a node, which moves between waypoints in a straight line at constant speed. The node is stationary before
+ * the first waypoint and after the last waypoint.
+ */
 export interface MovementPath {
   readonly node: string;
-  /** At least one, in the order of time. */
+  /** One or more waypoints, in time order. */
   readonly waypoints: readonly Waypoint[];
 }
 
-/** From 0,0 to width,height each node chooses a place, goes there at a speed that it chooses, waits, and chooses again. */
+/**
+ * Fields of the random waypoint model. Each node repeatedly picks a random destination in the area, moves there at a
+ * random speed and pauses.
+ */
 export const RANDOM_WAYPOINT = {
   nodes: { unit: 'nodes', about: 'Nodes that move.', default: ['*'] },
   width: { unit: 'amount', about: 'Width of the area.' },
@@ -255,5 +289,8 @@ export const MOBILITY_FIELDS = {
   until: { unit: 'time', about: 'Time at which movement ends.' },
 } as const satisfies KindFields;
 
-/** Nodes that are linked while they are no farther apart than the range of their radio. Nodes without a movement are left alone. */
+/**
+ * A mobility model in which nodes are linked while they are within radio range. Nodes that have no movement are not
+ * affected.
+ */
 export type Mobility = KindValues<typeof MOBILITY_FIELDS> & { readonly movements: readonly Movement[] };

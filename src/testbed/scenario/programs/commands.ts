@@ -1,14 +1,24 @@
-// The commands that build, start and call programs: words as in a shell, with placeholders that are filled for each node and each call.
+// Command templates for starting external nodes and invoking their clients.
+//
+// A template is split into words with shell quoting rules but is not run by a shell. Placeholders such as `{name}` are
+// substituted for each node and each client call.
 import { invalidSetting, PeersterError } from '../../../core/protocol/errors.js';
 import { suggestSpelling } from '../../../core/protocol/spelling.js';
 import type { ProgramForm } from '../courses/course.js';
 import { COURSE_2018 } from '../courses/peerster.js';
 import type { ExternalProgram } from './external-program.js';
 
-/** Blanks, a quoted piece, a character after a backslash, a plain piece. */
+/**
+ * Matches one shell token: whitespace, a single-quoted string, a double-quoted string, an escaped character or unquoted
+ * text.
+ */
 const PIECE = /(\s+)|'([^']*)'|"((?:[^"\\]|\\.)*)"|\\(.)|([^\s'"\\]+)/gsy;
 
-/** A text as words, with the quotes and backslashes of a shell and nothing else of it. Throws INVALID_SETTING where a quote has no end. */
+/**
+ * Splits a command line into words. Quotes and backslashes work as in a shell, but no other shell syntax is supported.
+ *
+ * @throws INVALID_SETTING if a quote is unterminated.
+ */
 export function splitShellWords(text: string): readonly string[] {
   const words: string[] = [];
   let word: string | undefined;
@@ -27,17 +37,20 @@ export function splitShellWords(text: string): readonly string[] {
   return word === undefined ? words : [...words, word];
 }
 
-/** A word of a command to be typed: in quotes where a shell needs them. */
+/** Formats a command-line argument, adding quotes only if a shell requires them. */
 export function formatShellWord(word: string): string {
   return /^[\w./:,@%+=-]+$/.test(word) ? word : quoteShellWord(word);
 }
 
-/** A word of a command in quotes, whether or not it needs them. */
+/** Encloses a command-line argument in single quotes, escaping any single quotes inside it. */
 export function quoteShellWord(word: string): string {
   return `'${word.replaceAll("'", String.raw`'\''`)}'`;
 }
 
-/** Options as text for a command, each after a blank: those that are given, a switch without a value, and one with several values as often. */
+/**
+ * Formats options as command-line flags, each preceded by a space. Undefined and false options are omitted, true
+ * options have no value, and an array repeats the flag for each element.
+ */
 export function formatOptions(
   options: Readonly<Record<string, string | number | boolean | readonly string[] | undefined>>,
   format = formatShellWord,
@@ -49,16 +62,22 @@ export function formatOptions(
   return words.map((word) => ` ${word}`).join('');
 }
 
-/** What placeholders are replaced with, by name; undefined: the words with that placeholder are left out. */
+/** Values by placeholder name. Words that contain a placeholder with an undefined value are omitted. */
 type PlaceholderValues = Readonly<Record<string, string | undefined>>;
 
 const PLACEHOLDER = /\{(\w+)\}/g;
 
-/** A command line with placeholders: `./Peerster -name={name} -peers={peers}`. */
+/** A command line with placeholders, for example `./Peerster -name={name} -peers={peers}`. */
 export class CommandTemplate {
   private constructor(private readonly words: readonly string[]) {}
 
-  /** `text`: words as in a shell, or the words themselves. `placeholders`: those that it may have. Throws INVALID_SETTING. */
+  /**
+   * Parses a command template.
+   *
+   * @param text A command line, or an array of words that are already split.
+   * @param placeholders Names of the allowed placeholders.
+   * @throws INVALID_SETTING if the command is empty, has an unterminated quote, or uses an unknown placeholder.
+   */
   static parse(text: string | readonly string[], placeholders: readonly string[]): CommandTemplate {
     const words = typeof text === 'string' ? splitShellWords(text) : text;
     if (words.length === 0) throw invalidSetting('the command must not be empty');
@@ -75,12 +94,12 @@ export class CommandTemplate {
     return placeholders.some((placeholder) => this.has(placeholder));
   }
 
-  /** The same with more words at its end. */
+  /** Returns a copy of the template with additional words at the end. */
   append(...words: readonly string[]): CommandTemplate {
     return new CommandTemplate([...this.words, ...words]);
   }
 
-  /** The words that start a node. */
+  /** Returns the command and arguments that start the given node. */
   forNode({ name, gossip, peers, ui, seed, isSimple, routeRumorInterval, antiEntropy }: NodeFacts): readonly string[] {
     return this.expand({
       ...{ name, gossip, ui: String(ui), seed: String(seed) },
@@ -91,7 +110,10 @@ export class CommandTemplate {
     });
   }
 
-  /** The words. One whose placeholder has no value is left out; if it was nothing but that placeholder, so is the flag before it. */
+  /**
+   * Substitutes the placeholders and returns the words. A word is omitted if one of its placeholders has no value. If
+   * that word consists only of the placeholder, the preceding flag is also omitted.
+   */
   expand(values: PlaceholderValues): readonly string[] {
     const filled: string[] = [];
     for (const word of this.words) {
@@ -114,10 +136,10 @@ function checkPlaceholder(placeholder: string, placeholders: readonly string[]):
   throw invalidSetting(`unknown placeholder {${placeholder}} in command; ${hint}`);
 }
 
-/** What a node is started with. Times in ms. */
+/** The values that are substituted into a node command. Intervals are in milliseconds. */
 interface NodeFacts {
   readonly name: string;
-  /** ip:port each, as `peers`. */
+  /** Gossip address of the node, as ip:port. The entries of `peers` have the same format. */
   readonly gossip: string;
   readonly peers: readonly string[];
   readonly ui: number;
@@ -127,7 +149,7 @@ interface NodeFacts {
   readonly antiEntropy: number;
 }
 
-/** The placeholders of the command that starts a node, and what replaces them. */
+/** The placeholders of a node command, with their descriptions. */
 export const NODE_PLACEHOLDERS = {
   ui: 'Port on which the node listens for its client.',
   gossip: 'Gossip address of the node, as ip:port.',
@@ -139,7 +161,9 @@ export const NODE_PLACEHOLDERS = {
   seed: 'Seed for the random number generator of the node.',
 } as const;
 
-/** Those of the command that calls its client. Only what a call is about is filled. */
+/**
+ * The placeholders of a client command, with their descriptions. Each call sets only the placeholders that it needs.
+ */
 export const CLIENT_PLACEHOLDERS = {
   ui: 'Port on which the node listens for its client.',
   name: 'Name of the node.',
@@ -153,10 +177,14 @@ export const CLIENT_PLACEHOLDERS = {
 
 export type ClientPlaceholder = keyof typeof CLIENT_PLACEHOLDERS;
 
-/** What a call of a client is about. */
+/** The placeholder values for one invocation of a client. */
 export type ClientCall = { readonly [placeholder in Exclude<ClientPlaceholder, 'ui' | 'name'>]?: string | undefined };
 
-/** The command of a node; with the course's flags where it has no placeholder at all. Throws INVALID_SETTING. */
+/**
+ * Parses a node command. The standard course flags are appended if the command contains none of their placeholders.
+ *
+ * @throws INVALID_SETTING if the command is invalid.
+ */
 export function parseNodeWords(
   text: string | readonly string[],
   { nodeFlags }: ProgramForm = COURSE_2018.programs,
@@ -167,7 +195,12 @@ export function parseNodeWords(
     : command.append(...Object.values(nodeFlags).flatMap((flag) => flag.split(' ')));
 }
 
-/** The command of a client; with the course's flags where it does not say which node it calls, or what for. Throws INVALID_SETTING. */
+/**
+ * Parses a client command. The standard course flags are appended if the command has no placeholder for the target node
+ * or no placeholder for the request.
+ *
+ * @throws INVALID_SETTING if the command is invalid.
+ */
 export function parseClientWords(text: string | readonly string[]): CommandTemplate {
   const { ui, ...call } = COURSE_2018.programs.clientFlags;
   const command = CommandTemplate.parse(text, Object.keys(CLIENT_PLACEHOLDERS));
@@ -175,7 +208,12 @@ export function parseClientWords(text: string | readonly string[]): CommandTempl
   return command.hasAny(Object.keys(call)) ? addressed : addressed.append(...Object.values(call));
 }
 
-/** As `parseNodeWords`, for nodes of a network. Throws INVALID_SETTING also for a command that cannot start several. */
+/**
+ * Parses a node command like `parseNodeTemplate` and checks that it has the placeholders needed to start several
+ * distinct nodes.
+ *
+ * @throws INVALID_SETTING if the command is invalid or a required placeholder is missing.
+ */
 export function parseNodeCommand(text: string, form: ProgramForm = COURSE_2018.programs): CommandTemplate {
   const template = named('node', () => parseNodeWords(text, form));
   const missing = form.needed.filter((placeholder) => !template.has(placeholder));
@@ -185,21 +223,34 @@ export function parseNodeCommand(text: string, form: ProgramForm = COURSE_2018.p
   throw invalidSetting(`the node command must contain ${names}; for example, add ${flags}`);
 }
 
-/** The flag by which a program that also runs on sockets knows that it is to answer events over stdio. */
+/** Flag that makes a program use the stdio interface instead of sockets. */
 const STDIO_FLAG = '--stdio';
 
-/** The words that start a program which gets all facts by messages: those with placeholders are left out. Throws INVALID_SETTING. */
+/**
+ * Parses the command of a program that receives its configuration in messages. Words that contain placeholders are
+ * omitted.
+ *
+ * @throws INVALID_SETTING if the command is invalid.
+ */
 export function parseMessagesCommand(text: string): readonly string[] {
   return named('node', () => CommandTemplate.parse(text, Object.keys(NODE_PLACEHOLDERS))).expand({});
 }
 
-/** The words that start a program which answers over stdio. Throws INVALID_SETTING. */
+/**
+ * Parses the command of a stdio node and appends `--stdio` if the flag is missing.
+ *
+ * @throws INVALID_SETTING if the command is invalid.
+ */
 export function parseStdioCommand(text: string): readonly string[] {
   const words = parseMessagesCommand(text);
   return words.includes(STDIO_FLAG) ? words : [...words, STDIO_FLAG];
 }
 
-/** As `parseClientWords`. Throws INVALID_SETTING also where it takes no text. */
+/**
+ * Parses a client command like `parseClientTemplate` and checks that it contains `{text}`.
+ *
+ * @throws INVALID_SETTING if the command is invalid or `{text}` is missing.
+ */
 export function parseClientCommand(text: string): CommandTemplate {
   const template = named('client', () => parseClientWords(text));
   if (template.has('text')) return template;
@@ -215,11 +266,14 @@ function named<T>(name: string, parse: () => T): T {
 }
 
 type ProgramCommands = Pick<ExternalProgram, 'directory' | 'build' | 'client'> & {
-  /** Undefined: no command that starts a node was given. */
+  /** Command that starts a node, or undefined if none was specified. */
   readonly node: string | undefined;
 };
 
-/** The program with the course's commands where it is only said how it is built. Without that, too, a recipe for its directory has them all. */
+/**
+ * Fills in the standard course commands if a program specifies a directory and build commands but no node command. If
+ * there are no build commands either, the node command stays empty so that a recipe can detect all commands.
+ */
 export function withCourseCommands({
   directory,
   build,

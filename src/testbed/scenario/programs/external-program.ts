@@ -1,4 +1,5 @@
-// Programs of others as nodes: how they are connected with a network, what they may use, and which course they are of.
+// The configuration of external programs that run as nodes: their commands, interface, resource limits and course
+// protocol.
 import type { Course } from '../courses/course.js';
 import { MAELSTROM } from '../courses/maelstrom.js';
 import { COURSE_2018, OWN_PROTOCOL } from '../courses/peerster.js';
@@ -26,14 +27,17 @@ export const LIMIT_FIELDS = {
   disk: { unit: 'size', about: 'Maximum disk usage of a node directory or build directory.', default: 2 ** 30 },
 } as const satisfies KindFields;
 
-/** What one external node may use. */
+/** Resource limits and timeouts for one external node. */
 export type ProgramLimits = KindValues<typeof LIMIT_FIELDS>;
 
 export const DEFAULT_PROGRAM_LIMITS = defaultsOf(LIMIT_FIELDS) as ProgramLimits;
 
 /**
- * The engine that runs the programs of each interface. `sockets`: they gossip over UDP. `stdio`: they answer events in virtual time, by lines of
- * JSON. `maelstrom`: they speak Maelstrom's protocol, in real time. `http`: they gossip over UDP and are controlled over HTTP, as in the course since 2021.
+ * The engine that runs programs with each interface.
+ * - `sockets`: nodes gossip over UDP.
+ * - `stdio`: nodes handle events as JSON Lines, in virtual time.
+ * - `maelstrom`: nodes use the Maelstrom protocol, in real time.
+ * - `http`: nodes gossip over UDP and are controlled over HTTP, as in the EPFL course since 2021.
  */
 export const ENGINE_FOR = {
   sockets: 'processes',
@@ -42,59 +46,82 @@ export const ENGINE_FOR = {
   http: 'processes',
 } as const;
 
-/** How a node of a program is connected with the network. */
+/** The interface through which an external node communicates with the testbed. */
 export type ProgramInterface = keyof typeof ENGINE_FOR;
 
 export const PROGRAM_INTERFACES = Object.keys(ENGINE_FOR) as readonly ProgramInterface[];
 
-/** An external program: the commands that build it, start it as a node, and call its client. */
+/** An external program, with the commands that build it, start it as a node and invoke its client. */
 export interface ExternalProgram {
   readonly interface: ProgramInterface;
-  /** A template: how a node is started. Empty: a recipe for the directory says so, and how it is built. */
+  /** Command template that starts a node. If empty, the build and start commands are detected from the directory. */
   readonly node: string;
-  /** The template of a call of the node's client. Without one the node accepts no commands. */
+  /** Command template that invokes the node's client. Undefined if the program has no client. */
   readonly client: string | undefined;
-  /** Texts that are written into the copy of the directory before anything else, by path, as a go.mod. */
+  /**
+   * Files to write into the copy of the directory before the build, for example go.mod. Maps each path to its contents.
+   */
   readonly files?: Readonly<Record<string, string>>;
-  /** For the shell, before the build: they fetch dependencies from a network, and run no code of the program. */
+  /**
+   * Shell commands that download dependencies before the build. They need network access and run none of the program's
+   * code.
+   */
   readonly fetch?: readonly string[];
-  /** As in a recipe: whether a failure is that of this machine. */
+  /**
+   * Shell commands that run in an empty directory after a failure, to test whether this machine's tools are at fault.
+   * `fetchTrial` does the same for downloading dependencies.
+   */
   readonly trial?: readonly string[];
   readonly fetchTrial?: readonly string[];
-  /** As in a recipe. */
+  /** Directory of the executables that `fetch` installs. These executables take precedence over the system's. */
   readonly bin?: string | undefined;
-  /** For the shell, one after another, once before the first node. */
+  /** Shell commands that build the program. They run once, in order, before the first node starts. */
   readonly build: readonly string[];
-  /** The directory with the program, absolute. Without one the nodes begin in empty directories. */
+  /** Absolute path of the directory that contains the program. If undefined, nodes start in empty directories. */
   readonly directory: string | undefined;
-  /** Builds and nodes run in the directory itself. Otherwise the build has a copy of it, and each node a copy of that. */
+  /**
+   * Whether the build and the nodes run in `directory` itself. Otherwise, the build runs in a copy, and each node gets
+   * a copy of the build output.
+   */
   readonly isInPlace: boolean;
-  /** Its build, its nodes and its clients run in a sandbox: they see their own directory, the programs of the system, loopback, and nothing else. */
+  /**
+   * Whether the build, the nodes and the clients run in a sandbox that exposes only their own directory, the system's
+   * programs and the loopback interface.
+   */
   readonly isSandboxed: boolean;
-  /** The source of a regular expression: a node is ready once it has written a line that fits. Without one: once its ports are open. */
+  /**
+   * Regular expression for the output line that indicates that a node is ready. If undefined, a node is ready when its
+   * ports are open.
+   */
   readonly readyPattern: string | undefined;
-  /** The same for the lines by which a node of a protocol of its own says that it holds a text: the first group, or else all that fits. */
+  /**
+   * Regular expression for the line that a node with a custom protocol prints when it delivers a message. The message
+   * text is the first capture group, or the whole match if there is no group.
+   */
   readonly deliveryPattern: string | undefined;
   readonly limits: ProgramLimits;
 }
 
-/** Whether a program has no commands but those that a recipe finds for its directory. */
+/** Reports whether the commands of a program must be detected from the files in its directory. */
 export function needsRecipe({ directory, node }: ExternalProgram): boolean {
   return directory !== undefined && node === '';
 }
 
-/** Whether its nodes reach whatever this machine reaches. */
+/** Reports whether the nodes of a program use real network sockets. */
 export function hasSockets({ interface: connection }: ExternalProgram): boolean {
   return connection === 'sockets' || connection === 'http';
 }
 
-/** Which nodes have a program. */
+/** Assigns an external program to the nodes that match a list of patterns. */
 export interface ProgramAssignment {
   readonly nodes: NodePatterns;
   readonly program: ExternalProgram;
 }
 
-/** The program of a node: its own, or the last one that is assigned to its name. */
+/**
+ * Returns the node's own program if it has one, or otherwise the program of the last assignment that matches the node's
+ * name.
+ */
 export function programFor(
   { name, program }: { readonly name: string; readonly program?: ExternalProgram | undefined },
   assignments: readonly ProgramAssignment[] = [],
@@ -102,28 +129,31 @@ export function programFor(
   return program ?? assignments.findLast(({ nodes }) => isNamed(nodes, name))?.program;
 }
 
-/** The course by which a program is started, called and read. The years of 2018 and 2019 differ in nothing that a network needs. */
+/**
+ * Returns the course whose conventions a program follows. The 2018 course also stands for 2019, because the differences
+ * do not matter for running a network.
+ */
 export function courseOf({ interface: connection, deliveryPattern }: ExternalProgram): Course {
   if (connection === 'maelstrom') return MAELSTROM;
   if (connection === 'http') return COURSE_SINCE_2021;
   return deliveryPattern === undefined ? COURSE_2018 : OWN_PROTOCOL;
 }
 
-/** Why a node has no requirements that could be checked. */
+/** Error message for a node that `peerster conform` cannot check because it uses the 2021 course protocol. */
 export const OTHER_COURSE =
   'this node uses the 2021 course protocol, but peerster conform supports only the 2018 and 2019 protocols';
 
-/** The course of a network with these programs: all of its nodes speak the same protocol. */
+/** Returns the course of a network with the given programs. All nodes in a network use the same protocol. */
 export function courseOfAll([first]: readonly ProgramAssignment[] = []): Course {
   return first === undefined ? COURSE_2018 : courseOf(first.program);
 }
 
-/** The engine of a network that is given none. */
+/** Returns the default engine for a network with the given programs. */
 export function engineFor([first]: readonly ProgramAssignment[] = []): (typeof ENGINE_FOR)[ProgramInterface] {
   return first === undefined ? 'emulated' : ENGINE_FOR[first.program.interface];
 }
 
-/** A program of which nothing is known but how its nodes are started. */
+/** Default values for all fields of an external program except the node command. */
 export const DEFAULT_PROGRAM: Omit<ExternalProgram, 'node'> = {
   interface: 'sockets',
   client: undefined,

@@ -1,3 +1,5 @@
+// Validates the configuration of external programs before they are built or started.
+
 import { invalidSetting, PeersterError } from '../../../core/protocol/errors.js';
 import { errorOf } from '../checks/problem.js';
 import { COURSE_SINCE_2021 } from '../courses/since-2021.js';
@@ -12,7 +14,7 @@ import {
   type ProgramInterface,
 } from './external-program.js';
 
-/** Whether a command names its program by a path relative to its working directory. */
+/** Matches a command whose executable is given as a path instead of a bare name. */
 const RELATIVE = /^\.{0,2}[^/\s]*\//;
 
 const NO_COMMAND =
@@ -31,13 +33,17 @@ const PARSE_NODE: Readonly<Record<ProgramInterface, (text: string) => unknown>> 
   http: (text) => parseNodeCommand(text, COURSE_SINCE_2021.programs),
 };
 
-/** Throws INVALID_SETTING for commands that cannot be, with all that is missing and what to write instead. */
+/**
+ * Validates the configuration of an external program.
+ *
+ * @throws INVALID_SETTING with a message that lists all problems and how to fix them.
+ */
 export function checkProgram(program: ExternalProgram): void {
   const problems = findProgramProblems(program);
   if (problems.length > 0) throw invalidSetting(problems.join('; '));
 }
 
-/** All that keeps a program from being started, a line each. */
+/** Returns one message for each problem that prevents a program from starting. */
 export function findProgramProblems(program: ExternalProgram): readonly string[] {
   const { node, client, readyPattern, deliveryPattern, interface: connection } = program;
   const checks = [
@@ -57,7 +63,7 @@ function refuse(reason: string): never {
   throw invalidSetting(reason);
 }
 
-/** What is built, or named by a relative path, needs a directory. */
+/** Checks that a program has a directory if it has build commands or uses a relative path. */
 function checkDirectory({ node, client = '', build, directory }: ExternalProgram): void {
   if (directory !== undefined) return;
   const relative = [node, client].find((command) => RELATIVE.test(command) && !command.startsWith('/'));
@@ -70,12 +76,12 @@ function checkDirectory({ node, client = '', build, directory }: ExternalProgram
 export const ONE_PROTOCOL =
   'cannot mix protocols in one network; if any node uses the Maelstrom protocol, the 2021 course protocol or a custom protocol, all nodes must use the same "interface", and either all or none must set "deliveryPattern"';
 
-/** Throws INVALID_SETTING for the own program of one node that does not understand the others of its network, whose programs are given. */
+/** Throws INVALID_SETTING if a node's program uses a different protocol than the other programs in the network. */
 export function checkCompany(program: ExternalProgram, programs: readonly ProgramAssignment[]): void {
   if (courseOf(program) !== courseOfAll(programs)) refuse(ONE_PROTOCOL);
 }
 
-/** Throws UNSUPPORTED for a program that the engine cannot run. */
+/** Throws UNSUPPORTED if the engine cannot run the program. */
 export function checkEngine({ interface: connection }: ExternalProgram, engine: string): void {
   const right = ENGINE_FOR[connection];
   if (engine === right) return;

@@ -1,3 +1,9 @@
+// Validates a timeline and resolves it into concrete entries before it runs.
+//
+// The planner performs a dry run against a model that tracks only node states, links and active faults. The dry run
+// expands patterns into names, assigns fault IDs, schedules the end of temporary faults, and rejects entries that are
+// impossible at their time, for example restarting a node that is running.
+
 import { invalidRequest, PeersterError } from '../../../core/protocol/errors.js';
 import { validateTestbedNodeName } from '../../../core/protocol/node-name.js';
 import type { Random } from '../../../core/protocol/random.js';
@@ -8,43 +14,56 @@ import { drawShares, hasShares, isGlob, matchesGlob, type NodePatterns } from '.
 import type { NodeState } from '../scenario-node.js';
 import type { TimelineAction, TimelineEntry } from './timeline-entry.js';
 
-/** A network as it is when a timeline begins. */
+/** The state of a network at the start of a timeline. */
 export interface InitialState {
-  /** Of nodes that are not gone. Most commands do not ask for them, and there may be a million. */
+  /**
+   * Returns the names of the nodes that have not been removed. This is a function because most actions do not need the
+   * list, which can have a million entries.
+   */
   names(): readonly string[];
-  /** Of those that are gone: faults in force may be on them. */
+  /** Returns the names of removed nodes, which active faults may still refer to. */
   goneNames?(): readonly string[];
-  /** Of a node that is or was there. */
+  /** Returns the state of a current or removed node, or undefined if the name is unknown. */
   state(name: string): NodeState | undefined;
   areLinked(a: string, b: string): boolean;
-  /** Those in force. */
+  /** The faults that are active at the start of the timeline. */
   readonly faults: readonly ActiveFault[];
-  /** What no fault without an id will be called. */
+  /** Returns the fault IDs that must not be generated for new faults. */
   takenIds?(): readonly string[];
-  /** Draws shares of the nodes: the same ones each time, for it is only forked. */
+  /**
+   * Generator for resolving percentages of nodes. It is only forked and never advanced, so repeated planning selects
+   * the same nodes.
+   */
   readonly random: Random;
 }
 
-/** An entry or what it brings about, and its place in the list that was given. */
+/** A timeline entry or the automatic end of a temporary fault, with the index of the original entry. */
 interface Step extends TimelineEntry {
   readonly place: number;
-  /** The fault that ends here by itself, by its place; undefined for what was given. */
+  /** Index of the entry whose fault expires in this step. Undefined for steps that the user specified. */
   readonly ends?: number;
 }
 
 const NOTHING: readonly TimelineEntry[] = [];
 
 /**
- * A timeline as it will be played: by time, equal times in the order given; names in place of patterns; every fault with an id and a
- * random sequence, and a heal where its duration is over. Throws INVALID_REQUEST for the first entry that contradicts the network as it will be by then, and
- * names what to do instead; its metadata key `entryIndex` is the place in the list given, from 0, and `description` the contradiction alone.
+ * Validates a timeline and returns the entries in execution order.
+ *
+ * Entries are sorted by time, and entries with equal times keep their order. Patterns are replaced with node names.
+ * Every fault gets an ID and a random sequence, and a `heal` entry is added for each fault that has a duration.
+ *
+ * @throws INVALID_REQUEST for the first entry that conflicts with the state of the network at its time. The error
+ *   metadata contains `entryIndex`, the 0-based index in `entries`, and `description`, the message without the
+ *   location.
  */
 export function planTimeline(entries: readonly TimelineEntry[], initial: InitialState): TimelineEntry[] {
   const dryRun = new DryRun(initial);
   return stepsInOrder(entries).flatMap((step) => withLocation(step, () => dryRun.run(step)));
 }
 
-/** The entries without those that contradict the network as it will be by then. */
+/**
+ * Returns the entries that remain after removing all entries that conflict with the state of the network at their time.
+ */
 export function playableEntries(entries: readonly TimelineEntry[], initial: InitialState): readonly TimelineEntry[] {
   const dryRun = new DryRun(initial);
   const contradicting = new Set<number>();
@@ -58,7 +77,8 @@ export function playableEntries(entries: readonly TimelineEntry[], initial: Init
   }
   if (contradicting.size === 0) return entries;
   const others = entries.filter((_, place) => !contradicting.has(place));
-  return playableEntries(others, initial); // an entry about several nodes may have changed some of them before it failed
+  // Check again, because an entry for several nodes may have changed some of them before it failed.
+  return playableEntries(others, initial);
 }
 
 function stepsInOrder(entries: readonly TimelineEntry[]): readonly Step[] {
@@ -77,12 +97,12 @@ function stepsOf({ at, action }: TimelineEntry, place: number): Step[] {
   return [step, { at: at + duration, action: { do: 'heal', ids: [] }, place, ends: place }];
 }
 
-/** A network of names only, on which a timeline is played to see whether it can be. */
+/** A model of a network's nodes, links and faults, on which a timeline is simulated in order to validate it. */
 class DryRun {
   private readonly nodes: NodeStates;
   private readonly links: LinkStates;
   private madeFaults: ActiveFaults | undefined;
-  /** The id that a fault was given, by the place of its entry; and of each id in force, the place that gave it. */
+  /** Maps the index of an entry to the ID of its fault. `indexesById` is the reverse mapping for active faults. */
   private readonly idsByPlace = new Map<number, string>();
   private readonly placesById = new Map<string, number>();
 
@@ -91,7 +111,7 @@ class DryRun {
     this.links = new LinkStates((a, b) => initial.areLinked(a, b));
   }
 
-  /** Made for the first step that needs them: that takes time for each node. */
+  /** The active faults. They are created on first use because the cost is proportional to the number of nodes. */
   private get faults(): ActiveFaults {
     if (this.madeFaults !== undefined) return this.madeFaults;
     const { initial } = this;
@@ -105,7 +125,7 @@ class DryRun {
     return this.madeFaults;
   }
 
-  /** What is to be done for a step: one entry or nothing. */
+  /** Applies a step to the model and returns the resolved entry, or an empty list if there is nothing to do. */
   run({ at, action, place, ends }: Step): readonly TimelineEntry[] {
     if (ends !== undefined) return this.endFault(at, ends);
     return [{ at, action: this.apply(at, action, place) }];
@@ -148,7 +168,7 @@ class DryRun {
     return { ...action, fault: { ...action.fault, on, id, sequence } };
   }
 
-  /** A fault whose duration is over, unless it was healed before. */
+  /** Heals a fault whose duration has elapsed, unless the fault has already been healed. */
   private endFault(at: number, place: number): readonly TimelineEntry[] {
     const id = this.idsByPlace.get(place) as string;
     if (this.placesById.get(id) !== place) return NOTHING;
@@ -181,7 +201,7 @@ function checkTime(ms: number, name: string): void {
   throw invalidRequest(`invalid ${name} ${ms} ms: must be a non-negative integer`);
 }
 
-/** Adds to an error where it comes from. */
+/** Runs a function and adds the index and time of the timeline entry to any `PeersterError` that it throws. */
 function withLocation<T>({ at, place }: Step, run: () => T): T {
   try {
     return run();
@@ -194,7 +214,7 @@ function withLocation<T>({ at, place }: Step, run: () => T): T {
   }
 }
 
-/** The state transition of each command. */
+/** For each node action, the states in which it is allowed, the resulting state, and the hint for the error message. */
 const TRANSITIONS = {
   crash: { from: ['up', 'paused'], to: 'down', instead: 'only a running or paused node can crash' },
   restart: { from: ['down'], to: 'up', instead: 'only a crashed node can be restarted' },
@@ -206,13 +226,15 @@ const TRANSITIONS = {
 
 type NodeCommand = keyof typeof TRANSITIONS;
 
-/** The state of a node and the ms at which it began; −1: from the beginning. */
+/**
+ * The state of a node and the time at which the node entered it, in milliseconds. The time is −1 for the initial state.
+ */
 interface StateSince {
   readonly state: NodeState;
   readonly since: number;
 }
 
-/** The nodes of a network and their states, as a timeline changes them. Throws INVALID_REQUEST for what contradicts them. */
+/** Tracks the states of the nodes during a dry run. Methods throw INVALID_REQUEST for invalid transitions. */
 class NodeStates {
   private readonly changes = new Map<string, StateSince>();
   readonly added: string[] = [];
@@ -238,7 +260,7 @@ class NodeStates {
     if (to !== state) this.changes.set(name, { state: to, since: now });
   }
 
-  /** Throws for an unknown name, and for a node that is gone. */
+  /** Throws if the node is unknown or has been removed. */
   checkPresent(name: string): void {
     const { state, since } = this.get(name);
     if (state === 'removed')
@@ -247,7 +269,7 @@ class NodeStates {
       );
   }
 
-  /** The names that the patterns stand for: a share is one of the nodes to which the command can be done now. */
+  /** Expands patterns into node names. A percentage selects among the nodes whose current state allows the command. */
   resolve(nodes: NodePatterns, command: NodeCommand, now: number): string[] {
     if (nodes.length === 0)
       throw invalidRequest('the node list is empty; specify at least one node, or "*" for all nodes');
@@ -257,7 +279,7 @@ class NodeStates {
     return drawn.flatMap((pattern) => this.matching(pattern));
   }
 
-  /** Those that are not gone. */
+  /** Returns the names of the nodes that have not been removed. */
   present(): string[] {
     return [...this.initial.names(), ...this.added].filter((name) => this.find(name)?.state !== 'removed');
   }
@@ -291,7 +313,7 @@ function unknownNode(name: string): PeersterError {
   return invalidRequest(`node "${name}" does not exist at this point in the timeline; ${advice}`);
 }
 
-/** The links of a network, as a timeline changes them. Throws INVALID_REQUEST for what contradicts it. */
+/** Tracks the links during a dry run. Methods throw INVALID_REQUEST for invalid changes. */
 class LinkStates {
   private readonly changes = new Map<string, boolean>();
 
@@ -313,7 +335,7 @@ class LinkStates {
   }
 }
 
-/** The two ends of a link in either order, as a key. */
+/** Returns a map key for an undirected link. The key does not depend on the order of the endpoints. */
 export function pairKey(a: string, b: string): string {
   return a < b ? `${a}\n${b}` : `${b}\n${a}`;
 }

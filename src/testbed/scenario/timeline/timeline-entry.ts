@@ -1,20 +1,24 @@
+// Timeline entries: actions that are applied to a network at scheduled times.
+//
+// `ACTION_KINDS` defines every action except fault injection, whose kinds are in `FAULT_KINDS`. Actions select nodes by
+// name or by pattern. A pattern matches the nodes that exist at the time of the action.
+
 import { describeFault, type LinkFault } from '../faults/fault.js';
 import type { KindDefinition, KindFields, KindValues } from '../kinds.js';
 import { formatNames } from '../node-patterns.js';
 
 /**
- * What is done to a network at a time. `ACTION_KINDS` defines each action but faults, which have their own kinds. Nodes are named, or meant by
- * patterns: those that are there at that time.
+ * Defines a kind of action and infers its field types. `describe` must use the past tense, for example `n3 crashed`.
  */
-
-/** Its words say what has happened, as `n3 crashed`. */
 function define<const F extends KindFields>(
   definition: KindDefinition<F, KindValues<F>>,
 ): KindDefinition<F, KindValues<F>> {
   return definition;
 }
 
-/** An action for which only nodes are named. `did`: what they did then. */
+/**
+ * Defines an action that takes only a list of nodes. `pastTense` is the verb for descriptions, for example `crashed`.
+ */
 function ofNodes(about: string, did: string) {
   return define({
     fields: { nodes: { unit: 'nodes', about } },
@@ -31,7 +35,7 @@ function ofLink(about: string, did: string) {
   });
 }
 
-/** Every kind, by its name in files. */
+/** The definition of each kind of action, keyed by its name in network files. */
 export const ACTION_KINDS = {
   heal: define({
     fields: { ids: { unit: 'ids', about: 'IDs of the faults to heal.', default: [] } },
@@ -87,19 +91,26 @@ export const ACTION_KINDS = {
 
 type Definitions = typeof ACTION_KINDS;
 export type TimelineAction =
-  /** `duration`: ms after which it heals by itself; without one it stays until it is healed. */
+  /**
+   * Injects a fault. The fault heals automatically after `duration` milliseconds, or stays active until it is healed if
+   * there is no duration.
+   */
   | { readonly do: 'fault'; readonly fault: LinkFault; readonly duration?: number }
-  /** In a plan, where a duration is over. `endOf`: that very fault, for a caller may have given its id to another one by then. */
+  /**
+   * Ends a temporary fault in a planned timeline. `endOf` identifies the exact fault, because an API caller may have
+   * reused its ID for another fault by then.
+   */
   | { readonly do: 'heal'; readonly ids: readonly string[]; readonly endOf: LinkFault['fault'] }
   | { readonly [K in keyof Definitions]: { readonly do: K } & KindValues<Definitions[K]['fields']> }[keyof Definitions];
 
+/** An action and the time at which it is applied. */
 export interface TimelineEntry {
-  /** Whole ms of the network's time. */
+  /** Time of the action, in whole milliseconds of network time. */
   readonly at: number;
   readonly action: TimelineAction;
 }
 
-/** What has happened, as a clause: `n3 crashed`. */
+/** Returns a past-tense description of an action, for example `n3 crashed`. */
 export function describeAction(action: TimelineAction): string {
   if (action.do === 'fault') return `${describeFault(action.fault.fault)} started`;
   const definition: KindDefinition = ACTION_KINDS[action.do];

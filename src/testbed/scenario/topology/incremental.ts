@@ -1,16 +1,18 @@
-/** The progress of building a network: how much is read, planned or made. */
+// Generator-based tasks, which let a server parse and build large networks without blocking its event loop.
+
+/** Progress of building a network: the kind and the number of items that have been processed. */
 export interface BuildProgress {
   readonly made: 'characters' | 'commands' | 'links' | 'nodes';
   readonly count: number;
 }
 
 /**
- * Long work in pieces of a few ms, between which the event loop may take a turn. The result does not depend on
- * when it does.
+ * A long-running task that yields every few milliseconds so that the event loop can run. The result does not depend on
+ * how the steps are scheduled.
  */
 export type Incremental<Result> = Generator<BuildProgress, Result, void>;
 
-/** Does all of the work now, and returns its result. */
+/** Runs an incremental task synchronously and returns its result. */
 export function runToCompletion<Result>(work: Incremental<Result>): Result {
   for (;;) {
     const step = work.next();

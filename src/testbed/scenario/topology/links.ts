@@ -1,29 +1,37 @@
+// Representations of undirected graphs whose nodes are numbered from 0.
+//
+// `Links` is a compact, read-only interface that scales to millions of nodes. `Topology` is a plain edge list for small
+// graphs.
+
 import { type Incremental, runToCompletion } from './incremental.js';
 
-/** A graph in its compact form: the neighbors of each node, by place. */
+/** A compact undirected graph that provides indexed access to the neighbors of each node. */
 export interface Links {
   readonly nodes: number;
   degree(node: number): number;
-  /** The neighbor at a place, 0 to `degree`−1. */
+  /** Returns the neighbor at index `at`, which ranges from 0 to `degree(node)` − 1. */
   neighbor(node: number, at: number): number;
-  /** The place of a neighbor; −1 for a node that is none. */
+  /** Returns the index of `neighbor` among the neighbors of `node`, or −1 if the nodes are not linked. */
   indexOf(node: number, neighbor: number): number;
 }
 
-/** Ends of links processed in one step of the work: a ms or two. */
+/** Number of link endpoints to process between yields, which takes 1 to 2 ms. */
 export const ENDS_PER_STEP = 2 ** 16;
-/** Nodes processed in one step. */
+/** Number of nodes to process between yields. */
 const NODES_PER_STEP = 2 ** 12;
 
-/** Any graph: the neighbors of all nodes in one array, and where each node's begin. */
+/**
+ * A graph in compressed sparse row format: one array with the neighbors of all nodes, and the offset at which each
+ * node's neighbors start.
+ */
 export class Adjacency implements Links {
-  /** `offsets` has one more entry than there are nodes. */
+  /** @param offsets Start index in `neighbors` for each node, followed by the total length of `neighbors`. */
   constructor(
     private readonly offsets: Uint32Array,
     private readonly neighbors: Uint32Array,
   ) {}
 
-  /** Of links given as two ends each. */
+  /** Builds a graph from a flat array that contains the two endpoints of each link. */
   static *buildIncrementally(nodes: number, ends: ArrayLike<number>): Incremental<Adjacency> {
     const begins = new Uint32Array(nodes + 1);
     for (let at = 0; at < ends.length; at++) begins[(ends[at] as number) + 1]!++;
@@ -60,7 +68,7 @@ export class Adjacency implements Links {
   }
 }
 
-/** Every node with every other: nothing is stored. */
+/** A graph in which every node is linked to every other node. It uses constant memory. */
 export class CompleteGraph implements Links {
   constructor(readonly nodes: number) {}
 
@@ -85,7 +93,7 @@ export function countLinks(links: Links): number {
   return ends / 2;
 }
 
-/** The hops from one node to each node over the shortest path; −1 for those that cannot be reached. */
+/** Returns the shortest-path distance in hops from one node to every node. Unreachable nodes have distance −1. */
 export function distances(links: Links, from: number): Int32Array {
   return runToCompletion(distancesIncrementally(links, from));
 }
@@ -109,12 +117,12 @@ function* distancesIncrementally(links: Links, from: number): Incremental<Int32A
   return hops;
 }
 
-/** Whether every node can be reached from every other. */
+/** Reports whether the graph is connected. */
 export function* areConnectedIncrementally(links: Links): Incremental<boolean> {
   return links instanceof CompleteGraph || (yield* distancesIncrementally(links, 0)).every((hops) => hops >= 0);
 }
 
-/** The same graph as a list of links, for networks that are small enough. */
+/** Converts a compact graph into an edge list. Use this only for small graphs. */
 export function toTopology(links: Links): Topology {
   const edges: (readonly [number, number])[] = [];
   for (let node = 0; node < links.nodes; node++) {
@@ -132,22 +140,22 @@ export function* toLinksIncrementally({ nodes, edges }: Topology): Incremental<L
   return yield* Adjacency.buildIncrementally(nodes, ends);
 }
 
-/** An undirected link between two nodes, lower number first. */
+/** An undirected link between two nodes, with the lower node index first. */
 export type Edge = readonly [number, number];
 
-/** A graph as a list of edges. Nodes are numbers, 0 to `nodes`−1. */
+/** A graph represented as an edge list. Nodes are numbered from 0 to `nodes` − 1. */
 export interface Topology {
   readonly nodes: number;
-  /** Without loops or repeats. */
+  /** The edges, without self-loops or duplicates. */
   readonly edges: readonly Edge[];
 }
 
-/** The edge between two nodes, whichever is named first. */
+/** Returns the edge between two nodes, with the endpoints in ascending order. */
 export function edge(a: number, b: number): Edge {
   return a < b ? [a, b] : [b, a];
 }
 
-/** For each node, the nodes that it is linked with, in the order of the edges. */
+/** Returns the adjacency list of each node, with neighbors in edge order. */
 export function neighbors(topology: Topology): number[][] {
   const lists: number[][] = Array.from({ length: topology.nodes }, () => []);
   for (const [a, b] of topology.edges) {

@@ -1,13 +1,18 @@
+// Computes graph metrics: degrees, connected components, diameter, radius, mean distance and clustering coefficient.
+//
+// The distance and clustering metrics are exact if they fit in a budget of link traversals. For larger graphs, they are
+// estimated from a deterministic sample of nodes.
+
 import { Random } from '../../../core/protocol/random.js';
 import { CompleteGraph, distances, type Links, neighbors, type Topology } from './links.js';
 
-/** A number, and whether it is that of the graph or comes from a sample of its nodes. */
+/** The value of a graph metric, and whether the value is exact or estimated from a sample of nodes. */
 export interface Measure {
   readonly value: number;
   readonly isExact: boolean;
 }
 
-/** The static measures of a graph. */
+/** Structural metrics of a graph. */
 export interface GraphMeasures {
   readonly nodes: number;
   readonly links: number;
@@ -15,27 +20,38 @@ export interface GraphMeasures {
     readonly min: number;
     readonly mean: number;
     readonly max: number;
-    /** How many nodes have so many links; by degree, none left out that occurs. */
+    /** Number of nodes with each degree that occurs in the graph, sorted by degree. */
     readonly distribution: readonly (readonly [degree: number, nodes: number])[];
   };
-  /** Parts without a link between them, and the nodes of the largest. */
+  /** Number of connected components. `largestComponent` is the number of nodes in the largest component. */
   readonly components: number;
   readonly largestComponent: number;
-  /** Hops between the two nodes that are farthest from each other, of those that reach each other. Not exact: at least so many. */
+  /** Largest distance in hops between two connected nodes. An estimate is a lower bound. */
   readonly diameter: Measure;
-  /** The least eccentricity of a node: hops to the node farthest from it. Not exact: at most so many. */
+  /**
+   * Smallest eccentricity of any node, which is the distance to the farthest node that it can reach. An estimate is an
+   * upper bound.
+   */
   readonly radius: Measure;
-  /** The mean hops from a node to another that it reaches. Not exact: of some nodes. */
+  /** Mean distance in hops between two connected nodes. */
   readonly meanDistance: Measure;
-  /** The mean over nodes of the share of pairs of neighbors that are linked (Watts and Strogatz 1998). Not exact: of some nodes. */
+  /**
+   * Mean local clustering coefficient: the fraction of a node's neighbor pairs that are linked (Watts and Strogatz
+   * 1998).
+   */
   readonly clustering: Measure;
 }
 
 const MOST_STEPS = 2 ** 25;
-/** Of the choice of nodes for a sample: the same graph has the same measures. */
+/** Fixed seed for sampling nodes, so that the same graph always has the same metrics. */
 const SEED = 1;
 
-/** Exact where that takes at most `steps` along links, otherwise from as many nodes as these allow: by default about half a second. */
+/**
+ * Computes the metrics of a graph.
+ *
+ * @param steps Budget of link traversals. Metrics that would exceed the budget are estimated from a sample. The default
+ *   takes about half a second.
+ */
 export function measure(links: Links, steps = MOST_STEPS): GraphMeasures {
   const { nodes } = links;
   const distribution = degreeDistribution(links);
@@ -66,7 +82,7 @@ function degreeDistribution(links: Links): [degree: number, nodes: number][] {
   return [...counts].toSorted(([a], [b]) => a - b);
 }
 
-/** The parts without a link between them. */
+/** Returns the number of connected components and the size of the largest component. */
 export function findComponents(links: Links): Pick<GraphMeasures, 'components' | 'largestComponent'> {
   if (links instanceof CompleteGraph) return { components: Math.min(1, links.nodes), largestComponent: links.nodes };
   const seen = new Uint8Array(links.nodes);
@@ -100,7 +116,10 @@ function completeHopMeasures(nodes: number): HopMeasures {
   return { diameter: hop, radius: hop, meanDistance: hop };
 }
 
-/** From every node where there may be as many sources, otherwise from a sample. */
+/**
+ * Computes the distance metrics with a search from every node, or from a sample if there are more than `maxSources`
+ * nodes.
+ */
 function measureHops(links: Links, mostSources: number, random: Random): HopMeasures {
   const isExact = links.nodes <= mostSources;
   const { diameter, radius, sum, pairs } = isExact ? searchFromAll(links) : searchFromSome(links, mostSources, random);
@@ -118,7 +137,9 @@ function searchFromAll(links: Links): HopTally {
   return tally;
 }
 
-/** By turns from the node farthest from the last source, and from a random one. */
+/**
+ * Searches from a sample of nodes, alternating between the node farthest from the previous source and a random node.
+ */
 function searchFromSome(links: Links, sources: number, random: Random): HopTally {
   const tally = new HopTally();
   for (let turn = 0, from = 0; turn < sources; turn++) {
@@ -128,21 +149,21 @@ function searchFromSome(links: Links, sources: number, random: Random): HopTally
   return tally;
 }
 
-/** Sources of one search: the bits of a word. */
+/** Number of sources in one multi-source search, which uses one bit of a 32-bit word per source. */
 const WORD = 32;
 
 function numbersFrom(first: number, end: number): number[] {
   return Array.from({ length: Math.min(WORD, end - first) }, (_, at) => first + at);
 }
 
-/** What searches have found of the hops from their sources to the nodes that these reach. */
+/** Accumulates distance statistics from breadth-first searches. */
 class HopTally {
   diameter = 0;
   radius = Number.POSITIVE_INFINITY;
   sum = 0;
   pairs = 0;
 
-  /** Returns the node that is farthest from the source. */
+  /** Runs a breadth-first search from one source and returns the node that is farthest from it. */
   searchFromOne(links: Links, source: number): number {
     const hops = distances(links, source);
     let farthest = source;
@@ -158,8 +179,8 @@ class HopTally {
   }
 
   /**
-   * A breadth-first search from up to 32 sources at once, a bit for each (Then et al. 2014, "The more the merrier"): where their ways meet, a link
-   * is walked once for all.
+   * Runs a breadth-first search from up to 32 sources at once, using one bit per source (Then et al. 2014, "The more
+   * the merrier"). Searches that reach a node at the same depth share the traversal of its links.
    */
   searchFromMany(links: Links, sources: readonly number[]): void {
     let level: Level = { nodes: [...sources], bits: new Int32Array(links.nodes) };
@@ -174,7 +195,7 @@ class HopTally {
     }
   }
 
-  /** Returns how many sources have reached a node with so many hops. */
+  /** Records the nodes at one search depth and returns the number of sources that reached a new node at that depth. */
   private count({ nodes, bits }: Level, hops: number): number {
     let [pairs, sources] = [0, 0];
     for (const node of nodes) {
@@ -188,13 +209,21 @@ class HopTally {
   }
 }
 
-/** The nodes that sources have reached with the same number of hops, and by node which sources these are. */
+/**
+ * The frontier of a multi-source search: the nodes at one depth and, for each node, a bit mask of the sources that
+ * reached it.
+ */
 interface Level {
   readonly nodes: number[];
   readonly bits: Int32Array;
 }
 
-/** The level after one, whose bits are zeros afterward. `seen`: by node, the sources that have reached it. `bits`: zeros, for the new level. */
+/**
+ * Expands a search frontier by one hop and clears the bit masks of the old frontier.
+ *
+ * @param seen For each node, a bit mask of the sources that have reached it.
+ * @param bits Zeroed array that receives the bit masks of the new frontier.
+ */
 function stepFrom(links: Links, level: Level, seen: Int32Array, bits: Int32Array): Level {
   const nodes: number[] = [];
   for (const node of level.nodes) {
@@ -211,7 +240,7 @@ function stepFrom(links: Links, level: Level, seen: Int32Array, bits: Int32Array
   return { nodes, bits };
 }
 
-/** Of a word of 32 bits, those that are set (Warren, "Hacker's Delight", 5-1). */
+/** Returns the number of set bits in a 32-bit word (Warren, "Hacker's Delight", section 5-1). */
 function countBits(word: number): number {
   const pairs = (word - ((word >>> 1) & 0x55555555)) | 0;
   const nibbles = (pairs & 0x33333333) + ((pairs >>> 2) & 0x33333333);
@@ -219,8 +248,8 @@ function countBits(word: number): number {
 }
 
 /**
- * The mean over nodes of the share of pairs of neighbors that are linked; a node with fewer than two neighbors counts as 0 (Watts and
- * Strogatz 1998). Of nodes drawn at random where all of them would take more than `steps`.
+ * Computes the mean local clustering coefficient (Watts and Strogatz 1998). A node with fewer than two neighbors counts
+ * as 0. Nodes are sampled at random if visiting all nodes would exceed `steps`.
  */
 function clustering(links: Links, steps: number, random: Random): { value: number; isExact: boolean } {
   const { nodes } = links;
@@ -237,7 +266,10 @@ function clustering(links: Links, steps: number, random: Random): { value: numbe
   return { value: measured === 0 ? 0 : sum / measured, isExact };
 }
 
-/** `neighbors`: zeros, one for each node, and zeros again afterward. */
+/**
+ * Returns the fraction of a node's neighbor pairs that are linked. `neighbors` is a zeroed scratch array with one entry
+ * per node, and is zeroed again on return.
+ */
 function shareLinked(links: Links, node: number, neighbors: Uint8Array): number {
   const degree = links.degree(node);
   if (degree < 2) return 0;
@@ -265,8 +297,8 @@ function stepsOf(links: Links, node: number): number {
 }
 
 /**
- * Two sides of a connected network of at least two nodes, as the side (0 or 1) of each node. Each side is connected in itself: they
- * grow in turn from the first and from the last node, so they are halves where the links allow it.
+ * Splits a connected graph of at least two nodes into two connected parts and returns the part (0 or 1) of each node.
+ * The parts grow alternately from the first and the last node, so they have equal sizes if the topology allows it.
  */
 export function bisect(topology: Topology): number[] {
   const links = neighbors(topology);

@@ -1,19 +1,23 @@
-// Graphs that are drawn: each from a seed, connected, and in time and memory for a million nodes.
+// Random graph generators. Each generator is deterministic for a given seed, produces a connected graph, and scales to
+// a million nodes.
 import type { Random } from '../../../core/protocol/random.js';
 import { PairTable } from '../links/pair-table.js';
 import { ln } from '../links/quantiles.js';
 import type { BuildProgress, Incremental } from './incremental.js';
 import { Adjacency, areConnectedIncrementally, CompleteGraph, ENDS_PER_STEP, type Links } from './links.js';
 
-/** Graphs drawn until one is connected: beyond that the parameter is to blame. */
+/**
+ * Maximum number of attempts to generate a connected graph. If all attempts fail, the parameters are considered too
+ * sparse.
+ */
 const MOST_DRAWS = 100;
 
-/** Nodes that are linked in one step of the work. */
+/** Number of nodes to link between yields. */
 const NODES_PER_STEP = 2 ** 12;
 
 /**
- * Erdős and Rényi 1959: nodes × mean / 2 links between random pairs. Undefined where none of many draws is connected: below a mean
- * of ln(nodes) links hardly any graph is.
+ * Generates a G(n, M) random graph with nodes × mean / 2 links (Erdős and Rényi 1959). Returns undefined if no attempt
+ * produces a connected graph, which is likely if the mean degree is below ln(nodes).
  */
 export function* erdosRenyi(nodes: number, mean: number, random: Random): Incremental<Links | undefined> {
   const wanted = Math.round((nodes * mean) / 2);
@@ -23,7 +27,7 @@ export function* erdosRenyi(nodes: number, mean: number, random: Random): Increm
   });
 }
 
-/** Fills graphs until one is connected; undefined where none of many is. */
+/** Generates graphs with `fill` until one is connected. Returns undefined after `MAX_ATTEMPTS` failures. */
 function* firstConnected(
   nodes: number,
   fill: (builder: LinksBuilder) => Incremental<void>,
@@ -38,8 +42,9 @@ function* firstConnected(
 }
 
 /**
- * Watts and Strogatz 1998: a ring in which each node is linked with its `degree` nearest, and the share `rewired` of the links is led
- * elsewhere. Undefined where none of many draws is connected.
+ * Generates a small-world graph (Watts and Strogatz 1998): a ring in which each node is linked to its `degree` nearest
+ * nodes, and each link is rewired with probability `rewired`. Returns undefined if no attempt produces a connected
+ * graph.
  */
 export function* wattsStrogatz(
   nodes: number,
@@ -57,12 +62,15 @@ export function* wattsStrogatz(
   });
 }
 
-/** Links a node with another one, unless it is linked with all. */
+/** Links a node to a random non-neighbor, unless the node is already linked to all other nodes. */
 function addAnywhere(builder: LinksBuilder, node: number, random: Random): void {
   if (builder.degree(node) < builder.nodes - 1) while (!builder.add(node, random.below(builder.nodes)));
 }
 
-/** Barabási and Albert 1999: each new node is linked with `links` others, which it prefers by the links that they have. */
+/**
+ * Generates a preferential attachment graph (Barabási and Albert 1999). Each new node links to `links` existing nodes,
+ * chosen with probability proportional to their degree.
+ */
 export function* barabasiAlbert(nodes: number, links: number, random: Random): Incremental<Links> {
   const builder = new LinksBuilder(nodes);
   for (let a = 0; a <= links; a++) for (let b = 0; b < a; b++) builder.add(a, b);
@@ -74,7 +82,7 @@ export function* barabasiAlbert(nodes: number, links: number, random: Random): I
   return yield* builder.build();
 }
 
-/** Rows of `width` nodes, each linked with its four neighbors; the edges meet. */
+/** Generates a grid with `width` nodes per row that wraps around at the edges. */
 export function* torus(nodes: number, width: number): Incremental<Links> {
   const builder = new LinksBuilder(nodes);
   for (let node = 0; node < nodes; node++) {
@@ -87,8 +95,9 @@ export function* torus(nodes: number, width: number): Incremental<Links> {
 }
 
 /**
- * Gilbert 1959: each pair of nodes is linked with the same probability, independently. Pairs without a link are skipped over (Batagelj and
- * Brandes 2005), so that it takes time for the links only. Undefined where none of many draws is connected.
+ * Generates a G(n, p) random graph, in which each pair of nodes is linked independently (Gilbert 1959). Unlinked pairs
+ * are skipped, so the running time is proportional to the number of links (Batagelj and Brandes 2005). Returns
+ * undefined if no attempt produces a connected graph.
  */
 export function* gnp(nodes: number, probability: number, random: Random): Incremental<Links | undefined> {
   if (probability >= 1) return new CompleteGraph(nodes);
@@ -104,17 +113,20 @@ export function* gnp(nodes: number, probability: number, random: Random): Increm
 }
 
 interface ClustersOptions {
-  /** At least 2, of at least 2 nodes each. */
+  /** Number of clusters. There must be at least 2 clusters, with at least 2 nodes each. */
   readonly count: number;
-  /** From each cluster to the next. */
+  /** Number of links from each cluster to the next cluster. */
   readonly bridges: number;
-  /** Of each node within its cluster, even; in a smaller cluster all are linked with all. */
+  /**
+   * Number of links per node within a cluster, which must be even. A cluster that is too small for this degree is a
+   * complete graph.
+   */
   readonly links: number;
 }
 
 /**
- * Clusters of equally many nodes, to within one, numbered one after another: each a connected random graph, with bridges between random
- * nodes to the next cluster, and from the last to the first.
+ * Generates a ring of clusters. Each cluster is a connected random graph of consecutively numbered nodes, and cluster
+ * sizes differ by at most one. Bridges link random nodes of each cluster to random nodes of the next cluster.
  */
 export function* clusters(
   nodes: number,
@@ -132,7 +144,7 @@ export function* clusters(
     );
     yield builder.progress;
   }
-  // Two clusters have one border, not two.
+  // With only two clusters, the ring would bridge the same pair twice.
   for (let cluster = 0; cluster < (count === 2 ? 1 : count); cluster++) {
     const next = (cluster + 1) % count;
     const draw = (of: number): number => firstNode(of) + random.below(firstNode(of + 1) - firstNode(of));
@@ -147,13 +159,16 @@ function addCluster(builder: LinksBuilder, firstNode: number, part: Links): void
   }
 }
 
-/** Draws in vain for one pair after which a graph is begun anew: only tiny ones come to that. */
+/**
+ * Maximum number of swaps to try for one invalid link before starting a new pairing. Only very small graphs reach this
+ * limit.
+ */
 const MOST_TRIES = 10_000;
 
 /**
- * A connected random graph in which every node has `degree` links (3 ≤ degree < nodes, nodes × degree even), in time and space that
- * grow with the links. Free ends are paired at random (the pairing model, Bollobás 1980); loops and repeats are then undone by
- * swaps with random pairs.
+ * Generates a connected random regular graph with the pairing model (Bollobás 1980), in time and memory proportional to
+ * the number of links. Half-edges are paired at random, and then self-loops and duplicate links are removed by random
+ * swaps. Requires 3 ≤ degree < nodes, and nodes × degree must be even.
  */
 function* pairedGraph(nodes: number, degree: number, random: Random): Incremental<Links> {
   if (degree > (nodes - 1) / 2)
@@ -168,7 +183,10 @@ function progressAt(end: number): BuildProgress {
   return { made: 'links', count: end / 2 };
 }
 
-/** Each free end's mate. End number e is one of node ⌊e / degree⌋. */
+/**
+ * Returns the partner of each half-edge in a random pairing without self-loops or duplicate links. Half-edge e belongs
+ * to node ⌊e / degree⌋.
+ */
 function* drawMates(nodes: number, degree: number, random: Random): Incremental<Uint32Array> {
   for (;;) {
     const mates = yield* pairUp(nodes * degree, random);
@@ -187,7 +205,7 @@ function* pairUp(ends: number, random: Random): Incremental<Uint32Array> {
   return mates;
 }
 
-/** The numbers below `length` in random order (Fisher and Yates). */
+/** Returns a random permutation of the integers from 0 to `length` − 1 (Fisher-Yates shuffle). */
 function* shuffled(length: number, random: Random): Incremental<Uint32Array> {
   const order = new Uint32Array(length);
   for (let i = 0; i < length; i++) order[i] = i;
@@ -201,7 +219,9 @@ function* shuffled(length: number, random: Random): Incremental<Uint32Array> {
   return order;
 }
 
-/** False if a pair could not be put right. */
+/**
+ * Removes self-loops and duplicate links from a pairing with random swaps. Returns false if a link cannot be repaired.
+ */
 function* repair(mates: Uint32Array, degree: number, random: Random): Incremental<boolean> {
   for (let end = 0; end < mates.length; end++) {
     if (end % ENDS_PER_STEP === 0) yield progressAt(end);
@@ -213,7 +233,7 @@ function* repair(mates: Uint32Array, degree: number, random: Random): Incrementa
   return true;
 }
 
-/** Its link leads back to its own node, or to where another of that node's links leads. */
+/** Reports whether a half-edge is part of a self-loop or a duplicate link. */
 function isBad(mates: Uint32Array, degree: number, end: number): boolean {
   const node = Math.floor(end / degree);
   const other = Math.floor((mates[end] as number) / degree);
@@ -227,7 +247,7 @@ function linksBetween(mates: Uint32Array, degree: number, node: number, other: n
   return links;
 }
 
-/** Two pairs exchange mates, if that makes two good links. */
+/** Swaps the partners of two links, unless the swap would create a self-loop or a duplicate link. */
 function swapWith(mates: Uint32Array, degree: number, end: number, second: number): void {
   const mate = mates[end] as number;
   const secondMate = mates[second] as number;
@@ -244,7 +264,10 @@ function pair(mates: Uint32Array, a: number, b: number): void {
   mates[b] = a;
 }
 
-/** Each node has its neighbors in the order of one list of links, so that such a list gives the same graph again. */
+/**
+ * Builds a graph from a pairing. Neighbors are ordered according to a single edge list, so that the same edge list
+ * reproduces the same graph.
+ */
 function* fromMates(mates: Uint32Array, nodes: number, degree: number): Incremental<Links> {
   const ends = new Uint32Array(mates.length);
   let count = 0;
@@ -257,7 +280,7 @@ function* fromMates(mates: Uint32Array, nodes: number, degree: number): Incremen
   return yield* Adjacency.buildIncrementally(nodes, ends);
 }
 
-/** So dense a graph is connected. */
+/** Builds the complement of a sparse pairing. The result is dense enough that it is always connected. */
 function* complementOf(mates: Uint32Array, nodes: number, degree: number): Incremental<Links> {
   const missing = nodes - 1 - degree;
   const ends = new Uint32Array(nodes * degree);
@@ -274,9 +297,12 @@ function* complementOf(mates: Uint32Array, nodes: number, degree: number): Incre
   return yield* Adjacency.buildIncrementally(nodes, ends);
 }
 
-/** A connected random graph in which every node has `degree` links (2 ≤ degree < nodes, nodes × degree even). */
+/**
+ * Generates a connected random graph in which every node has `degree` links. Requires 2 ≤ degree < nodes, and nodes ×
+ * degree must be even.
+ */
 export function* regular(nodes: number, degree: number, random: Random): Incremental<Links> {
-  // Random pairs of degree 2 fall into several rings; one ring in random order is the connected case.
+  // A random pairing of degree 2 usually forms several cycles. The only connected 2-regular graph is a single ring.
   return yield* degree === 2 ? shuffledRing(nodes, random) : pairedGraph(nodes, degree, random);
 }
 
@@ -290,10 +316,12 @@ function* shuffledRing(nodes: number, random: Random): Incremental<Links> {
   return yield* Adjacency.buildIncrementally(nodes, ends);
 }
 
-/** Ends of links, two each, without loops or repeats. */
+/** Collects the links of a graph and rejects self-loops and duplicates. */
 class LinksBuilder {
   readonly ends: number[] = [];
-  /** Each link once, its lower end first. A Set ends at 2²⁴. */
+  /**
+   * The links added so far, with the lower endpoint first. A `Set` is not used because it is limited to 2²⁴ entries.
+   */
   private readonly pairs = new PairTable(0);
   private readonly degrees: Uint32Array;
 
@@ -301,7 +329,7 @@ class LinksBuilder {
     this.degrees = new Uint32Array(nodes);
   }
 
-  /** Returns whether the link is new and none of a node with itself. */
+  /** Adds a link and returns true, or returns false if the link is a self-loop or a duplicate. */
   add(a: number, b: number): boolean {
     if (a === b) return false;
     const before = this.pairs.size;
@@ -318,7 +346,7 @@ class LinksBuilder {
     return this.degrees[node] as number;
   }
 
-  /** Whether so many were added that others may have their turn. To be asked after each that is. */
+  /** Whether enough links have been added that the caller should yield. Check this after each successful `add`. */
   get isPauseDue(): boolean {
     return this.ends.length % ENDS_PER_STEP === 0;
   }

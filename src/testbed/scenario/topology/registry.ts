@@ -1,30 +1,39 @@
+// The registry of topology generators, and the parser for specifications such as `ring`, `regular:4` and
+// `clusters:count=5,bridges=2`.
+
 import { invalidSetting } from '../../../core/protocol/errors.js';
 import type { Random } from '../../../core/protocol/random.js';
 import { type Incremental, runToCompletion } from './incremental.js';
 import { CompleteGraph, edge, type Links, type Topology, toLinksIncrementally, toTopology } from './links.js';
 import { barabasiAlbert, clusters, erdosRenyi, gnp, regular, torus, wattsStrogatz } from './random-graphs.js';
 
-/** A number that a topology is made with. */
+/** A numeric parameter of a topology generator. */
 interface TopologyParameter {
   readonly about: string;
-  /** Any number from 0 to 1; otherwise a whole one from 1. */
+  /** Whether the value is a fraction from 0 to 1. Otherwise, the value is a positive integer. */
   readonly isFraction?: boolean;
-  /** Where none is given. */
+  /** Returns the default value for a graph with the given number of nodes. */
   readonly defaultFor: (nodes: number) => number;
 }
 
-/** A kind of graph. The parameter that comes first is the one that `name:N` gives. */
+/** A generator for one family of graphs. The shorthand `name:N` sets the first parameter. */
 interface TopologyGenerator<Name extends string = string> {
   readonly about: string;
   readonly minNodes: number;
   readonly parameters: Readonly<Record<Name, TopologyParameter>>;
-  /** Why no such graph exists; undefined when one does. `given`: the parameters that were named. */
+  /**
+   * Returns an error message if no graph with these parameters exists. `given` contains the parameters that the user
+   * set explicitly.
+   */
   problem?(
     nodes: number,
     values: Readonly<Record<Name, number>>,
     given: ReadonlyMap<string, number>,
   ): string | undefined;
-  /** What is plain is there at once. Undefined when no connected graph was found. */
+  /**
+   * Generates a graph. Simple graphs are returned directly. Other graphs are built incrementally, with an undefined
+   * result if no connected graph was found.
+   */
   generate(
     nodes: number,
     values: Readonly<Record<Name, number>>,
@@ -44,7 +53,7 @@ const fraction = (about: string, value: number): TopologyParameter => ({
   isFraction: true,
 });
 
-/** Every topology by its name. */
+/** The topology generators, keyed by name. */
 export const GENERATORS: Readonly<Record<string, TopologyGenerator>> = {
   line: define({ about: 'each node is linked to the next', minNodes: 1, parameters: NONE, generate: line }),
   ring: define({ about: 'a line whose ends are linked', minNodes: 3, parameters: NONE, generate: ring }),
@@ -159,28 +168,28 @@ function clustersProblem(nodes: number, count: number, bridges: number, links: n
   return bridges <= most ? undefined : `clusters of ${least} nodes can have at most ${most} bridges, got ${bridges}`;
 }
 
-/** The width of the torus that is closest to a square. */
+/** Returns the divisor of `nodes` that makes a torus closest to a square. */
 function nearestDivisor(nodes: number): number {
   for (let width = Math.ceil(Math.sqrt(nodes)); width < nodes; width++) if (nodes % width === 0) return width;
   return nodes;
 }
 
-/** Each node linked with the next. */
+/** Generates a line in which each node is linked to the next node. */
 function line(nodes: number): Topology {
   return { nodes, edges: range(nodes - 1).map((i) => edge(i, i + 1)) };
 }
 
-/** A line whose ends are linked; at least 3 nodes. */
+/** Generates a ring. Requires at least 3 nodes. */
 function ring(nodes: number): Topology {
   return { nodes, edges: range(nodes).map((i) => edge(i, (i + 1) % nodes)) };
 }
 
-/** Node 0 linked with all others. */
+/** Generates a star with node 0 at the center. */
 function star(nodes: number): Topology {
   return { nodes, edges: range(nodes - 1).map((i) => edge(0, i + 1)) };
 }
 
-/** Rows of `width` nodes, each linked with its right and lower neighbor; the last row may be short. */
+/** Generates a grid with `width` nodes per row. The last row can be incomplete. */
 function grid(nodes: number, width: number): Topology {
   const right = range(nodes).filter((i) => (i + 1) % width !== 0 && i + 1 < nodes);
   const below = range(nodes).filter((i) => i + width < nodes);
@@ -191,21 +200,25 @@ function range(length: number): number[] {
   return Array.from({ length: Math.max(0, length) }, (_, i) => i);
 }
 
-/** Of a graph that is drawn: a gigabyte. A network of a million nodes with 16 links each has 8 million. */
+/**
+ * Maximum number of links in a generated graph, which corresponds to about 1 GB of memory. For comparison, a million
+ * nodes of degree 16 have 8 million links.
+ */
 const MOST_LINKS = 50_000_000;
 
-/** Why a graph would be too large for any machine, though its notation is short; undefined where it is not. */
+/** Returns an error message if the parameters would produce more than `MAX_LINKS` links, or undefined otherwise. */
 function sizeProblem(
   nodes: number,
   { links = 0, p = 0, count = 0, bridges = 0 }: Readonly<Record<string, number>>,
 ): string | undefined {
-  const perNode = p === 0 ? links : p < 1 ? p * nodes : 0; // with all links the graph is complete, which takes no room
+  // With p = 1 the graph is complete, which requires no memory for links.
+  const perNode = p === 0 ? links : p < 1 ? p * nodes : 0;
   const total = Math.round((nodes * perNode) / 2 + count * bridges);
   if (total <= MOST_LINKS) return undefined;
   return `the topology would have ${total.toLocaleString('en-GB')} links, which exceeds the limit of ${MOST_LINKS.toLocaleString('en-GB')}; use fewer links or the "complete" topology`;
 }
 
-/** One line per topology and per further parameter, for help. */
+/** Returns the help text for topologies: one line for each topology and one line for each additional parameter. */
 export function describeTopologies(): string[] {
   return Object.entries(GENERATORS).flatMap(([name, { about, parameters }]) => {
     const [first, ...others] = Object.entries(parameters);
@@ -217,20 +230,22 @@ export function describeTopologies(): string[] {
 }
 
 /**
- * The graph of a notation such as `ring`, `regular:4` or `clusters:count=5,bridges=2` over `nodes` nodes. Throws INVALID_SETTING with what
- * to do instead.
+ * Generates a graph as an edge list.
+ *
+ * @param notation A specification such as `ring`, `regular:4` or `clusters:count=5,bridges=2`.
+ * @throws INVALID_SETTING if the specification is invalid for this number of nodes.
  */
 export function makeTopology(notation: string, nodes: number, random: Random): Topology {
   const made = runToCompletion(generate(notation, nodes, random));
   return isLinks(made) ? toTopology(made) : made;
 }
 
-/** The same graph in its compact form, for any number of nodes. */
+/** Generates the same graph as `makeTopology` in the compact representation, which scales to millions of nodes. */
 export function makeLinks(notation: string, nodes: number, random: Random): Links {
   return runToCompletion(makeLinksIncrementally(notation, nodes, random));
 }
 
-/** The same for graphs so large that others are to have their turn meanwhile. */
+/** Incremental version of `makeLinks`, which avoids blocking the event loop for large graphs. */
 export function* makeLinksIncrementally(notation: string, nodes: number, random: Random): Incremental<Links> {
   const made = yield* generate(notation, nodes, random);
   return isLinks(made) ? made : yield* toLinksIncrementally(made);
@@ -268,7 +283,7 @@ function* generate(notation: string, nodes: number, random: Random): Incremental
   return made;
 }
 
-/** Those of `4` or `links=4,rewired=0.2`. */
+/** Parses the parameters of a topology specification, for example `4` or `links=4,rewired=0.2`. */
 function readParameters(notation: string, { parameters }: TopologyGenerator, text: string): Map<string, number> {
   const names = Object.keys(parameters);
   const name = notation.slice(0, notation.indexOf(':'));

@@ -1,3 +1,6 @@
+// Converts the topology of a scenario, which is a generator specification or a list of named links, into a graph of
+// node indexes.
+
 import { invalidRequest, PeersterError } from '../../../core/protocol/errors.js';
 import { findEquivalentName } from '../../../core/protocol/names.js';
 import { Random } from '../../../core/protocol/random.js';
@@ -8,17 +11,23 @@ import { type Incremental, runToCompletion } from './incremental.js';
 import { type Edge, edge, type Links, toLinksIncrementally } from './links.js';
 import { makeLinksIncrementally } from './registry.js';
 
-/** The links of a scenario's topology between its nodes. Throws INVALID_SETTING, UNKNOWN_NODE, INVALID_REQUEST. */
+/**
+ * Builds the graph for a scenario's topology.
+ *
+ * @throws INVALID_SETTING if the generator specification is invalid.
+ * @throws UNKNOWN_NODE if a link refers to an unknown node.
+ * @throws INVALID_REQUEST if a link is a self-loop or a duplicate.
+ */
 export function resolveLinks(topology: ScenarioTopology, nodes: readonly ScenarioNode[], random: Random): Links {
   return runToCompletion(resolveLinksIncrementally(topology, nodes, random));
 }
 
-/** Those with which a run of a scenario begins, but for the links of nodes that move. */
+/** Returns the initial links of a scenario for its own seed, excluding the links that mobility creates. */
 export function linksOf({ topology, nodes, seed = 1 }: Scenario): Links {
   return resolveLinks(topology, nodes, new Random(seed).fork('topology'));
 }
 
-/** As `resolveLinks`, of a graph so large that others are to have their turn meanwhile. */
+/** Incremental version of `resolveLinks`, which avoids blocking the event loop for large graphs. */
 export function* resolveLinksIncrementally(
   topology: ScenarioTopology,
   nodes: readonly ScenarioNode[],

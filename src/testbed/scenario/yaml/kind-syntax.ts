@@ -1,3 +1,7 @@
+// Derives the YAML syntax of faults, assertions, actions and churn models from their field definitions (see kinds.ts).
+//
+// Each unit has a shape for parsing and, optionally, a function for formatting.
+
 import {
   type DurationDistribution,
   defaultsOf,
@@ -17,12 +21,10 @@ import { bytes, duration, durationRange, fraction, linkTime, numberRange } from 
 import { variant } from './shape/variant.js';
 import { writeDuration, writeDurationRange, writeList, writeRange, writeShare, writeSize } from './write/values.js';
 
-/** How the fields of kinds stand in files, read and written by their units. */
-
 const ANY = Number.POSITIVE_INFINITY;
 const MOST_COUNTED = 1_000_000;
 
-/** A length by its distribution. */
+/** Parses an exponential or Pareto distribution of durations. */
 const drawn = variant(
   'a duration distribution',
   {},
@@ -58,7 +60,7 @@ const speeds = numberRange(
   (value) => Number.isFinite(value) && value > 0,
 );
 
-/** How a value stands in a file, and how it is written, where that is not as it is. */
+/** The shape that parses the values of a unit, and a formatter if the values are not written as they are. */
 interface Syntax<T> {
   readonly shape: Shape<T>;
   readonly write?: (value: T) => unknown;
@@ -90,7 +92,7 @@ const UNITS: { readonly [U in keyof UnitValues]: Syntax<UnitValues[U]> } = {
   text: { shape: text },
 };
 
-/** The value of a field. Also of a link that has it from its graph. */
+/** Returns the shape that parses a field's value and checks its range. */
 export function fieldShape<U extends keyof UnitValues>({
   unit,
   least = 0,
@@ -104,7 +106,10 @@ export function mustBe(written: string, range: string | undefined): string | und
   return range && `invalid value ${written}: must be ${range}`;
 }
 
-/** A single field has no name. The first of several may stand for all where the others have defaults. */
+/**
+ * Returns the shape for the fields of a kind. A single field is written as a bare value. If all fields after the first
+ * have defaults, the first field can also be written as a bare value.
+ */
 export function kindShape(title: string, fields: KindFields): Shape<object> {
   const [first, ...others] = Object.entries(fields);
   if (first === undefined) return transform(literal('all'), () => ({}));
@@ -114,7 +119,7 @@ export function kindShape(title: string, fields: KindFields): Shape<object> {
   return others.every(([, field]) => field.default !== undefined) ? shortOr(alone, all) : all;
 }
 
-/** A map with the fields of a kind; those that are left out have their defaults. */
+/** Returns the shape of a map with the given fields. Omitted fields take their default values. */
 export function fieldsShape<F extends KindFields>(title: string, fields: F): Shape<KindValues<F>> {
   const shape = transform(
     record(title, fileFields(fields)),
@@ -123,7 +128,7 @@ export function fieldsShape<F extends KindFields>(title: string, fields: F): Sha
   return { ...shape, title: `{ ${Object.keys(fields).join(', ')} }` };
 }
 
-/** The fields of a kind as keys of a map. */
+/** Converts the field definitions of a kind into the fields of a YAML map. */
 export function fileFields(fields: KindFields): Readonly<Record<string, Field<unknown>>> {
   return Object.fromEntries(Object.entries(fields).map(([name, field]) => [name, toFileField(field)]));
 }
@@ -139,14 +144,17 @@ function toFileField(field: KindField): Field<unknown> {
   };
 }
 
-/** A value without its kind, as `kindShape` reads it. */
+/** Formats the fields of a value in the syntax that `kindShape` parses. */
 export function writeKind(fields: KindFields, value: object): unknown {
   const [first, ...others] = Object.entries(fields);
   if (first === undefined) return 'all';
   return others.length === 0 ? writeValue(first[1].unit, value[first[0] as never]) : writeFields(fields, value);
 }
 
-/** The fields of a value; those that are as usual are undefined, and to be left out. */
+/**
+ * Formats each field of a value. Fields that equal their defaults become undefined, so they are omitted from the
+ * output.
+ */
 export function writeFields(fields: KindFields, value: object): Readonly<Record<string, unknown>> {
   const written = Object.entries(fields).map(([name, { unit, default: usual }]) => {
     const text = writeValue(unit, value[name as never]);

@@ -1,3 +1,5 @@
+// Entry points for parsing and validating network files. The keys of a network file are defined in parts/network.ts.
+
 import { isMap } from 'yaml';
 import { checkScenario } from '../checks/scenario.js';
 import type { Scenario } from '../scenario.js';
@@ -7,14 +9,18 @@ import type { ParseContext } from './shape/shape.js';
 import { readYamlFile, refuseIncludes } from './yaml-file.js';
 
 /**
- * The network of a file's text. Throws YamlFileError with all that is wrong with it. `file` is only for its problems; `load` gives the texts of
- * other files that it names, by their paths from it.
+ * Parses and validates a network file.
+ *
+ * @param file File name to show in error messages.
+ * @param load Returns the contents of a referenced file, given its path relative to the network file. By default,
+ *   references are rejected.
+ * @throws YamlFileError with all problems in the file.
  */
 export function parseNetworkFile(text: string, file: string, load?: (path: string) => string): Scenario {
   return runToCompletion(parseNetworkFileIncrementally(text, file, load));
 }
 
-/** The same of a text from somebody else: others have their turn meanwhile. */
+/** Incremental version of `parseNetworkFile`, which avoids blocking the event loop on large or untrusted input. */
 export function* parseNetworkFileIncrementally(
   text: string,
   file: string,
@@ -24,7 +30,10 @@ export function* parseNetworkFileIncrementally(
   return { ...value, notes };
 }
 
-/** The network that a document describes, or a part of one. */
+/**
+ * Parses and validates a scenario from a YAML document or from a map inside a document. Problems are added to
+ * `context`.
+ */
 export function* readNetwork(
   contents: unknown,
   context: ParseContext,

@@ -1,16 +1,16 @@
-// YAML files of any shape: parsed, read by a shape, and refused with every problem at its line and column.
+// Parses YAML files with limits on their size and depth, and reports every problem with its line and column.
 import { Composer, type CST, type Document, Lexer, LineCounter, type Node, Parser } from 'yaml';
 import { PeersterError } from '../../../core/protocol/errors.js';
 import { lineError } from '../text-rows.js';
 import { type Incremental, runToCompletion } from '../topology/incremental.js';
 import { type FileProblem, ParseContext } from './shape/shape.js';
 
-/** Longer files are data, not written by hand, and belong into an edge list. */
+/** Maximum length of a YAML file, in characters. Larger graphs should be stored in a separate edge list. */
 const MOST_CHARACTERS = 8_000_000;
-/** Problems of a file that are reported: further ones mostly follow from these. */
+/** Maximum number of problems that are reported for a file. Further problems are usually caused by the earlier ones. */
 const MOST_PROBLEMS = 100;
 
-/** A file that cannot be read: all its problems, by line. */
+/** Error that lists all problems in an invalid YAML file, with their positions. */
 export class YamlFileError extends PeersterError {
   constructor(
     readonly file: string,
@@ -23,12 +23,18 @@ export class YamlFileError extends PeersterError {
   }
 }
 
-/** Makes a value of a document's contents. Undefined, or with problems in the context: it cannot be read. */
+/**
+ * Converts the contents of a YAML document into a value. Returning undefined or adding a problem to the context
+ * indicates failure.
+ */
 type ReadContents<T> = (contents: unknown, context: ParseContext) => Incremental<T | undefined>;
 
 /**
- * What `read` makes of a file's text, with the notes on it. Throws YamlFileError with all that is wrong with it. `file` is only for its problems; `load`
- * gives the texts of other files that it names, by their paths from it.
+ * Parses a YAML file, converts its contents with `read`, and returns the value together with any notes.
+ *
+ * @param file File name to show in error messages.
+ * @param load Returns the contents of a referenced file, given its path relative to this file.
+ * @throws YamlFileError with all problems in the file.
  */
 export function* readYamlFile<T>(
   text: string,
@@ -58,7 +64,9 @@ export function* readYamlFile<T>(
   }
 }
 
-/** What `read` makes of a short text that names no other files. Throws YamlFileError. */
+/**
+ * Synchronously parses a short YAML text that cannot refer to other files. Throws YamlFileError if the text is invalid.
+ */
 export function readAlone<T>(
   text: string,
   file: string,
@@ -71,7 +79,7 @@ export function readAlone<T>(
   return runToCompletion(readYamlFile(text, file, refuseIncludes, readNow)).value;
 }
 
-/** The `load` of a text that names no other files. */
+/** A `load` callback that rejects all references to other files. */
 export function refuseIncludes(): never {
   throw new Error('references to other files are not allowed here');
 }
@@ -80,16 +88,22 @@ function sortByPosition(problems: readonly FileProblem[]): readonly FileProblem[
   return problems.toSorted((a, b) => a.line - b.line || a.column - b.column).slice(0, MOST_PROBLEMS);
 }
 
-/** Lists and maps inside one another. A network file needs about ten; the composer calls itself for each. */
+/**
+ * Maximum nesting depth of lists and maps. A network file needs about ten levels, and the YAML composer recurses for
+ * each level.
+ */
 const MOST_LEVELS = 64;
-/** Words, brackets, blanks and the like: about 125,000 names. More are data, which belong into a graph file. */
+/**
+ * Maximum number of YAML tokens in a file, which allows about 125,000 names. Larger networks should use a graph file.
+ */
 const MOST_TOKENS = 500_000;
-/** Tokens read in one step of the work: a ms or two. */
+/** Number of tokens to parse between yields, which takes 1 to 2 ms. */
 const TOKENS_PER_STEP = 4_096;
 
 /**
- * The document of a text, with its syntax errors. A key that occurs twice is none of them: comparing each with all others takes too long.
- * Throws INVALID_REQUEST with the line for a text that is too large or too deep.
+ * Parses YAML into a document that records its syntax errors. Duplicate keys are not detected here, because the
+ * library's check takes quadratic time. Throws INVALID_REQUEST with the line number if the text is too large or too
+ * deeply nested.
  */
 function* parseYaml(text: string, lines: LineCounter): Incremental<Document.Parsed> {
   const parser = new Parser(lines.addNewLine);

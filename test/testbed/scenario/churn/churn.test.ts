@@ -53,19 +53,19 @@ const make = (spec: Churn, seed = 1) => runToCompletion(planChurn(spec, NAMES, n
 const count = (entries: readonly TimelineEntry[], command: string) =>
   entries.filter(({ action }) => action.do === command).length;
 
-/** The share of the time in which a node is down, on average. */
+/** Returns the mean fraction of time that a node is down. */
 function shareDown(entries: readonly TimelineEntry[]): number {
   const signs = entries.map(({ at, action }) => (action.do === 'crash' ? -at : action.do === 'restart' ? at : 0));
   return signs.reduce((sum, sign) => sum + sign, 0) / (HOUR * NAMES.length);
 }
 
-describe('lengths', () => {
+describe('churn durations', () => {
   const random = new Random(1);
   const drawn = (lengths: DurationDistribution) => Array.from({ length: 100_000 }, () => drawDuration(lengths, random));
   const shareAbove = (numbers: readonly number[], least: number) =>
     numbers.filter((each) => each > least).length / numbers.length;
 
-  test('are those of their distributions', () => {
+  test('sampleWholeDuration follows the constant, exponential and Pareto distributions', () => {
     expect(new Set(drawn({ distribution: 'constant', ms: 70 }))).toEqual(new Set([70]));
     const sessions = drawn(exponential(10_000));
     expect(Math.abs(mean(sessions) / 10_000 - 1)).toBeLessThan(0.02);
@@ -76,7 +76,7 @@ describe('lengths', () => {
       expect(Math.abs(shareAbove(heavy, 1_000 * times) - times ** -1.5)).toBeLessThan(0.005);
   });
 
-  test('between events of a Poisson process make their number vary as much as its mean', () => {
+  test('samplePoissonInterval produces event counts whose variance equals their mean', () => {
     const numbers = Array.from({ length: 2_000 }, () => {
       let events = -1;
       for (let time = 0; time < 1_000; events++) time += drawGap(50, random);
@@ -88,9 +88,9 @@ describe('lengths', () => {
   });
 });
 
-describe('churn by a process', () => {
+describe('planChurn with a random model', () => {
   test.each([SESSIONS, CRASHES, JOINS])(
-    'of $kind is the same from the same seed, another from another, and contradicts nothing',
+    '$kind churn is deterministic for a seed, differs between seeds, and forms a valid timeline',
     (spec) => {
       expect(make(spec)).toEqual(make(spec));
       expect(make(spec, 2)).not.toEqual(make(spec));
@@ -99,29 +99,29 @@ describe('churn by a process', () => {
     },
   );
 
-  test('of sessions keeps nodes down for the share that sessions and absences make, and has all back at the end', () => {
+  test('session churn keeps nodes down for the expected fraction of time and restarts every crashed node', () => {
     const entries = make(SESSIONS);
     expect(Math.abs(shareDown(entries) - 0.25)).toBeLessThan(0.03);
     expect(count(entries, 'crash')).toBe(count(entries, 'restart'));
   });
 
-  test.each([SESSIONS, CRASHES])('of $kind has nobody down after its end', (spec) => {
+  test.each([SESSIONS, CRASHES])('$kind churn restarts all nodes by its end time', (spec) => {
     const entries = make({ ...spec, downtime: exponential(HOUR) });
     expect(Math.max(...entries.map(({ at }) => at))).toBe(HOUR);
   });
 
-  test('of sessions has dice for each node: another node does not change them', () => {
+  test('the sessions of a node do not depend on which other nodes are subject to churn', () => {
     const of = (nodes: string[]) =>
       make({ ...SESSIONS, nodes }).filter(({ action }) => 'nodes' in action && action.nodes[0] === 'n3');
     expect(of(['n3'])).toEqual(of(['*']));
   });
 
-  test('of crashes has as many as its gap says', () => {
-    // 719.8 on average, deviation 26.8.
+  test('crash churn generates the number of crashes that its mean interval implies', () => {
+    // The expected count is 719.8, with a standard deviation of 26.8.
     expect(Math.abs(count(make(CRASHES), 'crash') - 719.8)).toBeLessThan(4 * 26.8);
   });
 
-  test('of crashes waits where nobody is up', () => {
+  test('crash churn waits for a restart if all nodes are down', () => {
     const entries = make({
       ...CRASHES,
       nodes: ['n1'],
@@ -133,7 +133,7 @@ describe('churn by a process', () => {
     expect(count(entries, 'crash')).toBeGreaterThan(190);
   });
 
-  test('of joins links everybody who comes with others who are there', () => {
+  test('join churn links each new node to nodes that are already in the network', () => {
     const adds = make(JOINS).flatMap(({ action }) => (action.do === 'add' ? [action] : []));
     expect(adds.slice(0, 2).map(({ name, neighbors }) => [name, neighbors.toSorted()])).toEqual([
       ['guest1', ['n1', 'n2']],
@@ -153,16 +153,16 @@ describe('churn by a process', () => {
       { uptime: { distribution: 'constant', ms: 1 }, downtime: { distribution: 'constant', ms: 1 } },
       /more than 1000000 events; reduce its rate or duration/,
     ],
-  ])('%j is refused with what to do instead', (change, message) => {
+  ])('planChurn rejects %j with a helpful message', (change, message) => {
     expect(() => make({ ...SESSIONS, ...change } as Churn)).toThrow(message);
   });
 
-  test('of joins without a gap is refused', () => {
+  test('planChurn rejects join churn with an interval of 0', () => {
     expect(() => make({ ...JOINS, every: 0 })).toThrow('invalid churn interval 0 ms: must be greater than 0');
   });
 });
 
-describe('churn by a trace', () => {
+describe('churn traces', () => {
   const trace = (text: string): Churn => ({
     kind: 'trace',
     nodes: ['n1', 'n2'],
@@ -172,7 +172,7 @@ describe('churn by a trace', () => {
     memory: 'lost',
   });
 
-  test('counts from its beginning, ends at its end, and has all back then', () => {
+  test('a churn trace is offset by its start time, truncated at its end time, and restarts all nodes at the end', () => {
     expect(make(trace('100 n1 down\n300 n1 up\n400 n2 down\n1500 n1 down'))).toEqual([
       { at: 1_100, action: { do: 'crash', nodes: ['n1'] } },
       { at: 1_300, action: { do: 'restart', nodes: ['n1'], memory: 'lost' } },
@@ -181,7 +181,7 @@ describe('churn by a trace', () => {
     ]);
   });
 
-  test('is in the unit that its first line says, and in ms with a note where it says none', () => {
+  test('parseChurnTrace uses the time unit in the header, or assumes milliseconds and adds a note', () => {
     const read = (text: string) => {
       const notes: string[] = [];
       return { times: parseChurnTrace(text, (note) => notes.push(note)).map(({ at }) => at), notes };
@@ -196,11 +196,11 @@ describe('churn by a trace', () => {
     });
   });
 
-  test('of somebody unknown is refused', () => {
+  test('planChurn rejects a trace that refers to an unknown node', () => {
     expect(() => make({ ...trace('1 x down'), nodes: ['x'] })).toThrow('the churn trace refers to unknown node "x"');
   });
 
-  test('crashes and restarts nodes; whose first line is up was down before', () => {
+  test('parseChurnTrace crashes and restarts nodes, and treats a node whose first line is "up" as initially down', () => {
     const entries = parseChurnTrace('# a trace\n100,n1,down\n200 n2 up\n200,n1,up\n');
     expect(planned(entries)).toEqual([
       { at: 0, action: { do: 'crash', nodes: ['n2'] } },
@@ -229,7 +229,7 @@ describe('churn by a trace', () => {
       /^unsupported file format: BonnMotion; convert the file to the columns "time_s node state"$/,
     ],
     ['time state node\n1 n1 down', 'the columns must be time, node, state, in that order'],
-  ])('%j is refused with its line', (text, message) => {
+  ])('parseChurnTrace rejects %j with a helpful message', (text, message) => {
     expect(() => parseChurnTrace(text)).toThrow(message);
   });
 });

@@ -5,7 +5,7 @@ import type { Fault, LinkFault } from '../../../../src/testbed/scenario/faults/f
 import type { LinkSelector } from '../../../../src/testbed/scenario/faults/link-selector.js';
 import { type ByteChange, DROP, PASS } from '../../../../src/testbed/scenario/links/link-rule.js';
 
-/** Bytes of a datagram that takes 100 of a link, with its headers. */
+/** Payload size of a datagram that is 100 bytes long including its IP and UDP headers. */
 const FILLED = 72;
 
 const SEED = 3;
@@ -22,7 +22,7 @@ const slow = (delay: number, packetsPerSecond = 0): Fault => ({
   queuePackets: 100,
 });
 
-/** The directed links on which nothing gets through, as `from>to`. */
+/** Returns the directed links that a link failure with this selector blocks, formatted as `from>to`. */
 function cutBy(on: LinkSelector): string[] {
   const live = faults();
   live.add({ on, fault: CUT });
@@ -32,10 +32,14 @@ function cutBy(on: LinkSelector): string[] {
     .map(([a, b]) => `${a}>${b}`);
 }
 
-describe('a selection of links', () => {
+describe('link selectors', () => {
   test.each<[string, LinkSelector, string]>([
     ['to and from a node', { links: 'of', groups: [['c']] }, 'a1>c a2>c b1>c b2>c c>a1 c>a2 c>b1 c>b2'],
-    ['to nodes like a pattern', { links: 'into', groups: [['a*']] }, 'a1>a2 a2>a1 b1>a1 b1>a2 b2>a1 b2>a2 c>a1 c>a2'],
+    [
+      'to nodes that match a pattern',
+      { links: 'into', groups: [['a*']] },
+      'a1>a2 a2>a1 b1>a1 b1>a2 b2>a1 b2>a2 c>a1 c>a2',
+    ],
     ['from a node', { links: 'outOf', groups: [['c']] }, 'c>a1 c>a2 c>b1 c>b2'],
     ['from one node to another', { links: 'oneWay', groups: [['a1'], ['c']] }, 'a1>c'],
     [
@@ -43,18 +47,18 @@ describe('a selection of links', () => {
       { links: 'between', groups: [['a?'], ['b1', 'c']] },
       'a1>b1 a1>c a2>b1 a2>c b1>a1 b1>a2 c>a1 c>a2',
     ],
-    ['between a node and all', { links: 'oneWay', groups: [['a1'], ['*']] }, 'a1>a2 a1>b1 a1>b2 a1>c'],
+    ['from one node to all nodes', { links: 'oneWay', groups: [['a1'], ['*']] }, 'a1>a2 a1>b1 a1>b2 a1>c'],
     ['across groups', { links: 'across', groups: [['a1'], ['b*']] }, 'a1>b1 a1>b2 b1>a1 b2>a1'],
     [
-      'from a group to everyone else',
+      'from a group to all other nodes',
       { links: 'oneWayAcross', groups: [['a1', 'b*'], ['*']] },
       'a1>a2 a1>c b1>a2 b1>c b2>a2 b2>c',
     ],
-  ])('%s is those and no others', (_name, on, links) => {
+  ])('a selector for links %s matches exactly those links', (_name, on, links) => {
     expect(cutBy(on).join(' ')).toBe(links);
   });
 
-  test('by a pattern concerns nodes that join later, by a name it does not', () => {
+  test('a selector with a pattern applies to matching nodes that join later', () => {
     const live = faults();
     live.add({ on: { links: 'of', groups: [['b*']] }, fault: CUT });
     for (let more = 0; more < 100; more++) live.addNode(`b${more + 3}`);
@@ -73,13 +77,13 @@ describe('a selection of links', () => {
     [{ links: 'between', groups: [['c'], ['c']] }, 'cannot select a link from c to itself'],
     [{ links: 'across', groups: [['a1']] }, 'a partition requires at least two groups, got 1'],
     [{ links: 'across', groups: [['a1', 'c'], ['c']] }, '"c" appears twice in the partition'],
-  ])('%j is refused with what to do instead', (on, message) => {
+  ])('ActiveFaults.add rejects the selector %j with a helpful message', (on, message) => {
     expect(() => faults().add({ on, fault: CUT })).toThrow(message);
   });
 });
 
-describe('the faults of a network', () => {
-  test('add up, and are healed one by one or all but the base', () => {
+describe('ActiveFaults', () => {
+  test('faults on a link accumulate, can be healed individually, and healAll keeps the initial faults', () => {
     const live = faults(everywhere(delayed(10)));
     const first = live.add(everywhere(delayed(5)));
     const cut = live.add({ id: 'storm', on: { links: 'of', groups: [['c']] }, fault: CUT });
@@ -96,7 +100,7 @@ describe('the faults of a network', () => {
     expect(live.transitTime(0, 1, 1, 0)).toBe(10);
   });
 
-  test('do not depend on which was added first', () => {
+  test('the effect of several faults does not depend on the order in which they were added', () => {
     const specs: LinkFault[] = [
       { id: 'delay', ...everywhere({ kind: 'delay', distribution: 'uniform', min: 1, max: 100 }) },
       { id: 'loss', ...everywhere(LOSS) },
@@ -106,7 +110,7 @@ describe('the faults of a network', () => {
     expect(run(faults(...specs))).toEqual(run(faults(...specs.toReversed())));
   });
 
-  test('throw anew when an id is used again', () => {
+  test('a fault that reuses the ID of a healed fault drops different datagrams', () => {
     const live = faults();
     const losses = () => {
       live.add({ id: 'again', ...everywhere({ kind: 'loss', probability: 0.5 }) });
@@ -117,7 +121,7 @@ describe('the faults of a network', () => {
     expect(losses()).not.toEqual(losses());
   });
 
-  test('count bursts and queues for each direction of each link', () => {
+  test('a bandwidth limit has a separate queue for each direction of each link', () => {
     const live = faults(everywhere({ kind: 'bandwidth', bytesPerSecond: 1_000, queueBytes: 10_000 }));
     expect([
       live.transitTime(0, 1, FILLED, 0),
@@ -127,18 +131,18 @@ describe('the faults of a network', () => {
     ]).toEqual([100, 200, 100, 100]);
   });
 
-  test('put two limits of bandwidth behind one another, so that the narrow one alone makes a queue', () => {
+  test('two bandwidth limits apply in series, so only the slower limit builds up a queue', () => {
     const live = faults(everywhere({ kind: 'bandwidth', bytesPerSecond: 1_000, queueBytes: 10_000 }));
     live.add(everywhere({ kind: 'bandwidth', bytesPerSecond: 10_000, queueBytes: 10_000 }));
     expect([1, 2, 3].map(() => live.transitTime(0, 1, FILLED, 0))).toEqual([110, 210, 310]);
   });
 
-  test('carry a datagram that is larger than the queue where nothing waits', () => {
+  test('an empty queue accepts a datagram that is larger than the queue size', () => {
     const live = faults(everywhere({ kind: 'bandwidth', bytesPerSecond: 1_000, queueBytes: 50 }));
     expect([0, 0, 100].map((at) => live.transitTime(0, 1, FILLED, at))).toEqual([100, DROP, 100]);
   });
 
-  test('slow down what a node receives and sends, or one of the two', () => {
+  test('a slow fault delays incoming packets, outgoing packets or both, depending on the selector', () => {
     const at = (links: 'of' | 'into' | 'outOf') => {
       const live = faults();
       live.add({ on: { links, groups: [['a*']] }, fault: slow(7) });
@@ -156,7 +160,7 @@ describe('the faults of a network', () => {
     ]);
   });
 
-  test('let a slow node handle so many datagrams a second, whoever sends them, and lose what finds no room', () => {
+  test('a slow fault limits the packet rate across all senders and drops packets when its queue is full', () => {
     const live = faults();
     live.add({
       on: { links: 'into', groups: [['c']] },
@@ -166,9 +170,9 @@ describe('the faults of a network', () => {
     expect(live.transitTime(0, 4, 1, 150)).toBe(250);
   });
 
-  test('corrupt a copy by one bit and leave the datagram alone', () => {
+  test('a corruption fault flips one bit in a copy and does not modify the original datagram', () => {
     const live = faults(everywhere({ kind: 'corruption', probability: 1 }));
-    const bytes = Buffer.alloc(50); // as sockets and programs give them
+    const bytes = Buffer.alloc(50); // Sockets and external programs provide datagrams as Buffers.
     const corrupt = live.changeOf(0, 1) as ByteChange;
     const arrived = corrupt(bytes);
     expect(bytes.every((byte) => byte === 0)).toBe(true);
@@ -192,14 +196,14 @@ describe('the faults of a network', () => {
     [{ on: { links: 'across', groups: [['c'], ['*']] }, fault: slow(1) }, 'a "slow" fault applies to nodes'],
     [{ on: { links: 'outOf', groups: [['c']] }, fault: slow(1, 10) }, 'requires the "into" or "of" selector'],
     [{ id: 'loss-1', ...everywhere(LOSS) }, 'fault "loss-1" is already active; heal it first'],
-  ])('%j is refused with what to do instead, and nothing has changed', (spec, message) => {
+  ])('ActiveFaults.add rejects %j with a helpful message and leaves the active faults unchanged', (spec, message) => {
     const live = faults(everywhere(LOSS));
     expect(() => live.add(spec)).toThrow(message);
     expect(live.list()).toHaveLength(1);
     expect(live.add(everywhere(slow(1)))).toBe('slow-1');
   });
 
-  test('a heal of what never was names those in force', () => {
+  test('healing an unknown fault fails with a message that lists the active faults', () => {
     expect(() => faults(everywhere(LOSS)).remove('x')).toThrow('unknown fault "x"; active faults: loss-1');
     expect(() => faults().remove('x')).toThrow('no faults are active');
   });

@@ -1,3 +1,5 @@
+// Checks that the hand-written fault messages in network.proto match the definitions in `FAULT_KINDS`.
+
 import { fromBinary } from '@bufbuild/protobuf';
 import {
   type DescriptorProto,
@@ -26,7 +28,7 @@ const fieldsOfOneof = ({ oneofDecl, field }: DescriptorProto, name: string) =>
       each.oneofIndex === oneofDecl.findIndex((oneof) => oneof.name === name) &&
       isInOneof(each),
   );
-/** `oneofIndex` is 0 also where there is none. */
+/** Checks for an own property, because `oneofIndex` defaults to 0 for fields that are not in a oneof. */
 const isInOneof = (field: FieldDescriptorProto) => Object.hasOwn(field, 'oneofIndex');
 
 const TYPES: Readonly<Record<FaultField['unit'], string | Type>> = {
@@ -37,7 +39,10 @@ const TYPES: Readonly<Record<FaultField['unit'], string | Type>> = {
 };
 const typeOf = ({ typeName, type }: FieldDescriptorProto) => (typeName === '' ? type : typeName);
 
-/** A single number is the field itself. Others are fields of its message, and those whose default is not 0 are `optional`. */
+/**
+ * Asserts that a Protobuf field matches the parameters of a fault. A single parameter is the field itself. Several
+ * parameters are fields of a nested message, and scalar fields with a nonzero or missing default must be `optional`.
+ */
 function expectNumbers(field: FieldDescriptorProto, fields: FaultFields): void {
   const numbers = Object.entries(fields);
   const isAlone = numbers.length === 1;
@@ -51,12 +56,12 @@ function expectNumbers(field: FieldDescriptorProto, fields: FaultFields): void {
   );
 }
 
-test('network.proto has every kind of fault under its name, and no other', () => {
+test('network.proto defines exactly the fault kinds in FAULT_KINDS', () => {
   const kinds = fieldsOfOneof(messages.get('.peerster.v1alpha.Fault') as DescriptorProto, 'kind');
   expect(kinds.map(({ jsonName }) => jsonName).toSorted()).toEqual(FAULT_NAMES.toSorted());
 });
 
-test.each(FAULT_NAMES)('network.proto has the numbers of %s under their names, with their types', (kind) => {
+test.each(FAULT_NAMES)('network.proto defines the parameters of the %s fault with matching names and types', (kind) => {
   const field = messages
     .get('.peerster.v1alpha.Fault')
     ?.field.find(({ jsonName }) => jsonName === kind) as FieldDescriptorProto;

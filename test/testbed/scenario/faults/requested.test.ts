@@ -1,3 +1,6 @@
+// Statistical and property-based tests of link faults: each fault has its configured rate, and faults are independent
+// of each other.
+
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Random } from '../../../../src/core/protocol/random.js';
@@ -6,7 +9,7 @@ import { type Fault, type LinkFault, lossShareOf } from '../../../../src/testbed
 import type { LinkSelector } from '../../../../src/testbed/scenario/faults/link-selector.js';
 import { DROP } from '../../../../src/testbed/scenario/links/link-rule.js';
 
-/** Bytes of a datagram that takes 100 of a link, with its headers. */
+/** Payload size of a datagram that is 100 bytes long including its IP and UDP headers. */
 const FILLED = 72;
 
 const PACKETS = 100_000;
@@ -16,12 +19,12 @@ const BURSTS = { kind: 'burstLoss', goodToBad: 0.02, badToGood: 0.3, lossWhenGoo
 const withFault = (fault: Fault, seed: number) =>
   new ActiveFaults(new Random(seed), [], [{ on: { links: 'all' }, fault }]);
 
-/** What 100,000 datagrams find, sent in turn over the links of a ring. */
+/** Calls a function for each of 100,000 datagrams, which are sent round-robin over the links of a ring. */
 function each<T>(ask: (from: number, to: number, at: number) => T): T[] {
   return Array.from({ length: PACKETS }, (_, at) => ask(at % NODES, (at + 1) % NODES, at));
 }
 
-/** The faults once a datagram has left. */
+/** Passes one datagram through the faults and returns them, so that the caller can call `changeOf`. */
 function ask(live: ActiveFaults, from: number, to: number, at: number): ActiveFaults {
   live.extraCopies(from, to, at);
   live.transitTime(from, to, 100, at);
@@ -34,12 +37,15 @@ const shareLost = (fault: Fault, seed: number) => {
   return share(each((from, to, at) => live.transitTime(from, to, 100, at) === DROP));
 };
 
-describe('faults are what they say, over 100,000 datagrams', () => {
-  test.each([0.05, 0.5])('packet loss of %d, within 0.5 points', (probability) => {
-    expect(Math.abs(shareLost({ kind: 'loss', probability }, 1) - probability)).toBeLessThan(0.005);
-  });
+describe('fault rates over 100,000 datagrams', () => {
+  test.each([0.05, 0.5])(
+    'a loss fault with probability %d drops that fraction of datagrams, within 0.5 percentage points',
+    (probability) => {
+      expect(Math.abs(shareLost({ kind: 'loss', probability }, 1) - probability)).toBeLessThan(0.005);
+    },
+  );
 
-  test('packet loss in bursts, within 0.5 points of what its states say, and bursts as long as they say', () => {
+  test('a burst loss fault matches the loss rate and mean burst length of its Gilbert-Elliott parameters', () => {
     for (const seed of [1, 2, 3])
       expect(Math.abs(shareLost(BURSTS, seed) - lossShareOf(BURSTS)), `seed ${seed}`).toBeLessThan(0.005);
     const live = withFault({ ...BURSTS, lossWhenGood: 0, lossWhenBad: 1 }, 1);
@@ -48,7 +54,7 @@ describe('faults are what they say, over 100,000 datagrams', () => {
     expect(Math.abs(((share(lost) * PACKETS) / bursts) * BURSTS.badToGood - 1)).toBeLessThan(0.05);
   });
 
-  test('duplication and corruption, within 0.5 points', () => {
+  test('duplication and corruption faults occur at their configured rates, within 0.5 percentage points', () => {
     const copying = withFault({ kind: 'duplication', probability: 0.1 }, 1);
     const corrupting = withFault({ kind: 'corruption', probability: 0.1 }, 1);
     expect(Math.abs(share(each((from, to, at) => copying.extraCopies(from, to, at) === 1)) - 0.1)).toBeLessThan(0.005);
@@ -57,20 +63,20 @@ describe('faults are what they say, over 100,000 datagrams', () => {
     ).toBeLessThan(0.005);
   });
 
-  test('bandwidth: a backlog leaves at exactly the rate, each datagram as its last byte does', () => {
+  test('a bandwidth limit drains its backlog at exactly the configured rate', () => {
     const live = withFault({ kind: 'bandwidth', bytesPerSecond: 7_777, queueBytes: 1e9 }, 1);
     const arrivals = Array.from({ length: PACKETS }, (_, at) => at + live.transitTime(0, 1, FILLED, at));
     expect(arrivals).toEqual(arrivals.map((_, at) => expect.closeTo(((at + 1) * 100_000) / 7_777, 2)));
   });
 
-  test('bandwidth: twice as much as fits loses half, and what arrives waited no longer than its queue is long', () => {
+  test('a bandwidth limit drops half of the datagrams at twice its capacity and bounds the queueing delay', () => {
     const live = withFault({ kind: 'bandwidth', bytesPerSecond: 10_000, queueBytes: 5_000 }, 1);
     const delays = Array.from({ length: PACKETS }, (_, at) => live.transitTime(0, 1, FILLED, 5 * at));
     expect(share(delays.map((ms) => ms === DROP))).toBeCloseTo(0.5, 3);
     expect(Math.max(...delays.filter((ms) => ms !== DROP))).toBe(500);
   });
 
-  test('bandwidth: below the limit nothing waits', () => {
+  test('a bandwidth limit adds no queueing delay while traffic stays within its capacity', () => {
     const live = withFault({ kind: 'bandwidth', bytesPerSecond: 20_000, queueBytes: 200 }, 1);
     expect(new Set(Array.from({ length: PACKETS }, (_, at) => live.transitTime(0, 1, FILLED, 5 * at)))).toEqual(
       new Set([5]),
@@ -106,13 +112,15 @@ const selector = fc.constantFrom<LinkSelector>(
   },
 );
 const linkFault = fc.record<LinkFault>({ on: selector, fault });
-/** Datagrams, by the names of their ends. */
+/** Generates a list of datagrams, each represented by the names of its sender and receiver. */
 const datagrams = fc.array(
   fc.tuple(fc.constantFrom(...NAMES), fc.constantFrom(...NAMES)).filter(([from, to]) => from !== to),
   { minLength: 50, maxLength: 200 },
 );
 
-/** What happened to each datagram, by directed link. Asked as an engine asks. */
+/**
+ * Passes datagrams through the faults as an engine would, and returns the outcome of each datagram by directed link.
+ */
 function play(
   live: ActiveFaults,
   names: readonly string[],
@@ -136,8 +144,8 @@ function play(
 
 const open = (names: readonly string[], faults: readonly LinkFault[]) => new ActiveFaults(new Random(7), names, faults);
 
-describe('what happens to a datagram', () => {
-  test('stays the same when a fault on other links is taken away or added, wherever it stood in the list', () => {
+describe('independence of fault randomness', () => {
+  test('adding or removing a fault on other links does not change the outcome of a datagram', () => {
     fc.assert(
       fc.property(fc.array(linkFault, { maxLength: 4 }), fault, fc.nat(4), datagrams, (faults, other, place, sent) => {
         const more = faults.toSpliced(place, 0, { on: { links: 'of', groups: [['e']] }, fault: other });
@@ -149,7 +157,7 @@ describe('what happens to a datagram', () => {
     );
   });
 
-  test('stays the same when another node is missing, the numbers of the others being lower then', () => {
+  test('removing an unrelated node does not change the outcome of a datagram, even though node indexes shift', () => {
     fc.assert(
       fc.property(fc.array(linkFault, { maxLength: 4 }), datagrams, (faults, all) => {
         const faultsOfOthers = faults.map((each): LinkFault => ({ ...each, on: { links: 'all' } }));
@@ -164,7 +172,7 @@ describe('what happens to a datagram', () => {
     );
   });
 
-  test('does not depend on the faults that come before it on the same link: only what they add is missing', () => {
+  test('other faults on the same link do not change the random delay of a datagram', () => {
     const delay: LinkFault = {
       on: { links: 'all' },
       fault: { kind: 'delay', distribution: 'uniform', min: 0, max: 1_000 },
@@ -188,7 +196,7 @@ describe('what happens to a datagram', () => {
     );
   });
 
-  test('is another thing for two equal faults, and the same again for a fault that is given the sequence of an earlier one', () => {
+  test('identical faults drop different datagrams unless they are given the same random sequence', () => {
     const loss: LinkFault = { on: { links: 'all' }, fault: { kind: 'loss', probability: 0.5 } };
     const lossesOf = (fault: LinkFault, ...others: LinkFault[]) => {
       const live = open(NAMES, [fault, ...others]);

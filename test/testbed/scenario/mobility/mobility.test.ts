@@ -28,7 +28,7 @@ const move = (spec: Partial<Mobility>, seed = 1) =>
   );
 const scripted = (text: string): Movement => ({ kind: 'scripted', paths: parsePositionTrace(text) });
 
-/** Every pair within range at a time, the long way. */
+/** Returns every pair of nodes that is within range at the given time, computed by brute force. */
 function inRange(paths: readonly MovementPath[], at: number, range: number): string[] {
   const places = paths.map(({ node, waypoints }) => {
     const walk = new PathPosition(waypoints);
@@ -41,9 +41,9 @@ function inRange(paths: readonly MovementPath[], at: number, range: number): str
     .map(([a, b]) => `${a.node}-${b.node}`);
 }
 
-describe('moving nodes', () => {
-  test('two cars that pass one another are linked exactly while they are in range', () => {
-    // At 20 m/s each they come closer by 40 m/s: within 100 m from 10 s to 15 s.
+describe('planMobility', () => {
+  test('two cars that pass each other are linked exactly while they are in range', () => {
+    // Each car moves at 20 m/s, so they approach at 40 m/s and are within 100 m from 10 s to 15 s.
     const cars = scripted('0,n1,0,0\n25000,n1,500,0\n0,n2,500,0\n25000,n2,0,0');
     const { links, entries } = move({ movements: [cars] });
     expect(links).toEqual([]);
@@ -53,7 +53,7 @@ describe('moving nodes', () => {
     ]);
   });
 
-  test('whoever has one place stays there, and links of the beginning are there from the beginning', () => {
+  test('a node with one waypoint stays in place, and nodes that start in range are linked from the start', () => {
     const { links, entries } = move({
       movements: [scripted('5000,n1,0,0\n0,n2,50,0\n1000,n2,60,80\n2000,n2,61,80')],
       step: 1_000,
@@ -62,7 +62,7 @@ describe('moving nodes', () => {
     expect(entries).toEqual([{ at: 2_000, action: { do: 'unlink', ends: ['n1', 'n2'] } }]);
   });
 
-  test('links that are given stay, beside those that movement makes', () => {
+  test('planScenario keeps the configured links in addition to the links that mobility creates', () => {
     const mobility: Mobility = { range: 100, step: 100, until: 1_000, movements: [scripted('0 n1 0 0\n0 n2 5 5')] };
     const scenario = {
       ...EMPTY_SCENARIO,
@@ -76,7 +76,7 @@ describe('moving nodes', () => {
     ]);
   });
 
-  test('at any step exactly those are linked who are in range', () => {
+  test('the planned links match the pairs of nodes that are in range at each sampled time', () => {
     const { paths, links, entries } = move({});
     const linked = new Set(links.map((pair) => pair.join('-')));
     for (let from = -5_000, at = 0; at <= 60_000; from = at, at += 5_000) {
@@ -89,7 +89,7 @@ describe('moving nodes', () => {
     expect(entries.length).toBeGreaterThan(100);
   });
 
-  test('the same seed gives the same movement, another seed another one, and no link contradicts another', () => {
+  test('planMobility is deterministic for a seed, differs between seeds, and produces a valid timeline', () => {
     const played = (seed: number) => move({ until: 20_000 }, seed);
     expect(played(1)).toEqual(played(1));
     expect(played(2).links).not.toEqual(played(1).links);
@@ -107,7 +107,7 @@ describe('moving nodes', () => {
     }
   });
 
-  test('nodes at random stay in their area, keep to their speeds and wait at their places', () => {
+  test('random waypoint nodes stay in their area, respect the speed range and pause at each waypoint', () => {
     for (const { waypoints } of move({}).paths) {
       waypoints.slice(1).forEach((to, at) => {
         const from = waypoints[at] as typeof to;
@@ -127,7 +127,7 @@ describe('moving nodes', () => {
     [{ movements: [WANDER, WANDER] }, /n1 has more than one path; keep only one/],
     [{ movements: [scripted('0 x 1 1')] }, /a mobility path refers to unknown node "x"/],
     [{ movements: [{ kind: 'scripted', paths: [{ node: 'n1', waypoints: [] }] }] }, /the path of n1 is empty/],
-  ])('%j is refused with what to do instead', (spec, message) => {
+  ])('planMobility rejects %j with a helpful message', (spec, message) => {
     expect(() => move(spec)).toThrow(message);
   });
 
@@ -138,7 +138,7 @@ describe('moving nodes', () => {
       '# head\n5 n1 1 1\n5 n1 2 2',
       'line 3: n1 has a position at 5 ms after a position at 5 ms; sort the lines of each node by time',
     ],
-  ])('a trace of positions with %j is refused with its line', (text, message) => {
+  ])('parsePositionTrace rejects %j and reports the line number', (text, message) => {
     expect(() => parsePositionTrace(text)).toThrow(message);
   });
 });

@@ -5,8 +5,8 @@ import { checkProgram } from '../../../../src/testbed/scenario/programs/program-
 
 const HOLES = ['ui', 'name', 'peers', 'text'];
 
-describe('a command line with placeholders', () => {
-  test('is filled', () => {
+describe('CommandTemplate', () => {
+  test('expand replaces each placeholder with its value', () => {
     const template = CommandTemplate.parse('./Peerster -UIPort={ui} -name={name} -peers={peers}', HOLES);
     expect(template.expand({ ui: '10000', name: 'A', peers: '' })).toEqual([
       './Peerster',
@@ -16,23 +16,23 @@ describe('a command line with placeholders', () => {
     ]);
   });
 
-  test('may be given as words, which are not split again', () => {
+  test('parse does not split words that are given as an array', () => {
     expect(CommandTemplate.parse(['a b', '{name} {ui}'], HOLES).expand({ name: 'c d', ui: '1' })).toEqual([
       'a b',
       'c d 1',
     ]);
   });
 
-  test('leaves out what there is nothing for, with the flag before it', () => {
+  test('expand omits a placeholder that has no value, together with its flag', () => {
     const template = CommandTemplate.parse('client -UIPort {ui} -msg {text} -dest={name} -v', HOLES);
     expect(template.expand({ ui: '1' })).toEqual(['client', '-UIPort', '1', '-v']);
   });
 
-  test('keeps braces that came with a filling', () => {
+  test('expand does not interpret braces or dollar signs inside substituted values', () => {
     expect(CommandTemplate.parse('a {text}', HOLES).expand({ text: '{ui} $&' })).toEqual(['a', '{ui} $&']);
   });
 
-  test('refuses a placeholder that has no value, and says which one was meant', () => {
+  test('parse rejects an unknown placeholder and suggests the closest valid placeholder', () => {
     expect(() => CommandTemplate.parse('a {nane}', HOLES)).toThrow(
       'unknown placeholder {nane} in command; did you mean {name}?',
     );
@@ -41,11 +41,11 @@ describe('a command line with placeholders', () => {
     );
   });
 
-  test('has at least one word', () => {
+  test('parse rejects an empty command', () => {
     expect(() => CommandTemplate.parse('  ', HOLES)).toThrow('the command must not be empty');
   });
 
-  test('tells its placeholders and takes more words', () => {
+  test('a template reports which placeholders it contains and supports appending words', () => {
     const template = CommandTemplate.parse('a {ui}', HOLES).append('-simple');
     expect(template.has('ui')).toBe(true);
     expect(template.has('name')).toBe(false);
@@ -53,18 +53,18 @@ describe('a command line with placeholders', () => {
   });
 });
 
-describe('words', () => {
+describe('splitShellWords', () => {
   test.each([
     [' a  b ', ['a', 'b']],
     [`'a b' "c \\" d" e\\ f`, ['a b', 'c " d', 'e f']],
     [`-x='a'b"c"`, ['-x=abc']],
     [`'' ""`, ['', '']],
     ['', []],
-  ])('%j', (text, words) => {
+  ])('splitShellWords splits %j as a shell would', (text, words) => {
     expect(splitShellWords(text)).toEqual(words);
   });
 
-  test.each([`a 'b`, 'a "b', 'a\\'])('%j ends in the middle', (text) => {
+  test.each([`a 'b`, 'a "b', 'a\\'])('splitShellWords rejects the unterminated input %j', (text) => {
     expect(() => splitShellWords(text)).toThrow('unterminated quote');
   });
 });
@@ -84,39 +84,47 @@ function complaintAbout(changes: Partial<ExternalProgram>): string {
   }
 }
 
-describe('an external program', () => {
+describe('checkProgram', () => {
   test.each([
     ['an absolute path', { node: `/opt/Peerster ${NODE}` }],
-    ['a program that the system finds', { node: `python3 node.py ${NODE}` }],
-    ['a path in its directory', { node: `./Peerster ${NODE}`, directory: '/opt', build: ['go build'] }],
+    ['an executable on the PATH', { node: `python3 node.py ${NODE}` }],
+    ['a path relative to its directory', { node: `./Peerster ${NODE}`, directory: '/opt', build: ['go build'] }],
     ['a client and a ready pattern', { client: 'client -msg={text} -dest={dest}', readyPattern: 'Gossiper running$' }],
-  ])('may have %s', (_what, changes) => {
+  ])('checkProgram accepts a program with %s', (_what, changes) => {
     expect(complaintAbout(changes)).toBe('none');
   });
 
   test.each([
     [
-      'no hole for its name',
+      'no {name} placeholder',
       { node: 'Peerster -gossipAddr={gossip} -peers={peers}' },
       /the node command must contain \{name\}; for example, add/,
     ],
-    ['a hole that there is not', { node: `Peerster ${NODE} -port={ui_port}` }, /node: .*\{ui_port\}/],
-    ['a client that takes no text', { client: 'client -dest={dest}' }, /the client command must contain \{text\}/],
-    ['a client with a hole of the node', { client: 'client -msg={text} -rtimer={rtimer}' }, /client: .*\{rtimer\}/],
-    ['a quote without end', { node: `Peerster ${NODE} "` }, /node: unterminated quote/],
-    ['a pattern that is none', { readyPattern: '(' }, /readyPattern is not a valid regular expression/],
+    ['an unknown placeholder', { node: `Peerster ${NODE} -port={ui_port}` }, /node: .*\{ui_port\}/],
+    ['a client command without {text}', { client: 'client -dest={dest}' }, /the client command must contain \{text\}/],
     [
-      'a path from nowhere',
+      'a node placeholder in its client command',
+      { client: 'client -msg={text} -rtimer={rtimer}' },
+      /client: .*\{rtimer\}/,
+    ],
+    ['an unterminated quote', { node: `Peerster ${NODE} "` }, /node: unterminated quote/],
+    ['an invalid regular expression', { readyPattern: '(' }, /readyPattern is not a valid regular expression/],
+    [
+      'a relative node path but no directory',
       { node: `./Peerster ${NODE}` },
       /"\.\/Peerster" .* "directory" must be set to the directory that contains the program/,
     ],
-    ['a client from nowhere', { client: 'client/client -msg={text}' }, /"client\/client" .* directory/],
     [
-      'something to build nowhere',
+      'a relative client path but no directory',
+      { client: 'client/client -msg={text}' },
+      /"client\/client" .* directory/,
+    ],
+    [
+      'build commands but no directory',
       { build: ['go build'] },
       /the program has build commands, so "directory" must be set/,
     ],
-  ])('cannot have %s', (_what, changes, complaint) => {
+  ])('checkProgram rejects a program with %s', (_what, changes, complaint) => {
     expect(complaintAbout(changes)).toMatch(complaint);
   });
 });

@@ -1,15 +1,15 @@
 import { describe, expect, test } from 'vitest';
 import { parseGraph } from '../../../../src/testbed/scenario/topology/formats/graph-file.js';
 
-/** Names, links, and what a reader has to say besides. */
+/** Parses a graph and returns its node names, links, link properties and notes. */
 function read(text: string) {
   const notes: string[] = [];
   const { names, links, described = [] } = parseGraph(text, (note) => notes.push(note));
   return { names, links: links.map((ends) => ends.join('-')), described, notes };
 }
 
-describe('an edge list', () => {
-  test('names the ends of links, separated by blanks or commas, and nodes without links', () => {
+describe('parseGraph with an edge list', () => {
+  test('an edge list can separate names with spaces or commas and can contain isolated nodes', () => {
     expect(read('# a road\nLausanne Geneva\nGeneva,Nyon , 3.5\n\n%\n Bern\t\r\n')).toMatchObject({
       names: ['Lausanne', 'Geneva', 'Nyon', 'Bern'],
       links: ['Lausanne-Geneva', 'Geneva-Nyon'],
@@ -27,22 +27,22 @@ describe('an edge list', () => {
     ['carriage returns', 'x1 x2\rx2 x3\r'],
     ['quotes', '"x1","x2"\r\n"x2","x3"\r\n'],
     ['a byte order mark', '\uFEFFx1 x2\nx2 x3'],
-    ['bars', 'x1|x2|0\nx2|x3|-1'],
-    ['comments behind links', 'x1 x2 # a road, old\nx2 x3 #'],
+    ['vertical bars', 'x1|x2|0\nx2|x3|-1'],
+    ['trailing comments', 'x1 x2 # a road, old\nx2 x3 #'],
     ['arrows', 'x1 -> x2\nx2 -- x3'],
-    ['comments behind quotes', '"x1" x2 # a "road"\n"x2" "x3" #'],
+    ['comments after quoted names', '"x1" x2 # a "road"\n"x2" "x3" #'],
     ['an empty comment', 'x1 x2\n#\n# the south\n#\nx2 x3'],
-    ['a header in quotes', '"Source","Target"\n"x1","x2"\n"x2","x3"'],
+    ['a quoted header', '"Source","Target"\n"x1","x2"\n"x2","x3"'],
     ['a header', 'Source,Target,Type,Weight\nx1,x2,Undirected,1\nx2,x3,Undirected,1'],
-    ['a header with the ends elsewhere', 'Id;"Source";"Target"\n7;x1;x2\n8;x2;x3'],
-    ['a dictionary, as NetworkX writes it', "x1 x2 {}\nx2 x3 {'weight': 3, 'color': 'red'}"],
-    ['a link again, in either direction', 'x1 x2\nx2 x1\nx2 x3\nx1 x2'],
-    ['a loop', 'x1 x2\nx2 x3\nx3 x3'],
-  ])('is the same graph with %s', (_what, text) => {
+    ['a header that reorders the columns', 'Id;"Source";"Target"\n7;x1;x2\n8;x2;x3'],
+    ['NetworkX attribute dictionaries', "x1 x2 {}\nx2 x3 {'weight': 3, 'color': 'red'}"],
+    ['duplicate links in both directions', 'x1 x2\nx2 x1\nx2 x3\nx1 x2'],
+    ['a self-loop', 'x1 x2\nx2 x3\nx3 x3'],
+  ])('an edge list parses to the same graph when it is written with %s', (_what, text) => {
     expect(read(text)).toMatchObject({ names: ['x1', 'x2', 'x3'], links: ['x1-x2', 'x2-x3'] });
   });
 
-  test('may have blanks, commas and quotes in a name', () => {
+  test('node names in an edge list can contain spaces, commas and quotes', () => {
     expect(read('New York,Boston\n"Washington, D.C.","New York"').links).toEqual([
       'New York-Boston',
       'Washington, D.C.-New York',
@@ -51,7 +51,7 @@ describe('an edge list', () => {
     expect(read('1 2, 7\n2 3, 5').links).toEqual(['1-2', '2-3']);
   });
 
-  test('may say what its links do, and what is not used is told', () => {
+  test('parseGraph reads link delays and bandwidths from named columns and notes the ignored columns', () => {
     expect(read('from,to,delay_ms,Bandwidth (Mbps),km\na,b,20,100,7\nb,c,0.4,,9')).toMatchObject({
       described: [
         { ends: ['a', 'b'], delay: 20, bytesPerSecond: 12_500_000 },
@@ -119,11 +119,11 @@ describe('an edge list', () => {
     ['ann bob friend\nbob eve', ['ann-bob', 'bob-eve'], /^only the first two columns/],
     ['4 3 1\n1 2 1\n2 3 1\n3 1 1\n4 1 1', ['4-3', '1-2', '2-3', '3-1', '4-1'], /^only the first two columns/],
     ['4 3\n3 2\n2 1\n1 4', ['4-3', '3-2', '2-1', '1-4'], /^the first line, "4 3", is treated as a link/],
-  ])('may be an adjacency list, but weights are no neighbors: %j', (text, links, note) => {
+  ])('parseGraph distinguishes an adjacency list from a weighted edge list: %j', (text, links, note) => {
     expect(read(text)).toMatchObject({ links, notes: [expect.stringMatching(note)] });
   });
 
-  test('tells which comments may be links', () => {
+  test('parseGraph adds a note about comment lines that look like links', () => {
     const note = 'skipped 2 lines (starting at line 3) as comments; quote names that start with # or %';
     expect(read('source,target\na,b\n#linux,a\n# the south, old\n#linux,b')).toMatchObject({
       links: ['a-b'],
@@ -142,7 +142,7 @@ describe('an edge list', () => {
     ['n1 n2\nn3 n4\nn4 n5', ['n1-n2', 'n3-n4', 'n4-n5'], undefined],
     ['10.0.0.1,10.0.0.2\n10.0.0.3,10.0.0.4', ['10.0.0.1-10.0.0.2', '10.0.0.3-10.0.0.4'], undefined],
     ['a b\nc', ['a-b'], undefined],
-  ])('tells of a first line that may be names of columns: %j', (text, links, note) => {
+  ])('parseGraph adds a note only if the first line might be a header: %j', (text, links, note) => {
     const { notes, ...graph } = read(text);
     expect(graph).toMatchObject({ links });
     expect(notes.map((each) => each.slice(0, note?.length))).toEqual(note === undefined ? [] : [note]);
@@ -153,11 +153,11 @@ describe('an edge list', () => {
     ['# a\n2 0.5\n# b\n3 1', [expect.stringContaining('if the file is in LGL format')]],
     ['# north\n1 2\n# south\n2 4', []],
     ['# links\na,1\nb,1', []],
-  ])('reads links under comments that are not surely LGL: %j', (text, notes) => {
+  ])('parseGraph accepts a commented edge list that merely resembles the LGL format: %j', (text, notes) => {
     expect(read(text)).toMatchObject({ links: { length: 2 }, notes });
   });
 
-  test('tells which loops it leaves out, and links that contradict one another', () => {
+  test('parseGraph adds notes about skipped self-loops and conflicting link definitions', () => {
     expect(read('a b\na a\nb b').notes).toEqual(['skipped self-loops on 2 lines (starting at line 2)']);
     expect(read('source,target,delay\na,b,5\nb,a,7').notes).toContain(
       'skipped 1 line (starting at line 3) with a delay or bandwidth that conflicts with an earlier definition of the same link',
@@ -230,7 +230,7 @@ describe('an edge list', () => {
     ['a: [b, c\nb: [c]', 'line 1: unclosed bracket in "a: [b, c"'],
     ['a->b\nb->c', 'line 1: cannot split "a->b" into node names; replace "->" with a space or a comma'],
     ['(0, 1) (0, 2) {}', 'line 1: unclosed bracket in "(0, 1) (0, 2) {}"'],
-  ])('%j is refused, with its line where there is one', (text, message) => {
+  ])('parseGraph rejects %j with a helpful message', (text, message) => {
     expect(() => read(text)).toThrow(message);
   });
 });
@@ -240,8 +240,8 @@ const graphml = (...body: string[]) =>
     '\n',
   );
 
-describe('a GraphML document', () => {
-  test('names nodes by their ids, in any order with the edges, whatever data and namespace it has', () => {
+describe('parseGraph with GraphML', () => {
+  test('GraphML nodes are named after their IDs, regardless of element order, extra data and namespace', () => {
     const text = graphml(
       '<key id="d0" for="edge" attr.name="weight" attr.type="double"/>',
       '<graph id="G" edgedefault="directed">',
@@ -257,7 +257,7 @@ describe('a GraphML document', () => {
     expect(read(text.replace(' xmlns="http://graphml.graphdrawing.org/xmlns"', ''))).toMatchObject(graph);
   });
 
-  test('gives nodes their labels, and links their delays and bandwidths', () => {
+  test('parseGraph reads node labels, link delays and link bandwidths from GraphML', () => {
     const text = graphml(
       '<key id="d0" for="node" attr.name="label"/><key id="d1" for="node" attr.name="Latitude"/>',
       '<key id="d2" for="edge" attr.name="LinkSpeedRaw"/><key id="d3" for="edge" attr.name="delay"><default>5</default></key>',
@@ -304,13 +304,13 @@ describe('a GraphML document', () => {
     ],
     [graphml('<graph><node id="&x;"/></graph>'), /^line 3: invalid XML: undefined entity/],
     [graphml('<graph>', '<a>'.repeat(30_000)), /^line 4: elements are nested more than 100 levels deep/],
-  ])('%.80j is refused with its line', (text, message) => {
+  ])('parseGraph rejects the GraphML document %.80j with a helpful message', (text, message) => {
     expect(() => read(text)).toThrow(message);
   });
 });
 
-describe('a GML file', () => {
-  test('is nodes with their labels and links with their attributes, however it is drawn', () => {
+describe('parseGraph with GML', () => {
+  test('parseGraph reads node labels and link attributes from GML and ignores layout information', () => {
     const text = `Creator "a program"
 graph [
   directed 0
@@ -331,7 +331,7 @@ graph [
     });
   });
 
-  test('calls nodes by their ids where labels are ids of others', () => {
+  test('GML nodes are named after their IDs if labels would collide with the IDs of other nodes', () => {
     const node = (id: number) => `node [ id ${id} label "${id + 1}" ]`;
     expect(read(`graph [ ${node(0)} ${node(1)} ${node(2)} edge [ source 0 target 1 ] ]`)).toMatchObject({
       names: ['1', '2', '3'],
@@ -350,12 +350,12 @@ graph [
     ['graph [ ]\n]', 'line 2: unexpected "]"'],
     ['graph [ node [ id 1\nlabel "x ] ]', 'line 2: unterminated quote'],
     ['graph [ ]\ngraph [ ]', 'line 2: the file must contain only one graph'],
-  ])('%j is refused with its line', (text, message) => {
+  ])('parseGraph rejects the GML text %j and reports the line number', (text, message) => {
     expect(() => read(text)).toThrow(message);
   });
 });
 
-test('takes defaults of many keys for many edges as one note, not as a value for each edge', () => {
+test('parseGraph reports 20,000 unused GraphML defaults in one note instead of copying them to every edge', () => {
   const keys = Array.from({ length: 20_000 }, (_, at) => `<key id="k${at}" for="edge"><default>x</default></key>`).join(
     '',
   );

@@ -2,7 +2,9 @@ import { expect, test } from 'vitest';
 import { type EventLoop, runInSlices } from '../../../../src/testbed/engines/time-slicing.js';
 import { type Incremental, runToCompletion } from '../../../../src/testbed/scenario/topology/incremental.js';
 
-/** A loop whose clock stands still unless the work takes time; it notes how often others had their turn. */
+/**
+ * A fake event loop whose clock advances only when a task advances it. It counts how often the task yields to the loop.
+ */
 class Loop implements EventLoop {
   ms = 0;
   turns = 0;
@@ -17,7 +19,7 @@ class Loop implements EventLoop {
   later(): void {}
 }
 
-/** So many pieces, each of which takes a time. */
+/** Returns a task with the given number of steps, each of which advances the clock by `ms`. */
 function* work(pieces: number, ms: number, loop: Loop): Incremental<string> {
   for (let count = 1; count <= pieces; count++) {
     loop.ms += ms;
@@ -26,7 +28,7 @@ function* work(pieces: number, ms: number, loop: Loop): Incremental<string> {
   return 'done';
 }
 
-test('others have their turn every 20 ms, and are told how far the work is', async () => {
+test('runInSlices yields to the event loop and reports progress every 20 ms', async () => {
   const loop = new Loop();
   const told: number[] = [];
   expect(await runInSlices(work(10, 10, loop), { loop, onProgress: ({ count }) => told.push(count) })).toBe('done');
@@ -34,7 +36,7 @@ test('others have their turn every 20 ms, and are told how far the work is', asy
   expect(loop.turns).toBe(5);
 });
 
-test('work that is called off is not gone on with, and says why', async () => {
+test('runInSlices stops an aborted task and rejects with the abort reason', async () => {
   const loop = new Loop();
   const ender = new AbortController();
   let last = 0;
@@ -48,7 +50,7 @@ test('work that is called off is not gone on with, and says why', async () => {
   expect(last).toBe(4);
 });
 
-test('what the work throws is told', async () => {
+test('runInSlices and runToCompletion propagate errors that the task throws', async () => {
   function* failing(): Incremental<void> {
     yield { made: 'links', count: 0 };
     throw new Error('no such graph');
@@ -57,6 +59,6 @@ test('what the work throws is told', async () => {
   expect(() => runToCompletion(failing())).toThrow('no such graph');
 });
 
-test('all of it may be done at once', () => {
+test('runToCompletion runs all steps of a task synchronously', () => {
   expect(runToCompletion(work(1_000, 1, new Loop()))).toBe('done');
 });

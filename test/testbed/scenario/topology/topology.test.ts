@@ -41,7 +41,7 @@ const specs = [
 ];
 const degrees = (topology: Topology) => neighbors(topology).map((list) => list.length);
 
-/** The nodes that are `kept` and the links between them. */
+/** Returns the subgraph that is induced by the nodes that satisfy a predicate. */
 function part(topology: Topology, kept: (node: number) => boolean): Topology {
   const nodes = Array.from({ length: topology.nodes }, (_, node) => node).filter(kept);
   const edges = topology.edges
@@ -50,14 +50,14 @@ function part(topology: Topology, kept: (node: number) => boolean): Topology {
   return { nodes: nodes.length, edges };
 }
 
-describe('topologies', () => {
+describe('makeTopology', () => {
   test.each([
     ['line', 4, '0-1 1-2 2-3'],
     ['ring', 4, '0-1 1-2 2-3 0-3'],
     ['star', 4, '0-1 0-2 0-3'],
     ['tree:2', 6, '0-1 0-2 1-3 1-4 2-5'],
     ['grid:2', 5, '0-1 2-3 0-2 1-3 2-4'],
-  ])('a %s of %i nodes has the links %s', (spec, nodes, links) => {
+  ])('a %s topology with %i nodes has the links %s', (spec, nodes, links) => {
     expect(
       make(spec, nodes)
         .edges.map((pair) => pair.join('-'))
@@ -65,7 +65,7 @@ describe('topologies', () => {
     ).toBe(links);
   });
 
-  test('every possible graph is connected and has no loops and no repeated links', () => {
+  test('every generator produces a connected graph without self-loops or duplicate links', () => {
     fc.assert(
       fc.property(fc.constantFrom(...specs), fc.integer({ min: 5, max: 40 }), fc.nat(), (spec, half, seed) => {
         const topology = make(spec, half * 2, seed);
@@ -76,23 +76,23 @@ describe('topologies', () => {
     );
   });
 
-  test('a regular graph has the same number of links at every node, whatever the seed, up to the complete one', () => {
+  test('all nodes of a regular graph have the requested degree, for any seed and up to the complete graph', () => {
     for (let seed = 0; seed < 20; seed++) expect(new Set(degrees(make('regular:4', 50, seed)))).toEqual(new Set([4]));
     for (let degree = 2; degree < 10; degree++)
       expect(new Set(degrees(make(`regular:${degree}`, 10, degree)))).toEqual(new Set([degree]));
   });
 
-  test('the same seed gives the same graph and another seed another one', () => {
+  test('a random topology is deterministic for a seed and differs between seeds', () => {
     expect(make('regular:4', 30, 7)).toEqual(make('regular:4', 30, 7));
     expect(make('regular:4', 30, 7)).not.toEqual(make('regular:4', 30, 8));
   });
 
-  test('a parameter by its name is the one that a bare number gives', () => {
+  test('a bare number in a topology specification sets the first parameter', () => {
     expect(make('regular:links=4', 30, 7)).toEqual(make('regular:4', 30, 7));
     expect(make('clusters:count=4', 40, 7)).toEqual(make('clusters:4', 40, 7));
   });
 
-  test('clusters are linked by as many bridges as asked for, in a ring, and by nothing else', () => {
+  test('the clusters topology links clusters in a ring with exactly the requested number of bridges', () => {
     const { edges } = make('clusters:count=4,bridges=3', 40);
     const cluster = (node: number) => Math.floor(node / 10);
     const borders = edges
@@ -102,22 +102,22 @@ describe('topologies', () => {
     expect(edges).toHaveLength(4 * 20 + 12);
   });
 
-  test('with a probability for each pair, so many pairs are linked', () => {
+  test('an Erdős-Rényi graph links the fraction of pairs that its probability specifies', () => {
     const links = [1, 2, 3, 4, 5].map((seed) => make('erdos:p=0.1', 300, seed).edges.length);
-    // 44,850 pairs: 4,485 links, deviation 64.
+    // With 44,850 pairs, the expected number of links is 4,485 and the standard deviation is 64.
     for (const count of links) expect(Math.abs(count - 4_485)).toBeLessThan(5 * 64);
     expect(new Set(links).size).toBeGreaterThan(1);
     expect(make('erdos:p=1', 6).edges).toHaveLength(15);
   });
 
-  test('a share of a ring is led elsewhere', () => {
+  test('a small-world graph rewires the requested fraction of links', () => {
     const elsewhere = (rewired: number) =>
       make(`small-world:rewired=${rewired}`, 1_000).edges.filter(([a, b]) => (b - a + 2) % 1_000 > 4).length / 2_000;
     expect(elsewhere(0)).toBe(0);
     expect(Math.abs(elsewhere(0.3) - 0.3)).toBeLessThan(0.05);
   });
 
-  test('a node that is linked with all others already ends no search', () => {
+  test('small-world rewiring terminates if a node is already linked to all other nodes', () => {
     for (let seed = 0; seed < 50; seed++)
       expect(areConnected(toLinks(make('small-world:links=2,rewired=1', 4, seed)))).toBe(true);
   });
@@ -154,17 +154,17 @@ describe('topologies', () => {
     ['regular:3000', 100_000, /150,000,000 links, which exceeds the limit of 50,000,000/],
     ['erdos:p=0.1', 100_000, /500,000,000 links/],
     ['clusters:count=2,bridges=2000000000', 100_000, /4,000,200,000 links/],
-  ])('%s over %s nodes is refused with what to do instead', (spec, nodes, message) => {
+  ])('makeTopology rejects %s with %s nodes and explains why', (spec, nodes, message) => {
     expect(() => make(spec, nodes)).toThrow(message);
   });
 
-  test('a ring, a line and a complete graph are cut into halves', () => {
+  test('bisect splits a ring, a line and a complete graph into equal halves', () => {
     for (const spec of ['ring', 'line', 'complete'])
       expect(bisect(make(spec, 10)), spec).toEqual([0, 0, 0, 0, 0, 1, 1, 1, 1, 1]);
     expect(bisect(make('line', 2))).toEqual([0, 1]);
   });
 
-  test('both sides of a cut network are connected in themselves', () => {
+  test('bisect produces two connected parts for every topology', () => {
     fc.assert(
       fc.property(fc.constantFrom(...specs), fc.integer({ min: 3, max: 30 }), fc.nat(), (spec, half, seed) => {
         const topology = make(spec, half * 2, seed);
@@ -175,7 +175,7 @@ describe('topologies', () => {
     );
   });
 
-  test('help has a line for each', () => {
+  test('describeTopologies returns one help line for each topology', () => {
     const lines = describeTopologies().filter((text) => !text.startsWith(' '));
     const kinds = new Set(specs.map((spec) => spec.split(':')[0]));
     expect(lines).toHaveLength(kinds.size);
@@ -187,7 +187,7 @@ const makeCompact = (spec: string, nodes: number, seed = 1) => makeLinks(spec, n
 const nodesOf = (links: Links) => Array.from({ length: links.nodes }, (_, node) => node);
 const degreesOf = (links: Links) => nodesOf(links).map((node) => links.degree(node));
 
-describe('compact graphs', () => {
+describe('makeLinks', () => {
   test.each([
     'ring',
     'tree:3',
@@ -198,7 +198,7 @@ describe('compact graphs', () => {
     'small-world:4',
     'preferential:3',
     'erdos:8',
-  ])('a %s has the same links in either form', (spec) => {
+  ])('a %s graph has the same links in the compact and edge list representations', (spec) => {
     const links = makeCompact(spec, 30);
     const listed = neighbors(makeTopology(spec, 30, new Random(1)));
     for (const node of nodesOf(links)) {
@@ -207,7 +207,7 @@ describe('compact graphs', () => {
     }
   });
 
-  test('a regular graph of 10,000 nodes is connected, without loops or repeats, and other from another seed', () => {
+  test('a regular graph with 10,000 nodes is connected, has no duplicate links, and depends on the seed', () => {
     const links = makeCompact('regular:8', 10_000);
     expect(new Set(degreesOf(links))).toEqual(new Set([8]));
     expect(areConnected(links)).toBe(true);
@@ -217,7 +217,7 @@ describe('compact graphs', () => {
     expect(toTopology(makeCompact('regular:8', 10_000, 2)).edges).not.toEqual(edges);
   });
 
-  test('a dense regular graph is found too', () => {
+  test('makeLinks generates dense regular graphs', () => {
     for (const degree of [15, 17, 18, 19])
       expect(new Set(degreesOf(makeCompact(`regular:${degree}`, 20)))).toEqual(new Set([degree]));
   });
@@ -227,24 +227,24 @@ describe('compact graphs', () => {
     expect(eccentricity(makeCompact('torus:6', 30), 7)).toBe(3 + 2);
   });
 
-  test('the means of degrees are those asked for', () => {
+  test('random graphs have the requested mean degree', () => {
     expect(mean(degreesOf(makeCompact('erdos:10', 1_000)))).toBe(10);
     expect(mean(degreesOf(makeCompact('small-world:6', 1_000)))).toBe(6);
     expect(mean(degreesOf(makeCompact('preferential:3', 1_000)))).toBeCloseTo(6, 1);
   });
 
-  test('a graph with preferences has hubs, a random one of the same size has none', () => {
+  test('a preferential attachment graph has much larger hubs than an Erdős-Rényi graph', () => {
     const most = (spec: string) => degreesOf(makeCompact(spec, 2_000)).reduce((a, b) => Math.max(a, b));
     expect(most('preferential:4')).toBeGreaterThan(3 * most('erdos:16'));
   });
 
-  test('a small world is nearer than its ring', () => {
+  test('a small-world graph has much shorter paths than a ring of the same size', () => {
     expect(eccentricity(makeCompact('small-world:4', 1_000), 0)).toBeLessThan(
       eccentricity(makeCompact('ring', 1_000), 0) / 10,
     );
   });
 
-  test('a complete graph takes no room, and distances of any graph count hops', () => {
+  test('a complete graph computes its neighbors without storing them, and distances are measured in hops', () => {
     const complete = makeCompact('complete', 1_000_000);
     expect(complete).toBeInstanceOf(CompleteGraph);
     expect([0, 5, 6].map((at) => complete.neighbor(5, at))).toEqual([0, 6, 7]);
@@ -256,7 +256,7 @@ const measuresOf = (spec: string, nodes: number, steps?: number) =>
   measure(makeLinks(spec, nodes, new Random(1)), steps);
 const exact = (value: number) => ({ value, isExact: true });
 
-describe('the measures of a graph', () => {
+describe('measureGraph', () => {
   test.each([
     ['line', 5, 4, 2, 2],
     ['ring', 10, 5, 5, 25 / 9],
@@ -264,17 +264,20 @@ describe('the measures of a graph', () => {
     ['complete', 9, 1, 1, 1],
     ['line', 1, 0, 0, 0],
     ['torus:4', 16, 4, 4, 32 / 15],
-  ])('a %s of %i nodes has diameter, radius and mean distance', (spec, nodes, diameter, radius, mean) => {
-    const measured = measuresOf(spec, nodes);
-    expect([measured.diameter, measured.radius, measured.meanDistance.isExact]).toEqual([
-      exact(diameter),
-      exact(radius),
-      true,
-    ]);
-    expect(measured.meanDistance.value).toBeCloseTo(mean, 10);
-  });
+  ])(
+    'measureGraph computes the exact diameter, radius and mean distance of a %s graph with %i nodes',
+    (spec, nodes, diameter, radius, mean) => {
+      const measured = measuresOf(spec, nodes);
+      expect([measured.diameter, measured.radius, measured.meanDistance.isExact]).toEqual([
+        exact(diameter),
+        exact(radius),
+        true,
+      ]);
+      expect(measured.meanDistance.value).toBeCloseTo(mean, 10);
+    },
+  );
 
-  test('hops are those of a search from each node by itself, in graphs of any number of parts', () => {
+  test('the distance metrics match a separate search from each node, even in disconnected graphs', () => {
     const pairs = fc.array(fc.tuple(fc.nat(99), fc.nat(99)), { maxLength: 200, size: 'max' });
     fc.assert(
       fc.property(fc.integer({ min: 1, max: 100 }), pairs, (nodes, ends) => {
@@ -291,7 +294,7 @@ describe('the measures of a graph', () => {
     );
   });
 
-  test('degrees are counted', () => {
+  test('measureGraph reports the degree distribution and the number of links', () => {
     expect(measuresOf('star', 9).degree).toEqual({
       min: 1,
       mean: 16 / 9,
@@ -304,7 +307,7 @@ describe('the measures of a graph', () => {
     expect(measuresOf('complete', 1_000_000).links).toBe(499_999_500_000);
   });
 
-  test('parts without a link between them are counted, and hops only where there is a way', () => {
+  test('measureGraph counts connected components and ignores unreachable pairs in the distance metrics', () => {
     const parts = measure(linksBetween(7, [0, 1, 1, 2, 3, 4, 5, 6]));
     expect([parts.components, parts.largestComponent, parts.diameter, parts.radius]).toEqual([
       3,
@@ -315,7 +318,7 @@ describe('the measures of a graph', () => {
     expect([measuresOf('ring', 100).components, measuresOf('ring', 100).largestComponent]).toEqual([1, 100]);
   });
 
-  test('clustering is the share of linked neighbors: all in a complete graph, half in a ring of four nearest, none in a tree', () => {
+  test('the clustering coefficient is 1 for a complete graph, 0.5 for a ring lattice of degree 4 and 0 for a tree', () => {
     expect([
       measuresOf('complete', 5).clustering,
       measuresOf('small-world:links=4,rewired=0', 100).clustering,
@@ -323,7 +326,7 @@ describe('the measures of a graph', () => {
     ]).toEqual([exact(1), exact(0.5), exact(0)]);
   });
 
-  test('that would take too long are marked as estimates, and are close', () => {
+  test('measureGraph estimates the distance metrics and marks them as inexact if they exceed the step budget', () => {
     const huge = measuresOf('small-world:links=4,rewired=0.01', 3_000, 1_000_000);
     expect([huge.diameter.isExact, huge.radius.isExact, huge.meanDistance.isExact]).toEqual([false, false, false]);
     expect(huge.diameter.value).toBeGreaterThanOrEqual(huge.radius.value);
@@ -332,7 +335,7 @@ describe('the measures of a graph', () => {
     expect(Math.abs(ring.meanDistance.value - 500)).toBeLessThan(1);
   });
 
-  test('clustering that would take too long is estimated from some nodes', () => {
+  test('measureGraph estimates the clustering coefficient from a sample if it exceeds the step budget', () => {
     const huge = measuresOf('small-world:links=40,rewired=0', 1_000, 100_000).clustering;
     expect([huge.isExact, Math.abs(huge.value - (3 * 38) / (4 * 39)) < 1e-9]).toEqual([false, true]);
   });

@@ -18,8 +18,8 @@ function read(text: string, ...changes: readonly (readonly [name: string, value:
   return parseChangedNetworkFile(text, 'lab.yaml', given, () => 'n1,n2\nn2,n3\n');
 }
 
-describe('a changed network file', () => {
-  test('has the new value of a key, a setting and what links do, and is otherwise the same', () => {
+describe('parseNetworkFileWithOverrides', () => {
+  test('overrides replace a top-level key, a setting and a link fault, and leave other values unchanged', () => {
     const changed = read(FILE, ['nodes', '12'], ['coin', '0.25'], ['delay', '20-50 ms'], ['antiEntropy', '1.5 s']);
     expect(changed.nodes).toHaveLength(12);
     expect(changed.settings).toEqual({ coin: 0.25, antiEntropy: 1_500 });
@@ -28,7 +28,7 @@ describe('a changed network file', () => {
     expect(bursts).toEqual(read(FILE).links[1]?.fault);
   });
 
-  test('has what it did not say before', () => {
+  test('an override adds a fault that the file does not contain', () => {
     expect(read(FILE, ['loss', '5%']).links.at(-1)).toEqual({
       on: { links: 'all' },
       fault: { kind: 'loss', probability: 0.05 },
@@ -36,13 +36,13 @@ describe('a changed network file', () => {
     expect(read('nodes: 3\ntopology: ring', ['loss', '5%']).links).toHaveLength(1);
   });
 
-  test('is changed inside of a part by a name with dots', () => {
+  test('an override with a dotted name changes a nested value', () => {
     const changed = read(FILE, ['workload.messages', '7'], ['burstLoss.goodToBad', '4%']);
     expect(changed.workload[0]).toMatchObject({ messages: 7 });
     expect(changed.links[1]?.fault).toMatchObject({ goodToBad: 0.04, badToGood: 0.2 });
   });
 
-  test('is changed inside of a fault that is written in its short form', () => {
+  test('an override can change a parameter of a fault that is written in shorthand', () => {
     const text =
       'nodes: 3\ntopology: ring\nlinks: { bandwidth: 10000, slow: 50 ms }\ntimeline: [{ at: 0, bandwidth: 20000 }]';
     const { links, timeline } = read(
@@ -58,14 +58,14 @@ describe('a changed network file', () => {
     expect(timeline[0]?.action).toMatchObject({ fault: { fault: { bytesPerSecond: 20_000, queueBytes: 9 } } });
   });
 
-  test('gives a strategy of one’s own other parameters, however the file names it', () => {
+  test('an override sets a parameter of a custom strategy, however the file refers to the strategy', () => {
     const changed = (strategy: string) =>
       read(`${FILE}\nstrategy: ${strategy}`.replace('strategy: mongering\n', ''), ['strategy.parameters.fanOut', '3']);
     for (const strategy of ['./strategy.ts', './strategy.ts?fanOut=1', '{ module: ./strategy.ts }'])
       expect(changed(strategy).strategy).toBe('./strategy.ts?fanOut=3');
   });
 
-  test('is read with a value in brackets, and with the files that it names', () => {
+  test('an override can contain YAML flow collections and refer to other files', () => {
     const graph = read('topology: ring\nnodes: 4', ['topology', '{ file: lab.csv }'], ['nodes', '[n1, n2, n3]']);
     expect(graph.topology).toEqual([
       ['n1', 'n2'],
@@ -73,14 +73,14 @@ describe('a changed network file', () => {
     ]);
   });
 
-  test('changes one use of an alias alone, and all with the value of its anchor', () => {
+  test('overriding an alias changes only that value, and overriding an anchor changes all of its aliases', () => {
     const text = `${FILE}\ntimeline:\n  - { at: &when 1 s, crash: n1 }\n  - { at: *when, crash: n2 }\n  - { at: *when, crash: n3 }`;
     const timesWith = (path: string) => read(text, [path, '2 s']).timeline.map(({ at }) => at);
     expect(timesWith('timeline.1.at')).toEqual([1_000, 2_000, 1_000]);
     expect(timesWith('timeline.0.at')).toEqual([2_000, 2_000, 2_000]);
   });
 
-  test('has its changes in their order, also through aliases, which outlast their anchors', () => {
+  test('overrides apply in order, and an alias keeps its value after its anchor is replaced', () => {
     const text =
       'nodes: [&first a, b]\ntopology: line\nworkload: [&all { from: *first, every: 1 s, messages: 3 }, *all, *all]';
     const { workload } = read(text, ['nodes', '[a, b, c]'], ['workload.0.messages', '9'], ['workload.1.from', 'c']);
@@ -93,11 +93,14 @@ describe('a changed network file', () => {
     [['delay', '20'], '7:9: invalid value 20: must be a duration'],
     [['workload.mesages', '3'], '7:20: .*did you mean "messages"'],
     [['nodes.first', '3'], '7:15: cannot set "first"'],
-  ] as const)('names %j on a line of its own after the file', (change, message) => {
-    expect(() => read(FILE, change)).toThrow(new RegExp(`lab.yaml:${message}`));
-  });
+  ] as const)(
+    'an error in the override %j is reported on an extra line after the end of the file',
+    (change, message) => {
+      expect(() => read(FILE, change)).toThrow(new RegExp(`lab.yaml:${message}`));
+    },
+  );
 
-  test('asks which one is meant where links say it twice', () => {
+  test('an override of a fault that appears in several link entries must specify the entry', () => {
     const text = 'nodes: 4\ntopology: ring\nlinks: [{ loss: 1%, on: n1 }, { loss: 2%, on: n2 }]';
     expect(() => read(text, ['loss', '5%'])).toThrow('specify links.0.loss or links.1.loss');
     expect(read(text, ['links.1.loss', '5%']).links.map(({ fault }) => fault)).toMatchObject([
@@ -107,15 +110,17 @@ describe('a changed network file', () => {
   });
 });
 
-describe('a list of values', () => {
-  test('is split at commas that are in no brackets and quotes', () => {
+describe('parseValues', () => {
+  test('parseValues splits a list only at commas outside brackets and quotes', () => {
     const texts = parseValues('0, 5%,{ normal: { mean: 1 s, jitter: 1 ms } },"a,b",regular:4,20-50 ms').map(
       ({ text }) => text,
     );
     expect(texts).toEqual(['0', '5%', '{ normal: { mean: 1 s, jitter: 1 ms } }', '"a,b"', 'regular:4', '20-50 ms']);
   });
 
-  test.each(['', '1,,2', '[1', '1\n2'])('is refused as %j', (text) => expect(() => parseValues(text)).toThrow(/value/));
+  test.each(['', '1,,2', '[1', '1\n2'])('parseValues rejects the invalid list %j', (text) =>
+    expect(() => parseValues(text)).toThrow(/value/),
+  );
 });
 
 test.each([
@@ -123,6 +128,6 @@ test.each([
   ['los', 'did you mean "loss"'],
   ['topologie', 'did you mean "topology"'],
   ['weather', 'docs/settings.md'],
-])('an unknown name is refused with the nearest one: %s', (name, advice) => {
+])('findPath rejects the unknown name %s and suggests an alternative', (name, advice) => {
   expect(() => findPath(name)).toThrow(advice);
 });

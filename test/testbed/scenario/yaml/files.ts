@@ -2,7 +2,7 @@ import type { Scenario } from '../../../../src/testbed/scenario/scenario.js';
 import { parseNetworkFile } from '../../../../src/testbed/scenario/yaml/network-file.js';
 import { YamlFileError } from '../../../../src/testbed/scenario/yaml/yaml-file.js';
 
-/** Its last line is line 5, so that what is added begins at line 6. */
+/** A minimal network file. It has five lines, so appended text starts at line 6. */
 export const SMALL = `
 nodes: [ann, bob, eve]
 topology: line
@@ -14,7 +14,7 @@ export function read(text: string): Scenario {
   return parseNetworkFile(text, 'net.yaml');
 }
 
-/** Each problem as `line: message`; none for a file that can be read. */
+/** Returns the problems of a network file as `line: message` strings, or an empty list if the file is valid. */
 export function problemsOf(text: string): string[] {
   try {
     read(text);

@@ -4,14 +4,14 @@ import type { Incremental } from '../../../../src/testbed/scenario/topology/incr
 import { parseNetworkFileIncrementally } from '../../../../src/testbed/scenario/yaml/network-file.js';
 import { linesOf, problemsOf, read, SMALL } from './files.js';
 
-describe('what is wrong with how a network file is written', () => {
-  test('an unknown key is told with its line and what was probably meant', () => {
+describe('network file syntax errors', () => {
+  test('an unknown key is reported with its line number and a spelling suggestion', () => {
     expect(problemsOf('nodes: 3\ntopolgy: ring')).toEqual([
       '2: unknown key "topolgy" in a network definition; did you mean "topology"?',
     ]);
   });
 
-  test('all problems of a file are told at once, each with its line', () => {
+  test('all problems in a network file are reported together, each with its line number', () => {
     const lines = linesOf(`nodes: -4
 topology: ring
 settings:
@@ -32,7 +32,7 @@ assert:
     expect(lines).toEqual([1, 4, 5, 7, 8, 10, 13, 14, 16]);
   });
 
-  test('every number of a fault that is out of its bounds is told at its place', () => {
+  test('every out-of-range fault parameter is reported on its own line', () => {
     const text = `nodes: [ann, bob]
 topology: [{ link: [ann, bob], delay: 2 h }]
 links:
@@ -62,66 +62,70 @@ timeline:
       /invalid value "-5 ms": must be a duration or an ascending range/,
     ],
     [
-      'a range the wrong way round',
+      'a descending range',
       `${SMALL}links: {delay: 50-20 ms}`,
       /invalid value "50-20 ms": must be .* an ascending range/,
     ],
     [
-      'a fault that lasts no time',
+      'a fault with a duration of 0',
       `${SMALL}timeline: [{at: 0, linkFailure: , for: 0}]`,
       '6: fault duration must be greater than 0; omit the duration to keep the fault active until it is healed',
     ],
     [
-      'a setting out of bounds',
+      'an out-of-range setting',
       `${SMALL}settings: {coin: 2}`,
       '6: invalid value 2: must be a fraction between 0 and 1, for example 0.2 or 20%',
     ],
     [
-      'a number that is none',
+      'a setting that is NaN',
       `${SMALL}settings: {coin: .nan}`,
       '6: invalid value .nan: must be a fraction between 0 and 1, for example 0.2 or 20%',
     ],
-    ['no value', `${SMALL}settings:`, /missing value for "settings": must be a settings map/],
+    ['a key without a value', `${SMALL}settings:`, /missing value for "settings": must be a settings map/],
     [
-      'two kinds in one entry',
+      'two actions in one entry',
       `${SMALL}timeline: [{at: 0, crash: ann, pause: bob}]`,
       /cannot have both "crash" and "pause"; move "pause" to a separate entry/,
     ],
     [
-      'a key that cannot be used with the kind',
+      'a key that does not apply to the action',
       `${SMALL}timeline: [{at: 0, crash: ann, memory: lost}]`,
       /"memory" cannot be used with "crash"/,
     ],
     ['an entry without a time', `${SMALL}timeline: [crash: ann]`, /a timeline entry requires "at"/],
     [
-      'an entry without anything to do',
+      'an entry without an action',
       `${SMALL}timeline: [{at: 0}]`,
       /a timeline entry requires one of these keys: linkFailure, /,
     ],
-    ['an assertion that needs a number', `${SMALL}assert: [converged]`, /missing value for "converged"/],
-    ['an engine that is none', `${SMALL}engine: emulatd`, '6: invalid value "emulatd"; did you mean "emulated"?'],
+    ['an assertion without its required value', `${SMALL}assert: [converged]`, /missing value for "converged"/],
+    ['an unknown engine', `${SMALL}engine: emulatd`, '6: invalid value "emulatd"; did you mean "emulated"?'],
     [
-      'text where a map should be',
+      'a string instead of a map',
       'just words',
       '1: a network file must be a YAML map with at least "nodes" and "topology"; see docs/network-file.md',
     ],
     [
-      'nothing at all',
+      'an empty file',
       '',
       '1: a network file must be a YAML map with at least "nodes" and "topology"; see docs/network-file.md',
     ],
-    ['a key twice', 'nodes: 3\nnodes: 4\ntopology: ring', '2: duplicate key "nodes"'],
-    ['broken YAML', 'nodes: [3\ntopology: ring', /^\d+: /],
-  ])('%s', (_what, text, problem) => {
+    ['a duplicate key', 'nodes: 3\nnodes: 4\ntopology: ring', '2: duplicate key "nodes"'],
+    ['invalid YAML', 'nodes: [3\ntopology: ring', /^\d+: /],
+  ])('parseNetworkFile reports %s', (_what, text, problem) => {
     expect(problemsOf(text)[0]).toMatch(problem);
   });
 });
 
-describe('what cannot be', () => {
+describe('network file validation', () => {
   test.each([
-    ['no topology', 'nodes: 3', '1: the network has no links; set "topology" (for example, ring) or "mobility"'],
     [
-      'no nodes',
+      'a network without a topology',
+      'nodes: 3',
+      '1: the network has no links; set "topology" (for example, ring) or "mobility"',
+    ],
+    [
+      'a network without nodes',
       'topology: as.csv',
       '1: the network has no nodes; set "nodes" (for example, 20 or [ann, bob]) or load a graph with topology: { file: graph.txt }',
     ],
@@ -130,19 +134,15 @@ describe('what cannot be', () => {
       'nodes: 5\ntopology: regular:3',
       '1: 5 nodes cannot have 3 links each; the node count or the degree must be even',
     ],
-    ['a topology that is none', 'nodes: 5\ntopology: rng', /unknown topology "rng".*file: graph.txt/],
+    ['an unknown topology', 'nodes: 5\ntopology: rng', /unknown topology "rng".*file: graph.txt/],
     [
-      'a link of nobody',
+      'a link to an unknown node',
       'nodes: [ann, bob]\ntopology: [[ann, bob], [bbob, ann]]',
       '2: unknown node "bbob"; did you mean "bob"?',
     ],
+    ['duplicate node names', 'nodes: [ann, ann]\ntopology: line', '1: duplicate node name "ann"; names must be unique'],
     [
-      'two nodes of one name',
-      'nodes: [ann, ann]\ntopology: line',
-      '1: duplicate node name "ann"; names must be unique',
-    ],
-    [
-      'signatures without rumors',
+      'signatures in simple mode',
       'nodes: [ann, bob]\ntopology: line\nstrategy: simple\nsettings: {signatures: 1}',
       '1: signatures=1 is not supported in simple mode, which has no rumors to sign',
     ],
@@ -156,7 +156,7 @@ describe('what cannot be', () => {
       'nodes: 3\ntopology: ring\nworkload:\n  - {from: n9, once: 0}',
       '4: invalid "from" value: no node matches n9',
     ],
-    ['a bare pattern for all', 'nodes: 2\ntopology: line\nworkload:\n  once: 0\n  from: *', /^5: .*put it in quotes$/],
+    ['an unquoted * pattern', 'nodes: 2\ntopology: line\nworkload:\n  once: 0\n  from: *', /^5: .*put it in quotes$/],
     [
       'an alias without an anchor',
       'nodes: [ann, bob]\ntopology: [[*nobody, bob]]',
@@ -168,12 +168,12 @@ describe('what cannot be', () => {
       /7: invalid "to" value: no node matches nobody/,
     ],
     [
-      'a crash of what is down',
+      'a crash of a crashed node',
       `${SMALL}timeline:\n  - {at: 1 s, crash: ann}\n  - {at: 2 s, crash: ann}`,
       /^8: cannot crash ann: its state is "down" \(since 1000 ms\)/,
     ],
     [
-      'an entry after the end',
+      'a timeline entry after the end of the run',
       `${SMALL}end: 5 s\ntimeline:\n  - {at: 6 s, crash: ann}`,
       /^8: timeline entry at 6000 ms is after the end of the run/,
     ],
@@ -183,33 +183,33 @@ describe('what cannot be', () => {
       '3: the workload never ends; set "messages" or "until" on the workload, or set the top-level "end" key',
     ],
     [
-      'a text that fits no message',
+      'an oversized message',
       'nodes: 3\ntopology: ring\nworkload: {once: 0, size: 9000}',
       /9000 bytes exceeds the limit/,
     ],
     [
-      'an assertion of nothing',
+      'assertions without a workload',
       'nodes: 3\ntopology: ring\nassert: [inOrder]',
       '1: the scenario has assertions but publishes no messages; add a workload or remove "assert"',
     ],
-    ['an assertion without its bounds', `${SMALL}assert: [{packetsLost: {}}]`, /requires "atLeast" or "atMost"/],
+    ['an assertion without bounds', `${SMALL}assert: [{packetsLost: {}}]`, /requires "atLeast" or "atMost"/],
     [
-      'a requirement that is none',
+      'an unknown requirement',
       `${SMALL}assert: [{conforms: {requirement: G55}}]`,
       /requirement "G55" cannot be checked from traffic; use one of W2, /,
     ],
     [
-      'a requirement of nodes by another protocol',
+      'a conforms assertion for a custom protocol',
       `${SMALL}programs: {node: cat, interface: stdio, deliveryPattern: x}\nassert: [{conforms: {requirement: G5}}]`,
       /"conforms" assertion requires nodes that use the Peerster protocol/,
     ],
     [
-      'bounds that contradict one another',
+      'a lower bound above the upper bound',
       `${SMALL}assert: [{residue: {atLeast: 0.5, atMost: 0.1}}]`,
       /atLeast .* must not be greater than atMost/,
     ],
     [
-      'churn of a node that the timeline crashes too',
+      'a timeline entry for a node that is subject to churn',
       `${SMALL}timeline: [{at: 1 s, crash: ann}]\nchurn: {sessions: {uptime: 5 s, downtime: 1 s}, until: 9 s}`,
       '6: this timeline entry refers to a node that is subject to churn; remove the node from the entry or from "churn"',
     ],
@@ -219,28 +219,28 @@ describe('what cannot be', () => {
       /^6: churn must end after it starts, but "until" is 2000 ms/,
     ],
     [
-      'movement of nobody',
+      'a path for an unknown node',
       'nodes: 3\nmobility: {range: 5, until: 1 s, move: {paths: {node: n7, waypoints: [[0, 1, 1]]}}}',
       /^2: a mobility path refers to unknown node "n7"/,
     ],
     [
-      'a topology of nodes that move',
+      'a generated topology combined with mobility',
       `${SMALL}mobility: {range: 5, until: 1 s, move: {paths: {node: ann, waypoints: [[0, 1, 1]]}}}`,
       /^6: "mobility" cannot be combined/,
     ],
-    ['a graph that is not there', 'topology: {file: none.graphml}', /^1: none\.graphml: /],
+    ['a missing graph file', 'topology: {file: none.graphml}', /^1: none\.graphml: /],
     [
-      'more nodes than this machine has sockets for',
+      'too many nodes for the local engine',
       'engine: local\nnodes: 301\ntopology: ring',
       '2: too many nodes (301) for the local engine; use at most 300, or switch to the emulated engine',
     ],
-  ])('%s is refused', (_what, text, problem) => {
+  ])('parseNetworkFile rejects %s', (_what, text, problem) => {
     const problems = problemsOf(text);
     expect(problems[0]).toMatch(problem);
     expect(problems).toHaveLength(1);
   });
 
-  test('every fault that cannot be is told at its line, in links and in the timeline', () => {
+  test('every invalid fault in the links and the timeline is reported with its line number', () => {
     const lines = linesOf(`${SMALL}links:
   - {delay: {uniform: {min: 50 ms, max: 20 ms}}}
   - {on: bop, loss: 5%}
@@ -251,7 +251,7 @@ timeline:
     expect(lines).toEqual([7, 8, 9, 11]);
   });
 
-  test('every contradiction of a timeline is told, at its line', () => {
+  test('every conflicting timeline entry is reported with its line number', () => {
     const lines = linesOf(`${SMALL}timeline:
   - {at: 1 s, restart: ann}
   - {at: 2 s, resume: bob}
@@ -262,7 +262,7 @@ timeline:
   });
 });
 
-/** The steps of some work: between two of them others have their turn. */
+/** Runs an incremental task and returns the number of steps that it takes. */
 function countSteps(work: Incremental<unknown>): number {
   let steps = 1;
   while (work.next().done !== true) steps++;
@@ -274,49 +274,53 @@ const ringOf = (nodes: number) =>
 const graphml = (nodes: number) =>
   `<graphml><graph>${Array.from({ length: nodes }, (_, at) => `<node id="n${at}"/><edge source="n${at}" target="n0"/>`).join('')}</graph></graphml>`;
 
-describe('what comes in', () => {
+describe('resource limits for untrusted input', () => {
   test.each([
     ['a network file', (nodes: number) => countSteps(parseNetworkFileIncrementally(ringOf(nodes), 'net.yaml'))],
     ['a GraphML document', (nodes: number) => countSteps(parseGraphmlIncrementally(graphml(nodes)))],
-  ])('%s is read in steps, twice as many for twice the size', (_what, steps) => {
+  ])('%s is parsed in a number of steps that is proportional to its size', (_what, steps) => {
     const [once, twice] = [steps(6_000), steps(12_000)];
     expect(once).toBeGreaterThan(5);
     expect(Math.abs(twice / once - 2)).toBeLessThan(0.3);
   });
 
   test.each([
-    ['lists in lists', `nodes: ${'['.repeat(50_000)}`, '1: lists and maps are nested more than 64 levels deep'],
     [
-      'lists in lists without brackets',
+      'deeply nested flow lists',
+      `nodes: ${'['.repeat(50_000)}`,
+      '1: lists and maps are nested more than 64 levels deep',
+    ],
+    [
+      'deeply nested block lists',
       `nodes:\n  ${'- '.repeat(50_000)}`,
       '2: lists and maps are nested more than 64 levels deep',
     ],
-    ['more names than anybody writes', ringOf(150_000), /^1: the file is too large; use a node count/],
-    ['aliases of aliases', billionNames(), /^1: aliases expand to too many values/],
+    ['too many node names', ringOf(150_000), /^1: the file is too large; use a node count/],
+    ['excessive alias expansion', billionNames(), /^1: aliases expand to too many values/],
     [
-      'more patterns than names',
+      'too many patterns',
       `nodes: 5\ntopology: ring\nworkload: {once: 0, from: [${'"n*", '.repeat(500)}]}`,
       /too many node patterns \(500\)/,
     ],
     [
-      'settings of everybody for everybody',
+      'too many overrides for its node count',
       `nodes: 300000\ntopology: ring\noverrides:\n${'  - {nodes: n1, strategy: simple}\n'.repeat(100)}`,
       /^1: too many overrides, .* \(100\) for 300000 nodes/,
     ],
     [
-      'movement without end',
+      'too many waypoints',
       'nodes: 2\nmobility: {range: 1, until: 1000 h, step: 1 h, move: {randomWaypoint: {width: 1, height: 1, speed: 1000000}}}',
       /^2: the path of n1 has more than 1000000 waypoints/,
     ],
-  ])('%s: refused', (_what, text, problem) => {
+  ])('parseNetworkFile rejects a file with %s', (_what, text, problem) => {
     expect(problemsOf(text)[0]).toMatch(problem);
   });
 
-  test('a long word is not compared letter by letter, and not repeated whole', () => {
+  test('a very long unknown key is abbreviated in the error message', () => {
     expect(problemsOf(`nodes: 3\ntopology: ring\n${'x'.repeat(1_000_000)}: 1`)[0]?.length).toBeLessThan(1_000);
   });
 
-  test('churn that finds nobody up takes no time until somebody is back', () => {
+  test('churn planning skips ahead instead of looping while all nodes are down', () => {
     const { churn } = read(
       'nodes: 2\ntopology: line\nend: 1 s\nchurn: {crashes: {every: 1 ms, downtime: 9000000 h}, until: 9000000 h}',
     );
@@ -324,7 +328,7 @@ describe('what comes in', () => {
   });
 });
 
-/** A list of a thousand names, repeated 600 times in few characters. */
+/** Returns a short network file in which aliases repeat a list of 1,000 names 600 times. */
 function billionNames(): string {
   const list = (name: string) => `[${Array.from({ length: 1_000 }, () => name).join(', ')}]`;
   return `overrides:\n  - {nodes: &a ${list('n')}, strategy: simple}\nnodes: 3\ntopology: ring\ntimeline:\n${`  - {at: 0, crash: *a}\n`.repeat(600)}`;

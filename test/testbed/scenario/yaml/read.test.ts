@@ -4,8 +4,8 @@ import { mapStrategies, notesOf, strategiesOf, strategyOf } from '../../../../sr
 import { parseNetworkFile } from '../../../../src/testbed/scenario/yaml/network-file.js';
 import { problemsOf, read, SMALL } from './files.js';
 
-describe('what a network file says', () => {
-  test('nodes and a topology are enough; the rest has values of its own', () => {
+describe('parseNetworkFile', () => {
+  test('a network file needs only nodes and a topology, and other keys have defaults', () => {
     expect(read('nodes: 3\ntopology: ring')).toMatchObject({
       engine: 'emulated',
       nodes: [{ name: 'n1' }, { name: 'n2' }, { name: 'n3' }],
@@ -17,12 +17,12 @@ describe('what a network file says', () => {
     });
   });
 
-  test('nodes have names, or a count and a prefix', () => {
+  test('nodes can be specified as a list of names or as a count and a prefix', () => {
     expect(read(SMALL).nodes).toEqual([{ name: 'ann' }, { name: 'bob' }, { name: 'eve' }]);
     expect(read('nodes: {count: 2, prefix: car}\ntopology: line').nodes).toEqual([{ name: 'car1' }, { name: 'car2' }]);
   });
 
-  test('names and texts are as they are written, also those that could be numbers', () => {
+  test('names and message texts that look like numbers are preserved as written', () => {
     const { nodes, workload, assertions } = read(`nodes: [007, 1.10, 1e3, 0x1f, true]
 topology: line
 workload: {once: 0, from: 1.10, text: 0123}
@@ -31,7 +31,7 @@ assert: {coverage: {at: 1 s, atLeast: 1, to: [007]}}`);
     expect([workload, assertions]).toMatchObject([[{ from: ['1.10'], text: '0123' }], [{ to: ['007'] }]]);
   });
 
-  test('quantities may be copied from a page, with its blanks, dashes and digits', () => {
+  test('quantities can contain typographic spaces, dashes and digits, but names cannot have typographic quotes', () => {
     const written = ['20\u00a0ms', '20\u202fms', '\uff12\uff10 ms'].map(
       (delay) => read(`${SMALL}links: {delay: ${delay}}`).links,
     );
@@ -42,7 +42,7 @@ assert: {coverage: {at: 1 s, atLeast: 1, to: [007]}}`);
     ]);
   });
 
-  test('what has no effect is named', () => {
+  test('parseNetworkFile adds notes about faults, settings and trace events that have no effect', () => {
     const notes = (text: string) => read(`${SMALL}${text}`).notes;
     expect(notes('links: {loss: 20%, on: {between: [ann, eve]}}')).toEqual([
       expect.stringMatching(/has no effect because there are no links between ann and eve$/),
@@ -73,7 +73,7 @@ assert: {coverage: {at: 1 s, atLeast: 1, to: [007]}}`);
     ]);
   });
 
-  test('traces of one recording keep their distance in time', () => {
+  test('traces with Unix timestamps share the start time of the first trace', () => {
     const read = (downAt: number) => {
       const files: Record<string, string> = {
         'places.txt': 'time_s node x y\n1700000000 a 0 0\n1700000600 a 9 0',
@@ -88,14 +88,14 @@ assert: {coverage: {at: 1 s, atLeast: 1, to: [007]}}`);
     );
   });
 
-  test('a topology may be given link by link', () => {
+  test('a topology can be specified as a list of links', () => {
     expect(read('nodes: [a, b, c]\ntopology: [[a, b], [b, c]]').topology).toEqual([
       ['a', 'b'],
       ['b', 'c'],
     ]);
   });
 
-  test('settings take numbers, and durations where they are ms', () => {
+  test('settings accept numbers, and time settings also accept durations with a unit', () => {
     expect(
       read(`${SMALL}strategy: mongering\nsettings: {antiEntropy: 2.5 s, coin: 0.75, ackTimeout: 300}`).settings,
     ).toEqual({
@@ -105,14 +105,14 @@ assert: {coverage: {at: 1 s, atLeast: 1, to: [007]}}`);
     });
   });
 
-  test('settings win over those of a year of the course', () => {
+  test('explicit settings override the defaults of a course profile', () => {
     expect(read(`${SMALL}profile: 2019\nsettings: {ackTimeout: 300}`).settings).toMatchObject({
       antiEntropy: 10_000,
       ackTimeout: 300,
     });
   });
 
-  test('links do all that is said of them', () => {
+  test('a links entry with several keys creates one fault for each key', () => {
     expect(read(`${SMALL}links: {delay: 20-50 ms, loss: 5%, duplication: 0.01}`).links).toEqual([
       { on: { links: 'all' }, fault: { kind: 'delay', distribution: 'uniform', min: 20, max: 50 } },
       { on: { links: 'all' }, fault: { kind: 'loss', probability: 0.05 } },
@@ -120,7 +120,7 @@ assert: {coverage: {at: 1 s, atLeast: 1, to: [007]}}`);
     ]);
   });
 
-  test('nodes have no disks, disks that do what they should, or disks that fail', () => {
+  test('the storage key disables disks, enables reliable disks or configures disk faults', () => {
     const reliable = {
       syncLatency: { min: 1, max: 1 },
       powerLoss: 0,
@@ -142,7 +142,7 @@ assert: {coverage: {at: 1 s, atLeast: 1, to: [007]}}`);
     });
   });
 
-  test('a list of links says different things of different ones', () => {
+  test('a list of links entries applies different faults to different links', () => {
     const { links } = read(`${SMALL}links:\n  - delay: 20 ms\n  - {on: {oneWay: [ann, bob]}, loss: 0.5, id: bad}`);
     expect(links).toEqual([
       { on: { links: 'all' }, fault: { kind: 'delay', distribution: 'constant', ms: 20 } },
@@ -157,11 +157,11 @@ assert: {coverage: {at: 1 s, atLeast: 1, to: [007]}}`);
     ['500 ms - 1.5 s', { distribution: 'uniform', min: 500, max: 1_500 }],
     ['{normal: {mean: 50 ms, jitter: 10 ms}}', { distribution: 'normal', mean: 50, jitter: 10 }],
     ['{exponential: {min: 20 ms, scale: 5 ms}}', { distribution: 'exponential', min: 20, scale: 5 }],
-  ])('a delay of %s', (written, meant) => {
+  ])('parseNetworkFile parses the delay %s', (written, meant) => {
     expect(read(`${SMALL}links: {delay: ${written}}`).links[0]?.fault).toEqual({ kind: 'delay', ...meant });
   });
 
-  test('a workload is once, at a constant rate, a Poisson process or in bursts', () => {
+  test('a workload can publish once, at a constant rate, as a Poisson process or in bursts', () => {
     const { workload } = read(`
 nodes: [ann, bob]
 topology: line
@@ -181,7 +181,7 @@ workload:
     expect(workload[1]).toMatchObject({ size: { min: 20, max: 40 }, messages: 4 });
   });
 
-  test('a timeline has faults and commands', () => {
+  test('a timeline can contain both faults and actions', () => {
     const { timeline } = read(`${SMALL}
 timeline:
   - {at: 1 s, partition: [[ann], "*"], id: wall}
@@ -216,7 +216,7 @@ timeline:
     ]);
   });
 
-  test('assertions are written as words or with their numbers', () => {
+  test('an assertion can be written as a bare name or as a map with parameters', () => {
     const { assertions } = read(`${SMALL}
 assert:
   - inOrder
@@ -240,7 +240,7 @@ assert:
     ]);
   });
 
-  test('anchors stand for what they name', () => {
+  test('a YAML alias resolves to the value of its anchor', () => {
     const { overrides } = read(`${SMALL}
 overrides:
   - {nodes: ann, settings: &fast {antiEntropy: 100 ms}}
@@ -249,7 +249,7 @@ overrides:
     expect(overrides[1]?.settings).toEqual({ antiEntropy: 100 });
   });
 
-  test('a graph from a file brings its nodes along', () => {
+  test('a graph file defines the nodes of the network', () => {
     const { nodes, topology } = parseNetworkFile('topology: {file: town.txt}', 'net.yaml', (path) =>
       path === 'town.txt' ? 'ann bob\nbob eve' : '',
     );
@@ -257,7 +257,7 @@ overrides:
     expect(topology).toHaveLength(2);
   });
 
-  test('churn and positions come from traces', () => {
+  test('churn and node positions can be loaded from trace files', () => {
     const files: Readonly<Record<string, string>> = {
       'seen.txt': '5 ann down\n9 ann up',
       'road.txt': '0 bob 0 0\n10 bob 5 5',
@@ -279,7 +279,7 @@ overrides:
     ]);
   });
 
-  test('churn and movement', () => {
+  test('parseNetworkFile parses all random churn models and both scripted and random movement', () => {
     const { churn, mobility } = read(`
 nodes: [ann, bob]
 mobility:
@@ -305,18 +305,18 @@ churn:
 
 const PROGRAMS = 'programs: {nodes: ann, node: "Peerster -gossipAddr={gossip} -name={name} -peers={peers}"}\n';
 
-describe('how nodes spread rumors in a network file', () => {
+describe('the strategy key of a network file', () => {
   test.each([
-    ['which says nothing', '', 'tree'],
-    ['which says it', 'strategy: simple\n', 'simple'],
-    ['with external programs, which monger', PROGRAMS, 'mongering'],
-    ['of a year of the course', 'profile: 2018\n', 'mongering'],
-    ['of a year of the course, which says something else', 'profile: 2018\nstrategy: tree\n', 'tree'],
-  ])('%s', (_what, more, strategy) => {
+    ['without a strategy', '', 'tree'],
+    ['with an explicit strategy', 'strategy: simple\n', 'simple'],
+    ['with external programs', PROGRAMS, 'mongering'],
+    ['with a course profile', 'profile: 2018\n', 'mongering'],
+    ['with a course profile and an explicit strategy', 'profile: 2018\nstrategy: tree\n', 'tree'],
+  ])('strategyOf selects the expected strategy for a file %s', (_what, more, strategy) => {
     expect(strategyOf(read(SMALL + more))).toBe(strategy);
   });
 
-  test('may differ for some nodes, also for one that joins', () => {
+  test('overrides and joining nodes can use a different strategy than the rest of the network', () => {
     const scenario = read(`${SMALL}overrides: {nodes: ann, strategy: mongering}
 timeline:
   - {at: 1 s, add: {name: cid, neighbors: ann, strategy: ./my-strategy.ts}}
@@ -332,28 +332,33 @@ timeline:
   const ADVICE = 'applies only to the mongering strategy, but nodes use tree by default; add strategy: mongering';
   test.each([
     [
-      'a strategy that does not exist',
+      'an unknown strategy',
       'strategy: mongring',
       '6: unknown dissemination strategy "mongring"; did you mean "mongering"?',
     ],
-    ['a setting that does nothing without its strategy', 'settings: {coin: 0.8}', `6: setting coin ${ADVICE}`],
-    ['one of some nodes', 'overrides:\n  - nodes: ann\n    settings: {fanOut: 2}', `8: setting fanOut ${ADVICE}`],
+    ['a setting that the default strategy does not use', 'settings: {coin: 0.8}', `6: setting coin ${ADVICE}`],
     [
-      'one of a node that joins',
+      'an unused setting in an override',
+      'overrides:\n  - nodes: ann\n    settings: {fanOut: 2}',
+      `8: setting fanOut ${ADVICE}`,
+    ],
+    [
+      'an unused setting of a joining node',
       'timeline: {at: 0, add: {name: cid, neighbors: ann, settings: {coin: 1}}}',
       `6: setting coin ${ADVICE}`,
     ],
-  ])('%s is a problem of its line', (_what, more, problem) => {
+  ])('parseNetworkFile reports %s with its line number', (_what, more, problem) => {
     expect(problemsOf(SMALL + more)).toEqual([problem]);
   });
 
-  test('settings of a strategy are for the nodes that have it', () => {
+  test('strategy-specific settings are accepted if the file chooses a strategy for the network or for some nodes', () => {
     const mixed = 'settings: {coin: 0.8}\noverrides: {nodes: ann, strategy: mongering, settings: {fanOut: 2}}\n';
     expect(problemsOf(SMALL + mixed)).toEqual([]);
-    expect(problemsOf(`${SMALL}strategy: tree\nsettings: {coin: 0.8}\n`)).toEqual([]); // toward nodes that know no trees
+    // Tree nodes fall back to mongering for peers that do not support trees.
+    expect(problemsOf(`${SMALL}strategy: tree\nsettings: {coin: 0.8}\n`)).toEqual([]);
   });
 
-  test('a setting of mongering does nothing with a strategy of one’s own, also where some nodes give that other parameters', () => {
+  test('a mongering setting is rejected if all nodes use a custom strategy, even with different parameters', () => {
     const own = `${SMALL}strategy: ./my-strategy.ts\noverrides: {nodes: ann, strategy: './my-strategy.ts?fanOut=0'}\n`;
     expect(problemsOf(`${own}settings: {fanOut: 1}\n`)).toEqual([
       expect.stringMatching(
@@ -366,7 +371,7 @@ timeline:
 
 const written = (text: string): string | undefined => read(`${SMALL}strategy: ${text}\n`).strategy;
 
-test('a dissemination strategy is a name or a module, which may have parameters', () => {
+test('a strategy can be a built-in name or a module with optional parameters', () => {
   expect(written('tree')).toBe('tree');
   expect(written('./my-strategy.ts')).toBe('./my-strategy.ts');
   expect(written('{ module: ./my-strategy.ts }')).toBe('./my-strategy.ts');
@@ -392,7 +397,7 @@ test.each([
     '{ module: ./my-strategy.ts, parameters: { fanOut: [1, 2] } }',
     /^6: invalid value: must be a number, string or boolean/,
   ],
-])('%s is refused', (text, problem) => {
+])('parseNetworkFile rejects the strategy %s', (text, problem) => {
   const problems = problemsOf(`${SMALL}strategy: ${text}\n`);
   expect(problems).toHaveLength(1);
   expect(problems[0]).toMatch(problem);
@@ -401,14 +406,14 @@ test.each([
 const NODE = 'node: Peerster -gossipAddr={gossip} -name={name} -peers={peers}';
 const GRAPH = 'nodes: 3\ntopology: line\n';
 
-describe('external programs in a network file', () => {
-  test('one alone is for all nodes, and makes processes of them', () => {
+describe('the programs key of a network file', () => {
+  test('a single program applies to all nodes and selects the processes engine', () => {
     const { programs, engine } = parseNetworkFile(`${GRAPH}programs:\n  ${NODE}\n`, 'file');
     expect(programs).toEqual([{ nodes: ['*'], program: { ...DEFAULT_PROGRAM, node: NODE.slice(6) } }]);
     expect(engine).toBe('processes');
   });
 
-  test('several say which nodes each is for, and what each may use', () => {
+  test('each program in a list has its own nodes, commands and resource limits', () => {
     const text = `${GRAPH}programs:
   - nodes: n1
     directory: ../submission
@@ -437,7 +442,7 @@ describe('external programs in a network file', () => {
     expect(second).toMatchObject({ nodes: ['n2'], program: { isInPlace: true, readyPattern: undefined } });
   });
 
-  test("a directory alone leaves the commands to a recipe, and with a build the node is the course's", () => {
+  test('a program with only a directory is left to a recipe, and a program with a build command gets the course commands', () => {
     const program = (more: string) =>
       parseNetworkFile(`${GRAPH}programs:\n  directory: ./submission\n  ${more}\n`, 'file').programs[0]?.program;
     expect(program('')).toMatchObject({ build: [], node: '', client: undefined });
@@ -456,28 +461,28 @@ describe('external programs in a network file', () => {
       /^3: set "node" to the command that starts a node, or set only "directory"/,
     ],
     [
-      'one with a hole that there is not',
+      'a program with an unknown placeholder',
       `programs:\n  - ${NODE}\n  - ${NODE.replace('{name}', '{nam}')}`,
       /^5: node: .*did you mean \{name\}\?/,
     ],
-    ['one for nobody', `programs:\n  nodes: n9\n  ${NODE}`, '4: no node matches n9'],
+    ['a program that matches no node', `programs:\n  nodes: n9\n  ${NODE}`, '4: no node matches n9'],
     [
-      'programs in virtual time',
+      'a socket program on the emulated engine',
       `engine: emulated\nprograms:\n  ${NODE}`,
       /^5: external programs run as processes; use the processes engine/,
     ],
     ['a limit without a unit', `programs:\n  ${NODE}\n  limits: {start: 5}`, /^5: invalid value 5: must be a duration/],
     [
-      'a limit that is no number of bytes',
+      'an invalid memory limit',
       `programs:\n  ${NODE}\n  limits: {memory: 5 Mb}`,
       /^5: invalid value "5 Mb": must be a positive size/,
     ],
     [
-      'a strategy that nobody takes',
+      'a strategy that no node uses',
       `strategy: ./flood.ts\nprograms:\n  ${NODE}`,
       /^5: "strategy" has no effect because every node runs an external program/,
     ],
-  ])('%s is told with its line', (_what, more, problem) => {
+  ])('parseNetworkFile reports %s with its line number', (_what, more, problem) => {
     const problems = problemsOf(`${GRAPH}${more}\n`);
     expect(problems).toHaveLength(1);
     expect(problems[0]).toMatch(problem);

@@ -13,16 +13,19 @@ import { problemsOf, read, SMALL } from './files.js';
 
 const directory = join(ROOT, 'examples/networks');
 
-describe('a network file that is written from a scenario', () => {
-  test.each(readdirSync(directory).filter((name) => name.endsWith('.yaml')))('says what %s says', (name) => {
-    const path = join(directory, name);
-    const scenario = parseNetworkFile(readFileSync(path, 'utf8'), name, (file) =>
-      readFileSync(resolve(dirname(path), file), 'utf8'),
-    );
-    expect(read(formatNetworkFile(scenario))).toEqual({ ...scenario, notes: [] });
-  });
+describe('formatNetworkFile', () => {
+  test.each(readdirSync(directory).filter((name) => name.endsWith('.yaml')))(
+    'the example %s is unchanged after formatting and parsing',
+    (name) => {
+      const path = join(directory, name);
+      const scenario = parseNetworkFile(readFileSync(path, 'utf8'), name, (file) =>
+        readFileSync(resolve(dirname(path), file), 'utf8'),
+      );
+      expect(read(formatNetworkFile(scenario))).toEqual({ ...scenario, notes: [] });
+    },
+  );
 
-  test.each(seeds(10))('says what a random network is, seed %i', (seed) => {
+  test.each(seeds(10))('a random scenario is unchanged after formatting and parsing (seed %i)', (seed) => {
     const scenario = randomNetwork(seed);
     expect(read(formatNetworkFile(scenario))).toEqual(scenario);
   });
@@ -45,24 +48,24 @@ describe('a network file that is written from a scenario', () => {
     'pcap: captures\nname: "true"\nseed: 0\nwarmUp: 0\nend: 2.5 s',
     'assert: [delivered, inOrder]',
     'assert: [{delivered: {to: ann, fraction: 90%, within: 61.001 s}}, {coverage: {at: 1 s, atMost: 0.5}}, {residue: {atLeast: 1%}}, {packetsLost: {atMost: 7}}]',
-  ])('says the same again: %s', (part) => {
+  ])('a scenario is unchanged after formatting and parsing: %s', (part) => {
     const scenario = read(`${SMALL}${part}`);
     expect(read(formatNetworkFile(scenario))).toEqual(scenario);
   });
 
-  test('has the links of a graph in it, with what they do', () => {
+  test('formatNetworkFile inlines the links of a graph file together with their delays', () => {
     const graph = 'source,target,delay_ms\nann,bob,12\nbob,eve,7\n';
     const scenario = parseNetworkFile('topology: {file: graph.csv}\nworkload: {once: 0}', 'net.yaml', () => graph);
     expect(scenario.describedLinks).toHaveLength(2);
     expect(read(formatNetworkFile(scenario))).toEqual({ ...scenario, notes: [] });
   });
 
-  test('may have nodes that are linked only later', () => {
+  test('formatNetworkFile supports a network whose nodes are linked only by the timeline', () => {
     const scenario = read('nodes: [ann, bob]\ntimeline: {at: 1 s, link: [ann, bob]}');
     expect(read(formatNetworkFile(scenario))).toEqual(scenario);
   });
 
-  test('has the crashes of a trace in its timeline', () => {
+  test('formatNetworkFile inlines the events of a churn trace into the timeline', () => {
     const text = `${SMALL}churn: {trace: trace.txt, until: 5 s}`;
     const scenario = parseNetworkFile(text, 'net.yaml', () => '1000 ann down\n2000 ann up\n');
     expect(read(formatNetworkFile(scenario)).timeline).toEqual([
@@ -71,7 +74,7 @@ describe('a network file that is written from a scenario', () => {
     ]);
   });
 
-  test('is one that people like to read', () => {
+  test('formatNetworkFile reproduces the layout of a hand-written file', () => {
     const text = `# Why it is here
 
 nodes: [ann, bob, eve]
@@ -95,10 +98,13 @@ const schema = JSON.parse(readFileSync(join(ROOT, 'docs/network.schema.json'), '
 const accepts = new Ajv2020({ strict: false }).compile(schema);
 
 describe('the JSON schema of network files', () => {
-  test.each(readdirSync(directory).filter((name) => name.endsWith('.yaml')))('accepts %s', (name) => {
-    accepts(parse(readFileSync(join(directory, name), 'utf8')));
-    expect(accepts.errors ?? []).toEqual([]);
-  });
+  test.each(readdirSync(directory).filter((name) => name.endsWith('.yaml')))(
+    'the JSON schema accepts the example %s',
+    (name) => {
+      accepts(parse(readFileSync(join(directory, name), 'utf8')));
+      expect(accepts.errors ?? []).toEqual([]);
+    },
+  );
 
   test.each([
     `${SMALL}links: {delay: 20-50 ms, loss: 5%}`,
@@ -118,7 +124,7 @@ describe('the JSON schema of network files', () => {
     `${SMALL}timeline: [{at: 0, crash: ann, memory: kept}]`,
     `${SMALL}assert: [inOder]`,
     `${SMALL}engine: cloud`,
-  ])('says of how it is written what the reader says: %s', (text) => {
+  ])('the JSON schema and the parser agree on whether the syntax is valid: %s', (text) => {
     const isWell = problemsOf(text).every((problem) => /since the start|after the end of the run/.test(problem));
     expect(accepts(parse(text))).toBe(isWell);
   });
@@ -151,7 +157,7 @@ const PIECES = [
   '? ',
 ];
 
-/** A file in which a few places say something else. */
+/** Returns a copy of a file with a few random edits. */
 function spoiled(text: string, random: Random): string {
   let spoiled = text;
   for (let change = 1 + random.below(4); change > 0; change--) {
@@ -162,11 +168,14 @@ function spoiled(text: string, random: Random): string {
   return spoiled;
 }
 
-test.each(seeds(30))('whatever is written, a file is read or refused with its lines (seed %i)', (seed) => {
-  const random = new Random(seed);
-  for (let round = 0; round < 8; round++) {
-    // A thousand nodes and their graph take their time; what is written is the same with thirty.
-    const text = spoiled(TEXTS[random.below(TEXTS.length)] as string, random).replace('nodes: 1000', 'nodes: 30');
-    for (const problem of problemsOf(text)) expect(problem, `${replay(seed)}\n${text}`).toMatch(/^[1-9]\d*: \S/);
-  }
-});
+test.each(seeds(30))(
+  'a randomly corrupted network file is either parsed or rejected with line numbers (seed %i)',
+  (seed) => {
+    const random = new Random(seed);
+    for (let round = 0; round < 8; round++) {
+      // Generating a graph of 1,000 nodes is slow, and 30 nodes exercise the same syntax.
+      const text = spoiled(TEXTS[random.below(TEXTS.length)] as string, random).replace('nodes: 1000', 'nodes: 30');
+      for (const problem of problemsOf(text)) expect(problem, `${replay(seed)}\n${text}`).toMatch(/^[1-9]\d*: \S/);
+    }
+  },
+);

@@ -1,10 +1,20 @@
+// Parses graph files. The format is detected from the contents, not from the file name.
+//
+// This file contains the parsers for edge lists, adjacency lists and GML. The GraphML parser is in graphml.ts.
+// Ambiguous input produces an error or a note, so that a file is never silently misread.
+
 import { areMutual, checkBrackets, checkGraphForm, checkLinkRows, HEAD_LENGTH, isNumber } from '../../foreign-forms.js';
 import { type AddNote, lineError, parseRows, type TextRow, wordsOf } from '../../text-rows.js';
 import { runToCompletion } from '../incremental.js';
 import { parseGraphml } from './graphml.js';
 import { countLines, GraphBuilder, type NamedGraph } from './named-graph.js';
 
-/** The graph of a file in GraphML or GML, or of an edge list, whatever the file is called. Throws INVALID_REQUEST, with the line where it can. */
+/**
+ * Parses a graph in GraphML, GML, edge list or adjacency list format.
+ *
+ * @throws INVALID_REQUEST if the text is invalid or in an unsupported format. The message includes the line number if
+ *   there is one.
+ */
 export function parseGraph(text: string, addNote?: AddNote): NamedGraph {
   const head = text.slice(0, HEAD_LENGTH);
   if (/^\s*graph\s*\[/im.test(head)) return parseGml(text, addNote);
@@ -12,7 +22,7 @@ export function parseGraph(text: string, addNote?: AddNote): NamedGraph {
   return /^\s*</.test(head) ? parseGraphml(text, addNote) : parseEdgeList(text, addNote);
 }
 
-/** Where the names of the two ends stand, and what further columns are called. */
+/** The column indexes of the two endpoints, and the names and indexes of the attribute columns. */
 interface Columns {
   readonly ends: readonly [number, number];
   readonly attributes: readonly (readonly [name: string, column: number])[];
@@ -23,9 +33,14 @@ const FIRST_END = /^(?:source|from|src)(?: ?node)?(?: ?id)?$|^node ?[1a]$/;
 const SECOND_END = /^(?:target|to|dst|dest|destination)(?: ?node)?(?: ?id)?$|^node ?[2b]$/;
 
 /**
- * The graph of an edge list: a line for each link with the names of its two ends, separated by tabs, semicolons, commas or blanks. A name alone is a node
- * without links. Lines that begin with # or % are comments. A first line as `source,target,delay_ms` says what the columns are; without one
- * only the two names are read. An adjacency list is read, too: a line for each node with its neighbors. Throws INVALID_REQUEST with the line.
+ * Parses an edge list or an adjacency list.
+ *
+ * In an edge list, each line contains the two endpoints of a link, separated by tabs, semicolons, commas or spaces. A
+ * line with a single name adds a node. Lines that start with `#` or `%` are comments. A header such as
+ * `source,target,delay_ms` names the columns. Without a header, only the first two columns are used. In an adjacency
+ * list, each line contains a node followed by its neighbors.
+ *
+ * @throws INVALID_REQUEST with the line number if the text is invalid or ambiguous.
  */
 function parseEdgeList(text: string, addNote: AddNote = () => {}): NamedGraph {
   const rows = withoutArrows(parseRows(withoutBrackets(text)));
@@ -61,14 +76,20 @@ function parseEdgeList(text: string, addNote: AddNote = () => {}): NamedGraph {
   return runToCompletion(builder.build(addNote));
 }
 
-/** Notes comments below the first link or header that have as many fields, as `#linux,ann`: programs that write CSV know no comments. */
+/**
+ * Adds a note about comment lines that look like data rows, for example `#linux,ann`. Programs that write CSV do not
+ * quote names that start with a comment character.
+ */
 function noteComments(text: string, { line: first, separator, fields }: TextRow, addNote: AddNote): void {
   const isLike = (line: string): boolean => /^[#%][^\s#%]/.test(line) && line.split(separator).length === fields.length;
   const lines = text.split(/\r\n|[\r\n]/).flatMap((line, at) => (at >= first && isLike(line.trim()) ? [at + 1] : []));
   if (lines.length > 0) addNote(`skipped ${countLines(lines)} as comments; quote names that start with # or %`);
 }
 
-/** A node and a list of names, as YAML and Python write them: `a: [b, c]`, `'a': {'b', 'c'}`. No map, as `{b: 5}`, and nothing that begins a comment. */
+/**
+ * Matches a node followed by a YAML or Python list of names, for example `a: [b, c]` or `'a': {'b', 'c'}`. Maps such as
+ * `{b: 5}` and lists that contain comment characters do not match.
+ */
 const IN_BRACKETS = /^('?)([^\s:"'[\]]+)\1:[ \t]+[[{]((?:(?!: )[^[\]{}#%\r\n])*)[\]}],?(?=[ \t]*(?:#|$))/gm;
 
 function withoutBrackets(text: string): string {
@@ -78,24 +99,26 @@ function withoutBrackets(text: string): string {
   );
 }
 
-/** Links as people write them: `a -> b`, `a -- b`. */
+/** Removes the arrow column if every row is written as `a -> b` or `a -- b`. */
 function withoutArrows(rows: readonly TextRow[]): readonly TextRow[] {
   const haveArrows = rows.length > 0 && rows.every(({ fields: [, arrow = ''] }) => /^<?[-=]+>?$/.test(arrow));
   return haveArrows ? rows.map((row) => ({ ...row, fields: row.fields.toSpliced(1, 1) })) : rows;
 }
 
-/** A node and its neighbors, as people write them: `a: b, c`. */
+/** Matches an adjacency list line in the form `a: b, c`. */
 const WITH_COLON = /^[^\s:"]+:(?:\s|$)/;
 
 function withoutColon(row: TextRow): TextRow {
   const colon = row.text.indexOf(':');
-  const [neighbors] = parseRows('\n'.repeat(row.line - 1) + row.text.slice(colon + 1)); // errors name the line
+  // The leading newlines preserve the line number in error messages.
+  const [neighbors] = parseRows('\n'.repeat(row.line - 1) + row.text.slice(colon + 1));
   return { ...row, fields: [row.text.slice(0, colon), ...(neighbors?.fields ?? [])] };
 }
 
 /**
- * Rows of a node and its neighbors; undefined where they are links. In such a list each node begins one line at the most. A link may have values behind its two
- * names, but no further nodes. Throws INVALID_REQUEST where it could be either.
+ * Returns the rows if they form an adjacency list, or undefined if they form an edge list. In an adjacency list, each
+ * node starts at most one line. In an edge list, the extra columns contain values instead of node names. Throws
+ * INVALID_REQUEST if the format is ambiguous.
  */
 function neighborsIn(rows: readonly TextRow[]): readonly TextRow[] | undefined {
   const linked = rows.filter(({ fields }) => fields.length > 1);
@@ -107,7 +130,7 @@ function neighborsIn(rows: readonly TextRow[]): readonly TextRow[] | undefined {
   ];
   const isNode = (name: string): boolean => ends.has(name) || begins.has(name);
   const named = linked.find(({ fields }) => fields.slice(2).some((name) => isNode(name) && !isNumber(name)));
-  // Links have as many values each. A node without links may stand alone.
+  // In an edge list, all links have the same number of columns. Lines that contain only an isolated node do not count.
   const counted = rows.filter(({ fields: [node = '', other] }) => other !== undefined || ends.has(node));
   const areEven = new Set(counted.map(({ fields }) => fields.length)).size === 1;
   const beginOnce = begins.size === rows.length;
@@ -150,7 +173,10 @@ function addRow(builder: GraphBuilder, { line, text, fields }: TextRow, { ends, 
   builder.link([a, b], line, new Map(attributes.map(([name, column]) => [name, fields[column] ?? ''])));
 }
 
-/** Undefined where the first line is a link. Throws INVALID_REQUEST where it could be either. */
+/**
+ * Parses the header row. Returns undefined if the first row is a link, and throws INVALID_REQUEST if the row could be
+ * either.
+ */
 function readHeader([first, ...others]: readonly TextRow[]): Columns | undefined {
   const names = new Set(first?.fields.slice(0, 2));
   if (first === undefined || others.some(({ fields }) => fields.slice(0, 2).some((name) => names.has(name))))
@@ -175,8 +201,8 @@ function readHeader([first, ...others]: readonly TextRow[]): Columns | undefined
 }
 
 /**
- * Whether the first line shares no name with others, as names of columns do in any language. With others that have the same names but for their digits, as
- * `n1 n2` with `n3 n4`, it is a link.
+ * Reports whether the first row shares no name with any other row, which suggests a header in any language. Digits are
+ * ignored, so `n1 n2` followed by `n3 n4` is not considered a header.
  */
 function beginsAlone(rows: readonly TextRow[]): boolean {
   const [first = [], ...others] = rows.map(({ fields }) =>
@@ -185,7 +211,10 @@ function beginsAlone(rows: readonly TextRow[]): boolean {
   return others.some((names) => names.length > 1) && !others.flat().some((name) => first.includes(name));
 }
 
-/** Blanks are part of a name in one line and separate names in another: throws INVALID_REQUEST where a line could be read both ways. */
+/**
+ * Throws INVALID_REQUEST if a row is ambiguous because spaces separate names in one line but are part of a name in
+ * another line.
+ */
 function checkSeparator({ line, text, separator, fields }: TextRow, leader: TextRow): void {
   if ((separator === ' ') === (leader.separator === ' ')) return;
   if (separator === ' ' ? fields.length < 2 : !fields.some((field) => field.includes(' '))) return;
@@ -201,8 +230,11 @@ const ENTITIES: ReadonlyMap<string, string> = new Map(
 );
 
 /**
- * The graph of a file in the Graph Modeling Language (Himsolt 1996): nodes are called by their labels or ids, edges count in both directions and may have
- * delays and bandwidths. Lists inside nodes and edges, which tell how they are drawn, are not read. Throws INVALID_REQUEST with the line.
+ * Parses a graph in the Graph Modeling Language (Himsolt 1996). Nodes are named after their labels or IDs. Edges are
+ * undirected and can have a delay and a bandwidth. Nested lists inside nodes and edges contain layout information and
+ * are ignored.
+ *
+ * @throws INVALID_REQUEST with the line number if the text is invalid.
  */
 function parseGml(text: string, addNote: AddNote = () => {}): NamedGraph {
   const reader = new GmlReader();
@@ -217,7 +249,7 @@ function parseGml(text: string, addNote: AddNote = () => {}): NamedGraph {
   return reader.graph(line, addNote);
 }
 
-/** A node or an edge that is being read. */
+/** The GML node or edge that is being parsed. */
 interface Item {
   readonly line: number;
   readonly attributes: Map<string, string>;
@@ -225,9 +257,9 @@ interface Item {
 
 class GmlReader {
   private readonly builder = new GraphBuilder();
-  /** The names of the lists that are open. */
+  /** Stack of the names of the open lists. */
   private readonly open: string[] = [];
-  /** The one whose value comes next. */
+  /** The key whose value is the next token. */
   private key: string | undefined;
   private item: Item | undefined;
   private graphs = 0;

@@ -1,28 +1,36 @@
+// A streaming parser for GraphML (graphml.graphdrawing.org), with limits that make it safe for untrusted input.
+
 import { SaxesParser, type SaxesTagNS } from 'saxes';
 import { type AddNote, lineError } from '../../text-rows.js';
 import { type Incremental, runToCompletion } from '../incremental.js';
 import { describesLink, GraphBuilder, LABELS, type NamedGraph } from './named-graph.js';
 
-/** What GraphML has and a network of nodes has not. */
+/** Error messages for the GraphML elements that have no equivalent in a gossip network. */
 const UNSUPPORTED_ELEMENTS: Readonly<Record<string, string>> = {
   hyperedge: 'hyperedges are not supported; use one edge for each pair of nodes',
   port: 'GraphML ports are not supported; link the nodes directly',
 };
 
-/** Elements inside one another. Drawing programs have about ten; the time for each grows with their number. */
+/**
+ * Maximum nesting depth of XML elements. Graph editors produce about ten levels, and the cost of parsing an element
+ * grows with its depth.
+ */
 const MOST_LEVELS = 100;
-/** Characters read in one step of the work: a ms or two. */
+/** Number of characters to parse between yields, which takes 1 to 2 ms. */
 const CHARACTERS_PER_STEP = 2 ** 15;
 
 /**
- * The graph of a GraphML document (graphml.graphdrawing.org): nodes are called by their labels or ids, edges count in both directions and may have
- * delays and bandwidths. Throws INVALID_REQUEST with the line for what is no XML, no GraphML, or no graph of one level.
+ * Parses a GraphML document. Nodes are named after their labels or IDs. Edges are undirected and can have a delay and a
+ * bandwidth.
+ *
+ * @throws INVALID_REQUEST with the line number if the text is not valid XML, is not GraphML, or does not contain
+ *   exactly one flat graph.
  */
 export function parseGraphml(text: string, addNote?: AddNote): NamedGraph {
   return runToCompletion(parseGraphmlIncrementally(text, addNote));
 }
 
-/** The same of a text from somebody else: others have their turn meanwhile. */
+/** Incremental version of `parseGraphml`, which avoids blocking the event loop on large or untrusted input. */
 export function* parseGraphmlIncrementally(text: string, addNote: AddNote = () => {}): Incremental<NamedGraph> {
   const reader = new GraphmlReader();
   const parser = new SaxesParser({ xmlns: true, position: false });
@@ -41,17 +49,20 @@ export function* parseGraphmlIncrementally(text: string, addNote: AddNote = () =
   return yield* reader.graph(parser.line, addNote);
 }
 
-/** A declared attribute of nodes or edges. */
+/** A node or edge attribute that a `<key>` element declares. */
 interface Key {
   readonly name: string;
-  /** `node`, `edge` or `all`. */
+  /** The elements that the attribute applies to: `node`, `edge` or `all`. */
   readonly of: string;
 }
 
-/** Defaults of nodes or edges that count, the first ones. Each goes to all of them: a file of many keys and many edges would grow with the square. */
+/**
+ * Maximum number of default values that are applied to nodes or to edges. Each default is copied to every element, so
+ * without a limit the cost would be quadratic in the file size.
+ */
 const MOST_DEFAULTS = 8;
 
-/** A node or an edge that is being read. */
+/** The GraphML node or edge that is being parsed. */
 interface Item {
   readonly tag: SaxesTagNS;
   readonly line: number;
@@ -64,7 +75,7 @@ class GraphmlReader {
   private readonly defaults = { node: new Map<string, string>(), edge: new Map<string, string>() };
   private key: Key | undefined;
   private item: Item | undefined;
-  /** The attribute whose text is being read. */
+  /** Name of the attribute whose text content is being parsed. */
   private attribute: string | undefined;
   private text = '';
   private levels = 0;
@@ -87,7 +98,7 @@ class GraphmlReader {
     }
     if (tag.local === 'data') this.beginText(this.nameOf(attribute(tag, 'key', line)));
     if (tag.local === 'default') this.beginText('default');
-    if (tag.local === 'NodeLabel') this.beginText('label'); // of yEd
+    if (tag.local === 'NodeLabel') this.beginText('label'); // The yEd editor stores labels in this element.
   }
 
   addText(content: string): void {

@@ -1,3 +1,8 @@
+// Builds a graph from the nodes, edges and attributes that a file parser reads. All graph formats share this code.
+//
+// `GraphBuilder` names the nodes and removes duplicate links and self-loops. `LinkAttributes` recognizes delay and
+// bandwidth attributes and converts their units. Both report ignored input in notes.
+
 import { invalidRequest, type PeersterError } from '../../../../core/protocol/errors.js';
 import { validateName } from '../../../../core/protocol/node-name.js';
 import { DURATION_UNITS } from '../../../../core/units.js';
@@ -6,58 +11,58 @@ import { exactMs } from '../../links/link-rule.js';
 import { type AddNote, lineError, splitWords } from '../../text-rows.js';
 import type { Incremental } from '../incremental.js';
 
-/** A link whose graph says what it does to datagrams. */
+/** A link that has its own delay or bandwidth. */
 export interface DescribedLink extends LinkProperties {
   readonly ends: readonly [string, string];
 }
 
-/** Whether a link has properties of its own. */
+/** Reports whether a link has its own delay or bandwidth. */
 export function isDescribed({ delay, bytesPerSecond }: LinkProperties): boolean {
   return delay !== undefined || bytesPerSecond !== undefined;
 }
 
-/** A graph whose nodes have names. */
+/** An undirected graph with named nodes, as loaded from a file. */
 export interface NamedGraph {
-  /** In the order in which the file names them. */
+  /** Node names, in the order in which they first appear in the file. */
   readonly names: readonly string[];
-  /** Undirected, each pair once. */
+  /** Undirected links, without duplicates. */
   readonly links: readonly (readonly [string, string])[];
-  /** Those of `links` of which the file says more; undefined where there is none. */
+  /** The links that have a delay or a bandwidth. Undefined if there are none. */
   readonly described?: readonly DescribedLink[];
 }
 
-/** A link as a file has it. */
+/** A link as it appears in the file, before validation. */
 interface WrittenLink {
   readonly ends: readonly [string, string];
   readonly line: number;
   readonly attributes: Attributes;
 }
 
-/** Links read in one step of the work: a ms or two. */
+/** Number of links to process between yields, which takes 1 to 2 ms. */
 const LINKS_PER_STEP = 2_048;
 
-/** Attributes of a node that say what it is called, the best first. */
+/** Names of the attributes that can contain a node's label, in order of preference. */
 export const LABELS = ['label', 'Label', 'name'];
 
 /**
- * Builds a graph of what a file says, in any order: each end of a link has to be added or declared, before or after it. A repeated link, in either
- * direction, is the same link, and one of a node with itself is left out: nobody gossips with himself.
+ * Builds a graph from nodes and links that are added in any order. Both endpoints of every link must be added or
+ * declared before `build` is called. Duplicate links are merged regardless of direction, and self-loops are dropped.
  */
 export class GraphBuilder {
-  /** Attributes that are not read: notes name them. */
+  /** Names of the ignored node and edge attributes, which are listed in notes. */
   readonly unused = { node: new Set<string>(), edge: new Set<string>() };
-  /** The file says that its links have a direction. */
+  /** Whether the file declares the graph as directed. */
   isDirected = false;
-  /** By id; empty where there is none. */
+  /** Maps each node ID to its label, or to an empty string if the node has no label. */
   private readonly labels = new Map<string, string>();
   private readonly links: WrittenLink[] = [];
 
-  /** A node that the file does not declare, but only names: any number of times. */
+  /** Adds a node that the file mentions without declaring it. Adding the same node again has no effect. */
   add(id: string): void {
     if (!this.labels.has(id)) this.labels.set(id, '');
   }
 
-  /** Throws INVALID_REQUEST for a node that was declared before. */
+  /** Adds an explicitly declared node. Throws INVALID_REQUEST if the ID is already in use. */
   declare(id: string, line: number, attributes: Attributes): void {
     if (this.labels.has(id)) throw lineError(line, `duplicate node ID "${id}"; IDs must be unique`);
     const name = LABELS.find((each) => attributes.get(each)) ?? '';
@@ -67,10 +72,15 @@ export class GraphBuilder {
   }
 
   link(ends: WrittenLink['ends'], line: number, attributes = NO_ATTRIBUTES): void {
-    this.links.push({ ends, line, attributes: attributes.size === 0 ? NO_ATTRIBUTES : attributes }); // not an empty map for each
+    // Share one empty map instead of retaining an empty map for each link.
+    this.links.push({ ends, line, attributes: attributes.size === 0 ? NO_ATTRIBUTES : attributes });
   }
 
-  /** Throws INVALID_REQUEST for a graph without nodes, with the line for links of unknown nodes and attributes that cannot be. */
+  /**
+   * Validates the links and returns the graph.
+   *
+   * @throws INVALID_REQUEST if the graph has no nodes, a link refers to an unknown node, or an attribute is invalid.
+   */
   *build(addNote: AddNote): Incremental<NamedGraph> {
     const read = yield* this.readLinks(addNote);
     if (this.labels.size === 0) throw invalidRequest('the graph must contain at least one node');
@@ -124,7 +134,10 @@ export function countLines(lines: readonly number[]): string {
   return `${lines.length} ${lines.length === 1 ? 'line' : 'lines'} (starting at line ${lines[0]})`;
 }
 
-/** The name of each id: its label, with the id behind it where others have the same; the id where it has none, or where labels are other nodes' ids. */
+/**
+ * Maps each node ID to a name. The name is the node's label, followed by the ID if the label is not unique, or the ID
+ * if there is no label. If the resulting names collide, all nodes are named after their IDs.
+ */
 function nameNodes(labels: ReadonlyMap<string, string>, addNote: AddNote): ReadonlyMap<string, string> {
   const counts = new Map<string, number>();
   for (const label of labels.values()) counts.set(label, (counts.get(label) ?? 0) + 1);
@@ -141,14 +154,14 @@ function nameNodes(labels: ReadonlyMap<string, string>, addNote: AddNote): Reado
   return new Map([...labels.keys()].map((id) => [id, id]));
 }
 
-/** What a file says of a node or a link, by the names that it uses. */
+/** The attributes of a node or a link, keyed by the names that the file uses. */
 type Attributes = ReadonlyMap<string, string>;
 
 const NO_ATTRIBUTES: Attributes = new Map();
 
-/** What a link does to datagrams according to its graph. */
+/** The delay and bandwidth of an individual link. */
 interface LinkProperties {
-  /** ms. */
+  /** One-way delay, in milliseconds. */
   readonly delay?: number;
   readonly bytesPerSecond?: number;
 }
@@ -156,11 +169,14 @@ interface LinkProperties {
 interface Quantity {
   readonly property: keyof LinkProperties;
   readonly title: string;
-  /** The attribute's name in words, and its unit behind them. */
+  /** Matches the words of an attribute name and captures the unit that follows them. */
   readonly name: RegExp;
-  /** The property for one unit. */
+  /** Conversion factors from each supported unit to the unit of the property. */
   readonly units: ReadonlyMap<string, number>;
-  /** Where the file names no unit. A bandwidth may be in anything then, so that it is not used. */
+  /**
+   * Unit to assume if the file specifies none. Empty for bandwidth, because a bandwidth without a unit is ambiguous and
+   * is ignored.
+   */
   readonly usualUnit: string;
 }
 
@@ -177,28 +193,28 @@ const QUANTITIES: readonly Quantity[] = [
     property: 'bytesPerSecond',
     title: 'bandwidth',
     name: /^(?:link )?(?:bandwidth|speed)(?: (.+))?$/i,
-    // `raw`: LinkSpeedRaw of the Topology Zoo.
+    // The unit `raw` comes from the LinkSpeedRaw attribute of the Internet Topology Zoo.
     units: new Map(Object.entries({ bps: 1 / 8, raw: 1 / 8, kbps: 125, mbps: 125_000, gbps: 125_000_000 })),
     usualUnit: '',
   },
 ];
 
-/** An attribute that is a quantity, and its unit. */
+/** The quantity and the unit that an attribute name denotes. */
 interface Meaning {
   readonly quantity: Quantity;
   readonly unit: string;
 }
 
-/** Reads the attributes of a graph's links. Those that mean nothing here are remembered for a note. */
+/** Extracts delays and bandwidths from link attributes, and records unrecognized attributes for a note. */
 class LinkAttributes {
   private readonly meanings = new Map<string, Meaning | undefined>();
   private readonly used = new Map<keyof LinkProperties, string>();
-  /** What is wrong with the first value without a unit, of each attribute that needs one. */
+  /** For each attribute that requires a unit, the error for the first value that has none. */
   private readonly unclear = new Map<string, PeersterError>();
 
   constructor(private readonly unused: Set<string>) {}
 
-  /** Throws INVALID_REQUEST for a delay or a bandwidth that is none. */
+  /** Returns the delay and bandwidth in the attributes of one link. Throws INVALID_REQUEST if a value is invalid. */
   read(attributes: Attributes, line: number): LinkProperties {
     const properties: { -readonly [Key in keyof LinkProperties]: number } = {};
     for (const [name, text] of attributes) {
@@ -220,7 +236,10 @@ class LinkAttributes {
     return properties;
   }
 
-  /** Throws INVALID_REQUEST for an attribute of which only some values have a unit: the other links would do without. */
+  /**
+   * Adds notes about the attributes that were used and ignored. Throws INVALID_REQUEST if only some values of an
+   * attribute have a unit, because the other links would silently lose the property.
+   */
   report(links: readonly LinkProperties[], addNote: AddNote): void {
     const used = [...this.used.values()];
     for (const [property, name] of this.used) {
@@ -258,7 +277,7 @@ class LinkAttributes {
   }
 }
 
-/** Whether an attribute of this name says what a link does. */
+/** Reports whether an attribute name denotes a link delay or bandwidth. */
 export function describesLink(name: string): boolean {
   return findMeaning(name) !== undefined;
 }
@@ -272,7 +291,10 @@ function findMeaning(name: string): Meaning | undefined {
   return undefined;
 }
 
-/** A unit in the name of an attribute or behind a number: `Mbit/s` is `mbps`, and `MB/s` is `MBps`, for only bytes have capitals. */
+/**
+ * Normalizes a unit. For example, `Mbit/s` becomes `mbps` and `MB/s` becomes `MBps`. Only byte units keep their capital
+ * letters.
+ */
 function shortUnit(written: string): string {
   const short = splitWords(written)
     .replaceAll(' ', '')
@@ -281,12 +303,15 @@ function shortUnit(written: string): string {
   return short.endsWith('Bps') ? short : short.toLowerCase();
 }
 
-/** The property for one short unit; NaN where there is no such unit. */
+/** Returns the conversion factor for a normalized unit, or NaN if the unit is unknown. */
 function scaleOf({ units }: Quantity, unit: string): number {
   return (units.get(unit.toLowerCase()) ?? Number.NaN) * (unit.endsWith('Bps') ? 8 : 1);
 }
 
-/** Of a number, or of one with a unit of its own, as `10 Gbps`, `10 Gbit/s` or `1 GB/s`. Undefined where nobody says the unit, as for `10-20`. */
+/**
+ * Parses a number with an optional unit, for example `10 Gbps`, `10 Gbit/s` or `1 GB/s`. If the attribute name has no
+ * unit, returns undefined for values that have no unit either, such as `10-20`.
+ */
 function readQuantity(name: string, text: string, { quantity, unit }: Meaning, line: number): number | undefined {
   const [, number, ownUnit] = /^(\d[\d.]*(?:e[+-]?\d+)?) ?(\D*)$/i.exec(text) ?? [];
   const value = Number(number) * scaleOf(quantity, ownUnit ? shortUnit(ownUnit) : unit);

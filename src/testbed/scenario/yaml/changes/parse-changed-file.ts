@@ -1,5 +1,7 @@
-// Reads a network file with changed values, as --set and --vary give them: they are put into the parsed text, so that a problem in one is reported
-// at its place, and the file is checked as a whole. As after an editor's change, aliases follow a value that has an anchor.
+// Parses a network file with the overrides that `--set` and `--vary` specify.
+//
+// Overrides are applied to the YAML document before validation, so the file is checked as a whole and errors point to
+// the offending override. As with a manual edit, changing an anchored value also changes its aliases.
 import { isAlias, isMap, isScalar, isSeq, type Node, Pair, parseDocument, Scalar, visit, YAMLMap, YAMLSeq } from 'yaml';
 import { invalidRequest } from '../../../../core/protocol/errors.js';
 import { SETTING_NAMES } from '../../../../core/protocol/settings.js';
@@ -12,7 +14,10 @@ import { network } from '../parts/network.js';
 import type { ParseContext } from '../shape/shape.js';
 import { readYamlFile } from '../yaml-file.js';
 
-/** The network of a file's text with changed values, as `parseNetworkFile`. Problems with them are on lines after those of the file, one for each change. */
+/**
+ * Parses a network file like `parseNetworkFile`, with the given overrides applied. Errors in an override are reported
+ * on an extra line after the end of the file, with one line per override.
+ */
 export function parseChangedNetworkFile(
   text: string,
   file: string,
@@ -20,7 +25,8 @@ export function parseChangedNetworkFile(
   load: (path: string) => string,
   isStrategyReplaced = false,
 ): Scenario {
-  const commented = [text, ...changes.map((change) => `# ${formatChange(change)}`)].join('\n'); // so a problem with a value has a line of its own
+  // Append each override as a comment so that errors in the override have a line to point to.
+  const commented = [text, ...changes.map((change) => `# ${formatChange(change)}`)].join('\n');
   const read = function* (contents: unknown, context: ParseContext): Incremental<Scenario | undefined> {
     if (isMap(contents) && changes.length > 0) applyChanges(contents, changes, text.length, context);
     return yield* readNetwork(contents, context, isStrategyReplaced);
@@ -29,7 +35,10 @@ export function parseChangedNetworkFile(
   return { ...value, notes };
 }
 
-/** Puts changed values into the contents of a document, one after the other. `length`: of the text of the file, which their comments follow. */
+/**
+ * Applies overrides to a document in order. `length` is the length of the original file, after which the override
+ * comments start.
+ */
 function applyChanges(contents: YAMLMap, changes: readonly FileChange[], length: number, context: ParseContext): void {
   let end = length;
   context.findTargets();
@@ -44,7 +53,7 @@ function applyChanges(contents: YAMLMap, changes: readonly FileChange[], length:
   }
 }
 
-/** Changes the only entry of `links` that says this, or adds one for all links. */
+/** Changes the only entry of `links` that has this fault, or adds an entry for all links if there is none. */
 function setOfLinks(contents: YAMLMap, path: readonly string[], value: Node, context: ParseContext): void {
   const links = childOf(contents, 'links', context);
   const entries = isSeq(links) ? (links.items as Node[]) : links === undefined ? [] : [links];
@@ -62,7 +71,7 @@ function setOfLinks(contents: YAMLMap, path: readonly string[], value: Node, con
   }
 }
 
-/** Sets what stands at a path within a map or list. Maps on the way are made where there are none. */
+/** Sets the value at a path within a map or a list, creating intermediate maps as needed. */
 function setAt(parent: Node, [key, ...rest]: readonly string[], value: Node, context: ParseContext): void {
   if (key === undefined) return;
   if (!isMap(parent) && !(isSeq(parent) && isIndex(key) && Number(key) < parent.items.length)) {
@@ -76,19 +85,25 @@ function setAt(parent: Node, [key, ...rest]: readonly string[], value: Node, con
   } else setChild(parent, key, value);
 }
 
-/** `10000` as `{ bytesPerSecond: 10000 }` where it is the value of `bandwidth`, a strategy as `{ module: ./my-strategy.ts }`; anything else as it is. */
+/**
+ * Expands the shorthand of a fault or a strategy into a map. For example, a `bandwidth` of `10000` becomes
+ * `{ bytesPerSecond: 10000 }`. Other values are returned unchanged.
+ */
 function inLongForm(key: string, node: Node): Node {
   const { fields = {} } = (FAULT_KINDS as Readonly<Record<string, FaultDefinition>>)[key] ?? {};
   const [first, ...others] = key === 'strategy' ? ['module', 'parameters'] : Object.keys(fields);
   if (first === undefined || others.length === 0 || !isScalar(node)) return node;
   const map = placed(new YAMLMap(), node);
   setChild(map, first, node);
-  if (node.anchor !== undefined) map.anchor = node.anchor; // aliases stand for the whole
+  if (node.anchor !== undefined) map.anchor = node.anchor; // Aliases must refer to the whole map.
   delete node.anchor;
   return map;
 }
 
-/** What stands at a key. In place of an alias there is a copy from then on, which can be changed alone. */
+/**
+ * Returns the child node at a key. An alias is replaced with a copy of its target, so that it can be changed
+ * independently.
+ */
 function childOf(parent: YAMLMap | YAMLSeq, key: string, context: ParseContext): Node | undefined {
   const child = parent.get(isSeq(parent) ? Number(key) : key, true) as Node | undefined;
   if (!isAlias(child)) return child;
@@ -107,7 +122,7 @@ function setChild(parent: YAMLMap | YAMLSeq, key: string, value: Node): void {
   else parent.items.push(new Pair(placed(new Scalar(key), value), value));
 }
 
-/** A part of the document that stands where another one does. */
+/** Gives a YAML node the source position of another node and returns it. */
 function placed<T extends Node>(node: T, { range }: Node): T {
   node.range = range ?? null;
   return node;
@@ -117,11 +132,11 @@ function isIndex(key: string | undefined): boolean {
   return key !== undefined && /^\d+$/.test(key);
 }
 
-/** A value that stands in place of one in a network file, or is added to it: `loss=5%`. */
+/** An override that replaces or adds a value in a network file, for example `loss=5%`. */
 export interface FileChange {
-  /** A setting, what links do, or a key of the file; with dots what is inside: `workload.every`. */
+  /** Name of a setting, a link fault or a top-level key. Dots select nested keys, for example `workload.every`. */
   readonly name: string;
-  /** As it is written in a list in brackets, on one line. */
+  /** The value in single-line YAML flow syntax. */
   readonly value: string;
 }
 
@@ -129,7 +144,11 @@ export function formatChange({ name, value }: FileChange): string {
   return `${name}=${value}`;
 }
 
-/** The name and the values of `loss=0,5%`. Throws INVALID_REQUEST for an unknown name, and for values that cannot be read. */
+/**
+ * Parses an assignment such as `loss=0,5%` into its name and values.
+ *
+ * @throws INVALID_REQUEST if the name is unknown or the values cannot be parsed.
+ */
 export function parseAssignment(text: string): { readonly name: string; readonly values: readonly string[] } {
   const [, name, list] = /^([\w.-]+)=(.*\S.*)$/s.exec(text) ?? [];
   if (name === undefined || list === undefined)
@@ -140,7 +159,10 @@ export function parseAssignment(text: string): { readonly name: string; readonly
 
 const KEYS = Object.keys(network.schema['properties'] as object);
 
-/** Where a name stands in a network file. Throws INVALID_REQUEST for an unknown one; what comes after a dot is checked when the file is read. */
+/**
+ * Returns the key path in a network file that an override name refers to. Throws INVALID_REQUEST if the first segment
+ * is unknown. The other segments are checked when the file is parsed.
+ */
 export function findPath(name: string): readonly string[] {
   const [first, ...rest] = name.split('.') as [string, ...string[]];
   if (KEYS.includes(first)) return [first, ...rest];
@@ -154,15 +176,18 @@ export function findPath(name: string): readonly string[] {
   throw invalidRequest(`unknown parameter "${first}"; ${advice}`);
 }
 
-/** A value in a list, as the document has it and as it is written. */
+/** A list element as a parsed YAML node and as source text. */
 interface WrittenValue {
   readonly node: Node;
   readonly text: string;
 }
 
 /**
- * The values of `0,5%` or `ring,{ file: lab.graphml }`, as in a list of YAML: a comma within brackets or quotes separates nothing. `start`: the place of the
- * list in another text, from which the places of its values count. Throws INVALID_REQUEST.
+ * Parses a comma-separated list such as `0,5%` or `ring,{ file: lab.graphml }` as a YAML flow sequence, so commas
+ * inside brackets or quotes do not separate values.
+ *
+ * @param start Offset of the list in the enclosing text, which is used for the source positions of the values.
+ * @throws INVALID_REQUEST if the list is invalid or a value is missing.
  */
 export function parseValues(text: string, start = 1): readonly WrittenValue[] {
   const document = parseDocument(`${' '.repeat(start - 1)}[${text}]`);

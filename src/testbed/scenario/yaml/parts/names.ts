@@ -1,3 +1,5 @@
+// YAML shapes for node names, node patterns, settings and course profiles.
+
 import {
   SETTING_DEFINITIONS,
   SETTING_NAMES,
@@ -17,12 +19,15 @@ const MOST_CHARACTERS = 200;
 
 const NAME_SCHEMA = { type: ['string', 'number', 'boolean'], minLength: 1, maxLength: MOST_CHARACTERS };
 
-/** Of one node; a number is a name as well. */
+/** Parses a node name. Numbers and booleans are accepted as names exactly as they are written. */
 export const nodeName: Shape<string> = nameShape('a node name');
 
 const pattern: Shape<string> = nameShape('a node name or pattern, for example n3 or n*');
 
-/** Quotes of a word processor quote nothing in a file: they would be part of the name. */
+/**
+ * Returns a shape for names. Names in typographic quotes are rejected, because YAML would treat those quotes as part of
+ * the name.
+ */
 function nameShape(title: string): Shape<string> {
   return checked(scalar(title, NAME_SCHEMA, parseName, writtenText), (name, written) =>
     /^[\u2018-\u201f\xab\xbb].*[\u2018-\u201f\xab\xbb]$/.test(name)
@@ -36,13 +41,13 @@ export const nodeNames: Shape<readonly string[]> = listOf(
   'one or more node names or patterns, for example n3, n* or [n1, n2]',
 );
 
-/** Several lists of nodes, as [n1, [n2, n3], "*"]. */
+/** Parses a list of node groups, for example `[n1, [n2, n3], "*"]`. */
 export const nodeGroups: Shape<readonly NodePatterns[]> = listOf(
   nodeNames,
   'a list of node groups, for example [[n1, n2], "*"]',
 );
 
-/** Exactly two lists of nodes. */
+/** Parses exactly two groups of nodes. */
 export const twoNodeGroups = tuple<[NodePatterns, NodePatterns]>(
   'two groups of nodes, for example [n1, n*] or [[n1, n2], [n3, n4]]',
   nodeNames,
@@ -53,10 +58,10 @@ function parseName(value: unknown): string | undefined {
   return typeof value === 'string' && value.length > 0 && value.length <= MOST_CHARACTERS ? value : undefined;
 }
 
-/** Two nodes, as [ann, bob]. */
+/** Parses two node names, for example `[ann, bob]`. */
 export const pairOfNames = tuple<[string, string]>('two node names, for example [ann, bob]', nodeName, nodeName);
 
-/** Of nodes, over the defaults: every setting by its name. */
+/** Parses a map of node settings, keyed by setting name. */
 export const nodeSettings: Shape<Partial<Settings>> = record(
   'a settings map',
   Object.fromEntries(SETTING_NAMES.map((name) => [name, fieldOf(name)])),
@@ -70,14 +75,14 @@ function fieldOf(name: SettingName): Field<number> {
 
 const PROFILE_NAMES = Object.keys(YEARS) as `${CourseYear}`[];
 
-/** A year of the course: a number in YAML. */
+/** Parses a course year, which is written as a number. */
 export const profile = scalar(
   `a course year (${PROFILE_NAMES.join(' or ')})`,
   { enum: PROFILE_NAMES.map(Number) },
   (value) => PROFILE_NAMES.find((name) => name === String(value)),
 ) satisfies { parse(value: unknown): `${CourseYear}` | undefined };
 
-/** Settings by their names; whole ms as durations. */
+/** Formats settings for a network file. Whole numbers of milliseconds are written as durations with a unit. */
 export function writeSettings(settings: Partial<Settings>): object {
   return Object.fromEntries(
     Object.entries(settings).map(([name, value]) => [name, writeSetting(name as SettingName, value)]),

@@ -1,5 +1,5 @@
-// The keys of a network file: for each its shape, and a sentence for docs/network-file.md and the JSON schema. The whole file is at the end; the
-// parts that need more than a line stand before it.
+// The schema of a network file. Each key has a shape and a description, from which docs/network-file.md and the JSON
+// schema are generated. The top-level keys are at the end of this file, after the shapes of the nested values.
 import { isMap, isScalar, isSeq, type Node } from 'yaml';
 import { type AttachedNode, mapCredentials } from '../../attached-node.js';
 import { YEARS } from '../../courses/years.js';
@@ -59,7 +59,12 @@ const nodeList = record('a node list', {
   nodes: { shape: listOf(attachedNode), about: 'Names and addresses of the attached nodes.', required: true },
 });
 
-/** The nodes of a list, with credentials of their own or those of the list; their paths are as written. Throws YamlFileError. */
+/**
+ * Parses a list of attached nodes. Nodes without their own credentials inherit the credentials of the list. Paths are
+ * returned as written.
+ *
+ * @throws YamlFileError if the list is invalid.
+ */
 export function parseNodeList(content: string): readonly AttachedNode[] {
   return readAlone(content, 'node list', readList);
 }
@@ -87,7 +92,10 @@ function checkDistinct(nodes: readonly AttachedNode[], key: 'name' | 'api' | 'go
   }
 }
 
-/** The nodes of a file that a network file names; none while it is not there, because a file is rendered before its nodes run. Their credentials are paths from the network file then. */
+/**
+ * Loads the node list that a network file refers to, and makes its credential paths relative to the network file. A
+ * missing file gives an empty list, because a network file is rendered for deployment before its nodes exist.
+ */
 const attachedNodes: Shape<readonly AttachedNode[]> = {
   title: 'the path to a node list, relative to this file',
   schema: text.schema,
@@ -110,7 +118,7 @@ const counted = record('a node set', {
 const count = integer(1, MOST_NODES);
 const names = listOf(nodeName);
 
-/** How many, or their names. */
+/** Parses the `nodes` key: a node count, a list of names, or a count with a name prefix. */
 const nodes: Shape<readonly ScenarioNode[]> = {
   title: 'a node count (for example, 20), a list of names (for example, [ann, bob]) or { count, prefix }',
   schema: { anyOf: [count.schema, { type: 'array', items: nodeName.schema, minItems: 1 }, counted.schema] },
@@ -141,20 +149,20 @@ const override = record('an override', {
   strategy: { shape: strategy, about: 'Dissemination strategy of these nodes. Default: the network-wide strategy.' },
 });
 
-/** Settings of some nodes. */
+/** Parses the list of per-node overrides. */
 const overrides: Shape<readonly NodeOverride[]> = listOf(
   transform(override, ({ nodes, settings = {}, strategy }): NodeOverride => ({ nodes, settings, strategy })),
   'a list of per-node overrides',
 );
 
-/** A graph, and its nodes where it brings them along. */
+/** A parsed topology, with the nodes and link properties that it defines, if any. */
 interface TopologyPart {
   readonly topology: ScenarioTopology;
   readonly nodes?: readonly ScenarioNode[];
   readonly describedLinks?: readonly DescribedLink[] | undefined;
 }
 
-/** A link with properties of its own, as files of graphs have them. */
+/** Parses a link that has its own delay or bandwidth. */
 const describedLink = record('a link', {
   link: { shape: pairOfNames, about: 'Names of the two nodes that the link connects.', required: true },
   delay: { shape: fieldShape({ unit: 'ms' }), about: 'Delay of every packet on the link.' },
@@ -177,7 +185,7 @@ const topologyFile = record('a graph file reference', {
   },
 });
 
-/** A graph by its name, link by link, or from a file. */
+/** Parses the `topology` key: a generator specification, a list of links or a reference to a graph file. */
 const topology: Shape<TopologyPart> = {
   title:
     'a topology name (for example, ring or regular:4), a list of links (for example, [[ann, bob], [bob, eve]]) or { file: graph.graphml }',
@@ -246,7 +254,7 @@ const entry = variant('a workload', COMMON, {
 
 type ParsedWorkload = NonNullable<ReturnType<typeof entry.read>>;
 
-/** The messages that nodes publish. */
+/** Parses one or more workloads. */
 const workload: Shape<readonly Workload[]> = listOf(transform(entry, toWorkload), 'one or more workloads');
 
 function toWorkload(parsed: ParsedWorkload): Workload {
@@ -300,7 +308,7 @@ const program = record('a program', {
   limits: { shape: fieldsShape('a map of resource limits', LIMIT_FIELDS), about: 'Resource limits for each node.' },
 });
 
-/** Which nodes run external programs. The directory is as written. */
+/** Parses the assignments of external programs to nodes. Directory paths are returned as written. */
 const programs: Shape<readonly ProgramAssignment[]> = listOf(
   transform(program, toAssignment),
   'one or more external programs',
@@ -334,13 +342,13 @@ function toAssignment(parsed: NonNullable<ReturnType<typeof program.read>>): Pro
   };
 }
 
-/** The disks on which nodes have their logs; undefined: none. */
+/** Parses the `storage` key into a disk configuration, or into undefined if nodes have no disks. */
 const storage: Shape<DiskBehavior | undefined> = shortOr(
   transform(bool, (hasDisks) => (hasDisks ? RELIABLE_DISK : undefined)),
   fieldsShape('a storage configuration', DISK_FIELDS),
 );
 
-/** The longest that a run waits for what may never come. */
+/** Default maximum duration of a run that waits for convergence. */
 const DEFAULT_LIMIT = 60_000;
 
 const fields = record('a network definition', {
@@ -416,10 +424,12 @@ const fields = record('a network definition', {
   assert: { shape: assertions, about: 'Assertions that must hold in every run.' },
 });
 
-/** A whole network file. A dissemination strategy is as written; the name may be empty. */
+/**
+ * Parses a complete network file. Strategy paths are returned as written, and the name is empty if the file has none.
+ */
 export const network: Shape<Scenario> = transform(fields, toScenario);
 
-/** What a file does not say is as in an empty scenario. */
+/** Converts the parsed keys into a scenario, using default values for omitted keys. */
 function toScenario(parsed: NonNullable<ReturnType<typeof fields.read>>): Scenario {
   const {
     description: _,
@@ -439,7 +449,8 @@ function toScenario(parsed: NonNullable<ReturnType<typeof fields.read>>): Scenar
     engine: given.engine ?? (attached === undefined ? engineFor(given.programs) : 'attached'),
     nodes: given.nodes ?? graph?.nodes ?? [],
     topology: graph?.topology ?? [],
-    settings: year === undefined ? (settings ?? {}) : { ...YEARS[year].times, ...settings }, // its problems are told by its place in the file
+    // Without a profile, reuse the parsed object so that errors in the settings keep their source position.
+    settings: year === undefined ? (settings ?? {}) : { ...YEARS[year].times, ...settings },
     describedLinks: graph?.describedLinks ?? [],
     end: end === undefined ? { kind: 'converged', timeout: timeout ?? DEFAULT_LIMIT } : { kind: 'at', ms: end },
     assertions,

@@ -1,3 +1,5 @@
+// YAML shapes for the `strategy` key of a network file.
+
 import { isMap, type Node, type Pair } from 'yaml';
 import { checkStrategyName, isStrategyName } from '../../../../core/dissemination/built-in-strategies.js';
 import type { StrategyParameters } from '../../../../core/dissemination/strategy.js';
@@ -7,7 +9,7 @@ import { checked, keyOf, record, shortOr, transform } from '../shape/compounds.j
 import { invalidValueMessage, scalar, text } from '../shape/scalars.js';
 import type { Shape } from '../shape/shape.js';
 
-/** The name of a strategy, or the path of a module as it is written. */
+/** Parses the name of a built-in strategy or the path of a custom module. */
 const strategyName: Shape<string> = {
   title: 'tree, mongering, simple, or the path to a custom strategy',
   schema: text.schema,
@@ -22,7 +24,10 @@ const parameter = scalar('a number, string or boolean', { type: ['number', 'stri
   typeof value === 'number' || typeof value === 'string' || typeof value === 'boolean' ? value : undefined,
 );
 
-/** Values by names that only the strategy knows. */
+/**
+ * Parses the parameters of a custom strategy. Any key is accepted, because only the strategy module defines the valid
+ * names.
+ */
 const parameters: Shape<StrategyParameters> = {
   title: 'a map of parameters, for example { fanOut: 3 }',
   schema: { type: 'object', additionalProperties: parameter.schema },
@@ -56,7 +61,7 @@ const ownStrategy = checked(strategyWithParameters, ({ module, parameters: chose
     : undefined,
 );
 
-/** How nodes spread rumors: the name of a strategy, or a reference to a module. */
+/** Parses a dissemination strategy into a built-in name or a module reference with a query string of parameters. */
 export const strategy: Shape<string> = shortOr(
   strategyName,
   transform(ownStrategy, (written) => {

@@ -1,4 +1,5 @@
-// What happens to a network, as it stands in files: faults of links, the timeline, churn, movement, and assertions. Read and written by their definitions.
+// Parsers and formatters for the dynamic parts of a network file: link faults, the timeline, assertions, churn and
+// mobility. The syntax is derived from the definition of each kind.
 import { ASSERTION_KINDS, type Assertion, assertionDefinition } from '../../assertion.js';
 import { CHURN_FIELDS, CHURN_KINDS, type Churn } from '../../churn/churn.js';
 import {
@@ -39,17 +40,17 @@ import { ifGiven, writeDuration, writeDurationRange, writeList } from '../write/
 import { readAlone } from '../yaml-file.js';
 import { nodeGroups, nodeName, nodeNames, twoNodeGroups } from './names.js';
 
-/** What links can do, each kind with its value, by its name in a file. */
+/** The YAML shape of each fault kind, keyed by its name in network files. */
 const FAULT_SHAPES = variantKinds<FaultKind, FaultDefinition, Fault>(FAULT_KINDS, faultKind);
 
 const oneFault = variant('a fault', {}, FAULT_SHAPES);
 
-/** A fault of its kind and its value as they stand in a file. Throws YamlFileError. */
+/** Parses a fault from its kind and its value in network file syntax. Throws YamlFileError if either is invalid. */
 export function parseFault(kind: string, value = ''): Fault {
   return readAlone(`${kind}: ${value}`, 'fault', (node, context) => oneFault.read(node, context)).value;
 }
 
-/** A selection of links as it stands in a file. Throws YamlFileError. */
+/** Parses a link selector in network file syntax. Throws YamlFileError if the selector is invalid. */
 export function parseSelector(text: string): LinkSelector {
   return readAlone(text, 'link selector', (node, context) => linkSelector.read(node, context));
 }
@@ -65,7 +66,7 @@ function faultKind(kind: string, { about, fields, distributions = {} }: FaultDef
   };
 }
 
-/** By its name, or for short a duration or a range of them. */
+/** Returns a shape that accepts a named distribution, or a single duration or a range of durations as shorthand. */
 function distributionShape(title: string, distributions: NonNullable<FaultDefinition['distributions']>): Shape<object> {
   const kinds = variantKinds(distributions, (name, { about, fields }) => ({ about, shape: kindShape(name, fields) }));
   return shortOr<object>(
@@ -80,7 +81,7 @@ function distributionShape(title: string, distributions: NonNullable<FaultDefini
   );
 }
 
-/** The nodes of a selection, by how many groups it has. */
+/** The shape for the node groups of a link selector, keyed by the number of groups. */
 const GROUPS = { 1: transform(nodeNames, (nodes) => [nodes]), 2: twoNodeGroups, many: nodeGroups } as const;
 
 const selectorKinds = variant(
@@ -95,7 +96,7 @@ const selectorKinds = variant(
   ),
 );
 
-/** A selection of links: `all`, names of nodes, or a map with more. */
+/** Parses a link selector: `all`, a list of nodes, or a map such as `{ between: [n1, n2] }`. */
 const linkSelector: Shape<LinkSelector> = shortOr(
   transform(
     nodeNames,
@@ -115,7 +116,7 @@ const linkSettings = record('a "links" entry', {
   ...FAULT_FIELDS,
 } as Readonly<Record<keyof typeof FAULT_SHAPES, Field<Fault>>> & typeof FAULT_FIELDS);
 
-/** How links are from the beginning on: what they do, all at once or by selections. */
+/** Parses the `links` key, which lists the faults that are active from the start. */
 export const links: Shape<readonly LinkFault[]> = transform(
   listOf(
     transform(linkSettings, toLinkFaults),
@@ -137,7 +138,7 @@ function toLinkFaults({
   }));
 }
 
-/** A fault by its name in a file, as `{ loss: 5% }`. */
+/** Formats a fault for a network file, for example `{ loss: 5% }`. */
 export function writeFault(fault: Fault): object {
   if (fault.kind !== 'delay' || fault.distribution === 'constant')
     return { [fault.kind]: writeKind(fieldsOf(fault), fault) };
@@ -149,7 +150,7 @@ export function writeFault(fault: Fault): object {
   };
 }
 
-/** The value of `on`; undefined: all links. */
+/** Formats a link selector as the value of the `on` key. Returns undefined if the selector matches all links. */
 export function writeSelector(selector: LinkSelector): unknown {
   if (selector.links === 'all') return undefined;
   const { links, groups } = selector;
@@ -158,12 +159,12 @@ export function writeSelector(selector: LinkSelector): unknown {
   return links === 'of' && written !== 'all' ? written : { [links]: written };
 }
 
-/** As `[n1, [n2, n3], "*"]`. */
+/** Formats node groups, for example `[n1, [n2, n3], "*"]`. */
 function writeGroups(groups: readonly (readonly string[])[]): unknown {
   return groups.map(writeList);
 }
 
-/** What links do from the beginning on: faults of the same links stand together. */
+/** Formats the initial link faults. Consecutive faults on the same links are merged into one entry where possible. */
 export function writeLinks(faults: readonly LinkFault[]): readonly object[] {
   const entries: Record<string, unknown>[] = [];
   for (const { on, fault, id } of faults) {
@@ -179,7 +180,7 @@ export function writeLinks(faults: readonly LinkFault[]): readonly object[] {
 
 const { memory } = ACTION_KINDS.restart.fields;
 
-/** A kind is read as an action, as a fault, or as the links that it cuts. */
+/** Parses a timeline entry. The entry's value is an action, a fault, or the link selector of a partition. */
 const entryShape = variant(
   'a timeline entry',
   {
@@ -222,13 +223,16 @@ function actionKind(
   };
 }
 
-/** The fields in the value of a kind. What a node remembers stands beside it: `{ at: 1 s, restart: n3, memory: lost }`. */
+/**
+ * Returns the fields that are nested under an action's key. `memory` is excluded because it is a sibling key, as in
+ * `{ at: 1 s, restart: n3, memory: lost }`.
+ */
 function ownFields(fields: KindFields): KindFields {
   const { memory: _, ...own } = fields;
   return own;
 }
 
-/** Faults and commands, each at its time. */
+/** Parses the `timeline` key, which lists scheduled faults and actions. */
 export const timeline: Shape<readonly TimelineEntry[]> = listOf(
   transform(entryShape, (one): TimelineEntry => ({ at: one.common.at, action: toAction(one) })),
   'a list of timeline entries',
@@ -246,7 +250,7 @@ function toAction({ value, common }: NonNullable<ReturnType<typeof entryShape.re
   };
 }
 
-/** An entry, as `{ at: 1 s, crash: n3 }`. */
+/** Formats a timeline entry, for example `{ at: 1 s, crash: n3 }`. */
 export function writeTimelineEntry({ at, action }: TimelineEntry): object {
   return { at: writeDuration(at), ...(action.do === 'fault' ? writeFaultAction(action) : writeAction(action)) };
 }
@@ -274,7 +278,7 @@ export const assertions: Shape<readonly Assertion[]> = listOf(
   'one or more assertions',
 );
 
-/** A map of its fields; `true` where it has none. */
+/** Returns the syntax of one assertion kind: a map of its fields, or `true` if the kind has no fields. */
 function assertionKind(kind: string, { about, fields, mayStandAlone = false }: KindDefinition): VariantKind<Assertion> {
   const isPlain = Object.keys(fields).length === 0;
   const shape: Shape<unknown> = isPlain ? literal(true) : fieldsShape(`the "${kind}" map`, fields);
@@ -286,7 +290,7 @@ function assertionKind(kind: string, { about, fields, mayStandAlone = false }: K
   };
 }
 
-/** As `noneLost` or `{ delivered: { within: 5 s } }`. */
+/** Formats an assertion, for example `noneLost` or `{ delivered: { within: 5 s } }`. */
 export function writeAssertion(assertion: Assertion): unknown {
   const written = writeFields(assertionDefinition(assertion).fields, assertion);
   return Object.values(written).every((value) => value === undefined) ? assertion.kind : { [assertion.kind]: written };
@@ -326,7 +330,10 @@ export const churn: Shape<readonly Churn[]> = listOf(
   'one or more churn entries',
 );
 
-/** A process of churn. One from a trace has no place in a file of its own: its commands belong into the timeline. */
+/**
+ * Formats a random churn model. Churn traces are not supported here, because their events are written to the timeline
+ * instead.
+ */
 export function writeChurn(churn: Exclude<Churn, { kind: 'trace' }>): object {
   return { [churn.kind]: writeFields(CHURN_KINDS[churn.kind].fields, churn), ...writeFields(CHURN_FIELDS, churn) };
 }
@@ -371,7 +378,7 @@ const movement = variant(
   },
 );
 
-/** Nodes that move, and the range in which they hear one another. */
+/** Parses the `mobility` key, which specifies the movements of nodes and their radio range. */
 export const mobility: Shape<Mobility> = transform(
   record('a mobility configuration', {
     ...fileFields(MOBILITY_FIELDS),

@@ -1,15 +1,17 @@
+// Shape combinators for maps, lists, tuples, alternative notations, validation and conversion. See shape.ts.
+
 import { isMap, isScalar, isSeq, type Node, type Pair, type YAMLMap, type YAMLSeq } from 'yaml';
 import { suggestSpelling } from '../../../../core/protocol/spelling.js';
 import { abbreviate, formatNode, invalidValueMessage, writtenText } from './scalars.js';
 import type { JsonSchema, ParseContext, Shape } from './shape.js';
 
-/** One key of a map. */
+/** The definition of one key of a YAML map. */
 export interface Field<T> {
   readonly shape: Shape<T>;
-  /** A sentence for the schema and the reference. */
+  /** Description of the key for the JSON schema and the reference documentation. */
   readonly about: string;
   readonly required?: boolean;
-  /** It may stand without a value, and then means this. */
+  /** Value to use if the key appears without a value. If undefined, a value is required. */
   readonly alone?: T;
 }
 
@@ -22,7 +24,7 @@ export type FieldValues<F extends Fields> = {
     : never;
 };
 
-/** A map with these keys and no others. */
+/** Returns a shape for a map that allows only the given keys. */
 export function record<const F extends Fields>(title: string, fields: F): Shape<FieldValues<F>> {
   const names = Object.keys(fields);
   const properties = Object.fromEntries(names.map((name) => [name, fieldSchema(fields[name] as Field<unknown>)]));
@@ -83,7 +85,7 @@ function fieldSchema({ shape: { schema }, about, alone }: Field<unknown>): JsonS
   return { description: about, ...(alone === undefined ? schema : { anyOf: [schema, { type: 'null' }] }) };
 }
 
-/** A list of these; one alone may stand without its dash. */
+/** Returns a shape for a list of items. A single item can be written without the list syntax. */
 export function listOf<T>(item: Shape<T>, title = `a list in which each item is ${item.title}`): Shape<readonly T[]> {
   return {
     title,
@@ -96,7 +98,7 @@ export function listOf<T>(item: Shape<T>, title = `a list in which each item is 
   };
 }
 
-/** What stands in a list. */
+/** Returns the items of a YAML list, with aliases resolved. */
 function itemsOf(list: YAMLSeq, context: ParseContext): readonly Node[] {
   return (list.items as Node[]).map((each) => context.resolve(each) as Node);
 }
@@ -105,7 +107,7 @@ function toList<T>(value: T | undefined): readonly T[] | undefined {
   return value === undefined ? undefined : [value];
 }
 
-/** A list with exactly these in it. */
+/** Returns a shape for a fixed-length list with one shape per position. */
 export function tuple<const T extends readonly unknown[]>(
   title: string,
   ...items: { readonly [K in keyof T]: Shape<T[K]> }
@@ -124,7 +126,7 @@ export function tuple<const T extends readonly unknown[]>(
   };
 }
 
-/** Two notations of the same value: `long` for a map, `short` for anything else. */
+/** Returns a shape that parses maps with `long` and all other values with the shorthand shape `short`. */
 export function shortOr<T>(short: Shape<T>, long: Shape<T>): Shape<T> {
   return {
     title: `${short.title}, or ${long.title}`,
@@ -133,7 +135,10 @@ export function shortOr<T>(short: Shape<T>, long: Shape<T>): Shape<T> {
   };
 }
 
-/** The same shape without the values for which `problemOf` has a sentence. `written`: the value as it stands in the file. */
+/**
+ * Adds validation to a shape. `problemOf` receives the parsed value and its display text, and returns an error message
+ * if the value is invalid.
+ */
 export function checked<T>(shape: Shape<T>, problemOf: (value: T, written: string) => string | undefined): Shape<T> {
   return {
     ...shape,
@@ -145,7 +150,7 @@ export function checked<T>(shape: Shape<T>, problemOf: (value: T, written: strin
   };
 }
 
-/** The same shape with its value converted. */
+/** Returns a shape that applies `convert` to the values that another shape parses. */
 export function transform<T, U>(shape: Shape<T>, convert: (value: T) => U): Shape<U> {
   return {
     title: shape.title,

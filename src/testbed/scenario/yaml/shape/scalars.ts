@@ -1,15 +1,18 @@
+// Shapes for scalar YAML values, and helpers that format invalid values for error messages. See shape.ts.
+
 import type { Node, Scalar } from 'yaml';
 import { escapeInvisibleCharacters } from '../../../../core/protocol/names.js';
 import { suggestSpelling } from '../../../../core/protocol/spelling.js';
 import type { AddNote, WallClock } from '../../text-rows.js';
 import type { JsonSchema, ParseContext, Shape } from './shape.js';
 
+/** A shape for scalar values, which can also parse values that do not come from a YAML document. */
 export interface ScalarShape<T> extends Shape<T> {
-  /** Undefined for an invalid value. */
+  /** Parses a raw value, or returns undefined if the value is invalid. */
   parse(value: unknown): T | undefined;
 }
 
-/** A shape for a single word or number. `valueOf`: what counts of one that stands in a file. */
+/** Creates a shape for a scalar value. `valueOf` extracts the raw value that is passed to `parse` from a YAML node. */
 export function scalar<T>(
   title: string,
   schema: JsonSchema,
@@ -27,7 +30,10 @@ export function scalar<T>(
   };
 }
 
-/** The same for a value with a unit, which may have been copied from a page or a document: with blanks that do not break, dashes, full-width digits. */
+/**
+ * Creates a shape for a value with a unit. Non-breaking spaces, typographic dashes and full-width characters are
+ * normalized, because values are often pasted from web pages or documents.
+ */
 export function quantity<T>(
   title: string,
   schema: JsonSchema,
@@ -43,22 +49,28 @@ function toPlain(text: string): string {
   return narrow.replaceAll(/\p{Zs}/gu, ' ').replaceAll(/[\u2010-\u2015\u2212]/g, '-');
 }
 
-/** The value of a text that is no YAML, as that of a flag; undefined for an invalid one. */
+/** Parses a plain string, for example a flag value, with a scalar shape. Returns undefined if the value is invalid. */
 export function parseText<T>(shape: ScalarShape<T>, text: string): T | undefined {
   return shape.parse(text === '' || Number.isNaN(Number(text)) ? text : Number(text));
 }
 
-/** As that of the library, which a node that starts does without: it reads its settings by these shapes, too. */
+/**
+ * Equivalent to `isScalar` in the `yaml` package. Nodes parse their settings with these shapes at startup and should
+ * not have to load that package.
+ */
 function isScalar(node: Node | null): node is Scalar {
   return (node as Partial<Scalar> | null)?.value !== undefined;
 }
 
-/** A text as it is written: `007`, `1.10` and `1e3` are numbers only where a number is wanted. */
+/**
+ * Returns numbers and booleans as their source text, so that `007`, `1.10` and `1e3` are preserved where a string is
+ * expected.
+ */
 export function writtenText({ value, source }: Scalar): unknown {
   return typeof value === 'number' || typeof value === 'boolean' ? (source ?? String(value)) : value;
 }
 
-/** A node of the document as an error message shows it. */
+/** Formats a YAML node for an error message. */
 export function formatNode(node: Node): string {
   if (!isScalar(node)) return 'this value';
   const { value } = node;
@@ -81,10 +93,14 @@ export const text: Shape<string> = scalar(
   'a string',
   { type: ['string', 'number'] },
   (value) => (typeof value === 'string' ? value : undefined),
-  (node) => (typeof node.value === 'boolean' ? node.value : writtenText(node)), // `pcap: false` is no directory
+  // Reject booleans so that `pcap: false` is not read as a directory name.
+  (node) => (typeof node.value === 'boolean' ? node.value : writtenText(node)),
 );
 
-/** The path of another file, read as what `parse` makes of its text. `title` names the file. */
+/**
+ * Returns a shape that reads a file path, loads the file and parses it with `parse`. `title` describes the file in
+ * error messages.
+ */
 export function fileOf<T>(title: string, parse: (text: string, addNote: AddNote, clock: WallClock) => T): Shape<T> {
   return {
     title: `the path to ${title}, relative to this file`,
@@ -96,7 +112,7 @@ export function fileOf<T>(title: string, parse: (text: string, addNote: AddNote,
   };
 }
 
-/** Exactly this value. */
+/** Returns a shape that accepts only the given value. */
 export function literal<const T extends string | boolean>(value: T): Shape<T> {
   return scalar(`${value} or omitted`, { const: value }, (given) => (given === value ? value : undefined));
 }

@@ -4,7 +4,9 @@ import { number, parseText, type ScalarShape, scalar } from './scalars.js';
 import type { JsonSchema } from './shape.js';
 import { bytes, duration, fraction } from './units.js';
 
-/** The value of a setting: a number, also with a unit where it has one. */
+/**
+ * Returns the shape for a setting's value: a bare number or, for durations, sizes and fractions, a number with a unit.
+ */
 export function settingValue(name: SettingName): ScalarShape<number> {
   const { unit, min, max }: SettingDefinition = SETTING_DEFINITIONS[name];
   if (unit === 'ms')
@@ -16,7 +18,7 @@ export function settingValue(name: SettingName): ScalarShape<number> {
   return number(min, max);
 }
 
-/** `withUnit`: the same as text. */
+/** Returns a shape for a bounded number that can also be written as a string that `withUnit` parses. */
 function numberOr(withUnit: ScalarShape<number>, min: number, max: number, title: string): ScalarShape<number> {
   const texts = (withUnit.schema['anyOf'] as readonly JsonSchema[]).filter(({ type }) => type === 'string');
   const bare = number(min, max);
@@ -25,7 +27,7 @@ function numberOr(withUnit: ScalarShape<number>, min: number, max: number, title
   );
 }
 
-/** The value of a setting that is given as text, as that of a flag. Throws INVALID_SETTING. */
+/** Parses a setting from a string, for example a flag value. Throws INVALID_SETTING if the value is invalid. */
 export function parseSetting(name: SettingName, text: string): number {
   const shape = settingValue(name);
   const value = parseText(shape, text);

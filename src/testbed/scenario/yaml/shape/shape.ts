@@ -1,3 +1,9 @@
+// The core of a small schema library for YAML files.
+//
+// A `Shape` parses one kind of value and also provides its JSON schema, so the parser and the published schema share
+// one definition. Shapes do not throw on invalid input. They add a problem with a line and column to the `ParseContext`
+// and return undefined, so that all problems in a file can be reported together.
+
 import {
   type Alias,
   type Document,
@@ -12,48 +18,54 @@ import {
 import { invalidRequest } from '../../../../core/protocol/errors.js';
 import type { AddNote, WallClock } from '../../text-rows.js';
 
-/** A JSON schema, draft 2020-12. */
+/** A JSON Schema (draft 2020-12). */
 export type JsonSchema = { readonly [keyword: string]: unknown };
 
-/** The syntax of one part of a file: it reads the part and makes its schema. */
+/** The parser and the JSON schema for one kind of value in a YAML file. */
 export interface Shape<T> {
-  /** In a sentence after "must be": `a duration, as 20 ms`. */
+  /** Noun phrase that follows "must be" in error messages, for example `a node name`. */
   readonly title: string;
   readonly schema: JsonSchema;
-  /** Undefined where it cannot be read; the reason is noted then. */
+  /** Parses a YAML node. If the node is invalid, adds a problem to `context` and returns undefined. */
   read(node: Node, context: ParseContext): T | undefined;
 }
 
-/** Values read through aliases and without them. A file has fewer, unless aliases of aliases repeat it without end. */
+/**
+ * Maximum number of values in a file after aliases are expanded. The limit protects against exponential alias expansion
+ * ("billion laughs").
+ */
 const MOST_VALUES = 500_000;
 
-/** A problem at a place in a file. Lines and columns count from 1. */
+/** An error at a position in a file. Lines and columns start at 1. */
 export interface FileProblem {
   readonly line: number;
   readonly column: number;
-  /** One line, with what to do instead. */
+  /** One-line description of the problem and how to fix it. */
   readonly message: string;
 }
 
-/** The text of a file, by its path from the file or directory that it belongs to. */
+/** The contents of a file, with its path relative to the file or directory that refers to it. */
 export interface TextFile {
   readonly path: string;
   readonly text: string;
 }
 
-/** The state of parsing a document: its problems, and the part of the file that each value came from. */
+/** The state of parsing one YAML document: the problems found so far and the source position of each parsed value. */
 export class ParseContext {
   readonly problems: FileProblem[] = [];
-  /** What was left out of other files or taken for granted. */
+  /** Notes about input that was ignored and assumptions that were made. */
   readonly notes: string[] = [];
-  /** In the order in which they were read. */
+  /** The referenced files, in the order in which they were loaded. */
   readonly includedFiles: TextFile[] = [];
   private readonly clock: WallClock = {};
   private readonly sources = new WeakMap<object, Node>();
   private targets: ReadonlyMap<Alias, Node> | undefined;
   private values = 0;
 
-  /** `load`: the text of another file, by its path from this one; throws where there is none. */
+  /**
+   * @param load Returns the contents of a file, given its path relative to this document. Throws if the file cannot be
+   *   read.
+   */
   constructor(
     private readonly text: string,
     private readonly document: Document,
@@ -62,8 +74,10 @@ export class ParseContext {
   ) {}
 
   /**
-   * What `parse` makes of another file's text. Adds a problem at `where` for a file that cannot be read or parsed. `ifMissing`: for a file that need not
-   * be there yet; then a note says that it is not.
+   * Loads a referenced file and parses it with `parse`. Adds a problem at `where` if the file cannot be read or parsed.
+   *
+   * @param ifMissing Value to return if the file does not exist. If this value is set, a missing file adds a note
+   *   instead of a problem.
    */
   include<T>(
     path: string,
@@ -84,8 +98,10 @@ export class ParseContext {
   }
 
   /**
-   * The node that an alias stands for; one without an anchor stands for itself, so that it is refused at its place. To be asked for every value of a list or
-   * map: throws INVALID_REQUEST for too many.
+   * Resolves an alias to its target. An alias without an anchor is returned unchanged, so that the error points to the
+   * alias. Shapes must call this method for every list item and map value.
+   *
+   * @throws INVALID_REQUEST if the document expands to too many values.
    */
   resolve(node: Node | null | undefined): Node | undefined {
     if (++this.values > MOST_VALUES) throw invalidRequest('aliases expand to too many values; use fewer aliases');
@@ -94,12 +110,18 @@ export class ParseContext {
     return this.targets.get(node) ?? node;
   }
 
-  /** Finds what aliases stand for now: before the document is changed, and after each change. One whose anchor has gone keeps its value. */
+  /**
+   * Updates the targets of all aliases. Call this before modifying the document and after each modification. An alias
+   * whose anchor was removed keeps its previous target.
+   */
   findTargets(): void {
     this.targets = new Map([...(this.targets ?? []), ...targetsOf(this.document)]);
   }
 
-  /** A part of the document as if it stood alone, and as it is written: 007 stays so. Where it uses what stands elsewhere, as its data. */
+  /**
+   * Returns a part of the document as standalone YAML. The source text is preserved, so `007` stays `007`, unless the
+   * part contains aliases and must be serialized again.
+   */
   textOf(node: Node): string {
     const [begin = 0, end = 0] = node.range ?? [];
     let isWhole = true;
@@ -122,19 +144,21 @@ export class ParseContext {
     this.problems.push({ line, column, message });
   }
 
-  /** Remembers where a value was read. */
+  /** Records the YAML node from which a value was parsed, and returns the value. */
   withSource<T extends object>(value: T, node: Node): T {
     this.sources.set(value, node);
     return value;
   }
 
-  /** Adds a problem where a value was read, or for the whole file where it was not. */
+  /**
+   * Adds a problem at the source position of a parsed value, or at the start of the file if the position is unknown.
+   */
   addProblemOf(value: object, message: string): void {
     this.addProblemAt(this.sources.get(value)?.range?.[0] ?? 0, message);
   }
 }
 
-/** For each alias the last node before it that has its anchor. */
+/** Maps each alias to the closest preceding node that has a matching anchor. */
 function targetsOf(document: Document): ReadonlyMap<Alias, Node> {
   const anchored = new Map<string, Node>();
   const targets = new Map<Alias, Node>();

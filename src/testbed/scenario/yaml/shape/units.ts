@@ -1,3 +1,5 @@
+// Shapes for quantities with units: durations, fractions, sizes and ranges of them.
+
 import {
   DURATION_UNITS,
   parseQuantity,
@@ -12,7 +14,7 @@ import type { JsonSchema } from './shape.js';
 
 type Range = { readonly min: number; readonly max: number };
 
-/** A duration in milliseconds, rounded by `round`. Zero needs no unit. */
+/** Returns a shape for a duration in milliseconds, rounded with `round`. Zero needs no unit. */
 function durationIn(round: (exact: number) => number): ScalarShape<number> {
   return quantity(
     `a duration with a unit (${DURATION_UNITS.names}), for example 20 ms or 1.5 s`,
@@ -25,7 +27,7 @@ function durationIn(round: (exact: number) => number): ScalarShape<number> {
   );
 }
 
-/** An ascending range of durations. A single duration is used for both ends. */
+/** Returns a shape for an ascending range of durations. A single duration is used for both ends. */
 function rangeIn(round: (exact: number) => number): ScalarShape<Range> {
   const one = durationIn(round);
   return quantity(
@@ -39,19 +41,19 @@ function rangeIn(round: (exact: number) => number): ScalarShape<Range> {
   );
 }
 
-/** Whole ms. */
+/** Parses a duration and rounds it to whole milliseconds. */
 export const duration = durationIn(wholeMs);
 export const durationRange = rangeIn(wholeMs);
-/** Of links: ms, exact to a µs. */
+/** Parses a link delay in milliseconds, with microsecond precision. */
 export const linkTime = durationIn(exactMs);
 export const linkTimeRange = rangeIn(exactMs);
 
-/** The nearest whole ms, as networks count them. What takes time at all takes 1 at least. */
+/** Rounds a duration to the nearest whole millisecond. A positive duration is never rounded to 0. */
 export function wholeMs(exact: number): number {
   return exact > 0 ? Math.max(1, Math.round(exact)) : 0;
 }
 
-/** 0 to 1. */
+/** Parses a fraction from 0 to 1, written as a number or a percentage. */
 export const fraction: ScalarShape<number> = quantity(
   'a fraction between 0 and 1, for example 0.2 or 20%',
   {
@@ -67,7 +69,13 @@ export const fraction: ScalarShape<number> = quantity(
   },
 );
 
-/** A number or a range of them, the lesser first: both ends have these `digits`, as a pattern, and are valid. `schema`: of one number. */
+/**
+ * Returns a shape for a number or an ascending range such as `5-15`.
+ *
+ * @param schema JSON schema of a single number.
+ * @param digits Regular expression for each end of a range.
+ * @param isValid Reports whether a number is allowed.
+ */
 export function numberRange(
   title: string,
   schema: JsonSchema,

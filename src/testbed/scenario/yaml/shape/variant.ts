@@ -1,3 +1,5 @@
+// The shape for tagged unions, which are YAML maps in which one key selects the kind, as in `{ at: 5 s, crash: n3 }`.
+
 import { isMap, isScalar, type Node, type Pair, YAMLMap } from 'yaml';
 import { type Field, type FieldValues, keyOf, record, unknownKeyMessage } from './compounds.js';
 import { invalidValueMessage } from './scalars.js';
@@ -5,9 +7,9 @@ import type { JsonSchema, ParseContext, Shape } from './shape.js';
 
 type Fields = Readonly<Record<string, Field<unknown>>>;
 
-/** One of several kinds, each with what is written after its name. */
+/** One alternative of a variant. Its shape parses the value of the key that selects the alternative. */
 export interface VariantKind<T> extends Field<T> {
-  /** The keys that go with it, of those that are not required; without a list all do. */
+  /** The optional common keys that can be used with this kind. If undefined, all common keys are allowed. */
   readonly with?: readonly string[];
 }
 
@@ -22,8 +24,9 @@ type VariantValue<C extends Fields, K extends Readonly<Record<string, VariantKin
 type Kinds = Readonly<Record<string, VariantKind<unknown>>>;
 
 /**
- * A map with exactly one of these names in it, and keys that kinds have in common: `at: 5 s` and `crash: n3`. A kind that may stand
- * alone is also written as its name only where nothing in common is required.
+ * Returns a shape for a map that has exactly one key from `kinds` plus keys from `common`, for example
+ * `{ at: 5 s, crash: n3 }`. If no common key is required, a kind that needs no value can also be written as just its
+ * name.
  */
 export function variant<const C extends Fields, const K extends Kinds>(
   title: string,
@@ -33,7 +36,7 @@ export function variant<const C extends Fields, const K extends Kinds>(
   return new VariantShape(title, common, kinds) as unknown as Shape<VariantValue<C, K>>;
 }
 
-/** The kinds of a variant, made of what defines each. */
+/** Builds the alternatives of a variant by applying `toKind` to each definition. */
 export function variantKinds<K extends string, D, T>(
   definitions: Readonly<Record<K, D>>,
   toKind: (name: K, definition: D) => VariantKind<T>,
@@ -44,7 +47,10 @@ export function variantKinds<K extends string, D, T>(
 
 class VariantShape implements Shape<object> {
   readonly schema: JsonSchema;
-  /** For each kind a map with its name and the keys that go with it; for none the keys in common. */
+  /**
+   * For each kind, the shape of a map with that kind's key and its allowed common keys. The entry for `undefined` has
+   * only the common keys.
+   */
   private readonly maps: ReadonlyMap<string | undefined, Shape<object>>;
   private readonly mayStandAlone: boolean;
 
@@ -85,7 +91,7 @@ class VariantShape implements Shape<object> {
     return { [kind]: { ...(this.kinds[kind] as Field<unknown>), required: true }, ...Object.fromEntries(common) };
   }
 
-  /** Whether a key is one in common, and goes with a kind. */
+  /** Reports whether a key is a common key that is allowed with the given kind. */
   private goesWith(key: string, kind: string | undefined): boolean {
     const keys = kind === undefined ? undefined : this.kinds[kind]?.with;
     return (
@@ -94,7 +100,9 @@ class VariantShape implements Shape<object> {
     );
   }
 
-  /** The pair with the kind. Adds a problem for each other pair that does not go with it. */
+  /**
+   * Returns the map entry that selects the kind, and adds a problem for each entry that is not allowed with that kind.
+   */
   private choose(map: YAMLMap, context: ParseContext): Pair | undefined {
     const pairs = map.items;
     const names = Object.keys(this.kinds);

@@ -1,4 +1,5 @@
-// Writes a scenario as a network file, which gives the same runs again: `network shrink` shows its smallest case so.
+// Formats a scenario as a network file that reproduces the same runs. `peerster network shrink` uses this to print a
+// minimal reproduction.
 import { stringify } from 'yaml';
 import { Random } from '../../../../core/protocol/random.js';
 import { type Churn, planChurn } from '../../churn/churn.js';
@@ -14,15 +15,19 @@ import { writeSettings } from '../parts/names.js';
 import { writeAssertion, writeChurn, writeLinks, writeMobility, writeTimelineEntry } from '../parts/timeline.js';
 import { ifGiven, unless, writeDuration, writeList, writeNodes, writeRange } from './values.js';
 
-/** Characters of a line. What is longer has a line for each of its entries. */
+/** Maximum line length, in characters. Longer lists and maps are written with one entry per line. */
 const LINE_WIDTH = 120;
 
-/** Names may have them, which would end a comment. */
+/** Matches line breaks, which can occur in names and would end a YAML comment. */
 const LINE_BREAKS = /[\r\n]+/g;
 
 /**
- * The text of a network file from which the same scenario is read. `comments`: lines at its beginning. Paths of modules and directories are written
- * as they are. What the scenario has from other files (a graph, traces) stands in this one, but for a list of nodes that run already.
+ * Formats a scenario as a network file that parses back to an equivalent scenario.
+ *
+ * Module and directory paths are written unchanged. Graphs and traces from other files are inlined, but the list of
+ * attached nodes is omitted.
+ *
+ * @param comments Comment lines for the top of the file.
  */
 export function formatNetworkFile(scenario: Scenario, comments: readonly string[] = []): string {
   const head = comments.map((line) => `${`# ${line.replaceAll(LINE_BREAKS, ' ')}`.trimEnd()}\n`).join('');
@@ -33,7 +38,7 @@ export function formatNetworkFile(scenario: Scenario, comments: readonly string[
   return [head, ...parts].filter((part) => part !== '').join('\n');
 }
 
-/** A key and its value: on one line where there is room, else with a line for each entry. */
+/** Formats a key and its value on one line if they fit, or otherwise with one line per entry. */
 function formatField(key: string, value: unknown, indent: string): string {
   const line = `${indent}${formatFlow(key)}: ${formatFlow(value)}`;
   const isShort = line.length <= LINE_WIDTH && !(Array.isArray(value) && value.every(isMap));
@@ -45,7 +50,7 @@ function formatField(key: string, value: unknown, indent: string): string {
   return [`${indent}${formatFlow(key)}:`, ...entries].join('\n');
 }
 
-/** A value within a line, as `{ at: 1 s, crash: [n1, n2] }`. */
+/** Formats a value in YAML flow style, for example `{ at: 1 s, crash: [n1, n2] }`. */
 function formatFlow(value: unknown): string {
   if (Array.isArray(value)) return `[${value.map(formatFlow).join(', ')}]`;
   if (!isMap(value)) return formatScalar(value);
@@ -53,14 +58,14 @@ function formatFlow(value: unknown): string {
   return `{ ${fields.join(', ')} }`;
 }
 
-/** Quoted where it would be something else in a list, as "*" or "7". */
+/** Formats a scalar, quoting strings such as "*" and "7" that would otherwise be misread inside a list. */
 function formatScalar(value: unknown): string {
   return stringify([value], { collectionStyle: 'flow', flowCollectionPadding: false, lineWidth: 0 })
     .trim()
     .slice(1, -1);
 }
 
-/** The same value without fields that are undefined, empty lists or empty maps. */
+/** Returns a copy of a value without undefined fields, empty lists and empty maps. */
 function withoutEmpty(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(withoutEmpty);
   if (!isMap(value)) return value;
@@ -78,10 +83,10 @@ function isEmpty(value: object | null): boolean {
   return value !== null && Object.keys(value).length === 0;
 }
 
-/** Nodes that are listed one by one, though they are called n1, n2, … */
+/** Maximum number of sequentially named nodes (n1, n2, and so on) that are listed by name instead of by count. */
 const MOST_LISTED = 8;
 
-/** A scenario as the contents of a network file, in parts that belong together. Undefined and empty values are to be left out. */
+/** Converts a scenario into the sections of a network file. The caller removes undefined and empty values. */
 function writeNetwork(scenario: Scenario): readonly Readonly<Record<string, unknown>>[] {
   const {
     name,
@@ -125,7 +130,7 @@ function writeNetwork(scenario: Scenario): readonly Readonly<Record<string, unkn
   ];
 }
 
-/** The commands of a trace: a file of its own, which this one does not bring along. */
+/** Expands a churn trace into timeline entries, so that the output does not depend on the trace file. */
 function entriesOf(churn: Churn): readonly TimelineEntry[] {
   return runToCompletion(planChurn(churn, churn.nodes, new Random(0)));
 }
@@ -138,7 +143,7 @@ function writeNodeNames(nodes: readonly ScenarioNode[], isGraphNamed: boolean): 
   return prefix === 'n' ? names.length : { count: names.length, prefix };
 }
 
-/** Links, each with what its graph says of it. */
+/** Formats the list of links, including the delay and bandwidth of links that have them. */
 function writeLinkList({ topology, describedLinks }: Scenario): readonly unknown[] {
   const described = new Map(describedLinks.map((link) => [link.ends.join('\n'), link]));
   return (topology as readonly (readonly [string, string])[]).map((ends) => {
@@ -157,7 +162,7 @@ function writeDisks(disks: DiskBehavior): unknown {
   return Object.values(written).every((value) => value === undefined) ? true : written;
 }
 
-/** An external program as nodes. */
+/** Formats the assignment of an external program to nodes. */
 function writeProgram({ nodes, program }: ProgramAssignment): object {
   const { interface: connection, directory, isInPlace, build, node, client, readyPattern, deliveryPattern } = program;
   return {
@@ -174,7 +179,7 @@ function writeProgram({ nodes, program }: ProgramAssignment): object {
   };
 }
 
-/** A workload, as `{ from: n1, once: 1 s, text: a }`. */
+/** Formats a workload, for example `{ from: n1, once: 1 s, text: a }`. */
 function writeWorkload({ from, process, start, end, messages, size, text, files }: Workload): object {
   const isOnce = process.kind === 'constant' && process.every === 1 && messages !== undefined;
   return {
