@@ -8,7 +8,7 @@ import { parseAddress } from '../node/udp/addresses/address.js';
 import type { DelayRange } from '../testbed/scenario/faults/fault.js';
 import type { ProgramInterface } from '../testbed/scenario/programs/external-program.js';
 import { parseText } from '../testbed/scenario/yaml/shape/scalars.js';
-import { duration, fraction, linkTimeRange } from '../testbed/scenario/yaml/shape/units.js';
+import { duration, fraction, linkDelayRange } from '../testbed/scenario/yaml/shape/units.js';
 import { parseSwitch, readVariable, variableName } from './go-flags.js';
 import { type Command, checkTyped, checkTypedPath, type Io, UsageError } from './io.js';
 
@@ -212,7 +212,7 @@ export function parseFraction(text: string): number {
 
 /** Reads a delay or a range of delays, in ms where it has no unit. */
 export function parseDelayRange(text: string): DelayRange {
-  const range = linkTimeRange.parse(/\d$/.test(text) ? `${text} ms` : text);
+  const range = linkDelayRange.parse(/\d$/.test(text) ? `${text} ms` : text);
   if (range === undefined)
     throw new InvalidArgumentError('must be a delay or an ascending range in milliseconds, for example 50 or 100-300');
   return range;

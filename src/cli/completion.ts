@@ -144,7 +144,7 @@ function findOption({ options }: Parser, name: string): Option | undefined {
 const VALUES: Readonly<Record<string, () => Promise<readonly string[]>>> = {
   condition: async () => ['converged', 'rumor'],
   fault: async () => (await import('../testbed/scenario/faults/fault.js')).FAULT_NAMES,
-  topology: async () => Object.keys((await import('../testbed/scenario/topology/registry.js')).GENERATORS),
+  topology: async () => Object.keys((await import('../testbed/scenario/topology/registry.js')).TOPOLOGY_GENERATORS),
   strategy: async () => Object.keys((await import('../core/dissemination/built-in-strategies.js')).BUILT_IN_STRATEGIES),
   strategies: async () => ['tree,mongering'],
   level: async () => (await import('../node/logging/log-options.js')).LOG_LEVELS,

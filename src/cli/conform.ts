@@ -27,9 +27,9 @@ import {
   courseOf,
   DEFAULT_PROGRAM,
   type ExternalProgram,
-  OTHER_COURSE,
   type ProgramAssignment,
   type ProgramInterface,
+  UNSUPPORTED_COURSE_MESSAGE,
 } from '../testbed/scenario/programs/external-program.js';
 import { splitFailure } from '../testbed/supervisor/process-handle.js';
 import { commanderCommand, integerParser, interfaceOption } from './commander-command.js';
@@ -175,7 +175,8 @@ async function checkBuilt(program: ExternalProgram, flags: ConformFlags, io: Io)
   if (program.isSandboxed) checkSandboxAvailable();
   return withBuiltPrograms(showRecipes([{ nodes: ['*'], program }], io), io.stopSignal(), async ([first]) => {
     const { program: built } = first as ProgramAssignment;
-    if (!courseOf(built).isOurs) throw new UsageError(`${OTHER_COURSE}; use "peerster network run" instead`);
+    if (!courseOf(built).usesPeersterProtocol)
+      throw new UsageError(`${UNSUPPORTED_COURSE_MESSAGE}; use "peerster network run" instead`);
     await (program.isSandboxed ? isolate(built, io) : checkHere(built));
   });
 }

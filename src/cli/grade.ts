@@ -45,9 +45,9 @@ import { fingerprintOf, ResultStore } from '../coursework/grader/result-store.js
 import { ensureDirectory } from '../node/storage/ensure-directory.js';
 import { alignLeft, truncate } from '../testbed/report/terminal/width.js';
 import { COURSE_2018 } from '../testbed/scenario/courses/peerster.js';
-import { type CourseYear, YEARS } from '../testbed/scenario/courses/years.js';
+import { COURSES_BY_YEAR, type CourseYear } from '../testbed/scenario/courses/years.js';
 import { decodeText } from '../testbed/scenario/decode-text.js';
-import { parseClientWords } from '../testbed/scenario/programs/commands.js';
+import { parseClientTemplate } from '../testbed/scenario/programs/commands.js';
 import type { ExternalProgram } from '../testbed/scenario/programs/external-program.js';
 import { YamlFileError } from '../testbed/scenario/yaml/yaml-file.js';
 import { findBuiltProgram } from '../testbed/supervisor/built-program.js';
@@ -98,7 +98,7 @@ const gradeSubmissions = commanderCommand((io: Io) =>
       new Option(
         '--profile <year>',
         'course year, which sets the timeouts when no grading file is given (default: 2018)',
-      ).choices(Object.keys(YEARS)),
+      ).choices(Object.keys(COURSES_BY_YEAR)),
     )
     .addOption(
       new Option(
@@ -154,7 +154,7 @@ async function grade(paths: readonly string[], flags: GradeFlags, io: Io): Promi
   const programs = [{ student: '' }, ...grading.programs].map(({ student }) =>
     programIn('.', commandsOf(grading, student), false),
   ); // these commands may be wrong
-  const clients = programs.flatMap(({ client }) => (client === undefined ? [] : parseClientWords(client)));
+  const clients = programs.flatMap(({ client }) => (client === undefined ? [] : parseClientTemplate(client)));
   const { ui: _, ...asked } = COURSE_2018.programs.clientFlags;
   const unasked = Object.keys(asked).flatMap((each) =>
     clients.some((client) => !client.has(each)) ? `{${each}}` : [],

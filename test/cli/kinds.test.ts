@@ -12,10 +12,10 @@ import {
 import { readFaultKind, readLinkSelection, toFaultMessage } from '../../src/testbed/engines/fault-messages.js';
 import { ASSERTION_KINDS, type Assertion } from '../../src/testbed/scenario/assertion.js';
 import {
-  definitionOf,
   FAULT_NAMES,
   type Fault,
   type FaultKind,
+  faultDefinition,
   type LinkFault,
 } from '../../src/testbed/scenario/faults/fault.js';
 import {
@@ -68,7 +68,7 @@ const AT = 450;
 
 /** Values of each unit. Where a network may refuse one, as a restart of a node that is up, there are more to try. */
 const VALUES: { readonly [U in keyof UnitValues]: readonly UnitValues[U][] } = {
-  share: [0.4],
+  fraction: [0.4],
   ms: [20],
   bytes: [2_000],
   packets: [5],
@@ -143,7 +143,7 @@ async function play(text: string, act: (network: string) => Promise<unknown> = a
 }
 
 const FAULTS = FAULT_NAMES.flatMap((kind): Fault[] => {
-  const { fields, distributions = {} } = definitionOf({ kind });
+  const { fields, distributions = {} } = faultDefinition({ kind });
   if (fields !== undefined) return [{ kind, ...valueOf(fields) } as Fault];
   return Object.entries(distributions).map(
     ([name, each]) => ({ kind, distribution: name, ...valueOf(each.fields) }) as Fault,

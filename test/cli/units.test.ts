@@ -8,7 +8,7 @@ import { parseDelayRange, parseMs, parseTimeLimit } from '../../src/cli/commande
 import { parseFlags } from '../../src/cli/go-flags.js';
 import { NODE_FLAGS, parseNodeArguments, parseRetention } from '../../src/cli/node/flags.js';
 import { DURATION_UNITS, SIZE_UNITS } from '../../src/core/units.js';
-import { describesLink } from '../../src/testbed/scenario/topology/formats/named-graph.js';
+import { isLinkAttribute } from '../../src/testbed/scenario/topology/formats/named-graph.js';
 import { parseChurnTrace } from '../../src/testbed/scenario/traces.js';
 import { parseSetting } from '../../src/testbed/scenario/yaml/shape/setting-value.js';
 import { byteRange } from '../../src/testbed/scenario/yaml/shape/units.js';
@@ -131,6 +131,6 @@ describe('units', () => {
   });
 
   test('the graph attribute delay_min is not read as a delay in minutes', () => {
-    expect(['delay_us', 'delay_s', 'delay_min'].map(describesLink)).toEqual([true, true, false]);
+    expect(['delay_us', 'delay_s', 'delay_min'].map(isLinkAttribute)).toEqual([true, true, false]);
   });
 });

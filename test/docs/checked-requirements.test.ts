@@ -6,7 +6,7 @@ import {
   REQUIREMENTS,
   UNCHECKED_REQUIREMENTS,
 } from '../../src/coursework/conformance/checks/all.js';
-import { SOURCES } from '../../src/testbed/scenario/courses/peerster.js';
+import { REQUIREMENT_SOURCES } from '../../src/testbed/scenario/courses/peerster.js';
 import { GO_MUTANTS } from '../fixtures/mutants.js';
 
 const protocol = readFileSync(new URL('../../docs/protocol.md', import.meta.url), 'utf8');
@@ -32,7 +32,9 @@ test('docs/conform.md names what stands behind each requirement that decides, an
     (names as string).split(', '),
   );
   expect(rows).toEqual(
-    Object.values(SOURCES).map((names) => REQUIREMENTS.filter((requirement) => names.includes(requirement))),
+    Object.values(REQUIREMENT_SOURCES).map((names) =>
+      REQUIREMENTS.filter((requirement) => names.includes(requirement)),
+    ),
   );
   expect(rows.flat().filter((requirement) => !judged.has(requirement))).toEqual([]);
 });

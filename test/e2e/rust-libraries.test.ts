@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import type { ScenarioRun } from '../../src/testbed/report/results.js';
 import { runAll } from '../../src/testbed/runner/run-all.js';
-import { ENGINE_FOR } from '../../src/testbed/scenario/programs/external-program.js';
+import { ENGINE_BY_INTERFACE } from '../../src/testbed/scenario/programs/external-program.js';
 import { parseNetworkFile } from '../../src/testbed/scenario/yaml/network-file.js';
 import { ROOT } from '../architecture/sources.js';
 import { requires } from '../support/requires.js';
@@ -22,7 +22,7 @@ async function play(example: string, connection: 'stdio' | 'sockets'): Promise<S
     nodes,
     program: { ...program, interface: connection, directory },
   }));
-  const engine = ENGINE_FOR[connection];
+  const engine = ENGINE_BY_INTERFACE[connection];
   return (await runAll({ ...file, programs, engine }, { engine, seed: 1, runs: 1 })).runs[0];
 }
 

@@ -9,8 +9,8 @@ export const SCENARIO = [
   [
     'healing-all-heals-what-links-always-do',
     'faults/active-faults.ts',
-    'this.keep(({ active }) => active.isBase);',
-    'this.keep(() => false);',
+    'this.retain(({ active }) => active.isBase);',
+    'this.retain(() => false);',
   ],
   [
     'faults-work-in-the-order-in-which-they-came',
@@ -22,8 +22,8 @@ export const SCENARIO = [
   [
     'described-link-is-slow-in-one-direction',
     'links/described-links.ts',
-    '[this.places.offsetOf(a, b), this.places.offsetOf(b, a)]',
-    '[this.places.offsetOf(a, b)]',
+    '[this.ruleIndexes.offsetOf(a, b), this.ruleIndexes.offsetOf(b, a)]',
+    '[this.ruleIndexes.offsetOf(a, b)]',
   ],
   [
     'attached-nodes-play-a-described-link-in-one-direction',
@@ -41,28 +41,28 @@ export const SCENARIO = [
   [
     'duration-of-a-healed-fault-ends-its-successor',
     'timeline/plan-timeline.ts',
-    'this.placesById.get(id) !== place',
-    '!this.placesById.has(id)',
+    'this.indexesById.get(id) !== index',
+    '!this.indexesById.has(id)',
   ],
   ['paused-node-cannot-crash', 'timeline/plan-timeline.ts', "crash: { from: ['up', 'paused']", "crash: { from: ['up']"],
   [
     'node-is-down-after-the-end-of-its-sessions',
     'churn/churn.ts',
-    'time = Math.min(churn.until, time + drawDuration(churn.downtime, nodeRandom));',
-    'time += drawDuration(churn.downtime, nodeRandom);',
+    'time = Math.min(churn.until, time + sampleWholeDuration(churn.downtime, nodeRandom));',
+    'time += sampleWholeDuration(churn.downtime, nodeRandom);',
   ],
   [
     'node-is-down-after-the-end-of-crashes',
     'churn/churn.ts',
-    'Math.min(churn.until, at + drawDuration(churn.downtime, crashRandom))',
-    'at + drawDuration(churn.downtime, crashRandom)',
+    'Math.min(churn.until, at + sampleWholeDuration(churn.downtime, crashRandom))',
+    'at + sampleWholeDuration(churn.downtime, crashRandom)',
   ],
   ['moving-nodes-lose-their-fixed-links', 'plan-scenario.ts', '[...topology, ...moved.links]', 'moved.links'],
   [
     'year-of-the-course-wins-over-settings',
     'yaml/parts/network.ts',
-    '{ ...YEARS[year].times, ...settings }',
-    '{ ...settings, ...YEARS[year].times }',
+    '{ ...COURSES_BY_YEAR[year].times, ...settings }',
+    '{ ...settings, ...COURSES_BY_YEAR[year].times }',
   ],
   ['single-message-ignores-its-start', 'yaml/parts/network.ts', 'start: parsed.value + start', 'start: parsed.value'],
   ['restarted-node-has-lost-its-memory', 'timeline/timeline-entry.ts', "default: 'kept'", "default: 'lost'"],

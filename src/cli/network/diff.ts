@@ -18,7 +18,7 @@ import {
 import { hasExternalNodes } from '../../testbed/scenario/scenario.js';
 import type { EngineKind } from '../../testbed/scenario/scenario-node.js';
 import { notesOf } from '../../testbed/scenario/strategy.js';
-import { formatChange, parseAssignment } from '../../testbed/scenario/yaml/changes/parse-changed-file.js';
+import { formatOverride, parseAssignment } from '../../testbed/scenario/yaml/changes/parse-changed-file.js';
 import { showRecipes } from '../external-programs.js';
 import { ExitError, type Io, UsageError, withUsageErrors, writeOutput } from '../io.js';
 import { formatWhole, ProgressLine } from '../output/format-values.js';
@@ -126,7 +126,7 @@ function chooseValue(text: string, side: Side): string {
   const { name, values } = withUsageErrors(() => parseAssignment(text));
   if (values.length > 2)
     throw new UsageError(`invalid --set value "${text}": expected one value for both runs, or one value per run`);
-  return formatChange({ name, value: (values[side] ?? values[0]) as string });
+  return formatOverride({ name, value: (values[side] ?? values[0]) as string });
 }
 
 /** A run as the user asks for it. */

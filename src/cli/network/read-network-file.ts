@@ -7,14 +7,14 @@ import { PeersterError } from '../../core/protocol/errors.js';
 import { SETTING_NAMES, settings } from '../../core/protocol/settings.js';
 import type { StrategyRuns } from '../../testbed/report/comparison.js';
 import { type AttachedNode, mapCredentials } from '../../testbed/scenario/attached-node.js';
-import { hasOwnNodes, sizeProblem } from '../../testbed/scenario/checks/scenario.js';
+import { hasBuiltInNodes, nodeCountProblem } from '../../testbed/scenario/checks/scenario.js';
 import { decodeText } from '../../testbed/scenario/decode-text.js';
 import { formatOptions, formatShellWord } from '../../testbed/scenario/programs/commands.js';
-import { engineFor } from '../../testbed/scenario/programs/external-program.js';
+import { defaultEngineFor } from '../../testbed/scenario/programs/external-program.js';
 import type { Scenario } from '../../testbed/scenario/scenario.js';
 import type { EngineKind } from '../../testbed/scenario/scenario-node.js';
 import {
-  checkSettingsOfNodes,
+  checkSettingsApply,
   checkSettingsWithoutStrategy,
   mapStrategies,
   strategiesOf,
@@ -26,11 +26,11 @@ import {
   parseStrategyReference,
 } from '../../testbed/scenario/strategy-reference.js';
 import {
-  type FileChange,
+  type FileOverride,
   findPath,
-  formatChange,
+  formatOverride,
   parseAssignment,
-  parseChangedNetworkFile,
+  parseNetworkFileWithOverrides,
 } from '../../testbed/scenario/yaml/changes/parse-changed-file.js';
 import { parseNodeList } from '../../testbed/scenario/yaml/parts/network.js';
 import { parseSetting } from '../../testbed/scenario/yaml/shape/setting-value.js';
@@ -54,13 +54,13 @@ export async function readChangedScenario(source: NetworkFileText, flags: Scenar
 /** The scenario of a network file with changed values. Every problem is a line on standard error; throws UsageError then. */
 export async function parseScenario(
   { file, text, sources }: NetworkFileText,
-  changes: readonly FileChange[],
+  changes: readonly FileOverride[],
   io: Io,
   isStrategyReplaced = false,
 ): Promise<Scenario> {
   const [label, directory] = [labelOf(file), dirname(file)];
   try {
-    const scenario = parseChangedNetworkFile(
+    const scenario = parseNetworkFileWithOverrides(
       text,
       label,
       changes,
@@ -93,17 +93,17 @@ export function mapPaths(scenario: Scenario, toPath: (path: string) => string): 
 function reportProblems(
   { message, file, problems }: YamlFileError,
   text: string,
-  changes: readonly FileChange[],
+  changes: readonly FileOverride[],
   io: Io,
 ): UsageError {
   const lines = text.split('\n').length;
   const ofChanges = problems.flatMap(({ line, message: problem }) => {
     const change = changes[line - lines - 1];
-    return change === undefined ? [] : [`${formatChange(change)}: ${problem}`];
+    return change === undefined ? [] : [`${formatOverride(change)}: ${problem}`];
   });
   if (ofChanges.length > 0) return new UsageError(ofChanges.join('; '));
   io.err(`${message}\n`);
-  const subject = changes.length === 0 ? file : `${file} with ${changes.map(formatChange).join(', ')}`;
+  const subject = changes.length === 0 ? file : `${file} with ${changes.map(formatOverride).join(', ')}`;
   return new UsageError(
     `${subject} has ${problems.length === 1 ? '1 error' : `${problems.length} errors`}; see docs/network-file.md for the file format`,
   );
@@ -163,19 +163,19 @@ function applyFlags(scenario: Scenario, flags: ScenarioFlags): Scenario {
   const programs = programChoicesFromFlags(flags, scenario.programs);
   const attached = readAttachedNodes(flags, programs);
   if (flags.attach !== undefined) return { ...scenario, engine: 'attached', attached };
-  return programs.length === 0 ? scenario : { ...scenario, engine: engineFor(programs), programs };
+  return programs.length === 0 ? scenario : { ...scenario, engine: defaultEngineFor(programs), programs };
 }
 
 /** What --set changes: settings, and the rest. */
 interface ChangedValues {
   readonly settings: Readonly<Record<string, number>>;
-  readonly changes: readonly FileChange[];
+  readonly changes: readonly FileOverride[];
 }
 
 /** Reads the values of --set. Throws UsageError. */
 function parseChangedValues(texts: readonly string[] = []): ChangedValues {
   const settings: Record<string, number> = {};
-  const changes: FileChange[] = [];
+  const changes: FileOverride[] = [];
   for (const { name, value } of texts.map(parseChange)) {
     const path = findPath(name).join('.');
     const setting = SETTING_NAMES.find((each) => path === `settings.${each}`);
@@ -185,7 +185,7 @@ function parseChangedValues(texts: readonly string[] = []): ChangedValues {
   return { settings, changes };
 }
 
-function parseChange(text: string): FileChange {
+function parseChange(text: string): FileOverride {
   const { name, values } = withUsageErrors(() => parseAssignment(text));
   const [value, ...more] = values as [string, ...string[]];
   if (more.length > 0)
@@ -201,7 +201,7 @@ export function parseChangedSettings(texts: readonly string[]): ChangedValues['s
   const [other] = changes;
   if (other !== undefined)
     throw new UsageError(
-      `unknown setting "${other.name}" in --set ${formatChange(other)}; see docs/settings.md for the list of settings`,
+      `unknown setting "${other.name}" in --set ${formatOverride(other)}; see docs/settings.md for the list of settings`,
     );
   return settings;
 }
@@ -252,7 +252,7 @@ export async function variantsOf(
     throw new UsageError('--compare lists the same strategy more than once');
   for (const variant of variants) await checkVariant(variant.scenario);
   if (!variants.some((variant) => strategiesOf(variant.scenario).some(isStrategyName)))
-    withUsageErrors(() => checkSettingsOfNodes(parseChangedValues(flags.set).settings, relative('.', first.title)));
+    withUsageErrors(() => checkSettingsApply(parseChangedValues(flags.set).settings, relative('.', first.title)));
   return variants;
 }
 
@@ -268,7 +268,7 @@ function chosenStrategies({ compare, strategy }: StrategyFlags, scenario: Scenar
   const flag = compare === undefined ? '--strategy' : '--compare';
   if (compare !== undefined && strategy !== undefined)
     throw new UsageError('--strategy and --compare are mutually exclusive');
-  if (chosen.length > 0 && !hasOwnNodes(scenario))
+  if (chosen.length > 0 && !hasBuiltInNodes(scenario))
     throw new UsageError(
       `${flag} cannot be used when all nodes are external programs, because they implement their own dissemination`,
     );
@@ -348,7 +348,7 @@ export interface ResolvedRunFlags extends RunFlags {
 /** Resolves the options that the network file may have, too. Throws UsageError for options that exclude one another, and for more nodes than the engine holds. */
 export function resolveFlags(flags: RunFlags, scenario: Scenario): ResolvedRunFlags {
   const { engine = scenario.engine, seed = scenario.seed ?? 1, runs, repeat } = flags;
-  const sizeError = sizeProblem(engine, scenario.nodes.length);
+  const sizeError = nodeCountProblem(engine, scenario.nodes.length);
   if (sizeError !== undefined) throw new UsageError(sizeError);
   if (flags.customMetrics !== undefined && engine !== 'emulated' && engine !== 'local')
     throw new UsageError(`--custom-metrics requires the emulated or local engine, not ${engine}`);

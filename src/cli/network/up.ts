@@ -24,7 +24,7 @@ import type { Network } from '../../testbed/runner/network.js';
 import { openNetwork } from '../../testbed/runner/open-network.js';
 import type { DelayRange, LinkFault } from '../../testbed/scenario/faults/fault.js';
 import { formatNames } from '../../testbed/scenario/node-patterns.js';
-import { engineFor, type ProgramAssignment } from '../../testbed/scenario/programs/external-program.js';
+import { defaultEngineFor, type ProgramAssignment } from '../../testbed/scenario/programs/external-program.js';
 import { EMPTY_SCENARIO, type Scenario } from '../../testbed/scenario/scenario.js';
 import type { EngineKind } from '../../testbed/scenario/scenario-node.js';
 import type { Topology } from '../../testbed/scenario/topology/links.js';
@@ -125,7 +125,7 @@ async function openDemoNetwork(
 function chooseEngine({ engine, attach }: UpFlags, programs: readonly ProgramAssignment[]): EngineKind {
   if (attach !== undefined) return 'attached';
   if (programs.length === 0) return engine ?? 'local';
-  const own = engineFor(programs);
+  const own = defaultEngineFor(programs);
   if (engine === undefined || engine === own) return own;
   throw new UsageError(`these external nodes require --engine ${own}, not --engine ${engine}`);
 }
@@ -354,7 +354,7 @@ function cut(
       );
   });
   return () => {
-    if (faults.isInForce(id)) faults.remove(id);
+    if (faults.isActive(id)) faults.remove(id);
   };
 }
 

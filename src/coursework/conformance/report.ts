@@ -215,7 +215,7 @@ function brokenResults(results: readonly RequirementResult[]): readonly Requirem
 /** The requirements that decide, and were not judged because something stood in the way. */
 function missedResults(results: readonly RequirementResult[]): readonly RequirementResult[] {
   return inOrderOfGuide(
-    results.filter(({ requirement, state }) => state === 'skipped' && COURSE_2018.asked.has(requirement)),
+    results.filter(({ requirement, state }) => state === 'skipped' && COURSE_2018.requiredIds.has(requirement)),
   );
 }
 

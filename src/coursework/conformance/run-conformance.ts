@@ -45,7 +45,7 @@ export async function runConformance(
   const wanted = checks.length > 0 || !Object.keys(PASSIVE_REQUIREMENTS).some(isWanted) ? checks : [DEFAULT_CHECK];
   const results = await runChecks(wanted, harnessOptions, options);
   const decides = (requirement: Requirement) =>
-    options.strict === true || harnessOptions.deadlines.course.asked.has(requirement);
+    options.strict === true || harnessOptions.deadlines.course.requiredIds.has(requirement);
   const startFailure = describeStartFailure(results, harnessOptions.program?.directory);
   const reason = startFailure === undefined ? foreignFormat(results) : 'the node did not start';
   const requirements = REQUIREMENTS.filter(isWanted).map((requirement) =>

@@ -6,7 +6,7 @@ import { type EvidenceItem, evidenceItems, type Violation } from '../../testbed/
 import type { ScenarioRun } from '../../testbed/report/results.js';
 import type { Network } from '../../testbed/runner/network.js';
 import { brokenAssertions } from '../../testbed/runner/run-all.js';
-import { YEARS } from '../../testbed/scenario/courses/years.js';
+import { COURSES_BY_YEAR } from '../../testbed/scenario/courses/years.js';
 import { formatOptions, formatShellWord } from '../../testbed/scenario/programs/commands.js';
 import type { Scenario } from '../../testbed/scenario/scenario.js';
 import { TRAFFIC_REQUIREMENTS, type TrafficRequirement } from '../../testbed/scenario/traffic-requirements.js';
@@ -371,7 +371,7 @@ function networkCommand({ commands = {} }: Grading, network: string, seed: numbe
 /** Builds the submission again in its directory, and checks one requirement; without one all of them. Nodes since 2021, which it does not know, play a network. */
 function conformCommand(grading: Grading, requirement?: string): string {
   const { year, networks, commands: { build, node, client } = {} } = grading;
-  if (!YEARS[year ?? 2018].isOurs && networks[0] !== undefined)
+  if (!COURSES_BY_YEAR[year ?? 2018].usesPeersterProtocol && networks[0] !== undefined)
     return networkCommand(grading, networks[0].name, networks[0].seed);
   const flags = formatOptions({ only: requirement, profile: year, directory: '.', client });
   return `${build === undefined ? '' : `${build} && `}peerster conform${flags}${node === undefined ? '' : ` -- ${node}`}`;
@@ -557,7 +557,7 @@ function requirementWorths(grading: Grading, result: SubmissionResult) {
   const decides = (requirement: Requirement) =>
     requirement in UNCHECKED_REQUIREMENTS
       ? networks.length > 0 && requirement in TRAFFIC_REQUIREMENTS
-      : YEARS[year ?? 2018].asked.has(requirement);
+      : COURSES_BY_YEAR[year ?? 2018].requiredIds.has(requirement);
   const deciding = REQUIREMENTS.filter(
     (requirement) => wanted.has(requirement) && !own.has(requirement) && decides(requirement),
   );

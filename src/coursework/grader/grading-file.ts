@@ -2,13 +2,13 @@
 import { posix } from 'node:path';
 import { isMap, type Node } from 'yaml';
 import type { ScenarioProblem } from '../../testbed/scenario/checks/problem.js';
-import { type CourseYear, YEARS } from '../../testbed/scenario/courses/years.js';
+import { COURSES_BY_YEAR, type CourseYear } from '../../testbed/scenario/courses/years.js';
 import type { Scenario } from '../../testbed/scenario/scenario.js';
 import { type Incremental, runToCompletion } from '../../testbed/scenario/topology/incremental.js';
 import { TRAFFIC_REQUIREMENTS, type TrafficRequirement } from '../../testbed/scenario/traffic-requirements.js';
 import { parseNetworkFile, readNetwork } from '../../testbed/scenario/yaml/network-file.js';
 import { profile } from '../../testbed/scenario/yaml/parts/names.js';
-import { type Field, listOf, record, shortOr, transform } from '../../testbed/scenario/yaml/shape/compounds.js';
+import { type Field, listOf, record, transform, withShorthand } from '../../testbed/scenario/yaml/shape/compounds.js';
 import { bool, integer, number, scalar, text } from '../../testbed/scenario/yaml/shape/scalars.js';
 import type { ParseContext, Shape, TextFile } from '../../testbed/scenario/yaml/shape/shape.js';
 import { readYamlFile, YamlFileError } from '../../testbed/scenario/yaml/yaml-file.js';
@@ -55,7 +55,7 @@ export function commandsOf({ commands = {}, programs, year }: Grading, submissio
     ...commands,
   };
   const isGiven = (own.build ?? own.node ?? own.client) !== undefined; // a recipe finds it with the others
-  return isGiven && !YEARS[year ?? 2018].isOurs ? { ...own, interface: 'http' } : own;
+  return isGiven && !COURSES_BY_YEAR[year ?? 2018].usesPeersterProtocol ? { ...own, interface: 'http' } : own;
 }
 
 /** Whether a submission is a student's: who has handed in several has his name before theirs. */
@@ -99,7 +99,7 @@ function allPoints(grading: Omit<Grading, 'maxPoints'>): number {
  * and so do their networks. Of the texts one is long, as far as all known nodes of the course read it, and one is not in ASCII.
  */
 export function defaultGradingFile(year: CourseYear = 2018, homework = 3): string {
-  const { isOurs, times } = YEARS[year];
+  const { usesPeersterProtocol: isOurs, times } = COURSES_BY_YEAR[year];
   const common = `
       profile: ${year}
       nodes: 10
@@ -204,7 +204,7 @@ function askedIn(
 ): readonly Requirement[] {
   const checked = checkedBy(conformance);
   return requirementsNamed(section).filter(
-    (requirement) => YEARS[year ?? 2018].asked.has(requirement) && checked.has(requirement),
+    (requirement) => COURSES_BY_YEAR[year ?? 2018].requiredIds.has(requirement) && checked.has(requirement),
   );
 }
 
@@ -341,7 +341,7 @@ const nameOfRequirements = scalar(
   (value) => names.find((name) => name === value),
 );
 
-const conformance: Shape<GradedConformance> = shortOr(
+const conformance: Shape<GradedConformance> = withShorthand(
   transform(points, (amount): GradedConformance => ({ points: amount, only: undefined })),
   record('a map of conformance options', {
     points: {
@@ -483,7 +483,7 @@ function* findProblems(grading: Grading): Generator<ScenarioProblem> {
       where: grading,
       message: `rounding (${rounding}) must not exceed maxPoints (${maxPoints})`,
     };
-  if (conformance !== undefined && !YEARS[year ?? 2018].isOurs)
+  if (conformance !== undefined && !COURSES_BY_YEAR[year ?? 2018].usesPeersterProtocol)
     yield {
       where: conformance,
       message: `peerster conform supports the 2018 and 2019 protocols, not ${year}; remove "conformance"`,
@@ -511,8 +511,8 @@ function* findNetworkProblems({ networks, year }: Grading): Generator<ScenarioPr
         message: `the name "${network.name}" is reserved or already in use; give this network a different "name"`,
       };
     names.add(name);
-    const { ackTimeout, antiEntropy } = { ...YEARS[2018].times, ...network.scenario.settings };
-    const { times } = YEARS[year ?? 2018];
+    const { ackTimeout, antiEntropy } = { ...COURSES_BY_YEAR[2018].times, ...network.scenario.settings };
+    const { times } = COURSES_BY_YEAR[year ?? 2018];
     if (year !== undefined && (ackTimeout < times.ackTimeout || antiEntropy < times.antiEntropy))
       yield {
         where: network,

@@ -9,9 +9,13 @@ import { replaceFile } from '../../node/storage/partial-files.js';
 import { applyRecipe } from '../../testbed/external/build/build-program.js';
 import { ExternalPrograms } from '../../testbed/external/build/external-programs.js';
 import { convertLineEnds } from '../../testbed/external/build/recipes/recipe.js';
-import { YEARS } from '../../testbed/scenario/courses/years.js';
+import { COURSES_BY_YEAR } from '../../testbed/scenario/courses/years.js';
 import { formatShellWord, quoteShellWord, splitShellWords } from '../../testbed/scenario/programs/commands.js';
-import { courseOf, type ExternalProgram, OTHER_COURSE } from '../../testbed/scenario/programs/external-program.js';
+import {
+  courseOf,
+  type ExternalProgram,
+  UNSUPPORTED_COURSE_MESSAGE,
+} from '../../testbed/scenario/programs/external-program.js';
 import { latestEnd } from '../../testbed/scenario/scenario.js';
 import { isolatedCommand } from '../../testbed/supervisor/isolated-run.js';
 import type { SupervisorClient } from '../../testbed/supervisor/process-handle.js';
@@ -297,7 +301,7 @@ function askTeacher(
   { year }: Grading,
   { unclear, commands }: PeersterError['metadata'],
 ): string | undefined {
-  const all = `build: make, node: ./node${YEARS[year ?? 2018].isOurs ? ', client: ./client' : ''}`;
+  const all = `build: make, node: ./node${COURSES_BY_YEAR[year ?? 2018].usesPeersterProtocol ? ', client: ./client' : ''}`;
   return (
     unclear &&
     `${unclear}; add the commands to a grading file, for example programs: { student: ${JSON.stringify(name)}, ${commands ?? all} }`
@@ -327,8 +331,8 @@ async function observe(
   try {
     ({ program, steps } = prepare(given));
     if (grading.networks.length > 0 && isWithoutClient(program)) checkClient(given);
-    if (grading.conformance !== undefined && !courseOf(program).isOurs)
-      throw new Error(`${OTHER_COURSE}; use --profile 2021 to grade it`);
+    if (grading.conformance !== undefined && !courseOf(program).usesPeersterProtocol)
+      throw new Error(`${UNSUPPORTED_COURSE_MESSAGE}; use --profile 2021 to grade it`);
     if ((program.fetch ?? []).length > 0 && performance.now() < outage.until) throw new Error(outage.fault);
     const [first] = await builder.buildAll([{ nodes: ['*'], program }]);
     const observed = await runWorkerProcess(toJob(grading, first?.program ?? program, before), options);

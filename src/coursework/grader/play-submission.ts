@@ -2,7 +2,7 @@ import { PeersterError } from '../../core/protocol/errors.js';
 import type { ScenarioRun } from '../../testbed/report/results.js';
 import type { Network } from '../../testbed/runner/network.js';
 import { runAll } from '../../testbed/runner/run-all.js';
-import { engineFor } from '../../testbed/scenario/programs/external-program.js';
+import { defaultEngineFor } from '../../testbed/scenario/programs/external-program.js';
 import { requirementsNamed } from '../conformance/checks/all.js';
 import { harnessOptionsFor, profileOf } from '../conformance/harness/harness.js';
 import { type ConformanceReport, conformanceReportOf } from '../conformance/report.js';
@@ -65,7 +65,7 @@ async function playNetwork(
   const runs: NetworkRun[] = [];
   const onRunEnd = (network: Network, run: ScenarioRun): void => void runs.push(keepForGrades(network, run));
   try {
-    await runAll(scenario, { engine: engineFor(scenario.programs), ...options, signal, onRunEnd });
+    await runAll(scenario, { engine: defaultEngineFor(scenario.programs), ...options, signal, onRunEnd });
     return { result: { name, runs }, isLate: runs.some(({ result }) => result.wasKilled) };
   } catch (error) {
     if (!(error instanceof PeersterError) || error.code !== 'PROGRAM_FAILED') throw error;

@@ -5,7 +5,7 @@ import { type ConvergenceTarget, isRunning } from '../engines/convergence.js';
 import { countNetwork, type Engine } from '../engines/engine.js';
 import type { Recorder } from '../recording/recorder.js';
 import type { ActiveFault } from '../scenario/faults/active-faults.js';
-import { lossShareOf } from '../scenario/faults/fault.js';
+import { lossRateOf } from '../scenario/faults/fault.js';
 import { formatNames } from '../scenario/node-patterns.js';
 
 /** A rumor that a node does not hold and another one does, or several of one origin: `first` to `last`. */
@@ -253,7 +253,7 @@ interface LinkLoss {
 }
 
 function linkLoss(faults: readonly ActiveFault[]): LinkLoss {
-  const shares = faults.map(({ id, fault }) => ({ id, share: lossShareOf(fault) })).filter(({ share }) => share > 0);
+  const shares = faults.map(({ id, fault }) => ({ id, share: lossRateOf(fault) })).filter(({ share }) => share > 0);
   return { share: 1 - shares.reduce((kept, { share }) => kept * (1 - share), 1), faults: shares.map(({ id }) => id) };
 }
 

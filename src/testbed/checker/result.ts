@@ -10,12 +10,12 @@ import {
   type AssertionResult,
   assertionDefinition,
   type BoundedAssertion,
-  type Deadline,
+  type DeliveryDeadline,
   deadlineOf,
   formatMs,
   isBounded,
 } from '../scenario/assertion.js';
-import { isNamed, type NodePatterns } from '../scenario/node-patterns.js';
+import { matchesPatterns, type NodePatterns } from '../scenario/node-patterns.js';
 import { TRAFFIC_REQUIREMENTS, type TrafficRequirement } from '../scenario/traffic-requirements.js';
 import { formatHex, formatSeconds } from './format.js';
 import type { MachineReport } from './machine/machine-monitor.js';
@@ -197,7 +197,7 @@ export interface Pair {
 const MOST_LISTED = 3;
 
 export function checkAssertion(assertion: Assertion, run: RecordedRun): AssertionResult {
-  return { assertion: assertionDefinition(assertion).inWords(assertion), ...measure(assertion, run) };
+  return { assertion: assertionDefinition(assertion).describe(assertion), ...measure(assertion, run) };
 }
 
 type Measurement = Omit<AssertionResult, 'assertion'>;
@@ -229,7 +229,7 @@ function measure(assertion: Assertion, run: RecordedRun): Measurement {
   return { passed: false, measured, isCertain: true };
 }
 
-function measureDelivered({ to, fraction, within, by }: Deadline, run: RecordedRun): Measurement {
+function measureDelivered({ to, fraction, within, by }: DeliveryDeadline, run: RecordedRun): Measurement {
   const pairs = [...pairsOf(run, to)];
   const { published } = run.recorder.deliveryTable;
   if (pairs.length === 0)
@@ -271,7 +271,7 @@ function measureNumber(assertion: BoundedAssertion, run: RecordedRun): Measureme
   const value = numberOf(assertion, run);
   const { atLeast = value, atMost = value } = assertion;
   if (Number.isNaN(value)) return { passed: false, measured: 'not measured', isInconclusive: true };
-  const isShare = assertionDefinition(assertion).fields['atLeast']?.unit === 'share';
+  const isShare = assertionDefinition(assertion).fields['atLeast']?.unit === 'fraction';
   const measured = isShare ? formatPercent(value) : Number.isInteger(value) ? String(value) : value.toFixed(2);
   return {
     passed: value >= atLeast && value <= atMost,
@@ -296,7 +296,7 @@ function numberOf(assertion: BoundedAssertion, run: RecordedRun): number {
 
 /** All pairs of a published rumor and a living node that `to` names. */
 export function* pairsOf({ recorder, living, names, began }: RecordedRun, to: NodePatterns): Generator<Pair> {
-  const selected = living.filter((node) => isNamed(to, names[node] as string));
+  const selected = living.filter((node) => matchesPatterns(to, names[node] as string));
   for (const rumor of recorder.deliveryTable.published) {
     for (const node of selected) {
       const published = Math.max(rumor.publishedAt, recorder.startedAt(node)) - began;

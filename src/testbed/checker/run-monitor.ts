@@ -58,7 +58,7 @@ export class RunMonitor {
     this.nodes = nodes;
     for (const create of this.factories) this.others.push(create(nodes));
     const { options } = this;
-    if (options?.course.isOurs !== true) return { datagramObservers: this.others };
+    if (options?.course.usesPeersterProtocol !== true) return { datagramObservers: this.others };
     const checker = new TrafficChecker({
       ...options,
       nameOf: (node) => nodes.nameOf(node),

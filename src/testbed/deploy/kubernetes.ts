@@ -5,28 +5,28 @@
 // port-forwarding script.
 import type { Scenario } from '../scenario/scenario.js';
 import {
+  CONTAINER_RESOURCES,
   CONTAINER_SECURITY,
-  DnsLabels,
+  DnsLabelAllocator,
   type Environment,
   escapeVariables,
   formatManifest,
   formatNodeList,
+  GENERATED_HEADER,
   localAddress,
   logEnvironment,
   NODE_IMAGE,
-  RENDERED,
-  RESOURCES,
   type RenderedNetwork,
   type RenderedNode,
   renderNodes,
-  toList,
+  toEnvList,
 } from './rendered-network.js';
 
 /**
  * Maximum length of a StatefulSet name. Kubernetes appends an ordinal to form pod names and a hash to form a label
  * value, and both results must fit in 63 characters.
  */
-const LONGEST_NAME = 52;
+const MAX_NAME_LENGTH = 52;
 
 /**
  * Renders one StatefulSet for each group of identical nodes, and one headless Service that gives each pod a DNS name.
@@ -34,7 +34,7 @@ const LONGEST_NAME = 52;
  * @throws UNSUPPORTED if the scenario cannot run in containers.
  */
 export function renderKubernetes(scenario: Scenario, options: Pick<NodeSet, 'image' | 'access'>): RenderedNetwork {
-  const network = new DnsLabels(LONGEST_NAME).make(scenario.name);
+  const network = new DnsLabelAllocator(MAX_NAME_LENGTH).allocate(scenario.name);
   const labels = { 'app.kubernetes.io/name': 'peerster', 'app.kubernetes.io/instance': network };
   const sets = nodeSets(scenario, {
     ...options,
@@ -51,8 +51,8 @@ export function renderKubernetes(scenario: Scenario, options: Pick<NodeSet, 'ima
     manifest: 'kubernetes.yaml',
     files: {
       'kubernetes.yaml': formatManifest('kubectl apply', [
-        service(network, labels),
-        ...secrets(`${network}-tls`, labels, access),
+        renderService(network, labels),
+        ...renderSecrets(`${network}-tls`, labels, access),
         ...sets.map(renderStatefulSet),
       ]),
       'nodes.yaml': listNodes(sets, access),
@@ -68,15 +68,15 @@ export function renderKubernetes(scenario: Scenario, options: Pick<NodeSet, 'ima
 }
 
 function nodeSets(scenario: Scenario, common: Omit<NodeSet, 'name' | 'group'>): NodeSet[] {
-  const names = new DnsLabels(LONGEST_NAME);
+  const names = new DnsLabelAllocator(MAX_NAME_LENGTH);
   return groupNodes(renderNodes(scenario)).map((group) => ({
     ...common,
     group,
-    name: names.make(`${common.service}-${group.prefix}`, `${common.service}-${group.names[0]}`),
+    name: names.allocate(`${common.service}-${group.prefix}`, `${common.service}-${group.names[0]}`),
   }));
 }
 
-function service(name: string, labels: Readonly<Record<string, string>>): object {
+function renderService(name: string, labels: Readonly<Record<string, string>>): object {
   const ports = NODE_PORTS.map(({ containerPort, ...port }) => ({ ...port, port: containerPort }));
   const publishNotReadyAddresses = true; // A node must receive packets from its neighbors before it is ready.
   return {
@@ -87,7 +87,7 @@ function service(name: string, labels: Readonly<Record<string, string>>): object
   };
 }
 
-function secrets(name: string, labels: Readonly<Record<string, string>>, access: PodAccess): object[] {
+function renderSecrets(name: string, labels: Readonly<Record<string, string>>, access: PodAccess): object[] {
   if (access.kind !== 'tls') return [];
   return [{ apiVersion: 'v1', kind: 'Secret', metadata: { name, labels }, stringData: access.files }];
 }
@@ -116,13 +116,13 @@ function groupNodes(nodes: readonly RenderedNode[]): NodeGroup[] {
   const runs: RenderedNode[][] = [];
   for (const node of nodes) {
     const run = runs.at(-1);
-    if (run !== undefined && follows(node, run.at(-1) as RenderedNode)) run.push(node);
+    if (run !== undefined && isSuccessor(node, run.at(-1) as RenderedNode)) run.push(node);
     else runs.push([node]);
   }
   return runs.map(toGroup);
 }
 
-function follows(node: RenderedNode, before: RenderedNode): boolean {
+function isSuccessor(node: RenderedNode, before: RenderedNode): boolean {
   const [own, last] = [splitName(node.name), splitName(before.name)];
   if (own === undefined || last === undefined) return false;
   return own.prefix === last.prefix && own.number === last.number + 1 && node.flags.join() === before.flags.join();
@@ -175,7 +175,7 @@ function accessEnvironment({ kind }: PodAccess): Environment {
 function formatPortForward(service: string, pods: readonly string[], firstPort: number): string {
   const lines = pods.map((pod, at) => `forward ${pod} ${firstPort + at}`);
   return `#!/bin/sh
-${RENDERED}. Forwards local ports to the pods' APIs until you press Ctrl-C or the Service is deleted.
+${GENERATED_HEADER}. Forwards local ports to the pods' APIs until you press Ctrl-C or the Service is deleted.
 # Arguments are passed to kubectl, for example --namespace NAME.
 options="$*"
 jobs=
@@ -236,13 +236,13 @@ function renderStatefulSet(set: NodeSet): object {
       ...(group.first !== undefined && { ordinals: { start: group.first } }),
       podManagementPolicy: 'Parallel',
       selector: { matchLabels: labels },
-      template: { metadata: { labels }, spec: podSpec(set) },
-      ...(hasDisk && DISKS),
+      template: { metadata: { labels }, spec: renderPodSpec(set) },
+      ...(hasDisk && PERSISTENT_STORAGE),
     },
   };
 }
 
-const DISKS = {
+const PERSISTENT_STORAGE = {
   persistentVolumeClaimRetentionPolicy: { whenDeleted: 'Delete', whenScaled: 'Delete' },
   volumeClaimTemplates: [
     {
@@ -252,13 +252,13 @@ const DISKS = {
   ],
 };
 
-function podSpec(set: NodeSet): object {
+function renderPodSpec(set: NodeSet): object {
   const hasSecret = set.access.kind === 'tls';
   return {
     automountServiceAccountToken: false,
     enableServiceLinks: false,
     securityContext: POD_SECURITY,
-    containers: [container(set)],
+    containers: [renderContainer(set)],
     volumes: [
       ...(set.hasDisk ? [] : [{ name: 'data', emptyDir: {} }]),
       { name: 'tmp', emptyDir: {} }, // Stores the temporary log and keys of a run.
@@ -267,7 +267,7 @@ function podSpec(set: NodeSet): object {
   };
 }
 
-function container({ group, image, access, hasDisk }: NodeSet): object {
+function renderContainer({ group, image, access, hasDisk }: NodeSet): object {
   const isNumbered = group.first !== undefined;
   const health = (path: string) => ({ httpGet: { path, port: 'metrics' } });
   return {
@@ -275,12 +275,15 @@ function container({ group, image, access, hasDisk }: NodeSet): object {
     image,
     imagePullPolicy: 'IfNotPresent',
     args: ['node', `-name=${escapeVariables(group.prefix)}${isNumbered ? '$(NUMBER)' : ''}`, ...group.flags],
-    env: [...(isNumbered ? [POD_NUMBER] : []), ...toList({ ...accessEnvironment(access), ...logEnvironment(hasDisk) })],
+    env: [
+      ...(isNumbered ? [POD_NUMBER] : []),
+      ...toEnvList({ ...accessEnvironment(access), ...logEnvironment(hasDisk) }),
+    ],
     ports: NODE_PORTS,
     startupProbe: { ...health('/livez'), periodSeconds: 1, failureThreshold: 60 },
     livenessProbe: { ...health('/livez'), periodSeconds: 10 },
     readinessProbe: { ...health('/readyz'), periodSeconds: 2 },
-    resources: RESOURCES,
+    resources: CONTAINER_RESOURCES,
     securityContext: CONTAINER_SECURITY,
     volumeMounts: [
       { name: 'data', mountPath: NODE_IMAGE.data },

@@ -8,7 +8,7 @@ import { Document, isScalar, visit } from 'yaml';
 import { isStrategyName } from '../../core/dissemination/built-in-strategies.js';
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
 import { settings } from '../../core/protocol/settings.js';
-import { sizeProblem } from '../scenario/checks/scenario.js';
+import { nodeCountProblem } from '../scenario/checks/scenario.js';
 import { RELIABLE_DISK } from '../scenario/disk-behavior.js';
 import { checkAttachedFault } from '../scenario/faults/fault.js';
 import { addedNodes, applyOverrides, hasExternalNodes, type Scenario } from '../scenario/scenario.js';
@@ -89,36 +89,36 @@ function findProblem(scenario: Scenario): string | undefined {
     return 'churn: containers cannot be started while the network is running; schedule each joining node with an "add" action in the timeline, or use the "emulated" engine';
   if (pcap !== undefined)
     return 'pcap: packet capture is not supported because containers exchange datagrams directly; remove "pcap"';
-  return sizeProblem('attached', scenario.nodes.length);
+  return nodeCountProblem('attached', scenario.nodes.length);
 }
 
 /** Maximum length of a DNS label, in characters (RFC 1035). */
-const LONGEST_LABEL = 63;
+const MAX_LABEL_LENGTH = 63;
 
 /**
  * Converts arbitrary names into unique labels that are valid in DNS and Kubernetes: lowercase letters, digits and
  * hyphens.
  */
-export class DnsLabels {
+export class DnsLabelAllocator {
   private readonly taken = new Set<string>();
 
   /** @param maxLength Maximum length of a label, in characters. */
-  constructor(private readonly longest = LONGEST_LABEL) {}
+  constructor(private readonly maxLength = MAX_LABEL_LENGTH) {}
 
   /**
    * Returns an unused label based on the first available candidate. If all candidates are taken, a number is appended.
    * For example, `Ann B.` becomes `ann-b` the first time and `ann-b-2` the second time.
    */
-  make(...texts: readonly [string, ...string[]]): string {
-    const labels = texts.map((text) => toLabel(text).slice(0, this.longest).replace(/-+$/, ''));
-    const label = labels.find((each) => !this.taken.has(each)) ?? this.number(labels[0] as string);
+  allocate(...texts: readonly [string, ...string[]]): string {
+    const labels = texts.map((text) => toLabel(text).slice(0, this.maxLength).replace(/-+$/, ''));
+    const label = labels.find((each) => !this.taken.has(each)) ?? this.withSuffix(labels[0] as string);
     this.taken.add(label);
     return label;
   }
 
-  private number(label: string): string {
+  private withSuffix(label: string): string {
     for (let count = 2; ; count++) {
-      const numbered = `${label.slice(0, this.longest - `-${count}`.length)}-${count}`;
+      const numbered = `${label.slice(0, this.maxLength - `-${count}`.length)}-${count}`;
       if (!this.taken.has(numbered)) return numbered;
     }
   }
@@ -135,7 +135,7 @@ function toLabel(text: string): string {
   return /^[a-z]/.test(plain) ? plain : `node${plain === '' ? '' : `-${plain}`}`;
 }
 
-const LAST_PORT = 65_535;
+const MAX_PORT = 65_535;
 
 /**
  * Returns the local address of the API of the node with the given index. Nodes use consecutive ports, starting at
@@ -145,7 +145,7 @@ const LAST_PORT = 65_535;
  */
 export function localAddress(firstPort: number, at: number): string {
   const port = firstPort + at;
-  if (port > LAST_PORT)
+  if (port > MAX_PORT)
     throw invalidRequest(
       `not enough ports: each node requires one, and only ${at} are available starting at ${firstPort}; use fewer nodes or a lower --port`,
     );
@@ -194,9 +194,12 @@ export const CONTAINER_SECURITY = {
  * Memory request and limit of a node container. An idle node uses 52 MiB. A node with less than 2 GiB retains fewer
  * messages to stay below its limit.
  */
-export const NODE_MEMORY = { idle: '64Mi', most: '512Mi' } as const;
+export const NODE_MEMORY = { request: '64Mi', limit: '512Mi' } as const;
 
-export const RESOURCES = { requests: { cpu: '20m', memory: NODE_MEMORY.idle }, limits: { memory: NODE_MEMORY.most } };
+export const CONTAINER_RESOURCES = {
+  requests: { cpu: '20m', memory: NODE_MEMORY.request },
+  limits: { memory: NODE_MEMORY.limit },
+};
 
 /** Environment variables of a container, which override the defaults of the image. */
 export type Environment = Readonly<Record<string, string>>;
@@ -210,7 +213,7 @@ export function logEnvironment(hasLog: boolean): Environment {
 }
 
 /** Converts environment variables into the list format that Kubernetes uses. */
-export function toList(environment: Environment): { name: string; value: string }[] {
+export function toEnvList(environment: Environment): { name: string; value: string }[] {
   return Object.entries(environment).map(([name, value]) => ({ name, value }));
 }
 
@@ -220,7 +223,7 @@ export function escapeVariables(text: string): string {
 }
 
 /** The comment at the start of every generated file. */
-export const RENDERED = '# Generated by peerster';
+export const GENERATED_HEADER = '# Generated by peerster';
 
 /**
  * Formats documents as a multi-document YAML file. If `shareObjects` is true, repeated objects are written as aliases
@@ -235,7 +238,7 @@ export function formatManifest(use: string, documents: readonly object[], { shar
     anchorPrefix: 'node',
   } as const;
   const texts = documents.map((each) => formatDocument(new Document(each, options)));
-  return `${RENDERED} for use with "${use}".\n${texts.join('---\n')}`;
+  return `${GENERATED_HEADER} for use with "${use}".\n${texts.join('---\n')}`;
 }
 
 /**
@@ -287,8 +290,8 @@ interface PublishedNode extends RenderedNode {
 
 /** Returns the nodes of a scenario, each with a unique host name that starts with `prefix`. */
 function publishedNodes(scenario: Scenario, prefix = ''): readonly PublishedNode[] {
-  const labels = new DnsLabels();
-  return renderNodes(scenario).map((node) => ({ ...node, host: labels.make(prefix + node.name) }));
+  const labels = new DnsLabelAllocator();
+  return renderNodes(scenario).map((node) => ({ ...node, host: labels.allocate(prefix + node.name) }));
 }
 
 function listPublishedNodes(nodes: readonly PublishedNode[], { firstPort, isInsecure }: PublishedOptions): string {
@@ -304,7 +307,7 @@ function listPublishedNodes(nodes: readonly PublishedNode[], { firstPort, isInse
 function certificateScript(copy: string, { isInsecure }: PublishedOptions): Readonly<Record<string, string>> {
   if (isInsecure) return {};
   const script = `#!/bin/sh
-${RENDERED}. Waits for the first node to create the client certificates, then copies them.
+${GENERATED_HEADER}. Waits for the first node to create the client certificates, then copies them.
 cd "$(dirname "$0")" && mkdir -p ${CLIENT_DIRECTORY} || exit
 copy() {
   ${copy}:${NODE_IMAGE.certificates}/$1 ${CLIENT_DIRECTORY}/
@@ -325,7 +328,7 @@ copy ca.pem && copy client-key.pem && copy client.pem
  */
 export function renderCompose(scenario: Scenario, options: PublishedOptions): RenderedNetwork {
   const nodes = publishedNodes(scenario);
-  const shared = sharedLines(scenario, options);
+  const shared = sharedServiceConfig(scenario, options);
   const services = nodes.map((node, at) => [
     node.host,
     {
@@ -335,10 +338,10 @@ export function renderCompose(scenario: Scenario, options: PublishedOptions): Re
     },
   ]);
   const project = {
-    name: new DnsLabels().make(scenario.name),
+    name: new DnsLabelAllocator().allocate(scenario.name),
     'x-node': shared,
     services: Object.fromEntries(services),
-    ...(!options.isInsecure && { volumes: { [CERTIFICATES]: {} } }),
+    ...(!options.isInsecure && { volumes: { [CERTIFICATE_VOLUME]: {} } }),
   };
   const script = certificateScript(`docker compose cp ${nodes[0]?.host}`, options);
   return {
@@ -354,10 +357,10 @@ export function renderCompose(scenario: Scenario, options: PublishedOptions): Re
 }
 
 /** Name of the volume that contains the certificate authority and the certificates of all nodes. */
-const CERTIFICATES = 'tls';
+const CERTIFICATE_VOLUME = 'tls';
 
 /** Returns the Compose configuration that all services share. */
-function sharedLines(scenario: Scenario, options: PublishedOptions): object {
+function sharedServiceConfig(scenario: Scenario, options: PublishedOptions): object {
   return {
     image: options.image,
     environment: publishedEnvironment(scenario, options),
@@ -366,8 +369,8 @@ function sharedLines(scenario: Scenario, options: PublishedOptions): object {
     tmpfs: ['/tmp'], // Stores the temporary log and keys of a run.
     cap_drop: ['ALL'],
     security_opt: ['no-new-privileges:true'],
-    mem_limit: NODE_MEMORY.most.toLowerCase().replace('i', ''),
-    ...(!options.isInsecure && { volumes: [`${CERTIFICATES}:${NODE_IMAGE.certificates}`] }),
+    mem_limit: NODE_MEMORY.limit.toLowerCase().replace('i', ''),
+    ...(!options.isInsecure && { volumes: [`${CERTIFICATE_VOLUME}:${NODE_IMAGE.certificates}`] }),
   };
 }
 
@@ -377,12 +380,12 @@ function sharedLines(scenario: Scenario, options: PublishedOptions): object {
  * @throws UNSUPPORTED if the scenario cannot run in containers.
  */
 export function renderPodman(scenario: Scenario, options: PublishedOptions): RenderedNetwork {
-  const network = new DnsLabels().make(scenario.name);
+  const network = new DnsLabelAllocator().allocate(scenario.name);
   // The prefix avoids collisions because all pods on a machine share one namespace.
   const nodes = publishedNodes(scenario, `${network}-`);
   const volume = `${network}-tls`;
   const environment = publishedEnvironment(scenario, options);
-  const pods = nodes.map((node, at) => pod(node, at, { ...options, volume, environment }));
+  const pods = nodes.map((node, at) => renderPod(node, at, { ...options, volume, environment }));
   const script = certificateScript(`podman cp ${nodes[0]?.host}-node`, options);
   return {
     manifest: 'pods.yaml',
@@ -402,7 +405,7 @@ interface PodOptions extends PublishedOptions {
   readonly environment: Environment;
 }
 
-function pod({ name, host, flags }: PublishedNode, at: number, options: PodOptions): object {
+function renderPod({ name, host, flags }: PublishedNode, at: number, options: PodOptions): object {
   const [hostIP, hostPort] = localAddress(options.firstPort, at).split(':');
   return {
     apiVersion: 'v1',
@@ -414,7 +417,7 @@ function pod({ name, host, flags }: PublishedNode, at: number, options: PodOptio
           name: 'node',
           image: options.image,
           args: ['node', ...flags],
-          env: toList({
+          env: toEnvList({
             // The name is not passed as an argument because only some Podman versions unescape $$ in arguments.
             PEERSTER_NAME: name,
             ...options.environment,
@@ -422,7 +425,7 @@ function pod({ name, host, flags }: PublishedNode, at: number, options: PodOptio
           }),
           // Only the API port is listed because Podman publishes every listed port.
           ports: [{ containerPort: NODE_IMAGE.apiPort, hostIP, hostPort: Number(hostPort) }],
-          resources: RESOURCES,
+          resources: CONTAINER_RESOURCES,
           securityContext: CONTAINER_SECURITY,
           ...(!options.isInsecure && { volumeMounts: [{ name: 'tls', mountPath: NODE_IMAGE.certificates }] }),
         },

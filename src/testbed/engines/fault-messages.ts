@@ -16,20 +16,20 @@ import {
   type NodeSelection,
 } from '../../gen/peerster/v1alpha/network.js';
 import {
-  definitionOf,
   describeFault,
   FAULT_NAMES,
   type Fault,
   type FaultField,
   type FaultFields,
-  fieldsOf,
+  faultDefinition,
+  faultFields,
   type LinkFault,
 } from '../scenario/faults/fault.js';
 import { describeLinks, type LinkSelector, selectionDefinition } from '../scenario/faults/link-selector.js';
-import { exactMs } from '../scenario/links/link-rule.js';
+import { roundToMicroseconds } from '../scenario/links/link-rule.js';
 import type { NodePatterns } from '../scenario/node-patterns.js';
 import type { RestartMemory } from '../scenario/scenario-node.js';
-import { wholeMs } from '../scenario/yaml/shape/units.js';
+import { roundToMilliseconds } from '../scenario/yaml/shape/units.js';
 
 /** Converts a fault to its protobuf message. `remainingMs` is the time until the fault heals automatically. */
 export function toFaultMessage(id: string, { on, fault }: LinkFault, remainingMs?: number): Message {
@@ -43,7 +43,7 @@ export function toFaultMessage(id: string, { on, fault }: LinkFault, remainingMs
 }
 
 export function toKindMessage(fault: Fault): Message['kind'] {
-  const numbers = Object.entries(fieldsOf(fault)).map(([name, { unit }]) => {
+  const numbers = Object.entries(faultFields(fault)).map(([name, { unit }]) => {
     const value = fault[name as keyof Fault] as unknown as number;
     return [name, unit === 'ms' ? toDuration(value) : unit === 'bytes' ? BigInt(value) : value] as const;
   });
@@ -54,7 +54,7 @@ export function toKindMessage(fault: Fault): Message['kind'] {
 
 /** Names of the protobuf fault fields that have the type Duration. */
 export const FAULT_DURATIONS: readonly string[] = FAULT_NAMES.flatMap((kind) => {
-  const { fields = {}, distributions = { [kind]: { fields } } } = definitionOf({ kind });
+  const { fields = {}, distributions = { [kind]: { fields } } } = faultDefinition({ kind });
   return Object.entries(distributions).flatMap(([name, each]) => durationsOf(name, each.fields));
 });
 
@@ -68,7 +68,7 @@ function durationsOf(path: string, fields: FaultFields): readonly string[] {
  */
 export function readFaultKind(kind: Message['kind']): Fault {
   if (kind === undefined) throw invalidRequest(`fault kind is required; set one of ${formatAlternatives(FAULT_NAMES)}`);
-  const { fields, distributions = {} } = definitionOf({ kind: kind.$case });
+  const { fields, distributions = {} } = faultDefinition({ kind: kind.$case });
   if (fields !== undefined) return { kind: kind.$case, ...readNumbers(kind.$case, fields, kind.value) } as Fault;
   const { distribution } = kind.value as {
     readonly distribution?: { readonly $case: string; readonly value: unknown };
@@ -94,14 +94,15 @@ function readNumbers(path: string, fields: FaultFields, value: unknown): object 
 }
 
 function readNumber(path: string, { unit, about, default: defaultValue }: FaultField, value: unknown): number {
-  if (value !== undefined) return unit === 'ms' ? exactMs(toMilliseconds(value as Duration, path)) : Number(value);
+  if (value !== undefined)
+    return unit === 'ms' ? roundToMicroseconds(toMilliseconds(value as Duration, path)) : Number(value);
   if (defaultValue !== undefined) return defaultValue;
   throw invalidRequest(`missing required fault field ${path} (${about})`);
 }
 
 /** Converts a Duration to whole milliseconds. Returns 0 if the field is unset. */
 export function readWholeMs(duration: Duration | undefined, field: string): number {
-  return duration === undefined ? 0 : wholeMs(toMilliseconds(duration, field));
+  return duration === undefined ? 0 : roundToMilliseconds(toMilliseconds(duration, field));
 }
 
 function formatAlternatives(names: readonly string[]): string {

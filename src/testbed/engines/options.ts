@@ -11,7 +11,7 @@ import type { ActiveFaults } from '../scenario/faults/active-faults.js';
 import type { LinkBehavior } from '../scenario/links/link-rule.js';
 import type { ExternalProgram, ProgramAssignment } from '../scenario/programs/external-program.js';
 import type { NamedStrategy, ScenarioNode } from '../scenario/scenario-node.js';
-import type { DescribedLink } from '../scenario/topology/formats/named-graph.js';
+import type { LinkWithProperties } from '../scenario/topology/formats/named-graph.js';
 import type { Links } from '../scenario/topology/links.js';
 import type { Digest } from './digest.js';
 import type { Engine } from './engine.js';
@@ -40,7 +40,9 @@ export interface EngineOptions {
   readonly links: Links;
   readonly behavior: LinkBehavior;
   /** The faults behind `behavior` as plain data, for attached nodes, which apply faults themselves. */
-  readonly linkFaults?: { readonly faults: ActiveFaults; readonly described: readonly DescribedLink[] } | undefined;
+  readonly linkFaults?:
+    | { readonly faults: ActiveFaults; readonly described: readonly LinkWithProperties[] }
+    | undefined;
   /** Addresses and credentials of the running nodes that the attached engine uses. */
   readonly attached?: readonly AttachedNode[] | undefined;
   /** Dissemination strategy for nodes that do not specify their own. The default is mongering. */

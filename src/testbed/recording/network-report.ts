@@ -1,5 +1,5 @@
 import { IP_UDP_HEADER_BYTES } from '../../core/protocol/limits.js';
-import { exactMs } from '../scenario/links/link-rule.js';
+import { roundToMicroseconds } from '../scenario/links/link-rule.js';
 import type { EngineKind } from '../scenario/scenario-node.js';
 import type { GraphMeasures } from '../scenario/topology/measures.js';
 import { isOfStrategy, type LinkHistory, type Traffic, type TrafficLoad } from './link-history.js';
@@ -159,7 +159,7 @@ export function deliveryTimes(
     }
     spread.push(longest);
   }
-  const duration = published.length === 0 ? undefined : exactMs(last - first);
+  const duration = published.length === 0 ? undefined : roundToMicroseconds(last - first);
   return {
     propagation: spreadOf(spread),
     completion: ages.length < published.length * upNodes.length ? undefined : duration,
@@ -239,7 +239,10 @@ function farthest(
       const arrival = arrivals[node] ?? Number.POSITIVE_INFINITY;
       if (arrival === Number.POSITIVE_INFINITY) continue;
       most.hops = Math.max(most.hops, hops[node] as number);
-      most.ms = Math.max(most.ms, exactMs(Math.max(0, arrival - Math.max(publishedAt, recorder.startedAt(node)))));
+      most.ms = Math.max(
+        most.ms,
+        roundToMicroseconds(Math.max(0, arrival - Math.max(publishedAt, recorder.startedAt(node)))),
+      );
     }
   }
   return most;

@@ -4,7 +4,7 @@ import type { Peer } from '../../core/protocol/context.js';
 import { invalidRequest } from '../../core/protocol/errors.js';
 import type { EventKind, NodeEvent } from '../../core/protocol/events.js';
 import type { NetworkObserver, NodeStateChange } from '../engines/network-observer.js';
-import { exactMs } from '../scenario/links/link-rule.js';
+import { roundToMicroseconds } from '../scenario/links/link-rule.js';
 import { TrafficLoad } from './link-history.js';
 import { RecordedMeasures } from './measures.js';
 
@@ -100,7 +100,9 @@ export class Recorder implements NetworkObserver {
   /** The ms from the publication of a rumor, or from a node's later start, until the node held it; Infinity: it does not. */
   ageOf(rumor: RumorRecord, node: number): number {
     const began = Math.max(rumor.publishedAt, this.startedAt(node));
-    return rumor.holds(node) ? exactMs(Math.max(0, rumor.acceptedAt(node) - began)) : Number.POSITIVE_INFINITY;
+    return rumor.holds(node)
+      ? roundToMicroseconds(Math.max(0, rumor.acceptedAt(node) - began))
+      : Number.POSITIVE_INFINITY;
   }
 
   note(at: number, what: string): void {
@@ -126,7 +128,7 @@ class DeliveryTable {
   accept(at: number, node: number, origin: string, id: number, from: number): boolean {
     this.nodes = Math.max(this.nodes, node + 1);
     const rumor = this.find(origin, id) ?? this.add(origin, id);
-    rumor?.accept(node, exactMs(Math.max(0, at)), from);
+    rumor?.accept(node, roundToMicroseconds(Math.max(0, at)), from);
     return rumor !== undefined;
   }
 

@@ -16,14 +16,14 @@ import { NO_NODE, Recorder, type RumorRecord } from '../recording/recorder.js';
 import type { CheckedReport } from '../report/results.js';
 import type { ActiveFaults } from '../scenario/faults/active-faults.js';
 import { minimumDelay } from '../scenario/faults/fault.js';
-import { minimumOwnDelay } from '../scenario/links/described-links.js';
+import { minimumPerLinkDelay } from '../scenario/links/described-links.js';
 import { formatNames } from '../scenario/node-patterns.js';
-import { courseOfAll } from '../scenario/programs/external-program.js';
+import { courseOfNetwork } from '../scenario/programs/external-program.js';
 import { latestEnd, type Scenario } from '../scenario/scenario.js';
 import type { NamedStrategy } from '../scenario/scenario-node.js';
 import { stableNames } from '../scenario/stable-names.js';
 import type { Links } from '../scenario/topology/links.js';
-import { type GraphMeasures, measure } from '../scenario/topology/measures.js';
+import { type GraphMeasures, measureGraph } from '../scenario/topology/measures.js';
 import type { Workload } from '../scenario/workload.js';
 import { TimelinePlayer, WorkloadGenerator } from './timeline-player.js';
 
@@ -214,7 +214,7 @@ export class Network {
       living: this.living(),
       names: engine.names,
       began: startedAt,
-      isOrdered: courseOfAll(scenario.programs).isOrdered,
+      isOrdered: courseOfNetwork(scenario.programs).isOrdered,
       violations: this.violations,
     };
   }
@@ -252,12 +252,12 @@ export class Network {
 
   /** Of a link, ms. */
   private get leastDelay(): number {
-    return minimumDelay(this.scenario.links) + minimumOwnDelay(this.scenario.describedLinks, this.measures.links);
+    return minimumDelay(this.scenario.links) + minimumPerLinkDelay(this.scenario.describedLinks, this.measures.links);
   }
 
   /** Measured for the first report only: it takes a walk from many nodes. */
   private get measures(): GraphMeasures {
-    return (this.graphMeasures ??= measure(this.parts.links));
+    return (this.graphMeasures ??= measureGraph(this.parts.links));
   }
 
   /** Starts a new recording. */

@@ -5,7 +5,7 @@ import type { Engine } from '../engines/engine.js';
 import type { EngineOptions } from '../engines/options.js';
 import { runInSlices } from '../engines/time-slicing.js';
 import { RELIABLE_DISK } from '../scenario/disk-behavior.js';
-import { checkCompany, checkEngine } from '../scenario/programs/program-check.js';
+import { checkEngine, checkSameProtocol } from '../scenario/programs/program-check.js';
 import { hasExternalNodes } from '../scenario/scenario.js';
 import type { EngineKind } from '../scenario/scenario-node.js';
 import { checkHeap } from './check-heap.js';
@@ -61,7 +61,7 @@ export async function openEngine(kind: EngineKind, options: EngineOptions): Prom
   for (const { program } of nodes) {
     if (program === undefined) continue;
     checkEngine(program, kind);
-    checkCompany(program, programs);
+    checkSameProtocol(program, programs);
   }
   const open = await ENGINES[kind]();
   return open(options);

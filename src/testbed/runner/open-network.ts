@@ -14,12 +14,12 @@ import { RecordedMeasures } from '../recording/measures.js';
 import { checkAttached, checkProtocols } from '../scenario/checks/scenario.js';
 import { ActiveFaults } from '../scenario/faults/active-faults.js';
 import type { LinkFault } from '../scenario/faults/fault.js';
-import { DescribedLinks } from '../scenario/links/described-links.js';
+import { PerLinkBehavior } from '../scenario/links/described-links.js';
 import { planScenario } from '../scenario/plan-scenario.js';
-import { courseOfAll, hasSockets, needsRecipe } from '../scenario/programs/external-program.js';
+import { courseOfNetwork, hasSockets, needsRecipe } from '../scenario/programs/external-program.js';
 import { applyOverrides, hasExternalNodes, type Scenario } from '../scenario/scenario.js';
 import type { EngineKind, NamedStrategy } from '../scenario/scenario-node.js';
-import { checkSettingsWithoutStrategy, isOfCourse, strategiesOf, strategyOf } from '../scenario/strategy.js';
+import { checkSettingsWithoutStrategy, isCourseStrategy, strategiesOf, strategyOf } from '../scenario/strategy.js';
 import type { Links } from '../scenario/topology/links.js';
 import { resolveLinksIncrementally } from '../scenario/topology/resolve-links.js';
 import { findStrategy } from '../strategies/find-strategy.js';
@@ -200,7 +200,7 @@ function linkOptions(
   faults: ActiveFaults,
 ): Pick<EngineOptions, 'behavior' | 'linkFaults' | 'attached'> {
   const { describedLinks: described, attached } = scenario;
-  const behavior = described.length === 0 ? faults : new DescribedLinks(described, namesOf(scenario), faults);
+  const behavior = described.length === 0 ? faults : new PerLinkBehavior(described, namesOf(scenario), faults);
   return { behavior, linkFaults: { faults, described }, attached };
 }
 
@@ -225,7 +225,7 @@ async function createObservers(
   if (!isChecked) return new Monitor(undefined, factories);
   const { ackTimeout, antiEntropy } = settings(scenario.settings);
   const checks = {
-    course: courseOfAll(scenario.programs),
+    course: courseOfNetwork(scenario.programs),
     mongers: areOfCourse,
     repairs: areOfCourse || (!isTree && antiEntropy > 0), // a tree brings by itself what a Status shows to be missing
     isVirtual: scenario.engine === 'emulated',
@@ -268,7 +268,7 @@ async function loadStrategies(
   return {
     strategy: strategies.get(strategyOf(chosen)) as NamedStrategy,
     strategies,
-    areOfCourse: names.every(isOfCourse),
+    areOfCourse: names.every(isCourseStrategy),
     measures,
   };
 }

@@ -6,10 +6,10 @@ import type { Engine } from '../engines/engine.js';
 import type { Time } from '../engines/time.js';
 import type { ActiveFaults } from '../scenario/faults/active-faults.js';
 import { threefry } from '../scenario/links/link-random.js';
-import { isNamed, type NodePatterns } from '../scenario/node-patterns.js';
+import { matchesPatterns, type NodePatterns } from '../scenario/node-patterns.js';
 import { type InitialState, planTimeline } from '../scenario/timeline/plan-timeline.js';
 import { describeAction, type TimelineAction, type TimelineEntry } from '../scenario/timeline/timeline-entry.js';
-import { createMessageText, dueTimes, type Workload } from '../scenario/workload.js';
+import { createMessageText, publicationTimes, type Workload } from '../scenario/workload.js';
 
 export interface TimedCommand {
   /** ms from now, to the µs. */
@@ -199,8 +199,8 @@ export class TimelinePlayer {
   /** `ids`: as they were planned, so none are none. A caller may have healed some before. Throws UNKNOWN_FAULT before any is healed. */
   private heal(ids: readonly string[]): void {
     const { faults } = this;
-    for (const id of ids) if (!faults.hasEnded(id)) faults.checkInForce(id);
-    for (const id of ids) if (faults.isInForce(id)) faults.remove(id);
+    for (const id of ids) if (!faults.hasEnded(id)) faults.checkActive(id);
+    for (const id of ids) if (faults.isActive(id)) faults.remove(id);
   }
 
   /** Adds and links at the same time: virtual time does not wait for promises. The node has its number at once. */
@@ -231,7 +231,7 @@ export function currentState(engine: Engine, faults: ActiveFaults, start = 0): I
   return {
     random: new Random(engine.seed).fork(`timeline from ${start}`),
     names: () => engine.names.filter((_, node) => engine.state(node) !== 'removed'),
-    goneNames: () => engine.names.filter((_, node) => engine.state(node) === 'removed'),
+    removedNames: () => engine.names.filter((_, node) => engine.state(node) === 'removed'),
     takenIds: () => faults.takenIds,
     state: (name) => {
       const node = numberOf(name);
@@ -285,13 +285,13 @@ export class WorkloadGenerator {
   }
 
   private sendersNamed(patterns: readonly string[]): number[] {
-    const senders = this.engine.names.flatMap((name, node) => (isNamed(patterns, name) ? [node] : []));
+    const senders = this.engine.names.flatMap((name, node) => (matchesPatterns(patterns, name) ? [node] : []));
     if (senders.length > 0) return senders;
     throw new PeersterError('UNKNOWN_NODE', `no node matches the workload's senders: ${patterns.join(', ')}`);
   }
 
   private startSender(workload: Workload, startTime: number, random: Random, node: number | undefined): void {
-    const times = dueTimes(workload, random.fork('times'));
+    const times = publicationTimes(workload, random.fork('times'));
     const first = times.next();
     if (first.done === true) return;
     this.pending++;

@@ -12,7 +12,7 @@ import type { NodePatterns } from './node-patterns.js';
  * Requires a `fraction` of all (rumor, running node) pairs to be delivered. Only nodes that match `to` count. `within`
  * is the maximum delay after publication and `by` is the latest time in the run, both in milliseconds.
  */
-export interface Deadline {
+export interface DeliveryDeadline {
   readonly to: NodePatterns;
   readonly fraction: number;
   readonly within?: number | undefined;
@@ -24,7 +24,7 @@ interface AssertionDefinition<F = KindFields, V = object> extends KindDefinition
    * Returns the deliveries that the assertion requires. For an assertion that bounds a fraction, these are the
    * deliveries whose absence can make it fail.
    */
-  deadline?(value: V): Deadline;
+  deadline?(value: V): DeliveryDeadline;
 }
 
 function define<const F extends KindFields>(
@@ -34,31 +34,35 @@ function define<const F extends KindFields>(
 }
 
 /** Defines an assertion that sets lower and upper bounds on a metric of the report. */
-function bounded<const U extends 'share' | 'amount'>(unit: U, name: string, about: string) {
+function defineBounded<const U extends 'fraction' | 'amount'>(unit: U, name: string, about: string) {
   return define({
     fields: {
       atLeast: { unit, about: 'Minimum allowed value, inclusive.', isOptional: true },
       atMost: { unit, about: 'Maximum allowed value, inclusive.', isOptional: true },
     },
     about,
-    inWords: (bounds) => `${name} ${boundsInWords(bounds, unit === 'share' ? formatPercent : String)}`,
+    describe: (bounds) => `${name} ${describeBounds(bounds, unit === 'fraction' ? formatPercent : String)}`,
   });
 }
 
-const TO = {
+const TARGET_NODES_FIELD = {
   unit: 'nodes',
   about: 'Nodes to check. Nodes that are not running at the end of the run are ignored.',
   default: ['*'],
 } as const;
 /** Requires every rumor to reach every node by the end of the run. */
-export const EVERYTHING: Deadline = { to: ['*'], fraction: 1 };
+export const FULL_DELIVERY: DeliveryDeadline = { to: ['*'], fraction: 1 };
 
 /** The definition of each kind of assertion, keyed by its name in network files. */
 export const ASSERTION_KINDS = {
   delivered: define({
     fields: {
-      to: TO,
-      fraction: { unit: 'share', about: 'Minimum fraction of (rumor, node) pairs that must be delivered.', default: 1 },
+      to: TARGET_NODES_FIELD,
+      fraction: {
+        unit: 'fraction',
+        about: 'Minimum fraction of (rumor, node) pairs that must be delivered.',
+        default: 1,
+      },
       within: {
         unit: 'duration',
         about: 'Maximum delay between the publication of a rumor and its delivery.',
@@ -67,27 +71,27 @@ export const ASSERTION_KINDS = {
       by: { unit: 'time', about: 'Time by which the rumors must be delivered.', isOptional: true },
     },
     about: 'Asserts that rumors are delivered to the given nodes.',
-    mayStandAlone: true,
+    allowsBareName: true,
     deadline: (value) => value,
-    inWords: ({ to, fraction, within, by }) => {
+    describe: ({ to, fraction, within, by }) => {
       const when = [
         within === undefined ? '' : ` within ${formatMs(within)}`,
         by === undefined ? '' : ` by ${formatMs(by)}`,
       ].join('');
-      return `${fraction === 1 ? '' : `${formatPercent(fraction)} `}delivered to ${nodesInWords(to)}${when}`;
+      return `${fraction === 1 ? '' : `${formatPercent(fraction)} `}delivered to ${describeNodes(to)}${when}`;
     },
   }),
   coverage: define({
     fields: {
-      to: TO,
+      to: TARGET_NODES_FIELD,
       at: { unit: 'time', about: 'Time at which coverage is measured. Only rumors published by then are counted.' },
       atLeast: {
-        unit: 'share',
+        unit: 'fraction',
         about: 'Minimum fraction of (rumor, node) pairs that must be delivered.',
         isOptional: true,
       },
       atMost: {
-        unit: 'share',
+        unit: 'fraction',
         about:
           'Maximum fraction of (rumor, node) pairs that may be delivered. Use this to check that a partition blocks rumors.',
         isOptional: true,
@@ -95,25 +99,25 @@ export const ASSERTION_KINDS = {
     },
     about: 'Asserts bounds on the fraction of (rumor, node) pairs that are delivered at a given time.',
     deadline: ({ to, at }) => ({ to, fraction: 1, by: at }),
-    inWords: ({ to, at, ...bounds }) =>
-      `coverage of ${nodesInWords(to)} at ${formatMs(at)} ${boundsInWords(bounds, formatPercent)}`,
+    describe: ({ to, at, ...bounds }) =>
+      `coverage of ${describeNodes(to)} at ${formatMs(at)} ${describeBounds(bounds, formatPercent)}`,
   }),
   converged: define({
     fields: { by: { unit: 'time', about: 'Time by which every running node must have every published rumor.' } },
     about: 'Asserts that every running node has every rumor by a given time.',
-    deadline: ({ by }) => ({ ...EVERYTHING, by }),
-    inWords: ({ by }) => `converged by ${formatMs(by)}`,
+    deadline: ({ by }) => ({ ...FULL_DELIVERY, by }),
+    describe: ({ by }) => `converged by ${formatMs(by)}`,
   }),
   inOrder: define({
     fields: {},
     about: 'Asserts that every node delivers the messages of each origin in ID order, without duplicates or gaps.',
-    inWords: () => 'delivered in order without duplicates',
+    describe: () => 'delivered in order without duplicates',
   }),
   noneLost: define({
     fields: {},
     about: 'Asserts that no running node is missing a rumor at the end of the run.',
-    deadline: () => EVERYTHING,
-    inWords: () => 'no messages lost',
+    deadline: () => FULL_DELIVERY,
+    describe: () => 'no messages lost',
   }),
   conforms: define({
     fields: {
@@ -124,37 +128,37 @@ export const ASSERTION_KINDS = {
     },
     about:
       'Asserts that external nodes never violate the given requirement. Without this assertion, most requirements fail only after repeated violations.',
-    inWords: ({ requirement }) => `every node conforms to ${requirement}`,
+    describe: ({ requirement }) => `every node conforms to ${requirement}`,
   }),
   residue: define({
-    ...bounded(
-      'share',
+    ...defineBounded(
+      'fraction',
       'residue',
       'Asserts bounds on the fraction of (rumor, running node) pairs that are undelivered at the end of the run.',
     ),
-    deadline: () => EVERYTHING,
+    deadline: () => FULL_DELIVERY,
   }),
-  packetsPerDelivery: bounded(
+  packetsPerDelivery: defineBounded(
     'amount',
     'packets per delivery',
     'Asserts bounds on the number of packets of all kinds, divided by the number of deliveries.',
   ),
-  bytesPerDelivery: bounded(
+  bytesPerDelivery: defineBounded(
     'amount',
     'bytes per delivery',
     'Asserts bounds on the number of bytes sent, excluding headers, divided by the number of deliveries.',
   ),
-  redundancy: bounded(
+  redundancy: defineBounded(
     'amount',
     'redundant payloads per delivery',
     'Asserts bounds on the number of received packets that carried only duplicate rumors, divided by the number of deliveries.',
   ),
-  maxHops: bounded(
+  maxHops: defineBounded(
     'amount',
     'maximum hop count',
     'Asserts bounds on the number of hops in the longest path that any rumor traveled.',
   ),
-  packetsLost: bounded('amount', 'packets lost', 'Asserts bounds on the number of packets that links dropped.'),
+  packetsLost: defineBounded('amount', 'packets lost', 'Asserts bounds on the number of packets that links dropped.'),
 } as const;
 
 type Definitions = typeof ASSERTION_KINDS;
@@ -196,7 +200,7 @@ export function isBounded(assertion: Assertion): assertion is BoundedAssertion {
 }
 
 /** Returns the delivery deadline of an assertion, or undefined if the assertion is not about delivery. */
-export function deadlineOf(assertion: Assertion): Deadline | undefined {
+export function deadlineOf(assertion: Assertion): DeliveryDeadline | undefined {
   return assertionDefinition(assertion).deadline?.(assertion);
 }
 
@@ -204,16 +208,16 @@ export function deadlineOf(assertion: Assertion): Deadline | undefined {
  * Returns the name and value of each time field of an assertion. Times are in milliseconds since the end of the
  * warm-up.
  */
-export function timesOfAssertion(assertion: Assertion): readonly (readonly [name: string, ms: number])[] {
+export function assertionTimes(assertion: Assertion): readonly (readonly [name: string, ms: number])[] {
   const { fields } = assertionDefinition(assertion);
   return Object.entries(assertion).filter(([name, value]) => fields[name]?.unit === 'time' && value !== undefined);
 }
 
-function nodesInWords(to: NodePatterns): string {
+function describeNodes(to: NodePatterns): string {
   return to.includes('*') ? 'all' : to.join(', ');
 }
 
-function boundsInWords({ atLeast, atMost }: Bounds, format: (value: number) => string): string {
+function describeBounds({ atLeast, atMost }: Bounds, format: (value: number) => string): string {
   if (atLeast === undefined) return `at most ${format(atMost as number)}`;
   return atMost === undefined ? `at least ${format(atLeast)}` : `between ${format(atLeast)} and ${format(atMost)}`;
 }

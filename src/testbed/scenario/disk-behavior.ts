@@ -3,16 +3,16 @@ import { defaultsOf, type KindFields, type KindValues } from './kinds.js';
 export const DISK_FIELDS = {
   syncLatency: { unit: 'durations', about: 'Time that a disk sync takes.', default: { min: 1, max: 1 } },
   powerLoss: {
-    unit: 'share',
+    unit: 'fraction',
     about: 'Probability that a crash is a power failure, which loses some or all unsynced data.',
     default: 0,
   },
   bitFlips: {
-    unit: 'share',
+    unit: 'fraction',
     about: 'Probability that a power failure flips a bit in the most recently written data.',
     default: 0,
   },
-  syncErrors: { unit: 'share', about: 'Probability that a sync fails, which stops the node.', default: 0 },
+  syncErrors: { unit: 'fraction', about: 'Probability that a sync fails, which stops the node.', default: 0 },
   capacity: {
     unit: 'size',
     about:

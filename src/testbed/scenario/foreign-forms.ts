@@ -7,15 +7,15 @@ import { invalidRequest, type PeersterError } from '../../core/protocol/errors.j
 import { type AddNote, lineError, parseRows, type TextRow } from './text-rows.js';
 
 /** Number of leading characters that are examined to detect a file format. */
-export const HEAD_LENGTH = 4_096;
+export const FORMAT_DETECTION_LENGTH = 4_096;
 
 /**
  * A file format's signature, its name, and optional Python code that reads it. For graphs, the code is an argument for
  * `networkx.Graph`. For traces, the code prints the converted lines.
  */
-type Form = readonly [begin: RegExp, name: string, python?: string];
+type FormatSignature = readonly [begin: RegExp, name: string, python?: string];
 
-const GRAPHS: readonly Form[] = [
+const GRAPH_FORMATS: readonly FormatSignature[] = [
   [/^\s*(?:strict\s+)?(?:di)?graph\b[^[\]\n]*\{/im, 'DOT', 'nx.to_dict_of_lists(nx.nx_pydot.read_dot("FILE"))'],
   [/^\s*[{[]/, 'JSON'],
   [/^[ \t]*\*(?:vertices|network)/im, 'Pajek', 'nx.read_pajek("FILE")'],
@@ -37,24 +37,24 @@ const LGL =
   '{node.strip(): [line.split()[0] for line in lines if line.strip()] for node, *lines in map(str.splitlines, open("FILE").read().split("#")[1:])}';
 
 /** Throws INVALID_REQUEST if the text starts with the signature of an unsupported graph format. */
-export function checkGraphForm(text: string): void {
-  const head = text.slice(0, HEAD_LENGTH);
-  const [, name, python] = GRAPHS.find(([begin]) => begin.test(head)) ?? [];
+export function checkGraphFormat(text: string): void {
+  const head = text.slice(0, FORMAT_DETECTION_LENGTH);
+  const [, name, python] = GRAPH_FORMATS.find(([begin]) => begin.test(head)) ?? [];
   // Suggest no Python code, because NetworkX reads only one neighbor from each of these lists.
-  if (name === 'Pajek' && /^\*(?:edges|arcs)list/im.test(text)) throw refusedGraph(name);
-  if (name !== undefined) throw refusedGraph(name, python);
+  if (name === 'Pajek' && /^\*(?:edges|arcs)list/im.test(text)) throw unsupportedGraphError(name);
+  if (name !== undefined) throw unsupportedGraphError(name, python);
 }
 
-function refusedGraph(name: string, python?: string): PeersterError {
+function unsupportedGraphError(name: string, python?: string): PeersterError {
   const modules = ['networkx as nx', ...['pandas', 'scipy.io'].filter((module) => python?.includes(`${module}.`))];
-  return refused(
+  return unsupportedFormatError(
     name,
     'convert the graph to GraphML, GML or an edge list',
     python && `import ${modules.join(', ')}; nx.write_graphml(nx.Graph(${python}), "graph.graphml")`,
   );
 }
 
-function refused(name: string, advice: string, python?: string): PeersterError {
+function unsupportedFormatError(name: string, advice: string, python?: string): PeersterError {
   return invalidRequest(
     `unsupported file format: ${name}; ${advice}${python === undefined ? '' : `, for example with this Python code: ${python}`}`,
   );
@@ -83,10 +83,10 @@ export function checkLinkRows(text: string, rows: readonly TextRow[], addNote: A
       `"${list.text}" has several names in one column; write one link per line, for example "n1 n2"`,
     );
   checkColons(rows);
-  if (others.some(({ text }) => text.startsWith('- ')) && /:(?:\s|$)/.test(text)) throw refusedGraph('YAML');
+  if (others.some(({ text }) => text.startsWith('- ')) && /:(?:\s|$)/.test(text)) throw unsupportedGraphError('YAML');
   checkMatrix(first, others);
   checkContacts(rows);
-  if (isTgf(text)) throw refusedGraph('TGF');
+  if (isTgf(text)) throw unsupportedGraphError('TGF');
   checkLgl(text, rows, addNote);
   checkCounts(first, others, addNote);
 }
@@ -125,8 +125,8 @@ function checkColons(rows: readonly TextRow[]): void {
  */
 function checkMatrix(first: TextRow, others: readonly TextRow[]): void {
   // R omits the top-left cell, and trimming removes that cell from tab-separated files.
-  const lacksCorner = first.fields.length === others.length;
-  const lines = [lacksCorner ? ['', ...first.fields] : first.fields, ...others.map(({ fields }) => fields)];
+  const isCornerMissing = first.fields.length === others.length;
+  const lines = [isCornerMissing ? ['', ...first.fields] : first.fields, ...others.map(({ fields }) => fields)];
   if (lines.length < 3 || lines.some((cells) => cells.length !== lines.length)) return;
   const [[corner, ...names] = [], ...named] = lines;
   const isCell = (text: string): boolean => text === '' || isNumber(text);
@@ -135,7 +135,7 @@ function checkMatrix(first: TextRow, others: readonly TextRow[]): void {
   if (!hasNames && !lines.every((cells, at) => Number(cells[at]) === 0 && cells.every(isNumber))) return;
   const separator = JSON.stringify(first.separator === ' ' ? '\\s+' : first.separator);
   const table = `pandas.read_csv("FILE", sep=${separator}, ${hasNames ? 'index_col=0).fillna(0).rename(str)' : 'header=None)'}`;
-  throw refusedGraph('adjacency matrix', `nx.from_pandas_adjacency(${table})`);
+  throw unsupportedGraphError('adjacency matrix', `nx.from_pandas_adjacency(${table})`);
 }
 
 /**
@@ -144,9 +144,13 @@ function checkMatrix(first: TextRow, others: readonly TextRow[]): void {
  */
 function checkContacts(rows: readonly TextRow[]): void {
   if (rows.some(({ fields }) => fields[1] === 'CONN' && fields.length === 5))
-    throw refused('ONE simulator contact trace', 'convert the contacts to timeline entries', ONE_CONTACTS);
-  if (haveTimes(rows))
-    throw refused(
+    throw unsupportedFormatError(
+      'ONE simulator contact trace',
+      'convert the contacts to timeline entries',
+      ONE_CONTACTS,
+    );
+  if (looksLikeContacts(rows))
+    throw unsupportedFormatError(
       'timestamped contact list',
       'to link every pair of nodes that ever meet, add the header line "time source target" and load the file as a graph; if the last column is a weight, use the header "source target weight"',
     );
@@ -156,7 +160,7 @@ function checkContacts(rows: readonly TextRow[]): void {
  * Reports whether the rows look like nondecreasing timestamps followed by two node columns. The node columns must
  * overlap much more with each other than with the timestamps.
  */
-function haveTimes(rows: readonly TextRow[]): boolean {
+function looksLikeContacts(rows: readonly TextRow[]): boolean {
   const follows = ([time, a, b]: readonly string[], previous = time): boolean =>
     isNumber(time) && Number(time) >= Number(previous) && b !== undefined && a !== b;
   if (!rows.every(({ fields }, at) => follows(fields, rows[at - 1]?.fields[0]))) return false;
@@ -191,7 +195,7 @@ function checkLgl(text: string, rows: readonly TextRow[], addNote: AddNote): voi
     fields.length === 1 || (fields.length === 2 && separator === ' ' && isNumber(fields[1]));
   if (rows.length < 2 || !/^\s*#[ \t]+\S+[ \t]*[\r\n]/.test(text) || !rows.every(isNeighbor)) return;
   if (!rows.some(({ fields }) => fields.length === 2 && isNumber(fields[0])))
-    throw refusedGraph('LGL (if the lines that start with # are comments, remove them)', LGL);
+    throw unsupportedGraphError('LGL (if the lines that start with # are comments, remove them)', LGL);
   const areLinks = !/^\s*#\s+\d+\s/.test(text) && rows.every(({ fields }) => /^\d+ \d+$/.test(fields.join(' ')));
   if (!areLinks)
     addNote('lines such as "# 1" are treated as comments; if the file is in LGL format, convert it to an edge list');
@@ -201,7 +205,7 @@ function checkLgl(text: string, rows: readonly TextRow[], addNote: AddNote): voi
  * Reports whether every node is listed as a neighbor of each of its own neighbors. This is true of complete adjacency
  * lists and rarely true of edge lists.
  */
-export function areMutual(lists: readonly (readonly string[])[]): boolean {
+export function isSymmetricAdjacency(lists: readonly (readonly string[])[]): boolean {
   const neighbors = new Map(lists.map(([node, ...others]) => [node, new Set(others)]));
   return lists.every(([node = '', ...others]) =>
     others.every((each) => each !== node && neighbors.get(each)?.has(node)),
@@ -227,9 +231,9 @@ function checkCounts(first: TextRow, others: readonly TextRow[], addNote: AddNot
   if (
     isMetis &&
     others.length <= nodes &&
-    (!arePairs || areMutual(others.map(({ fields }, at) => [`${at + 1}`, ...fields])))
+    (!arePairs || isSymmetricAdjacency(others.map(({ fields }, at) => [`${at + 1}`, ...fields])))
   )
-    throw refusedGraph('METIS', format === '0' ? METIS : undefined);
+    throw unsupportedGraphError('METIS', format === '0' ? METIS : undefined);
   if (first.fields.length !== 2 || others.length !== links || !values.every((value) => value <= nodes)) return;
   if (links > nodes)
     throw lineError(
@@ -239,7 +243,7 @@ function checkCounts(first: TextRow, others: readonly TextRow[], addNote: AddNot
   addNote(`the first line, "${first.text}", is treated as a link; remove it if it contains the node and link counts`);
 }
 
-const TRACES: readonly Form[] = [
+const TRACE_FORMATS: readonly FormatSignature[] = [
   [/^\s*\$(?:node_|ns_|god_)/m, 'ns-2 movement trace'],
   [
     /<fcd-export\b/,
@@ -261,17 +265,21 @@ const ONE_CONTACTS =
  *
  * @param header The header line of the expected format, which is shown in the error message.
  */
-export function checkTraceForm(text: string, rows: readonly TextRow[], header: string): void {
-  const refuse = (name: string, python?: string): never => {
-    throw refused(name, `convert the file to the columns "${header}"`, python?.includes(header) ? python : undefined);
+export function checkTraceFormat(text: string, rows: readonly TextRow[], header: string): void {
+  const reject = (name: string, python?: string): never => {
+    throw unsupportedFormatError(
+      name,
+      `convert the file to the columns "${header}"`,
+      python?.includes(header) ? python : undefined,
+    );
   };
-  const head = text.slice(0, HEAD_LENGTH);
-  const [, name, python] = TRACES.find(([begin]) => begin.test(head)) ?? [];
-  if (name !== undefined) refuse(name, python);
+  const head = text.slice(0, FORMAT_DETECTION_LENGTH);
+  const [, name, python] = TRACE_FORMATS.find(([begin]) => begin.test(head)) ?? [];
+  if (name !== undefined) reject(name, python);
   const [first, second] = rows;
   if (first?.fields.length !== 4) checkContacts(rows); // A row with four fields is a position, not a contact.
   if (first === undefined || !first.fields.every(isNumber)) return;
   if (first.fields.length === 6 && second?.fields.length === 4)
-    throw refused('ONE simulator movement trace', `replace the first line with "${header}"`);
-  if (rows.every(({ fields }) => fields.length % 3 === 0 && Number(fields[0]) === 0)) refuse('BonnMotion', BONNMOTION);
+    throw unsupportedFormatError('ONE simulator movement trace', `replace the first line with "${header}"`);
+  if (rows.every(({ fields }) => fields.length % 3 === 0 && Number(fields[0]) === 0)) reject('BonnMotion', BONNMOTION);
 }

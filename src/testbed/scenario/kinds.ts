@@ -25,7 +25,7 @@ export type DurationDistribution =
 /** Maps the name of each unit to the type of a field with that unit. */
 export interface UnitValues {
   /** A fraction or probability from 0 to 1. */
-  readonly share: number;
+  readonly fraction: number;
   /** A link delay in milliseconds, with microsecond precision. */
   readonly ms: number;
   readonly bytes: number;
@@ -74,7 +74,7 @@ export interface KindField<U extends Unit = Unit> {
   readonly default?: UnitValues[U];
   readonly isOptional?: true;
   /** Minimum allowed value. Defaults to 0. */
-  readonly least?: number;
+  readonly min?: number;
 }
 
 export type KindFields = Readonly<Record<string, KindField>>;
@@ -85,9 +85,9 @@ export type KindValues<F extends KindFields> = {
 
 /** Returns an object that maps each field name to the field's default value. */
 export function defaultsOf<F extends KindFields>(fields: F): Partial<KindValues<F>> {
-  return Object.fromEntries(Object.entries(fields).map(([name, { default: usual }]) => [name, usual])) as Partial<
-    KindValues<F>
-  >;
+  return Object.fromEntries(
+    Object.entries(fields).map(([name, { default: defaultValue }]) => [name, defaultValue]),
+  ) as Partial<KindValues<F>>;
 }
 
 /** The fields and documentation of one kind of assertion or timeline action. */
@@ -95,30 +95,27 @@ export interface KindDefinition<F = KindFields, V = object> {
   readonly fields: F;
   readonly about: string;
   /** Whether a network file can give the name of the kind without any fields. */
-  readonly mayStandAlone?: boolean;
+  readonly allowsBareName?: boolean;
   /** Returns a human-readable description of a value of this kind. */
-  inWords(value: V): string;
+  describe(value: V): string;
 }
 
 /**
  * Maximum value for each bounded unit. A delay of more than one hour is effectively a link failure. The byte and packet
  * limits exceed the capacity of any link.
  */
-export const MOST = { share: 1, ms: 3_600_000, bytes: 1e12, packets: 1e9 } as const;
+export const MAX_BY_UNIT = { fraction: 1, ms: 3_600_000, bytes: 1e12, packets: 1e9 } as const;
 
 /**
  * Returns a description of the valid range, for example `a fraction between 0 and 1`, if the value is out of range.
  * Returns undefined if the value is valid or the unit has no bounds.
  */
-export function rangeProblem(
-  { unit, least = 0 }: Pick<KindField, 'unit' | 'least'>,
-  value: unknown,
-): string | undefined {
-  const most = (MOST as Partial<Record<Unit, number>>)[unit];
-  if (most === undefined || typeof value !== 'number') return undefined;
+export function rangeProblem({ unit, min = 0 }: Pick<KindField, 'unit' | 'min'>, value: unknown): string | undefined {
+  const max = (MAX_BY_UNIT as Partial<Record<Unit, number>>)[unit];
+  if (max === undefined || typeof value !== 'number') return undefined;
   const isWhole = unit === 'bytes' || unit === 'packets';
-  if (value >= least && value <= most && (!isWhole || Number.isInteger(value))) return undefined;
-  return unit === 'share'
+  if (value >= min && value <= max && (!isWhole || Number.isInteger(value))) return undefined;
+  return unit === 'fraction'
     ? 'a fraction between 0 and 1'
-    : `a${isWhole ? ' whole' : ''} number of ${unit} between ${least} and ${most}`;
+    : `a${isWhole ? ' whole' : ''} number of ${unit} between ${min} and ${max}`;
 }

@@ -13,39 +13,39 @@ import type { Random } from '../../core/protocol/random.js';
 export type NodePatterns = readonly string[];
 
 /** Maximum number of glob patterns in one list. The limit exists because each pattern is compared with every node. */
-const MOST_GLOBS = 100;
+const MAX_GLOBS = 100;
 
 /** Maximum number of names for which a linear search is faster than building a set of all nodes. */
-const FEW_NAMES = 16;
+const MAX_LINEAR_SEARCH_NAMES = 16;
 
-interface Split {
+interface ParsedPatterns {
   readonly names: ReadonlySet<string>;
   readonly globs: readonly string[];
 }
 
 /** Cache of parsed pattern lists, because the same list is matched against every node. */
-const splits = new WeakMap<NodePatterns, Split>();
+const parsedPatterns = new WeakMap<NodePatterns, ParsedPatterns>();
 
 /**
  * Separates a list into exact names and glob patterns. Throws INVALID_REQUEST if there are more than 100 glob patterns.
  */
-function split(patterns: NodePatterns): Split {
-  const known = splits.get(patterns);
+function parsePatterns(patterns: NodePatterns): ParsedPatterns {
+  const known = parsedPatterns.get(patterns);
   if (known !== undefined) return known;
   const globs = patterns.filter(isGlob);
-  if (globs.length > MOST_GLOBS)
+  if (globs.length > MAX_GLOBS)
     throw invalidRequest(`too many node patterns (${globs.length}); list the nodes by name, or use "*" for all nodes`);
-  const made = { names: new Set(patterns), globs };
-  splits.set(patterns, made);
-  return made;
+  const parsed = { names: new Set(patterns), globs };
+  parsedPatterns.set(patterns, parsed);
+  return parsed;
 }
 
 /**
  * Reports whether any name or pattern in the list matches a node name. Throws INVALID_REQUEST if there are more than
  * 100 glob patterns.
  */
-export function isNamed(patterns: NodePatterns, name: string): boolean {
-  const { names, globs } = split(patterns);
+export function matchesPatterns(patterns: NodePatterns, name: string): boolean {
+  const { names, globs } = parsePatterns(patterns);
   return names.has(name) || globs.some((pattern) => matchesGlob(pattern, name));
 }
 
@@ -53,8 +53,8 @@ export function isNamed(patterns: NodePatterns, name: string): boolean {
  * Returns the patterns that match none of the names. Throws INVALID_REQUEST if there are more than 100 glob patterns.
  */
 export function unmatchedPatterns(patterns: NodePatterns, names: readonly string[]): NodePatterns {
-  const { globs } = split(patterns);
-  const known = patterns.length - globs.length > FEW_NAMES ? new Set(names) : undefined;
+  const { globs } = parsePatterns(patterns);
+  const known = patterns.length - globs.length > MAX_LINEAR_SEARCH_NAMES ? new Set(names) : undefined;
   const isKnown = (name: string): boolean => known?.has(name) ?? names.includes(name);
   return patterns.filter(
     (pattern) => !(isGlob(pattern) ? names.some((name) => matchesGlob(pattern, name)) : isKnown(pattern)),
@@ -80,13 +80,13 @@ export function matchesGlob(pattern: string, name: string): boolean {
 }
 
 /** Parses a percentage such as `30%` into a fraction from 0 to 1. Returns undefined for names and glob patterns. */
-function shareOf(pattern: string): number | undefined {
+function parsePercentage(pattern: string): number | undefined {
   const [, percent] = /^(100|\d{1,2}(?:\.\d+)?) ?%$/.exec(pattern) ?? [];
   return percent === undefined ? undefined : Number(percent) / 100;
 }
 
-export function hasShares(groups: readonly NodePatterns[]): boolean {
-  return groups.some((patterns) => patterns.some((pattern) => shareOf(pattern) !== undefined));
+export function hasPercentages(groups: readonly NodePatterns[]): boolean {
+  return groups.some((patterns) => patterns.some((pattern) => parsePercentage(pattern) !== undefined));
 }
 
 /**
@@ -95,19 +95,19 @@ export function hasShares(groups: readonly NodePatterns[]): boolean {
  *
  * @throws INVALID_REQUEST if no nodes are left to select.
  */
-export function drawShares(
+export function resolvePercentages(
   groups: readonly NodePatterns[],
   names: readonly string[],
   random: Random,
 ): readonly NodePatterns[] {
-  if (!hasShares(groups)) return groups;
+  if (!hasPercentages(groups)) return groups;
   const taken = new Set(groups.flat());
   const draw = (pattern: string): NodePatterns => {
-    const share = names.includes(pattern) ? undefined : shareOf(pattern);
-    if (share === undefined) return [pattern];
+    const fraction = names.includes(pattern) ? undefined : parsePercentage(pattern);
+    if (fraction === undefined) return [pattern];
     const free = names.filter((name) => !taken.has(name));
     if (free.length === 0) throw invalidRequest(`cannot select ${pattern} of the nodes: no eligible nodes remain`);
-    const drawn = drawSome(free, Math.max(1, Math.round(share * names.length)), random);
+    const drawn = sampleInOrder(free, Math.max(1, Math.round(fraction * names.length)), random);
     for (const name of drawn) taken.add(name);
     return drawn;
   };
@@ -118,7 +118,7 @@ export function drawShares(
  * Returns a random sample of up to `count` names in their original order (Knuth, The Art of Computer Programming,
  * volume 2, Algorithm 3.4.2S).
  */
-function drawSome(names: readonly string[], count: number, random: Random): string[] {
+function sampleInOrder(names: readonly string[], count: number, random: Random): string[] {
   const drawn: string[] = [];
   for (const [at, name] of names.entries())
     if (random.below(names.length - at) < count - drawn.length) drawn.push(name);
@@ -130,6 +130,6 @@ export function isGlob(pattern: string): boolean {
 }
 
 /** Formats a list of names, abbreviating it after `maxNames` names, for example `a, b and 7 more`. */
-export function formatNames(names: readonly string[], most = 5): string {
-  return `${names.slice(0, most).join(', ')}${names.length > most ? ` and ${names.length - most} more` : ''}`;
+export function formatNames(names: readonly string[], maxNames = 5): string {
+  return `${names.slice(0, maxNames).join(', ')}${names.length > maxNames ? ` and ${names.length - maxNames} more` : ''}`;
 }

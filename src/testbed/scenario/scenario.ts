@@ -11,11 +11,11 @@ import type { Churn } from './churn/churn.js';
 import type { DiskBehavior } from './disk-behavior.js';
 import type { LinkFault } from './faults/fault.js';
 import type { Mobility } from './mobility/plan-mobility.js';
-import { isNamed, type NodePatterns } from './node-patterns.js';
+import { matchesPatterns, type NodePatterns } from './node-patterns.js';
 import type { ProgramAssignment } from './programs/external-program.js';
 import type { EngineKind, ScenarioNode } from './scenario-node.js';
 import type { TimelineEntry } from './timeline/timeline-entry.js';
-import type { DescribedLink } from './topology/formats/named-graph.js';
+import type { LinkWithProperties } from './topology/formats/named-graph.js';
 import type { Workload } from './workload.js';
 
 /** Overrides the network-wide settings or strategy for the nodes that match a list of patterns. */
@@ -65,7 +65,7 @@ export interface Scenario {
   /** Link faults that are active from the start. */
   readonly links: readonly LinkFault[];
   /** Delays and bandwidths of individual links, which apply in addition to the faults. */
-  readonly describedLinks: readonly DescribedLink[];
+  readonly describedLinks: readonly LinkWithProperties[];
   /** Duration of the warm-up before the first event, in milliseconds. Reports exclude the warm-up. */
   readonly warmUp: number;
   readonly workload: readonly Workload[];
@@ -142,7 +142,7 @@ export const EMPTY_SCENARIO: Scenario = {
  * own values take precedence over all overrides.
  */
 export function applyOverrides(node: ScenarioNode, overrides: readonly NodeOverride[]): ScenarioNode {
-  const matching = overrides.filter(({ nodes }) => isNamed(nodes, node.name));
+  const matching = overrides.filter(({ nodes }) => matchesPatterns(nodes, node.name));
   if (matching.length === 0) return node;
   const changes = matching.reduce<Partial<Settings>>((all, { settings: more }) => ({ ...all, ...more }), {});
   const strategy = node.strategy ?? matching.findLast((each) => each.strategy !== undefined)?.strategy;

@@ -16,9 +16,9 @@ const SEED_WORDS: Readonly<Record<string, string>> = {
   badToGood: 'recovers',
   uptime: 'session',
   downtime: 'absence',
-  'exponential.min': 'least',
+  'exponential.min': 'min',
   'exponential.scale': 'more',
-  'pareto.min': 'least',
+  'pareto.min': 'min',
 };
 
 /** Returns the spelling of a fault kind or field name in random seeds. */

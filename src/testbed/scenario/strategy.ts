@@ -29,7 +29,7 @@ export function strategyOf(scenario: Scenario): string {
 /**
  * Reports whether the EPFL course specifies this strategy, which means that external programs can also implement it.
  */
-export function isOfCourse(strategy: string): boolean {
+export function isCourseStrategy(strategy: string): boolean {
   return strategy === 'mongering' || strategy === 'simple';
 }
 
@@ -61,7 +61,7 @@ export function mapStrategies(scenario: Scenario, toPath: (written: string) => s
 export function checkSettingsWithoutStrategy(scenario: Scenario): void {
   // Allow unused settings, because a flag can run the same file with a different strategy.
   if (scenario.strategy !== undefined) return;
-  for (const settings of settingsWithoutStrategy(scenario)) checkSettingsOfNodes(settings, strategyOf(scenario));
+  for (const settings of settingsWithoutStrategy(scenario)) checkSettingsApply(settings, strategyOf(scenario));
 }
 
 /** Returns the settings of the nodes for which the scenario chooses no strategy or only custom strategies. */
@@ -76,7 +76,7 @@ export function settingsWithoutStrategy(scenario: Scenario): Partial<Settings>[]
  * Throws INVALID_SETTING if a setting has no effect with the given strategy. For a custom strategy, the message
  * suggests using a strategy parameter instead.
  */
-export function checkSettingsOfNodes(changes: Partial<Settings>, strategy: string): void {
+export function checkSettingsApply(changes: Partial<Settings>, strategy: string): void {
   if (isStrategyName(strategy)) return validateStrategySettings(changes, strategy);
   const { path } = parseStrategyReference(strategy);
   const [idle] = findUnusedSettings(changes, [path]);
@@ -92,12 +92,12 @@ export function checkSettingsOfNodes(changes: Partial<Settings>, strategy: strin
 export function notesOf(...scenarios: readonly Scenario[]): string[] {
   return [
     ...new Set(
-      scenarios.flatMap((scenario) => [...scenario.notes, ...noteIdleSettings(scenario), ...noteEarlyEnd(scenario)]),
+      scenarios.flatMap((scenario) => [...scenario.notes, ...noteUnusedSettings(scenario), ...noteEarlyEnd(scenario)]),
     ),
   ];
 }
 
-function noteIdleSettings(scenario: Scenario): string[] {
+function noteUnusedSettings(scenario: Scenario): string[] {
   const all = strategiesOf(scenario);
   const parts: readonly StrategyHolder[] = [
     { settings: scenario.settings },

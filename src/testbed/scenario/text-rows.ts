@@ -32,12 +32,12 @@ export interface WallClock {
 const SEPARATORS = ['\t', ';', ','];
 const BAR = /^[^\s|]+(?:\|[^\s|]+)+$|\s\|\s/;
 /** Matches leading spaces atomically. Backtracking would take quadratic time on a long run of spaces. */
-const BLANKS = '(?=( *))\\1';
+const LEADING_SPACES = '(?=( *))\\1';
 const QUOTED = '"([^"]*(?:""[^"]*)*)"';
 const FIELD_PATTERNS: ReadonlyMap<string, RegExp> = new Map([
   ...[...SEPARATORS, '|'].map(
     (separator) =>
-      [separator, new RegExp(`${BLANKS}(?:${QUOTED}|((?!")[^${separator}]*)) *[${separator}]`, 'y')] as const,
+      [separator, new RegExp(`${LEADING_SPACES}(?:${QUOTED}|((?!")[^${separator}]*)) *[${separator}]`, 'y')] as const,
   ),
   [' ', new RegExp(`()(?:${QUOTED}|([^\\s;,"][^\\s;,]*))[\\s;,]+`, 'y')] as const,
 ]);

@@ -1,7 +1,7 @@
 // Parsers for churn traces (time, node, state) and position traces (time, node, x, y).
 
 import { DURATION_UNITS } from '../../core/units.js';
-import { checkTraceForm } from './foreign-forms.js';
+import { checkTraceFormat } from './foreign-forms.js';
 import type { MovementPath, Waypoint } from './mobility/plan-mobility.js';
 import {
   type AddNote,
@@ -23,7 +23,7 @@ interface TraceRow extends TextRow {
  * Smallest time, in milliseconds, that is interpreted as a Unix timestamp instead of an offset from the start of the
  * run.
  */
-const LEAST_WALL_TIME = 1e11;
+const MIN_UNIX_TIME_MS = 1e11;
 
 /**
  * Parses the rows of a trace, each of which starts with a time. An optional header such as `time_s node state` sets the
@@ -39,7 +39,7 @@ function parseTraceRows(
   clock: WallClock = {},
 ): TraceRow[] {
   const rows = parseRows(text);
-  checkTraceForm(text, rows, ['time_s', ...columns].join(' '));
+  checkTraceFormat(text, rows, ['time_s', ...columns].join(' '));
   const [first] = rows;
   const [head, unitOfHead] = wordsOf(first?.fields[0] ?? '').split(' ');
   const hasHeader = first !== undefined && (head === 'time' || head === 'timestamp');
@@ -51,8 +51,8 @@ function parseTraceRows(
   if (
     earliest !== undefined &&
     unit === undefined &&
-    earliest.at >= LEAST_WALL_TIME / 100 &&
-    earliest.at < LEAST_WALL_TIME
+    earliest.at >= MIN_UNIX_TIME_MS / 100 &&
+    earliest.at < MIN_UNIX_TIME_MS
   )
     throw lineError(earliest.line, `time ${earliest.at} looks like a Unix timestamp in seconds; ${advice}`);
   if (timed.length > 0 && !DURATION_UNITS.factors.has(unit ?? ''))
@@ -66,8 +66,8 @@ function parseTraceRows(
  */
 function sinceStart(rows: TraceRow[], addNote: AddNote, clock: WallClock): TraceRow[] {
   const [first, ...others] = rows;
-  const earliest = others.reduce((least, row) => (row.at < (least?.at ?? 0) ? row : least), first);
-  if (earliest === undefined || earliest.at < LEAST_WALL_TIME) return rows;
+  const earliest = others.reduce((min, row) => (row.at < (min?.at ?? 0) ? row : min), first);
+  if (earliest === undefined || earliest.at < MIN_UNIX_TIME_MS) return rows;
   const { at } = earliest;
   const start = (clock.start ??= at);
   if (at < start)

@@ -1,7 +1,7 @@
 // Workloads: the schedules and contents of the messages that nodes publish during a run.
 
 import type { Random } from '../../core/protocol/random.js';
-import { EXPONENTIAL, quantileAt } from './links/quantiles.js';
+import { EXPONENTIAL_QUANTILES, quantileAt } from './links/quantiles.js';
 
 /** The timing of a sender's messages. Intervals are in milliseconds. */
 export type ArrivalProcess =
@@ -42,7 +42,7 @@ export interface Workload {
  * Yields the publication times of one sender's messages in ascending order, in whole milliseconds, until the workload
  * ends.
  */
-export function* dueTimes({ process, start, end, messages }: Workload, random: Random): Generator<number> {
+export function* publicationTimes({ process, start, end, messages }: Workload, random: Random): Generator<number> {
   const last = end ?? Number.POSITIVE_INFINITY;
   let due = start + (process.kind === 'poisson' ? gap(process, random) : 0);
   for (let sent = 0; sent < (messages ?? Number.POSITIVE_INFINITY) && due <= last; ) {
@@ -55,7 +55,7 @@ export function* dueTimes({ process, start, end, messages }: Workload, random: R
 }
 
 function gap({ kind, every }: ArrivalProcess, random: Random): number {
-  return kind === 'poisson' ? (every * quantileAt(EXPONENTIAL, random.next())) / 1_000 : every;
+  return kind === 'poisson' ? (every * quantileAt(EXPONENTIAL_QUANTILES, random.next())) / 1_000 : every;
 }
 
 const LETTERS = 'abcdefghijklmnopqrstuvwxyz';

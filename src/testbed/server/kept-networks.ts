@@ -9,7 +9,7 @@ import * as api from '../../gen/peerster/v1alpha/network.js';
 import type { Engine } from '../engines/engine.js';
 import { readFaultKind, readLinkSelection, toFaultMessage } from '../engines/fault-messages.js';
 import type { LinkFault } from '../scenario/faults/fault.js';
-import { isNamed, unmatchedPatterns } from '../scenario/node-patterns.js';
+import { matchesPatterns, unmatchedPatterns } from '../scenario/node-patterns.js';
 import type { Scenario } from '../scenario/scenario.js';
 import type { NodeState } from '../scenario/scenario-node.js';
 import type { NetworkDirectory, SavedNetwork } from './network-directory.js';
@@ -57,7 +57,7 @@ export function saveNetwork(served: ServedNetwork): void {
   const groups = lasting.flatMap(({ on }) => (on.links === 'all' ? [] : on.groups));
   const orphaned = groups.flatMap((group) => unmatchedPatterns(group, present)); // a fault may be about nodes that have all been removed
   const nodes = states.filter(
-    (node) => node.state !== 'removed' || orphaned.some((pattern) => isNamed([pattern], node.name)),
+    (node) => node.state !== 'removed' || orphaned.some((pattern) => matchesPatterns([pattern], node.name)),
   );
   const isKept = new Set(nodes.map((node) => node.name));
   directory.write({
@@ -138,7 +138,7 @@ export async function restoreNetwork(
   call: CallContext,
 ): Promise<void> {
   epochs.first = hasStorage ? epoch : Math.max(epochs.first, epoch + 1);
-  inForce.noteEnded(endedFaults);
+  inForce.markEnded(endedFaults);
   const asAdded = new Map(added.map((node) => api.NewNode.fromJSON(node)).map((node) => [node.name, node]));
   const missing = nodes.filter(({ name }) => engine.find(name) === undefined);
   const toAdd = missing.map(({ name }) => api.NewNode.fromPartial({ ...asAdded.get(name), name, neighbors: [] })); // its file may have added it
@@ -151,7 +151,7 @@ export async function restoreNetwork(
   const faults = saved
     .map((fault) => api.Fault.fromJSON(fault))
     .flatMap((fault) => withoutTimePassed(fault, Date.now() - savedAt));
-  inForce.noteEnded(
+  inForce.markEnded(
     saved.map((fault) => api.Fault.fromJSON(fault).id).filter((id) => !faults.some((fault) => fault.id === id)),
   );
   if (faults.length > 0) await service.addFaults({ network, faults }, call);

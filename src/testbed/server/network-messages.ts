@@ -22,7 +22,7 @@ import type { TimedCommand } from '../runner/timeline-player.js';
 import type { AttachedNode } from '../scenario/attached-node.js';
 import { durationProblem, type LinkFault } from '../scenario/faults/fault.js';
 import type { KindDefinition, KindField } from '../scenario/kinds.js';
-import { hasShares, type NodePatterns } from '../scenario/node-patterns.js';
+import { hasPercentages, type NodePatterns } from '../scenario/node-patterns.js';
 import { ACTION_KINDS, type TimelineAction, type TimelineEntry } from '../scenario/timeline/timeline-entry.js';
 import { NO_PROGRAMS, type ProgramPolicy } from './program-messages.js';
 import { readNodePatterns } from './select-nodes.js';
@@ -190,7 +190,7 @@ function readLaterPatterns(engine: Engine, selection: api.NodeSelection | undefi
     return readNodePatterns(engine, selection, random);
   } catch (error) {
     const isUnknown = error instanceof PeersterError && error.code === 'UNKNOWN_NODE';
-    if (!isUnknown || selection?.count !== 0 || hasShares([selection.names])) throw error;
+    if (!isUnknown || selection?.count !== 0 || hasPercentages([selection.names])) throw error;
     const { names } = selection;
     return names.length === 1
       ? names
@@ -220,7 +220,7 @@ const READERS: Partial<Record<KindField['unit'], (value: never) => unknown>> = {
 function readUnresolvedPatterns(selection: api.NodeSelection | readonly string[] | undefined): NodePatterns {
   if (selection === undefined) return [];
   if (!('names' in selection)) return selection;
-  if (selection.count > 0 || hasShares([selection.names]))
+  if (selection.count > 0 || hasPercentages([selection.names]))
     throw invalidRequest(
       'a timeline cannot select nodes at random because its replay must be deterministic; list the nodes by name, without a count or percentages',
     );

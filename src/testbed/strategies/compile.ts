@@ -84,14 +84,14 @@ export function displayPath(path: string): string {
 /** Formats an error that a strategy threw, prefixed with its source location, for example `my-strategy.ts:12: …`. */
 export function formatStrategyError(error: unknown, path: string, compiled: CompiledModule): string {
   if (!(error instanceof Error)) return `${displayPath(path)}: the strategy threw ${String(error)}`;
-  return `${placeOf(error.stack ?? '', path, compiled)}: ${error.name}: ${error.message}`;
+  return `${sourceLocation(error.stack ?? '', path, compiled)}: ${error.name}: ${error.message}`;
 }
 
 /**
  * Returns the source location of the innermost stack frame in a module, for example `my-strategy.ts:12`. Returns only
  * the path if there is no such frame.
  */
-export function placeOf(stack: string, path: string, { map }: CompiledModule): string {
+export function sourceLocation(stack: string, path: string, { map }: CompiledModule): string {
   const at = stack.indexOf(`${path}.compiled:`);
   const [, line, column] = (at < 0 ? null : /:(\d+):(\d+)/.exec(stack.slice(at + path.length))) ?? [];
   const entry = map.findEntry(Number(line) - 1, Number(column) - 1);

@@ -17,7 +17,7 @@ import { suggestSpelling } from '../../core/protocol/spelling.js';
 import { InlineWorker } from '../../node/inline-worker.js';
 import type { NamedStrategy } from '../scenario/scenario-node.js';
 import { parseStrategyReference } from '../scenario/strategy-reference.js';
-import { type CompiledModule, compileModule, displayPath, formatStrategyError, placeOf } from './compile.js';
+import { type CompiledModule, compileModule, displayPath, formatStrategyError, sourceLocation } from './compile.js';
 
 /**
  * Cache of the strategy modules of one network, keyed by path. Nodes that use the same module share its global state,
@@ -56,11 +56,11 @@ export async function loadStrategy(
   const factory = customStrategyFactory({
     create: (node) => {
       const strategy = (create as StrategyFactory)(node);
-      refusePromise(strategy, path);
+      rejectAsync(strategy, path);
       return checkStrategy(strategy, displayPath(path));
     },
     hash: compiled.hash,
-    parameters: chooseParameters(displayPath(path), defaults, parameters),
+    parameters: resolveParameters(displayPath(path), defaults, parameters),
     takesAnyOrder: readOrder(displayPath(path), module['order']),
     run: guardCalls(path, compiled, onFailure),
   });
@@ -70,7 +70,7 @@ export async function loadStrategy(
 async function openModule(path: string): Promise<StrategyModule> {
   const compiled = await compileModule(path);
   watchModule(path, compiled);
-  return { compiled, exports: attempt(() => runModule(path, compiled.code), path, compiled) };
+  return { compiled, exports: runUserCode(() => runModule(path, compiled.code), path, compiled) };
 }
 
 function runModule(path: string, code: string): Record<string, unknown> {
@@ -96,7 +96,7 @@ function guardCalls(
   return (act) => {
     if (hasFailed) return;
     try {
-      attempt(() => refusePromise(act(), path), path, compiled);
+      runUserCode(() => rejectAsync(act(), path), path, compiled);
     } catch (error) {
       hasFailed = true;
       onFailure(error as Error);
@@ -108,7 +108,7 @@ function guardCalls(
  * Rejects async strategy functions, because they would continue after the node's step has ended and their errors would
  * not be caught.
  */
-function refusePromise(returned: unknown, path: string): void {
+function rejectAsync(returned: unknown, path: string): void {
   if (!(returned instanceof Promise)) return;
   returned.catch(() => {}); // Suppress the unhandled rejection, because the error below reports the problem.
   throw invalidRequest(
@@ -117,14 +117,14 @@ function refusePromise(returned: unknown, path: string): void {
 }
 
 /** Runs user code under the watchdog and converts its exceptions into INVALID_REQUEST errors with the file and line. */
-function attempt<T>(act: () => T, path: string, compiled: CompiledModule): T {
-  noteCall(1);
+function runUserCode<T>(act: () => T, path: string, compiled: CompiledModule): T {
+  trackCall(1);
   try {
     return act();
   } catch (error) {
     throw error instanceof PeersterError ? error : invalidRequest(formatStrategyError(error, path, compiled));
   } finally {
-    noteCall(-1);
+    trackCall(-1);
   }
 }
 
@@ -144,7 +144,7 @@ type ParameterValue = StrategyParameters[string];
  *
  * @throws INVALID_REQUEST if a parameter is unknown or has the wrong type.
  */
-export function chooseParameters(
+export function resolveParameters(
   module: string,
   exported: unknown,
   chosen: Readonly<Record<string, string>>,
@@ -201,8 +201,8 @@ const watched = new Map<string, CompiledModule>();
 function watchModule(path: string, compiled: CompiledModule): void {
   if (!isMainThread) return;
   if (watched.size === 0) {
-    (process as EventEmitter).once(STUCK, endProcess);
-    new InlineWorker(watchCalls, { calls, limit: LONGEST_CALL, event: STUCK }).unref();
+    (process as EventEmitter).once(STUCK_EVENT, exitWithStuckCall);
+    new InlineWorker(watchCalls, { calls, limit: MAX_CALL_CPU_MS, event: STUCK_EVENT }).unref();
   }
   watched.set(path, compiled);
 }
@@ -211,19 +211,19 @@ function watchModule(path: string, compiled: CompiledModule): void {
 let depth = 0;
 
 /** Records the start (1) or the end (−1) of a strategy call for the watchdog. */
-function noteCall(change: 1 | -1): void {
+function trackCall(change: 1 | -1): void {
   if (depth === 0 || depth + change === 0) (calls[0] as number)++;
   depth += change;
 }
 
 /** Name of the process event that the watchdog emits to terminate the process. */
-const STUCK = 'a strategy call did not return';
+const STUCK_EVENT = 'a strategy call did not return';
 
 /**
  * Maximum CPU time of one strategy call. CPU time is used so that a busy machine or a suspended process does not
  * trigger the watchdog.
  */
-const LONGEST_CALL = 3_000;
+const MAX_CALL_CPU_MS = 3_000;
 
 /**
  * The watchdog thread's entry point. When a call exceeds the limit, the watchdog pauses the main thread with the
@@ -261,15 +261,15 @@ function watchCalls(require: NodeJS.Require): void {
  * Reports the location of the blocked strategy call and exits. This function runs on top of that call, so its stack
  * trace includes the location.
  */
-function endProcess(): never {
+function exitWithStuckCall(): never {
   Error.stackTraceLimit = Number.POSITIVE_INFINITY;
-  const { stack = '' } = new Error(STUCK);
+  const { stack = '' } = new Error(STUCK_EVENT);
   const all = [...watched];
   const inside = all.find(([path]) => stack.includes(`${path}.compiled:`));
   const places = (inside === undefined ? all : [inside])
-    .map(([path, compiled]) => placeOf(stack, path, compiled))
+    .map(([path, compiled]) => sourceLocation(stack, path, compiled))
     .join(', ');
-  writeSync(2, `peerster: ${places}: a strategy call did not return after ${LONGEST_CALL / 1_000} s of CPU time\n`);
+  writeSync(2, `peerster: ${places}: a strategy call did not return after ${MAX_CALL_CPU_MS / 1_000} s of CPU time\n`);
   closeSync(2); // Prevent Node.js from printing that it is waiting for the debugger to disconnect.
   process.exit(1);
 }

@@ -141,14 +141,14 @@ describe('container renderers', () => {
   test.each(Object.entries(RENDERERS))(
     'the %s renderer rejects features that containers do not support and names the offending key',
     (_, render) => {
-      const refused = {
+      const unsupported = {
         programs: 'programs: { node: "gossiper {gossip} {name} {peers}" }',
         strategy: 'strategy: ./my-strategy.ts',
         storage: 'storage: { powerLoss: 50% }',
         pcap: 'pcap: captures',
         churn: 'churn: { joins: { every: 1 s, uptime: 2 s }, until: 3 s }',
       };
-      for (const [key, line] of Object.entries(refused))
+      for (const [key, line] of Object.entries(unsupported))
         expect(() => render(`nodes: 4\ntopology: ring\n${line}\n`), key).toThrow(new RegExp(`^${key}: `));
     },
   );
@@ -277,12 +277,12 @@ test('renderKubernetes mounts the server certificates from a Secret and refers t
 });
 
 test('renderKubernetes gives nodes a persistent volume only if storage is enabled', () => {
-  const [kept] = setsOf('nodes: 2\ntopology: line\nstorage: true\n');
-  expect(kept.spec.volumeClaimTemplates).toMatchObject([{ metadata: { name: 'data' } }]);
-  expect(variablesOf(kept)).not.toHaveProperty('PEERSTER_DATA');
-  const [forgotten] = setsOf('nodes: 2\ntopology: line\n');
-  expect(forgotten.spec.volumeClaimTemplates).toBeUndefined();
-  expect(variablesOf(forgotten).PEERSTER_DATA).toBe('');
+  const [persistent] = setsOf('nodes: 2\ntopology: line\nstorage: true\n');
+  expect(persistent.spec.volumeClaimTemplates).toMatchObject([{ metadata: { name: 'data' } }]);
+  expect(variablesOf(persistent)).not.toHaveProperty('PEERSTER_DATA');
+  const [ephemeral] = setsOf('nodes: 2\ntopology: line\n');
+  expect(ephemeral.spec.volumeClaimTemplates).toBeUndefined();
+  expect(variablesOf(ephemeral).PEERSTER_DATA).toBe('');
 });
 
 test('renderKubernetes runs pods as an unprivileged user, with health probes and resource limits', () => {

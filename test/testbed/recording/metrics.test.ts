@@ -11,11 +11,11 @@ import { NO_NODE, Recorder } from '../../../src/testbed/recording/recorder.js';
 import { distribution, mean, percentile } from '../../../src/testbed/recording/statistics.js';
 import { DROP } from '../../../src/testbed/scenario/links/link-rule.js';
 import { CompleteGraph } from '../../../src/testbed/scenario/topology/links.js';
-import { measure } from '../../../src/testbed/scenario/topology/measures.js';
+import { measureGraph } from '../../../src/testbed/scenario/topology/measures.js';
 import { linksBetween } from '../../support/graphs.js';
 
 const LINKS = linksBetween(4, [0, 1, 1, 2, 2, 3]);
-const GRAPH = measure(LINKS);
+const GRAPH = measureGraph(LINKS);
 
 function setting(living: readonly number[], more: Partial<ReportContext> = {}): ReportContext {
   return {

@@ -2,19 +2,19 @@ import { describe, expect, test } from 'vitest';
 import { Random } from '../../../src/core/protocol/random.js';
 import { mean } from '../../../src/testbed/recording/statistics.js';
 import { ActiveFaults } from '../../../src/testbed/scenario/faults/active-faults.js';
-import { definitionOf, type Fault, loss } from '../../../src/testbed/scenario/faults/fault.js';
-import { DescribedLinks, faultsOfLink } from '../../../src/testbed/scenario/links/described-links.js';
+import { type Fault, faultDefinition, loss } from '../../../src/testbed/scenario/faults/fault.js';
+import { faultsOfLink, PerLinkBehavior } from '../../../src/testbed/scenario/links/described-links.js';
 import { CurrentDatagram, LinkRandom, threefry } from '../../../src/testbed/scenario/links/link-random.js';
 import { DROP, type LinkRule, PASS } from '../../../src/testbed/scenario/links/link-rule.js';
 import { PairTable } from '../../../src/testbed/scenario/links/pair-table.js';
-import { EXPONENTIAL, exp, ln, NORMAL } from '../../../src/testbed/scenario/links/quantiles.js';
+import { EXPONENTIAL_QUANTILES, exp, ln, NORMAL_QUANTILES } from '../../../src/testbed/scenario/links/quantiles.js';
 
 /** Payload size of a datagram that is 100 bytes long including its IP and UDP headers. */
-const FILLED = 72;
+const PAYLOAD_BYTES = 72;
 
 const SEED = 11;
 const ruleOf = (fault: Fault, random: Random): LinkRule =>
-  definitionOf(fault).effect(fault, random, { isSender: () => true, isReceiver: () => true }).rule as LinkRule;
+  faultDefinition(fault).effect(fault, random, { isSender: () => true, isReceiver: () => true }).rule as LinkRule;
 const sample = (rule: LinkRule, count: number) => Array.from({ length: count }, () => rule(0, 1, 100, 0));
 
 test('PairTable keeps separate values for each ordered pair of nodes as the table grows', () => {
@@ -48,13 +48,13 @@ describe('link rules', () => {
 
   test('the delay and bandwidth of a link apply in both directions, also when converted to faults', () => {
     const link = { ends: ['a', 'b'], delay: 20, bytesPerSecond: 10_000 } as const;
-    const own = new DescribedLinks([link], ['a', 'b', 'c'], new ActiveFaults(new Random(1), ['a', 'b', 'c']));
+    const own = new PerLinkBehavior([link], ['a', 'b', 'c'], new ActiveFaults(new Random(1), ['a', 'b', 'c']));
     const faults = new ActiveFaults(new Random(1), ['a', 'b', 'c'], faultsOfLink(link));
     for (const links of [own, faults]) {
       expect([
-        links.transitTime(0, 1, FILLED, 0),
-        links.transitTime(1, 0, FILLED, 0),
-        links.transitTime(1, 2, FILLED, 0),
+        links.transitTime(0, 1, PAYLOAD_BYTES, 0),
+        links.transitTime(1, 0, PAYLOAD_BYTES, 0),
+        links.transitTime(1, 2, PAYLOAD_BYTES, 0),
       ]).toEqual([30, 30, PASS]);
     }
   });
@@ -68,9 +68,9 @@ const deviation = (numbers: readonly number[]) => {
 describe('non-uniform delays', () => {
   test('the quantile tables match the exponential and normal distributions', () => {
     for (const part of [0, 1, 1_000, 2_047, 4_000, 4_095]) {
-      expect(Math.abs((EXPONENTIAL[part] as number) + 1_000 * Math.log(1 - (part + 0.5) / 4_096))).toBeLessThanOrEqual(
-        0.5001,
-      );
+      expect(
+        Math.abs((EXPONENTIAL_QUANTILES[part] as number) + 1_000 * Math.log(1 - (part + 0.5) / 4_096)),
+      ).toBeLessThanOrEqual(0.5001);
     }
     // Table indexes for the probabilities 0.5, 0.8413, 0.97725 and 0.99865, which are 0 to 3 standard deviations above
     // the mean.
@@ -80,9 +80,12 @@ describe('non-uniform delays', () => {
       [4_003, 2_000],
       [4_090, 3_000],
     ];
-    for (const [part, thousandths] of close) expect(Math.abs((NORMAL[part] as number) - thousandths)).toBeLessThan(20);
+    for (const [part, thousandths] of close)
+      expect(Math.abs((NORMAL_QUANTILES[part] as number) - thousandths)).toBeLessThan(20);
     for (let part = 0; part < 2_048; part++) {
-      expect(Math.abs((NORMAL[part] as number) + (NORMAL[4_095 - part] as number))).toBeLessThanOrEqual(1);
+      expect(
+        Math.abs((NORMAL_QUANTILES[part] as number) + (NORMAL_QUANTILES[4_095 - part] as number)),
+      ).toBeLessThanOrEqual(1);
     }
   });
 
@@ -165,7 +168,7 @@ describe('LinkRandom', () => {
   }
 
   /** Returns the absolute z-score of a χ² test for uniformity over `count` cells. */
-  function unevenness(cells: Iterable<number>, count: number): number {
+  function chiSquaredScore(cells: Iterable<number>, count: number): number {
     const counts = new Float64Array(count);
     let total = 0;
     for (const cell of cells) {
@@ -180,8 +183,8 @@ describe('LinkRandom', () => {
   test('LinkRandom produces uniformly distributed high and low bits', () => {
     const highBits = all.map((each) => Math.floor(each * 1_024));
     const lowBits = all.map((each) => Math.floor(each * 2 ** 32) & 1_023);
-    expect(unevenness(highBits, 1_024)).toBeLessThan(4.5);
-    expect(unevenness(lowBits, 1_024)).toBeLessThan(4.5);
+    expect(chiSquaredScore(highBits, 1_024)).toBeLessThan(4.5);
+    expect(chiSquaredScore(lowBits, 1_024)).toBeLessThan(4.5);
   });
 
   test.each<[string, number[][], number[][]]>([
@@ -193,7 +196,7 @@ describe('LinkRandom', () => {
     const [a, b] = [links.flat(), others.flat()];
     expect(correlation(a, b)).toBeLessThan(4.5);
     const cells = a.map((each, at) => 32 * Math.floor(32 * each) + Math.floor(32 * (b[at] as number)));
-    expect(unevenness(cells, 1_024)).toBeLessThan(4.5);
+    expect(chiSquaredScore(cells, 1_024)).toBeLessThan(4.5);
   });
 
   test('the number of losses per link has the variance of a binomial distribution', () => {

@@ -7,7 +7,7 @@ import type { TimelineAction, TimelineEntry } from '../../../src/testbed/scenari
 import {
   type ArrivalProcess,
   createMessageText,
-  dueTimes,
+  publicationTimes,
   type Workload,
 } from '../../../src/testbed/scenario/workload.js';
 import { refusalOf } from '../../support/refusal.js';
@@ -121,7 +121,7 @@ describe('planTimeline', () => {
   });
 
   test('planTimeline accepts a node that crashes, restarts, pauses, resumes, crashes while paused and is removed', () => {
-    const life = [
+    const lifecycle = [
       on(1, 'crash', 'n1'),
       restart(2, 'n1'),
       on(3, 'pause', 'n1'),
@@ -130,7 +130,7 @@ describe('planTimeline', () => {
       on(6, 'crash', 'n1'),
       on(7, 'remove', 'n1'),
     ];
-    expect(planTimeline(life.toReversed(), START)).toEqual(life);
+    expect(planTimeline(lifecycle.toReversed(), START)).toEqual(lifecycle);
   });
 
   test.each<[string, TimelineEntry[], RegExp]>([
@@ -232,21 +232,25 @@ function workload(process: ArrivalProcess, more: Partial<Workload> = {}): Worklo
 
 describe('publicationTimes', () => {
   test('a constant-rate workload publishes from its start time up to and including its end time', () => {
-    const times = dueTimes(workload({ kind: 'constant', every: 250 }, { start: 100, end: 600 }), new Random(1));
+    const times = publicationTimes(workload({ kind: 'constant', every: 250 }, { start: 100, end: 600 }), new Random(1));
     expect([...times]).toEqual([100, 350, 600]);
   });
 
   test('a workload stops after the configured number of messages, even in the middle of a burst', () => {
-    expect([...dueTimes(workload({ kind: 'constant', every: 10 }, { messages: 2 }), new Random(1))]).toEqual([0, 10]);
-    expect([...dueTimes(workload({ kind: 'burst', messages: 3, every: 10 }, { messages: 4 }), new Random(1))]).toEqual([
-      0, 0, 0, 10,
+    expect([...publicationTimes(workload({ kind: 'constant', every: 10 }, { messages: 2 }), new Random(1))]).toEqual([
+      0, 10,
     ]);
+    expect([
+      ...publicationTimes(workload({ kind: 'burst', messages: 3, every: 10 }, { messages: 4 }), new Random(1)),
+    ]).toEqual([0, 0, 0, 10]);
   });
 
   test.each(seeds(5))(
     'the intervals of a Poisson workload have the configured mean and an equal standard deviation (seed %i)',
     (seed) => {
-      const times = [...dueTimes(workload({ kind: 'poisson', every: 200 }, { messages: 20_000 }), new Random(seed))];
+      const times = [
+        ...publicationTimes(workload({ kind: 'poisson', every: 200 }, { messages: 20_000 }), new Random(seed)),
+      ];
       const gaps = times.map((time, at) => time - (times[at - 1] ?? 0));
       const mean = gaps.reduce((sum, gap) => sum + gap, 0) / gaps.length;
       const deviation = Math.sqrt(gaps.reduce((sum, gap) => sum + (gap - mean) ** 2, 0) / gaps.length);
@@ -257,7 +261,7 @@ describe('publicationTimes', () => {
 
   test('the times of a Poisson workload are deterministic for a seed and differ between seeds', () => {
     const times = (seed: number) => [
-      ...dueTimes(workload({ kind: 'poisson', every: 50 }, { messages: 50 }), new Random(seed)),
+      ...publicationTimes(workload({ kind: 'poisson', every: 50 }, { messages: 50 }), new Random(seed)),
     ];
     expect(times(3)).toEqual(times(3));
     expect(times(3)).not.toEqual(times(4));

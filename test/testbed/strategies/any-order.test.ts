@@ -7,7 +7,7 @@ import { makeTestDirectory } from '../../support/test-directory.js';
 import { read } from '../scenario/yaml/files.js';
 
 const { write } = makeTestDirectory();
-const [NODES, TEXTS] = [10, 1_000];
+const [NODES, MESSAGES] = [10, 1_000];
 
 /** A flooding strategy that records how many rumors it receives from peers. */
 const FLOOD = `
@@ -39,13 +39,13 @@ function makeArrivals(): { readonly ids: readonly Set<number>[]; readonly observ
 /**
  * Runs a scenario in which one node publishes 1,000 messages in ten seconds, with 30% packet loss and no anti-entropy.
  */
-async function playStream(strategy: string) {
+async function runStream(strategy: string) {
   const scenario = read(`
 nodes: ${NODES}
 topology: regular:4
 links: { delay: 5-50 ms, loss: 30 % }
 settings: { antiEntropy: 0 }
-workload: { from: n1, every: 10 ms, messages: ${TEXTS} }
+workload: { from: n1, every: 10 ms, messages: ${MESSAGES} }
 end: 15 s
 `);
   const { ids, observer } = makeArrivals();
@@ -69,29 +69,29 @@ function countInOrder(ids: ReadonlySet<number>): number {
 const sum = (numbers: readonly number[]): number => numbers.reduce((total, each) => total + each, 0);
 
 test('an in-order strategy receives the rumors of an origin only up to the first lost rumor', async () => {
-  const { report, given, logs, others } = await playStream(write('in-order.ts', FLOOD));
+  const { report, given, logs, others } = await runStream(write('in-order.ts', FLOOD));
   const expected = sum(others.map(countInOrder));
   expect([report.order, report.deliveries, given, sum(logs)]).toEqual([
     undefined,
     expected,
     expected,
-    expected + TEXTS,
+    expected + MESSAGES,
   ]);
 });
 
 test('an any-order strategy receives every rumor that arrives exactly once, even after a gap', async () => {
-  const { report, given, logs, others, missing, obstacles } = await playStream(
+  const { report, given, logs, others, missing, obstacles } = await runStream(
     write('any-order.ts', `export const order = 'any';${FLOOD}`),
   );
   const arrived = sum(others.map(({ size }) => size));
   expect([report.order, report.deliveries, given]).toEqual(['any', arrived, arrived]);
-  expect(report.residue).toBeCloseTo(1 - (arrived + TEXTS) / (NODES * TEXTS), 12);
+  expect(report.residue).toBeCloseTo(1 - (arrived + MESSAGES) / (NODES * MESSAGES), 12);
   expect(logs.slice(1)).toEqual(others.map(countInOrder));
   const listed = missing.flatMap(({ node, first, last }) =>
     Array.from({ length: last - first + 1 }, (_, at) => [node, first + at]),
   );
   const lost = others.flatMap((ids, at) =>
-    Array.from({ length: TEXTS }, (_, id) => [at + 1, id + 1]).filter(([, id]) => !ids.has(id as number)),
+    Array.from({ length: MESSAGES }, (_, id) => [at + 1, id + 1]).filter(([, id]) => !ids.has(id as number)),
   );
   expect(listed).toEqual(lost);
   const neighbors = obstacles.flatMap((some, at) =>

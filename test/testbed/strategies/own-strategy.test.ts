@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest';
 import type { CheckedReport } from '../../../src/testbed/report/results.js';
 import type { Scenario } from '../../../src/testbed/scenario/scenario.js';
 import { formatStrategyReference, parseStrategyReference } from '../../../src/testbed/scenario/strategy-reference.js';
-import { chooseParameters, loadStrategy } from '../../../src/testbed/strategies/load-strategy.js';
+import { loadStrategy, resolveParameters } from '../../../src/testbed/strategies/load-strategy.js';
 import { ROOT } from '../../architecture/sources.js';
 import { refusal } from '../../support/refusal.js';
 import { playOnce } from '../../support/scenarios.js';
@@ -172,7 +172,7 @@ describe('custom strategies', () => {
 
 const DEFAULTS = { fanOut: 2, eager: false, label: '' };
 const choose = (query: string, exported: unknown = DEFAULTS) =>
-  chooseParameters('my-strategy.ts', exported, parseStrategyReference(`my-strategy.ts?${query}`).parameters);
+  resolveParameters('my-strategy.ts', exported, parseStrategyReference(`my-strategy.ts?${query}`).parameters);
 
 test('a strategy reference preserves its path and parameters after formatting and parsing', () => {
   const parameters = { fanOut: 3, eager: true, label: 'a&b=c?d ü' };
@@ -193,7 +193,7 @@ test("strategy parameters take their types and default values from the module's 
 });
 
 test('a strategy module that exports no parameters accepts any parameter', () => {
-  expect(chooseParameters('my-strategy.ts', undefined, { a: '1.5', b: 'true', c: 'x', d: '' })).toEqual({
+  expect(resolveParameters('my-strategy.ts', undefined, { a: '1.5', b: 'true', c: 'x', d: '' })).toEqual({
     a: 1.5,
     b: true,
     c: 'x',

@@ -43,7 +43,7 @@ import {
 } from '../../../testbed/report/results.js';
 import { brokenAssertions } from '../../../testbed/runner/run-all.js';
 import { MAELSTROM } from '../../../testbed/scenario/courses/maelstrom.js';
-import { courseOfAll } from '../../../testbed/scenario/programs/external-program.js';
+import { courseOfNetwork } from '../../../testbed/scenario/programs/external-program.js';
 import type { Scenario } from '../../../testbed/scenario/scenario.js';
 import { notesOf } from '../../../testbed/scenario/strategy.js';
 import { type Io, writeOutput } from '../../io.js';
@@ -102,7 +102,7 @@ function formatRuns(strategy: StrategyRuns, provenance: Provenance): string {
     '',
     ...formatTraffic(strategy),
     '',
-    ...(courseOfAll(scenario.programs) === MAELSTROM && runs.every(({ report }) => report.rumors > 0)
+    ...(courseOfNetwork(scenario.programs) === MAELSTROM && runs.every(({ report }) => report.rumors > 0)
       ? formatMaelstromNumbers(strategy)
       : []),
     formatCoverage(strategy),

@@ -129,10 +129,10 @@ async function playRuns(
       ...flags,
       observersOf: (number) => trafficFiles.observersOf(title, number),
       signal: io.stopSignal(),
-      onSetUpProgress: (run, { made, count }) =>
+      onSetUpProgress: (run, { unit, count }) =>
         show(
           run,
-          () => `setting up ${formatWhole(scenario.nodes.length)} nodes (${formatWhole(count)} ${made} processed)`,
+          () => `setting up ${formatWhole(scenario.nodes.length)} nodes (${formatWhole(count)} ${unit} processed)`,
         ),
       onProgress: (run, progress) => show(run, () => formatProgress(progress)),
       onRunEnd: (network, run) => {

@@ -44,7 +44,7 @@ import { formatOptions, formatShellWord } from '../../../testbed/scenario/progra
 import type { Scenario } from '../../../testbed/scenario/scenario.js';
 import type { EngineKind } from '../../../testbed/scenario/scenario-node.js';
 import { notesOf } from '../../../testbed/scenario/strategy.js';
-import { formatChange } from '../../../testbed/scenario/yaml/changes/parse-changed-file.js';
+import { formatOverride } from '../../../testbed/scenario/yaml/changes/parse-changed-file.js';
 import { findRunningProgram } from '../../../testbed/supervisor/built-program.js';
 import { ExplainedError, type Io, UsageError, withUsageErrors } from '../../io.js';
 import { formatMinutes, ProgressLine } from '../../output/format-values.js';
@@ -322,7 +322,7 @@ function formatSweepRun(
 ): string {
   return formatRunCommand(files[0]?.path ?? '-', seed, {
     engine,
-    set: changesOf(parameters, values).map(formatChange),
+    set: changesOf(parameters, values).map(formatOverride),
   });
 }
 

@@ -292,7 +292,11 @@ const seeking: Check = {
     const peers = [harness.peer(0), harness.peer(1), harness.peer(2)];
     await harness.runClient({ keywords: 'list', budget: '5' });
     // In 2018 some nodes did not count their own step.
-    await checkBudgets(harness, peers, harness.deadlines.course.countsOwnStep ? ['1, 1, 2'] : ['1, 1, 2', '1, 2, 2']);
+    await checkBudgets(
+      harness,
+      peers,
+      harness.deadlines.course.decrementsAtOrigin ? ['1, 1, 2'] : ['1, 1, 2', '1, 2, 2'],
+    );
     harness.markKept('Q3');
     await checkFoundLines(harness);
   },
@@ -344,7 +348,7 @@ const ring: Check = {
     if ((await harness.waitFor(() => budgets().length > 0)) === undefined)
       throw new InconclusiveError('the node sent no search request');
     await harness.waitFor(() => budgets().length > 2, 2 * harness.deadlines.reply);
-    const right = harness.deadlines.course.countsOwnStep ? ['1, 3, 7'] : ['1, 3, 7', '2, 4, 8'];
+    const right = harness.deadlines.course.decrementsAtOrigin ? ['1, 3, 7'] : ['1, 3, 7', '2, 4, 8'];
     if (!right.includes(budgets().slice(0, 3).join(', ')))
       throw timingViolation(
         'Q4',

@@ -3,12 +3,12 @@
 import { type Packet, type Rumor, type Status, status, want } from '../../../core/protocol/packet.js';
 import { bareLine } from '../../../node/logging/line-reader.js';
 import type { Course } from '../../../testbed/scenario/courses/course.js';
-import { type CourseYear, YEARS } from '../../../testbed/scenario/courses/years.js';
+import { COURSES_BY_YEAR, type CourseYear } from '../../../testbed/scenario/courses/years.js';
 import {
   type ClientCall,
   type CommandTemplate,
-  parseClientWords,
-  parseNodeWords,
+  parseClientTemplate,
+  parseNodeTemplate,
 } from '../../../testbed/scenario/programs/commands.js';
 import type { ExternalProgram } from '../../../testbed/scenario/programs/external-program.js';
 import { findBuiltProgram } from '../../../testbed/supervisor/built-program.js';
@@ -68,8 +68,8 @@ export interface HarnessOptions {
 export function harnessOptionsFor(program: ExternalProgram, profile: Profile, signal?: AbortSignal): HarnessOptions {
   return {
     program,
-    node: parseNodeWords(program.node),
-    client: parseClientWords(program.client || [process.execPath, findBuiltProgram(), 'client', '-strict']),
+    node: parseNodeTemplate(program.node),
+    client: parseClientTemplate(program.client || [process.execPath, findBuiltProgram(), 'client', '-strict']),
     deadlines: new Deadlines(profile),
     signal,
   };
@@ -363,7 +363,7 @@ export interface Profile {
 }
 
 export function profileOf(year: CourseYear): Profile {
-  const { ackTimeout, antiEntropy } = YEARS[year].times;
+  const { ackTimeout, antiEntropy } = COURSES_BY_YEAR[year].times;
   return { ack: ackTimeout, antiEntropy, year };
 }
 
@@ -379,7 +379,7 @@ export class Deadlines {
   ) {}
 
   get course(): Course {
-    return YEARS[this.profile.year ?? 2018];
+    return COURSES_BY_YEAR[this.profile.year ?? 2018];
   }
 
   /**
@@ -397,7 +397,7 @@ export class Deadlines {
 
   /** Whether a packet may leave its source with this hop limit: in 2018 the source took nothing off. */
   isSourceHopLimit(hopLimit: number): boolean {
-    return hopLimit === 9 || (hopLimit === 10 && !this.course.countsOwnStep);
+    return hopLimit === 9 || (hopLimit === 10 && !this.course.decrementsAtOrigin);
   }
 
   /** Limit for `periods` Statuses of anti-entropy. */

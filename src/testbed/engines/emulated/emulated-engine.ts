@@ -69,11 +69,11 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
   static *openIncrementally(options: EmulatedOptions): Incremental<EmulatedEngine> {
     const network = new EmulatedEngine(options);
     for (const node of options.nodes)
-      if (network.nodes.add(node, 0) % NODES_PER_YIELD === 0) yield { made: 'nodes', count: 0 };
+      if (network.nodes.add(node, 0) % NODES_PER_YIELD === 0) yield { unit: 'nodes', count: 0 };
     for (let index = 0; index < options.nodes.length; index++) {
       yield* network.create(index);
       network.stdioNodes?.finishStart();
-      if (index % NODES_PER_YIELD === 0) yield { made: 'nodes', count: index };
+      if (index % NODES_PER_YIELD === 0) yield { unit: 'nodes', count: index };
     }
     return network;
   }
@@ -209,7 +209,7 @@ export class EmulatedEngine extends Simulator implements Engine, EmulatedControl
     this.invariants?.allowHops(settings.hopLimit);
     node.program = this.stdioNodes?.create(index, options);
     node.core = (node.program as Node | undefined) ?? new Node(options);
-    while (node.program?.advanceTo(this.now).start() === false) yield { made: 'nodes', count: index };
+    while (node.program?.advanceTo(this.now).start() === false) yield { unit: 'nodes', count: index };
     this.flush(node);
     this.logDisks?.attach(index);
   }

@@ -24,8 +24,8 @@ import { BundlingQueue, isDataPacket, receiveDatagram } from '../../../wire/endp
 import { counterLabelOf, type PacketCounters } from '../../../wire/packet-counters.js';
 import type { DatagramFormat } from '../../scenario/courses/course.js';
 import { datagramKind } from '../../scenario/courses/peerster.js';
-import { DROP, exactMs, type LinkBehavior } from '../../scenario/links/link-rule.js';
-import { courseOfAll } from '../../scenario/programs/external-program.js';
+import { DROP, type LinkBehavior, roundToMicroseconds } from '../../scenario/links/link-rule.js';
+import { courseOfNetwork } from '../../scenario/programs/external-program.js';
 import type { Digest } from '../digest.js';
 import { type DatagramObserver, NetworkObservers } from '../network-observer.js';
 import type { EngineOptions } from '../options.js';
@@ -101,7 +101,7 @@ export abstract class Simulator implements Outbox {
     this.logDisks = storage && new LogDisks(storage, seed, this);
     this.digest = audit?.digest;
     this.invariants = audit?.invariants === true ? new InvariantChecker() : undefined;
-    this.format = courseOfAll(programs).datagrams;
+    this.format = courseOfNetwork(programs).datagrams;
   }
 
   abstract shutDown(node: number): void;
@@ -142,7 +142,7 @@ export abstract class Simulator implements Outbox {
    * @returns Whether the condition is true.
    */
   runUntil(condition: () => boolean, timeoutMs: number, maxEvents = Number.POSITIVE_INFINITY): boolean {
-    const end = exactMs(this.now + timeoutMs);
+    const end = roundToMicroseconds(this.now + timeoutMs);
     const lastEvent = this.events + maxEvents;
     for (;;) {
       this.processDueEvents(lastEvent);
@@ -266,9 +266,9 @@ export abstract class Simulator implements Outbox {
    */
   private roundUp(deadline: number): number {
     if (Number.isInteger(this.now)) return Math.ceil(deadline);
-    const at = exactMs(deadline);
+    const at = roundToMicroseconds(deadline);
     // Never round down. The node would wake before its deadline and reschedule itself forever.
-    return at < deadline ? exactMs(at + 0.001) : at;
+    return at < deadline ? roundToMicroseconds(at + 0.001) : at;
   }
 
   /**
@@ -276,7 +276,7 @@ export abstract class Simulator implements Outbox {
    * returns with its memory.
    */
   schedule(index: number, ms: number, completion: NodeStep): void {
-    this.queue.put(exactMs(this.now + ms), () => {
+    this.queue.put(roundToMicroseconds(this.now + ms), () => {
       const node = this.nodes.at(index);
       if (node.state !== 'up') node.completions = appendItem(node.completions, completion);
       else this.runStep(index, completion);
@@ -335,7 +335,7 @@ export abstract class Simulator implements Outbox {
     if (delay === DROP) return;
     const change = behavior.changeOf(from, to, now);
     const arriving = change === undefined ? datagram : change(encodeDatagram(datagram));
-    this.queue.put(exactMs(now + delay), {
+    this.queue.put(roundToMicroseconds(now + delay), {
       to,
       from,
       datagram: arriving,

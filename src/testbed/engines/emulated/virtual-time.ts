@@ -5,7 +5,7 @@
 // and for the conditions that callers wait for.
 
 import { PeersterError } from '../../../core/protocol/errors.js';
-import { exactMs } from '../../scenario/links/link-rule.js';
+import { roundToMicroseconds } from '../../scenario/links/link-rule.js';
 import type { Time } from '../time.js';
 import { TimeQueue } from '../time-queue.js';
 import type { EventLoop } from '../time-slicing.js';
@@ -110,14 +110,18 @@ export class VirtualTime implements Time {
 
   until(condition: () => boolean, timeoutMs: number, signal?: AbortSignal): Promise<boolean> {
     if (this.end !== undefined) return Promise.reject(this.end.reason);
-    const holds = this.conditions.add(condition, exactMs(this.now + timeoutMs), signal);
+    const holds = this.conditions.add(condition, roundToMicroseconds(this.now + timeoutMs), signal);
     this.scheduleSlice();
     return holds;
   }
 
   at(at: number, act: () => void, exactly?: 'before commands' | 'as command'): () => void {
     if (at === Number.POSITIVE_INFINITY) return () => {};
-    const cancel = this.actions.add(exactly === undefined ? Math.ceil(at) : exactMs(at), act, exactly === 'as command');
+    const cancel = this.actions.add(
+      exactly === undefined ? Math.ceil(at) : roundToMicroseconds(at),
+      act,
+      exactly === 'as command',
+    );
     this.scheduleSlice(); // This action may be the only thing that can end a pending wait.
     return cancel;
   }

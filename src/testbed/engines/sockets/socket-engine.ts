@@ -16,7 +16,7 @@ import type { NodeControl } from '../../../node/control/node-control.js';
 import { makeTemporaryDirectory, toDirectoryName } from '../../../node/storage/partial-files.js';
 import { parseAddress } from '../../../node/udp/addresses/address.js';
 import type { SocketAddress } from '../../scenario/courses/course.js';
-import { courseOfAll } from '../../scenario/programs/external-program.js';
+import { courseOfNetwork } from '../../scenario/programs/external-program.js';
 import type { EngineKind, NodeState, RestartMemory, ScenarioNode } from '../../scenario/scenario-node.js';
 import { toTopology } from '../../scenario/topology/links.js';
 import { type Engine, memoryLostError, type Neighbors } from '../engine.js';
@@ -93,7 +93,7 @@ export abstract class SocketEngine<Links extends SocketLinks = SocketLinks> impl
     this.directories = new NodeDirectories(options);
     const time = new RealTime(networkObservers);
     this.time = time;
-    const format = courseOfAll(options.programs).datagrams;
+    const format = courseOfNetwork(options.programs).datagrams;
     const links = createLinks({
       behavior: options.behavior,
       clock: () => time.now,

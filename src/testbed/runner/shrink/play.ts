@@ -9,9 +9,15 @@ import type { NetworkObserver, NodeStateChange, RunObserverFactory } from '../..
 import type { ProgramStarter, StepObserver } from '../../engines/stdio-protocol.js';
 import type { RumorRecord } from '../../recording/recorder.js';
 import type { CheckedReport } from '../../report/results.js';
-import { type Assertion, type Deadline, deadlineOf, EVERYTHING, isBounded } from '../../scenario/assertion.js';
+import {
+  type Assertion,
+  type DeliveryDeadline,
+  deadlineOf,
+  FULL_DELIVERY,
+  isBounded,
+} from '../../scenario/assertion.js';
 import { type ActiveFault, ActiveFaults } from '../../scenario/faults/active-faults.js';
-import { lossShareOf } from '../../scenario/faults/fault.js';
+import { lossRateOf } from '../../scenario/faults/fault.js';
 import { DROP } from '../../scenario/links/link-rule.js';
 import { hasExternalNodes, type Scenario } from '../../scenario/scenario.js';
 import type { Links } from '../../scenario/topology/links.js';
@@ -87,7 +93,7 @@ function mannerOf(assertion: Assertion, run: RecordedRun, paths: OpenPaths): Man
     // Of coverage too little is a fault of the network; of all other numbers, too much.
     if (isTooLittle !== (assertion.kind === 'coverage')) return { manner: BREAKS_ANYWAY, openTime: 0 };
   }
-  const deadline = deadlineOf(assertion) ?? (deliveries === 0 ? EVERYTHING : undefined);
+  const deadline = deadlineOf(assertion) ?? (deliveries === 0 ? FULL_DELIVERY : undefined);
   return deadline === undefined ? { manner: 'limit exceeded', openTime: 0 } : mannerOfLate(deadline, run, paths);
 }
 
@@ -95,7 +101,7 @@ function mannerOf(assertion: Assertion, run: RecordedRun, paths: OpenPaths): Man
 const MOST_PAIRS = 1_000;
 
 /** Of the late rumor that had the longest time to arrive. */
-function mannerOfLate(deadline: Deadline, run: RecordedRun, paths: OpenPaths): Manner {
+function mannerOfLate(deadline: DeliveryDeadline, run: RecordedRun, paths: OpenPaths): Manner {
   const pairs = [...pairsOf(run, deadline.to)];
   const dueAt = ({ published }: Pair): number =>
     Math.min(published + (deadline.within ?? Number.POSITIVE_INFINITY), deadline.by ?? Number.POSITIVE_INFINITY);
@@ -333,7 +339,7 @@ class OpenPaths implements NetworkObserver {
 
   private onFaultChange(fault: ActiveFault, isInForce: boolean): void {
     const apply = ({ cuts }: OpenLinks): unknown => (isInForce ? cuts.add(fault) : cuts.remove(fault.id));
-    if (lossShareOf(fault.fault) >= 1) this.changes.push({ at: this.network.engine.time.now, about: 'cut', apply });
+    if (lossRateOf(fault.fault) >= 1) this.changes.push({ at: this.network.engine.time.now, about: 'cut', apply });
   }
 
   private periodsWithout(ignored: PathObstacle | undefined): readonly Period[] {

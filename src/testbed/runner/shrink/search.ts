@@ -2,14 +2,14 @@
 // ever, settings as they are by default.
 import { PeersterError } from '../../../core/protocol/errors.js';
 import type { Settings } from '../../../core/protocol/settings.js';
-import { type Assertion, timesOfAssertion } from '../../scenario/assertion.js';
+import { type Assertion, assertionTimes } from '../../scenario/assertion.js';
 import { checkScenario, initialStateOf } from '../../scenario/checks/scenario.js';
-import { definitionOf, type Fault, type LinkFault } from '../../scenario/faults/fault.js';
+import { type Fault, faultDefinition, type LinkFault } from '../../scenario/faults/fault.js';
 import { type LinkSelector, selectionDefinition } from '../../scenario/faults/link-selector.js';
 import type { NodePatterns } from '../../scenario/node-patterns.js';
 import { addedNodes, hasExternalNodes, latestEnd, type Scenario } from '../../scenario/scenario.js';
 import { strategyOf } from '../../scenario/strategy.js';
-import { playableEntries } from '../../scenario/timeline/plan-timeline.js';
+import { removeConflictingEntries } from '../../scenario/timeline/plan-timeline.js';
 import type { TimelineAction, TimelineEntry } from '../../scenario/timeline/timeline-entry.js';
 import { runToCompletion } from '../../scenario/topology/incremental.js';
 import { linksOf } from '../../scenario/topology/resolve-links.js';
@@ -268,7 +268,7 @@ function entryAt({ at, action }: TimelineEntry, toTime: (ms: number) => number):
 }
 
 function assertionAt(assertion: Assertion, toTime: (ms: number) => number): Assertion {
-  const times = timesOfAssertion(assertion).map(([name, time]) => [name, toTime(time)]);
+  const times = assertionTimes(assertion).map(([name, time]) => [name, toTime(time)]);
   return { ...assertion, ...Object.fromEntries(times) } as Assertion;
 }
 
@@ -315,7 +315,7 @@ function simplerFaults(linkFault: LinkFault): readonly LinkFault[] {
 }
 
 function simplerKinds(fault: Fault): readonly Fault[] {
-  const simpler = definitionOf(fault).simpler?.(fault) ?? [];
+  const simpler = faultDefinition(fault).simpler?.(fault) ?? [];
   return simpler.map((value) =>
     value === 'linkFailure' ? { kind: 'linkFailure' } : ({ kind: fault.kind, ...value } as Fault),
   );
@@ -446,5 +446,8 @@ export async function shrinkList<T>(
 
 /** The same scenario without the steps that contradict the others, as the restart of a node whose crash was taken away. */
 export function withPlayableTimeline(scenario: Scenario): Scenario {
-  return { ...scenario, timeline: playableEntries(scenario.timeline, initialStateOf(scenario, linksOf(scenario))) };
+  return {
+    ...scenario,
+    timeline: removeConflictingEntries(scenario.timeline, initialStateOf(scenario, linksOf(scenario))),
+  };
 }

@@ -8,16 +8,16 @@ import type { ProgramEvent } from '../../engines/stdio-protocol.js';
 import { TurnLog } from '../../external/stdio/turn-log.js';
 import type { RumorRecord } from '../../recording/recorder.js';
 import { ActiveFaults } from '../../scenario/faults/active-faults.js';
-import { definitionOf, describeFault, type LinkFault } from '../../scenario/faults/fault.js';
-import { formatNames, isNamed } from '../../scenario/node-patterns.js';
-import { courseOfAll } from '../../scenario/programs/external-program.js';
+import { describeFault, faultDefinition, type LinkFault } from '../../scenario/faults/fault.js';
+import { formatNames, matchesPatterns } from '../../scenario/node-patterns.js';
+import { courseOfNetwork } from '../../scenario/programs/external-program.js';
 import { hasExternalNodes, latestEnd, type Scenario } from '../../scenario/scenario.js';
 import type { RestartMemory } from '../../scenario/scenario-node.js';
 import { pairKey, planTimeline } from '../../scenario/timeline/plan-timeline.js';
 import { describeAction, type TimelineAction, type TimelineEntry } from '../../scenario/timeline/timeline-entry.js';
 import type { Links } from '../../scenario/topology/links.js';
 import { linksOf } from '../../scenario/topology/resolve-links.js';
-import { dueTimes, type Workload } from '../../scenario/workload.js';
+import { publicationTimes, type Workload } from '../../scenario/workload.js';
 import type { Network } from '../network.js';
 import { withProgramPool } from '../open-network.js';
 import { currentState } from '../timeline-player.js';
@@ -96,7 +96,7 @@ async function shrinkWith(
   const shown = await unlessAborted(afterward.signal, () => playScenario(best, { ...afterward, toEnd: true }));
   const smallest = { scenario: best, failure: shown ?? search.failure };
   const { programStarter } = options;
-  const isComparable = courseOfAll(scenario.programs).isOurs; // the correct node beside it is one of this program
+  const isComparable = courseOfNetwork(scenario.programs).usesPeersterProtocol; // the correct node beside it is one of this program
   const tell = async () =>
     programStarter && isComparable ? tellStory(best, { ...afterward, programStarter }) : undefined;
   const story = await unlessAborted(afterward.signal, tell);
@@ -173,8 +173,8 @@ export function sizeOf(scenario: Scenario): ScenarioSize {
 
 function countMessages(workload: Workload, scenario: Scenario): number {
   const { from, end = latestEnd(scenario) } = workload;
-  const senders = from === 'any' ? 1 : scenario.nodes.filter(({ name }) => isNamed(from, name)).length;
-  return senders * Array.from(dueTimes({ ...workload, end }, new Random(scenario.seed ?? 1))).length;
+  const senders = from === 'any' ? 1 : scenario.nodes.filter(({ name }) => matchesPatterns(from, name)).length;
+  return senders * Array.from(publicationTimes({ ...workload, end }, new Random(scenario.seed ?? 1))).length;
 }
 
 /** The moment that decided a failure. */
@@ -306,7 +306,7 @@ function silentFrom(scenario: Scenario, at: number): Scenario {
  */
 function harmlessFrom(scenario: Scenario, at: number): Scenario {
   const links = identifyFaults(scenario);
-  const harmful = links.filter(({ fault }) => !definitionOf(fault).isHarmless);
+  const harmful = links.filter(({ fault }) => !faultDefinition(fault).isHarmless);
   const timeline = scenario.timeline.toSorted((a, b) => a.at - b.at);
   const before = timeline.filter((entry) => entry.at < at);
   const memory = hasExternalNodes(scenario) ? 'lost' : 'kept'; // external nodes have no other

@@ -12,7 +12,7 @@ import { PUBLIC, removeAbandoned, replaceFile } from '../../../node/storage/part
 import { type Provenance, provenanceInWords } from '../../report/provenance.js';
 import { isPreciseEnough, type SweepParameter, type SweepResults, type SweepRun } from '../../report/sweep/measures.js';
 import type { EngineKind } from '../../scenario/scenario-node.js';
-import { type FileChange, findPath, parseAssignment } from '../../scenario/yaml/changes/parse-changed-file.js';
+import { type FileOverride, findPath, parseAssignment } from '../../scenario/yaml/changes/parse-changed-file.js';
 import { bytes, duration, fraction } from '../../scenario/yaml/shape/units.js';
 
 /** All runs of a sweep: each combination of the parameters' values with the same seeds. */
@@ -51,7 +51,7 @@ export function combinationsOf(parameters: readonly SweepParameter[]): readonly 
 }
 
 /** What the values of a combination change in the network file. */
-export function changesOf(parameters: readonly SweepParameter[], values: readonly string[]): readonly FileChange[] {
+export function changesOf(parameters: readonly SweepParameter[], values: readonly string[]): readonly FileOverride[] {
   return parameters.map(({ name }, at) => ({ name, value: values[at] as string }));
 }
 

@@ -2,7 +2,7 @@
 // together.
 
 import { PeersterError } from '../../../core/protocol/errors.js';
-import { isNamed, type NodePatterns } from '../node-patterns.js';
+import { matchesPatterns, type NodePatterns } from '../node-patterns.js';
 import type { ScenarioNode } from '../scenario-node.js';
 import type { Incremental } from '../topology/incremental.js';
 
@@ -15,7 +15,7 @@ export interface ScenarioProblem {
 }
 
 /** Runs `attempt` and returns the `PeersterError` that it throws, if any. Other errors propagate. */
-export function errorOf(attempt: () => unknown): PeersterError | undefined {
+export function catchError(attempt: () => unknown): PeersterError | undefined {
   try {
     attempt();
     return undefined;
@@ -29,13 +29,13 @@ export function errorOf(attempt: () => unknown): PeersterError | undefined {
  * Runs `attempt` and converts a thrown `PeersterError` into a problem located at `where`. Returns an empty list on
  * success.
  */
-export function problemOf(where: object, attempt: () => unknown): ScenarioProblem[] {
-  const error = errorOf(attempt);
+export function catchProblems(where: object, attempt: () => unknown): ScenarioProblem[] {
+  const error = catchError(attempt);
   return error === undefined ? [] : [{ where, message: error.message }];
 }
 
 /** Runs an incremental task and converts a thrown `PeersterError` into a problem located at `where`. */
-export function* problemOfWork(where: object, work: Incremental<unknown>): Incremental<ScenarioProblem[]> {
+export function* catchProblemsIncrementally(where: object, work: Incremental<unknown>): Incremental<ScenarioProblem[]> {
   try {
     yield* work;
     return [];
@@ -54,7 +54,7 @@ export function assignmentProblems(
   nodes: readonly ScenarioNode[],
   check: () => unknown,
 ): ScenarioProblem[] {
-  const isMeant = nodes.some(({ name }) => isNamed(assignment.nodes, name));
+  const hasMatch = nodes.some(({ name }) => matchesPatterns(assignment.nodes, name));
   const unknown = { where: assignment, message: `no node matches ${assignment.nodes.join(', ')}` };
-  return [...problemOf(assignment, check), ...(isMeant ? [] : [unknown])];
+  return [...catchProblems(assignment, check), ...(hasMatch ? [] : [unknown])];
 }

@@ -10,18 +10,18 @@ import { validateTestbedNodeName } from '../../../core/protocol/node-name.js';
 import { Random } from '../../../core/protocol/random.js';
 import { settings, validateSimpleModeSettings } from '../../../core/protocol/settings.js';
 import { validateMessageText } from '../../../core/protocol/validation.js';
-import { type Assertion, isBounded, timesOfAssertion } from '../assertion.js';
+import { type Assertion, assertionTimes, isBounded } from '../assertion.js';
 import { planChurn } from '../churn/churn.js';
 import { ActiveFaults } from '../faults/active-faults.js';
 import { checkAttachedFault, describeFault, type LinkFault } from '../faults/fault.js';
 import { createMatcher, describeLinks } from '../faults/link-selector.js';
 import { planMobility } from '../mobility/plan-mobility.js';
-import { formatNames, hasShares, isNamed, unmatchedPatterns } from '../node-patterns.js';
-import { courseOf, courseOfAll, needsRecipe, programFor } from '../programs/external-program.js';
-import { checkEngine, checkProgram, ONE_PROTOCOL } from '../programs/program-check.js';
+import { formatNames, hasPercentages, matchesPatterns, unmatchedPatterns } from '../node-patterns.js';
+import { courseOf, courseOfNetwork, needsRecipe, programFor } from '../programs/external-program.js';
+import { checkEngine, checkProgram, MIXED_PROTOCOLS_MESSAGE } from '../programs/program-check.js';
 import { addedNodes, latestEnd, type Scenario } from '../scenario.js';
 import type { EngineKind } from '../scenario-node.js';
-import { checkSettingsOfNodes, isOfCourse, settingsWithoutStrategy, strategyOf } from '../strategy.js';
+import { checkSettingsApply, isCourseStrategy, settingsWithoutStrategy, strategyOf } from '../strategy.js';
 import type { AddNote } from '../text-rows.js';
 import { type InitialState, planTimeline } from '../timeline/plan-timeline.js';
 import type { TimelineEntry } from '../timeline/timeline-entry.js';
@@ -30,13 +30,19 @@ import type { Links } from '../topology/links.js';
 import { resolveLinksIncrementally } from '../topology/resolve-links.js';
 import { TRAFFIC_REQUIREMENTS } from '../traffic-requirements.js';
 import type { Workload } from '../workload.js';
-import { assignmentProblems, errorOf, problemOf, problemOfWork, type ScenarioProblem } from './problem.js';
+import {
+  assignmentProblems,
+  catchError,
+  catchProblems,
+  catchProblemsIncrementally,
+  type ScenarioProblem,
+} from './problem.js';
 
 /**
  * Maximum number of nodes for which validation generates the topology. Larger graphs are generated only when the
  * network starts.
  */
-const MOST_CHECKED_NODES = 20_000;
+const MAX_CHECKED_NODES = 20_000;
 
 /**
  * Validates a scenario and returns all of its problems. An empty list means that the scenario can run.
@@ -50,7 +56,7 @@ export function* checkScenario(
   addNote: AddNote = () => {},
   isStrategyReplaced = false,
 ): Incremental<ScenarioProblem[]> {
-  const sizeError = sizeProblem(scenario.engine, scenario.nodes.length) ?? effortProblem(scenario);
+  const sizeError = nodeCountProblem(scenario.engine, scenario.nodes.length) ?? complexityProblem(scenario);
   if (sizeError !== undefined) return [{ where: scenario.nodes, message: sizeError }];
   const { links, problem } = yield* tryResolveLinks(scenario);
   const topologyProblems = problem === undefined ? [] : [problem];
@@ -58,7 +64,7 @@ export function* checkScenario(
   const possibleLinks = scenario.links.filter(({ fault }) => !faultProblems.some(({ where }) => where === fault));
   const problems = [
     ...nodeProblems(scenario),
-    ...(isStrategyReplaced ? [] : idleSettingProblems(scenario)),
+    ...(isStrategyReplaced ? [] : unusedSettingProblems(scenario)),
     ...programProblems(scenario),
     ...faultProblems,
     ...topologyProblems,
@@ -91,7 +97,7 @@ function* tryResolveLinks(
         message: 'the network has no links; set "topology" (for example, ring) or "mobility"',
       },
     };
-  if (scenario.nodes.length > MOST_CHECKED_NODES) return {};
+  if (scenario.nodes.length > MAX_CHECKED_NODES) return {};
   const { topology, nodes, seed } = scenario;
   try {
     return { links: yield* resolveLinksIncrementally(topology, nodes, new Random(seed ?? 1).fork('topology')) };
@@ -114,7 +120,7 @@ function isUnlinked({ nodes, topology, mobility, timeline }: Scenario): boolean 
  * Maximum number of nodes for each engine. Nodes with real sockets share one machine and need at least two sockets per
  * link. Attached nodes need a few connections each.
  */
-const MOST_NODES: Readonly<Record<EngineKind, number>> = {
+const MAX_NODES_BY_ENGINE: Readonly<Record<EngineKind, number>> = {
   emulated: 10_000_000,
   local: 300,
   processes: 100,
@@ -122,21 +128,20 @@ const MOST_NODES: Readonly<Record<EngineKind, number>> = {
 };
 
 /** Returns an error message if the engine does not support this many nodes, or undefined otherwise. */
-export function sizeProblem(engine: EngineKind, nodes: number): string | undefined {
-  const most = MOST_NODES[engine];
-  if (nodes <= most) return undefined;
-  const instead =
-    engine === 'emulated' ? `the maximum is ${most}` : `use at most ${most}, or switch to the emulated engine`;
-  return `too many nodes (${nodes}) for the ${engine} engine; ${instead}`;
+export function nodeCountProblem(engine: EngineKind, nodes: number): string | undefined {
+  const max = MAX_NODES_BY_ENGINE[engine];
+  if (nodes <= max) return undefined;
+  const hint = engine === 'emulated' ? `the maximum is ${max}` : `use at most ${max}, or switch to the emulated engine`;
+  return `too many nodes (${nodes}) for the ${engine} engine; ${hint}`;
 }
 
 /**
  * Maximum number of comparisons between a node name and a node selector during validation. This many comparisons take
  * about one second.
  */
-const MOST_COMPARISONS = 20_000_000;
+const MAX_COMPARISONS = 20_000_000;
 
-function effortProblem({
+function complexityProblem({
   nodes,
   overrides,
   programs,
@@ -147,7 +152,7 @@ function effortProblem({
 }: Scenario): string | undefined {
   const selections =
     overrides.length + programs.length + links.length + workload.length + assertions.length + churn.length ** 2;
-  if (selections * nodes.length <= MOST_COMPARISONS) return undefined;
+  if (selections * nodes.length <= MAX_COMPARISONS) return undefined;
   return `too many overrides, links, workloads and other entries (${selections}) for ${nodes.length} nodes; merge similar entries`;
 }
 
@@ -155,12 +160,12 @@ function effortProblem({
 function linkProblems({ links, nodes }: Scenario): readonly ScenarioProblem[] {
   const names = nodes.map(({ name }) => name);
   const faults = new ActiveFaults(new Random(0), names);
-  return links.flatMap((linkFault) => problemOf(linkFault.fault, () => faults.add(linkFault)));
+  return links.flatMap((linkFault) => catchProblems(linkFault.fault, () => faults.add(linkFault)));
 }
 
-function* idleSettingProblems(scenario: Scenario): Generator<ScenarioProblem> {
+function* unusedSettingProblems(scenario: Scenario): Generator<ScenarioProblem> {
   for (const each of settingsWithoutStrategy(scenario))
-    yield* problemOf(each, () => checkSettingsOfNodes(each, strategyOf(scenario)));
+    yield* catchProblems(each, () => checkSettingsApply(each, strategyOf(scenario)));
 }
 
 /** Reports invalid or duplicate node names, invalid settings, and overrides that match no node. */
@@ -168,20 +173,20 @@ function* nodeProblems(scenario: Scenario): Generator<ScenarioProblem> {
   const { overrides, nodes } = scenario;
   const seen = new Set<string>();
   for (const node of nodes) {
-    yield* problemOf(node, () => validateTestbedNodeName(node.name));
+    yield* catchProblems(node, () => validateTestbedNodeName(node.name));
     if (seen.has(node.name))
       yield { where: nodes, message: `duplicate node name "${node.name}"; names must be unique` };
     seen.add(node.name);
   }
-  yield* problemOf(scenario.settings, () => settings(scenario.settings));
+  yield* catchProblems(scenario.settings, () => settings(scenario.settings));
   for (const part of [scenario, ...overrides])
     if ((part.strategy ?? strategyOf(scenario)) === 'simple')
-      yield* problemOf(part, () => validateSimpleModeSettings({ ...scenario.settings, ...part.settings }));
+      yield* catchProblems(part, () => validateSimpleModeSettings({ ...scenario.settings, ...part.settings }));
   for (const override of overrides) yield* assignmentProblems(override, nodes, () => settings(override.settings));
 }
 
 /** Maximum number of timeline conflicts that are reported for one scenario. */
-const MOST_PROBLEMS = 20;
+const MAX_TIMELINE_PROBLEMS = 20;
 
 /**
  * Reports timeline entries that come after the end of the run or that conflict with the state of the network at their
@@ -195,18 +200,18 @@ function* timelineProblems(scenario: Scenario, links: Links | undefined): Genera
         where: entry,
         message: `timeline entry at ${entry.at} ms is after the end of the run (${end} ms); move the entry earlier or extend the run`,
       };
-  yield* contradictions(scenario, links);
+  yield* timelineConflicts(scenario, links);
 }
 
 /**
  * Reports each conflicting timeline entry once. After each conflict, the timeline is checked again without that entry.
  */
-function* contradictions(scenario: Scenario, links: Links | undefined): Generator<ScenarioProblem> {
+function* timelineConflicts(scenario: Scenario, links: Links | undefined): Generator<ScenarioProblem> {
   let initial: InitialState | undefined;
-  if (errorOf(() => (initial = initialStateOf(scenario, links))) !== undefined) return;
+  if (catchError(() => (initial = initialStateOf(scenario, links))) !== undefined) return;
   let entries = scenario.timeline;
-  for (let count = 0; count < MOST_PROBLEMS; count++) {
-    const error = errorOf(() => planTimeline(entries, initial as InitialState));
+  for (let count = 0; count < MAX_TIMELINE_PROBLEMS; count++) {
+    const error = catchError(() => planTimeline(entries, initial as InitialState));
     const where = entries[Number(error?.metadata['entryIndex'])];
     if (error === undefined || where === undefined) return;
     yield { where, message: error.metadata['description'] ?? error.message };
@@ -241,7 +246,7 @@ export function initialStateOf({ nodes, links: base }: Scenario, links: Links | 
  */
 function* assertionProblems(scenario: Scenario): Generator<ScenarioProblem> {
   const names = namesOf(scenario);
-  const requirements = courseOfAll(scenario.programs).isOurs ? Object.keys(TRAFFIC_REQUIREMENTS) : [];
+  const requirements = courseOfNetwork(scenario.programs).usesPeersterProtocol ? Object.keys(TRAFFIC_REQUIREMENTS) : [];
   const publishesByItself = scenario.programs.some(({ program }) => program.deliveryPattern !== undefined);
   const isNothingPublished =
     !publishesByItself &&
@@ -278,7 +283,7 @@ function* problemsOfAssertion(
       : `requirement "${assertion.requirement}" cannot be checked from traffic; use one of ${requirements.join(', ')}`;
   const unknown = 'to' in assertion ? unmatchedPatterns(assertion.to, names) : [];
   if (unknown.length > 0) yield `invalid "to" value: no node matches ${unknown.join(', ')}`;
-  for (const [, time] of timesOfAssertion(assertion))
+  for (const [, time] of assertionTimes(assertion))
     if (time > end)
       yield `assertion time ${time} ms is after the end of the run (${end} ms); use an earlier time or extend the run`;
   if (!isBounded(assertion)) return;
@@ -308,19 +313,20 @@ function* problemsOfWorkload(workload: Workload, scenario: Scenario): Generator<
   if (size !== undefined && text !== undefined) yield '"size" and "text" are mutually exclusive';
   if (size !== undefined && size.max > LIMITS.messageBytes)
     yield `message size of ${size.max} bytes exceeds the limit of ${LIMITS.messageBytes} bytes`;
-  const error = text === undefined ? undefined : errorOf(() => validateMessageText(text));
+  const error = text === undefined ? undefined : catchError(() => validateMessageText(text));
   if (error !== undefined) yield error.message;
 }
 
 function* churnProblems({ churn: churns, nodes }: Scenario): Incremental<ScenarioProblem[]> {
   const names = nodes.map(({ name }) => name);
   const problems: ScenarioProblem[] = [];
-  for (const churn of churns) problems.push(...(yield* problemOfWork(churn, planChurn(churn, names, new Random(1)))));
+  for (const churn of churns)
+    problems.push(...(yield* catchProblemsIncrementally(churn, planChurn(churn, names, new Random(1)))));
   const restarting = churns.filter(({ kind }) => kind !== 'joins');
   for (const [at, churn] of restarting.entries()) {
     const other = restarting
       .slice(0, at)
-      .find((each) => names.some((name) => isNamed(churn.nodes, name) && isNamed(each.nodes, name)));
+      .find((each) => names.some((name) => matchesPatterns(churn.nodes, name) && matchesPatterns(each.nodes, name)));
     if (other !== undefined)
       problems.push({
         where: churn,
@@ -338,7 +344,7 @@ function* mobilityProblems({ mobility, nodes, topology }: Scenario): Incremental
     return [{ where: mobility, message }];
   }
   const names = nodes.map(({ name }) => name);
-  return yield* problemOfWork(mobility, planMobility(mobility, names, new Random(1)));
+  return yield* catchProblemsIncrementally(mobility, planMobility(mobility, names, new Random(1)));
 }
 
 /** Reports timeline entries that involve a node that is subject to churn or that change the links of a moving node. */
@@ -348,13 +354,13 @@ function* conflictProblems(scenario: Scenario): Generator<ScenarioProblem> {
     each.kind === 'scripted' ? each.paths.map(({ node }) => node) : each.nodes,
   );
   for (const where of scenario.timeline) {
-    if (stateChanges(where.action).some((name) => isNamed(churned, name)))
+    if (stateChanges(where.action).some((name) => matchesPatterns(churned, name)))
       yield {
         where,
         message:
           'this timeline entry refers to a node that is subject to churn; remove the node from the entry or from "churn"',
       };
-    else if (linkChanges(where.action).some((name) => isNamed(moving, name)))
+    else if (linkChanges(where.action).some((name) => matchesPatterns(moving, name)))
       yield {
         where,
         message:
@@ -381,13 +387,13 @@ function* programProblems(scenario: Scenario): Generator<ScenarioProblem> {
   const [first] = programs;
   if (first === undefined) return;
   for (const choice of programs) yield* assignmentProblems(choice, nodes, () => checkProgram(choice.program));
-  yield* programs.flatMap((choice) => problemOf(choice, () => checkEngine(choice.program, engine))).slice(0, 1);
-  if (strategy !== undefined && !isOfCourse(strategy) && !hasOwnNodes(scenario))
+  yield* programs.flatMap((choice) => catchProblems(choice, () => checkEngine(choice.program, engine))).slice(0, 1);
+  if (strategy !== undefined && !isCourseStrategy(strategy) && !hasBuiltInNodes(scenario))
     yield {
       where: first,
       message: '"strategy" has no effect because every node runs an external program; remove the key',
     };
-  yield* problemOf(first, () => checkProtocols(scenario));
+  yield* catchProblems(first, () => checkProtocols(scenario));
 }
 
 /**
@@ -399,12 +405,12 @@ export function checkProtocols(scenario: Scenario): void {
   // Skip programs whose protocol is not known until their source files have been inspected.
   const known = scenario.programs.filter(({ program }) => !needsRecipe(program) || program.interface !== 'sockets');
   const courses = [...new Set(known.map(({ program }) => courseOf(program)))];
-  if (courses.length > 1 || (hasOwnNodes(scenario) && courses.some(({ isOurs }) => !isOurs)))
-    throw invalidSetting(ONE_PROTOCOL);
+  if (courses.length > 1 || (hasBuiltInNodes(scenario) && courses.some(({ usesPeersterProtocol: isOurs }) => !isOurs)))
+    throw invalidSetting(MIXED_PROTOCOLS_MESSAGE);
 }
 
 /** Reports whether at least one node runs the built-in Peerster implementation instead of an external program. */
-export function hasOwnNodes({ programs, nodes }: Scenario): boolean {
+export function hasBuiltInNodes({ programs, nodes }: Scenario): boolean {
   return nodes.some((node) => programFor(node, programs) === undefined);
 }
 
@@ -424,7 +430,7 @@ function* notePartsWithoutEffect(scenario: Scenario, links: Links | undefined, a
   for (const [at, fault] of faults.entries()) {
     if (!isOnSomeLink(fault, scenario, links))
       addNote(`the ${describeFault(fault.fault)} has no effect because there are no links ${describeLinks(fault.on)}`);
-    yield { made: 'commands', count: at + 1 };
+    yield { unit: 'commands', count: at + 1 };
   }
 }
 
@@ -440,18 +446,18 @@ function* lateMovement({ mobility }: Scenario): Generator<string> {
     waypoints.map(({ at }, index) => ({ at, since: waypoints[index - 1]?.at ?? at })),
   );
   const lines = places.map(({ at, since }) => ({ at: since >= until ? at : Math.min(at, until) }));
-  yield* lateLines('waypoints', lines, until, 'movement');
+  yield* noteLateEvents('waypoints', lines, until, 'movement');
 }
 
 function* lateChurn(scenario: Scenario): Generator<string> {
   for (const churn of scenario.churn) {
     if (churn.kind !== 'trace') continue;
     const end = Math.min(churn.until, latestEnd(scenario)) - churn.from;
-    yield* lateLines('churn trace events', churn.entries, end, 'churn');
+    yield* noteLateEvents('churn trace events', churn.entries, end, 'churn');
   }
 }
 
-function* lateLines(
+function* noteLateEvents(
   what: string,
   all: readonly { readonly at: number }[],
   end: number,
@@ -472,7 +478,7 @@ function changesLinks({ mobility, churn, timeline }: Scenario): boolean {
 
 function isOnSomeLink({ on }: LinkFault, { nodes }: Scenario, links: Links): boolean {
   const matcher = createMatcher(on);
-  if (matcher === undefined || (on.links !== 'all' && hasShares(on.groups))) return true;
+  if (matcher === undefined || (on.links !== 'all' && hasPercentages(on.groups))) return true;
   for (const [node, { name }] of nodes.entries()) matcher.addNode(node, name);
   for (let node = 0; node < links.nodes; node++) {
     if (!matcher.includesNode(node)) continue;

@@ -8,7 +8,7 @@ import { invalidRequest, invalidSetting } from '../../../core/protocol/errors.js
 import type { Random } from '../../../core/protocol/random.js';
 import type { DurationDistribution, KindDefinition, KindFields, KindValues } from '../kinds.js';
 import { exp, ln } from '../links/quantiles.js';
-import { isNamed, unmatchedPatterns } from '../node-patterns.js';
+import { matchesPatterns, unmatchedPatterns } from '../node-patterns.js';
 import type { TimelineEntry } from '../timeline/timeline-entry.js';
 import type { Incremental } from '../topology/incremental.js';
 
@@ -52,7 +52,7 @@ export const CHURN_KINDS = {
         unit: 'count',
         about: 'Number of neighbors of each new node, chosen at random from `nodes` and the nodes that joined earlier.',
         default: 2,
-        least: 1,
+        min: 1,
       },
       prefix: { unit: 'text', about: 'Name prefix for new nodes.', default: 'guest' },
     },
@@ -76,7 +76,7 @@ export type Churn = KindValues<typeof CHURN_FIELDS> &
 type ChurnOf<Kind extends Churn['kind']> = Extract<Churn, { kind: Kind }>;
 
 /** Samples a duration and rounds it to a whole number of milliseconds, with a minimum of 1. */
-export function drawDuration(durations: DurationDistribution, random: Random): number {
+export function sampleWholeDuration(durations: DurationDistribution, random: Random): number {
   return Math.max(1, Math.round(sampleDuration(durations, random)));
 }
 
@@ -84,8 +84,8 @@ export function drawDuration(durations: DurationDistribution, random: Random): n
  * Samples the time until the next event of a Poisson process with the given mean interval. Both values are in
  * milliseconds, and the result is not rounded.
  */
-export function drawGap(mean: number, random: Random): number {
-  return -mean * ln(drawProbability(random));
+export function samplePoissonInterval(mean: number, random: Random): number {
+  return -mean * ln(samplePositiveFraction(random));
 }
 
 /** Throws INVALID_SETTING unless all parameters of the distribution are positive. */
@@ -104,17 +104,17 @@ function checkPositive(name: string, value: number, unit: string): void {
 
 function sampleDuration(durations: DurationDistribution, random: Random): number {
   if (durations.distribution === 'constant') return durations.ms;
-  if (durations.distribution === 'exponential') return drawGap(durations.mean, random);
-  return durations.min * exp(-ln(drawProbability(random)) / durations.shape);
+  if (durations.distribution === 'exponential') return samplePoissonInterval(durations.mean, random);
+  return durations.min * exp(-ln(samplePositiveFraction(random)) / durations.shape);
 }
 
 /** Returns a uniform random number in the interval (0, 1]. */
-function drawProbability(random: Random): number {
+function samplePositiveFraction(random: Random): number {
   return 1 - random.fraction();
 }
 
 /** Maximum number of timeline entries that one churn model may generate, which bounds the planning time. */
-const MOST_ENTRIES = 1_000_000;
+const MAX_ENTRIES = 1_000_000;
 /** Number of entries to plan between yields. The value is small because planning one entry may scan every node. */
 const ENTRIES_PER_STEP = 16;
 
@@ -127,17 +127,17 @@ const ENTRIES_PER_STEP = 16;
  * @throws INVALID_REQUEST if the time range is empty, a node is unknown, or there are too many entries.
  */
 export function* planChurn(churn: Churn, names: readonly string[], random: Random): Incremental<TimelineEntry[]> {
-  check(churn);
+  checkChurn(churn);
   const [unknown] = churn.kind === 'trace' ? unmatchedPatterns(churn.nodes, names) : [];
   if (unknown !== undefined) throw invalidRequest(`the churn trace refers to unknown node "${unknown}"`);
-  const nodes = names.filter((name) => isNamed(churn.nodes, name));
+  const nodes = names.filter((name) => matchesPatterns(churn.nodes, name));
   if (nodes.length === 0)
     throw invalidRequest(`churn selects no nodes: no node matches ${churn.nodes.join(', ') || 'an empty list'}`);
   const entries: TimelineEntry[] = [];
   for (const entry of entriesOf(churn, nodes, random)) {
-    if (entries.push(entry) > MOST_ENTRIES)
-      throw invalidRequest(`churn generates more than ${MOST_ENTRIES} events; reduce its rate or duration`);
-    if (entries.length % ENTRIES_PER_STEP === 0) yield { made: 'commands', count: entries.length };
+    if (entries.push(entry) > MAX_ENTRIES)
+      throw invalidRequest(`churn generates more than ${MAX_ENTRIES} events; reduce its rate or duration`);
+    if (entries.length % ENTRIES_PER_STEP === 0) yield { unit: 'commands', count: entries.length };
   }
   return entries;
 }
@@ -157,10 +157,10 @@ function* planSessions(churn: ChurnOf<'sessions'>, names: readonly string[], ran
     const nodeRandom = random.fork(name);
     const nodes = [name];
     for (let time = churn.from; ; ) {
-      time += drawDuration(churn.uptime, nodeRandom);
+      time += sampleWholeDuration(churn.uptime, nodeRandom);
       if (time >= churn.until) break;
       yield { at: time, action: { do: 'crash', nodes } };
-      time = Math.min(churn.until, time + drawDuration(churn.downtime, nodeRandom));
+      time = Math.min(churn.until, time + sampleWholeDuration(churn.downtime, nodeRandom));
       yield { at: time, action: { do: 'restart', nodes, memory: churn.memory } };
     }
   }
@@ -180,7 +180,7 @@ function* planTrace({ from, until, entries, memory }: ChurnOf<'trace'>): Iterabl
 }
 
 /** Validates the constraints that the parser does not check for individual fields. */
-function check(churn: Churn): void {
+function checkChurn(churn: Churn): void {
   if (churn.until <= churn.from)
     throw invalidRequest(
       `churn must end after it starts, but "until" is ${churn.until} ms and "from" is ${churn.from} ms`,
@@ -192,7 +192,7 @@ function check(churn: Churn): void {
 }
 
 /** Maximum number of random attempts to find a running node before falling back to a scan of all nodes. */
-const MOST_DRAWS = 16;
+const MAX_RANDOM_PICKS = 16;
 
 /**
  * Plans crashes as a Poisson process. A crash is skipped if no node is running. Each crash has its own random sequence.
@@ -201,17 +201,17 @@ function* planCrashes(churn: ChurnOf<'crashes'>, names: readonly string[], rando
   const downUntil = new Float64Array(names.length);
   const gaps = random.fork('gaps');
   for (let time = churn.from, number = 1; ; number++) {
-    time += drawGap(churn.every, gaps);
+    time += samplePoissonInterval(churn.every, gaps);
     const at = Math.ceil(time);
     if (at >= churn.until) return;
     const crashRandom = random.fork(`${number}`);
-    const node = drawRunning(downUntil, at, crashRandom);
+    const node = pickRunningNode(downUntil, at, crashRandom);
     if (node === undefined) {
       // Skip ahead to the next restart. A Poisson process is memoryless, so it can resume from that time.
       time = downUntil.reduce((first, each) => Math.min(first, each), Number.POSITIVE_INFINITY);
       continue;
     }
-    const restartAt = Math.min(churn.until, at + drawDuration(churn.downtime, crashRandom));
+    const restartAt = Math.min(churn.until, at + sampleWholeDuration(churn.downtime, crashRandom));
     downUntil[node] = restartAt;
     const nodes = [names[node] as string];
     yield { at, action: { do: 'crash', nodes } };
@@ -219,8 +219,8 @@ function* planCrashes(churn: ChurnOf<'crashes'>, names: readonly string[], rando
   }
 }
 
-function drawRunning(downUntil: Float64Array, at: number, random: Random): number | undefined {
-  for (let draws = 0; draws < MOST_DRAWS; draws++) {
+function pickRunningNode(downUntil: Float64Array, at: number, random: Random): number | undefined {
+  for (let draws = 0; draws < MAX_RANDOM_PICKS; draws++) {
     const node = random.below(downUntil.length);
     if ((downUntil[node] as number) <= at) return node;
   }
@@ -242,14 +242,14 @@ function* planJoins(churn: ChurnOf<'joins'>, names: readonly string[], random: R
   let number = 0;
   const gaps = random.fork('gaps');
   for (let time = churn.from; ; ) {
-    time += drawGap(churn.every, gaps);
+    time += samplePoissonInterval(churn.every, gaps);
     const at = Math.ceil(time);
     if (at >= churn.until) return;
     joined = joined.filter(({ leavesAt }) => leavesAt > at);
     const name = `${churn.prefix}${++number}`;
     const nodeRandom = random.fork(name);
-    const neighbors = chooseSome([...names, ...joined.map((node) => node.name)], churn.links, nodeRandom);
-    const leavesAt = at + drawDuration(churn.uptime, nodeRandom);
+    const neighbors = sampleDistinct([...names, ...joined.map((node) => node.name)], churn.links, nodeRandom);
+    const leavesAt = at + sampleWholeDuration(churn.uptime, nodeRandom);
     joined.push({ name, leavesAt });
     yield { at, action: { do: 'add', name, neighbors } };
     if (leavesAt < churn.until) yield { at: leavesAt, action: { do: 'remove', nodes: [name] } };
@@ -257,7 +257,7 @@ function* planJoins(churn: ChurnOf<'joins'>, names: readonly string[], random: R
 }
 
 /** Returns `count` distinct random names, or all names if there are fewer than `count`. */
-function chooseSome(names: readonly string[], count: number, random: Random): string[] {
+function sampleDistinct(names: readonly string[], count: number, random: Random): string[] {
   const chosen = new Set<string>();
   while (chosen.size < Math.min(count, names.length)) chosen.add(names[random.below(names.length)] as string);
   return [...chosen];

@@ -12,25 +12,25 @@ export interface Course {
   /**
    * Whether nodes use the Peerster protocol (docs/protocol.md). Protocol requirements are checked only if this is true.
    */
-  readonly isOurs: boolean;
+  readonly usesPeersterProtocol: boolean;
   /** Whether nodes deliver the messages of each origin in order and exactly once. */
   readonly isOrdered: boolean;
   readonly datagrams: DatagramFormat;
   /**
    * Command-line conventions of the programs. Undefined if programs take no flags and are configured through messages.
    */
-  readonly programs?: ProgramForm;
+  readonly programs?: ProgramConventions;
   /** Default acknowledgment timeout and anti-entropy interval, in milliseconds. */
   readonly times: Pick<Settings, 'ackTimeout' | 'antiEntropy'>;
   /**
    * IDs of the requirements in docs/protocol.md that are mandatory in this course. All other requirements are advisory.
    */
-  readonly asked: ReadonlySet<string>;
+  readonly requiredIds: ReadonlySet<string>;
   /**
    * Whether the originating node must decrement hop limits and search budgets for its own hop. If false, both behaviors
    * are accepted.
    */
-  readonly countsOwnStep: boolean;
+  readonly decrementsAtOrigin: boolean;
 }
 
 /** A socket address with a numeric host. */
@@ -63,14 +63,14 @@ export interface DatagramFormat {
  * Describes how the programs of a course are recognized, started and controlled. Flags are keyed by placeholder name
  * unless noted otherwise.
  */
-export interface ProgramForm {
+export interface ProgramConventions {
   /** A flag name that identifies a program as a node of this course. */
-  readonly sign: string;
+  readonly identifyingFlag: string;
   /** Prefix of the node command that sets environment variables. */
   readonly environment: string;
   readonly nodeFlags: Readonly<Record<string, string>>;
   /** Placeholders that a node command must contain so that it can start several distinct nodes. */
-  readonly needed: readonly string[];
+  readonly requiredPlaceholders: readonly string[];
   /** Flags that only some programs support, keyed by flag name. */
   readonly optionalFlags: Readonly<Record<string, string>>;
   /** Flags of the client program. Undefined if nodes are controlled over HTTP. */

@@ -19,7 +19,7 @@ export function findBroadcastNumbers(message: Uint8Array): readonly number[] {
  */
 export const MAELSTROM: Course = {
   remark: 'in real time using the Maelstrom protocol',
-  isOurs: false,
+  usesPeersterProtocol: false,
   isOrdered: false,
   datagrams: {
     kindOf: () => 'json',
@@ -28,6 +28,6 @@ export const MAELSTROM: Course = {
     greeting: new Uint8Array(),
   },
   times: COURSE_2018.times,
-  asked: new Set(),
-  countsOwnStep: false,
+  requiredIds: new Set(),
+  decrementsAtOrigin: false,
 };

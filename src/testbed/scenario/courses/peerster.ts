@@ -17,7 +17,7 @@ import type { Course, DatagramFormat } from './course.js';
  *   submissions that were checked.
  * - codec: github.com/dedis/protobuf, the library that course nodes use to decode packets.
  */
-export const SOURCES: Readonly<Record<string, readonly string[]>> = {
+export const REQUIREMENT_SOURCES: Readonly<Record<string, readonly string[]>> = {
   scripts: ['W8', 'P1', 'S1', 'S2', 'G1', 'G2', 'G4', 'C2', 'C4', 'O3', 'O5', 'O6', 'O7', 'O8', 'O9', 'O10', 'O11'],
   tests: [
     'M1',
@@ -52,19 +52,19 @@ export const SOURCES: Readonly<Record<string, readonly string[]>> = {
  * Packet kinds indexed by the first byte of a datagram. With every known encoder, that byte starts the Protobuf tag of
  * the datagram's message.
  */
-const BY_FIRST_BYTE: (CounterLabel | undefined)[] = [];
+const KIND_BY_FIRST_BYTE: (CounterLabel | undefined)[] = [];
 for (const [kind, field] of Object.entries(PACKET_FIELD_NUMBERS) as [keyof typeof PACKET_FIELD_NUMBERS, number][]) {
-  BY_FIRST_BYTE[field < 16 ? (field << 3) | 2 : ((field << 3) & 0x7f) | 0x82] = COUNTER_LABELS[kind];
+  KIND_BY_FIRST_BYTE[field < 16 ? (field << 3) | 2 : ((field << 3) & 0x7f) | 0x82] = COUNTER_LABELS[kind];
 }
 
 /** Returns the packet kind of a datagram without decoding it, or `unknown` if the first tag is not recognized. */
 export function datagramKind(datagram: Uint8Array): CounterLabel | 'unknown' {
-  const kind = BY_FIRST_BYTE[datagram[0] ?? 0] ?? 'unknown';
-  return kind === 'status' && isGreeting(datagram) ? 'strategy_message' : kind;
+  const kind = KIND_BY_FIRST_BYTE[datagram[0] ?? 0] ?? 'unknown';
+  return kind === 'status' && hasStrategyMessage(datagram) ? 'strategy_message' : kind;
 }
 
 /** Reports whether more data follows the Status at the start of a datagram. Such data is a strategy message. */
-function isGreeting(datagram: Uint8Array): boolean {
+function hasStrategyMessage(datagram: Uint8Array): boolean {
   let length = 0;
   let at = 1;
   for (let byte = 0x80; byte >= 0x80 && at < datagram.length; at++) {
@@ -97,14 +97,14 @@ const readdress: DatagramFormat['readdress'] = (bytes, address) => {
 
 /** The 2018 edition of the EPFL course (CS-438). */
 export const COURSE_2018 = {
-  isOurs: true,
+  usesPeersterProtocol: true,
   isOrdered: true,
   datagrams: { kindOf: datagramKind, rumorsIn, readdress, greeting: encode(status([]), 'course') },
   programs: {
-    sign: 'gossipAddr',
+    identifyingFlag: 'gossipAddr',
     environment: '',
     nodeFlags: { ui: '-UIPort={ui}', gossip: '-gossipAddr={gossip}', name: '-name={name}', peers: '-peers={peers}' },
-    needed: ['gossip', 'name', 'peers'],
+    requiredPlaceholders: ['gossip', 'name', 'peers'],
     optionalFlags: { rtimer: '-rtimer={rtimer}', antiEntropy: '-antiEntropy={antientropy}', simple: '{simple}' },
     clientFlags: {
       ui: '-UIPort={ui}',
@@ -118,26 +118,26 @@ export const COURSE_2018 = {
     directories: ['_SharedFiles', '_Downloads'],
   },
   times: { ackTimeout: 1_000, antiEntropy: 1_000 },
-  asked: new Set(Object.values(SOURCES).flat()),
-  countsOwnStep: false,
+  requiredIds: new Set(Object.values(REQUIREMENT_SOURCES).flat()),
+  decrementsAtOrigin: false,
 } as const satisfies Course;
 
 /** The 2019 edition of the EPFL course (CS-438). Its tests also require route rumors to consume an ID. */
 export const COURSE_2019: Course = {
   ...COURSE_2018,
   times: { ackTimeout: 10_000, antiEntropy: 10_000 },
-  asked: new Set([...COURSE_2018.asked, 'R1', 'I4']),
-  countsOwnStep: true,
+  requiredIds: new Set([...COURSE_2018.requiredIds, 'R1', 'I4']),
+  decrementsAtOrigin: true,
 };
 
 /**
  * A custom protocol that the testbed cannot decode. Nodes print the messages that they deliver, and every datagram
  * counts as one rumor.
  */
-export const OWN_PROTOCOL: Course = {
+export const CUSTOM_PROTOCOL: Course = {
   ...COURSE_2018,
   remark: 'using a custom protocol',
-  isOurs: false,
+  usesPeersterProtocol: false,
   isOrdered: false,
   datagrams: { kindOf: () => 'datagram', rumorsIn: () => 1, readdress: (bytes) => bytes, greeting: new Uint8Array() },
 };

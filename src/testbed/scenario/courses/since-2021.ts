@@ -9,7 +9,7 @@ import type { Course } from './course.js';
  */
 export const COURSE_SINCE_2021 = {
   remark: 'using the 2021 course protocol',
-  isOurs: false,
+  usesPeersterProtocol: false,
   isOrdered: true,
   datagrams: {
     kindOf: (datagram) => parseJsonPacket(datagram)?.Msg.Type ?? 'unknown',
@@ -30,7 +30,7 @@ export const COURSE_SINCE_2021 = {
     greeting: new Uint8Array(),
   },
   programs: {
-    sign: 'nodeaddr',
+    identifyingFlag: 'nodeaddr',
     environment: 'env TMPDIR=. GLOG=no HTTPLOG=no ',
     nodeFlags: {
       start: 'start',
@@ -39,11 +39,11 @@ export const COURSE_SINCE_2021 = {
       antientropy: '--antientropy {antientropy}s',
       rtimer: '--heartbeat {rtimer}s',
     },
-    needed: ['ui', 'gossip'],
+    requiredPlaceholders: ['ui', 'gossip'],
     optionalFlags: {},
     directories: [],
   },
   times: { ackTimeout: 3_000, antiEntropy: 1_000 },
-  asked: new Set(),
-  countsOwnStep: false,
+  requiredIds: new Set(),
+  decrementsAtOrigin: false,
 } as const satisfies Course;

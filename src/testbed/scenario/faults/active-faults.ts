@@ -10,14 +10,14 @@ import type { Random } from '../../../core/protocol/random.js';
 import { CurrentDatagram, LinkRandom } from '../links/link-random.js';
 import { type ByteChange, DROP, PASS } from '../links/link-rule.js';
 import { seedWord, stableName } from '../stable-names.js';
-import { checkFault, definitionOf, FAULT_NAMES, type FaultEffect, type FaultKind, type LinkFault } from './fault.js';
-import { checkSelector, createMatcher, drawLinks, type LinkMatcher } from './link-selector.js';
+import { checkFault, FAULT_NAMES, type FaultEffect, type FaultKind, faultDefinition, type LinkFault } from './fault.js';
+import { checkSelector, createMatcher, type LinkMatcher, resolveSelectorPercentages } from './link-selector.js';
 
 /**
  * Maximum product of the number of faults and the number of nodes. Each fault stores one mark per node and is evaluated
  * for every datagram.
  */
-const MOST_MARKS = 20_000_000;
+const MAX_MARKS = 20_000_000;
 
 /** A fault that has been injected and not yet healed. */
 export interface ActiveFault extends LinkFault {
@@ -28,7 +28,7 @@ export interface ActiveFault extends LinkFault {
 }
 
 /** Callback that is invoked when a fault starts or ends. */
-type FaultListener = (id: string, isInForce: boolean) => void;
+type FaultListener = (id: string, isActive: boolean) => void;
 
 interface CompiledFault {
   readonly active: ActiveFault;
@@ -49,8 +49,8 @@ interface CompiledFault {
 export class ActiveFaults {
   private faults: readonly CompiledFault[] = [];
   private rules: readonly CompiledFault[] = [];
-  private copiers: readonly CompiledFault[] = [];
-  private changers: readonly CompiledFault[] = [];
+  private duplicators: readonly CompiledFault[] = [];
+  private corrupters: readonly CompiledFault[] = [];
   private readonly ended = new Set<string>();
   private readonly reserved = new Set<string>();
   private readonly names: string[] = [];
@@ -95,25 +95,25 @@ export class ActiveFaults {
    */
   add(linkFault: LinkFault, isBase = false): string {
     const { fault } = linkFault;
-    if (linkFault.id !== undefined && this.isInForce(linkFault.id))
+    if (linkFault.id !== undefined && this.isActive(linkFault.id))
       throw new PeersterError(
         'NAME_IN_USE',
         `fault "${linkFault.id}" is already active; heal it first or use a different ID`,
       );
-    if ((this.faults.length + 1) * this.names.length > MOST_MARKS)
+    if ((this.faults.length + 1) * this.names.length > MAX_MARKS)
       throw invalidRequest(
         `too many faults (${this.faults.length + 1}) for ${this.names.length} nodes; heal some faults, or select several links in one fault`,
       );
-    const sequence = linkFault.sequence ?? givenName(linkFault) ?? this.freeSequence(linkFault);
-    const on = drawLinks(linkFault.on, this.names, this.random.fork(`nodes of ${sequence}`));
+    const sequence = linkFault.sequence ?? userChosenId(linkFault) ?? this.generateSequence(linkFault);
+    const on = resolveSelectorPercentages(linkFault.on, this.names, this.random.fork(`nodes of ${sequence}`));
     checkSelector(on, this.names);
     checkFault(linkFault);
     // Generate the ID after validation so that a rejected fault does not consume an ID.
-    const id = linkFault.id ?? this.freeId(fault.kind);
+    const id = linkFault.id ?? this.generateId(fault.kind);
     const matcher = createMatcher(on);
     const random = new LinkRandom(this.random.fork(`fault ${sequence}`), this.datagram);
     const isNamed = (node: number): boolean => matcher?.includesNode(node) ?? true;
-    const effect = definitionOf(fault).effect(fault, random, {
+    const effect = faultDefinition(fault).effect(fault, random, {
       isSender: on.links === 'into' ? () => false : isNamed,
       isReceiver: on.links === 'outOf' ? () => false : isNamed,
     });
@@ -130,17 +130,16 @@ export class ActiveFaults {
 
   /** Heals the fault with the given ID. Throws UNKNOWN_FAULT if that fault is not active. */
   remove(id: string): void {
-    this.checkInForce(id);
-    this.keep(({ active }) => active.id !== id);
+    this.checkActive(id);
+    this.retain(({ active }) => active.id !== id);
   }
 
   /** Throws UNKNOWN_FAULT unless a fault with the given ID is active. */
-  checkInForce(id: string): void {
-    if (!this.isInForce(id))
-      throw new PeersterError('UNKNOWN_FAULT', `unknown fault "${id}"; ${this.describeActive()}`);
+  checkActive(id: string): void {
+    if (!this.isActive(id)) throw new PeersterError('UNKNOWN_FAULT', `unknown fault "${id}"; ${this.describeActive()}`);
   }
 
-  isInForce(id: string): boolean {
+  isActive(id: string): boolean {
     return this.faults.some(({ active }) => active.id === id);
   }
 
@@ -155,7 +154,7 @@ export class ActiveFaults {
   }
 
   /** Records IDs as belonging to healed faults, so that they are not generated for new faults. */
-  noteEnded(ids: readonly string[]): void {
+  markEnded(ids: readonly string[]): void {
     for (const id of ids) this.ended.add(id);
   }
 
@@ -166,7 +165,7 @@ export class ActiveFaults {
 
   /** Returns a copy of a scheduled fault with a reserved ID. An ID is generated if the fault has none. */
   withReservedId(fault: LinkFault): LinkFault {
-    const id = fault.id ?? this.freeId(fault.fault.kind);
+    const id = fault.id ?? this.generateId(fault.fault.kind);
     this.reserved.add(id);
     return { ...fault, id };
   }
@@ -179,7 +178,7 @@ export class ActiveFaults {
   /** Heals all faults except the initial link faults and returns the IDs of the healed faults. */
   healAll(): readonly string[] {
     const ended = this.list().filter(({ isBase }) => !isBase);
-    this.keep(({ active }) => active.isBase);
+    this.retain(({ active }) => active.isBase);
     return ended.map(({ id }) => id);
   }
 
@@ -197,7 +196,8 @@ export class ActiveFaults {
   extraCopies(from: number, to: number, now: number): number {
     this.datagram.begin(from, to);
     let copies = 0;
-    for (const entry of this.copiers) if (affects(entry, from, to)) copies += entry.effect.copies?.(from, to, now) ?? 0;
+    for (const entry of this.duplicators)
+      if (affects(entry, from, to)) copies += entry.effect.copies?.(from, to, now) ?? 0;
     return copies;
   }
 
@@ -220,7 +220,7 @@ export class ActiveFaults {
   /** Returns the function that corrupts the current copy, or undefined if the copy arrives intact. */
   changeOf(from: number, to: number): ByteChange | undefined {
     let changed: ByteChange | undefined;
-    for (const entry of this.changers) {
+    for (const entry of this.corrupters) {
       const change = affects(entry, from, to) ? entry.effect.changeOf?.() : undefined;
       const before = changed;
       if (change !== undefined) changed = before === undefined ? change : (bytes) => change(before(bytes));
@@ -228,9 +228,9 @@ export class ActiveFaults {
     return changed;
   }
 
-  private keep(isKept: (entry: CompiledFault) => boolean): void {
-    const ended = this.faults.filter((entry) => !isKept(entry));
-    this.faults = this.faults.filter(isKept);
+  private retain(shouldRetain: (entry: CompiledFault) => boolean): void {
+    const ended = this.faults.filter((entry) => !shouldRetain(entry));
+    this.faults = this.faults.filter(shouldRetain);
     this.compile();
     for (const { active } of ended) {
       this.ended.add(active.id);
@@ -238,23 +238,23 @@ export class ActiveFaults {
     }
   }
 
-  private notify(id: string, isInForce: boolean): void {
-    for (const listener of this.listeners) listener(id, isInForce);
+  private notify(id: string, isActive: boolean): void {
+    for (const listener of this.listeners) listener(id, isActive);
   }
 
   private compile(): void {
     const ranked = this.faults.toSorted((a, b) => a.rank - b.rank);
     this.rules = ranked.filter(({ effect }) => effect.rule !== undefined);
-    this.copiers = ranked.filter(({ effect }) => effect.copies !== undefined);
-    this.changers = ranked.filter(({ effect }) => effect.changeOf !== undefined);
+    this.duplicators = ranked.filter(({ effect }) => effect.copies !== undefined);
+    this.corrupters = ranked.filter(({ effect }) => effect.changeOf !== undefined);
   }
 
-  private freeId(kind: FaultKind): string {
+  private generateId(kind: FaultKind): string {
     for (;;) {
       const count = (this.counts.get(kind) ?? 0) + 1;
       this.counts.set(kind, count);
       const id = `${kind}-${count}`;
-      if (!this.isInForce(id) && !this.ended.has(id) && !this.reserved.has(id)) return id;
+      if (!this.isActive(id) && !this.ended.has(id) && !this.reserved.has(id)) return id;
     }
   }
 
@@ -262,7 +262,7 @@ export class ActiveFaults {
    * Derives the name of a random sequence from the contents of a fault that has no ID. Identical faults that are active
    * at the same time get a numeric suffix.
    */
-  private freeSequence({ on, fault }: LinkFault): string {
+  private generateSequence({ on, fault }: LinkFault): string {
     const name = `${seedWord(fault.kind)}-${stableName({ on, fault })}`;
     const isTaken = (sequence: string): boolean => this.faults.some(({ active }) => active.sequence === sequence);
     let sequence = name;
@@ -280,7 +280,7 @@ export class ActiveFaults {
  * Returns the user-chosen ID of a fault. IDs that look generated, such as `loss-1`, are ignored because a replay passes
  * them explicitly and must still use the original random sequence.
  */
-function givenName({ id, fault }: LinkFault): string | undefined {
+function userChosenId({ id, fault }: LinkFault): string | undefined {
   return id !== undefined && new RegExp(`^${fault.kind}-\\d{1,5}$`).test(id) ? undefined : id;
 }
 

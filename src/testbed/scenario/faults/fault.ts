@@ -9,17 +9,17 @@
 // with a single parameter is written as just that value, for example `loss: 20%`.
 
 import { invalidRequest, invalidSetting, PeersterError } from '../../../core/protocol/errors.js';
-import { type KindField, type KindValues, type MOST, rangeProblem } from '../kinds.js';
+import { type KindField, type KindValues, type MAX_BY_UNIT, rangeProblem } from '../kinds.js';
 import type { RandomSource } from '../links/link-random.js';
-import { type ByteChange, DROP, exactMs, type LinkRule, PASS } from '../links/link-rule.js';
+import { type ByteChange, DROP, type LinkRule, PASS, roundToMicroseconds } from '../links/link-rule.js';
 import { PairTable } from '../links/pair-table.js';
-import { EXPONENTIAL, NORMAL, quantileAt } from '../links/quantiles.js';
+import { EXPONENTIAL_QUANTILES, NORMAL_QUANTILES, quantileAt } from '../links/quantiles.js';
 import { bandwidth, RateLimitedQueue } from '../links/rate-limited-queue.js';
-import { writeDuration, writeDurationRange, writeShare } from '../yaml/write/values.js';
+import { writeDuration, writeDurationRange, writeFraction } from '../yaml/write/values.js';
 import type { LinkSelector } from './link-selector.js';
 
 /** The definition of a numeric parameter of a fault. */
-export type FaultField = KindField<keyof typeof MOST>;
+export type FaultField = KindField<keyof typeof MAX_BY_UNIT>;
 export type FaultFields = Readonly<Record<string, FaultField>>;
 type Numbers<F extends FaultFields> = KindValues<F>;
 
@@ -53,9 +53,9 @@ interface SelectedEnds {
 interface Behavior<V> {
   readonly about: string;
   effect(value: V, random: RandomSource, ends: SelectedEnds): FaultEffect;
-  inWords(value: V): string;
+  describe(value: V): string;
   /** Returns the long-run fraction of datagrams that the fault drops. If this method is absent, the fraction is 0. */
-  lossShare?(value: V): number;
+  lossRate?(value: V): number;
   /** Whether the shrinker treats the fault as one that only slows down delivery and does not prevent it. */
   readonly isHarmless?: boolean;
   /** Returns the replacement faults that the shrinker can try, simplest first. */
@@ -72,7 +72,7 @@ export interface FaultDefinition<V = object> extends Behavior<V> {
   readonly distributions?: Distributions;
 }
 
-function withNumbers<const F extends FaultFields>(
+function withParameters<const F extends FaultFields>(
   definition: { fields: F } & Behavior<Numbers<F>>,
 ): FaultDefinition<Numbers<F>> {
   return definition;
@@ -121,49 +121,49 @@ type DelayDistribution = Distributed<typeof DELAYS>;
  * in time order.
  */
 export const FAULT_KINDS = {
-  linkFailure: withNumbers({
+  linkFailure: withParameters({
     fields: {},
     about: 'Drops all packets. A link failure across groups of nodes is a partition.',
     effect: () => ({ rule: () => DROP }),
-    inWords: () => 'link failure',
-    lossShare: () => 1,
+    describe: () => 'link failure',
+    lossRate: () => 1,
   }),
-  loss: withNumbers({
-    fields: { probability: { unit: 'share', about: 'Probability that a packet is dropped.' } },
+  loss: withParameters({
+    fields: { probability: { unit: 'fraction', about: 'Probability that a packet is dropped.' } },
     about: 'Drops each packet independently with the given probability.',
     effect: ({ probability }, random) => ({ rule: loss(probability, random) }),
-    inWords: ({ probability }) => `${writeShare(probability)} packet loss`,
-    lossShare: ({ probability }) => probability,
+    describe: ({ probability }) => `${writeFraction(probability)} packet loss`,
+    lossRate: ({ probability }) => probability,
     simpler: () => ['linkFailure'],
   }),
-  burstLoss: withNumbers({
+  burstLoss: withParameters({
     fields: {
       goodToBad: {
-        unit: 'share',
+        unit: 'fraction',
         about: 'Per-packet probability that a link changes from the good state to the bad state.',
       },
       badToGood: {
-        unit: 'share',
+        unit: 'fraction',
         about: 'Per-packet probability that a link changes from the bad state to the good state.',
       },
-      lossWhenGood: { unit: 'share', about: 'Probability of packet loss in the good state.', default: 0 },
-      lossWhenBad: { unit: 'share', about: 'Probability of packet loss in the bad state.', default: 1 },
+      lossWhenGood: { unit: 'fraction', about: 'Probability of packet loss in the good state.', default: 0 },
+      lossWhenBad: { unit: 'fraction', about: 'Probability of packet loss in the bad state.', default: 1 },
     },
     about:
       'Drops packets in bursts (Gilbert-Elliott model). Each direction of a link is in a good or a bad state, and the state can change with every packet.',
     effect: ({ goodToBad, badToGood, lossWhenGood, lossWhenBad }, random) => {
-      const isBad = badLinks(goodToBad, badToGood, random.fork('changes'));
+      const isBad = gilbertElliott(goodToBad, badToGood, random.fork('changes'));
       const losses = random.fork('losses');
       return { rule: (from, to) => (losses.chance(isBad(from, to) ? lossWhenBad : lossWhenGood) ? DROP : PASS) };
     },
-    inWords: () => 'burst loss',
-    lossShare: ({ goodToBad, badToGood, lossWhenGood, lossWhenBad }) => {
-      const bad = shareOfBad(goodToBad, badToGood);
+    describe: () => 'burst loss',
+    lossRate: ({ goodToBad, badToGood, lossWhenGood, lossWhenBad }) => {
+      const bad = badStateFraction(goodToBad, badToGood);
       return bad * lossWhenBad + (1 - bad) * lossWhenGood;
     },
     simpler: () => ['linkFailure'],
   }),
-  slow: withNumbers({
+  slow: withParameters({
     fields: {
       delay: { unit: 'ms', about: 'Delay added to every packet that the node sends or receives.', default: 0 },
       packetsPerSecond: {
@@ -175,7 +175,7 @@ export const FAULT_KINDS = {
         unit: 'packets',
         about: 'Maximum number of packets waiting to be processed. New packets are dropped while the queue is full.',
         default: 1_000,
-        least: 1,
+        min: 1,
       },
     },
     about: 'Slows down the nodes that `on` selects.',
@@ -188,7 +188,7 @@ export const FAULT_KINDS = {
         rule: (from, to, _bytes, now) => added(from, to) + (isReceiver(to) ? queue.enqueue(to, to, 1, now) : PASS),
       };
     },
-    inWords: ({ delay, packetsPerSecond }) =>
+    describe: ({ delay, packetsPerSecond }) =>
       `slowdown${delay === 0 ? '' : ` of ${writeDuration(delay)}`}${packetsPerSecond === 0 ? '' : ` (${packetsPerSecond} packets per second)`}`,
     problem: ({ packetsPerSecond }, on) => {
       if (on.links === 'all') return undefined;
@@ -198,31 +198,31 @@ export const FAULT_KINDS = {
       return 'packetsPerSecond limits incoming packets and requires the "into" or "of" selector';
     },
   }),
-  bandwidth: withNumbers({
+  bandwidth: withParameters({
     fields: {
       bytesPerSecond: {
         unit: 'bytes',
         about: 'Bandwidth of each direction of a link, in bytes per second, including IP and UDP headers.',
-        least: 1,
+        min: 1,
       },
       queueBytes: {
         unit: 'bytes',
         about: 'Queue size, in bytes. New packets are dropped while the queue is full.',
         default: 65_536,
-        least: 1,
+        min: 1,
       },
     },
     about: 'Limits the bandwidth of links.',
     isHarmless: true,
     effect: ({ bytesPerSecond, queueBytes }) => ({ rule: bandwidth(bytesPerSecond, queueBytes) }),
-    inWords: ({ bytesPerSecond }) => `bandwidth limit of ${bytesPerSecond} bytes per second`,
+    describe: ({ bytesPerSecond }) => `bandwidth limit of ${bytesPerSecond} bytes per second`,
   }),
   delay: withDistributions(DELAYS, {
     about:
       'Delays packets. Delays are rounded to milliseconds, or to microseconds if any parameter has a fractional millisecond. Variable delays can reorder packets.',
     isHarmless: true,
     effect: (delay, random) => ({ rule: delayRule(delay, random) }),
-    inWords: (delay) => `delay of ${delayInWords(delay)}`,
+    describe: (delay) => `delay of ${describeDelay(delay)}`,
     simpler: (delay) =>
       delay.distribution === 'constant'
         ? []
@@ -232,24 +232,24 @@ export const FAULT_KINDS = {
         ? `invalid delay range ${delay.min}-${delay.max} ms: the minimum must come first (${delay.max}-${delay.min} ms)`
         : undefined,
   }),
-  duplication: withNumbers({
-    fields: { probability: { unit: 'share', about: 'Probability that a packet is duplicated.' } },
+  duplication: withParameters({
+    fields: { probability: { unit: 'fraction', about: 'Probability that a packet is duplicated.' } },
     about: 'Delivers an extra copy of a packet with the given probability.',
     effect: ({ probability }, random) => ({ copies: duplication(probability, random) }),
-    inWords: ({ probability }) => `${writeShare(probability)} packet duplication`,
-    simpler: certain,
+    describe: ({ probability }) => `${writeFraction(probability)} packet duplication`,
+    simpler: withProbabilityOne,
   }),
-  corruption: withNumbers({
-    fields: { probability: { unit: 'share', about: 'Probability that a packet is corrupted.' } },
+  corruption: withParameters({
+    fields: { probability: { unit: 'fraction', about: 'Probability that a packet is corrupted.' } },
     about: 'Flips one random bit in a packet with the given probability.',
     effect: ({ probability }, random) => {
       const bits = random.fork('bits');
       const flip: ByteChange = (bytes) => withFlippedBit(bytes, bits);
       return { changeOf: () => (random.chance(probability) ? flip : undefined) };
     },
-    inWords: ({ probability }) => `${writeShare(probability)} packet corruption`,
-    lossShare: ({ probability }) => probability,
-    simpler: certain,
+    describe: ({ probability }) => `${writeFraction(probability)} packet corruption`,
+    lossRate: ({ probability }) => probability,
+    simpler: withProbabilityOne,
   }),
 } as const;
 
@@ -272,13 +272,13 @@ export interface LinkFault {
   readonly fault: Fault;
 }
 
-export function definitionOf({ kind }: Pick<Fault, 'kind'>): FaultDefinition {
+export function faultDefinition({ kind }: Pick<Fault, 'kind'>): FaultDefinition {
   return FAULT_KINDS[kind];
 }
 
 /** Returns the definitions of a fault's numeric parameters. */
-export function fieldsOf(fault: Fault): FaultFields {
-  const { fields, distributions } = definitionOf(fault);
+export function faultFields(fault: Fault): FaultFields {
+  const { fields, distributions } = faultDefinition(fault);
   return fields ?? ('distribution' in fault ? distributions?.[fault.distribution]?.fields : undefined) ?? {};
 }
 
@@ -296,12 +296,12 @@ export function durationProblem(ms: number): string | undefined {
  * @throws INVALID_REQUEST if the parameters conflict with each other or with the selector.
  */
 export function checkFault({ on, fault }: LinkFault): void {
-  for (const [name, field] of Object.entries(fieldsOf(fault))) {
+  for (const [name, field] of Object.entries(faultFields(fault))) {
     const value = (fault as unknown as Numbers<FaultFields>)[name] as number;
     const range = rangeProblem(field, value);
     if (range !== undefined) throw invalidSetting(`invalid ${fault.kind} ${name} value ${value}: must be ${range}`);
   }
-  const problem = definitionOf(fault).problem?.(fault, on);
+  const problem = faultDefinition(fault).problem?.(fault, on);
   if (problem !== undefined) throw invalidRequest(problem);
 }
 
@@ -319,12 +319,12 @@ export function checkAttachedFault({ id, fault }: LinkFault): void {
 
 /** Returns a human-readable description of a fault, for example `20% packet loss`. */
 export function describeFault(fault: Fault): string {
-  return definitionOf(fault).inWords(fault);
+  return faultDefinition(fault).describe(fault);
 }
 
 /** Returns the long-run fraction of datagrams that a fault drops, from 0 to 1. */
-export function lossShareOf(fault: Fault): number {
-  return definitionOf(fault).lossShare?.(fault) ?? 0;
+export function lossRateOf(fault: Fault): number {
+  return faultDefinition(fault).lossRate?.(fault) ?? 0;
 }
 
 /**
@@ -347,7 +347,11 @@ export function duplication(probability: number, random: RandomSource): NonNulla
   return () => (random.chance(probability) ? 1 : 0);
 }
 
-function certain({ probability }: { readonly probability: number }): readonly { readonly probability: number }[] {
+function withProbabilityOne({
+  probability,
+}: {
+  readonly probability: number;
+}): readonly { readonly probability: number }[] {
   return probability === 1 ? [] : [{ probability: 1 }];
 }
 
@@ -373,15 +377,19 @@ const BAD = 2;
  * state. The initial state is drawn from the stationary distribution, so the expected loss rate is the same from the
  * first datagram on.
  */
-function badLinks(goodToBad: number, badToGood: number, changes: RandomSource): (from: number, to: number) => boolean {
-  const badShare = shareOfBad(goodToBad, badToGood);
+function gilbertElliott(
+  goodToBad: number,
+  badToGood: number,
+  changes: RandomSource,
+): (from: number, to: number) => boolean {
+  const badFraction = badStateFraction(goodToBad, badToGood);
   const states = new PairTable(1);
   return (from, to) => {
     const at = states.offsetOf(from, to);
     const before = states.values[at];
     const isBad =
       before === UNKNOWN
-        ? changes.chance(badShare)
+        ? changes.chance(badFraction)
         : before === BAD
           ? !changes.chance(badToGood)
           : changes.chance(goodToBad);
@@ -390,7 +398,7 @@ function badLinks(goodToBad: number, badToGood: number, changes: RandomSource): 
   };
 }
 
-function shareOfBad(goodToBad: number, badToGood: number): number {
+function badStateFraction(goodToBad: number, badToGood: number): number {
   return goodToBad === 0 ? 0 : goodToBad / (goodToBad + badToGood);
 }
 
@@ -398,12 +406,12 @@ function delayRule(delay: DelayDistribution, random: RandomSource): LinkRule {
   if (delay.distribution === 'constant') return () => delay.ms;
   if (delay.distribution === 'uniform') return uniformDelay(delay, random);
   if (delay.distribution === 'normal')
-    return drawnIn([delay.mean, delay.jitter], () =>
-      Math.max(0, delay.mean + (delay.jitter * quantileAt(NORMAL, random.next())) / 1_000),
+    return roundedDelayRule([delay.mean, delay.jitter], () =>
+      Math.max(0, delay.mean + (delay.jitter * quantileAt(NORMAL_QUANTILES, random.next())) / 1_000),
     );
-  return drawnIn(
+  return roundedDelayRule(
     [delay.min, delay.scale],
-    () => delay.min + (delay.scale * quantileAt(EXPONENTIAL, random.next())) / 1_000,
+    () => delay.min + (delay.scale * quantileAt(EXPONENTIAL_QUANTILES, random.next())) / 1_000,
   );
 }
 
@@ -411,8 +419,8 @@ function delayRule(delay: DelayDistribution, random: RandomSource): LinkRule {
  * Returns a rule that samples a delay. If all parameters are integers, the delay is rounded to whole milliseconds so
  * that many datagrams in a large network share an arrival time.
  */
-function drawnIn(numbers: readonly number[], draw: () => number): LinkRule {
-  return numbers.every(Number.isInteger) ? () => Math.round(draw()) : () => exactMs(draw());
+function roundedDelayRule(numbers: readonly number[], draw: () => number): LinkRule {
+  return numbers.every(Number.isInteger) ? () => Math.round(draw()) : () => roundToMicroseconds(draw());
 }
 
 /** An inclusive range of delays, in milliseconds. */
@@ -429,7 +437,7 @@ export function uniformDelay({ min, max }: DelayRange, random: RandomSource): Li
   if (min === max) return () => min;
   if (Number.isInteger(min) && Number.isInteger(max)) return () => min + random.below(max - min + 1);
   const spread = Math.round(1_000 * (max - min)) + 1;
-  return () => exactMs(min + random.below(spread) / 1_000);
+  return () => roundToMicroseconds(min + random.below(spread) / 1_000);
 }
 
 /** Returns the smallest delay that a distribution can produce, in milliseconds. */
@@ -439,15 +447,15 @@ function minimumOf(delay: DelayDistribution): number {
   return delay.distribution === 'normal' ? 0 : delay.min;
 }
 
-function delayInWords(delay: DelayDistribution): string {
-  if (delay.distribution === 'constant') return timeInWords(delay.ms);
+function describeDelay(delay: DelayDistribution): string {
+  if (delay.distribution === 'constant') return describeDuration(delay.ms);
   if (delay.distribution === 'uniform') return writeDurationRange(delay) || '0 ms';
   if (delay.distribution === 'normal')
-    return `${timeInWords(delay.mean)} on average (standard deviation ${timeInWords(delay.jitter)})`;
-  return `${timeInWords(delay.min)} plus an average of ${timeInWords(delay.scale)}`;
+    return `${describeDuration(delay.mean)} on average (standard deviation ${describeDuration(delay.jitter)})`;
+  return `${describeDuration(delay.min)} plus an average of ${describeDuration(delay.scale)}`;
 }
 
 /** Formats a duration with its unit. Unlike `writeDuration`, this function also adds a unit to 0. */
-function timeInWords(ms: number): string {
+function describeDuration(ms: number): string {
   return writeDuration(ms) || '0 ms';
 }

@@ -6,7 +6,14 @@
 
 import { invalidRequest, PeersterError } from '../../../core/protocol/errors.js';
 import type { Random } from '../../../core/protocol/random.js';
-import { drawShares, formatNames, isGlob, isNamed, type NodePatterns, unmatchedPatterns } from '../node-patterns.js';
+import {
+  formatNames,
+  isGlob,
+  matchesPatterns,
+  type NodePatterns,
+  resolvePercentages,
+  unmatchedPatterns,
+} from '../node-patterns.js';
 
 /**
  * Reports whether a directed link is selected, given the marks of its endpoints. A node that is in no group has mark 0.
@@ -25,13 +32,13 @@ export interface SelectionDefinition {
   readonly about: string;
   readonly selects: MarkTest;
   /** Returns a human-readable description of the selector, given a description of each group. */
-  inWords(groups: readonly string[]): string;
+  describe(groups: readonly string[]): string;
 }
 
 /** Bit flags for the marks of selectors with exactly two groups. A node can belong to both groups. */
 const FIRST = 1;
 const SECOND = 2;
-const leads: MarkTest = (from, to) => (from & FIRST) !== 0 && (to & SECOND) !== 0;
+const isFirstToSecond: MarkTest = (from, to) => (from & FIRST) !== 0 && (to & SECOND) !== 0;
 
 /** The definition of each kind of link selector, keyed by its name in network files. */
 export const LINK_SELECTIONS = {
@@ -40,47 +47,47 @@ export const LINK_SELECTIONS = {
     isOneWay: false,
     about: 'Links to or from any of these nodes.',
     selects: (from, to) => (from | to) > 0,
-    inWords: ([nodes]) => `to or from ${nodes}`,
+    describe: ([nodes]) => `to or from ${nodes}`,
   },
   into: {
     groups: 1,
     isOneWay: true,
     about: 'Links to any of these nodes.',
     selects: (_from, to) => to > 0,
-    inWords: ([nodes]) => `into ${nodes}`,
+    describe: ([nodes]) => `into ${nodes}`,
   },
   outOf: {
     groups: 1,
     isOneWay: true,
     about: 'Links from any of these nodes.',
     selects: (from) => from > 0,
-    inWords: ([nodes]) => `out of ${nodes}`,
+    describe: ([nodes]) => `out of ${nodes}`,
   },
   between: {
     groups: 2,
     isOneWay: false,
     about: 'Links between the two groups of nodes, in both directions.',
-    selects: (from, to) => leads(from, to) || leads(to, from),
-    inWords: ([first, second]) => `between ${first} and ${second}`,
+    selects: (from, to) => isFirstToSecond(from, to) || isFirstToSecond(to, from),
+    describe: ([first, second]) => `between ${first} and ${second}`,
   },
   oneWay: {
     groups: 2,
     isOneWay: true,
     about: 'Links from the first group of nodes to the second group.',
-    selects: leads,
-    inWords: ([first, second]) => `from ${first} to ${second}`,
+    selects: isFirstToSecond,
+    describe: ([first, second]) => `from ${first} to ${second}`,
   },
   across: {
     isOneWay: false,
     about: 'Links between different groups. Use "*" as the last group to select all remaining nodes.',
     selects: (from, to) => from > 0 && to > 0 && from !== to,
-    inWords: (groups) => `between ${groups.join(' and ')}`,
+    describe: (groups) => `between ${groups.join(' and ')}`,
   },
   oneWayAcross: {
     isOneWay: true,
     about: 'Links from each group to the groups that follow it in the list.',
     selects: (from, to) => from > 0 && from < to,
-    inWords: (groups) => `from ${groups.join(' to ')} (one-way)`,
+    describe: (groups) => `from ${groups.join(' to ')} (one-way)`,
   },
 } as const satisfies Readonly<Record<string, SelectionDefinition>>;
 
@@ -105,12 +112,18 @@ export function describeLinks(selector: LinkSelector): string {
   if (selector.links === 'all') return 'on all links';
   const definition = selectionDefinition(selector);
   const all = definition.groups === undefined ? 'all other nodes' : 'all nodes';
-  return definition.inWords(selector.groups.map((nodes) => (nodes.includes('*') ? all : formatNames(nodes, 3))));
+  return definition.describe(selector.groups.map((nodes) => (nodes.includes('*') ? all : formatNames(nodes, 3))));
 }
 
 /** Returns a copy of a selector in which percentages such as `30%` are replaced with randomly chosen node names. */
-export function drawLinks(selector: LinkSelector, names: readonly string[], random: Random): LinkSelector {
-  return selector.links === 'all' ? selector : { ...selector, groups: drawShares(selector.groups, names, random) };
+export function resolveSelectorPercentages(
+  selector: LinkSelector,
+  names: readonly string[],
+  random: Random,
+): LinkSelector {
+  return selector.links === 'all'
+    ? selector
+    : { ...selector, groups: resolvePercentages(selector.groups, names, random) };
 }
 
 /** A compiled link selector. It computes the group membership of each node once, when the node joins. */
@@ -145,7 +158,7 @@ export function createMatcher(selector: LinkSelector): LinkMatcher | undefined {
 }
 
 function bothMarks([first = [], second = []]: readonly NodePatterns[]): (name: string) => number {
-  return (name) => (isNamed(first, name) ? FIRST : 0) | (isNamed(second, name) ? SECOND : 0);
+  return (name) => (matchesPatterns(first, name) ? FIRST : 0) | (matchesPatterns(second, name) ? SECOND : 0);
 }
 
 /**
@@ -159,13 +172,13 @@ function groupNumbers(groups: readonly NodePatterns[]): (name: string) => number
   const withGlobs = [...groups.entries()].filter(([, patterns]) => patterns.some(isGlob));
   return (name) => {
     const number = numbers.get(name) ?? 0;
-    const at = withGlobs.find(([, patterns]) => isNamed(patterns, name))?.[0];
+    const at = withGlobs.find(([, patterns]) => matchesPatterns(patterns, name))?.[0];
     return at === undefined || (number > 0 && number <= at) ? number : at + 1;
   };
 }
 
 /** Maximum number of node names that are listed in an error message. */
-const MOST_NAMES_SHOWN = 10;
+const MAX_NAMES_SHOWN = 10;
 
 /**
  * Validates a link selector against the names of the existing nodes.
@@ -192,10 +205,10 @@ function checkPatterns(patterns: NodePatterns, names: readonly string[]): void {
   if (!isGlob(unmatched))
     throw new PeersterError(
       'UNKNOWN_NODE',
-      `unknown node "${unmatched}"; available nodes: ${formatNames(names, MOST_NAMES_SHOWN) || 'none'}`,
+      `unknown node "${unmatched}"; available nodes: ${formatNames(names, MAX_NAMES_SHOWN) || 'none'}`,
     );
   throw invalidRequest(
-    `no node matches "${unmatched}" (available nodes: ${formatNames(names, MOST_NAMES_SHOWN) || 'none'}); add the fault after a matching node has joined`,
+    `no node matches "${unmatched}" (available nodes: ${formatNames(names, MAX_NAMES_SHOWN) || 'none'}); add the fault after a matching node has joined`,
   );
 }
 

@@ -1,7 +1,7 @@
 // Per-link delays and bandwidth limits, as specified in a graph file or in the link list of a network file.
 
 import { checkFault, type Fault, type LinkFault } from '../faults/fault.js';
-import type { DescribedLink } from '../topology/formats/named-graph.js';
+import type { LinkWithProperties } from '../topology/formats/named-graph.js';
 import { type ByteChange, DROP, type LinkBehavior, type LinkRule, PASS } from './link-rule.js';
 import { PairTable } from './pair-table.js';
 import { bandwidth } from './rate-limited-queue.js';
@@ -10,16 +10,16 @@ import { bandwidth } from './rate-limited-queue.js';
  * Minimum queue size of a bandwidth-limited link, which fits any single datagram. Faster links buffer 100 ms of
  * traffic, as routers typically do.
  */
-const LEAST_QUEUE = 65_536;
+const MIN_QUEUE_BYTES = 65_536;
 const QUEUE_SECONDS = 0.1;
 
 /**
  * Applies each link's own delay and bandwidth limit, independently in each direction, and then applies the active
  * faults.
  */
-export class DescribedLinks implements LinkBehavior {
+export class PerLinkBehavior implements LinkBehavior {
   /** For each directed link, the index of its rule plus 1, or 0 if the link has no rule. */
-  private readonly places = new PairTable(1);
+  private readonly ruleIndexes = new PairTable(1);
   private readonly rules: readonly LinkRule[];
 
   /**
@@ -27,7 +27,7 @@ export class DescribedLinks implements LinkBehavior {
    * @throws INVALID_SETTING if a delay or a bandwidth is out of range.
    */
   constructor(
-    links: readonly DescribedLink[],
+    links: readonly LinkWithProperties[],
     names: readonly string[],
     private readonly faults: LinkBehavior,
   ) {
@@ -36,14 +36,14 @@ export class DescribedLinks implements LinkBehavior {
     this.rules = links.map(ruleOf);
     for (const [at, { ends }] of links.entries()) {
       const [a, b] = ends.map((name) => numbers.get(name) as number) as [number, number];
-      for (const offset of [this.places.offsetOf(a, b), this.places.offsetOf(b, a)])
-        this.places.values[offset] = at + 1;
+      for (const offset of [this.ruleIndexes.offsetOf(a, b), this.ruleIndexes.offsetOf(b, a)])
+        this.ruleIndexes.values[offset] = at + 1;
     }
   }
 
   transitTime(from: number, to: number, bytes: number, now: number): number {
-    const offset = this.places.offsetOf(from, to);
-    const rule = this.rules[(this.places.values[offset] as number) - 1];
+    const offset = this.ruleIndexes.offsetOf(from, to);
+    const rule = this.rules[(this.ruleIndexes.values[offset] as number) - 1];
     const own = rule === undefined ? PASS : rule(from, to, bytes, now);
     return own === DROP ? DROP : own + this.faults.transitTime(from, to, bytes, now + own);
   }
@@ -64,22 +64,22 @@ export function faultsOfLink({
   ends: [a, b],
   delay,
   bytesPerSecond,
-}: DescribedLink): readonly (LinkFault & { readonly id: string })[] {
+}: LinkWithProperties): readonly (LinkFault & { readonly id: string })[] {
   const on: LinkFault['on'] = { links: 'between', groups: [[a], [b]] };
   const faults: Fault[] = [];
   if (delay !== undefined) faults.push({ kind: 'delay', distribution: 'constant', ms: delay });
   if (bytesPerSecond !== undefined)
-    faults.push({ kind: 'bandwidth', bytesPerSecond, queueBytes: queueOf(bytesPerSecond) });
+    faults.push({ kind: 'bandwidth', bytesPerSecond, queueBytes: queueBytesFor(bytesPerSecond) });
   return faults.map((fault) => ({ id: `${fault.kind} of the link ${a} ${b}`, on, fault }));
 }
 
-function queueOf(bytesPerSecond: number): number {
-  return Math.max(LEAST_QUEUE, Math.round(bytesPerSecond * QUEUE_SECONDS));
+function queueBytesFor(bytesPerSecond: number): number {
+  return Math.max(MIN_QUEUE_BYTES, Math.round(bytesPerSecond * QUEUE_SECONDS));
 }
 
-function ruleOf({ delay = 0, bytesPerSecond }: DescribedLink): LinkRule {
+function ruleOf({ delay = 0, bytesPerSecond }: LinkWithProperties): LinkRule {
   if (bytesPerSecond === undefined) return () => delay;
-  const queue = bandwidth(bytesPerSecond, queueOf(bytesPerSecond));
+  const queue = bandwidth(bytesPerSecond, queueBytesFor(bytesPerSecond));
   return (from, to, bytes, now) => queue(from, to, bytes, now) + delay;
 }
 
@@ -87,8 +87,8 @@ function ruleOf({ delay = 0, bytesPerSecond }: DescribedLink): LinkRule {
  * Returns the smallest per-link delay in a network with `links` links, in milliseconds. The result is 0 if any link has
  * no delay of its own.
  */
-export function minimumOwnDelay(described: readonly DescribedLink[], links: number): number {
+export function minimumPerLinkDelay(described: readonly LinkWithProperties[], links: number): number {
   return described.length < links
     ? 0
-    : described.reduce((least, { delay = 0 }) => Math.min(least, delay), Number.POSITIVE_INFINITY);
+    : described.reduce((min, { delay = 0 }) => Math.min(min, delay), Number.POSITIVE_INFINITY);
 }

@@ -30,7 +30,7 @@ export type ByteChange = (bytes: Uint8Array) => Uint8Array;
 export type LinkRule = (from: number, to: number, bytes: number, now: number) => number;
 
 /** Rounds a delay in milliseconds to the nearest microsecond. A positive delay is never rounded to 0. */
-export function exactMs(ms: number): number {
+export function roundToMicroseconds(ms: number): number {
   return Number.isInteger(ms) ? ms : Math.max(1, Math.round(1_000 * ms)) / 1_000;
 }
 

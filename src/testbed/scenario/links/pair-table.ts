@@ -4,7 +4,7 @@
  * Number of words in a slot: the two node indexes and the 1-based number of the pair. A pair number of 0 marks an empty
  * slot.
  */
-const CELL = 3;
+const SLOT_WORDS = 3;
 /** Hash multiplier for the first node index. It is odd, so distinct indexes have distinct products. */
 const FROM_MULTIPLIER = 0x85ebca6b;
 /** 2³² divided by the golden ratio, which spreads consecutive keys far apart (Knuth's multiplicative hashing). */
@@ -23,7 +23,7 @@ export class PairTable {
   /** Number of pairs in the table. */
   size = 0;
   /** The 2^`bits` hash slots, of which at most three quarters are occupied. */
-  private cells = new Int32Array(CELL << 4);
+  private slots = new Int32Array(SLOT_WORDS << 4);
   private bits = 4;
 
   /** @param width Number of values per pair. */
@@ -32,15 +32,15 @@ export class PairTable {
   /** Returns the index in `values` of a pair's first value, adding the pair if necessary. */
   offsetOf(from: number, to: number): number {
     const at = this.find(from, to);
-    return ((this.cells[at + 2] || this.add(at, from, to)) - 1) * this.width;
+    return ((this.slots[at + 2] || this.add(at, from, to)) - 1) * this.width;
   }
 
   /** Returns the index of the slot that contains a pair, or of the empty slot in which the pair would be inserted. */
   private find(from: number, to: number): number {
-    const { cells } = this;
-    let at = CELL * (Math.imul(Math.imul(from, FROM_MULTIPLIER) ^ to, GOLDEN) >>> (32 - this.bits));
+    const { slots: cells } = this;
+    let at = SLOT_WORDS * (Math.imul(Math.imul(from, FROM_MULTIPLIER) ^ to, GOLDEN) >>> (32 - this.bits));
     while (cells[at + 2] !== 0 && (cells[at] !== from || cells[at + 1] !== to))
-      at = at + CELL < cells.length ? at + CELL : 0;
+      at = at + SLOT_WORDS < cells.length ? at + SLOT_WORDS : 0;
     return at;
   }
 
@@ -53,18 +53,18 @@ export class PairTable {
   }
 
   private grow(): void {
-    const old = this.cells;
-    this.cells = new Int32Array(2 * old.length);
+    const old = this.slots;
+    this.slots = new Int32Array(2 * old.length);
     this.bits++;
-    for (let at = 0; at < old.length; at += CELL) {
+    for (let at = 0; at < old.length; at += SLOT_WORDS) {
       const [from, to, number] = [old[at] as number, old[at + 1] as number, old[at + 2] as number];
       if (number !== 0) this.fill(this.find(from, to), from, to, number);
     }
   }
 
   private fill(at: number, from: number, to: number, number: number): void {
-    this.cells[at] = from;
-    this.cells[at + 1] = to;
-    this.cells[at + 2] = number;
+    this.slots[at] = from;
+    this.slots[at + 1] = to;
+    this.slots[at + 2] = number;
   }
 }

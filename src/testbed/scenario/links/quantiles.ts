@@ -7,41 +7,41 @@
 /**
  * Base-2 logarithm of the size of a quantile table. The size is a power of two so that sampling needs only a bit shift.
  */
-const BITS = 12;
-const PARTS = 1 << BITS;
+const TABLE_BITS = 12;
+const TABLE_SIZE = 1 << TABLE_BITS;
 
 /** Tabulates a quantile function, in thousandths, at the midpoints of `TABLE_SIZE` equal probability intervals. */
 function createTable(quantile: (probability: number) => number): Int32Array {
-  return Int32Array.from({ length: PARTS }, (_, part) => Math.round(1_000 * quantile((part + 0.5) / PARTS)));
+  return Int32Array.from({ length: TABLE_SIZE }, (_, part) => Math.round(1_000 * quantile((part + 0.5) / TABLE_SIZE)));
 }
 
 /** Maps a uniform random 32-bit integer to a sample from a quantile table. The sample is in thousandths. */
 export function quantileAt(quantiles: Int32Array, uniform: number): number {
-  return quantiles[uniform >>> (32 - BITS)] as number;
+  return quantiles[uniform >>> (32 - TABLE_BITS)] as number;
 }
 
 /** Coefficients of Acklam's approximation of the normal quantile function, highest power first. */
-const MIDDLE_ABOVE = [
+const CENTRAL_NUMERATOR = [
   -3.969683028665376e1, 2.209460984245205e2, -2.759285104469687e2, 1.38357751867269e2, -3.066479806614716e1,
   2.506628277459239,
 ];
-const MIDDLE_BELOW = [
+const CENTRAL_DENOMINATOR = [
   -5.447609879822406e1, 1.615858368580409e2, -1.556989798598866e2, 6.680131188771972e1, -1.328068155288572e1, 1,
 ];
-const TAIL_ABOVE = [
+const TAIL_NUMERATOR = [
   -7.784894002430293e-3, -3.223964580411365e-1, -2.400758277161838, -2.549732539343734, 4.374664141464968,
   2.938163982698783,
 ];
-const TAIL_BELOW = [7.784695709041462e-3, 3.224671290700398e-1, 2.445134137142996, 3.754408661907416, 1];
+const TAIL_DENOMINATOR = [7.784695709041462e-3, 3.224671290700398e-1, 2.445134137142996, 3.754408661907416, 1];
 
 /** Quantile table of the exponential distribution with mean 1. */
-export const EXPONENTIAL = createTable((probability) => -ln(1 - probability));
+export const EXPONENTIAL_QUANTILES = createTable((probability) => -ln(1 - probability));
 
 /**
  * Quantile table of the standard normal distribution, computed with Acklam's rational approximation (relative error
  * 1.15e−9).
  */
-export const NORMAL = createTable((probability) => {
+export const NORMAL_QUANTILES = createTable((probability) => {
   if (probability > 0.5) return -lowerNormal(1 - probability);
   return lowerNormal(probability);
 });
@@ -49,10 +49,10 @@ export const NORMAL = createTable((probability) => {
 function lowerNormal(probability: number): number {
   if (probability < 0.02425) {
     const q = Math.sqrt(-2 * ln(probability));
-    return horner(q, TAIL_ABOVE) / horner(q, TAIL_BELOW);
+    return horner(q, TAIL_NUMERATOR) / horner(q, TAIL_DENOMINATOR);
   }
   const q = probability - 0.5;
-  return (q * horner(q * q, MIDDLE_ABOVE)) / horner(q * q, MIDDLE_BELOW);
+  return (q * horner(q * q, CENTRAL_NUMERATOR)) / horner(q * q, CENTRAL_DENOMINATOR);
 }
 
 function horner(x: number, coefficients: readonly number[]): number {

@@ -1,7 +1,7 @@
 // Leaky-bucket queues that model link bandwidth and the processing rate of slow nodes.
 
 import { IP_UDP_HEADER_BYTES } from '../../../core/protocol/limits.js';
-import { DROP, exactMs, type LinkRule } from './link-rule.js';
+import { DROP, type LinkRule, roundToMicroseconds } from './link-rule.js';
 import { PairTable } from './pair-table.js';
 
 /**
@@ -35,7 +35,7 @@ export class RateLimitedQueue {
     if (waiting > 0 && waiting + 1_000 * units > 1_000 * this.limit) return DROP;
     values[offset] = waiting + 1_000 * units;
     values[offset + 1] = time;
-    return exactMs(time - now + (waiting + 1_000 * units) / this.rate);
+    return roundToMicroseconds(time - now + (waiting + 1_000 * units) / this.rate);
   }
 }
 

@@ -7,14 +7,14 @@
 import { invalidRequest, invalidSetting, PeersterError } from '../../../core/protocol/errors.js';
 import type { Random } from '../../../core/protocol/random.js';
 import type { KindFields, KindValues } from '../kinds.js';
-import { isNamed } from '../node-patterns.js';
+import { matchesPatterns } from '../node-patterns.js';
 import type { TimelineEntry } from '../timeline/timeline-entry.js';
 import type { Incremental } from '../topology/incremental.js';
 
 /** Maximum number of link changes that mobility may generate, which bounds the planning time. */
-const MOST_ENTRIES = 1_000_000;
+const MAX_LINK_CHANGES = 1_000_000;
 /** Maximum total number of waypoints of all nodes. Each waypoint uses about 50 bytes of memory. */
-const MOST_WAYPOINTS = 10_000_000;
+const MAX_WAYPOINTS = 10_000_000;
 
 interface MobilityPlan {
   /** The paths of all moving nodes. */
@@ -51,11 +51,11 @@ function* planPaths(
     for (const path of pathsOf(movement, names, mobility.until, random)) {
       paths.push(path);
       waypoints += path.waypoints.length;
-      if (waypoints > MOST_WAYPOINTS)
+      if (waypoints > MAX_WAYPOINTS)
         throw invalidRequest(
-          `mobility generates more than ${MOST_WAYPOINTS} waypoints; reduce the speed or the duration`,
+          `mobility generates more than ${MAX_WAYPOINTS} waypoints; reduce the speed or the duration`,
         );
-      yield { made: 'commands', count: 0 };
+      yield { unit: 'commands', count: 0 };
     }
   }
   return paths;
@@ -76,11 +76,11 @@ function* planLinks(
     contacts = findContacts(positions, range);
     if (at === 0) links = contacts.map((pair) => namesOf(pair, paths));
     else for (const entry of linkChanges(previous, contacts, paths, at)) entries.push(entry);
-    if (entries.length > MOST_ENTRIES)
+    if (entries.length > MAX_LINK_CHANGES)
       throw invalidRequest(
-        `mobility generates more than ${MOST_ENTRIES} link changes; increase "step" or reduce the duration`,
+        `mobility generates more than ${MAX_LINK_CHANGES} link changes; increase "step" or reduce the duration`,
       );
-    yield { made: 'commands', count: entries.length };
+    yield { unit: 'commands', count: entries.length };
   }
   return { links, entries };
 }
@@ -115,14 +115,14 @@ function namesOf(pair: number, paths: readonly MovementPath[]): [string, string]
 
 function* pathsOf(movement: Movement, names: readonly string[], until: number, random: Random): Iterable<MovementPath> {
   if (movement.kind === 'scripted') return yield* movement.paths;
-  const movers = names.filter((name) => isNamed(movement.nodes, name));
+  const movers = names.filter((name) => matchesPatterns(movement.nodes, name));
   if (movers.length === 0)
     throw invalidRequest(`mobility selects no nodes: no node matches ${movement.nodes.join(', ') || 'an empty list'}`);
   for (const node of movers) yield planRandomWaypoint(movement, node, until, random.fork(node));
 }
 
 /** Maximum number of waypoints in the path of one node. */
-const MOST_PLACES_OF_A_NODE = 1_000_000;
+const MAX_WAYPOINTS_PER_NODE = 1_000_000;
 
 /**
  * Generates a path with the random waypoint model (Johnson and Maltz 1996), starting at a random position. In the long
@@ -134,9 +134,9 @@ function planRandomWaypoint(movement: RandomWaypoint, node: string, until: numbe
   let here = place(0);
   const waypoints = [here];
   while (here.at < until) {
-    if (waypoints.length > MOST_PLACES_OF_A_NODE)
+    if (waypoints.length > MAX_WAYPOINTS_PER_NODE)
       throw invalidRequest(
-        `the path of ${node} has more than ${MOST_PLACES_OF_A_NODE} waypoints; reduce the speed or the duration`,
+        `the path of ${node} has more than ${MAX_WAYPOINTS_PER_NODE} waypoints; reduce the speed or the duration`,
       );
     if (pause > 0) waypoints.push((here = { ...here, at: here.at + pause }));
     const there = place(0);
@@ -201,14 +201,14 @@ export class PathPosition {
     while (this.next < waypoints.length && (waypoints[this.next] as Waypoint).at <= time) this.next++;
     const ahead = waypoints[Math.min(this.next, waypoints.length - 1)] as Waypoint;
     const behind = waypoints[Math.max(0, this.next - 1)] as Waypoint;
-    const share = ahead === behind ? 0 : (time - behind.at) / (ahead.at - behind.at);
-    this.x = behind.x + (ahead.x - behind.x) * share;
-    this.y = behind.y + (ahead.y - behind.y) * share;
+    const progress = ahead === behind ? 0 : (time - behind.at) / (ahead.at - behind.at);
+    this.x = behind.x + (ahead.x - behind.x) * progress;
+    this.y = behind.y + (ahead.y - behind.y) * progress;
   }
 }
 
 /** Maximum number of positions to compute, which is the number of nodes times the number of steps. */
-const MOST_POSITIONS = 100_000_000;
+const MAX_POSITIONS = 100_000_000;
 
 /** Throws INVALID_SETTING if the radio range is not positive or the time step is less than 1 ms. */
 function checkSteps({ range, step }: Mobility): void {
@@ -221,7 +221,7 @@ function checkSteps({ range, step }: Mobility): void {
  * expensive to sample.
  */
 function checkPaths({ step, until }: Mobility, paths: readonly MovementPath[], names: readonly string[]): void {
-  if (paths.length * (until / step) > MOST_POSITIONS)
+  if (paths.length * (until / step) > MAX_POSITIONS)
     throw invalidRequest(
       `too many positions to compute for ${paths.length} nodes in steps of ${step} ms; increase "step"`,
     );
@@ -271,7 +271,7 @@ export interface MovementPath {
  * Fields of the random waypoint model. Each node repeatedly picks a random destination in the area, moves there at a
  * random speed and pauses.
  */
-export const RANDOM_WAYPOINT = {
+export const RANDOM_WAYPOINT_FIELDS = {
   nodes: { unit: 'nodes', about: 'Nodes that move.', default: ['*'] },
   width: { unit: 'amount', about: 'Width of the area.' },
   height: { unit: 'amount', about: 'Height of the area.' },
@@ -279,7 +279,7 @@ export const RANDOM_WAYPOINT = {
   pause: { unit: 'duration', about: 'Time that a node waits at each waypoint.', default: 0 },
 } as const satisfies KindFields;
 
-export type RandomWaypoint = { readonly kind: 'randomWaypoint' } & KindValues<typeof RANDOM_WAYPOINT>;
+export type RandomWaypoint = { readonly kind: 'randomWaypoint' } & KindValues<typeof RANDOM_WAYPOINT_FIELDS>;
 
 export type Movement = { readonly kind: 'scripted'; readonly paths: readonly MovementPath[] } | RandomWaypoint;
 

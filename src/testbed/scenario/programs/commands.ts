@@ -4,7 +4,7 @@
 // substituted for each node and each client call.
 import { invalidSetting, PeersterError } from '../../../core/protocol/errors.js';
 import { suggestSpelling } from '../../../core/protocol/spelling.js';
-import type { ProgramForm } from '../courses/course.js';
+import type { ProgramConventions } from '../courses/course.js';
 import { COURSE_2018 } from '../courses/peerster.js';
 import type { ExternalProgram } from './external-program.js';
 
@@ -12,7 +12,7 @@ import type { ExternalProgram } from './external-program.js';
  * Matches one shell token: whitespace, a single-quoted string, a double-quoted string, an escaped character or unquoted
  * text.
  */
-const PIECE = /(\s+)|'([^']*)'|"((?:[^"\\]|\\.)*)"|\\(.)|([^\s'"\\]+)/gsy;
+const SHELL_TOKEN = /(\s+)|'([^']*)'|"((?:[^"\\]|\\.)*)"|\\(.)|([^\s'"\\]+)/gsy;
 
 /**
  * Splits a command line into words. Quotes and backslashes work as in a shell, but no other shell syntax is supported.
@@ -23,7 +23,7 @@ export function splitShellWords(text: string): readonly string[] {
   const words: string[] = [];
   let word: string | undefined;
   let at = 0;
-  for (const match of text.matchAll(PIECE)) {
+  for (const match of text.matchAll(SHELL_TOKEN)) {
     const [all, blank, single, double, escaped, plain] = match;
     at += all.length;
     if (blank === undefined)
@@ -100,7 +100,16 @@ export class CommandTemplate {
   }
 
   /** Returns the command and arguments that start the given node. */
-  forNode({ name, gossip, peers, ui, seed, isSimple, routeRumorInterval, antiEntropy }: NodeFacts): readonly string[] {
+  forNode({
+    name,
+    gossip,
+    peers,
+    ui,
+    seed,
+    isSimple,
+    routeRumorInterval,
+    antiEntropy,
+  }: NodeLaunchOptions): readonly string[] {
     return this.expand({
       ...{ name, gossip, ui: String(ui), seed: String(seed) },
       peers: peers.length === 0 ? undefined : peers.join(','),
@@ -137,7 +146,7 @@ function checkPlaceholder(placeholder: string, placeholders: readonly string[]):
 }
 
 /** The values that are substituted into a node command. Intervals are in milliseconds. */
-interface NodeFacts {
+interface NodeLaunchOptions {
   readonly name: string;
   /** Gossip address of the node, as ip:port. The entries of `peers` have the same format. */
   readonly gossip: string;
@@ -185,9 +194,9 @@ export type ClientCall = { readonly [placeholder in Exclude<ClientPlaceholder, '
  *
  * @throws INVALID_SETTING if the command is invalid.
  */
-export function parseNodeWords(
+export function parseNodeTemplate(
   text: string | readonly string[],
-  { nodeFlags }: ProgramForm = COURSE_2018.programs,
+  { nodeFlags }: ProgramConventions = COURSE_2018.programs,
 ): CommandTemplate {
   const command = CommandTemplate.parse(text, Object.keys(NODE_PLACEHOLDERS));
   return command.hasAny(Object.keys(nodeFlags))
@@ -201,7 +210,7 @@ export function parseNodeWords(
  *
  * @throws INVALID_SETTING if the command is invalid.
  */
-export function parseClientWords(text: string | readonly string[]): CommandTemplate {
+export function parseClientTemplate(text: string | readonly string[]): CommandTemplate {
   const { ui, ...call } = COURSE_2018.programs.clientFlags;
   const command = CommandTemplate.parse(text, Object.keys(CLIENT_PLACEHOLDERS));
   const addressed = command.hasAny(['ui', 'name']) ? command : command.append(ui);
@@ -214,9 +223,9 @@ export function parseClientWords(text: string | readonly string[]): CommandTempl
  *
  * @throws INVALID_SETTING if the command is invalid or a required placeholder is missing.
  */
-export function parseNodeCommand(text: string, form: ProgramForm = COURSE_2018.programs): CommandTemplate {
-  const template = named('node', () => parseNodeWords(text, form));
-  const missing = form.needed.filter((placeholder) => !template.has(placeholder));
+export function parseNodeCommand(text: string, form: ProgramConventions = COURSE_2018.programs): CommandTemplate {
+  const template = withErrorPrefix('node', () => parseNodeTemplate(text, form));
+  const missing = form.requiredPlaceholders.filter((placeholder) => !template.has(placeholder));
   if (missing.length === 0) return template;
   const names = missing.map((placeholder) => `{${placeholder}}`).join(', ');
   const flags = missing.map((placeholder) => form.nodeFlags[placeholder]).join(' ');
@@ -233,7 +242,7 @@ const STDIO_FLAG = '--stdio';
  * @throws INVALID_SETTING if the command is invalid.
  */
 export function parseMessagesCommand(text: string): readonly string[] {
-  return named('node', () => CommandTemplate.parse(text, Object.keys(NODE_PLACEHOLDERS))).expand({});
+  return withErrorPrefix('node', () => CommandTemplate.parse(text, Object.keys(NODE_PLACEHOLDERS))).expand({});
 }
 
 /**
@@ -252,12 +261,12 @@ export function parseStdioCommand(text: string): readonly string[] {
  * @throws INVALID_SETTING if the command is invalid or `{text}` is missing.
  */
 export function parseClientCommand(text: string): CommandTemplate {
-  const template = named('client', () => parseClientWords(text));
+  const template = withErrorPrefix('client', () => parseClientTemplate(text));
   if (template.has('text')) return template;
   throw invalidSetting('the client command must contain {text}; for example, add -msg={text}');
 }
 
-function named<T>(name: string, parse: () => T): T {
+function withErrorPrefix<T>(name: string, parse: () => T): T {
   try {
     return parse();
   } catch (error) {

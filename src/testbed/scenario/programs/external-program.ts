@@ -2,10 +2,10 @@
 // protocol.
 import type { Course } from '../courses/course.js';
 import { MAELSTROM } from '../courses/maelstrom.js';
-import { COURSE_2018, OWN_PROTOCOL } from '../courses/peerster.js';
+import { COURSE_2018, CUSTOM_PROTOCOL } from '../courses/peerster.js';
 import { COURSE_SINCE_2021 } from '../courses/since-2021.js';
 import { defaultsOf, type KindFields, type KindValues } from '../kinds.js';
-import { isNamed, type NodePatterns } from '../node-patterns.js';
+import { matchesPatterns, type NodePatterns } from '../node-patterns.js';
 
 export const LIMIT_FIELDS = {
   build: { unit: 'duration', about: 'Timeout for each build command.', default: 120_000 },
@@ -21,9 +21,9 @@ export const LIMIT_FIELDS = {
     unit: 'count',
     about: 'Maximum number of open files and sockets per node. Default: the system limit.',
     isOptional: true,
-    least: 8,
+    min: 8,
   },
-  processes: { unit: 'count', about: 'Maximum number of processes and threads per node.', default: 128, least: 8 },
+  processes: { unit: 'count', about: 'Maximum number of processes and threads per node.', default: 128, min: 8 },
   disk: { unit: 'size', about: 'Maximum disk usage of a node directory or build directory.', default: 2 ** 30 },
 } as const satisfies KindFields;
 
@@ -39,7 +39,7 @@ export const DEFAULT_PROGRAM_LIMITS = defaultsOf(LIMIT_FIELDS) as ProgramLimits;
  * - `maelstrom`: nodes use the Maelstrom protocol, in real time.
  * - `http`: nodes gossip over UDP and are controlled over HTTP, as in the EPFL course since 2021.
  */
-export const ENGINE_FOR = {
+export const ENGINE_BY_INTERFACE = {
   sockets: 'processes',
   stdio: 'emulated',
   maelstrom: 'processes',
@@ -47,9 +47,9 @@ export const ENGINE_FOR = {
 } as const;
 
 /** The interface through which an external node communicates with the testbed. */
-export type ProgramInterface = keyof typeof ENGINE_FOR;
+export type ProgramInterface = keyof typeof ENGINE_BY_INTERFACE;
 
-export const PROGRAM_INTERFACES = Object.keys(ENGINE_FOR) as readonly ProgramInterface[];
+export const PROGRAM_INTERFACES = Object.keys(ENGINE_BY_INTERFACE) as readonly ProgramInterface[];
 
 /** An external program, with the commands that build it, start it as a node and invoke its client. */
 export interface ExternalProgram {
@@ -126,7 +126,7 @@ export function programFor(
   { name, program }: { readonly name: string; readonly program?: ExternalProgram | undefined },
   assignments: readonly ProgramAssignment[] = [],
 ): ExternalProgram | undefined {
-  return program ?? assignments.findLast(({ nodes }) => isNamed(nodes, name))?.program;
+  return program ?? assignments.findLast(({ nodes }) => matchesPatterns(nodes, name))?.program;
 }
 
 /**
@@ -136,21 +136,23 @@ export function programFor(
 export function courseOf({ interface: connection, deliveryPattern }: ExternalProgram): Course {
   if (connection === 'maelstrom') return MAELSTROM;
   if (connection === 'http') return COURSE_SINCE_2021;
-  return deliveryPattern === undefined ? COURSE_2018 : OWN_PROTOCOL;
+  return deliveryPattern === undefined ? COURSE_2018 : CUSTOM_PROTOCOL;
 }
 
 /** Error message for a node that `peerster conform` cannot check because it uses the 2021 course protocol. */
-export const OTHER_COURSE =
+export const UNSUPPORTED_COURSE_MESSAGE =
   'this node uses the 2021 course protocol, but peerster conform supports only the 2018 and 2019 protocols';
 
 /** Returns the course of a network with the given programs. All nodes in a network use the same protocol. */
-export function courseOfAll([first]: readonly ProgramAssignment[] = []): Course {
+export function courseOfNetwork([first]: readonly ProgramAssignment[] = []): Course {
   return first === undefined ? COURSE_2018 : courseOf(first.program);
 }
 
 /** Returns the default engine for a network with the given programs. */
-export function engineFor([first]: readonly ProgramAssignment[] = []): (typeof ENGINE_FOR)[ProgramInterface] {
-  return first === undefined ? 'emulated' : ENGINE_FOR[first.program.interface];
+export function defaultEngineFor([
+  first,
+]: readonly ProgramAssignment[] = []): (typeof ENGINE_BY_INTERFACE)[ProgramInterface] {
+  return first === undefined ? 'emulated' : ENGINE_BY_INTERFACE[first.program.interface];
 }
 
 /** Default values for all fields of an external program except the node command. */

@@ -1,13 +1,13 @@
 // Validates the configuration of external programs before they are built or started.
 
 import { invalidSetting, PeersterError } from '../../../core/protocol/errors.js';
-import { errorOf } from '../checks/problem.js';
+import { catchError } from '../checks/problem.js';
 import { COURSE_SINCE_2021 } from '../courses/since-2021.js';
 import { parseClientCommand, parseMessagesCommand, parseNodeCommand, parseStdioCommand } from './commands.js';
 import {
   courseOf,
-  courseOfAll,
-  ENGINE_FOR,
+  courseOfNetwork,
+  ENGINE_BY_INTERFACE,
   type ExternalProgram,
   needsRecipe,
   type ProgramAssignment,
@@ -17,13 +17,13 @@ import {
 /** Matches a command whose executable is given as a path instead of a bare name. */
 const RELATIVE = /^\.{0,2}[^/\s]*\//;
 
-const NO_COMMAND =
+const NO_COMMAND_MESSAGE =
   'set "node" to the command that starts a node, or set only "directory" to detect the build and start commands automatically';
 
-const MESSAGES_ONLY =
+const MAELSTROM_KEYS_MESSAGE =
   'Maelstrom nodes require the "node" command and do not support "client", "readyPattern" or "deliveryPattern"';
 
-const HTTP_ONLY =
+const HTTP_KEYS_MESSAGE =
   'nodes that use the 2021 course protocol are controlled over HTTP; they require the "node" command and do not support "client" or "deliveryPattern"';
 
 const PARSE_NODE: Readonly<Record<ProgramInterface, (text: string) => unknown>> = {
@@ -47,19 +47,21 @@ export function checkProgram(program: ExternalProgram): void {
 export function findProgramProblems(program: ExternalProgram): readonly string[] {
   const { node, client, readyPattern, deliveryPattern, interface: connection } = program;
   const checks = [
-    () => !needsRecipe(program) && (node === '' ? refuse(NO_COMMAND) : PARSE_NODE[connection](node)),
+    () => !needsRecipe(program) && (node === '' ? reject(NO_COMMAND_MESSAGE) : PARSE_NODE[connection](node)),
     () =>
-      connection === 'maelstrom' && (client ?? readyPattern ?? deliveryPattern) !== undefined && refuse(MESSAGES_ONLY),
-    () => connection === 'http' && (client ?? deliveryPattern) !== undefined && refuse(HTTP_ONLY),
+      connection === 'maelstrom' &&
+      (client ?? readyPattern ?? deliveryPattern) !== undefined &&
+      reject(MAELSTROM_KEYS_MESSAGE),
+    () => connection === 'http' && (client ?? deliveryPattern) !== undefined && reject(HTTP_KEYS_MESSAGE),
     () => client !== undefined && parseClientCommand(client),
     () => readyPattern !== undefined && checkPattern('readyPattern', readyPattern),
     () => deliveryPattern !== undefined && checkPattern('deliveryPattern', deliveryPattern),
     () => checkDirectory(program),
   ];
-  return checks.flatMap((check) => errorOf(check)?.message ?? []);
+  return checks.flatMap((check) => catchError(check)?.message ?? []);
 }
 
-function refuse(reason: string): never {
+function reject(reason: string): never {
   throw invalidSetting(reason);
 }
 
@@ -70,23 +72,23 @@ function checkDirectory({ node, client = '', build, directory }: ExternalProgram
   if (build.length === 0 && relative === undefined) return;
   const reason =
     relative === undefined ? 'the program has build commands' : `"${relative.split(/\s/, 1)[0]}" is a relative path`;
-  refuse(`${reason}, so "directory" must be set to the directory that contains the program`);
+  reject(`${reason}, so "directory" must be set to the directory that contains the program`);
 }
 
-export const ONE_PROTOCOL =
+export const MIXED_PROTOCOLS_MESSAGE =
   'cannot mix protocols in one network; if any node uses the Maelstrom protocol, the 2021 course protocol or a custom protocol, all nodes must use the same "interface", and either all or none must set "deliveryPattern"';
 
 /** Throws INVALID_SETTING if a node's program uses a different protocol than the other programs in the network. */
-export function checkCompany(program: ExternalProgram, programs: readonly ProgramAssignment[]): void {
-  if (courseOf(program) !== courseOfAll(programs)) refuse(ONE_PROTOCOL);
+export function checkSameProtocol(program: ExternalProgram, programs: readonly ProgramAssignment[]): void {
+  if (courseOf(program) !== courseOfNetwork(programs)) reject(MIXED_PROTOCOLS_MESSAGE);
 }
 
 /** Throws UNSUPPORTED if the engine cannot run the program. */
 export function checkEngine({ interface: connection }: ExternalProgram, engine: string): void {
-  const right = ENGINE_FOR[connection];
-  if (engine === right) return;
+  const required = ENGINE_BY_INTERFACE[connection];
+  if (engine === required) return;
   const reason = connection === 'stdio' ? 'stdio nodes run in virtual time' : 'external programs run as processes';
-  throw new PeersterError('UNSUPPORTED', `${reason}; use the ${right} engine instead of ${engine}`);
+  throw new PeersterError('UNSUPPORTED', `${reason}; use the ${required} engine instead of ${engine}`);
 }
 
 function checkPattern(key: string, source: string): void {

@@ -10,7 +10,7 @@ import type { Random } from '../../../core/protocol/random.js';
 import { settings } from '../../../core/protocol/settings.js';
 import { validateMessageText } from '../../../core/protocol/validation.js';
 import { type ActiveFault, ActiveFaults } from '../faults/active-faults.js';
-import { drawShares, hasShares, isGlob, matchesGlob, type NodePatterns } from '../node-patterns.js';
+import { hasPercentages, isGlob, matchesGlob, type NodePatterns, resolvePercentages } from '../node-patterns.js';
 import type { NodeState } from '../scenario-node.js';
 import type { TimelineAction, TimelineEntry } from './timeline-entry.js';
 
@@ -22,7 +22,7 @@ export interface InitialState {
    */
   names(): readonly string[];
   /** Returns the names of removed nodes, which active faults may still refer to. */
-  goneNames?(): readonly string[];
+  removedNames?(): readonly string[];
   /** Returns the state of a current or removed node, or undefined if the name is unknown. */
   state(name: string): NodeState | undefined;
   areLinked(a: string, b: string): boolean;
@@ -39,12 +39,12 @@ export interface InitialState {
 
 /** A timeline entry or the automatic end of a temporary fault, with the index of the original entry. */
 interface Step extends TimelineEntry {
-  readonly place: number;
+  readonly index: number;
   /** Index of the entry whose fault expires in this step. Undefined for steps that the user specified. */
   readonly ends?: number;
 }
 
-const NOTHING: readonly TimelineEntry[] = [];
+const NO_ENTRIES: readonly TimelineEntry[] = [];
 
 /**
  * Validates a timeline and returns the entries in execution order.
@@ -64,47 +64,50 @@ export function planTimeline(entries: readonly TimelineEntry[], initial: Initial
 /**
  * Returns the entries that remain after removing all entries that conflict with the state of the network at their time.
  */
-export function playableEntries(entries: readonly TimelineEntry[], initial: InitialState): readonly TimelineEntry[] {
+export function removeConflictingEntries(
+  entries: readonly TimelineEntry[],
+  initial: InitialState,
+): readonly TimelineEntry[] {
   const dryRun = new DryRun(initial);
-  const contradicting = new Set<number>();
+  const conflicting = new Set<number>();
   for (const step of stepsInOrder(entries)) {
     try {
       dryRun.run(step);
     } catch (error) {
       if (!(error instanceof PeersterError)) throw error;
-      contradicting.add(step.place);
+      conflicting.add(step.index);
     }
   }
-  if (contradicting.size === 0) return entries;
-  const others = entries.filter((_, place) => !contradicting.has(place));
+  if (conflicting.size === 0) return entries;
+  const others = entries.filter((_, index) => !conflicting.has(index));
   // Check again, because an entry for several nodes may have changed some of them before it failed.
-  return playableEntries(others, initial);
+  return removeConflictingEntries(others, initial);
 }
 
 function stepsInOrder(entries: readonly TimelineEntry[]): readonly Step[] {
-  const steps = entries.flatMap((entry, place) => stepsOf(entry, place));
+  const steps = entries.flatMap((entry, index) => stepsOf(entry, index));
   return steps.toSorted(
-    (a, b) => a.at - b.at || Number(a.ends === undefined) - Number(b.ends === undefined) || a.place - b.place,
+    (a, b) => a.at - b.at || Number(a.ends === undefined) - Number(b.ends === undefined) || a.index - b.index,
   );
 }
 
-function stepsOf({ at, action }: TimelineEntry, place: number): Step[] {
-  const step = { at, action, place };
+function stepsOf({ at, action }: TimelineEntry, index: number): Step[] {
+  const step = { at, action, index };
   withLocation(step, () => checkTime(at, 'time'));
   if (action.do !== 'fault' || action.duration === undefined) return [step];
   const { duration } = action;
   withLocation(step, () => checkTime(duration, 'duration'));
-  return [step, { at: at + duration, action: { do: 'heal', ids: [] }, place, ends: place }];
+  return [step, { at: at + duration, action: { do: 'heal', ids: [] }, index, ends: index }];
 }
 
 /** A model of a network's nodes, links and faults, on which a timeline is simulated in order to validate it. */
 class DryRun {
   private readonly nodes: NodeStates;
   private readonly links: LinkStates;
-  private madeFaults: ActiveFaults | undefined;
+  private cachedFaults: ActiveFaults | undefined;
   /** Maps the index of an entry to the ID of its fault. `indexesById` is the reverse mapping for active faults. */
-  private readonly idsByPlace = new Map<number, string>();
-  private readonly placesById = new Map<string, number>();
+  private readonly idsByIndex = new Map<number, string>();
+  private readonly indexesById = new Map<string, number>();
 
   constructor(private readonly initial: InitialState) {
     this.nodes = new NodeStates(initial);
@@ -113,28 +116,28 @@ class DryRun {
 
   /** The active faults. They are created on first use because the cost is proportional to the number of nodes. */
   private get faults(): ActiveFaults {
-    if (this.madeFaults !== undefined) return this.madeFaults;
+    if (this.cachedFaults !== undefined) return this.cachedFaults;
     const { initial } = this;
-    this.madeFaults = new ActiveFaults(initial.random, [
+    this.cachedFaults = new ActiveFaults(initial.random, [
       ...initial.names(),
-      ...(initial.goneNames?.() ?? []),
+      ...(initial.removedNames?.() ?? []),
       ...this.nodes.added,
     ]);
-    for (const fault of initial.faults) this.madeFaults.add(fault, fault.isBase);
-    this.madeFaults.reserve(initial.takenIds?.() ?? []);
-    return this.madeFaults;
+    for (const fault of initial.faults) this.cachedFaults.add(fault, fault.isBase);
+    this.cachedFaults.reserve(initial.takenIds?.() ?? []);
+    return this.cachedFaults;
   }
 
   /** Applies a step to the model and returns the resolved entry, or an empty list if there is nothing to do. */
-  run({ at, action, place, ends }: Step): readonly TimelineEntry[] {
+  run({ at, action, index, ends }: Step): readonly TimelineEntry[] {
     if (ends !== undefined) return this.endFault(at, ends);
-    return [{ at, action: this.apply(at, action, place) }];
+    return [{ at, action: this.apply(at, action, index) }];
   }
 
-  private apply(at: number, action: TimelineAction, place: number): TimelineAction {
+  private apply(at: number, action: TimelineAction, index: number): TimelineAction {
     switch (action.do) {
       case 'fault':
-        return this.beginFault(action, place);
+        return this.beginFault(action, index);
       case 'heal':
         return this.heal(action.ids);
       case 'add':
@@ -160,18 +163,18 @@ class DryRun {
     }
   }
 
-  private beginFault(action: TimelineAction & { do: 'fault' }, place: number): TimelineAction {
+  private beginFault(action: TimelineAction & { do: 'fault' }, index: number): TimelineAction {
     const id = this.faults.add(action.fault);
     const { sequence, on } = this.faults.list().at(-1) as ActiveFault;
-    this.idsByPlace.set(place, id);
-    this.placesById.set(id, place);
+    this.idsByIndex.set(index, id);
+    this.indexesById.set(id, index);
     return { ...action, fault: { ...action.fault, on, id, sequence } };
   }
 
   /** Heals a fault whose duration has elapsed, unless the fault has already been healed. */
-  private endFault(at: number, place: number): readonly TimelineEntry[] {
-    const id = this.idsByPlace.get(place) as string;
-    if (this.placesById.get(id) !== place) return NOTHING;
+  private endFault(at: number, index: number): readonly TimelineEntry[] {
+    const id = this.idsByIndex.get(index) as string;
+    if (this.indexesById.get(id) !== index) return NO_ENTRIES;
     const { fault } = this.faults.list().find((each) => each.id === id) as ActiveFault;
     return [{ at, action: { ...this.heal([id]), endOf: fault } }];
   }
@@ -179,7 +182,7 @@ class DryRun {
   private heal(named: readonly string[]): TimelineAction & { do: 'heal' } {
     const ids = named.length === 0 ? this.faults.healAll() : named;
     if (named.length > 0) for (const id of named) this.faults.remove(id);
-    for (const id of ids) this.placesById.delete(id);
+    for (const id of ids) this.indexesById.delete(id);
     return { do: 'heal', ids };
   }
 
@@ -190,7 +193,7 @@ class DryRun {
     const neighbors = action.neighbors.length === 0 ? [] : this.nodes.resolve(action.neighbors, 'remove', at);
     for (const neighbor of neighbors) this.nodes.checkPresent(neighbor);
     this.nodes.add(name, at);
-    this.madeFaults?.addNode(name);
+    this.cachedFaults?.addNode(name);
     for (const neighbor of neighbors) this.links.link(name, neighbor);
     return { ...action, neighbors };
   }
@@ -202,13 +205,13 @@ function checkTime(ms: number, name: string): void {
 }
 
 /** Runs a function and adds the index and time of the timeline entry to any `PeersterError` that it throws. */
-function withLocation<T>({ at, place }: Step, run: () => T): T {
+function withLocation<T>({ at, index }: Step, run: () => T): T {
   try {
     return run();
   } catch (error) {
     if (!(error instanceof PeersterError)) throw error;
-    throw new PeersterError('INVALID_REQUEST', `timeline entry ${place + 1} (at ${at} ms): ${error.message}`, {
-      entryIndex: String(place),
+    throw new PeersterError('INVALID_REQUEST', `timeline entry ${index + 1} (at ${at} ms): ${error.message}`, {
+      entryIndex: String(index),
       description: error.message,
     });
   }
@@ -216,13 +219,13 @@ function withLocation<T>({ at, place }: Step, run: () => T): T {
 
 /** For each node action, the states in which it is allowed, the resulting state, and the hint for the error message. */
 const TRANSITIONS = {
-  crash: { from: ['up', 'paused'], to: 'down', instead: 'only a running or paused node can crash' },
-  restart: { from: ['down'], to: 'up', instead: 'only a crashed node can be restarted' },
-  pause: { from: ['up'], to: 'paused', instead: 'only a running node can be paused' },
-  resume: { from: ['paused'], to: 'up', instead: 'only a paused node can be resumed' },
-  remove: { from: ['up', 'paused', 'down'], to: 'removed', instead: 'a node can be removed only once' },
-  send: { from: ['up'], to: 'up', instead: 'only a running node can publish' },
-} as const satisfies Record<string, { from: readonly NodeState[]; to: NodeState; instead: string }>;
+  crash: { from: ['up', 'paused'], to: 'down', hint: 'only a running or paused node can crash' },
+  restart: { from: ['down'], to: 'up', hint: 'only a crashed node can be restarted' },
+  pause: { from: ['up'], to: 'paused', hint: 'only a running node can be paused' },
+  resume: { from: ['paused'], to: 'up', hint: 'only a paused node can be resumed' },
+  remove: { from: ['up', 'paused', 'down'], to: 'removed', hint: 'a node can be removed only once' },
+  send: { from: ['up'], to: 'up', hint: 'only a running node can publish' },
+} as const satisfies Record<string, { from: readonly NodeState[]; to: NodeState; hint: string }>;
 
 type NodeCommand = keyof typeof TRANSITIONS;
 
@@ -249,12 +252,12 @@ class NodeStates {
   }
 
   apply(command: NodeCommand, name: string, now: number): void {
-    const { from, to, instead } = TRANSITIONS[command];
+    const { from, to, hint } = TRANSITIONS[command];
     const { state, since } = this.get(name);
     if (!(from as readonly NodeState[]).includes(state)) {
       const when = since >= 0 ? ` (since ${since} ms)` : now === 0 ? '' : ' (since the start)';
       throw invalidRequest(
-        `cannot ${command === 'send' ? 'publish from' : command} ${name}: its state is "${state}"${when}; ${instead}`,
+        `cannot ${command === 'send' ? 'publish from' : command} ${name}: its state is "${state}"${when}; ${hint}`,
       );
     }
     if (to !== state) this.changes.set(name, { state: to, since: now });
@@ -274,8 +277,10 @@ class NodeStates {
     if (nodes.length === 0)
       throw invalidRequest('the node list is empty; specify at least one node, or "*" for all nodes');
     const states: readonly NodeState[] = TRANSITIONS[command].from;
-    const able = hasShares([nodes]) ? this.present().filter((name) => states.includes(this.get(name).state)) : [];
-    const [drawn = []] = drawShares([nodes], able, this.initial.random.fork(`${command} at ${now}`));
+    const eligible = hasPercentages([nodes])
+      ? this.present().filter((name) => states.includes(this.get(name).state))
+      : [];
+    const [drawn = []] = resolvePercentages([nodes], eligible, this.initial.random.fork(`${command} at ${now}`));
     return drawn.flatMap((pattern) => this.matching(pattern));
   }
 

@@ -19,19 +19,19 @@ function define<const F extends KindFields>(
 /**
  * Defines an action that takes only a list of nodes. `pastTense` is the verb for descriptions, for example `crashed`.
  */
-function ofNodes(about: string, did: string) {
+function defineNodeAction(about: string, pastTense: string) {
   return define({
     fields: { nodes: { unit: 'nodes', about } },
     about,
-    inWords: ({ nodes }) => `${formatNames(nodes)} ${did}`,
+    describe: ({ nodes }) => `${formatNames(nodes)} ${pastTense}`,
   });
 }
 
-function ofLink(about: string, did: string) {
+function defineLinkAction(about: string, pastTense: string) {
   return define({
     fields: { ends: { unit: 'ends', about } },
     about,
-    inWords: ({ ends }) => `${ends.join(' and ')} ${did}`,
+    describe: ({ ends }) => `${ends.join(' and ')} ${pastTense}`,
   });
 }
 
@@ -40,10 +40,10 @@ export const ACTION_KINDS = {
   heal: define({
     fields: { ids: { unit: 'ids', about: 'IDs of the faults to heal.', default: [] } },
     about: 'Heals the faults with the given IDs. Default: all faults.',
-    mayStandAlone: true,
-    inWords: ({ ids }) => (ids.length === 0 ? 'all faults were healed' : `${formatNames(ids)} ended`),
+    allowsBareName: true,
+    describe: ({ ids }) => (ids.length === 0 ? 'all faults were healed' : `${formatNames(ids)} ended`),
   }),
-  crash: ofNodes('Crashes the given nodes.', 'crashed'),
+  crash: defineNodeAction('Crashes the given nodes.', 'crashed'),
   restart: define({
     fields: {
       nodes: { unit: 'nodes', about: 'Nodes to restart.' },
@@ -54,10 +54,10 @@ export const ACTION_KINDS = {
       },
     },
     about: 'Restarts crashed nodes.',
-    inWords: ({ nodes, memory }) => `${formatNames(nodes)} restarted${memory === 'lost' ? ' with memory lost' : ''}`,
+    describe: ({ nodes, memory }) => `${formatNames(nodes)} restarted${memory === 'lost' ? ' with memory lost' : ''}`,
   }),
-  pause: ofNodes('Pauses the given nodes until they are resumed.', 'paused'),
-  resume: ofNodes('Resumes paused nodes.', 'resumed'),
+  pause: defineNodeAction('Pauses the given nodes until they are resumed.', 'paused'),
+  resume: defineNodeAction('Resumes paused nodes.', 'resumed'),
   add: define({
     fields: {
       name: { unit: 'name', about: 'Name of the new node. The name must not have been used before.' },
@@ -74,18 +74,18 @@ export const ACTION_KINDS = {
       },
     },
     about: 'Adds a node to the network.',
-    inWords: ({ name }) => `${name} joined`,
+    describe: ({ name }) => `${name} joined`,
   }),
-  remove: ofNodes('Removes the given nodes permanently.', 'left'),
-  link: ofLink('Adds a link between two nodes.', 'became neighbors'),
-  unlink: ofLink('Removes the link between two nodes.', 'were unlinked'),
+  remove: defineNodeAction('Removes the given nodes permanently.', 'left'),
+  link: defineLinkAction('Adds a link between two nodes.', 'became neighbors'),
+  unlink: defineLinkAction('Removes the link between two nodes.', 'were unlinked'),
   publish: define({
     fields: {
       from: { unit: 'name', about: 'Node that publishes the message.' },
       text: { unit: 'text', about: 'Text of the message.' },
     },
     about: 'Publishes one message in addition to the workload.',
-    inWords: ({ from, text }) => `${from} published "${text}"`,
+    describe: ({ from, text }) => `${from} published "${text}"`,
   }),
 } as const;
 
@@ -114,5 +114,5 @@ export interface TimelineEntry {
 export function describeAction(action: TimelineAction): string {
   if (action.do === 'fault') return `${describeFault(action.fault.fault)} started`;
   const definition: KindDefinition = ACTION_KINDS[action.do];
-  return definition.inWords(action);
+  return definition.describe(action);
 }

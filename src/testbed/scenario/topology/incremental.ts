@@ -2,7 +2,7 @@
 
 /** Progress of building a network: the kind and the number of items that have been processed. */
 export interface BuildProgress {
-  readonly made: 'characters' | 'commands' | 'links' | 'nodes';
+  readonly unit: 'characters' | 'commands' | 'links' | 'nodes';
   readonly count: number;
 }
 

@@ -39,7 +39,7 @@ export class Adjacency implements Links {
     const next = begins.slice(0, nodes);
     const neighbors = new Uint32Array(ends.length);
     for (let at = 0; at < ends.length; at += 2) {
-      if (at % ENDS_PER_STEP === 0) yield { made: 'links', count: at / 2 };
+      if (at % ENDS_PER_STEP === 0) yield { unit: 'links', count: at / 2 };
       const a = ends[at] as number;
       const b = ends[at + 1] as number;
       neighbors[next[a]!++] = b;
@@ -106,7 +106,7 @@ function* distancesIncrementally(links: Links, from: number): Incremental<Int32A
   for (let read = 0, written = 1; read < written; read++) {
     const node = queue[read] as number;
     const degree = links.degree(node);
-    if (read % NODES_PER_STEP === 0) yield { made: 'links', count: read };
+    if (read % NODES_PER_STEP === 0) yield { unit: 'links', count: read };
     for (let at = 0; at < degree; at++) {
       const next = links.neighbor(node, at);
       if (hops[next] !== -1) continue;
@@ -118,7 +118,7 @@ function* distancesIncrementally(links: Links, from: number): Incremental<Int32A
 }
 
 /** Reports whether the graph is connected. */
-export function* areConnectedIncrementally(links: Links): Incremental<boolean> {
+export function* isConnectedIncrementally(links: Links): Incremental<boolean> {
   return links instanceof CompleteGraph || (yield* distancesIncrementally(links, 0)).every((hops) => hops >= 0);
 }
 

@@ -42,7 +42,7 @@ export interface GraphMeasures {
   readonly clustering: Measure;
 }
 
-const MOST_STEPS = 2 ** 25;
+const DEFAULT_MAX_STEPS = 2 ** 25;
 /** Fixed seed for sampling nodes, so that the same graph always has the same metrics. */
 const SEED = 1;
 
@@ -52,7 +52,7 @@ const SEED = 1;
  * @param steps Budget of link traversals. Metrics that would exceed the budget are estimated from a sample. The default
  *   takes about half a second.
  */
-export function measure(links: Links, steps = MOST_STEPS): GraphMeasures {
+export function measureGraph(links: Links, steps = DEFAULT_MAX_STEPS): GraphMeasures {
   const { nodes } = links;
   const distribution = degreeDistribution(links);
   const ends = distribution.reduce((sum, [degree, count]) => sum + degree * count, 0);
@@ -120,9 +120,9 @@ function completeHopMeasures(nodes: number): HopMeasures {
  * Computes the distance metrics with a search from every node, or from a sample if there are more than `maxSources`
  * nodes.
  */
-function measureHops(links: Links, mostSources: number, random: Random): HopMeasures {
-  const isExact = links.nodes <= mostSources;
-  const { diameter, radius, sum, pairs } = isExact ? searchFromAll(links) : searchFromSome(links, mostSources, random);
+function measureHops(links: Links, maxSources: number, random: Random): HopMeasures {
+  const isExact = links.nodes <= maxSources;
+  const { diameter, radius, sum, pairs } = isExact ? searchFromAll(links) : searchFromSample(links, maxSources, random);
   const measured = (value: number): Measure => ({ value, isExact });
   return {
     diameter: measured(diameter),
@@ -133,27 +133,28 @@ function measureHops(links: Links, mostSources: number, random: Random): HopMeas
 
 function searchFromAll(links: Links): HopTally {
   const tally = new HopTally();
-  for (let first = 0; first < links.nodes; first += WORD) tally.searchFromMany(links, numbersFrom(first, links.nodes));
+  for (let first = 0; first < links.nodes; first += SOURCES_PER_SEARCH)
+    tally.searchFromMany(links, numbersFrom(first, links.nodes));
   return tally;
 }
 
 /**
  * Searches from a sample of nodes, alternating between the node farthest from the previous source and a random node.
  */
-function searchFromSome(links: Links, sources: number, random: Random): HopTally {
+function searchFromSample(links: Links, sources: number, random: Random): HopTally {
   const tally = new HopTally();
-  for (let turn = 0, from = 0; turn < sources; turn++) {
+  for (let round = 0, from = 0; round < sources; round++) {
     const farthest = tally.searchFromOne(links, from);
-    from = turn % 2 === 0 ? farthest : random.below(links.nodes);
+    from = round % 2 === 0 ? farthest : random.below(links.nodes);
   }
   return tally;
 }
 
 /** Number of sources in one multi-source search, which uses one bit of a 32-bit word per source. */
-const WORD = 32;
+const SOURCES_PER_SEARCH = 32;
 
 function numbersFrom(first: number, end: number): number[] {
-  return Array.from({ length: Math.min(WORD, end - first) }, (_, at) => first + at);
+  return Array.from({ length: Math.min(SOURCES_PER_SEARCH, end - first) }, (_, at) => first + at);
 }
 
 /** Accumulates distance statistics from breadth-first searches. */
@@ -260,7 +261,7 @@ function clustering(links: Links, steps: number, random: Random): { value: numbe
   for (let node = 0; isExact ? node < nodes : remaining > 0; node++) {
     const sampled = isExact ? node : random.below(nodes);
     remaining -= 1 + stepsOf(links, sampled);
-    sum += shareLinked(links, sampled, neighbors);
+    sum += localClustering(links, sampled, neighbors);
     measured++;
   }
   return { value: measured === 0 ? 0 : sum / measured, isExact };
@@ -270,7 +271,7 @@ function clustering(links: Links, steps: number, random: Random): { value: numbe
  * Returns the fraction of a node's neighbor pairs that are linked. `neighbors` is a zeroed scratch array with one entry
  * per node, and is zeroed again on return.
  */
-function shareLinked(links: Links, node: number, neighbors: Uint8Array): number {
+function localClustering(links: Links, node: number, neighbors: Uint8Array): number {
   const degree = links.degree(node);
   if (degree < 2) return 0;
   for (let at = 0; at < degree; at++) neighbors[links.neighbor(node, at)] = 1;

@@ -4,13 +4,13 @@ import type { Random } from '../../../core/protocol/random.js';
 import { PairTable } from '../links/pair-table.js';
 import { ln } from '../links/quantiles.js';
 import type { BuildProgress, Incremental } from './incremental.js';
-import { Adjacency, areConnectedIncrementally, CompleteGraph, ENDS_PER_STEP, type Links } from './links.js';
+import { Adjacency, CompleteGraph, ENDS_PER_STEP, isConnectedIncrementally, type Links } from './links.js';
 
 /**
  * Maximum number of attempts to generate a connected graph. If all attempts fail, the parameters are considered too
  * sparse.
  */
-const MOST_DRAWS = 100;
+const MAX_ATTEMPTS = 100;
 
 /** Number of nodes to link between yields. */
 const NODES_PER_STEP = 2 ** 12;
@@ -23,7 +23,7 @@ export function* erdosRenyi(nodes: number, mean: number, random: Random): Increm
   const wanted = Math.round((nodes * mean) / 2);
   return yield* firstConnected(nodes, function* (builder) {
     while (builder.ends.length < 2 * wanted)
-      if (builder.add(random.below(nodes), random.below(nodes)) && builder.isPauseDue) yield builder.progress;
+      if (builder.add(random.below(nodes), random.below(nodes)) && builder.shouldYield) yield builder.progress;
   });
 }
 
@@ -32,11 +32,11 @@ function* firstConnected(
   nodes: number,
   fill: (builder: LinksBuilder) => Incremental<void>,
 ): Incremental<Links | undefined> {
-  for (let draws = 0; draws < MOST_DRAWS; draws++) {
+  for (let draws = 0; draws < MAX_ATTEMPTS; draws++) {
     const builder = new LinksBuilder(nodes);
     yield* fill(builder);
     const links = yield* builder.build();
-    if (yield* areConnectedIncrementally(links)) return links;
+    if (yield* isConnectedIncrementally(links)) return links;
   }
   return undefined;
 }
@@ -55,15 +55,15 @@ export function* wattsStrogatz(
   return yield* firstConnected(nodes, function* (builder) {
     for (let step = 1; step <= degree / 2; step++) {
       for (let node = 0; node < nodes; node++) {
-        if (random.chance(rewired) || !builder.add(node, (node + step) % nodes)) addAnywhere(builder, node, random);
-        if (builder.isPauseDue) yield builder.progress;
+        if (random.chance(rewired) || !builder.add(node, (node + step) % nodes)) addRandomLink(builder, node, random);
+        if (builder.shouldYield) yield builder.progress;
       }
     }
   });
 }
 
 /** Links a node to a random non-neighbor, unless the node is already linked to all other nodes. */
-function addAnywhere(builder: LinksBuilder, node: number, random: Random): void {
+function addRandomLink(builder: LinksBuilder, node: number, random: Random): void {
   if (builder.degree(node) < builder.nodes - 1) while (!builder.add(node, random.below(builder.nodes)));
 }
 
@@ -107,7 +107,7 @@ export function* gnp(nodes: number, probability: number, random: Random): Increm
     for (let node = 1; node < nodes; ) {
       other += 1 + Math.floor(ln(1 - random.fraction()) / logOfNone);
       while (other >= node && node < nodes) other -= node++;
-      if (node < nodes && builder.add(node, other) && builder.isPauseDue) yield builder.progress;
+      if (node < nodes && builder.add(node, other) && builder.shouldYield) yield builder.progress;
     }
   });
 }
@@ -163,7 +163,7 @@ function addCluster(builder: LinksBuilder, firstNode: number, part: Links): void
  * Maximum number of swaps to try for one invalid link before starting a new pairing. Only very small graphs reach this
  * limit.
  */
-const MOST_TRIES = 10_000;
+const MAX_SWAP_ATTEMPTS = 10_000;
 
 /**
  * Generates a connected random regular graph with the pairing model (Bollobás 1980), in time and memory proportional to
@@ -175,12 +175,12 @@ function* pairedGraph(nodes: number, degree: number, random: Random): Incrementa
     return yield* complementOf(yield* drawMates(nodes, nodes - 1 - degree, random), nodes, degree);
   for (;;) {
     const links = yield* fromMates(yield* drawMates(nodes, degree, random), nodes, degree);
-    if (yield* areConnectedIncrementally(links)) return links;
+    if (yield* isConnectedIncrementally(links)) return links;
   }
 }
 
 function progressAt(end: number): BuildProgress {
-  return { made: 'links', count: end / 2 };
+  return { unit: 'links', count: end / 2 };
 }
 
 /**
@@ -225,8 +225,8 @@ function* shuffled(length: number, random: Random): Incremental<Uint32Array> {
 function* repair(mates: Uint32Array, degree: number, random: Random): Incremental<boolean> {
   for (let end = 0; end < mates.length; end++) {
     if (end % ENDS_PER_STEP === 0) yield progressAt(end);
-    for (let tries = 0; isBad(mates, degree, end); tries++) {
-      if (tries === MOST_TRIES) return false;
+    for (let tries = 0; isLoopOrDuplicate(mates, degree, end); tries++) {
+      if (tries === MAX_SWAP_ATTEMPTS) return false;
       swapWith(mates, degree, end, random.below(mates.length));
     }
   }
@@ -234,7 +234,7 @@ function* repair(mates: Uint32Array, degree: number, random: Random): Incrementa
 }
 
 /** Reports whether a half-edge is part of a self-loop or a duplicate link. */
-function isBad(mates: Uint32Array, degree: number, end: number): boolean {
+function isLoopOrDuplicate(mates: Uint32Array, degree: number, end: number): boolean {
   const node = Math.floor(end / degree);
   const other = Math.floor((mates[end] as number) / degree);
   return node === other || linksBetween(mates, degree, node, other) > 1;
@@ -254,7 +254,7 @@ function swapWith(mates: Uint32Array, degree: number, end: number, second: numbe
   if (second === end || second === mate) return;
   pair(mates, end, second);
   pair(mates, mate, secondMate);
-  if (!isBad(mates, degree, end) && !isBad(mates, degree, mate)) return;
+  if (!isLoopOrDuplicate(mates, degree, end) && !isLoopOrDuplicate(mates, degree, mate)) return;
   pair(mates, end, mate);
   pair(mates, second, secondMate);
 }
@@ -285,11 +285,11 @@ function* complementOf(mates: Uint32Array, nodes: number, degree: number): Incre
   const missing = nodes - 1 - degree;
   const ends = new Uint32Array(nodes * degree);
   for (let node = 0, at = 0; node < nodes; node++) {
-    const strangers = new Set<number>();
+    const nonNeighbors = new Set<number>();
     for (let end = node * missing; end < (node + 1) * missing; end++)
-      strangers.add(Math.floor((mates[end] as number) / missing));
+      nonNeighbors.add(Math.floor((mates[end] as number) / missing));
     for (let other = node + 1; other < nodes; other++) {
-      if (strangers.has(other)) continue;
+      if (nonNeighbors.has(other)) continue;
       ends[at++] = node;
       ends[at++] = other;
     }
@@ -347,12 +347,12 @@ class LinksBuilder {
   }
 
   /** Whether enough links have been added that the caller should yield. Check this after each successful `add`. */
-  get isPauseDue(): boolean {
+  get shouldYield(): boolean {
     return this.ends.length % ENDS_PER_STEP === 0;
   }
 
   get progress(): BuildProgress {
-    return { made: 'links', count: this.ends.length / 2 };
+    return { unit: 'links', count: this.ends.length / 2 };
   }
 
   build(): Incremental<Links> {

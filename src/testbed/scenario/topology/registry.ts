@@ -45,7 +45,7 @@ function define<const Name extends string>(generator: TopologyGenerator<Name>): 
   return generator;
 }
 
-const NONE = {};
+const NO_PARAMETERS = {};
 const parameter = (about: string, defaultFor: (nodes: number) => number): TopologyParameter => ({ about, defaultFor });
 const fraction = (about: string, value: number): TopologyParameter => ({
   about,
@@ -54,14 +54,19 @@ const fraction = (about: string, value: number): TopologyParameter => ({
 });
 
 /** The topology generators, keyed by name. */
-export const GENERATORS: Readonly<Record<string, TopologyGenerator>> = {
-  line: define({ about: 'each node is linked to the next', minNodes: 1, parameters: NONE, generate: line }),
-  ring: define({ about: 'a line whose ends are linked', minNodes: 3, parameters: NONE, generate: ring }),
-  star: define({ about: 'the first node is linked to all other nodes', minNodes: 1, parameters: NONE, generate: star }),
+export const TOPOLOGY_GENERATORS: Readonly<Record<string, TopologyGenerator>> = {
+  line: define({ about: 'each node is linked to the next', minNodes: 1, parameters: NO_PARAMETERS, generate: line }),
+  ring: define({ about: 'a line whose ends are linked', minNodes: 3, parameters: NO_PARAMETERS, generate: ring }),
+  star: define({
+    about: 'the first node is linked to all other nodes',
+    minNodes: 1,
+    parameters: NO_PARAMETERS,
+    generate: star,
+  }),
   complete: define({
     about: 'every node is linked to every other node',
     minNodes: 1,
-    parameters: NONE,
+    parameters: NO_PARAMETERS,
     generate: (nodes) => new CompleteGraph(nodes),
   }),
   tree: define({
@@ -159,13 +164,15 @@ function smallWorldProblem(nodes: number, degree: number): string | undefined {
 }
 
 function clustersProblem(nodes: number, count: number, bridges: number, links: number): string | undefined {
-  const least = Math.floor(nodes / count);
+  const minClusterSize = Math.floor(nodes / count);
   if (count < 2) return 'the clusters topology requires at least 2 clusters; use "regular" for a single cluster';
-  if (least < 2)
+  if (minClusterSize < 2)
     return `cannot split ${nodes} nodes into ${count} clusters of at least two nodes each; use at most ${Math.floor(nodes / 2)} clusters`;
   if (links % 2 !== 0) return `invalid clusters parameter links=${links}: must be even`;
-  const most = least * least;
-  return bridges <= most ? undefined : `clusters of ${least} nodes can have at most ${most} bridges, got ${bridges}`;
+  const maxBridges = minClusterSize * minClusterSize;
+  return bridges <= maxBridges
+    ? undefined
+    : `clusters of ${minClusterSize} nodes can have at most ${maxBridges} bridges, got ${bridges}`;
 }
 
 /** Returns the divisor of `nodes` that makes a torus closest to a square. */
@@ -204,7 +211,7 @@ function range(length: number): number[] {
  * Maximum number of links in a generated graph, which corresponds to about 1 GB of memory. For comparison, a million
  * nodes of degree 16 have 8 million links.
  */
-const MOST_LINKS = 50_000_000;
+const MAX_LINKS = 50_000_000;
 
 /** Returns an error message if the parameters would produce more than `MAX_LINKS` links, or undefined otherwise. */
 function sizeProblem(
@@ -214,13 +221,13 @@ function sizeProblem(
   // With p = 1 the graph is complete, which requires no memory for links.
   const perNode = p === 0 ? links : p < 1 ? p * nodes : 0;
   const total = Math.round((nodes * perNode) / 2 + count * bridges);
-  if (total <= MOST_LINKS) return undefined;
-  return `the topology would have ${total.toLocaleString('en-GB')} links, which exceeds the limit of ${MOST_LINKS.toLocaleString('en-GB')}; use fewer links or the "complete" topology`;
+  if (total <= MAX_LINKS) return undefined;
+  return `the topology would have ${total.toLocaleString('en-GB')} links, which exceeds the limit of ${MAX_LINKS.toLocaleString('en-GB')}; use fewer links or the "complete" topology`;
 }
 
 /** Returns the help text for topologies: one line for each topology and one line for each additional parameter. */
 export function describeTopologies(): string[] {
-  return Object.entries(GENERATORS).flatMap(([name, { about, parameters }]) => {
+  return Object.entries(TOPOLOGY_GENERATORS).flatMap(([name, { about, parameters }]) => {
     const [first, ...others] = Object.entries(parameters);
     if (first === undefined) return [`${name.padEnd(18)}${about}`];
     const number = others.length === 0 ? 'N' : `N or ${first[0]}=N`;
@@ -236,8 +243,8 @@ export function describeTopologies(): string[] {
  * @throws INVALID_SETTING if the specification is invalid for this number of nodes.
  */
 export function makeTopology(notation: string, nodes: number, random: Random): Topology {
-  const made = runToCompletion(generate(notation, nodes, random));
-  return isLinks(made) ? toTopology(made) : made;
+  const graph = runToCompletion(generate(notation, nodes, random));
+  return isLinks(graph) ? toTopology(graph) : graph;
 }
 
 /** Generates the same graph as `makeTopology` in the compact representation, which scales to millions of nodes. */
@@ -247,19 +254,19 @@ export function makeLinks(notation: string, nodes: number, random: Random): Link
 
 /** Incremental version of `makeLinks`, which avoids blocking the event loop for large graphs. */
 export function* makeLinksIncrementally(notation: string, nodes: number, random: Random): Incremental<Links> {
-  const made = yield* generate(notation, nodes, random);
-  return isLinks(made) ? made : yield* toLinksIncrementally(made);
+  const graph = yield* generate(notation, nodes, random);
+  return isLinks(graph) ? graph : yield* toLinksIncrementally(graph);
 }
 
-function isLinks(made: Topology | Links): made is Links {
-  return 'degree' in made;
+function isLinks(graph: Topology | Links): graph is Links {
+  return 'degree' in graph;
 }
 
 function* generate(notation: string, nodes: number, random: Random): Incremental<Topology | Links> {
   const [, name = '', given] = /^([^:]*)(?::(.*))?$/s.exec(notation) ?? [];
-  const generator = Object.hasOwn(GENERATORS, name) ? GENERATORS[name] : undefined;
+  const generator = Object.hasOwn(TOPOLOGY_GENERATORS, name) ? TOPOLOGY_GENERATORS[name] : undefined;
   if (generator === undefined) {
-    const known = Object.keys(GENERATORS).join(', ');
+    const known = Object.keys(TOPOLOGY_GENERATORS).join(', ');
     throw invalidSetting(
       `unknown topology "${name}"; valid topologies: ${known}, or { file: graph.txt } in a network file`,
     );
@@ -277,10 +284,10 @@ function* generate(notation: string, nodes: number, random: Random): Incremental
   const problem = generator.problem?.(nodes, values, chosen) ?? sizeProblem(nodes, values);
   if (problem !== undefined) throw invalidSetting(problem);
   const result = generator.generate(nodes, values, random);
-  const made = 'next' in result ? yield* result : result;
-  if (made === undefined)
+  const graph = 'next' in result ? yield* result : result;
+  if (graph === undefined)
     throw invalidSetting(`cannot generate a connected ${notation} graph with ${nodes} nodes; use more links per node`);
-  return made;
+  return graph;
 }
 
 /** Parses the parameters of a topology specification, for example `4` or `links=4,rewired=0.2`. */

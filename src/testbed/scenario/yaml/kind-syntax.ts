@@ -8,24 +8,24 @@ import {
   type KindField,
   type KindFields,
   type KindValues,
-  MOST,
+  MAX_BY_UNIT,
   rangeProblem,
   type UnitValues,
 } from '../kinds.js';
 import { nodeName, nodeNames, nodeSettings, pairOfNames, writeSettings } from './parts/names.js';
 import { strategy } from './parts/strategy.js';
-import { checked, type Field, listOf, record, shortOr, transform } from './shape/compounds.js';
+import { checked, type Field, listOf, record, transform, withShorthand } from './shape/compounds.js';
 import { choice, integer, literal, number, text } from './shape/scalars.js';
 import type { Shape } from './shape/shape.js';
-import { bytes, duration, durationRange, fraction, linkTime, numberRange } from './shape/units.js';
+import { bytes, duration, durationRange, fraction, linkDelay, numberRange } from './shape/units.js';
 import { variant } from './shape/variant.js';
-import { writeDuration, writeDurationRange, writeList, writeRange, writeShare, writeSize } from './write/values.js';
+import { writeDuration, writeDurationRange, writeFraction, writeList, writeRange, writeSize } from './write/values.js';
 
-const ANY = Number.POSITIVE_INFINITY;
-const MOST_COUNTED = 1_000_000;
+const UNBOUNDED = Number.POSITIVE_INFINITY;
+const MAX_COUNT = 1_000_000;
 
 /** Parses an exponential or Pareto distribution of durations. */
-const drawn = variant(
+const randomDuration = variant(
   'a duration distribution',
   {},
   {
@@ -34,7 +34,7 @@ const drawn = variant(
       shape: record('a Pareto distribution', {
         min: { shape: duration, about: 'Minimum duration.', required: true },
         shape: {
-          shape: number(0, ANY),
+          shape: number(0, UNBOUNDED),
           about:
             'Shape parameter. Larger values make long durations rarer. The mean is finite if the shape is greater than 1.',
           required: true,
@@ -44,10 +44,10 @@ const drawn = variant(
     },
   },
 );
-const length: Shape<DurationDistribution> = shortOr(
+const length: Shape<DurationDistribution> = withShorthand(
   transform(duration, (ms): DurationDistribution => ({ distribution: 'constant', ms })),
   transform(
-    drawn,
+    randomDuration,
     ({ kind, value }): DurationDistribution =>
       kind === 'exponential' ? { distribution: kind, mean: value } : { distribution: kind, ...value },
   ),
@@ -67,17 +67,17 @@ interface Syntax<T> {
 }
 
 const UNITS: { readonly [U in keyof UnitValues]: Syntax<UnitValues[U]> } = {
-  share: { shape: fraction, write: writeShare },
-  ms: { shape: linkTime, write: writeDuration },
+  fraction: { shape: fraction, write: writeFraction },
+  ms: { shape: linkDelay, write: writeDuration },
   bytes: { shape: bytes },
-  packets: { shape: integer(0, MOST.packets) },
-  count: { shape: integer(0, MOST_COUNTED) },
+  packets: { shape: integer(0, MAX_BY_UNIT.packets) },
+  count: { shape: integer(0, MAX_COUNT) },
   size: { shape: bytes, write: writeSize },
   time: { shape: duration, write: writeDuration },
   duration: { shape: duration, write: writeDuration },
   durations: { shape: durationRange, write: writeDurationRange },
   length: { shape: length, write: writeLength },
-  amount: { shape: number(0, ANY) },
+  amount: { shape: number(0, UNBOUNDED) },
   speeds: { shape: speeds, write: writeRange },
   nodes: { shape: nodeNames, write: writeList },
   name: { shape: nodeName },
@@ -95,14 +95,14 @@ const UNITS: { readonly [U in keyof UnitValues]: Syntax<UnitValues[U]> } = {
 /** Returns the shape that parses a field's value and checks its range. */
 export function fieldShape<U extends keyof UnitValues>({
   unit,
-  least = 0,
-}: Pick<KindField<U>, 'unit' | 'least'>): Shape<UnitValues[U]> {
-  const most = unit === 'packets' ? MOST.packets : unit === 'count' ? MOST_COUNTED : undefined;
-  const shape = most === undefined ? UNITS[unit].shape : (integer(least, most) as Shape<UnitValues[U]>);
-  return checked(shape, (value, written) => mustBe(written, rangeProblem({ unit, least }, value)));
+  min = 0,
+}: Pick<KindField<U>, 'unit' | 'min'>): Shape<UnitValues[U]> {
+  const max = unit === 'packets' ? MAX_BY_UNIT.packets : unit === 'count' ? MAX_COUNT : undefined;
+  const shape = max === undefined ? UNITS[unit].shape : (integer(min, max) as Shape<UnitValues[U]>);
+  return checked(shape, (value, written) => outOfRangeMessage(written, rangeProblem({ unit, min }, value)));
 }
 
-export function mustBe(written: string, range: string | undefined): string | undefined {
+export function outOfRangeMessage(written: string, range: string | undefined): string | undefined {
   return range && `invalid value ${written}: must be ${range}`;
 }
 
@@ -113,10 +113,10 @@ export function mustBe(written: string, range: string | undefined): string | und
 export function kindShape(title: string, fields: KindFields): Shape<object> {
   const [first, ...others] = Object.entries(fields);
   if (first === undefined) return transform(literal('all'), () => ({}));
-  const alone = transform(fieldShape(first[1]), (value) => ({ ...defaultsOf(fields), [first[0]]: value }));
-  if (others.length === 0) return alone;
+  const shorthand = transform(fieldShape(first[1]), (value) => ({ ...defaultsOf(fields), [first[0]]: value }));
+  if (others.length === 0) return shorthand;
   const all = fieldsShape(`the "${title}" map`, fields);
-  return others.every(([, field]) => field.default !== undefined) ? shortOr(alone, all) : all;
+  return others.every(([, field]) => field.default !== undefined) ? withShorthand(shorthand, all) : all;
 }
 
 /** Returns the shape of a map with the given fields. Omitted fields take their default values. */
@@ -134,13 +134,13 @@ export function fileFields(fields: KindFields): Readonly<Record<string, Field<un
 }
 
 function toFileField(field: KindField): Field<unknown> {
-  const { about, default: usual, isOptional = false } = field;
-  const value = writeValue(field.unit, usual);
+  const { about, default: defaultValue, isOptional = false } = field;
+  const value = writeValue(field.unit, defaultValue);
   const written = value === '*' ? 'all' : value;
   return {
     shape: fieldShape(field),
     about: typeof written === 'string' || typeof written === 'number' ? `${about} Default: ${written}.` : about,
-    required: usual === undefined && !isOptional,
+    required: defaultValue === undefined && !isOptional,
   };
 }
 
@@ -156,9 +156,9 @@ export function writeKind(fields: KindFields, value: object): unknown {
  * output.
  */
 export function writeFields(fields: KindFields, value: object): Readonly<Record<string, unknown>> {
-  const written = Object.entries(fields).map(([name, { unit, default: usual }]) => {
+  const written = Object.entries(fields).map(([name, { unit, default: defaultValue }]) => {
     const text = writeValue(unit, value[name as never]);
-    return [name, text === writeValue(unit, usual) ? undefined : text];
+    return [name, text === writeValue(unit, defaultValue) ? undefined : text];
   });
   return Object.fromEntries(written) as Readonly<Record<string, unknown>>;
 }

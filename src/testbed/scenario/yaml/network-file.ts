@@ -6,7 +6,7 @@ import type { Scenario } from '../scenario.js';
 import { type Incremental, runToCompletion } from '../topology/incremental.js';
 import { network } from './parts/network.js';
 import type { ParseContext } from './shape/shape.js';
-import { readYamlFile, refuseIncludes } from './yaml-file.js';
+import { readYamlFile, rejectIncludes } from './yaml-file.js';
 
 /**
  * Parses and validates a network file.
@@ -24,7 +24,7 @@ export function parseNetworkFile(text: string, file: string, load?: (path: strin
 export function* parseNetworkFileIncrementally(
   text: string,
   file: string,
-  load: (path: string) => string = refuseIncludes,
+  load: (path: string) => string = rejectIncludes,
 ): Incremental<Scenario> {
   const { value, notes } = yield* readYamlFile(text, file, load, readNetwork);
   return { ...value, notes };

@@ -6,9 +6,9 @@ import { type Incremental, runToCompletion } from '../topology/incremental.js';
 import { type FileProblem, ParseContext } from './shape/shape.js';
 
 /** Maximum length of a YAML file, in characters. Larger graphs should be stored in a separate edge list. */
-const MOST_CHARACTERS = 8_000_000;
+const MAX_FILE_LENGTH = 8_000_000;
 /** Maximum number of problems that are reported for a file. Further problems are usually caused by the earlier ones. */
-const MOST_PROBLEMS = 100;
+const MAX_PROBLEMS = 100;
 
 /** Error that lists all problems in an invalid YAML file, with their positions. */
 export class YamlFileError extends PeersterError {
@@ -43,8 +43,8 @@ export function* readYamlFile<T>(
   read: ReadContents<T>,
 ): Incremental<{ readonly value: T; readonly notes: readonly string[] }> {
   try {
-    if (text.length > MOST_CHARACTERS)
-      throw lineError(1, `the file exceeds the limit of ${MOST_CHARACTERS} characters`);
+    if (text.length > MAX_FILE_LENGTH)
+      throw lineError(1, `the file exceeds the limit of ${MAX_FILE_LENGTH} characters`);
     const lines = new LineCounter();
     const document = yield* parseYaml(text, lines);
     const context = new ParseContext(text, document, lines, load);
@@ -67,7 +67,7 @@ export function* readYamlFile<T>(
 /**
  * Synchronously parses a short YAML text that cannot refer to other files. Throws YamlFileError if the text is invalid.
  */
-export function readAlone<T>(
+export function readYamlSnippet<T>(
   text: string,
   file: string,
   read: (contents: Node, context: ParseContext) => T | undefined,
@@ -76,27 +76,27 @@ export function readAlone<T>(
   const readNow = function* (contents: unknown, context: ParseContext): Generator<never, T | undefined> {
     return read(contents as Node, context);
   };
-  return runToCompletion(readYamlFile(text, file, refuseIncludes, readNow)).value;
+  return runToCompletion(readYamlFile(text, file, rejectIncludes, readNow)).value;
 }
 
 /** A `load` callback that rejects all references to other files. */
-export function refuseIncludes(): never {
+export function rejectIncludes(): never {
   throw new Error('references to other files are not allowed here');
 }
 
 function sortByPosition(problems: readonly FileProblem[]): readonly FileProblem[] {
-  return problems.toSorted((a, b) => a.line - b.line || a.column - b.column).slice(0, MOST_PROBLEMS);
+  return problems.toSorted((a, b) => a.line - b.line || a.column - b.column).slice(0, MAX_PROBLEMS);
 }
 
 /**
  * Maximum nesting depth of lists and maps. A network file needs about ten levels, and the YAML composer recurses for
  * each level.
  */
-const MOST_LEVELS = 64;
+const MAX_DEPTH = 64;
 /**
  * Maximum number of YAML tokens in a file, which allows about 125,000 names. Larger networks should use a graph file.
  */
-const MOST_TOKENS = 500_000;
+const MAX_TOKENS = 500_000;
 /** Number of tokens to parse between yields, which takes 1 to 2 ms. */
 const TOKENS_PER_STEP = 4_096;
 
@@ -113,14 +113,14 @@ function* parseYaml(text: string, lines: LineCounter): Incremental<Document.Pars
   lines.addNewLine(0);
   for (const lexeme of new Lexer().lex(text)) {
     tokens.push(...parser.next(lexeme));
-    if (parser.stack.length > MOST_LEVELS)
-      throw lineError(lineNow(), `lists and maps are nested more than ${MOST_LEVELS} levels deep`);
-    if (++count > MOST_TOKENS)
+    if (parser.stack.length > MAX_DEPTH)
+      throw lineError(lineNow(), `lists and maps are nested more than ${MAX_DEPTH} levels deep`);
+    if (++count > MAX_TOKENS)
       throw lineError(
         lineNow(),
         'the file is too large; use a node count instead of a list of names, and load the topology from a graph file',
       );
-    if (count % TOKENS_PER_STEP === 0) yield { made: 'characters', count: parser.offset };
+    if (count % TOKENS_PER_STEP === 0) yield { unit: 'characters', count: parser.offset };
   }
   tokens.push(...parser.end());
   const [document, second] = new Composer({ uniqueKeys: false }).compose(tokens, true, text.length);

@@ -5,7 +5,7 @@ import type * as api from '../../../gen/peerster/v1alpha/network.js';
 import type { Engine } from '../../engines/engine.js';
 import { readMemory } from '../../engines/fault-messages.js';
 import type { ExternalProgram } from '../../scenario/programs/external-program.js';
-import { checkCompany, checkEngine } from '../../scenario/programs/program-check.js';
+import { checkEngine, checkSameProtocol } from '../../scenario/programs/program-check.js';
 import type { NodeState, ScenarioNode } from '../../scenario/scenario-node.js';
 import { readStrategy, toCommand, toNodeMessage } from '../network-messages.js';
 import { checkSandboxAvailable, type ProgramPolicy, readProgram } from '../program-messages.js';
@@ -25,7 +25,7 @@ export function addNodes(
     for (const program of programs) {
       if (program === undefined) continue;
       checkEngine(program, engine.kind);
-      checkCompany(program, served.network.scenario.programs);
+      checkSameProtocol(program, served.network.scenario.programs);
     }
     await checkSandboxAvailable(programs);
     const added = new Set(names);

@@ -10,11 +10,15 @@ import { checkHeap } from '../../runner/check-heap.js';
 import { chooseDefaultSeed } from '../../runner/default-seed.js';
 import { openNetwork } from '../../runner/open-network.js';
 import type { AttachedNode } from '../../scenario/attached-node.js';
-import { sizeProblem } from '../../scenario/checks/scenario.js';
+import { nodeCountProblem } from '../../scenario/checks/scenario.js';
 import { decodeText } from '../../scenario/decode-text.js';
 import { RELIABLE_DISK } from '../../scenario/disk-behavior.js';
 import type { LinkFault } from '../../scenario/faults/fault.js';
-import { ENGINE_FOR, type ExternalProgram, type ProgramAssignment } from '../../scenario/programs/external-program.js';
+import {
+  ENGINE_BY_INTERFACE,
+  type ExternalProgram,
+  type ProgramAssignment,
+} from '../../scenario/programs/external-program.js';
 import { checkEngine } from '../../scenario/programs/program-check.js';
 import { EMPTY_SCENARIO, type Scenario } from '../../scenario/scenario.js';
 import type { EngineKind, ScenarioNode } from '../../scenario/scenario-node.js';
@@ -236,7 +240,7 @@ function readAttached({ attached }: CreateNetworkRequest, policy: ProgramPolicy)
 }
 
 function defaultEngine(program: ExternalProgram | undefined, attached: readonly AttachedNode[]): EngineKind {
-  if (program !== undefined) return ENGINE_FOR[program.interface];
+  if (program !== undefined) return ENGINE_BY_INTERFACE[program.interface];
   return attached.length > 0 ? 'attached' : 'emulated';
 }
 
@@ -258,7 +262,9 @@ function programChoices(engine: EngineKind, program: ExternalProgram | undefined
 }
 
 function defaultProgramFor(engine: EngineKind, { defaultProgram }: ProgramPolicy): ExternalProgram | undefined {
-  return defaultProgram !== undefined && ENGINE_FOR[defaultProgram.interface] === engine ? defaultProgram : undefined;
+  return defaultProgram !== undefined && ENGINE_BY_INTERFACE[defaultProgram.interface] === engine
+    ? defaultProgram
+    : undefined;
 }
 
 function* scenarioFromFile(
@@ -379,7 +385,7 @@ async function addUnlinkedNodes(
 
 /** Throws INVALID_SETTING for more nodes than the engine can have. */
 function checkSize(engine: EngineKind, nodes: number): void {
-  const problem = sizeProblem(engine, nodes);
+  const problem = nodeCountProblem(engine, nodes);
   if (problem !== undefined) throw invalidSetting(problem);
   if (engine === 'emulated') checkHeap(nodes);
 }

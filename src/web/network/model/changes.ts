@@ -1,6 +1,6 @@
 import { lowerBound } from '../../../core/collections.js';
 import type { Fault, LinkSelection, NodeSelection } from '../../../gen/web/peerster/v1alpha/network_pb.js';
-import { isNamed } from '../../../testbed/scenario/node-patterns.js';
+import { matchesPatterns } from '../../../testbed/scenario/node-patterns.js';
 
 /** What happens to nodes, with the states before and after. A crashed node may have been paused, a removed one in any state. */
 const TRANSITIONS = {
@@ -270,5 +270,5 @@ function areApart(groups: readonly NodeSelection[], from: string, to: string): b
 
 /** A selection that is not there selects all. */
 function isSelected(selection: NodeSelection | undefined, name: string): boolean {
-  return selection === undefined || selection.all || isNamed(selection.names, name);
+  return selection === undefined || selection.all || matchesPatterns(selection.names, name);
 }

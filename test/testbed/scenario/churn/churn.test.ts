@@ -1,7 +1,12 @@
 import { describe, expect, test } from 'vitest';
 import { Random } from '../../../../src/core/protocol/random.js';
 import { mean } from '../../../../src/testbed/recording/statistics.js';
-import { type Churn, drawDuration, drawGap, planChurn } from '../../../../src/testbed/scenario/churn/churn.js';
+import {
+  type Churn,
+  planChurn,
+  samplePoissonInterval,
+  sampleWholeDuration,
+} from '../../../../src/testbed/scenario/churn/churn.js';
 import type { DurationDistribution } from '../../../../src/testbed/scenario/kinds.js';
 import { planTimeline } from '../../../../src/testbed/scenario/timeline/plan-timeline.js';
 import type { TimelineEntry } from '../../../../src/testbed/scenario/timeline/timeline-entry.js';
@@ -54,32 +59,33 @@ const count = (entries: readonly TimelineEntry[], command: string) =>
   entries.filter(({ action }) => action.do === command).length;
 
 /** Returns the mean fraction of time that a node is down. */
-function shareDown(entries: readonly TimelineEntry[]): number {
+function fractionDown(entries: readonly TimelineEntry[]): number {
   const signs = entries.map(({ at, action }) => (action.do === 'crash' ? -at : action.do === 'restart' ? at : 0));
   return signs.reduce((sum, sign) => sum + sign, 0) / (HOUR * NAMES.length);
 }
 
 describe('churn durations', () => {
   const random = new Random(1);
-  const drawn = (lengths: DurationDistribution) => Array.from({ length: 100_000 }, () => drawDuration(lengths, random));
-  const shareAbove = (numbers: readonly number[], least: number) =>
-    numbers.filter((each) => each > least).length / numbers.length;
+  const drawn = (lengths: DurationDistribution) =>
+    Array.from({ length: 100_000 }, () => sampleWholeDuration(lengths, random));
+  const fractionAbove = (numbers: readonly number[], threshold: number) =>
+    numbers.filter((each) => each > threshold).length / numbers.length;
 
   test('sampleWholeDuration follows the constant, exponential and Pareto distributions', () => {
     expect(new Set(drawn({ distribution: 'constant', ms: 70 }))).toEqual(new Set([70]));
     const sessions = drawn(exponential(10_000));
     expect(Math.abs(mean(sessions) / 10_000 - 1)).toBeLessThan(0.02);
-    expect(Math.abs(shareAbove(sessions, 20_000) - Math.exp(-2))).toBeLessThan(0.005);
+    expect(Math.abs(fractionAbove(sessions, 20_000) - Math.exp(-2))).toBeLessThan(0.005);
     const heavy = drawn({ distribution: 'pareto', min: 1_000, shape: 1.5 });
     expect(Math.min(...heavy)).toBeGreaterThanOrEqual(1_000);
     for (const times of [2, 10, 50])
-      expect(Math.abs(shareAbove(heavy, 1_000 * times) - times ** -1.5)).toBeLessThan(0.005);
+      expect(Math.abs(fractionAbove(heavy, 1_000 * times) - times ** -1.5)).toBeLessThan(0.005);
   });
 
   test('samplePoissonInterval produces event counts whose variance equals their mean', () => {
     const numbers = Array.from({ length: 2_000 }, () => {
       let events = -1;
-      for (let time = 0; time < 1_000; events++) time += drawGap(50, random);
+      for (let time = 0; time < 1_000; events++) time += samplePoissonInterval(50, random);
       return events;
     });
     const middle = mean(numbers);
@@ -101,7 +107,7 @@ describe('planChurn with a random model', () => {
 
   test('session churn keeps nodes down for the expected fraction of time and restarts every crashed node', () => {
     const entries = make(SESSIONS);
-    expect(Math.abs(shareDown(entries) - 0.25)).toBeLessThan(0.03);
+    expect(Math.abs(fractionDown(entries) - 0.25)).toBeLessThan(0.03);
     expect(count(entries, 'crash')).toBe(count(entries, 'restart'));
   });
 

@@ -6,13 +6,13 @@ import type { LinkSelector } from '../../../../src/testbed/scenario/faults/link-
 import { type ByteChange, DROP, PASS } from '../../../../src/testbed/scenario/links/link-rule.js';
 
 /** Payload size of a datagram that is 100 bytes long including its IP and UDP headers. */
-const FILLED = 72;
+const PAYLOAD_BYTES = 72;
 
 const SEED = 3;
 const NAMES = ['a1', 'a2', 'b1', 'b2', 'c'];
 const faults = (...base: LinkFault[]) => new ActiveFaults(new Random(SEED), NAMES, base);
 const everywhere = (fault: Fault): LinkFault => ({ on: { links: 'all' }, fault });
-const CUT: Fault = { kind: 'linkFailure' };
+const LINK_FAILURE: Fault = { kind: 'linkFailure' };
 const LOSS: Fault = { kind: 'loss', probability: 0.2 };
 const delayed = (ms: number): Fault => ({ kind: 'delay', distribution: 'constant', ms });
 const slow = (delay: number, packetsPerSecond = 0): Fault => ({
@@ -23,12 +23,12 @@ const slow = (delay: number, packetsPerSecond = 0): Fault => ({
 });
 
 /** Returns the directed links that a link failure with this selector blocks, formatted as `from>to`. */
-function cutBy(on: LinkSelector): string[] {
-  const live = faults();
-  live.add({ on, fault: CUT });
+function blockedLinks(on: LinkSelector): string[] {
+  const active = faults();
+  active.add({ on, fault: LINK_FAILURE });
   const pairs = NAMES.flatMap((a, from) => NAMES.map((b, to) => [a, b, from, to] as const));
   return pairs
-    .filter(([, , from, to]) => from !== to && live.transitTime(from, to, 1, 0) === DROP)
+    .filter(([, , from, to]) => from !== to && active.transitTime(from, to, 1, 0) === DROP)
     .map(([a, b]) => `${a}>${b}`);
 }
 
@@ -55,19 +55,19 @@ describe('link selectors', () => {
       'a1>a2 a1>c b1>a2 b1>c b2>a2 b2>c',
     ],
   ])('a selector for links %s matches exactly those links', (_name, on, links) => {
-    expect(cutBy(on).join(' ')).toBe(links);
+    expect(blockedLinks(on).join(' ')).toBe(links);
   });
 
   test('a selector with a pattern applies to matching nodes that join later', () => {
-    const live = faults();
-    live.add({ on: { links: 'of', groups: [['b*']] }, fault: CUT });
-    for (let more = 0; more < 100; more++) live.addNode(`b${more + 3}`);
-    live.addNode('d');
-    expect([live.transitTime(0, 104, 1, 0), live.transitTime(104, 0, 1, 0), live.transitTime(0, 105, 1, 0)]).toEqual([
-      DROP,
-      DROP,
-      PASS,
-    ]);
+    const active = faults();
+    active.add({ on: { links: 'of', groups: [['b*']] }, fault: LINK_FAILURE });
+    for (let more = 0; more < 100; more++) active.addNode(`b${more + 3}`);
+    active.addNode('d');
+    expect([
+      active.transitTime(0, 104, 1, 0),
+      active.transitTime(104, 0, 1, 0),
+      active.transitTime(0, 105, 1, 0),
+    ]).toEqual([DROP, DROP, PASS]);
   });
 
   test.each<[LinkSelector, string]>([
@@ -78,26 +78,26 @@ describe('link selectors', () => {
     [{ links: 'across', groups: [['a1']] }, 'a partition requires at least two groups, got 1'],
     [{ links: 'across', groups: [['a1', 'c'], ['c']] }, '"c" appears twice in the partition'],
   ])('ActiveFaults.add rejects the selector %j with a helpful message', (on, message) => {
-    expect(() => faults().add({ on, fault: CUT })).toThrow(message);
+    expect(() => faults().add({ on, fault: LINK_FAILURE })).toThrow(message);
   });
 });
 
 describe('ActiveFaults', () => {
   test('faults on a link accumulate, can be healed individually, and healAll keeps the initial faults', () => {
-    const live = faults(everywhere(delayed(10)));
-    const first = live.add(everywhere(delayed(5)));
-    const cut = live.add({ id: 'storm', on: { links: 'of', groups: [['c']] }, fault: CUT });
-    expect([first, cut, live.list().map(({ id }) => id)]).toEqual([
+    const active = faults(everywhere(delayed(10)));
+    const first = active.add(everywhere(delayed(5)));
+    const cut = active.add({ id: 'storm', on: { links: 'of', groups: [['c']] }, fault: LINK_FAILURE });
+    expect([first, cut, active.list().map(({ id }) => id)]).toEqual([
       'delay-2',
       'storm',
       ['delay-1', 'delay-2', 'storm'],
     ]);
-    expect([live.transitTime(0, 1, 1, 0), live.transitTime(0, 4, 1, 0)]).toEqual([15, DROP]);
-    expect(live.affecting(0, 4).map(({ id }) => id)).toEqual(['delay-1', 'delay-2', 'storm']);
-    live.remove('storm');
-    expect([live.transitTime(0, 4, 1, 0), live.affecting(0, 4).length]).toEqual([15, 2]);
-    expect(live.healAll()).toEqual(['delay-2']);
-    expect(live.transitTime(0, 1, 1, 0)).toBe(10);
+    expect([active.transitTime(0, 1, 1, 0), active.transitTime(0, 4, 1, 0)]).toEqual([15, DROP]);
+    expect(active.affecting(0, 4).map(({ id }) => id)).toEqual(['delay-1', 'delay-2', 'storm']);
+    active.remove('storm');
+    expect([active.transitTime(0, 4, 1, 0), active.affecting(0, 4).length]).toEqual([15, 2]);
+    expect(active.healAll()).toEqual(['delay-2']);
+    expect(active.transitTime(0, 1, 1, 0)).toBe(10);
   });
 
   test('the effect of several faults does not depend on the order in which they were added', () => {
@@ -106,51 +106,52 @@ describe('ActiveFaults', () => {
       { id: 'loss', ...everywhere(LOSS) },
       { id: 'band', ...everywhere({ kind: 'bandwidth', bytesPerSecond: 10_000, queueBytes: 2_000 }) },
     ];
-    const run = (live: ActiveFaults) => Array.from({ length: 1_000 }, (_, at) => live.transitTime(0, 1, 100, 5 * at));
+    const run = (active: ActiveFaults) =>
+      Array.from({ length: 1_000 }, (_, at) => active.transitTime(0, 1, 100, 5 * at));
     expect(run(faults(...specs))).toEqual(run(faults(...specs.toReversed())));
   });
 
   test('a fault that reuses the ID of a healed fault drops different datagrams', () => {
-    const live = faults();
+    const active = faults();
     const losses = () => {
-      live.add({ id: 'again', ...everywhere({ kind: 'loss', probability: 0.5 }) });
-      const lost = Array.from({ length: 64 }, () => live.transitTime(0, 1, 1, 0));
-      live.remove('again');
+      active.add({ id: 'again', ...everywhere({ kind: 'loss', probability: 0.5 }) });
+      const lost = Array.from({ length: 64 }, () => active.transitTime(0, 1, 1, 0));
+      active.remove('again');
       return lost;
     };
     expect(losses()).not.toEqual(losses());
   });
 
   test('a bandwidth limit has a separate queue for each direction of each link', () => {
-    const live = faults(everywhere({ kind: 'bandwidth', bytesPerSecond: 1_000, queueBytes: 10_000 }));
+    const active = faults(everywhere({ kind: 'bandwidth', bytesPerSecond: 1_000, queueBytes: 10_000 }));
     expect([
-      live.transitTime(0, 1, FILLED, 0),
-      live.transitTime(0, 1, FILLED, 0),
-      live.transitTime(1, 0, FILLED, 0),
-      live.transitTime(0, 2, FILLED, 0),
+      active.transitTime(0, 1, PAYLOAD_BYTES, 0),
+      active.transitTime(0, 1, PAYLOAD_BYTES, 0),
+      active.transitTime(1, 0, PAYLOAD_BYTES, 0),
+      active.transitTime(0, 2, PAYLOAD_BYTES, 0),
     ]).toEqual([100, 200, 100, 100]);
   });
 
   test('two bandwidth limits apply in series, so only the slower limit builds up a queue', () => {
-    const live = faults(everywhere({ kind: 'bandwidth', bytesPerSecond: 1_000, queueBytes: 10_000 }));
-    live.add(everywhere({ kind: 'bandwidth', bytesPerSecond: 10_000, queueBytes: 10_000 }));
-    expect([1, 2, 3].map(() => live.transitTime(0, 1, FILLED, 0))).toEqual([110, 210, 310]);
+    const active = faults(everywhere({ kind: 'bandwidth', bytesPerSecond: 1_000, queueBytes: 10_000 }));
+    active.add(everywhere({ kind: 'bandwidth', bytesPerSecond: 10_000, queueBytes: 10_000 }));
+    expect([1, 2, 3].map(() => active.transitTime(0, 1, PAYLOAD_BYTES, 0))).toEqual([110, 210, 310]);
   });
 
   test('an empty queue accepts a datagram that is larger than the queue size', () => {
-    const live = faults(everywhere({ kind: 'bandwidth', bytesPerSecond: 1_000, queueBytes: 50 }));
-    expect([0, 0, 100].map((at) => live.transitTime(0, 1, FILLED, at))).toEqual([100, DROP, 100]);
+    const active = faults(everywhere({ kind: 'bandwidth', bytesPerSecond: 1_000, queueBytes: 50 }));
+    expect([0, 0, 100].map((at) => active.transitTime(0, 1, PAYLOAD_BYTES, at))).toEqual([100, DROP, 100]);
   });
 
   test('a slow fault delays incoming packets, outgoing packets or both, depending on the selector', () => {
     const at = (links: 'of' | 'into' | 'outOf') => {
-      const live = faults();
-      live.add({ on: { links, groups: [['a*']] }, fault: slow(7) });
+      const active = faults();
+      active.add({ on: { links, groups: [['a*']] }, fault: slow(7) });
       return [
-        live.transitTime(0, 4, 1, 0),
-        live.transitTime(4, 0, 1, 0),
-        live.transitTime(0, 1, 1, 0),
-        live.transitTime(2, 3, 1, 0),
+        active.transitTime(0, 4, 1, 0),
+        active.transitTime(4, 0, 1, 0),
+        active.transitTime(0, 1, 1, 0),
+        active.transitTime(2, 3, 1, 0),
       ];
     };
     expect([at('of'), at('into'), at('outOf')]).toEqual([
@@ -161,19 +162,19 @@ describe('ActiveFaults', () => {
   });
 
   test('a slow fault limits the packet rate across all senders and drops packets when its queue is full', () => {
-    const live = faults();
-    live.add({
+    const active = faults();
+    active.add({
       on: { links: 'into', groups: [['c']] },
       fault: { kind: 'slow', delay: 0, packetsPerSecond: 10, queuePackets: 3 },
     });
-    expect([0, 1, 2, 3].map((from) => live.transitTime(from, 4, 1, 0))).toEqual([100, 200, 300, DROP]);
-    expect(live.transitTime(0, 4, 1, 150)).toBe(250);
+    expect([0, 1, 2, 3].map((from) => active.transitTime(from, 4, 1, 0))).toEqual([100, 200, 300, DROP]);
+    expect(active.transitTime(0, 4, 1, 150)).toBe(250);
   });
 
   test('a corruption fault flips one bit in a copy and does not modify the original datagram', () => {
-    const live = faults(everywhere({ kind: 'corruption', probability: 1 }));
+    const active = faults(everywhere({ kind: 'corruption', probability: 1 }));
     const bytes = Buffer.alloc(50); // Sockets and external programs provide datagrams as Buffers.
-    const corrupt = live.changeOf(0, 1) as ByteChange;
+    const corrupt = active.changeOf(0, 1) as ByteChange;
     const arrived = corrupt(bytes);
     expect(bytes.every((byte) => byte === 0)).toBe(true);
     expect(arrived.reduce((bits, byte) => bits + byte.toString(2).replaceAll('0', '').length, 0)).toBe(1);
@@ -197,10 +198,10 @@ describe('ActiveFaults', () => {
     [{ on: { links: 'outOf', groups: [['c']] }, fault: slow(1, 10) }, 'requires the "into" or "of" selector'],
     [{ id: 'loss-1', ...everywhere(LOSS) }, 'fault "loss-1" is already active; heal it first'],
   ])('ActiveFaults.add rejects %j with a helpful message and leaves the active faults unchanged', (spec, message) => {
-    const live = faults(everywhere(LOSS));
-    expect(() => live.add(spec)).toThrow(message);
-    expect(live.list()).toHaveLength(1);
-    expect(live.add(everywhere(slow(1)))).toBe('slow-1');
+    const active = faults(everywhere(LOSS));
+    expect(() => active.add(spec)).toThrow(message);
+    expect(active.list()).toHaveLength(1);
+    expect(active.add(everywhere(slow(1)))).toBe('slow-1');
   });
 
   test('healing an unknown fault fails with a message that lists the active faults', () => {

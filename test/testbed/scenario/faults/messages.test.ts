@@ -10,10 +10,10 @@ import {
 import { expect, test } from 'vitest';
 import { DESCRIPTOR_SET } from '../../../../src/gen/descriptors.js';
 import {
-  definitionOf,
   FAULT_NAMES,
   type FaultField,
   type FaultFields,
+  faultDefinition,
 } from '../../../../src/testbed/scenario/faults/fault.js';
 
 const { file: files } = fromBinary(FileDescriptorSetSchema, Buffer.from(DESCRIPTOR_SET, 'base64'));
@@ -32,7 +32,7 @@ const fieldsOfOneof = ({ oneofDecl, field }: DescriptorProto, name: string) =>
 const isInOneof = (field: FieldDescriptorProto) => Object.hasOwn(field, 'oneofIndex');
 
 const TYPES: Readonly<Record<FaultField['unit'], string | Type>> = {
-  share: Type.DOUBLE,
+  fraction: Type.DOUBLE,
   ms: '.google.protobuf.Duration',
   bytes: Type.UINT64,
   packets: Type.UINT32,
@@ -48,10 +48,10 @@ function expectNumbers(field: FieldDescriptorProto, fields: FaultFields): void {
   const isAlone = numbers.length === 1;
   const found = isAlone ? [field] : messages.get(field.typeName)?.field;
   expect(found?.map((each) => [isAlone || each.jsonName, typeOf(each), each.proto3Optional])).toEqual(
-    numbers.map(([name, { unit, default: usual }]) => [
+    numbers.map(([name, { unit, default: defaultValue }]) => [
       isAlone || name,
       TYPES[unit],
-      !isAlone && unit !== 'ms' && usual !== 0,
+      !isAlone && unit !== 'ms' && defaultValue !== 0,
     ]),
   );
 }
@@ -65,7 +65,7 @@ test.each(FAULT_NAMES)('network.proto defines the parameters of the %s fault wit
   const field = messages
     .get('.peerster.v1alpha.Fault')
     ?.field.find(({ jsonName }) => jsonName === kind) as FieldDescriptorProto;
-  const { fields, distributions = {} } = definitionOf({ kind });
+  const { fields, distributions = {} } = faultDefinition({ kind });
   if (fields !== undefined) return expectNumbers(field, fields);
   const drawn = fieldsOfOneof(messages.get(field.typeName) as DescriptorProto, 'distribution');
   expect(drawn.map(({ name }) => name)).toEqual(Object.keys(distributions));

@@ -5,12 +5,12 @@ import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Random } from '../../../../src/core/protocol/random.js';
 import { ActiveFaults } from '../../../../src/testbed/scenario/faults/active-faults.js';
-import { type Fault, type LinkFault, lossShareOf } from '../../../../src/testbed/scenario/faults/fault.js';
+import { type Fault, type LinkFault, lossRateOf } from '../../../../src/testbed/scenario/faults/fault.js';
 import type { LinkSelector } from '../../../../src/testbed/scenario/faults/link-selector.js';
 import { DROP } from '../../../../src/testbed/scenario/links/link-rule.js';
 
 /** Payload size of a datagram that is 100 bytes long including its IP and UDP headers. */
-const FILLED = 72;
+const PAYLOAD_BYTES = 72;
 
 const PACKETS = 100_000;
 const NODES = 20;
@@ -25,62 +25,66 @@ function each<T>(ask: (from: number, to: number, at: number) => T): T[] {
 }
 
 /** Passes one datagram through the faults and returns them, so that the caller can call `changeOf`. */
-function ask(live: ActiveFaults, from: number, to: number, at: number): ActiveFaults {
-  live.extraCopies(from, to, at);
-  live.transitTime(from, to, 100, at);
-  return live;
+function ask(active: ActiveFaults, from: number, to: number, at: number): ActiveFaults {
+  active.extraCopies(from, to, at);
+  active.transitTime(from, to, 100, at);
+  return active;
 }
 
-const share = (found: readonly boolean[]) => found.filter(Boolean).length / found.length;
-const shareLost = (fault: Fault, seed: number) => {
-  const live = withFault(fault, seed);
-  return share(each((from, to, at) => live.transitTime(from, to, 100, at) === DROP));
+const fractionTrue = (found: readonly boolean[]) => found.filter(Boolean).length / found.length;
+const lossRate = (fault: Fault, seed: number) => {
+  const active = withFault(fault, seed);
+  return fractionTrue(each((from, to, at) => active.transitTime(from, to, 100, at) === DROP));
 };
 
 describe('fault rates over 100,000 datagrams', () => {
   test.each([0.05, 0.5])(
     'a loss fault with probability %d drops that fraction of datagrams, within 0.5 percentage points',
     (probability) => {
-      expect(Math.abs(shareLost({ kind: 'loss', probability }, 1) - probability)).toBeLessThan(0.005);
+      expect(Math.abs(lossRate({ kind: 'loss', probability }, 1) - probability)).toBeLessThan(0.005);
     },
   );
 
   test('a burst loss fault matches the loss rate and mean burst length of its Gilbert-Elliott parameters', () => {
     for (const seed of [1, 2, 3])
-      expect(Math.abs(shareLost(BURSTS, seed) - lossShareOf(BURSTS)), `seed ${seed}`).toBeLessThan(0.005);
-    const live = withFault({ ...BURSTS, lossWhenGood: 0, lossWhenBad: 1 }, 1);
-    const lost = Array.from({ length: PACKETS }, () => live.transitTime(0, 1, 100, 0) === DROP);
+      expect(Math.abs(lossRate(BURSTS, seed) - lossRateOf(BURSTS)), `seed ${seed}`).toBeLessThan(0.005);
+    const active = withFault({ ...BURSTS, lossWhenGood: 0, lossWhenBad: 1 }, 1);
+    const lost = Array.from({ length: PACKETS }, () => active.transitTime(0, 1, 100, 0) === DROP);
     const bursts = lost.filter((isLost, at) => isLost && lost[at - 1] === false).length;
-    expect(Math.abs(((share(lost) * PACKETS) / bursts) * BURSTS.badToGood - 1)).toBeLessThan(0.05);
+    expect(Math.abs(((fractionTrue(lost) * PACKETS) / bursts) * BURSTS.badToGood - 1)).toBeLessThan(0.05);
   });
 
   test('duplication and corruption faults occur at their configured rates, within 0.5 percentage points', () => {
     const copying = withFault({ kind: 'duplication', probability: 0.1 }, 1);
     const corrupting = withFault({ kind: 'corruption', probability: 0.1 }, 1);
-    expect(Math.abs(share(each((from, to, at) => copying.extraCopies(from, to, at) === 1)) - 0.1)).toBeLessThan(0.005);
+    expect(Math.abs(fractionTrue(each((from, to, at) => copying.extraCopies(from, to, at) === 1)) - 0.1)).toBeLessThan(
+      0.005,
+    );
     expect(
-      Math.abs(share(each((from, to, at) => ask(corrupting, from, to, at).changeOf(from, to) !== undefined)) - 0.1),
+      Math.abs(
+        fractionTrue(each((from, to, at) => ask(corrupting, from, to, at).changeOf(from, to) !== undefined)) - 0.1,
+      ),
     ).toBeLessThan(0.005);
   });
 
   test('a bandwidth limit drains its backlog at exactly the configured rate', () => {
-    const live = withFault({ kind: 'bandwidth', bytesPerSecond: 7_777, queueBytes: 1e9 }, 1);
-    const arrivals = Array.from({ length: PACKETS }, (_, at) => at + live.transitTime(0, 1, FILLED, at));
+    const active = withFault({ kind: 'bandwidth', bytesPerSecond: 7_777, queueBytes: 1e9 }, 1);
+    const arrivals = Array.from({ length: PACKETS }, (_, at) => at + active.transitTime(0, 1, PAYLOAD_BYTES, at));
     expect(arrivals).toEqual(arrivals.map((_, at) => expect.closeTo(((at + 1) * 100_000) / 7_777, 2)));
   });
 
   test('a bandwidth limit drops half of the datagrams at twice its capacity and bounds the queueing delay', () => {
-    const live = withFault({ kind: 'bandwidth', bytesPerSecond: 10_000, queueBytes: 5_000 }, 1);
-    const delays = Array.from({ length: PACKETS }, (_, at) => live.transitTime(0, 1, FILLED, 5 * at));
-    expect(share(delays.map((ms) => ms === DROP))).toBeCloseTo(0.5, 3);
+    const active = withFault({ kind: 'bandwidth', bytesPerSecond: 10_000, queueBytes: 5_000 }, 1);
+    const delays = Array.from({ length: PACKETS }, (_, at) => active.transitTime(0, 1, PAYLOAD_BYTES, 5 * at));
+    expect(fractionTrue(delays.map((ms) => ms === DROP))).toBeCloseTo(0.5, 3);
     expect(Math.max(...delays.filter((ms) => ms !== DROP))).toBe(500);
   });
 
   test('a bandwidth limit adds no queueing delay while traffic stays within its capacity', () => {
-    const live = withFault({ kind: 'bandwidth', bytesPerSecond: 20_000, queueBytes: 200 }, 1);
-    expect(new Set(Array.from({ length: PACKETS }, (_, at) => live.transitTime(0, 1, FILLED, 5 * at)))).toEqual(
-      new Set([5]),
-    );
+    const active = withFault({ kind: 'bandwidth', bytesPerSecond: 20_000, queueBytes: 200 }, 1);
+    expect(
+      new Set(Array.from({ length: PACKETS }, (_, at) => active.transitTime(0, 1, PAYLOAD_BYTES, 5 * at))),
+    ).toEqual(new Set([5]));
   });
 });
 
@@ -121,25 +125,25 @@ const datagrams = fc.array(
 /**
  * Passes datagrams through the faults as an engine would, and returns the outcome of each datagram by directed link.
  */
-function play(
-  live: ActiveFaults,
+function simulate(
+  active: ActiveFaults,
   names: readonly string[],
   sent: readonly (readonly [string, string])[],
 ): Map<string, string[]> {
-  const fates = new Map<string, string[]>();
+  const outcomes = new Map<string, string[]>();
   for (const [at, [a, b]] of sent.entries()) {
     const [from, to] = [names.indexOf(a), names.indexOf(b)];
-    const copies = 1 + live.extraCopies(from, to, at);
+    const copies = 1 + active.extraCopies(from, to, at);
     const arrived = Array.from({ length: copies }, () => {
-      const ms = live.transitTime(from, to, 100, at);
+      const ms = active.transitTime(from, to, 100, at);
       if (ms === DROP) return 'lost';
-      const damaged = live.changeOf(from, to)?.(new Uint8Array(100));
+      const damaged = active.changeOf(from, to)?.(new Uint8Array(100));
       return damaged === undefined ? `${ms} ms` : `${ms} ms, damaged at ${damaged.findIndex((byte) => byte > 0)}`;
     });
     const link = `${a}>${b}`;
-    fates.set(link, [...(fates.get(link) ?? []), arrived.join(', ')]);
+    outcomes.set(link, [...(outcomes.get(link) ?? []), arrived.join(', ')]);
   }
-  return fates;
+  return outcomes;
 }
 
 const open = (names: readonly string[], faults: readonly LinkFault[]) => new ActiveFaults(new Random(7), names, faults);
@@ -150,7 +154,10 @@ describe('independence of fault randomness', () => {
       fc.property(fc.array(linkFault, { maxLength: 4 }), fault, fc.nat(4), datagrams, (faults, other, place, sent) => {
         const more = faults.toSpliced(place, 0, { on: { links: 'of', groups: [['e']] }, fault: other });
         const isElsewhere = ([a, b]: readonly [string, string]) => a !== 'e' && b !== 'e';
-        const [without, withOther] = [play(open(NAMES, faults), NAMES, sent), play(open(NAMES, more), NAMES, sent)];
+        const [without, withOther] = [
+          simulate(open(NAMES, faults), NAMES, sent),
+          simulate(open(NAMES, more), NAMES, sent),
+        ];
         for (const [a, b] of sent.filter(isElsewhere))
           expect(withOther.get(`${a}>${b}`)).toEqual(without.get(`${a}>${b}`));
       }),
@@ -164,10 +171,10 @@ describe('independence of fault randomness', () => {
         const others = NAMES.slice(1);
         const sent = all.filter((ends) => !ends.includes('a'));
         const [few, many] = [
-          play(open(others, faultsOfOthers), others, sent),
-          play(open(NAMES, faultsOfOthers), NAMES, all),
+          simulate(open(others, faultsOfOthers), others, sent),
+          simulate(open(NAMES, faultsOfOthers), NAMES, all),
         ];
-        for (const [link, fates] of few) expect(many.get(link)).toEqual(fates);
+        for (const [link, outcomes] of few) expect(many.get(link)).toEqual(outcomes);
       }),
     );
   });
@@ -183,11 +190,14 @@ describe('independence of fault randomness', () => {
         datagrams,
         (faults, sent) => {
           const [alone, beside] = [
-            play(open(NAMES, [delay]), NAMES, sent),
-            play(open(NAMES, [...faults, delay]), NAMES, sent),
+            simulate(open(NAMES, [delay]), NAMES, sent),
+            simulate(open(NAMES, [...faults, delay]), NAMES, sent),
           ];
-          for (const [link, fates] of beside) {
-            const arrivals = fates.map((fate, at) => ({ first: fate.split(', ')[0], expected: alone.get(link)?.[at] }));
+          for (const [link, outcomes] of beside) {
+            const arrivals = outcomes.map((outcome, at) => ({
+              first: outcome.split(', ')[0],
+              expected: alone.get(link)?.[at],
+            }));
             const arrived = arrivals.filter(({ first }) => first !== 'lost');
             expect(arrived.map(({ first }) => first)).toEqual(arrived.map(({ expected }) => expected));
           }
@@ -199,10 +209,10 @@ describe('independence of fault randomness', () => {
   test('identical faults drop different datagrams unless they are given the same random sequence', () => {
     const loss: LinkFault = { on: { links: 'all' }, fault: { kind: 'loss', probability: 0.5 } };
     const lossesOf = (fault: LinkFault, ...others: LinkFault[]) => {
-      const live = open(NAMES, [fault, ...others]);
-      if (others.length > 0) live.remove(live.list()[0]?.id as string);
-      return play(
-        live,
+      const active = open(NAMES, [fault, ...others]);
+      if (others.length > 0) active.remove(active.list()[0]?.id as string);
+      return simulate(
+        active,
         NAMES,
         Array.from({ length: 64 }, () => ['a', 'b'] as const),
       ).get('a>b');

@@ -90,11 +90,11 @@ describe('planMobility', () => {
   });
 
   test('planMobility is deterministic for a seed, differs between seeds, and produces a valid timeline', () => {
-    const played = (seed: number) => move({ until: 20_000 }, seed);
-    expect(played(1)).toEqual(played(1));
-    expect(played(2).links).not.toEqual(played(1).links);
+    const planForSeed = (seed: number) => move({ until: 20_000 }, seed);
+    expect(planForSeed(1)).toEqual(planForSeed(1));
+    expect(planForSeed(2).links).not.toEqual(planForSeed(1).links);
     for (let seed = 1; seed <= 3; seed++) {
-      const { links, entries } = played(seed);
+      const { links, entries } = planForSeed(seed);
       const first = new Set(links.map((pair) => pair.toSorted().join('-')));
       const start = {
         names: () => NAMES,

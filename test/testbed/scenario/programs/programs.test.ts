@@ -3,11 +3,11 @@ import { CommandTemplate, splitShellWords } from '../../../../src/testbed/scenar
 import { DEFAULT_PROGRAM, type ExternalProgram } from '../../../../src/testbed/scenario/programs/external-program.js';
 import { checkProgram } from '../../../../src/testbed/scenario/programs/program-check.js';
 
-const HOLES = ['ui', 'name', 'peers', 'text'];
+const PLACEHOLDERS = ['ui', 'name', 'peers', 'text'];
 
 describe('CommandTemplate', () => {
   test('expand replaces each placeholder with its value', () => {
-    const template = CommandTemplate.parse('./Peerster -UIPort={ui} -name={name} -peers={peers}', HOLES);
+    const template = CommandTemplate.parse('./Peerster -UIPort={ui} -name={name} -peers={peers}', PLACEHOLDERS);
     expect(template.expand({ ui: '10000', name: 'A', peers: '' })).toEqual([
       './Peerster',
       '-UIPort=10000',
@@ -17,36 +17,36 @@ describe('CommandTemplate', () => {
   });
 
   test('parse does not split words that are given as an array', () => {
-    expect(CommandTemplate.parse(['a b', '{name} {ui}'], HOLES).expand({ name: 'c d', ui: '1' })).toEqual([
+    expect(CommandTemplate.parse(['a b', '{name} {ui}'], PLACEHOLDERS).expand({ name: 'c d', ui: '1' })).toEqual([
       'a b',
       'c d 1',
     ]);
   });
 
   test('expand omits a placeholder that has no value, together with its flag', () => {
-    const template = CommandTemplate.parse('client -UIPort {ui} -msg {text} -dest={name} -v', HOLES);
+    const template = CommandTemplate.parse('client -UIPort {ui} -msg {text} -dest={name} -v', PLACEHOLDERS);
     expect(template.expand({ ui: '1' })).toEqual(['client', '-UIPort', '1', '-v']);
   });
 
   test('expand does not interpret braces or dollar signs inside substituted values', () => {
-    expect(CommandTemplate.parse('a {text}', HOLES).expand({ text: '{ui} $&' })).toEqual(['a', '{ui} $&']);
+    expect(CommandTemplate.parse('a {text}', PLACEHOLDERS).expand({ text: '{ui} $&' })).toEqual(['a', '{ui} $&']);
   });
 
   test('parse rejects an unknown placeholder and suggests the closest valid placeholder', () => {
-    expect(() => CommandTemplate.parse('a {nane}', HOLES)).toThrow(
+    expect(() => CommandTemplate.parse('a {nane}', PLACEHOLDERS)).toThrow(
       'unknown placeholder {nane} in command; did you mean {name}?',
     );
-    expect(() => CommandTemplate.parse('a {zzzzzzz}', HOLES)).toThrow(
+    expect(() => CommandTemplate.parse('a {zzzzzzz}', PLACEHOLDERS)).toThrow(
       'valid placeholders: {ui}, {name}, {peers}, {text}',
     );
   });
 
   test('parse rejects an empty command', () => {
-    expect(() => CommandTemplate.parse('  ', HOLES)).toThrow('the command must not be empty');
+    expect(() => CommandTemplate.parse('  ', PLACEHOLDERS)).toThrow('the command must not be empty');
   });
 
   test('a template reports which placeholders it contains and supports appending words', () => {
-    const template = CommandTemplate.parse('a {ui}', HOLES).append('-simple');
+    const template = CommandTemplate.parse('a {ui}', PLACEHOLDERS).append('-simple');
     expect(template.has('ui')).toBe(true);
     expect(template.has('name')).toBe(false);
     expect(template.expand({ ui: '7' })).toEqual(['a', '7', '-simple']);
@@ -75,7 +75,7 @@ function program(changes: Partial<ExternalProgram>): ExternalProgram {
   return { ...DEFAULT_PROGRAM, node: `Peerster ${NODE}`, ...changes };
 }
 
-function complaintAbout(changes: Partial<ExternalProgram>): string {
+function errorMessageFor(changes: Partial<ExternalProgram>): string {
   try {
     checkProgram(program(changes));
     return 'none';
@@ -91,7 +91,7 @@ describe('checkProgram', () => {
     ['a path relative to its directory', { node: `./Peerster ${NODE}`, directory: '/opt', build: ['go build'] }],
     ['a client and a ready pattern', { client: 'client -msg={text} -dest={dest}', readyPattern: 'Gossiper running$' }],
   ])('checkProgram accepts a program with %s', (_what, changes) => {
-    expect(complaintAbout(changes)).toBe('none');
+    expect(errorMessageFor(changes)).toBe('none');
   });
 
   test.each([
@@ -124,7 +124,7 @@ describe('checkProgram', () => {
       { build: ['go build'] },
       /the program has build commands, so "directory" must be set/,
     ],
-  ])('checkProgram rejects a program with %s', (_what, changes, complaint) => {
-    expect(complaintAbout(changes)).toMatch(complaint);
+  ])('checkProgram rejects a program with %s', (_what, changes, message) => {
+    expect(errorMessageFor(changes)).toMatch(message);
   });
 });

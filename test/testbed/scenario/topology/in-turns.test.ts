@@ -7,12 +7,12 @@ import { type Incremental, runToCompletion } from '../../../../src/testbed/scena
  */
 class Loop implements EventLoop {
   ms = 0;
-  turns = 0;
+  yields = 0;
   now(): number {
     return this.ms;
   }
   soon(act: () => void): void {
-    this.turns++;
+    this.yields++;
     queueMicrotask(act);
   }
   afterPromises(): void {}
@@ -20,39 +20,39 @@ class Loop implements EventLoop {
 }
 
 /** Returns a task with the given number of steps, each of which advances the clock by `ms`. */
-function* work(pieces: number, ms: number, loop: Loop): Incremental<string> {
-  for (let count = 1; count <= pieces; count++) {
+function* work(steps: number, ms: number, loop: Loop): Incremental<string> {
+  for (let count = 1; count <= steps; count++) {
     loop.ms += ms;
-    yield { made: 'nodes', count };
+    yield { unit: 'nodes', count };
   }
   return 'done';
 }
 
 test('runInSlices yields to the event loop and reports progress every 20 ms', async () => {
   const loop = new Loop();
-  const told: number[] = [];
-  expect(await runInSlices(work(10, 10, loop), { loop, onProgress: ({ count }) => told.push(count) })).toBe('done');
-  expect(told).toEqual([2, 4, 6, 8, 10]);
-  expect(loop.turns).toBe(5);
+  const reported: number[] = [];
+  expect(await runInSlices(work(10, 10, loop), { loop, onProgress: ({ count }) => reported.push(count) })).toBe('done');
+  expect(reported).toEqual([2, 4, 6, 8, 10]);
+  expect(loop.yields).toBe(5);
 });
 
 test('runInSlices stops an aborted task and rejects with the abort reason', async () => {
   const loop = new Loop();
-  const ender = new AbortController();
+  const controller = new AbortController();
   let last = 0;
-  const onPiece = ({ count }: { count: number }) => {
+  const onStep = ({ count }: { count: number }) => {
     last = count;
-    if (count === 4) ender.abort(new Error('enough'));
+    if (count === 4) controller.abort(new Error('enough'));
   };
-  await expect(runInSlices(work(10, 10, loop), { loop, signal: ender.signal, onProgress: onPiece })).rejects.toThrow(
-    'enough',
-  );
+  await expect(
+    runInSlices(work(10, 10, loop), { loop, signal: controller.signal, onProgress: onStep }),
+  ).rejects.toThrow('enough');
   expect(last).toBe(4);
 });
 
 test('runInSlices and runToCompletion propagate errors that the task throws', async () => {
   function* failing(): Incremental<void> {
-    yield { made: 'links', count: 0 };
+    yield { unit: 'links', count: 0 };
     throw new Error('no such graph');
   }
   await expect(runInSlices(failing())).rejects.toThrow('no such graph');

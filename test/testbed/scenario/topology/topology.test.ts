@@ -11,7 +11,7 @@ import {
   type Topology,
   toTopology,
 } from '../../../../src/testbed/scenario/topology/links.js';
-import { bisect, measure } from '../../../../src/testbed/scenario/topology/measures.js';
+import { bisect, measureGraph } from '../../../../src/testbed/scenario/topology/measures.js';
 import { describeTopologies, makeLinks, makeTopology } from '../../../../src/testbed/scenario/topology/registry.js';
 import { areConnected, linksBetween, toLinks } from '../../../support/graphs.js';
 
@@ -42,10 +42,10 @@ const specs = [
 const degrees = (topology: Topology) => neighbors(topology).map((list) => list.length);
 
 /** Returns the subgraph that is induced by the nodes that satisfy a predicate. */
-function part(topology: Topology, kept: (node: number) => boolean): Topology {
-  const nodes = Array.from({ length: topology.nodes }, (_, node) => node).filter(kept);
+function subgraph(topology: Topology, isIncluded: (node: number) => boolean): Topology {
+  const nodes = Array.from({ length: topology.nodes }, (_, node) => node).filter(isIncluded);
   const edges = topology.edges
-    .filter((pair) => pair.every(kept))
+    .filter((pair) => pair.every(isIncluded))
     .map(([a, b]): Edge => [nodes.indexOf(a), nodes.indexOf(b)]);
   return { nodes: nodes.length, edges };
 }
@@ -170,7 +170,7 @@ describe('makeTopology', () => {
         const topology = make(spec, half * 2, seed);
         const sides = bisect(topology);
         for (const side of [0, 1])
-          expect(areConnected(toLinks(part(topology, (node) => sides[node] === side))), `side ${side}`).toBe(true);
+          expect(areConnected(toLinks(subgraph(topology, (node) => sides[node] === side))), `side ${side}`).toBe(true);
       }),
     );
   });
@@ -234,8 +234,8 @@ describe('makeLinks', () => {
   });
 
   test('a preferential attachment graph has much larger hubs than an Erdős-Rényi graph', () => {
-    const most = (spec: string) => degreesOf(makeCompact(spec, 2_000)).reduce((a, b) => Math.max(a, b));
-    expect(most('preferential:4')).toBeGreaterThan(3 * most('erdos:16'));
+    const maxDegree = (spec: string) => degreesOf(makeCompact(spec, 2_000)).reduce((a, b) => Math.max(a, b));
+    expect(maxDegree('preferential:4')).toBeGreaterThan(3 * maxDegree('erdos:16'));
   });
 
   test('a small-world graph has much shorter paths than a ring of the same size', () => {
@@ -253,7 +253,7 @@ describe('makeLinks', () => {
 });
 
 const measuresOf = (spec: string, nodes: number, steps?: number) =>
-  measure(makeLinks(spec, nodes, new Random(1)), steps);
+  measureGraph(makeLinks(spec, nodes, new Random(1)), steps);
 const exact = (value: number) => ({ value, isExact: true });
 
 describe('measureGraph', () => {
@@ -288,7 +288,7 @@ describe('measureGraph', () => {
         const all = Array.from({ length: nodes }, (_, from) => [...distances(links, from)]);
         const farthest = all.map((hops) => Math.max(...hops));
         const wanted = [Math.max(...farthest), Math.min(...farthest), mean(all.flat().filter((hops) => hops > 0)) || 0];
-        const { diameter, radius, meanDistance } = measure(links);
+        const { diameter, radius, meanDistance } = measureGraph(links);
         expect([diameter, radius, meanDistance]).toEqual(wanted.map(exact));
       }),
     );
@@ -308,7 +308,7 @@ describe('measureGraph', () => {
   });
 
   test('measureGraph counts connected components and ignores unreachable pairs in the distance metrics', () => {
-    const parts = measure(linksBetween(7, [0, 1, 1, 2, 3, 4, 5, 6]));
+    const parts = measureGraph(linksBetween(7, [0, 1, 1, 2, 3, 4, 5, 6]));
     expect([parts.components, parts.largestComponent, parts.diameter, parts.radius]).toEqual([
       3,
       3,

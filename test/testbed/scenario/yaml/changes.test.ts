@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import type { Scenario } from '../../../../src/testbed/scenario/scenario.js';
 import {
   findPath,
-  parseChangedNetworkFile,
+  parseNetworkFileWithOverrides,
   parseValues,
 } from '../../../../src/testbed/scenario/yaml/changes/parse-changed-file.js';
 
@@ -15,7 +15,7 @@ workload: { every: 100 ms, messages: 5 }`;
 
 function read(text: string, ...changes: readonly (readonly [name: string, value: string])[]): Scenario {
   const given = changes.map(([name, value]) => ({ name, value }));
-  return parseChangedNetworkFile(text, 'lab.yaml', given, () => 'n1,n2\nn2,n3\n');
+  return parseNetworkFileWithOverrides(text, 'lab.yaml', given, () => 'n1,n2\nn2,n3\n');
 }
 
 describe('parseNetworkFileWithOverrides', () => {

@@ -296,7 +296,7 @@ describe('resource limits for untrusted input', () => {
       '2: lists and maps are nested more than 64 levels deep',
     ],
     ['too many node names', ringOf(150_000), /^1: the file is too large; use a node count/],
-    ['excessive alias expansion', billionNames(), /^1: aliases expand to too many values/],
+    ['excessive alias expansion', aliasBomb(), /^1: aliases expand to too many values/],
     [
       'too many patterns',
       `nodes: 5\ntopology: ring\nworkload: {once: 0, from: [${'"n*", '.repeat(500)}]}`,
@@ -329,7 +329,7 @@ describe('resource limits for untrusted input', () => {
 });
 
 /** Returns a short network file in which aliases repeat a list of 1,000 names 600 times. */
-function billionNames(): string {
+function aliasBomb(): string {
   const list = (name: string) => `[${Array.from({ length: 1_000 }, () => name).join(', ')}]`;
   return `overrides:\n  - {nodes: &a ${list('n')}, strategy: simple}\nnodes: 3\ntopology: ring\ntimeline:\n${`  - {at: 0, crash: *a}\n`.repeat(600)}`;
 }

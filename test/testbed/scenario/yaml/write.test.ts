@@ -125,8 +125,8 @@ describe('the JSON schema of network files', () => {
     `${SMALL}assert: [inOder]`,
     `${SMALL}engine: cloud`,
   ])('the JSON schema and the parser agree on whether the syntax is valid: %s', (text) => {
-    const isWell = problemsOf(text).every((problem) => /since the start|after the end of the run/.test(problem));
-    expect(accepts(parse(text))).toBe(isWell);
+    const isValid = problemsOf(text).every((problem) => /since the start|after the end of the run/.test(problem));
+    expect(accepts(parse(text))).toBe(isValid);
   });
 });
 
@@ -158,7 +158,7 @@ const PIECES = [
 ];
 
 /** Returns a copy of a file with a few random edits. */
-function spoiled(text: string, random: Random): string {
+function corrupt(text: string, random: Random): string {
   let spoiled = text;
   for (let change = 1 + random.below(4); change > 0; change--) {
     const at = random.below(spoiled.length);
@@ -174,7 +174,7 @@ test.each(seeds(30))(
     const random = new Random(seed);
     for (let round = 0; round < 8; round++) {
       // Generating a graph of 1,000 nodes is slow, and 30 nodes exercise the same syntax.
-      const text = spoiled(TEXTS[random.below(TEXTS.length)] as string, random).replace('nodes: 1000', 'nodes: 30');
+      const text = corrupt(TEXTS[random.below(TEXTS.length)] as string, random).replace('nodes: 1000', 'nodes: 30');
       for (const problem of problemsOf(text)) expect(problem, `${replay(seed)}\n${text}`).toMatch(/^[1-9]\d*: \S/);
     }
   },

@@ -23,11 +23,11 @@ function findFlag(text: string, name: string): string | undefined {
 
 /** Whether a text has the flags of a node of the course. */
 export function isNode(text: string): boolean {
-  return findFlag(text, programs.sign) !== undefined || usesGossipnode(text) || isSince2021(text);
+  return findFlag(text, programs.identifyingFlag) !== undefined || usesGossipnode(text) || isSince2021(text);
 }
 
 function isSince2021(text: string): boolean {
-  return findFlag(text, COURSE_SINCE_2021.programs.sign) !== undefined;
+  return findFlag(text, COURSE_SINCE_2021.programs.identifyingFlag) !== undefined;
 }
 
 /** Whether a text imports the library of docs/writing-nodes.md. Such a program has all flags of a node, and is its own client. */

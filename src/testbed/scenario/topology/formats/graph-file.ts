@@ -3,7 +3,14 @@
 // This file contains the parsers for edge lists, adjacency lists and GML. The GraphML parser is in graphml.ts.
 // Ambiguous input produces an error or a note, so that a file is never silently misread.
 
-import { areMutual, checkBrackets, checkGraphForm, checkLinkRows, HEAD_LENGTH, isNumber } from '../../foreign-forms.js';
+import {
+  checkBrackets,
+  checkGraphFormat,
+  checkLinkRows,
+  FORMAT_DETECTION_LENGTH,
+  isNumber,
+  isSymmetricAdjacency,
+} from '../../foreign-forms.js';
 import { type AddNote, lineError, parseRows, type TextRow, wordsOf } from '../../text-rows.js';
 import { runToCompletion } from '../incremental.js';
 import { parseGraphml } from './graphml.js';
@@ -16,9 +23,9 @@ import { countLines, GraphBuilder, type NamedGraph } from './named-graph.js';
  *   there is one.
  */
 export function parseGraph(text: string, addNote?: AddNote): NamedGraph {
-  const head = text.slice(0, HEAD_LENGTH);
+  const head = text.slice(0, FORMAT_DETECTION_LENGTH);
   if (/^\s*graph\s*\[/im.test(head)) return parseGml(text, addNote);
-  checkGraphForm(text);
+  checkGraphFormat(text);
   return /^\s*</.test(head) ? parseGraphml(text, addNote) : parseEdgeList(text, addNote);
 }
 
@@ -53,13 +60,13 @@ function parseEdgeList(text: string, addNote: AddNote = () => {}): NamedGraph {
     noteComments(text, leader, addNote);
   }
   const header = readHeader(rows);
-  const neighbors = header === undefined ? neighborsIn(rows) : undefined;
+  const neighbors = header === undefined ? detectAdjacencyList(rows) : undefined;
   if (neighbors !== undefined) return readAdjacencyList(neighbors, addNote);
   if (header === undefined && rows.some(({ fields }) => fields.length > 2))
     addNote(
       'only the first two columns are used; add a header line such as "source,target,delay_ms" to name the other columns, or start each line with "NODE: " if they list neighbors',
     );
-  if (header === undefined && beginsAlone(rows))
+  if (header === undefined && mayHaveHeader(rows))
     addNote(
       `the first line, "${rows[0]?.text}", is treated as a link; if it is a header, name the endpoint columns "source" and "target"`,
     );
@@ -120,7 +127,7 @@ function withoutColon(row: TextRow): TextRow {
  * node starts at most one line. In an edge list, the extra columns contain values instead of node names. Throws
  * INVALID_REQUEST if the format is ambiguous.
  */
-function neighborsIn(rows: readonly TextRow[]): readonly TextRow[] | undefined {
+function detectAdjacencyList(rows: readonly TextRow[]): readonly TextRow[] | undefined {
   const linked = rows.filter(({ fields }) => fields.length > 1);
   const more = linked.flatMap(({ fields }) => fields.slice(2));
   if (more.length === 0) return undefined;
@@ -137,7 +144,7 @@ function neighborsIn(rows: readonly TextRow[]): readonly TextRow[] | undefined {
   if (
     beginOnce &&
     more.every(isNode) &&
-    (named !== undefined || !areEven || areMutual(rows.map(({ fields }) => fields)))
+    (named !== undefined || !areEven || isSymmetricAdjacency(rows.map(({ fields }) => fields)))
   )
     return rows;
   const areValues =
@@ -204,7 +211,7 @@ function readHeader([first, ...others]: readonly TextRow[]): Columns | undefined
  * Reports whether the first row shares no name with any other row, which suggests a header in any language. Digits are
  * ignored, so `n1 n2` followed by `n3 n4` is not considered a header.
  */
-function beginsAlone(rows: readonly TextRow[]): boolean {
+function mayHaveHeader(rows: readonly TextRow[]): boolean {
   const [first = [], ...others] = rows.map(({ fields }) =>
     fields.slice(0, 2).map((name) => name.replaceAll(/\d+/g, '')),
   );

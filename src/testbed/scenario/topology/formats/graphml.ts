@@ -3,7 +3,7 @@
 import { SaxesParser, type SaxesTagNS } from 'saxes';
 import { type AddNote, lineError } from '../../text-rows.js';
 import { type Incremental, runToCompletion } from '../incremental.js';
-import { describesLink, GraphBuilder, LABELS, type NamedGraph } from './named-graph.js';
+import { GraphBuilder, isLinkAttribute, LABEL_ATTRIBUTES, type NamedGraph } from './named-graph.js';
 
 /** Error messages for the GraphML elements that have no equivalent in a gossip network. */
 const UNSUPPORTED_ELEMENTS: Readonly<Record<string, string>> = {
@@ -15,7 +15,7 @@ const UNSUPPORTED_ELEMENTS: Readonly<Record<string, string>> = {
  * Maximum nesting depth of XML elements. Graph editors produce about ten levels, and the cost of parsing an element
  * grows with its depth.
  */
-const MOST_LEVELS = 100;
+const MAX_DEPTH = 100;
 /** Number of characters to parse between yields, which takes 1 to 2 ms. */
 const CHARACTERS_PER_STEP = 2 ** 15;
 
@@ -43,7 +43,7 @@ export function* parseGraphmlIncrementally(text: string, addNote: AddNote = () =
   parser.on('closetag', ({ local }) => reader.close(local));
   for (let at = 0; at < text.length; at += CHARACTERS_PER_STEP) {
     parser.write(text.slice(at, at + CHARACTERS_PER_STEP));
-    yield { made: 'characters', count: at };
+    yield { unit: 'characters', count: at };
   }
   parser.close();
   return yield* reader.graph(parser.line, addNote);
@@ -60,7 +60,7 @@ interface Key {
  * Maximum number of default values that are applied to nodes or to edges. Each default is copied to every element, so
  * without a limit the cost would be quadratic in the file size.
  */
-const MOST_DEFAULTS = 8;
+const MAX_DEFAULTS = 8;
 
 /** The GraphML node or edge that is being parsed. */
 interface Item {
@@ -84,7 +84,7 @@ class GraphmlReader {
   open(tag: SaxesTagNS, line: number): void {
     if (this.levels === 0 && tag.local !== 'graphml')
       throw lineError(line, `the root element must be <graphml>, not <${tag.name}>`);
-    if (++this.levels > MOST_LEVELS) throw lineError(line, `elements are nested more than ${MOST_LEVELS} levels deep`);
+    if (++this.levels > MAX_DEPTH) throw lineError(line, `elements are nested more than ${MAX_DEPTH} levels deep`);
     const reason = UNSUPPORTED_ELEMENTS[tag.local];
     if (reason !== undefined) throw lineError(line, reason);
     if (tag.local === 'graph' && ++this.graphs > 1)
@@ -128,7 +128,7 @@ class GraphmlReader {
     for (const element of ['node', 'edge'] as const) {
       if (of !== element && of !== 'all') continue;
       const defaults = this.defaults[element];
-      if (isRead(element, name) && defaults.size < MOST_DEFAULTS) defaults.set(name, value);
+      if (isRead(element, name) && defaults.size < MAX_DEFAULTS) defaults.set(name, value);
       else this.builder.unused[element].add(name);
     }
   }
@@ -160,7 +160,7 @@ class GraphmlReader {
 }
 
 function isRead(element: 'node' | 'edge', attribute: string): boolean {
-  return element === 'node' ? LABELS.includes(attribute) : describesLink(attribute);
+  return element === 'node' ? LABEL_ATTRIBUTES.includes(attribute) : isLinkAttribute(attribute);
 }
 
 function attribute(tag: SaxesTagNS, name: string, line: number): string {

@@ -6,18 +6,18 @@
 import { invalidRequest, type PeersterError } from '../../../../core/protocol/errors.js';
 import { validateName } from '../../../../core/protocol/node-name.js';
 import { DURATION_UNITS } from '../../../../core/units.js';
-import { errorOf } from '../../checks/problem.js';
-import { exactMs } from '../../links/link-rule.js';
+import { catchError } from '../../checks/problem.js';
+import { roundToMicroseconds } from '../../links/link-rule.js';
 import { type AddNote, lineError, splitWords } from '../../text-rows.js';
 import type { Incremental } from '../incremental.js';
 
 /** A link that has its own delay or bandwidth. */
-export interface DescribedLink extends LinkProperties {
+export interface LinkWithProperties extends LinkProperties {
   readonly ends: readonly [string, string];
 }
 
 /** Reports whether a link has its own delay or bandwidth. */
-export function isDescribed({ delay, bytesPerSecond }: LinkProperties): boolean {
+export function hasLinkProperties({ delay, bytesPerSecond }: LinkProperties): boolean {
   return delay !== undefined || bytesPerSecond !== undefined;
 }
 
@@ -28,11 +28,11 @@ export interface NamedGraph {
   /** Undirected links, without duplicates. */
   readonly links: readonly (readonly [string, string])[];
   /** The links that have a delay or a bandwidth. Undefined if there are none. */
-  readonly described?: readonly DescribedLink[];
+  readonly described?: readonly LinkWithProperties[];
 }
 
 /** A link as it appears in the file, before validation. */
-interface WrittenLink {
+interface RawLink {
   readonly ends: readonly [string, string];
   readonly line: number;
   readonly attributes: Attributes;
@@ -42,7 +42,7 @@ interface WrittenLink {
 const LINKS_PER_STEP = 2_048;
 
 /** Names of the attributes that can contain a node's label, in order of preference. */
-export const LABELS = ['label', 'Label', 'name'];
+export const LABEL_ATTRIBUTES = ['label', 'Label', 'name'];
 
 /**
  * Builds a graph from nodes and links that are added in any order. Both endpoints of every link must be added or
@@ -55,7 +55,7 @@ export class GraphBuilder {
   isDirected = false;
   /** Maps each node ID to its label, or to an empty string if the node has no label. */
   private readonly labels = new Map<string, string>();
-  private readonly links: WrittenLink[] = [];
+  private readonly links: RawLink[] = [];
 
   /** Adds a node that the file mentions without declaring it. Adding the same node again has no effect. */
   add(id: string): void {
@@ -65,13 +65,13 @@ export class GraphBuilder {
   /** Adds an explicitly declared node. Throws INVALID_REQUEST if the ID is already in use. */
   declare(id: string, line: number, attributes: Attributes): void {
     if (this.labels.has(id)) throw lineError(line, `duplicate node ID "${id}"; IDs must be unique`);
-    const name = LABELS.find((each) => attributes.get(each)) ?? '';
+    const name = LABEL_ATTRIBUTES.find((each) => attributes.get(each)) ?? '';
     const label = attributes.get(name) ?? '';
-    this.labels.set(id, label !== '' && errorOf(() => validateName(label)) === undefined ? label : '');
+    this.labels.set(id, label !== '' && catchError(() => validateName(label)) === undefined ? label : '');
     for (const each of attributes.keys()) if (each !== name) this.unused.node.add(each);
   }
 
-  link(ends: WrittenLink['ends'], line: number, attributes = NO_ATTRIBUTES): void {
+  link(ends: RawLink['ends'], line: number, attributes = NO_ATTRIBUTES): void {
     // Share one empty map instead of retaining an empty map for each link.
     this.links.push({ ends, line, attributes: attributes.size === 0 ? NO_ATTRIBUTES : attributes });
   }
@@ -85,11 +85,11 @@ export class GraphBuilder {
     const read = yield* this.readLinks(addNote);
     if (this.labels.size === 0) throw invalidRequest('the graph must contain at least one node');
     const names = nameNodes(this.labels, addNote);
-    const links = read.map((link): DescribedLink => {
+    const links = read.map((link): LinkWithProperties => {
       const [a, b] = link.ends;
       return { ...link, ends: [names.get(a) as string, names.get(b) as string] };
     });
-    const described = links.filter(isDescribed);
+    const described = links.filter(hasLinkProperties);
     return {
       names: [...names.values()],
       links: links.map(({ ends }) => ends),
@@ -97,13 +97,13 @@ export class GraphBuilder {
     };
   }
 
-  private *readLinks(addNote: AddNote): Incremental<DescribedLink[]> {
+  private *readLinks(addNote: AddNote): Incremental<LinkWithProperties[]> {
     const { labels, unused } = this;
-    const links = new Map<string, DescribedLink>();
+    const links = new Map<string, LinkWithProperties>();
     const properties = new LinkAttributes(unused.edge);
     const [loops, contradictions]: [number[], number[]] = [[], []];
     for (const [count, { ends, line, attributes }] of this.links.entries()) {
-      if (count % LINKS_PER_STEP === 0) yield { made: 'links', count };
+      if (count % LINKS_PER_STEP === 0) yield { unit: 'links', count };
       const unknown = ends.find((end) => !labels.has(end));
       if (unknown !== undefined)
         throw lineError(line, `an edge refers to unknown node "${unknown}"; add it to the nodes of the graph`);
@@ -177,7 +177,7 @@ interface Quantity {
    * Unit to assume if the file specifies none. Empty for bandwidth, because a bandwidth without a unit is ambiguous and
    * is ignored.
    */
-  readonly usualUnit: string;
+  readonly defaultUnit: string;
 }
 
 const QUANTITIES: readonly Quantity[] = [
@@ -187,7 +187,7 @@ const QUANTITIES: readonly Quantity[] = [
     name: /^(?:link )?(?:delay|latency)(?: (.+))?$/i,
     // Only seconds and smaller units, because an attribute named `delay_min` is a minimum, not a delay in minutes.
     units: new Map([...DURATION_UNITS.factors].filter(([, ms]) => ms <= 1_000)),
-    usualUnit: 'ms',
+    defaultUnit: 'ms',
   },
   {
     property: 'bytesPerSecond',
@@ -195,7 +195,7 @@ const QUANTITIES: readonly Quantity[] = [
     name: /^(?:link )?(?:bandwidth|speed)(?: (.+))?$/i,
     // The unit `raw` comes from the LinkSpeedRaw attribute of the Internet Topology Zoo.
     units: new Map(Object.entries({ bps: 1 / 8, raw: 1 / 8, kbps: 125, mbps: 125_000, gbps: 125_000_000 })),
-    usualUnit: '',
+    defaultUnit: '',
   },
 ];
 
@@ -245,8 +245,8 @@ class LinkAttributes {
     for (const [property, name] of this.used) {
       const error = this.unclear.get(name);
       if (error !== undefined) throw error;
-      const lacking = links.filter((link) => link[property] === undefined).length;
-      const exception = lacking === 0 ? '' : `; the value is missing for ${lacking} of ${links.length} links`;
+      const missing = links.filter((link) => link[property] === undefined).length;
+      const exception = missing === 0 ? '' : `; the value is missing for ${missing} of ${links.length} links`;
       addNote(
         `link ${this.meaningOf(name)?.quantity.title} is read from "${name}", ${this.describeUnit(name)}${exception}`,
       );
@@ -278,14 +278,14 @@ class LinkAttributes {
 }
 
 /** Reports whether an attribute name denotes a link delay or bandwidth. */
-export function describesLink(name: string): boolean {
+export function isLinkAttribute(name: string): boolean {
   return findMeaning(name) !== undefined;
 }
 
 function findMeaning(name: string): Meaning | undefined {
   for (const quantity of QUANTITIES) {
     const match = quantity.name.exec(splitWords(name));
-    const unit = shortUnit(match?.[1] ?? quantity.usualUnit);
+    const unit = shortUnit(match?.[1] ?? quantity.defaultUnit);
     if (match !== null && (unit === '' || !Number.isNaN(scaleOf(quantity, unit)))) return { quantity, unit };
   }
   return undefined;
@@ -315,7 +315,7 @@ function scaleOf({ units }: Quantity, unit: string): number {
 function readQuantity(name: string, text: string, { quantity, unit }: Meaning, line: number): number | undefined {
   const [, number, ownUnit] = /^(\d[\d.]*(?:e[+-]?\d+)?) ?(\D*)$/i.exec(text) ?? [];
   const value = Number(number) * scaleOf(quantity, ownUnit ? shortUnit(ownUnit) : unit);
-  if (Number.isFinite(value)) return quantity.property === 'delay' ? exactMs(value) : Math.round(value);
+  if (Number.isFinite(value)) return quantity.property === 'delay' ? roundToMicroseconds(value) : Math.round(value);
   if (unit === '') return undefined;
   throw lineError(
     line,

@@ -18,17 +18,17 @@ import { readYamlFile } from '../yaml-file.js';
  * Parses a network file like `parseNetworkFile`, with the given overrides applied. Errors in an override are reported
  * on an extra line after the end of the file, with one line per override.
  */
-export function parseChangedNetworkFile(
+export function parseNetworkFileWithOverrides(
   text: string,
   file: string,
-  changes: readonly FileChange[],
+  changes: readonly FileOverride[],
   load: (path: string) => string,
   isStrategyReplaced = false,
 ): Scenario {
   // Append each override as a comment so that errors in the override have a line to point to.
-  const commented = [text, ...changes.map((change) => `# ${formatChange(change)}`)].join('\n');
+  const commented = [text, ...changes.map((change) => `# ${formatOverride(change)}`)].join('\n');
   const read = function* (contents: unknown, context: ParseContext): Incremental<Scenario | undefined> {
-    if (isMap(contents) && changes.length > 0) applyChanges(contents, changes, text.length, context);
+    if (isMap(contents) && changes.length > 0) applyOverrides(contents, changes, text.length, context);
     return yield* readNetwork(contents, context, isStrategyReplaced);
   };
   const { value, notes } = runToCompletion(readYamlFile(commented, file, load, read));
@@ -39,22 +39,27 @@ export function parseChangedNetworkFile(
  * Applies overrides to a document in order. `length` is the length of the original file, after which the override
  * comments start.
  */
-function applyChanges(contents: YAMLMap, changes: readonly FileChange[], length: number, context: ParseContext): void {
+function applyOverrides(
+  contents: YAMLMap,
+  changes: readonly FileOverride[],
+  length: number,
+  context: ParseContext,
+): void {
   let end = length;
-  context.findTargets();
+  context.refreshAliases();
   for (const change of changes) {
-    end += `\n# ${formatChange(change)}`.length;
+    end += `\n# ${formatOverride(change)}`.length;
     const [{ node: value }] = parseValues(change.value, end - change.value.length) as [WrittenValue];
     const path = findPath(change.name);
     if (path[0] === 'links' && path.length > 1 && !isIndex(path[1]))
-      setOfLinks(contents, path.slice(1), value, context);
+      setLinkFault(contents, path.slice(1), value, context);
     else setAt(contents, path, value, context);
-    context.findTargets();
+    context.refreshAliases();
   }
 }
 
 /** Changes the only entry of `links` that has this fault, or adds an entry for all links if there is none. */
-function setOfLinks(contents: YAMLMap, path: readonly string[], value: Node, context: ParseContext): void {
+function setLinkFault(contents: YAMLMap, path: readonly string[], value: Node, context: ParseContext): void {
   const links = childOf(contents, 'links', context);
   const entries = isSeq(links) ? (links.items as Node[]) : links === undefined ? [] : [links];
   const having = entries.filter((entry) => isMap(entry) && entry.has(path[0]));
@@ -64,8 +69,8 @@ function setOfLinks(contents: YAMLMap, path: readonly string[], value: Node, con
     context.addProblem(value, `"${path[0]}" appears in more than one entry of "links"; specify ${places.join(' or ')}`);
   } else if (entry !== undefined) setAt(entry, path, value, context);
   else {
-    const list = placed(new YAMLSeq<Node>(), value);
-    list.items = [...entries, placed(new YAMLMap(), value)];
+    const list = withPositionOf(new YAMLSeq<Node>(), value);
+    list.items = [...entries, withPositionOf(new YAMLMap(), value)];
     setChild(contents, 'links', list);
     setAt(list.items.at(-1) as Node, path, value, context);
   }
@@ -79,7 +84,7 @@ function setAt(parent: Node, [key, ...rest]: readonly string[], value: Node, con
     return;
   }
   if (rest.length > 0) {
-    const child = inLongForm(key, childOf(parent, key, context) ?? placed(new YAMLMap(), value));
+    const child = inLongForm(key, childOf(parent, key, context) ?? withPositionOf(new YAMLMap(), value));
     setChild(parent, key, child);
     setAt(child, rest, value, context);
   } else setChild(parent, key, value);
@@ -93,7 +98,7 @@ function inLongForm(key: string, node: Node): Node {
   const { fields = {} } = (FAULT_KINDS as Readonly<Record<string, FaultDefinition>>)[key] ?? {};
   const [first, ...others] = key === 'strategy' ? ['module', 'parameters'] : Object.keys(fields);
   if (first === undefined || others.length === 0 || !isScalar(node)) return node;
-  const map = placed(new YAMLMap(), node);
+  const map = withPositionOf(new YAMLMap(), node);
   setChild(map, first, node);
   if (node.anchor !== undefined) map.anchor = node.anchor; // Aliases must refer to the whole map.
   delete node.anchor;
@@ -110,7 +115,7 @@ function childOf(parent: YAMLMap | YAMLSeq, key: string, context: ParseContext):
   const copy = (context.resolve(child) as Node).clone() as Node;
   visit(copy, { Value: (_key, node) => void delete node.anchor });
   setChild(parent, key, copy);
-  context.findTargets();
+  context.refreshAliases();
   return copy;
 }
 
@@ -119,11 +124,11 @@ function setChild(parent: YAMLMap | YAMLSeq, key: string, value: Node): void {
   if (anchor !== undefined) value.anchor = anchor;
   if (isSeq(parent)) parent.items[Number(key)] = value;
   else if (parent.has(key)) parent.set(key, value);
-  else parent.items.push(new Pair(placed(new Scalar(key), value), value));
+  else parent.items.push(new Pair(withPositionOf(new Scalar(key), value), value));
 }
 
 /** Gives a YAML node the source position of another node and returns it. */
-function placed<T extends Node>(node: T, { range }: Node): T {
+function withPositionOf<T extends Node>(node: T, { range }: Node): T {
   node.range = range ?? null;
   return node;
 }
@@ -133,14 +138,14 @@ function isIndex(key: string | undefined): boolean {
 }
 
 /** An override that replaces or adds a value in a network file, for example `loss=5%`. */
-export interface FileChange {
+export interface FileOverride {
   /** Name of a setting, a link fault or a top-level key. Dots select nested keys, for example `workload.every`. */
   readonly name: string;
   /** The value in single-line YAML flow syntax. */
   readonly value: string;
 }
 
-export function formatChange({ name, value }: FileChange): string {
+export function formatOverride({ name, value }: FileOverride): string {
   return `${name}=${value}`;
 }
 

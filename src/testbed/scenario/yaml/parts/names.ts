@@ -7,17 +7,17 @@ import {
   type SettingName,
   type Settings,
 } from '../../../../core/protocol/settings.js';
-import { type CourseYear, YEARS } from '../../courses/years.js';
+import { COURSES_BY_YEAR, type CourseYear } from '../../courses/years.js';
 import type { NodePatterns } from '../../node-patterns.js';
 import { checked, type Field, listOf, record, tuple } from '../shape/compounds.js';
-import { scalar, writtenText } from '../shape/scalars.js';
+import { scalar, sourceText } from '../shape/scalars.js';
 import { settingValue } from '../shape/setting-value.js';
 import type { Shape } from '../shape/shape.js';
 import { writeDuration } from '../write/values.js';
 
-const MOST_CHARACTERS = 200;
+const MAX_NAME_LENGTH = 200;
 
-const NAME_SCHEMA = { type: ['string', 'number', 'boolean'], minLength: 1, maxLength: MOST_CHARACTERS };
+const NAME_SCHEMA = { type: ['string', 'number', 'boolean'], minLength: 1, maxLength: MAX_NAME_LENGTH };
 
 /** Parses a node name. Numbers and booleans are accepted as names exactly as they are written. */
 export const nodeName: Shape<string> = nameShape('a node name');
@@ -29,7 +29,7 @@ const pattern: Shape<string> = nameShape('a node name or pattern, for example n3
  * the name.
  */
 function nameShape(title: string): Shape<string> {
-  return checked(scalar(title, NAME_SCHEMA, parseName, writtenText), (name, written) =>
+  return checked(scalar(title, NAME_SCHEMA, parseName, sourceText), (name, written) =>
     /^[\u2018-\u201f\xab\xbb].*[\u2018-\u201f\xab\xbb]$/.test(name)
       ? `${written} is enclosed in typographic quotes; use straight quotes: "${name.slice(1, -1)}"`
       : undefined,
@@ -55,7 +55,7 @@ export const twoNodeGroups = tuple<[NodePatterns, NodePatterns]>(
 );
 
 function parseName(value: unknown): string | undefined {
-  return typeof value === 'string' && value.length > 0 && value.length <= MOST_CHARACTERS ? value : undefined;
+  return typeof value === 'string' && value.length > 0 && value.length <= MAX_NAME_LENGTH ? value : undefined;
 }
 
 /** Parses two node names, for example `[ann, bob]`. */
@@ -73,7 +73,7 @@ function fieldOf(name: SettingName): Field<number> {
   return { shape: settingValue(name), about: `${description} Unit: ${unit}. Default: ${value}.${more}` };
 }
 
-const PROFILE_NAMES = Object.keys(YEARS) as `${CourseYear}`[];
+const PROFILE_NAMES = Object.keys(COURSES_BY_YEAR) as `${CourseYear}`[];
 
 /** Parses a course year, which is written as a number. */
 export const profile = scalar(

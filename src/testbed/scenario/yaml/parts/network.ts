@@ -2,12 +2,12 @@
 // schema are generated. The top-level keys are at the end of this file, after the shapes of the nested values.
 import { isMap, isScalar, isSeq, type Node } from 'yaml';
 import { type AttachedNode, mapCredentials } from '../../attached-node.js';
-import { YEARS } from '../../courses/years.js';
+import { COURSES_BY_YEAR } from '../../courses/years.js';
 import { DISK_FIELDS, type DiskBehavior, RELIABLE_DISK } from '../../disk-behavior.js';
 import { withCourseCommands } from '../../programs/commands.js';
 import {
   DEFAULT_PROGRAM,
-  engineFor,
+  defaultEngineFor,
   LIMIT_FIELDS,
   PROGRAM_INTERFACES,
   type ProgramAssignment,
@@ -15,15 +15,15 @@ import {
 import { EMPTY_SCENARIO, type NodeOverride, type Scenario, type ScenarioTopology } from '../../scenario.js';
 import { ENGINE_KINDS, type ScenarioNode } from '../../scenario-node.js';
 import { parseGraph } from '../../topology/formats/graph-file.js';
-import { type DescribedLink, isDescribed } from '../../topology/formats/named-graph.js';
+import { hasLinkProperties, type LinkWithProperties } from '../../topology/formats/named-graph.js';
 import type { ArrivalProcess, Workload } from '../../workload.js';
 import { fieldShape, fieldsShape } from '../kind-syntax.js';
-import { listOf, record, shortOr, transform } from '../shape/compounds.js';
+import { listOf, record, transform, withShorthand } from '../shape/compounds.js';
 import { bool, choice, integer, scalar, text } from '../shape/scalars.js';
 import type { ParseContext, Shape } from '../shape/shape.js';
 import { byteRange, duration } from '../shape/units.js';
 import { variant } from '../shape/variant.js';
-import { readAlone } from '../yaml-file.js';
+import { readYamlSnippet } from '../yaml-file.js';
 import { nodeName, nodeNames, nodeSettings, pairOfNames, profile } from './names.js';
 import { strategy } from './strategy.js';
 import { assertions, churn, links, mobility, timeline } from './timeline.js';
@@ -66,7 +66,7 @@ const nodeList = record('a node list', {
  * @throws YamlFileError if the list is invalid.
  */
 export function parseNodeList(content: string): readonly AttachedNode[] {
-  return readAlone(content, 'node list', readList);
+  return readYamlSnippet(content, 'node list', readList);
 }
 
 function readList(contents: Node, context: ParseContext): readonly AttachedNode[] | undefined {
@@ -109,13 +109,13 @@ const attachedNodes: Shape<readonly AttachedNode[]> = {
   },
 };
 
-const MOST_NODES = 1_000_000;
+const MAX_NODES = 1_000_000;
 
 const counted = record('a node set', {
-  count: { shape: integer(1, MOST_NODES), about: 'Number of nodes.', required: true },
+  count: { shape: integer(1, MAX_NODES), about: 'Number of nodes.', required: true },
   prefix: { shape: text, about: 'Prefix of the node names. For example, n produces n1, n2, and so on. Default: n.' },
 });
-const count = integer(1, MOST_NODES);
+const count = integer(1, MAX_NODES);
 const names = listOf(nodeName);
 
 /** Parses the `nodes` key: a node count, a list of names, or a count with a name prefix. */
@@ -123,24 +123,26 @@ const nodes: Shape<readonly ScenarioNode[]> = {
   title: 'a node count (for example, 20), a list of names (for example, [ann, bob]) or { count, prefix }',
   schema: { anyOf: [count.schema, { type: 'array', items: nodeName.schema, minItems: 1 }, counted.schema] },
   read(node, context) {
-    const scenarioNodes = isSeq(node) ? names.read(node, context)?.map((name) => ({ name })) : readMany(node, context);
+    const scenarioNodes = isSeq(node)
+      ? names.read(node, context)?.map((name) => ({ name }))
+      : readNumberedNodes(node, context);
     return scenarioNodes === undefined ? undefined : context.withSource(scenarioNodes, node);
   },
 };
 
-function readMany(node: Node, context: ParseContext): readonly ScenarioNode[] | undefined {
+function readNumberedNodes(node: Node, context: ParseContext): readonly ScenarioNode[] | undefined {
   if (isMap(node)) {
     const read = counted.read(node, context);
     return read === undefined ? undefined : numberedNodes(read.count, read.prefix ?? 'n');
   }
   if (!isScalar(node) || typeof node.value !== 'number')
     return context.addProblem(node, `"nodes" must be ${nodes.title}`);
-  const many = count.read(node, context);
-  return many === undefined ? undefined : numberedNodes(many, 'n');
+  const nodeCount = count.read(node, context);
+  return nodeCount === undefined ? undefined : numberedNodes(nodeCount, 'n');
 }
 
-function numberedNodes(many: number, prefix: string): readonly ScenarioNode[] {
-  return Array.from({ length: many }, (_, at) => ({ name: `${prefix}${at + 1}` }));
+function numberedNodes(nodeCount: number, prefix: string): readonly ScenarioNode[] {
+  return Array.from({ length: nodeCount }, (_, at) => ({ name: `${prefix}${at + 1}` }));
 }
 
 const override = record('an override', {
@@ -159,7 +161,7 @@ const overrides: Shape<readonly NodeOverride[]> = listOf(
 interface TopologyPart {
   readonly topology: ScenarioTopology;
   readonly nodes?: readonly ScenarioNode[];
-  readonly describedLinks?: readonly DescribedLink[] | undefined;
+  readonly describedLinks?: readonly LinkWithProperties[] | undefined;
 }
 
 /** Parses a link that has its own delay or bandwidth. */
@@ -167,13 +169,13 @@ const describedLink = record('a link', {
   link: { shape: pairOfNames, about: 'Names of the two nodes that the link connects.', required: true },
   delay: { shape: fieldShape({ unit: 'ms' }), about: 'Delay of every packet on the link.' },
   bytesPerSecond: {
-    shape: fieldShape({ unit: 'bytes', least: 1 }),
+    shape: fieldShape({ unit: 'bytes', min: 1 }),
     about: 'Bandwidth of each direction of the link, in bytes per second.',
   },
 });
-const edge: Shape<DescribedLink> = shortOr(
-  transform(pairOfNames, (ends): DescribedLink => ({ ends })),
-  transform(describedLink, ({ link: ends, ...properties }) => ({ ends, ...properties }) as DescribedLink),
+const edge: Shape<LinkWithProperties> = withShorthand(
+  transform(pairOfNames, (ends): LinkWithProperties => ({ ends })),
+  transform(describedLink, ({ link: ends, ...properties }) => ({ ends, ...properties }) as LinkWithProperties),
 );
 const edges = listOf(edge, 'a list of links, for example [[ann, bob], [bob, eve]]');
 const topologyFile = record('a graph file reference', {
@@ -195,7 +197,7 @@ const topology: Shape<TopologyPart> = {
     const read = isScalar(node) ? text.read(node, context) : edges.read(node, context);
     if (read === undefined || typeof read === 'string') return read === undefined ? undefined : { topology: read };
     const links = read.map(({ ends }) => ends);
-    return { topology: context.withSource(links, node), describedLinks: read.filter(isDescribed) };
+    return { topology: context.withSource(links, node), describedLinks: read.filter(hasLinkProperties) };
   },
 };
 
@@ -212,10 +214,10 @@ function readFile(node: Node, context: ParseContext): TopologyPart | undefined {
   };
 }
 
-const MOST_MESSAGES = 1_000_000;
+const MAX_MESSAGES = 1_000_000;
 
 const burst = record('a burst', {
-  messages: { shape: integer(1, MOST_MESSAGES), about: 'Number of messages in each burst.', required: true },
+  messages: { shape: integer(1, MAX_MESSAGES), about: 'Number of messages in each burst.', required: true },
   every: { shape: duration, about: 'Interval between bursts.', required: true },
 });
 
@@ -227,7 +229,7 @@ const COMMON = {
   start: { shape: duration, about: 'Time at which the workload starts. Default: 0.' },
   until: { shape: duration, about: 'Time after which no more messages are published.' },
   messages: {
-    shape: integer(1, MOST_MESSAGES),
+    shape: integer(1, MAX_MESSAGES),
     about: 'Number of messages per sender, or the total number if `from` is not set.',
   },
   size: {
@@ -246,7 +248,7 @@ const COMMON = {
 } as const;
 
 const entry = variant('a workload', COMMON, {
-  once: { shape: duration, about: 'Publishes one message per sender at the given time.', alone: 0 },
+  once: { shape: duration, about: 'Publishes one message per sender at the given time.', bareValue: 0 },
   every: { shape: duration, about: 'Publishes one message per sender at the given fixed interval.' },
   poisson: { shape: duration, about: 'Publishes messages as a Poisson process with the given mean interval.' },
   burst: { shape: burst, about: 'Publishes bursts of messages at a fixed interval.' },
@@ -343,13 +345,13 @@ function toAssignment(parsed: NonNullable<ReturnType<typeof program.read>>): Pro
 }
 
 /** Parses the `storage` key into a disk configuration, or into undefined if nodes have no disks. */
-const storage: Shape<DiskBehavior | undefined> = shortOr(
+const storage: Shape<DiskBehavior | undefined> = withShorthand(
   transform(bool, (hasDisks) => (hasDisks ? RELIABLE_DISK : undefined)),
   fieldsShape('a storage configuration', DISK_FIELDS),
 );
 
 /** Default maximum duration of a run that waits for convergence. */
-const DEFAULT_LIMIT = 60_000;
+const DEFAULT_TIMEOUT_MS = 60_000;
 
 const fields = record('a network definition', {
   name: { shape: text, about: 'Name of the network. Default: the file name.' },
@@ -446,13 +448,13 @@ function toScenario(parsed: NonNullable<ReturnType<typeof fields.read>>): Scenar
     ...EMPTY_SCENARIO,
     warmUp: 1_000,
     ...(given as Partial<Scenario>),
-    engine: given.engine ?? (attached === undefined ? engineFor(given.programs) : 'attached'),
+    engine: given.engine ?? (attached === undefined ? defaultEngineFor(given.programs) : 'attached'),
     nodes: given.nodes ?? graph?.nodes ?? [],
     topology: graph?.topology ?? [],
     // Without a profile, reuse the parsed object so that errors in the settings keep their source position.
-    settings: year === undefined ? (settings ?? {}) : { ...YEARS[year].times, ...settings },
+    settings: year === undefined ? (settings ?? {}) : { ...COURSES_BY_YEAR[year].times, ...settings },
     describedLinks: graph?.describedLinks ?? [],
-    end: end === undefined ? { kind: 'converged', timeout: timeout ?? DEFAULT_LIMIT } : { kind: 'at', ms: end },
+    end: end === undefined ? { kind: 'converged', timeout: timeout ?? DEFAULT_TIMEOUT_MS } : { kind: 'at', ms: end },
     assertions,
     strategy: given.strategy ?? (year && 'mongering'),
     attached: attached ?? [],

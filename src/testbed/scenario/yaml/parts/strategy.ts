@@ -3,9 +3,9 @@
 import { isMap, type Node, type Pair } from 'yaml';
 import { checkStrategyName, isStrategyName } from '../../../../core/dissemination/built-in-strategies.js';
 import type { StrategyParameters } from '../../../../core/dissemination/strategy.js';
-import { errorOf } from '../../checks/problem.js';
+import { catchError } from '../../checks/problem.js';
 import { formatStrategyReference, parseStrategyReference } from '../../strategy-reference.js';
-import { checked, keyOf, record, shortOr, transform } from '../shape/compounds.js';
+import { checked, keyOf, record, transform, withShorthand } from '../shape/compounds.js';
 import { invalidValueMessage, scalar, text } from '../shape/scalars.js';
 import type { Shape } from '../shape/shape.js';
 
@@ -15,7 +15,7 @@ const strategyName: Shape<string> = {
   schema: text.schema,
   read(node, context) {
     const name = text.read(node, context);
-    const error = name === undefined ? undefined : errorOf(() => checkStrategyName(name));
+    const error = name === undefined ? undefined : catchError(() => checkStrategyName(name));
     return error === undefined ? name : context.addProblem(node, error.message);
   },
 };
@@ -55,16 +55,16 @@ const strategyWithParameters = record('a strategy with parameters', {
   },
 });
 
-const ownStrategy = checked(strategyWithParameters, ({ module, parameters: chosen }) =>
+const customStrategy = checked(strategyWithParameters, ({ module, parameters: chosen }) =>
   isStrategyName(module) && chosen !== undefined
     ? `the built-in ${module} strategy has no parameters; use "settings" instead (see docs/settings.md)`
     : undefined,
 );
 
 /** Parses a dissemination strategy into a built-in name or a module reference with a query string of parameters. */
-export const strategy: Shape<string> = shortOr(
+export const strategy: Shape<string> = withShorthand(
   strategyName,
-  transform(ownStrategy, (written) => {
+  transform(customStrategy, (written) => {
     const { path, parameters: own } = parseStrategyReference(written.module);
     return formatStrategyReference(path, { ...own, ...written.parameters });
   }),

@@ -8,7 +8,7 @@ import {
   type Fault,
   type FaultDefinition,
   type FaultKind,
-  fieldsOf,
+  faultFields,
   type LinkFault,
 } from '../../faults/fault.js';
 import {
@@ -24,20 +24,28 @@ import {
   type Mobility,
   type Movement,
   type MovementPath,
-  RANDOM_WAYPOINT,
+  RANDOM_WAYPOINT_FIELDS,
   type Waypoint,
 } from '../../mobility/plan-mobility.js';
 import type { NodePatterns } from '../../node-patterns.js';
 import { ACTION_KINDS, type TimelineAction, type TimelineEntry } from '../../timeline/timeline-entry.js';
 import { parseChurnTrace, parsePositionTrace } from '../../traces.js';
-import { fieldShape, fieldsShape, fileFields, kindShape, mustBe, writeFields, writeKind } from '../kind-syntax.js';
-import { checked, type Field, listOf, record, shortOr, transform, tuple } from '../shape/compounds.js';
+import {
+  fieldShape,
+  fieldsShape,
+  fileFields,
+  kindShape,
+  outOfRangeMessage,
+  writeFields,
+  writeKind,
+} from '../kind-syntax.js';
+import { checked, type Field, listOf, record, transform, tuple, withShorthand } from '../shape/compounds.js';
 import { fileOf, literal, scalar, text } from '../shape/scalars.js';
 import type { Shape } from '../shape/shape.js';
-import { duration, linkTimeRange } from '../shape/units.js';
+import { duration, linkDelayRange } from '../shape/units.js';
 import { type VariantKind, variant, variantKinds } from '../shape/variant.js';
-import { ifGiven, writeDuration, writeDurationRange, writeList } from '../write/values.js';
-import { readAlone } from '../yaml-file.js';
+import { mapDefined, writeDuration, writeDurationRange, writeList } from '../write/values.js';
+import { readYamlSnippet } from '../yaml-file.js';
 import { nodeGroups, nodeName, nodeNames, twoNodeGroups } from './names.js';
 
 /** The YAML shape of each fault kind, keyed by its name in network files. */
@@ -47,31 +55,31 @@ const oneFault = variant('a fault', {}, FAULT_SHAPES);
 
 /** Parses a fault from its kind and its value in network file syntax. Throws YamlFileError if either is invalid. */
 export function parseFault(kind: string, value = ''): Fault {
-  return readAlone(`${kind}: ${value}`, 'fault', (node, context) => oneFault.read(node, context)).value;
+  return readYamlSnippet(`${kind}: ${value}`, 'fault', (node, context) => oneFault.read(node, context)).value;
 }
 
 /** Parses a link selector in network file syntax. Throws YamlFileError if the selector is invalid. */
 export function parseSelector(text: string): LinkSelector {
-  return readAlone(text, 'link selector', (node, context) => linkSelector.read(node, context));
+  return readYamlSnippet(text, 'link selector', (node, context) => linkSelector.read(node, context));
 }
 
 function faultKind(kind: string, { about, fields, distributions = {} }: FaultDefinition): VariantKind<Fault> {
   const shape = fields === undefined ? distributionShape(kind, distributions) : kindShape(kind, fields);
-  const isAlone = fields !== undefined && Object.keys(fields).length === 0;
+  const hasNoFields = fields !== undefined && Object.keys(fields).length === 0;
   return {
     about,
     shape: transform(shape, (value) => ({ kind, ...value }) as Fault),
     with: ['on', 'id', 'for'],
-    ...(isAlone && { alone: { kind } as Fault }),
+    ...(hasNoFields && { bareValue: { kind } as Fault }),
   };
 }
 
 /** Returns a shape that accepts a named distribution, or a single duration or a range of durations as shorthand. */
 function distributionShape(title: string, distributions: NonNullable<FaultDefinition['distributions']>): Shape<object> {
   const kinds = variantKinds(distributions, (name, { about, fields }) => ({ about, shape: kindShape(name, fields) }));
-  return shortOr<object>(
+  return withShorthand<object>(
     transform(
-      checked(linkTimeRange, ({ max }, written) => mustBe(written, rangeProblem({ unit: 'ms' }, max))),
+      checked(linkDelayRange, ({ max }, written) => outOfRangeMessage(written, rangeProblem({ unit: 'ms' }, max))),
       ({ min, max }) => (min === max ? { distribution: 'constant', ms: min } : { distribution: 'uniform', min, max }),
     ),
     transform(variant(`a ${title} distribution`, {}, kinds), ({ kind, value }) => ({
@@ -97,7 +105,7 @@ const selectorKinds = variant(
 );
 
 /** Parses a link selector: `all`, a list of nodes, or a map such as `{ between: [n1, n2] }`. */
-const linkSelector: Shape<LinkSelector> = shortOr(
+const linkSelector: Shape<LinkSelector> = withShorthand(
   transform(
     nodeNames,
     (nodes): LinkSelector =>
@@ -141,12 +149,12 @@ function toLinkFaults({
 /** Formats a fault for a network file, for example `{ loss: 5% }`. */
 export function writeFault(fault: Fault): object {
   if (fault.kind !== 'delay' || fault.distribution === 'constant')
-    return { [fault.kind]: writeKind(fieldsOf(fault), fault) };
+    return { [fault.kind]: writeKind(faultFields(fault), fault) };
   return {
     delay:
       fault.distribution === 'uniform'
         ? writeDurationRange(fault)
-        : { [fault.distribution]: writeKind(fieldsOf(fault), fault) },
+        : { [fault.distribution]: writeKind(faultFields(fault), fault) },
   };
 }
 
@@ -194,11 +202,11 @@ const entryShape = variant(
   },
   {
     ...FAULT_SHAPES,
-    partition: cutBetween(
+    partition: partitionKind(
       'across',
       'Drops all packets between the given groups. Use "*" as the last group to select all remaining nodes.',
     ),
-    oneWayPartition: cutBetween(
+    oneWayPartition: partitionKind(
       'oneWayAcross',
       'Drops all packets from each group to the groups that follow it in the list.',
     ),
@@ -206,20 +214,20 @@ const entryShape = variant(
   },
 );
 
-function cutBetween(links: SelectionKind, about: string): VariantKind<LinkSelector> {
+function partitionKind(links: SelectionKind, about: string): VariantKind<LinkSelector> {
   return { shape: transform(nodeGroups, (groups) => ({ links, groups })), about, with: ['id', 'for'] };
 }
 
 function actionKind(
   kind: string,
-  { about, fields, mayStandAlone = false }: KindDefinition,
+  { about, fields, allowsBareName = false }: KindDefinition,
 ): VariantKind<TimelineAction> {
   const toValue = (value: object): TimelineAction => ({ do: kind, ...defaultsOf(fields), ...value }) as TimelineAction;
   return {
     about,
-    shape: transform(kindShape(kind, ownFields(fields)), toValue),
+    shape: transform(kindShape(kind, nestedFields(fields)), toValue),
     with: 'memory' in fields ? ['memory'] : [],
-    ...(mayStandAlone && { alone: toValue({}) }),
+    ...(allowsBareName && { bareValue: toValue({}) }),
   };
 }
 
@@ -227,7 +235,7 @@ function actionKind(
  * Returns the fields that are nested under an action's key. `memory` is excluded because it is a sibling key, as in
  * `{ at: 1 s, restart: n3, memory: lost }`.
  */
-function ownFields(fields: KindFields): KindFields {
+function nestedFields(fields: KindFields): KindFields {
   const { memory: _, ...own } = fields;
   return own;
 }
@@ -239,14 +247,14 @@ export const timeline: Shape<readonly TimelineEntry[]> = listOf(
 );
 
 function toAction({ value, common }: NonNullable<ReturnType<typeof entryShape.read>>): TimelineAction {
-  const { on = { links: 'all' }, id, for: lasts, memory: held } = common;
-  if ('do' in value) return held === undefined ? value : ({ ...value, memory: held } as TimelineAction);
+  const { on = { links: 'all' }, id, for: durationMs, memory: memoryMode } = common;
+  if ('do' in value) return memoryMode === undefined ? value : ({ ...value, memory: memoryMode } as TimelineAction);
   const fault: { on: LinkSelector; fault: Fault } =
     'links' in value ? { on: value, fault: { kind: 'linkFailure' } } : { on, fault: value };
   return {
     do: 'fault',
     fault: { ...fault, ...(id !== undefined && { id }) },
-    ...(lasts !== undefined && { duration: lasts }),
+    ...(durationMs !== undefined && { duration: durationMs }),
   };
 }
 
@@ -257,11 +265,14 @@ export function writeTimelineEntry({ at, action }: TimelineEntry): object {
 
 function writeAction(action: Exclude<TimelineAction, { do: 'fault' }>): object {
   const { fields }: KindDefinition = ACTION_KINDS[action.do];
-  return { [action.do]: writeKind(ownFields(fields), action), memory: writeFields(fields, action)['memory'] };
+  return { [action.do]: writeKind(nestedFields(fields), action), memory: writeFields(fields, action)['memory'] };
 }
 
-function writeFaultAction({ fault: { fault, on, id }, duration: lasts }: TimelineAction & { do: 'fault' }): object {
-  const common = { for: ifGiven(lasts, writeDuration), id };
+function writeFaultAction({
+  fault: { fault, on, id },
+  duration: durationMs,
+}: TimelineAction & { do: 'fault' }): object {
+  const common = { for: mapDefined(durationMs, writeDuration), id };
   if (fault.kind !== 'linkFailure' || (on.links !== 'across' && on.links !== 'oneWayAcross'))
     return { ...writeFault(fault), on: writeSelector(on), ...common };
   return { [on.links === 'across' ? 'partition' : 'oneWayPartition']: writeGroups(on.groups), ...common };
@@ -279,14 +290,17 @@ export const assertions: Shape<readonly Assertion[]> = listOf(
 );
 
 /** Returns the syntax of one assertion kind: a map of its fields, or `true` if the kind has no fields. */
-function assertionKind(kind: string, { about, fields, mayStandAlone = false }: KindDefinition): VariantKind<Assertion> {
+function assertionKind(
+  kind: string,
+  { about, fields, allowsBareName = false }: KindDefinition,
+): VariantKind<Assertion> {
   const isPlain = Object.keys(fields).length === 0;
   const shape: Shape<unknown> = isPlain ? literal(true) : fieldsShape(`the "${kind}" map`, fields);
   const toAssertion = (value: object): Assertion => ({ kind, ...value }) as Assertion;
   return {
     about,
     shape: transform(shape, (value) => toAssertion(value as object)),
-    ...((isPlain || mayStandAlone) && { alone: toAssertion(defaultsOf(fields)) }),
+    ...((isPlain || allowsBareName) && { bareValue: toAssertion(defaultsOf(fields)) }),
   };
 }
 
@@ -372,7 +386,7 @@ const movement = variant(
         'Path to a trace file in which each line has a time, a node, x and y, separated by spaces or commas, for example "1000 car1 20 5". Times are in milliseconds unless a header line such as "time_s node x y" sets the unit.',
     },
     randomWaypoint: {
-      shape: fieldsShape('a random waypoint model', RANDOM_WAYPOINT),
+      shape: fieldsShape('a random waypoint model', RANDOM_WAYPOINT_FIELDS),
       about: 'Random waypoint model: each node repeatedly picks a random destination, moves there and pauses.',
     },
   },
@@ -397,7 +411,7 @@ export function writeMobility(given: Mobility): object {
 }
 
 function writeMovement(given: Movement): object {
-  if (given.kind === 'randomWaypoint') return { randomWaypoint: writeFields(RANDOM_WAYPOINT, given) };
+  if (given.kind === 'randomWaypoint') return { randomWaypoint: writeFields(RANDOM_WAYPOINT_FIELDS, given) };
   const paths = given.paths.map(({ node, waypoints }) => ({
     node,
     waypoints: waypoints.map(({ at, x, y }) => [writeDuration(at), x, y]),

@@ -2,7 +2,7 @@
 
 import { isMap, isScalar, isSeq, type Node, type Pair, type YAMLMap, type YAMLSeq } from 'yaml';
 import { suggestSpelling } from '../../../../core/protocol/spelling.js';
-import { abbreviate, formatNode, invalidValueMessage, writtenText } from './scalars.js';
+import { abbreviate, formatNode, invalidValueMessage, sourceText } from './scalars.js';
 import type { JsonSchema, ParseContext, Shape } from './shape.js';
 
 /** The definition of one key of a YAML map. */
@@ -12,7 +12,7 @@ export interface Field<T> {
   readonly about: string;
   readonly required?: boolean;
   /** Value to use if the key appears without a value. If undefined, a value is required. */
-  readonly alone?: T;
+  readonly bareValue?: T;
 }
 
 type Fields = Readonly<Record<string, Field<unknown>>>;
@@ -60,7 +60,7 @@ function readFields(
     else if (value !== undefined && !isNull(value)) values[name] = field.shape.read(value, context);
     else
       values[name] =
-        field.alone ?? context.addProblem(pair, `missing value for "${name}": must be ${field.shape.title}`);
+        field.bareValue ?? context.addProblem(pair, `missing value for "${name}": must be ${field.shape.title}`);
   }
   for (const name of names)
     if (fields[name]?.required && !present.has(name))
@@ -69,7 +69,7 @@ function readFields(
 }
 
 export function keyOf({ key }: Pair): string {
-  return isScalar(key) ? String(writtenText(key)) : '';
+  return isScalar(key) ? String(sourceText(key)) : '';
 }
 
 function isNull(node: Node): boolean {
@@ -81,8 +81,8 @@ export function unknownKeyMessage(name: string, names: readonly string[], title:
   return `unknown key "${abbreviate(name)}" in ${title}; ${near === undefined ? `valid keys: ${names.join(', ')}` : `did you mean "${near}"?`}`;
 }
 
-function fieldSchema({ shape: { schema }, about, alone }: Field<unknown>): JsonSchema {
-  return { description: about, ...(alone === undefined ? schema : { anyOf: [schema, { type: 'null' }] }) };
+function fieldSchema({ shape: { schema }, about, bareValue }: Field<unknown>): JsonSchema {
+  return { description: about, ...(bareValue === undefined ? schema : { anyOf: [schema, { type: 'null' }] }) };
 }
 
 /** Returns a shape for a list of items. A single item can be written without the list syntax. */
@@ -127,7 +127,7 @@ export function tuple<const T extends readonly unknown[]>(
 }
 
 /** Returns a shape that parses maps with `long` and all other values with the shorthand shape `short`. */
-export function shortOr<T>(short: Shape<T>, long: Shape<T>): Shape<T> {
+export function withShorthand<T>(short: Shape<T>, long: Shape<T>): Shape<T> {
   return {
     title: `${short.title}, or ${long.title}`,
     schema: { anyOf: [short.schema, long.schema] },

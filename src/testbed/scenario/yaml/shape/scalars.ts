@@ -66,7 +66,7 @@ function isScalar(node: Node | null): node is Scalar {
  * Returns numbers and booleans as their source text, so that `007`, `1.10` and `1e3` are preserved where a string is
  * expected.
  */
-export function writtenText({ value, source }: Scalar): unknown {
+export function sourceText({ value, source }: Scalar): unknown {
   return typeof value === 'number' || typeof value === 'boolean' ? (source ?? String(value)) : value;
 }
 
@@ -75,7 +75,7 @@ export function formatNode(node: Node): string {
   if (!isScalar(node)) return 'this value';
   const { value } = node;
   if (value === null) return 'an empty value';
-  if (typeof value !== 'string') return String(writtenText(node));
+  if (typeof value !== 'string') return String(sourceText(node));
   return `"${escapeInvisibleCharacters(abbreviate(value))}"`;
 }
 
@@ -94,7 +94,7 @@ export const text: Shape<string> = scalar(
   { type: ['string', 'number'] },
   (value) => (typeof value === 'string' ? value : undefined),
   // Reject booleans so that `pcap: false` is not read as a directory name.
-  (node) => (typeof node.value === 'boolean' ? node.value : writtenText(node)),
+  (node) => (typeof node.value === 'boolean' ? node.value : sourceText(node)),
 );
 
 /**

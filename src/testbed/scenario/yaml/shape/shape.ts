@@ -34,7 +34,7 @@ export interface Shape<T> {
  * Maximum number of values in a file after aliases are expanded. The limit protects against exponential alias expansion
  * ("billion laughs").
  */
-const MOST_VALUES = 500_000;
+const MAX_VALUES = 500_000;
 
 /** An error at a position in a file. Lines and columns start at 1. */
 export interface FileProblem {
@@ -104,7 +104,7 @@ export class ParseContext {
    * @throws INVALID_REQUEST if the document expands to too many values.
    */
   resolve(node: Node | null | undefined): Node | undefined {
-    if (++this.values > MOST_VALUES) throw invalidRequest('aliases expand to too many values; use fewer aliases');
+    if (++this.values > MAX_VALUES) throw invalidRequest('aliases expand to too many values; use fewer aliases');
     if (!isAlias(node)) return node ?? undefined;
     this.targets ??= targetsOf(this.document);
     return this.targets.get(node) ?? node;
@@ -114,7 +114,7 @@ export class ParseContext {
    * Updates the targets of all aliases. Call this before modifying the document and after each modification. An alias
    * whose anchor was removed keeps its previous target.
    */
-  findTargets(): void {
+  refreshAliases(): void {
     this.targets = new Map([...(this.targets ?? []), ...targetsOf(this.document)]);
   }
 

@@ -8,7 +8,7 @@ import {
   rangePattern,
   SIZE_UNITS,
 } from '../../../../core/units.js';
-import { exactMs } from '../../links/link-rule.js';
+import { roundToMicroseconds } from '../../links/link-rule.js';
 import { quantity, type ScalarShape } from './scalars.js';
 import type { JsonSchema } from './shape.js';
 
@@ -42,14 +42,14 @@ function rangeIn(round: (exact: number) => number): ScalarShape<Range> {
 }
 
 /** Parses a duration and rounds it to whole milliseconds. */
-export const duration = durationIn(wholeMs);
-export const durationRange = rangeIn(wholeMs);
+export const duration = durationIn(roundToMilliseconds);
+export const durationRange = rangeIn(roundToMilliseconds);
 /** Parses a link delay in milliseconds, with microsecond precision. */
-export const linkTime = durationIn(exactMs);
-export const linkTimeRange = rangeIn(exactMs);
+export const linkDelay = durationIn(roundToMicroseconds);
+export const linkDelayRange = rangeIn(roundToMicroseconds);
 
 /** Rounds a duration to the nearest whole millisecond. A positive duration is never rounded to 0. */
-export function wholeMs(exact: number): number {
+export function roundToMilliseconds(exact: number): number {
   return exact > 0 ? Math.max(1, Math.round(exact)) : 0;
 }
 
@@ -64,8 +64,8 @@ export const fraction: ScalarShape<number> = quantity(
   },
   (value) => {
     const match = typeof value === 'string' ? /^(\d+(?:\.\d+)?) ?%$/.exec(value) : null;
-    const share = match === null ? value : Number(match[1]) / 100;
-    return typeof share === 'number' && share >= 0 && share <= 1 ? share : undefined;
+    const parsed = match === null ? value : Number(match[1]) / 100;
+    return typeof parsed === 'number' && parsed >= 0 && parsed <= 1 ? parsed : undefined;
   },
 );
 

@@ -52,7 +52,7 @@ class VariantShape implements Shape<object> {
    * only the common keys.
    */
   private readonly maps: ReadonlyMap<string | undefined, Shape<object>>;
-  private readonly mayStandAlone: boolean;
+  private readonly allowsBareName: boolean;
 
   constructor(
     readonly title: string,
@@ -62,13 +62,15 @@ class VariantShape implements Shape<object> {
     const names = Object.keys(kinds);
     const maps = names.map((name) => [name, record(title, this.fieldsOf(name))] as const);
     this.maps = new Map<string | undefined, Shape<object>>([...maps, [undefined, record(title, common)]]);
-    this.mayStandAlone = !Object.values(common).some(({ required }) => required === true);
-    const lone = this.mayStandAlone ? names.filter((name) => kinds[name]?.alone !== undefined) : [];
-    this.schema = { anyOf: [...maps.map(([, { schema }]) => schema), ...(lone.length > 0 ? [{ enum: lone }] : [])] };
+    this.allowsBareName = !Object.values(common).some(({ required }) => required === true);
+    const bareNames = this.allowsBareName ? names.filter((name) => kinds[name]?.bareValue !== undefined) : [];
+    this.schema = {
+      anyOf: [...maps.map(([, { schema }]) => schema), ...(bareNames.length > 0 ? [{ enum: bareNames }] : [])],
+    };
   }
 
   read(node: Node, context: ParseContext): object | undefined {
-    if (isScalar(node) && this.mayStandAlone) return this.readLone(node, context);
+    if (isScalar(node) && this.allowsBareName) return this.readBareName(node, context);
     if (!isMap(node))
       return context.addProblem(
         node,
@@ -78,7 +80,7 @@ class VariantShape implements Shape<object> {
     const chosen = this.choose(node, context);
     const kind = chosen && keyOf(chosen);
     const map = new YAMLMap();
-    map.items = node.items.filter((pair) => pair === chosen || this.goesWith(keyOf(pair), kind));
+    map.items = node.items.filter((pair) => pair === chosen || this.isAllowedWith(keyOf(pair), kind));
     map.range = node.range ?? null;
     const values = this.maps.get(kind)?.read(map, context);
     if (kind === undefined || values === undefined || context.problems.length > before) return undefined;
@@ -87,12 +89,12 @@ class VariantShape implements Shape<object> {
   }
 
   private fieldsOf(kind: string): Fields {
-    const common = Object.entries(this.common).filter(([key]) => this.goesWith(key, kind));
+    const common = Object.entries(this.common).filter(([key]) => this.isAllowedWith(key, kind));
     return { [kind]: { ...(this.kinds[kind] as Field<unknown>), required: true }, ...Object.fromEntries(common) };
   }
 
   /** Reports whether a key is a common key that is allowed with the given kind. */
-  private goesWith(key: string, kind: string | undefined): boolean {
+  private isAllowedWith(key: string, kind: string | undefined): boolean {
     const keys = kind === undefined ? undefined : this.kinds[kind]?.with;
     return (
       Object.hasOwn(this.common, key) &&
@@ -106,7 +108,9 @@ class VariantShape implements Shape<object> {
   private choose(map: YAMLMap, context: ParseContext): Pair | undefined {
     const pairs = map.items;
     const names = Object.keys(this.kinds);
-    const unknownPairs = pairs.filter((pair) => !this.goesWith(keyOf(pair), undefined) && !names.includes(keyOf(pair)));
+    const unknownPairs = pairs.filter(
+      (pair) => !this.isAllowedWith(keyOf(pair), undefined) && !names.includes(keyOf(pair)),
+    );
     for (const pair of unknownPairs)
       context.addProblem(pair, unknownKeyMessage(keyOf(pair), [...Object.keys(this.common), ...names], this.title));
     const [first, ...more] = pairs.filter((pair) => names.includes(keyOf(pair)));
@@ -121,19 +125,19 @@ class VariantShape implements Shape<object> {
         `${this.title} cannot have both "${name}" and "${keyOf(pair)}"; move "${keyOf(pair)}" to a separate entry`,
       );
     for (const key of pairs.filter(
-      (each) => this.goesWith(keyOf(each), undefined) && !this.goesWith(keyOf(each), name),
+      (each) => this.isAllowedWith(keyOf(each), undefined) && !this.isAllowedWith(keyOf(each), name),
     ))
       context.addProblem(key, `"${keyOf(key)}" cannot be used with "${name}"`);
     return first;
   }
 
-  private readLone(node: Node, context: ParseContext): object | undefined {
+  private readBareName(node: Node, context: ParseContext): object | undefined {
     const name = isScalar(node) ? String(node.value) : '';
     const kind = Object.hasOwn(this.kinds, name) ? this.kinds[name] : undefined;
     if (kind === undefined)
       return context.addProblem(node, unknownKeyMessage(name, Object.keys(this.kinds), this.title));
-    if (kind.alone === undefined)
+    if (kind.bareValue === undefined)
       return context.addProblem(node, `missing value for "${name}": must be ${kind.shape.title}`);
-    return context.withSource({ kind: name, value: kind.alone, common: {} }, node);
+    return context.withSource({ kind: name, value: kind.bareValue, common: {} }, node);
   }
 }

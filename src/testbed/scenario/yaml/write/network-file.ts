@@ -4,7 +4,7 @@ import { stringify } from 'yaml';
 import { Random } from '../../../../core/protocol/random.js';
 import { type Churn, planChurn } from '../../churn/churn.js';
 import { DISK_FIELDS, type DiskBehavior } from '../../disk-behavior.js';
-import { engineFor, LIMIT_FIELDS, type ProgramAssignment } from '../../programs/external-program.js';
+import { defaultEngineFor, LIMIT_FIELDS, type ProgramAssignment } from '../../programs/external-program.js';
 import type { NodeOverride, Scenario } from '../../scenario.js';
 import type { ScenarioNode } from '../../scenario-node.js';
 import type { TimelineEntry } from '../../timeline/timeline-entry.js';
@@ -13,7 +13,7 @@ import type { Workload } from '../../workload.js';
 import { writeFields } from '../kind-syntax.js';
 import { writeSettings } from '../parts/names.js';
 import { writeAssertion, writeChurn, writeLinks, writeMobility, writeTimelineEntry } from '../parts/timeline.js';
-import { ifGiven, unless, writeDuration, writeList, writeNodes, writeRange } from './values.js';
+import { mapDefined, omitDefault, writeDuration, writeList, writeNodes, writeRange } from './values.js';
 
 /** Maximum line length, in characters. Longer lists and maps are written with one entry per line. */
 const LINE_WIDTH = 120;
@@ -84,7 +84,7 @@ function isEmpty(value: object | null): boolean {
 }
 
 /** Maximum number of sequentially named nodes (n1, n2, and so on) that are listed by name instead of by count. */
-const MOST_LISTED = 8;
+const MAX_LISTED_NODES = 8;
 
 /** Converts a scenario into the sections of a network file. The caller removes undefined and empty values. */
 function writeNetwork(scenario: Scenario): readonly Readonly<Record<string, unknown>>[] {
@@ -106,7 +106,11 @@ function writeNetwork(scenario: Scenario): readonly Readonly<Record<string, unkn
   } = scenario;
   const traced = scenario.churn.flatMap((churn) => (churn.kind === 'trace' ? entriesOf(churn) : []));
   return [
-    { name: unless('', name), engine: engine === 'attached' ? undefined : unless(engineFor(programs), engine), seed },
+    {
+      name: omitDefault('', name),
+      engine: engine === 'attached' ? undefined : omitDefault(defaultEngineFor(programs), engine),
+      seed,
+    },
     {
       nodes: writeNodeNames(scenario.nodes, typeof topology === 'string'),
       topology: typeof topology === 'string' ? topology : writeLinkList(scenario),
@@ -115,16 +119,18 @@ function writeNetwork(scenario: Scenario): readonly Readonly<Record<string, unkn
       overrides: writeList(overrides.map(writeOverride)),
       programs: writeList(programs.map(writeProgram)),
       links: writeList(writeLinks(links)),
-      storage: ifGiven(storage, writeDisks),
+      storage: mapDefined(storage, writeDisks),
       pcap,
-      warmUp: unless('1 s', writeDuration(warmUp)),
+      warmUp: omitDefault('1 s', writeDuration(warmUp)),
     },
     { workload: writeList(scenario.workload.map(writeWorkload)) },
     { timeline: [...scenario.timeline, ...traced].map(writeTimelineEntry) },
     { churn: writeList(scenario.churn.flatMap((churn) => (churn.kind === 'trace' ? [] : [writeChurn(churn)]))) },
-    { mobility: ifGiven(mobility, writeMobility) },
+    { mobility: mapDefined(mobility, writeMobility) },
     {
-      ...(end.kind === 'at' ? { end: writeDuration(end.ms) } : { timeout: unless('60 s', writeDuration(end.timeout)) }),
+      ...(end.kind === 'at'
+        ? { end: writeDuration(end.ms) }
+        : { timeout: omitDefault('60 s', writeDuration(end.timeout)) }),
       assert: writeList(scenario.assertions.map(writeAssertion)),
     },
   ];
@@ -139,7 +145,7 @@ function writeNodeNames(nodes: readonly ScenarioNode[], isGraphNamed: boolean): 
   const names = nodes.map(({ name }) => name);
   const prefix = names[0]?.replace(/1$/, '') ?? '';
   const isNumbered = names.every((name, at) => name === `${prefix}${at + 1}`);
-  if (!isNumbered || prefix === '' || (names.length <= MOST_LISTED && !isGraphNamed)) return names;
+  if (!isNumbered || prefix === '' || (names.length <= MAX_LISTED_NODES && !isGraphNamed)) return names;
   return prefix === 'n' ? names.length : { count: names.length, prefix };
 }
 
@@ -149,7 +155,7 @@ function writeLinkList({ topology, describedLinks }: Scenario): readonly unknown
   return (topology as readonly (readonly [string, string])[]).map((ends) => {
     const link = described.get(ends.join('\n'));
     if (link === undefined) return ends;
-    return { link: ends, delay: ifGiven(link.delay, writeDuration), bytesPerSecond: link.bytesPerSecond };
+    return { link: ends, delay: mapDefined(link.delay, writeDuration), bytesPerSecond: link.bytesPerSecond };
   });
 }
 
@@ -167,11 +173,11 @@ function writeProgram({ nodes, program }: ProgramAssignment): object {
   const { interface: connection, directory, isInPlace, build, node, client, readyPattern, deliveryPattern } = program;
   return {
     nodes: writeNodes(nodes),
-    interface: unless('sockets', connection),
+    interface: omitDefault('sockets', connection),
     directory,
-    inPlace: unless(false, isInPlace),
+    inPlace: omitDefault(false, isInPlace),
     build: build.length === 0 ? undefined : writeList(build),
-    node: unless('', node),
+    node: omitDefault('', node),
     client,
     readyPattern,
     deliveryPattern,
@@ -184,10 +190,12 @@ function writeWorkload({ from, process, start, end, messages, size, text, files 
   const isOnce = process.kind === 'constant' && process.every === 1 && messages !== undefined;
   return {
     from: from === 'any' ? undefined : writeList(from),
-    ...(isOnce ? { once: writeDuration(start) } : { ...writeProcess(process), start: unless(0, writeDuration(start)) }),
-    until: ifGiven(end, writeDuration),
-    messages: isOnce ? unless(1, messages) : messages,
-    size: ifGiven(size, writeRange),
+    ...(isOnce
+      ? { once: writeDuration(start) }
+      : { ...writeProcess(process), start: omitDefault(0, writeDuration(start)) }),
+    until: mapDefined(end, writeDuration),
+    messages: isOnce ? omitDefault(1, messages) : messages,
+    size: mapDefined(size, writeRange),
     text,
     files,
   };

@@ -31,9 +31,9 @@ export function writeSize(bytes: number): string | number | undefined {
  * Formats a fraction as a percentage such as `5%`, or as a number if the percentage would not parse back to the same
  * value.
  */
-export function writeShare(share: number): string | number {
-  const percent = Number((share * 100).toPrecision(12));
-  return percent / 100 === share && /^[\d.]+$/.test(String(percent)) ? `${percent}%` : share;
+export function writeFraction(fraction: number): string | number {
+  const percent = Number((fraction * 100).toPrecision(12));
+  return percent / 100 === fraction && /^[\d.]+$/.test(String(percent)) ? `${percent}%` : fraction;
 }
 
 /** Returns the only item of a one-item list, or otherwise the list itself. */
@@ -43,15 +43,15 @@ export function writeList<T>(items: readonly T[]): T | readonly T[] {
 
 /** Formats node names and patterns. Returns undefined if they select all nodes. */
 export function writeNodes(nodes: NodePatterns): unknown {
-  return unless<unknown>('*', writeList(nodes));
+  return omitDefault<unknown>('*', writeList(nodes));
 }
 
 /** Returns the value, or undefined if it equals the default and can be omitted. */
-export function unless<T>(usual: T, value: T): T | undefined {
-  return value === usual ? undefined : value;
+export function omitDefault<T>(defaultValue: T, value: T): T | undefined {
+  return value === defaultValue ? undefined : value;
 }
 
 /** Returns `write(value)`, or undefined if the value is undefined. */
-export function ifGiven<T, U>(value: T | undefined, write: (value: T) => U): U | undefined {
+export function mapDefined<T, U>(value: T | undefined, write: (value: T) => U): U | undefined {
   return value === undefined ? undefined : write(value);
 }
