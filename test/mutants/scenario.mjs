@@ -21,13 +21,13 @@ export const SCENARIO = [
   ['jitter-is-taken-for-the-mean', 'faults/fault.ts', 'delay.mean + (delay.jitter', 'delay.jitter + (delay.mean'],
   [
     'described-link-is-slow-in-one-direction',
-    'links/described-links.ts',
+    'links/per-link-behavior.ts',
     '[this.ruleIndexes.offsetOf(a, b), this.ruleIndexes.offsetOf(b, a)]',
     '[this.ruleIndexes.offsetOf(a, b)]',
   ],
   [
     'attached-nodes-play-a-described-link-in-one-direction',
-    'links/described-links.ts',
+    'links/per-link-behavior.ts',
     "links: 'between'",
     "links: 'oneWay'",
   ],

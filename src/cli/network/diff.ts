@@ -18,7 +18,7 @@ import {
 import { hasExternalNodes } from '../../testbed/scenario/scenario.js';
 import type { EngineKind } from '../../testbed/scenario/scenario-node.js';
 import { notesOf } from '../../testbed/scenario/strategy.js';
-import { formatOverride, parseAssignment } from '../../testbed/scenario/yaml/changes/parse-changed-file.js';
+import { formatOverride, parseAssignment } from '../../testbed/scenario/yaml/overrides.js';
 import { showRecipes } from '../external-programs.js';
 import { ExitError, type Io, UsageError, withUsageErrors, writeOutput } from '../io.js';
 import { formatWhole, ProgressLine } from '../output/format-values.js';

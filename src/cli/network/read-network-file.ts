@@ -31,7 +31,7 @@ import {
   formatOverride,
   parseAssignment,
   parseNetworkFileWithOverrides,
-} from '../../testbed/scenario/yaml/changes/parse-changed-file.js';
+} from '../../testbed/scenario/yaml/overrides.js';
 import { parseNodeList } from '../../testbed/scenario/yaml/parts/network.js';
 import { parseSetting } from '../../testbed/scenario/yaml/shape/setting-value.js';
 import { YamlFileError } from '../../testbed/scenario/yaml/yaml-file.js';

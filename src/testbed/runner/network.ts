@@ -16,7 +16,7 @@ import { NO_NODE, Recorder, type RumorRecord } from '../recording/recorder.js';
 import type { CheckedReport } from '../report/results.js';
 import type { ActiveFaults } from '../scenario/faults/active-faults.js';
 import { minimumDelay } from '../scenario/faults/fault.js';
-import { minimumPerLinkDelay } from '../scenario/links/described-links.js';
+import { minimumPerLinkDelay } from '../scenario/links/per-link-behavior.js';
 import { formatNames } from '../scenario/node-patterns.js';
 import { courseOfNetwork } from '../scenario/programs/external-program.js';
 import { latestEnd, type Scenario } from '../scenario/scenario.js';

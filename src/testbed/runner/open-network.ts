@@ -14,7 +14,7 @@ import { RecordedMeasures } from '../recording/measures.js';
 import { checkAttached, checkProtocols } from '../scenario/checks/scenario.js';
 import { ActiveFaults } from '../scenario/faults/active-faults.js';
 import type { LinkFault } from '../scenario/faults/fault.js';
-import { PerLinkBehavior } from '../scenario/links/described-links.js';
+import { PerLinkBehavior } from '../scenario/links/per-link-behavior.js';
 import { planScenario } from '../scenario/plan-scenario.js';
 import { courseOfNetwork, hasSockets, needsRecipe } from '../scenario/programs/external-program.js';
 import { applyOverrides, hasExternalNodes, type Scenario } from '../scenario/scenario.js';

@@ -1,7 +1,6 @@
 // Parsers for churn traces (time, node, state) and position traces (time, node, x, y).
 
 import { DURATION_UNITS } from '../../core/units.js';
-import { checkTraceFormat } from './foreign-forms.js';
 import type { MovementPath, Waypoint } from './mobility/plan-mobility.js';
 import {
   type AddNote,
@@ -13,6 +12,7 @@ import {
   wordsOf,
 } from './text-rows.js';
 import type { TimelineEntry } from './timeline/timeline-entry.js';
+import { checkTraceFormat } from './unsupported-formats.js';
 
 /** A row of a trace file with its parsed time, in milliseconds. */
 interface TraceRow extends TextRow {

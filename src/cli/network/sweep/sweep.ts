@@ -44,7 +44,7 @@ import { formatOptions, formatShellWord } from '../../../testbed/scenario/progra
 import type { Scenario } from '../../../testbed/scenario/scenario.js';
 import type { EngineKind } from '../../../testbed/scenario/scenario-node.js';
 import { notesOf } from '../../../testbed/scenario/strategy.js';
-import { formatOverride } from '../../../testbed/scenario/yaml/changes/parse-changed-file.js';
+import { formatOverride } from '../../../testbed/scenario/yaml/overrides.js';
 import { findRunningProgram } from '../../../testbed/supervisor/built-program.js';
 import { ExplainedError, type Io, UsageError, withUsageErrors } from '../../io.js';
 import { formatMinutes, ProgressLine } from '../../output/format-values.js';

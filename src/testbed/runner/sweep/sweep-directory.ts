@@ -12,7 +12,7 @@ import { PUBLIC, removeAbandoned, replaceFile } from '../../../node/storage/part
 import { type Provenance, provenanceInWords } from '../../report/provenance.js';
 import { isPreciseEnough, type SweepParameter, type SweepResults, type SweepRun } from '../../report/sweep/measures.js';
 import type { EngineKind } from '../../scenario/scenario-node.js';
-import { type FileOverride, findPath, parseAssignment } from '../../scenario/yaml/changes/parse-changed-file.js';
+import { type FileOverride, findPath, parseAssignment } from '../../scenario/yaml/overrides.js';
 import { bytes, duration, fraction } from '../../scenario/yaml/shape/units.js';
 
 /** All runs of a sweep: each combination of the parameters' values with the same seeds. */

@@ -3,6 +3,7 @@
 // This file contains the parsers for edge lists, adjacency lists and GML. The GraphML parser is in graphml.ts.
 // Ambiguous input produces an error or a note, so that a file is never silently misread.
 
+import { type AddNote, lineError, parseRows, type TextRow, wordsOf } from '../../text-rows.js';
 import {
   checkBrackets,
   checkGraphFormat,
@@ -10,8 +11,7 @@ import {
   FORMAT_DETECTION_LENGTH,
   isNumber,
   isSymmetricAdjacency,
-} from '../../foreign-forms.js';
-import { type AddNote, lineError, parseRows, type TextRow, wordsOf } from '../../text-rows.js';
+} from '../../unsupported-formats.js';
 import { runToCompletion } from '../incremental.js';
 import { parseGraphml } from './graphml.js';
 import { countLines, GraphBuilder, type NamedGraph } from './named-graph.js';

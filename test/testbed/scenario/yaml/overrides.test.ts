@@ -4,7 +4,7 @@ import {
   findPath,
   parseNetworkFileWithOverrides,
   parseValues,
-} from '../../../../src/testbed/scenario/yaml/changes/parse-changed-file.js';
+} from '../../../../src/testbed/scenario/yaml/overrides.js';
 
 const FILE = `
 nodes: 8

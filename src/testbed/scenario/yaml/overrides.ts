@@ -3,16 +3,16 @@
 // Overrides are applied to the YAML document before validation, so the file is checked as a whole and errors point to
 // the offending override. As with a manual edit, changing an anchored value also changes its aliases.
 import { isAlias, isMap, isScalar, isSeq, type Node, Pair, parseDocument, Scalar, visit, YAMLMap, YAMLSeq } from 'yaml';
-import { invalidRequest } from '../../../../core/protocol/errors.js';
-import { SETTING_NAMES } from '../../../../core/protocol/settings.js';
-import { suggestSpelling } from '../../../../core/protocol/spelling.js';
-import { FAULT_KINDS, FAULT_NAMES, type FaultDefinition } from '../../faults/fault.js';
-import type { Scenario } from '../../scenario.js';
-import { type Incremental, runToCompletion } from '../../topology/incremental.js';
-import { readNetwork } from '../network-file.js';
-import { network } from '../parts/network.js';
-import type { ParseContext } from '../shape/shape.js';
-import { readYamlFile } from '../yaml-file.js';
+import { invalidRequest } from '../../../core/protocol/errors.js';
+import { SETTING_NAMES } from '../../../core/protocol/settings.js';
+import { suggestSpelling } from '../../../core/protocol/spelling.js';
+import { FAULT_KINDS, FAULT_NAMES, type FaultDefinition } from '../faults/fault.js';
+import type { Scenario } from '../scenario.js';
+import { type Incremental, runToCompletion } from '../topology/incremental.js';
+import { readNetwork } from './network-file.js';
+import { network } from './parts/network.js';
+import type { ParseContext } from './shape/shape.js';
+import { readYamlFile } from './yaml-file.js';
 
 /**
  * Parses a network file like `parseNetworkFile`, with the given overrides applied. Errors in an override are reported
