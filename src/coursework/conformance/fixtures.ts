@@ -1,14 +1,21 @@
-// Files and datagrams for checks, made without the core: else a fault of ours would judge others.
+// Test data for conformance checks: shared files and hand-encoded protobuf fields. The chunking and encoding here are
+// independent of Peerster's own, so that a bug in Peerster cannot make another node fail a check.
 
 import { sha256 } from '../../core/hashing/sha256.js';
 import { Random } from '../../core/protocol/random.js';
 
 const CHUNK = 8_192;
 
-/** Longer than many a buffer, and not in ASCII. Some nodes of the course read 1,024 bytes at most, and no datagram with it has so many. */
+/**
+ * A long, non-ASCII payload that exposes small buffers and encoding bugs. A datagram with this payload still fits in
+ * 1,024 bytes, which is the most that some nodes of the EPFL course read.
+ */
 export const LONG_TEXT = `A long text:${' Grüße aus Zürich, 你好.'.repeat(30)}`;
 
-/** A file with its chunks and metafile (F1, F2). It does not use the core, so that each checks the other. */
+/**
+ * A file with its chunks and metafile (F1, F2). This class is independent of the core, so each implementation verifies
+ * the other.
+ */
 export class ChunkedFile {
   readonly chunks: readonly Uint8Array[];
   readonly hashes: readonly Uint8Array[];
@@ -24,7 +31,7 @@ export class ChunkedFile {
     this.metahash = sha256(this.metafile);
   }
 
-  /** A file of pseudo-random characters, the same for the same length. */
+  /** Creates a file of `length` pseudorandom ASCII characters. The same length always produces the same contents. */
   static ofLength(length: number): ChunkedFile {
     const random = new Random(length);
     return new ChunkedFile(Uint8Array.from({ length }, () => random.below(128)));
@@ -34,18 +41,22 @@ export class ChunkedFile {
     return Buffer.from(this.metahash).toString('hex');
   }
 
-  /** The metafile or the chunk of that hash. */
+  /** Returns the metafile or chunk with the given hash, or undefined if the hash matches neither. */
   block(hash: Uint8Array): Uint8Array | undefined {
     const at = this.hashes.findIndex((each) => areEqual(each, hash));
     return areEqual(this.metahash, hash) ? this.metafile : this.chunks[at];
   }
 }
 
-/** Not a multiple of 8,192 bytes, and one. */
+/** A file whose size is not a multiple of the 8,192-byte chunk size. */
 export const ODD = ChunkedFile.ofLength(20_000);
+/** A file whose size is an exact multiple of the 8,192-byte chunk size. */
 export const EVEN = ChunkedFile.ofLength(16_384);
 
-/** What the directory of a node on sockets has, by path, so that its client can share it. */
+/**
+ * Contents of the files that are placed in the node's working directory for its client to share, keyed by relative
+ * path.
+ */
 export const SHARED_FILES = Object.fromEntries(
   Object.entries({ 'odd.bin': ODD, 'even.bin': EVEN, 'reading-list.txt': ODD }).map(([name, { bytes }]) => [
     `_SharedFiles/${name}`,
@@ -57,7 +68,8 @@ export function areEqual(one: Uint8Array, other: Uint8Array): boolean {
   return Buffer.compare(one, other) === 0;
 }
 
-// Protobuf fields written by hand, for datagrams that no codec writes. Lengths and numbers are below 128.
+// The following helpers encode protobuf fields by hand, to build datagrams that the codec would never produce. Lengths
+// and varint values must be less than 128.
 
 export function concatFields(...fields: readonly (readonly number[])[]): readonly number[] {
   return fields.flat();

@@ -1,4 +1,5 @@
-// What every line and every datagram of a node must be like, whatever is checked: looked at in passing.
+// Passive conformance checks. These checks validate the format of every datagram and output line that the node
+// produces, regardless of which scripted check is running.
 
 import { LIMITS } from '../../core/protocol/limits.js';
 import type { Packet } from '../../core/protocol/packet.js';
@@ -10,7 +11,7 @@ import type { Requirement } from './requirement.js';
 
 const ADDRESS = String.raw`\d+\.\d+\.\d+\.\d+:\d+`;
 
-/** The form of each known line: how it begins, what follows, and an example. It is checked in every line that the node prints. */
+/** Formats of the known output lines, each with its requirement, its leading keywords, a pattern and an example. */
 const LINE_FORMS = [
   lineForm('O3', 'CLIENT MESSAGE', ' .+', ' hello'),
   lineForm('O5', 'SIMPLE MESSAGE', String.raw` origin \S+ from @ contents( .*)?`, ' origin Ann from @ contents hello'),
@@ -29,7 +30,7 @@ const LINE_FORMS = [
   ),
 ];
 
-/** `@` stands for an address. */
+/** Defines the format of an output line. In `rest` and `example`, `@` is a placeholder for an `ip:port` address. */
 function lineForm(requirement: Requirement, start: string, rest: string, example = rest) {
   const pattern = new RegExp(`^${start}${rest.replaceAll('@', ADDRESS)}$`);
   return { requirement, start, pattern, example: start + example.replaceAll('@', '127.0.0.1:5000') };
@@ -39,12 +40,15 @@ export const LINE_REQUIREMENTS: Readonly<Record<Requirement, string>> = {
   O1: 'A node must print lines without trailing whitespace.',
 };
 
-/** The form of a line that harnesses look for; undefined: it is none of these. */
+/** Returns the format whose keywords start `line`, or undefined if the line is not a known output line. */
 export function formOf(line: string) {
   return LINE_FORMS.find(({ start }) => line === start || line.startsWith(`${start} `));
 }
 
-/** The requirements whose form some line has. Other lines with the same first words are notes of the node to its author. */
+/**
+ * Returns the requirements for which at least one line has the correct format. For these requirements, other lines that
+ * start with the same keywords are treated as debug output.
+ */
 export function formsKept(lines: readonly string[]): ReadonlySet<Requirement> {
   return new Set(
     lines.flatMap((line) => {
@@ -54,7 +58,10 @@ export function formsKept(lines: readonly string[]): ReadonlySet<Requirement> {
   );
 }
 
-/** The requirement that a line breaks by its form, with the expected form. Texts within the line are free. */
+/**
+ * Returns the requirement that a line violates and a description of the expected format. Returns undefined if the line
+ * is well formed or is not a known output line. Message payloads are not checked.
+ */
 export function lineViolation(line: string): readonly [Requirement, string] | undefined {
   const form = formOf(line);
   if (form === undefined) return undefined;
@@ -64,7 +71,7 @@ export function lineViolation(line: string): readonly [Requirement, string] | un
   return trimmed === line ? undefined : ['O1', 'no trailing whitespace'];
 }
 
-/** Requirements that are checked in every datagram of the node. */
+/** Descriptions of the encoding requirements that are checked in every datagram from the node. */
 export const WIRE_REQUIREMENTS: Readonly<Record<Requirement, string>> = {
   W1: 'A node must send exactly one packet, and nothing else, in each datagram.',
   W2: 'A node must set exactly one of fields 1 to 8 in each packet.',
@@ -75,14 +82,14 @@ export const WIRE_REQUIREMENTS: Readonly<Record<Requirement, string>> = {
   W17: `A node must not send packets larger than ${LIMITS.datagramBytes} bytes.`,
 };
 
-/** The requirements that a datagram breaks, each with the expected form. */
+/** Returns the encoding requirements that a datagram violates, each with a description of the expected encoding. */
 export function wireViolations(bytes: Uint8Array): readonly (readonly [Requirement, string])[] {
   const { fields, disposition } = explain(bytes, 'course');
   if (disposition.dropped && disposition.reason === 'oversize')
     return [['W17', `at most ${LIMITS.datagramBytes} bytes`]];
   if (disposition.dropped && disposition.reason === 'malformed')
     return [['W1', `a well-formed packet (${disposition.message})`]];
-  // Packets of another year of the course, or of a student's project.
+  // Fields 9 and 10 indicate a packet from another year of the EPFL course or from a student's project.
   if (fields.some(({ number }) => number === 9 || number === 10)) return [['W4', 'no field 9 or 10']];
   if (disposition.dropped && disposition.reason === 'unknown-kind') return [];
   if (disposition.dropped && disposition.reason === 'bad-message-count') return [['W2', disposition.message]];
@@ -93,7 +100,9 @@ export function wireViolations(bytes: Uint8Array): readonly (readonly [Requireme
   return hasLongVarints(bytes, fields) ? [['W14', 'the shortest encoding of each varint']] : [];
 }
 
-/** Fields that may be absent: `route` is written by reference nodes only, and of keywords there may be none. */
+/**
+ * Fields that may be absent. Only nodes of the `reference` dialect write `route`, and `keywords` may be an empty list.
+ */
 const OPTIONAL = new Set(['StatusPacket.route', 'SearchRequest.keywords']);
 
 function missingFields(field: ExplainedField): readonly string[] {
@@ -108,7 +117,10 @@ function missingFields(field: ExplainedField): readonly string[] {
   );
 }
 
-/** Whether the same fields could be written in fewer bytes; false where a field is unknown. */
+/**
+ * Returns whether the packet could be encoded in fewer bytes. Returns false if the packet has unknown fields or invalid
+ * UTF-8, because re-encoding would change its contents.
+ */
 function hasLongVarints(bytes: Uint8Array, fields: readonly ExplainedField[]): boolean {
   const packet = decode(bytes, 'course');
   const inner = nestedMessages(fields).flatMap((message) => message.fields);
@@ -118,7 +130,10 @@ function hasLongVarints(bytes: Uint8Array, fields: readonly ExplainedField[]): b
   return isUtf8 && encode(canonical, 'course').length < bytes.length;
 }
 
-/** Requirements that are checked in every packet of the node: the scripted peers announce no extension. */
+/**
+ * Descriptions of the extension requirements that are checked in every packet. The scripted peers announce no
+ * capabilities, so any use of an extension is a violation.
+ */
 export const EXTENSION_REQUIREMENTS: Readonly<Record<Requirement, string>> = {
   X3: 'A node must send extensions only to peers that have announced support for them.',
 };

@@ -1,4 +1,5 @@
-// The report of `peerster conform` for people: what is broken first, with its evidence, then a table by chapters, and what to do next.
+// Formats the results of `peerster conform` as terminal output, JSON and JUnit XML. The terminal report shows the
+// failures with their evidence first, then a summary table, and finally a suggested next step.
 
 import { formatCount } from '../../core/format.js';
 import { printable, visible } from '../../node/logging/line-formatter.js';
@@ -17,12 +18,17 @@ import type {
   RequirementState,
 } from './run-conformance.js';
 
-/** Broken requirements that are shown with their evidence, unless all are wanted: mending one often mends others. */
+/**
+ * Maximum number of failed requirements that are shown with evidence unless the report is verbose. Fixing one failure
+ * often fixes the others.
+ */
 const MOST_SHOWN = 3;
 
 /**
- * The results for a terminal: the programs that failed, the evidence for what is broken, what was judged, and what to do next.
- * `isVerbose`: with the evidence for all and a line for each requirement.
+ * Formats conformance results for a terminal: program failures, evidence for failed requirements, a summary table and
+ * the suggested next step.
+ *
+ * @param isVerbose Whether to show all evidence and one table row per requirement.
  */
 export function conformanceReport(result: ConformanceResult, isVerbose: boolean): readonly Line[] {
   const { failures, requirements } = result;
@@ -90,7 +96,10 @@ function adviceLine(results: readonly RequirementResult[]): readonly Line[] {
       ];
 }
 
-/** How many should have been judged, with what stood in the way of the first one, and how many decide nothing. */
+/**
+ * Returns the summary of untested requirements. The summary counts mandatory and optional requirements separately, and
+ * explains why the first mandatory requirement was not tested.
+ */
 function notJudgedLine(results: readonly RequirementResult[]): readonly Line[] {
   const missed = missedResults(results);
   const others = countStates(results).skipped - missed.length;
@@ -106,7 +115,7 @@ function notJudgedLine(results: readonly RequirementResult[]): readonly Line[] {
     : [[span('not tested  ', 'bold'), span(`${parts.join('; ')} (use --verbose to see the reasons)`, 'lack')]];
 }
 
-/** How each state is called, and looks. */
+/** Label and terminal style of each requirement state. */
 const STATES: Readonly<Record<RequirementState, readonly [name: string, style: Style]>> = {
   failed: ['FAILED', 'cut'],
   passed: ['passed', 'held'],
@@ -114,14 +123,16 @@ const STATES: Readonly<Record<RequirementState, readonly [name: string, style: S
   skipped: ['not tested', 'lack'],
 };
 
-/** A line for each requirement. Adjacent ones that are not judged for the same reason share a line. */
+/**
+ * Returns one table row per requirement. Consecutive requirements that were skipped for the same reason share a row.
+ */
 function requirementTable(results: readonly RequirementResult[]): readonly Line[] {
   return inRuns(results, isAlike).map((run) =>
     row(run[0] as RequirementResult, formatRun(run.map(({ requirement }) => requirement))),
   );
 }
 
-/** Splits a list where two neighbors do not belong together. */
+/** Splits `items` into groups of consecutive items. A new group starts wherever `isTogether` returns false. */
 function inRuns<T>(items: readonly T[], isTogether: (one: T, next: T) => boolean): readonly (readonly T[])[] {
   const runs: T[][] = [];
   for (const [at, item] of items.entries())
@@ -147,7 +158,7 @@ function row({ state, description, note }: RequirementResult, name: string): Lin
 
 const WIDTH = Math.max(...Object.values(SECTIONS).map((title) => title.length)) + 2;
 
-/** A line for each section of docs/protocol.md of which something was judged, with the requirements in each state. */
+/** Returns one line for each protocol section that has tested requirements, with the requirements grouped by state. */
 function topicLines(results: readonly RequirementResult[]): readonly Line[] {
   return Object.entries(SECTIONS).flatMap(([letter, title]) => {
     const states = statesOf(results.filter(({ requirement }) => requirement.startsWith(letter)));
@@ -164,7 +175,7 @@ function statesOf(results: readonly RequirementResult[]): Line {
   return parts.flatMap((part, i) => (i === 0 ? part : [span('   '), ...part]));
 }
 
-/** `G1–G4 G6` for requirements in the order of docs/protocol.md. */
+/** Formats a sorted list of requirements compactly, for example `G1–G4 G6`. */
 function formatRequirements(requirements: readonly Requirement[]): string {
   return inRuns(requirements, isNext)
     .map((run) => (run.length > 2 ? formatRun(run) : run.join(' ')))
@@ -175,18 +186,18 @@ function formatRun(run: readonly Requirement[]): string {
   return run.length === 1 ? (run[0] as string) : `${run[0]}–${run.at(-1)}`;
 }
 
-/** Whether one requirement follows another in docs/protocol.md. */
+/** Returns whether the second requirement directly follows the first in the same section, for example G5 after G4. */
 function isNext(one: Requirement, other: Requirement): boolean {
   return one.charAt(0) === other.charAt(0) && Number(other.slice(1)) === Number(one.slice(1)) + 1;
 }
 
-/** The numbers of requirements in each state. */
+/** Returns the number of requirements in each state. */
 function countStates(results: readonly RequirementResult[]): Readonly<Record<RequirementState, number>> {
   const count = (state: RequirementState) => results.filter((result) => result.state === state).length;
   return { passed: count('passed'), failed: count('failed'), warning: count('warning'), skipped: count('skipped') };
 }
 
-/** What the author of a node does best after these results. */
+/** Returns a one-line suggestion of what the author of the node should do next. */
 export function nextStep({ failures, requirements: results }: ConformanceResult): string {
   if (failures.length > 0)
     return 'fix the program failure first, because it can hide other problems; see the output above';
@@ -207,24 +218,27 @@ export function nextStep({ failures, requirements: results }: ConformanceResult)
   return `continue with chapter ${last + 2} of the guide, docs/guide/${next.name}.md (test it with --only ${next.name})`;
 }
 
-/** The requirements that are broken. What others build upon comes first, as in the guide. */
+/** Returns the failed requirements in the order of the guide, so that the most fundamental failures come first. */
 function brokenResults(results: readonly RequirementResult[]): readonly RequirementResult[] {
   return inOrderOfGuide(results.filter(({ state }) => state === 'failed'));
 }
 
-/** The requirements that decide, and were not judged because something stood in the way. */
+/** Returns the requirements that the EPFL course mandates but that could not be tested, in the order of the guide. */
 function missedResults(results: readonly RequirementResult[]): readonly RequirementResult[] {
   return inOrderOfGuide(
     results.filter(({ requirement, state }) => state === 'skipped' && COURSE_2018.requiredIds.has(requirement)),
   );
 }
 
-/** What others build upon comes first. */
+/** Sorts results by the chapter of docs/guide that introduces their requirement, so that prerequisites come first. */
 export function inOrderOfGuide<T extends { readonly requirement: Requirement }>(results: readonly T[]): readonly T[] {
   return results.toSorted((one, other) => chapterOf(one.requirement) - chapterOf(other.requirement));
 }
 
-/** The place of the chapter that introduces a requirement; those of none come last. */
+/**
+ * Returns the index of the chapter that introduces a requirement. Requirements in no chapter sort after the last
+ * chapter.
+ */
 function chapterOf(requirement: Requirement): number {
   const place = CHAPTERS.findIndex(({ requirements }) => requirements.includes(requirement));
   return place < 0 ? CHAPTERS.length : place;
@@ -237,14 +251,19 @@ function pagesOf(requirement: Requirement): string {
     : `${sectionLink(requirement)} and docs/guide/${chapter.name}.md`;
 }
 
-/** Most entries shown of a transcript. */
+/** Default maximum number of transcript entries to show as evidence. */
 const SHOWN = 10;
-/** Bytes of a datagram that are shown as hex. */
+/** Maximum number of bytes of a datagram to show in hexadecimal. */
 const HEX_BYTES = 48;
 
 /**
- * The entries of a transcript that decide, in their order: what peers sent, and what came of the expected kind, which its first byte tells. Other datagrams come
- * after these, then what the node printed, unless the requirement is about that; and the last ones before the first ones.
+ * Selects up to `limit` transcript entries that best explain a violation, and returns them in chronological order.
+ *
+ * Entries are chosen by the following priorities. Within a priority, recent entries are preferred.
+ * 1. Inputs to the node, datagrams of the expected kind (identified by their first byte), and, for a requirement about
+ *    output, output lines.
+ * 2. Other datagrams from the node.
+ * 3. Other output lines.
  */
 export function decidingEntries(
   requirement: Requirement,
@@ -260,7 +279,10 @@ export function decidingEntries(
   return entries.filter((entry) => deciding.has(entry));
 }
 
-/** The evidence for a broken requirement, as lines: what was expected, then the datagrams and printed lines that decide, `most` of them. */
+/**
+ * Formats the evidence for a failed requirement: the expected behavior, followed by up to `limit` relevant transcript
+ * entries.
+ */
 export function evidenceLines(requirement: Requirement, evidence: CheckEvidence, most = SHOWN): readonly string[] {
   const { expected, hex, summary = '', actual, entries } = evidence;
   const example = hex === undefined ? [] : [`          ${summary}`, `          ${shortened(hex)}`];
@@ -286,7 +308,7 @@ function shortened(hex: string): string {
   return formatHex(Buffer.from(hex, 'hex'), HEX_BYTES);
 }
 
-/** The JSON of `peerster conform`. */
+/** The JSON report of `peerster conform`. */
 export interface ConformanceReport {
   readonly version: string;
   readonly command: readonly string[];
@@ -295,7 +317,7 @@ export interface ConformanceReport {
   readonly requirements: readonly RequirementResult[];
 }
 
-/** The results with their evidence. */
+/** Creates the JSON report for the results of checking `command`, including all evidence. */
 export function conformanceReportOf(
   command: readonly string[],
   { failures, requirements }: ConformanceResult,
@@ -307,7 +329,10 @@ export function conformanceToJson(command: readonly string[], results: Conforman
   return `${JSON.stringify(conformanceReportOf(command, results), undefined, 2)}\n`;
 }
 
-/** The results as JUnit XML: a test case for each requirement, after one for programs that failed. What was not checked, and advice, is skipped. */
+/**
+ * Formats the results as JUnit XML with one test case per requirement, preceded by a failed test case if the node or
+ * client failed. Untested requirements and warnings are reported as skipped.
+ */
 export function conformanceToJunit(command: readonly string[], { failures, requirements }: ConformanceResult): string {
   const failed =
     failures.length === 0

@@ -1,25 +1,29 @@
-// A requirement of docs/protocol.md, how a check says that it is broken or cannot be judged, and in which section and chapter it stands.
+// Requirement IDs, the errors with which a check reports a violation or an inconclusive result, and the grouping of
+// requirements into protocol sections and guide chapters.
 import type { Packet } from '../../core/protocol/packet.js';
 
-/** A requirement of docs/protocol.md by its number, as `G5`. */
+/** ID of a requirement in docs/protocol.md, for example `G5`. */
 export type Requirement = `${string}${number}`;
 
-/** The behavior that a requirement demands: in words, with the expected packet if there is one. */
+/** A description of the expected behavior, optionally with an example of the expected packet. */
 export type Expectation = string | readonly [words: string, packet: Packet];
 
-/** A violation of a requirement. */
+/** Error that a check throws when the node violates a requirement. */
 export class ViolationError extends Error {
-  /** In words. */
+  /** Description of the expected behavior. */
   readonly expected: string;
-  /** As a course node writes it. */
+  /** Packet that a correct node would have sent, if the violation concerns a specific packet. */
   readonly packet: Packet | undefined;
 
   constructor(
     readonly requirement: Requirement,
     expected: Expectation,
-    /** What this node did, where datagrams and lines do not show it. */
+    /** Description of the node's actual behavior, if the transcript does not make it obvious. */
     readonly seen?: string,
-    /** Ms in which something should have come, or in which it should not. */
+    /**
+     * Length of the period in which an event was required or forbidden, in milliseconds. Infinity if the violation does
+     * not depend on timing.
+     */
     readonly window = Infinity,
   ) {
     const [words, packet] = typeof expected === 'string' ? [expected] : expected;
@@ -29,7 +33,10 @@ export class ViolationError extends Error {
   }
 }
 
-/** A violation by something that came too late or too early. On a busy machine it does not count. */
+/**
+ * Creates the error for an event that occurred too late or too early. The runner can discard such a violation if the
+ * checker itself stalled for a significant part of the time window.
+ */
 export function timingViolation(
   requirement: Requirement,
   expected: Expectation,
@@ -39,12 +46,18 @@ export function timingViolation(
   return new ViolationError(requirement, expected, seen, window);
 }
 
-/** Why a requirement was not judged, where grading depends on it. */
+/**
+ * Machine-readable reason why a requirement was not tested. The grader uses the reason to decide how many points to
+ * award.
+ */
 export type UnjudgedReason =
   | { readonly kind: 'blocked-by'; readonly requirement: Requirement }
   | { readonly kind: 'machine-busy' | 'no-placeholder' };
 
-/** A check that cannot decide whether a requirement is kept; the message has the reason for people. */
+/**
+ * Error that a check throws if it cannot determine whether the node meets a requirement. The message is shown to the
+ * user.
+ */
 export class InconclusiveError extends Error {
   constructor(
     message: string,
@@ -54,7 +67,9 @@ export class InconclusiveError extends Error {
   }
 }
 
-/** Basic requirements, and what is seen of a node that breaks one: nobody can talk with it about others. */
+/**
+ * Requirements that other checks depend on, each with the symptom that appears if the node violates that requirement.
+ */
 const BASIC_FLAWS = {
   G2: "the node's Status does not include the rumor that it received",
   G3: 'the node did not forward any rumor',
@@ -62,11 +77,14 @@ const BASIC_FLAWS = {
   G12: 'the node never stopped forwarding rumors',
 } as const;
 
+/** Returns the error for a check that cannot continue because the node violates a prerequisite. */
 export function hiddenBy(requirement: keyof typeof BASIC_FLAWS): InconclusiveError {
   return new InconclusiveError(`${BASIC_FLAWS[requirement]} (${requirement})`, { kind: 'blocked-by', requirement });
 }
 
-/** The sections of docs/protocol.md, in its order, by the letter of their requirements. */
+/**
+ * Titles of the sections of docs/protocol.md, in document order, keyed by the first letter of their requirement IDs.
+ */
 export const SECTIONS: Readonly<Record<string, string>> = {
   W: 'the wire',
   D: 'dialects',
@@ -88,7 +106,7 @@ export const SECTIONS: Readonly<Record<string, string>> = {
   E: 'why a datagram is dropped',
 };
 
-/** The link to the section of a requirement. */
+/** Returns the link to the section of docs/protocol.md that defines a requirement. */
 export function sectionLink(requirement: string): string {
   const letter = requirement.charAt(0);
   return `docs/protocol.md#${letter.toLowerCase()}-${(SECTIONS[letter] ?? '').replaceAll(' ', '-')}`;
@@ -96,11 +114,11 @@ export function sectionLink(requirement: string): string {
 
 /** A chapter of docs/guide. */
 interface Chapter {
-  /** Also the name of its page, and what `peerster conform --only` calls it. */
+  /** Name of the chapter. The name is also the chapter's file name and its selector for `peerster conform --only`. */
   readonly name: string;
-  /** The first homework of 2018 that asks for it. */
+  /** Number of the first 2018 homework assignment that covers this chapter. */
   readonly homework: 1 | 2 | 3;
-  /** What a node can do after this chapter and could not before, as far as a check can see it. */
+  /** Testable requirements that this chapter introduces. */
   readonly requirements: readonly Requirement[];
 }
 

@@ -1,5 +1,9 @@
-// Runs the checks of a node. Each is repeated where it failed, and holds for broken only if that was no chance and not the fault of a busy machine. Then every
-// requirement gets its result from all checks together.
+// Runs the conformance checks against a node and derives a result for each requirement.
+//
+// Gossip is randomized and timing-dependent, so a single failed attempt proves little. A failed check is retried with a
+// new node and seed, and a requirement fails only if it is violated repeatedly and never passes. Attempts whose timing
+// was distorted by an overloaded machine are discarded. The exception is a crash of the node or its client, which is
+// reported without retries.
 
 import { setTimeout } from 'node:timers/promises';
 import { formatCount } from '../../core/format.js';
@@ -21,27 +25,34 @@ import { formOf, formsKept, isExtension, lineViolation, wireViolations } from '.
 import { InconclusiveError, type Requirement, type UnjudgedReason, ViolationError } from './requirement.js';
 
 export interface ConformanceOptions {
-  /** The requirements to check; undefined: all. */
+  /** Requirements to check. Defaults to all requirements. */
   readonly only?: ReadonlySet<Requirement> | undefined;
-  /** Checks that run in parallel. */
+  /** Maximum number of checks to run in parallel on sockets. */
   readonly jobs: number;
-  /** Violations of a requirement before it counts as broken. */
+  /** Number of attempts that must violate a requirement before the requirement fails. */
   readonly attempts: number;
-  /** Whether a busy machine excuses what comes late; default true. */
+  /** Whether to discard timing violations that occur while the machine is overloaded. Defaults to true. */
   readonly toleratesLag?: boolean;
-  /** Whether advice decides like what the course asks for; default false. */
+  /**
+   * Whether to report violations as failures even if the EPFL course does not mandate the requirement. Defaults to
+   * false, which reports them as warnings.
+   */
   readonly strict?: boolean;
   readonly onProgress?: (done: number, all: number) => void;
 }
 
-/** Runs all checks of the wanted requirements. */
+/**
+ * Runs the checks that cover the selected requirements.
+ *
+ * @returns The result of each selected requirement, and any failures of the node or its client.
+ */
 export async function runConformance(
   harnessOptions: HarnessOptions,
   options: ConformanceOptions,
 ): Promise<ConformanceResult> {
   const isWanted = (requirement: string) => options.only?.has(requirement as Requirement) ?? true;
   const checks = CHECKS.filter(({ requirements }) => Object.keys(requirements).some(isWanted));
-  // Passive requirements need the traffic of some check.
+  // If only passive requirements are selected, run one check anyway to generate traffic and output.
   const wanted = checks.length > 0 || !Object.keys(PASSIVE_REQUIREMENTS).some(isWanted) ? checks : [DEFAULT_CHECK];
   const results = await runChecks(wanted, harnessOptions, options);
   const decides = (requirement: Requirement) =>
@@ -56,7 +67,10 @@ export async function runConformance(
   return { failures: startFailure === undefined ? describeFailures(results) : [startFailure], requirements };
 }
 
-/** Why a node never started, in any check; undefined if it did. Some know no -rtimer, and start without it. */
+/**
+ * Returns the startup error if the node failed to start in every check, and undefined otherwise. A node that does not
+ * support -rtimer fails to start only in the checks that pass that flag.
+ */
 function describeStartFailure(results: readonly CheckResult[], directory: string | undefined): string | undefined {
   const failures = results.map(({ startFailure }) => startFailure);
   const [first] = failures;
@@ -66,7 +80,7 @@ function describeStartFailure(results: readonly CheckResult[], directory: string
     : first;
 }
 
-/** Checks whose failures are described. */
+/** Maximum number of checks whose program failures are described in full. */
 const MOST_DESCRIBED = 2;
 
 function describeFailures(results: readonly CheckResult[]): readonly string[] {
@@ -80,7 +94,10 @@ function describeFailures(results: readonly CheckResult[]): readonly string[] {
     : described;
 }
 
-/** Why a node cannot be judged that sends datagrams, and none of the course's form; undefined for every other one. */
+/**
+ * Returns an explanation if the node sent datagrams but none of them could be decoded as a 2018 or 2019 packet.
+ * Otherwise, returns undefined.
+ */
 function foreignFormat(results: readonly CheckResult[]): string | undefined {
   const attempts = results.filter(({ hasSent }) => hasSent);
   const [first] = attempts.map(({ foreignDatagram }) => foreignDatagram);
@@ -88,7 +105,10 @@ function foreignFormat(results: readonly CheckResult[]): string | undefined {
   return `the node uses a different protocol, possibly from another year of the course: it sent ${describeDatagram(first)} and no packets in the 2018 or 2019 format`;
 }
 
-/** Plays stdio nodes in virtual time, one after the other, and on sockets what is seen only there. */
+/**
+ * Runs the checks. For a stdio node, checks run sequentially in virtual time, and the checks that need sockets run only
+ * if the program has a client. For other nodes, all checks run on sockets in parallel.
+ */
 async function runChecks(
   checks: readonly Check[],
   harnessOptions: HarnessOptions,
@@ -118,17 +138,25 @@ async function runChecks(
   return results;
 }
 
-/** Checks without a flag of their own in which a node does not start, until it is given up. */
+/** Number of checks without special flags in which the node must fail to start before the run is abandoned. */
 const MOST_UNSTARTED = 2;
 
-/** Whether nothing more is to be checked: somebody stops the run, or the node has started in no check. */
+/**
+ * Returns whether to skip the remaining checks, because the run was aborted or the node repeatedly failed to start and
+ * has never started.
+ */
 function isOver(results: readonly CheckResult[], signal: AbortSignal | undefined): boolean {
-  const plain = results.filter(({ check: { setup } }) => setup?.rtimer === undefined && setup?.simple !== true); // some know no -rtimer
+  // Ignore checks that pass -rtimer or -simple, because some nodes do not support these flags.
+  const plain = results.filter(({ check: { setup } }) => setup?.rtimer === undefined && setup?.simple !== true);
   const isUnstarted = ({ startFailure }: CheckResult) => startFailure !== undefined;
   return signal?.aborted === true || (plain.length >= MOST_UNSTARTED && results.every(isUnstarted));
 }
 
-/** `decides`: a violation counts, and is not only advice. */
+/**
+ * Combines the results of all checks into the result of one requirement.
+ *
+ * @param isMandatory Whether a violation is a failure rather than a warning.
+ */
 function resultOf(requirement: Requirement, results: readonly CheckResult[], decides: boolean): RequirementResult {
   const about = describeRequirement(
     requirement,
@@ -160,12 +188,15 @@ function notJudged(requirement: Requirement, about: string, unchecked: Unchecked
   return { requirement, state: 'skipped', description: about, ...unchecked, evidence: undefined };
 }
 
-/** Whether a program failed before a check of the requirement was over: another check may have kept it only as far as it went. */
+/**
+ * Returns whether a program failed before this check had verified the requirement. In that case, a pass in another
+ * check is insufficient because it covers only part of the requirement.
+ */
 function isLost(requirement: Requirement, { check, failures, kept }: CheckResult): boolean {
   return failures.length > 0 && requirement in check.requirements && !kept.has(requirement);
 }
 
-/** Whether the node sent or printed anything that a passive check could examine. */
+/** Returns whether the requirement is passive and the node produced traffic or output in which to check it. */
 function isPassivelyKept(requirement: Requirement, results: readonly CheckResult[]): boolean {
   if (!(requirement in PASSIVE_REQUIREMENTS)) return false;
   return results.some(({ hasPrinted, hasSent }) => (requirement.startsWith('O') ? hasPrinted : hasSent));
@@ -174,7 +205,10 @@ function isPassivelyKept(requirement: Requirement, results: readonly CheckResult
 const ONLY_SOCKETS =
   'this check requires sockets; use --client to specify the client command of a node that supports them';
 
-/** A passive requirement is checked in the traffic of every check, so that each of them can say why there was none. */
+/**
+ * Returns the reason why a requirement was not tested. A passive requirement can take its reason from any check,
+ * because every check contributes traffic.
+ */
 function whyUnchecked(requirement: Requirement, results: readonly CheckResult[]): Unchecked {
   const isPassive = requirement in PASSIVE_REQUIREMENTS;
   const checkedBy = results.filter(({ check }) => isPassive || requirement in check.requirements);
@@ -184,26 +218,30 @@ function whyUnchecked(requirement: Requirement, results: readonly CheckResult[])
   return first ?? { note: UNCHECKED_REQUIREMENTS[requirement] ?? missing };
 }
 
-/** The result of one run of a check with one node. */
+/** The result of running a check once, against a freshly started node. */
 export interface Attempt {
   readonly kept: ReadonlySet<Requirement>;
   readonly violations: ReadonlyMap<Requirement, CheckEvidence>;
-  /** Why the other requirements were not checked; undefined: all were. */
+  /** Reason why the check ended before testing its remaining requirements, or undefined if the check completed. */
   readonly unchecked: Pick<RequirementResult, 'note' | 'reason'> | undefined;
-  /** The lag of the event loop, ms, if it is too long for a violation of timing to count; else undefined. */
+  /** Event-loop lag of the checker, in milliseconds, if the lag was long enough to invalidate a timing violation. */
   readonly excessiveLag: number | undefined;
-  /** Whether the node sent and printed anything that passive checks could examine. */
+  /** Whether the node sent at least one datagram. */
   readonly hasSent: boolean;
+  /** Whether the node printed at least one known output line. */
   readonly hasPrinted: boolean;
-  /** The first datagram of a node that sent none of the course's form; else undefined. */
+  /** The node's first datagram, if none of its datagrams could be decoded. */
   readonly foreignDatagram: Uint8Array | undefined;
-  /** Programs that failed: see Harness. */
+  /** Failures of the node or its client after startup. See `Harness.failures`. */
   readonly failures: readonly string[];
-  /** Why the node ended before it was checked, with its last lines; undefined: it started. */
+  /** Error message, including the last output lines, if the node exited during startup. */
   readonly startFailure?: string | undefined;
 }
 
-/** What runs a check once, with a new node of that seed; and again where another program had taken the ports of the node. */
+/**
+ * Returns a function that runs one attempt of `check` with a given seed. The function restarts the attempt if a program
+ * failed while another process occupied the node's ports.
+ */
 function attemptsOf(check: Check, nodes: StdioNodes | SocketNodes): (seed: number) => Promise<Attempt> {
   return async (seed) => {
     for (let start = 1; ; start++) {
@@ -242,17 +280,17 @@ async function runCheck(check: Check, harness: Harness): Promise<Attempt> {
   }
 }
 
-/** How a check ended. */
+/** Describes how an attempt ended. */
 interface CheckEnd {
-  /** Default: what the check has marked so far. */
+  /** Requirements that passed. Defaults to the requirements that the check has marked as passed so far. */
   readonly kept?: ReadonlySet<Requirement>;
   readonly violation?: readonly [Requirement, CheckEvidence] | undefined;
   readonly unchecked?: Attempt['unchecked'];
-  /** ms in which something should have come, or should not; default: the violation does not depend on time. */
+  /** Time window of a timing violation, in milliseconds. Omitted if the violation does not depend on timing. */
   readonly window?: number;
 }
 
-/** The result, with what everything that the node sent and printed shows. */
+/** Creates the result of an attempt, including the passive violations in the attempt's transcript. */
 function attemptOf(
   { setup }: Check,
   harness: Harness,
@@ -275,7 +313,7 @@ function attemptOf(
   };
 }
 
-/** The first violation of each passive requirement. */
+/** Returns the evidence for the first violation of each passive requirement in a transcript. */
 function passiveViolations(
   entries: readonly TranscriptEntry[],
   address: string,
@@ -314,7 +352,10 @@ function violationsIn(
   return [...form, ['X3', 'no bundles or partial Status packets sent to a peer that announced no capabilities']];
 }
 
-/** The packet as it must be written; undefined for violations that are not about its form. */
+/**
+ * Returns the correct encoding of a datagram, or undefined if the requirement is not about encoding or the datagram is
+ * malformed.
+ */
 function canonicalForm(requirement: Requirement, bytes: Uint8Array): Uint8Array | undefined {
   const packet = FORM_REQUIREMENTS.has(requirement) ? decode(bytes, 'course') : 'malformed';
   if (typeof packet === 'string') return undefined;
@@ -323,12 +364,18 @@ function canonicalForm(requirement: Requirement, bytes: Uint8Array): Uint8Array 
 
 const FORM_REQUIREMENTS: ReadonlySet<Requirement> = new Set<Requirement>(['W5', 'W6', 'W14']);
 
-/** Limit of attempts per required violation: two requirements that are broken in turn hide one another. */
+/**
+ * Maximum number of attempts of a check, as a multiple of the number of required violations. Extra attempts are needed
+ * because a check stops at its first violation, so one violation can mask another.
+ */
 const MOST_ATTEMPTS = 3;
 
 /**
- * What several attempts of one check show together. A requirement is broken if it was `often` enough and kept in none. `requirements`: those of the
- * check; a passive one is kept in every later attempt that does not break it.
+ * Combines the attempts of one check. A requirement fails if at least `minViolations` attempts violated it and no
+ * attempt passed it.
+ *
+ * @param requirements The check's own requirements. Any other (passive) requirement passes if a later attempt does not
+ *   repeat the violation.
  */
 export function sumUp(all: readonly Attempt[], requirements: readonly Requirement[], often: number) {
   const evidenceOf = (requirement: Requirement) => all.flatMap(({ violations }) => violations.get(requirement) ?? []);
@@ -346,27 +393,33 @@ export function sumUp(all: readonly Attempt[], requirements: readonly Requiremen
       violations.map((requirement) => [requirement, evidenceOf(requirement).at(-1) as CheckEvidence]),
     ),
     flaky: new Set(broken.filter(wasKept)),
-    /** Whether more attempts would change nothing. */
+    /** Whether the attempts are conclusive or the attempt limit has been reached. */
     isSettled: neverKept.length === 0 || violations.length > 0 || all.length >= MOST_ATTEMPTS * often,
   };
 }
 
-/** The result of all attempts of a check: the last one, with the kept and broken requirements of all. */
+/**
+ * The final result of a check: its last attempt, with the passed and violated requirements combined across all
+ * attempts.
+ */
 export interface CheckResult extends Attempt {
   readonly check: Check;
-  /** Requirements that were broken in one attempt and kept in another. */
+  /** Requirements that were violated in one attempt and passed in another. */
   readonly flaky: ReadonlySet<Requirement>;
 }
 
-/** Attempts that are discarded because of a busy machine before a check is given up. */
+/** Number of attempts that can be discarded because of an overloaded machine before the check is abandoned. */
 const MOST_DISCARDED = 5;
-/** Ms between a discarded attempt and the next one. */
+/** Delay before retrying a discarded attempt, in milliseconds. */
 const PAUSE = 500;
 
 /**
- * Repeats a check until a requirement has been broken in `attempts` attempts and kept in none, or nothing else can be broken. An attempt
- * does not count if the machine was too busy for what it found. A node that did not start is started once more. A program that failed is
- * not tried again: a crash is one, however busy the machine.
+ * Repeats a check until every violated requirement has passed on a retry, a requirement has been violated in `attempts`
+ * attempts without ever passing, or the attempt limit is reached.
+ *
+ * If `toleratesLag` is true, an attempt is discarded if the machine was too overloaded for a timing violation to be
+ * reliable, and the first attempt in which the node sent nothing is repeated. A failure of the node or its client is
+ * never retried, because a crash is a bug regardless of the load.
  */
 export async function runWithRetries(
   check: Check,
@@ -403,51 +456,60 @@ function tooBusy(attempt: Attempt): Attempt {
   };
 }
 
-/** warning: the node does otherwise than a requirement says that nothing in the course asks for. */
+/**
+ * Outcome of a requirement. `warning` means that the node violates a requirement that the EPFL course does not mandate.
+ */
 export type RequirementState = 'passed' | 'failed' | 'warning' | 'skipped';
 
 export interface RequirementResult {
   readonly requirement: Requirement;
   readonly state: RequirementState;
-  /** The observable part of the requirement, in words; '' if no check covers it. */
+  /** Description of the tested behavior, or an empty string if no check covers the requirement. */
   readonly description: string;
-  /** Why it was not checked, or another remark. */
+  /** Reason why the requirement was skipped, or a remark such as "passed on retry". May be empty. */
   readonly note: string;
-  /** Where the node hides it or the machine was too busy; else undefined. */
+  /** Machine-readable reason for skipping the requirement, if the reason affects grading. */
   readonly reason?: UnjudgedReason | undefined;
   readonly evidence?: CheckEvidence | undefined;
 }
 
-/** The results of all checks of a node. */
+/** The results of all conformance checks for one node. */
 export interface ConformanceResult {
-  /** The node or its client, where they failed, with their last lines; each reason once. */
+  /** Error messages for failures of the node or its client, including their last output lines. */
   readonly failures: readonly string[];
-  /** In the order of docs/protocol.md. */
+  /** Results of the selected requirements, in the order of docs/protocol.md. */
   readonly requirements: readonly RequirementResult[];
 }
 
-/** A datagram for people. */
+/** A datagram in hexadecimal and as a human-readable summary. */
 interface DescribedDatagram {
   readonly hex: string;
   readonly summary: string;
 }
 
-/** The evidence of a violation. It has the expected datagram, if any, as a course node writes it. */
+/** Evidence of a violation. If a specific packet was expected, `hex` and `summary` describe that packet. */
 export interface CheckEvidence extends Partial<DescribedDatagram> {
   readonly expected: string;
-  /** What the node did, in words, where datagrams and lines do not show it. */
+  /** Description of the node's actual behavior, or an empty string if the transcript is sufficient. */
   readonly actual: string;
-  /** The transcript up to the violation, oldest first. */
+  /** Transcript entries that lead up to the violation, oldest first. */
   readonly entries: readonly EvidenceEntry[];
 }
 
-/** A datagram has `peer`, `hex` and `words`, a line or a command `text`. */
+/**
+ * A transcript entry in a report. A datagram has `peer`, `hex` and `summary`. An output line or client command has
+ * `text`.
+ */
 export interface EvidenceEntry extends Pick<TranscriptEntry, 'at' | 'kind'>, Partial<DescribedDatagram> {
   readonly peer?: string;
   readonly text?: string;
 }
 
-/** `bytes`: the expected datagram. */
+/**
+ * Creates the evidence for a violation from a transcript.
+ *
+ * @param bytes The expected datagram, if there is one.
+ */
 function evidenceOf(
   expected: string,
   entries: readonly TranscriptEntry[],

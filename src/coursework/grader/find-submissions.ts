@@ -1,4 +1,9 @@
-// Finds the programs of a class in what a learning platform exports: directories and archives of any depth, with the name of each student.
+// Finds the submissions of a class in directories and nested archives, and determines the student or group for each
+// submission. Exports from Moodle, Canvas, Gradescope and GitHub Classroom are recognized by their naming conventions.
+//
+// Students package their work in many ways, so the search relies on heuristics that distinguish one program from a
+// directory of programs. A student whose files contain no program still gets a `Submission`, whose `problem` explains
+// what is wrong.
 import { existsSync, lstatSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { parse } from 'yaml';
@@ -9,41 +14,49 @@ import { isClient, isNode } from '../../testbed/external/build/recipes/course-pr
 import { isTest } from '../../testbed/external/build/recipes/script-recipes.js';
 import { Allowance, isArchive, startOf, stemOf, unpack } from './unpack.js';
 
-/** Directories in directories, and archives in archives, in which programs are looked for. */
+/** Maximum nesting depth of directories and archives to search for programs. */
 const DEEPEST = 8;
 
-/** How archives begin that are left to the teacher's own tools: rar, 7z, bzip2, xz. */
+/** Magic numbers of the archive formats that the instructor must extract manually: RAR, 7z, bzip2 and xz. */
 const FOREIGN = /^(Rar!|7z|BZh|.7zX)/;
 
-/** A file or directory in which submissions are looked for. */
+/** A file or directory to search for submissions. */
 interface Place {
-  /** As the teacher names it; in an archive with the path there. */
+  /** Path to show to the instructor. Inside an archive, this is the archive's path followed by the entry's path. */
   readonly path: string;
-  /** Where it is on the disk. */
+  /** Actual path on disk. */
   readonly file: string;
-  /** Whose it is. */
+  /** Name of the student or group that owns this location. */
   readonly name: string;
-  /** Whether it may hold those of several students, because nothing before it did. */
+  /** Whether this location may contain a whole class. False once an enclosing directory has been split by student. */
   readonly isClass: boolean;
   readonly depth: number;
-  /** Of the archive around it; undefined: it is in none, or there each student has one of his own. */
+  /**
+   * Extraction budget shared with the enclosing archive. Undefined outside archives and at the top level of a student's
+   * files, so that each student gets a separate budget.
+   */
   readonly allowance?: Allowance | undefined;
 }
 
 interface SearchDirectories {
-  /** For what is unpacked. */
+  /** Temporary directory for extracted archives and merged submissions. */
   readonly scratch: string;
-  /** Absolute; nothing is looked for there. */
+  /** Absolute path of a directory to exclude from the search. */
   readonly except?: string;
 }
 
 /**
- * Finds the submissions of a class in directories and archives: each of them a program, or a directory of programs, of archives and of further directories. Nobody who has
- * handed in something is left out: what has no program is a submission with a problem.
+ * Finds the submissions of a class. No student is omitted: files that contain no program yield a submission with a
+ * `problem`.
+ *
+ * @param paths Directories and archives. Each contains either one program or further programs, archives and
+ *   directories.
+ * @returns The submissions, which have unique names, and the files that were skipped.
  */
 export async function findSubmissions(paths: readonly string[], places: SearchDirectories): Promise<ClassSubmissions> {
   const finder = new SubmissionFinder(places);
-  const files = new Map(paths.map((path) => [realpathSync(path), path])); // one that is named twice is graded once
+  // Deduplicate by real path, so that a submission that is listed twice is graded once.
+  const files = new Map(paths.map((path) => [realpathSync(path), path]));
   const found: Submission[] = [];
   for (const [file, path] of files) {
     const studentOf = studentsIn({ path: dirname(resolve(path)), file: dirname(file) });
@@ -66,7 +79,10 @@ class SubmissionFinder {
 
   constructor(private readonly directories: SearchDirectories) {}
 
-  /** Nothing that is wrong with one place keeps the others from being found. */
+  /**
+   * Returns the submissions at a location. An error becomes a submission with a `problem`, so that the rest of the
+   * search continues.
+   */
   async search(place: Place): Promise<readonly Submission[]> {
     const { path, file, name, depth, isClass } = place;
     try {
@@ -82,7 +98,10 @@ class SubmissionFinder {
     }
   }
 
-  /** What each participant has handed in, in place of all that was found of him. Where his files cannot be put together, the others are still found. */
+  /**
+   * Merges the uploads that have the same participant ID. A failure to merge one participant's files does not affect
+   * the other participants.
+   */
   async joinParticipants(
     found: readonly Submission[],
     idOf: (of: Submission) => string | undefined,
@@ -106,7 +125,8 @@ class SubmissionFinder {
     try {
       await unpack(place.file, directory, allowance);
     } catch (error) {
-      if (error instanceof PeersterError || (error as NodeJS.ErrnoException).syscall !== undefined) throw error; // as on a full disk
+      // Errors such as a full disk or a password-protected archive are not counted against the student.
+      if (error instanceof PeersterError || (error as NodeJS.ErrnoException).syscall !== undefined) throw error;
       return [withProblem(place, `cannot extract ${basename(place.path)}: ${(error as Error).message}`)];
     }
     return this.search({ ...place, file: directory, depth: place.depth + 1, allowance });
@@ -115,7 +135,7 @@ class SubmissionFinder {
   private async searchDirectory(place: Place): Promise<readonly Submission[]> {
     const { path, file, isClass } = place;
     const names = this.withoutOthers(place, listDirectory(file));
-    // No path leads to a directory whose name is not in UTF-8.
+    // A name that is not valid UTF-8 appears not to exist. Keep such an entry, because it may be a student's directory.
     const holders = names.filter(
       (name) => isArchive(name) || isDirectory(join(file, name)) || !existsSync(join(file, name)),
     );
@@ -139,7 +159,7 @@ class SubmissionFinder {
     return chosen.length === 1 ? [{ ...(chosen[0] as Submission), name: place.name }] : chosen;
   }
 
-  /** Each directory and archive is a student's, or a group of them. */
+  /** Searches a class directory, in which each subdirectory or archive belongs to one student or group. */
   private async searchClass(
     place: Place,
     names: readonly string[],
@@ -161,9 +181,15 @@ class SubmissionFinder {
   }
 
   /**
-   * The submissions among the things that lie together: each program with a node, and to a single one belongs the client that lies apart from it, with all other
-   * programs. Where no node is to be seen, every program; where there is none, one thing without. `isGroup`: several nodes may be those of several students, of
-   * whom nobody is left out.
+   * Selects the actual submissions from candidates that were found together, and records the other candidates as
+   * skipped.
+   *
+   * Programs that contain a node are preferred. If there are none, all programs are selected, and if there are no
+   * programs, one candidate is selected to report the problem. A single node whose client is in a separate program is
+   * merged with all other programs into one directory.
+   *
+   * @param isGroup Whether the candidates may belong to different students. If so, and several candidates qualify, all
+   *   candidates are returned.
    */
   private async choose(found: readonly Submission[], isGroup = false): Promise<readonly Submission[]> {
     if (found.length === 1) return found;
@@ -185,7 +211,8 @@ class SubmissionFinder {
     const directory = join(this.directories.scratch, String(this.unpacked++));
     for (const [at, part] of parts.entries()) {
       const name = stemOf(basename(part.path));
-      const isTaken = existsSync(join(directory, name)); // as where each archive has a directory Peerster
+      // Names collide if, for example, each archive contains a directory named Peerster.
+      const isTaken = existsSync(join(directory, name));
       await copyDirectory(part.directory as string, join(directory, isTaken ? String(at) : '', name));
     }
     return [{ ...node, directory }];
@@ -201,10 +228,12 @@ class SubmissionFinder {
   }
 }
 
-/** Why a file or directory is nobody's submission, whatever it has; undefined: it may be one. */
+/**
+ * Returns the reason to skip a file or directory regardless of its contents, or undefined if it may be a submission.
+ */
 function reasonToLeaveOut(file: string): string | undefined {
   const kindOf = (path: string) => lstatSync(path, { throwIfNoEntry: false });
-  // It may lead to the program of another student, or around in a circle.
+  // A symbolic link could point to another student's program or form a cycle.
   if (kindOf(file)?.isSymbolicLink()) return 'symbolic links are not followed; pass the target path instead';
   if (isArchive(file) && kindOf(stemOf(file))?.isDirectory())
     return 'already extracted into a directory of the same name';
@@ -228,14 +257,17 @@ function withOwnFailure(place: Pick<Place, 'name' | 'path'>, error: unknown): Su
   };
 }
 
-/** One of several programs of a student, with his name before its own, also where a platform has put them into no directory. */
+/**
+ * Appends the upload's file name to the student's name, to distinguish several programs that a platform exported
+ * without a per-student directory.
+ */
 function withFileName(each: Submission): Submission {
   const file = partsOf(each.path).find(isNamedByPlatform) ?? '';
   const own = stemOf(file).replace(MOODLE, '').replace(CANVAS, '');
   return own === '' || each.name.includes('/') ? each : { ...each, name: `${each.name}/${own}` };
 }
 
-/** Names that are listed of a directory without a program. */
+/** Maximum number of file names to list in the error for a directory that contains no program. */
 const LISTED = 3;
 
 function describeContent(names: readonly string[]): string {
@@ -244,9 +276,13 @@ function describeContent(names: readonly string[]): string {
   return `no program found, only ${names.slice(0, LISTED).join(', ')}${more}`;
 }
 
-/** The same submissions with names that tell them apart, as people type them: where several have the same, each gets as much of its path as it takes. */
+/**
+ * Makes the names of submissions unique. Each duplicate name is replaced with the shortest path suffix that identifies
+ * the submission.
+ */
 function withUniqueNames(found: readonly Submission[]): readonly Submission[] {
-  const submissions = found.map((each) => ({ ...each, name: each.name.normalize('NFC') })); // macOS takes letters and accents apart
+  // Normalize to NFC because macOS stores accented letters in decomposed form.
+  const submissions = found.map((each) => ({ ...each, name: each.name.normalize('NFC') }));
   const byName = new Map<string, Submission[]>();
   for (const each of submissions) byName.set(each.name, [...(byName.get(each.name) ?? []), each]);
   return submissions.map((each) => {
@@ -255,7 +291,10 @@ function withUniqueNames(found: readonly Submission[]): readonly Submission[] {
   });
 }
 
-/** The last parts of a path by which it differs from all others. */
+/**
+ * Returns the shortest suffix of a submission's path that is unique among `others`. The suffix has at least two
+ * components if the path does.
+ */
 function shortestPath({ path }: Submission, others: readonly Submission[]): string {
   const parts = partsOf(path);
   for (let count = 2; count < parts.length; count++) {
@@ -269,38 +308,45 @@ function partsOf(path: string): readonly string[] {
   return path.split(/[/\\]/).filter((part) => part !== '' && part !== '.' && part !== '..');
 }
 
-/** What only a program has: the directories in it are its parts, whatever they have themselves. */
+/** Entries that mark the root of a program. All subdirectories of such a directory belong to that program. */
 const OWN_FILES =
   /^(client|go\.mod|cmakelists\.txt|cargo\.toml|pom\.xml|build\.(gradle|gradle\.kts|sbt|zig)|mix\.exs)$/i;
-/** How students name the directory or archive of a client, and nobody that of a student: beside a node it shows that both are one submission. */
+/**
+ * Matches typical names of a client's directory or archive, which are unlikely to be student names. A match next to a
+ * node indicates that both belong to one submission.
+ */
 const CLIENT_NAME = /^[a-z_-]*cli(ent)?(?![a-z])/i;
-/** Files that say how a program is built, but that may also lie beside the submissions of a class. */
+/** Build files that suggest a program, but that an instructor may also keep next to the submissions of a class. */
 const BUILD_FILES = /^((gnu)?makefile|dockerfile|package\.json|pyproject\.toml|requirements\.txt)$/i;
 
 const SOURCE = /\.(go|py|rs|java|kt|scala|js|mjs|cjs|ts|c|cc|cpp|cxx|h|hpp|cs|hs|ml|ex|exs|erl|rb|swift|zig)$/i;
 
-/** Directories in which programs keep their parts. */
+/** Conventional names of the source directories in a program. */
 const PARTS = ['client', 'src', 'cmd'];
 
-/** What Gradescope puts beside the directories `submission_4711` of an export. */
+/** Name of the metadata file that Gradescope exports next to directories such as `submission_4711`. */
 const GRADESCOPE_FILE = 'submission_metadata.yml';
 
-/** What systems, editors and platforms leave in directories and archives. */
+/** Matches hidden files and the metadata that operating systems, editors and learning platforms create. */
 const LITTER = new RegExp(String.raw`^(\..*|__MACOSX|Thumbs\.db|desktop\.ini|~\$.*|${GRADESCOPE_FILE})$`, 'i');
 
-/** The names in a directory, in the order of the alphabet, without what no person has put there. */
+/** Returns the entries of a directory in natural sort order, without hidden and metadata files. */
 function listDirectory(directory: string): readonly string[] {
   return readdirSync(directory)
     .filter((name) => !LITTER.test(name))
     .toSorted((a, b) => a.localeCompare(b, 'en', { numeric: true }));
 }
 
-/** What lies beside all parts of a project. */
+/** Manifests that conventionally sit at the root of a Python or JavaScript project. */
 const PROJECT_FILES = /^(package\.json|pyproject\.toml|requirements\.txt)$/i;
 
 /**
- * Whether a directory is one program, and not a directory of programs. A script or Makefile that a teacher keeps beside the submissions makes no program of them: in a
- * class each archive may be one, elsewhere only what has a node, and there a node or the file of a project joins what lies beside it.
+ * Returns whether a directory is a single program rather than a collection of programs.
+ *
+ * A script or Makefile alone is not conclusive, because instructors keep such files next to the submissions. The
+ * directory is therefore a collection if several of its entries may contain a program. At the class level, any archive
+ * may contain a program. Below the class level, only a directory with a node counts, and a top-level node or project
+ * manifest makes the whole directory one program.
  */
 function isProgramDirectory(directory: string, isClass: boolean): boolean {
   const names = listDirectory(directory);
@@ -321,18 +367,28 @@ function isProgramDirectory(directory: string, isClass: boolean): boolean {
   );
 }
 
-/** Whether directories are one program: a node, and its client apart from it. */
+/**
+ * Returns whether the directories form one program: exactly one directory contains a node, and the client is in another
+ * directory.
+ */
 function isNodeWithClient(directories: readonly (string | undefined)[]): boolean {
   const [node, ...others] = directories.filter((each) => findSource(each, isNode));
   return node !== undefined && others.length === 0 && !findClient(node) && directories.some(findClient);
 }
 
-/** The source of a client in any language; undefined: a directory has none. */
+/**
+ * Returns the relative path of a client's source file in any language, or undefined if the directory contains no
+ * client.
+ */
 export function findClient(directory: string | undefined): string | undefined {
   return findSource(directory, (text, path) => isClient(text) && !isTest(path));
 }
 
-/** A source in a directory that is wanted, or another file by its path. What cannot be read may be anything. */
+/**
+ * Returns the relative path of the first file that satisfies `isWanted`. The predicate receives empty contents for
+ * files that are not source code. Returns '.' if the directory is unreadable, because such a directory may contain a
+ * match.
+ */
 function findSource(
   directory: string | undefined,
   isWanted: (text: string, path: string) => boolean,
@@ -355,37 +411,47 @@ function isPart(directory: string, name: string): boolean {
   return !isNamedByPlatform(name) && (SOURCE.test(name) || (!name.includes('.') && isExecutable(path)));
 }
 
-/** Whether a file begins as a script or a program of Linux does. Archives lose the permission to execute it. */
+/**
+ * Returns whether a file starts with a shebang or the ELF magic number. The file mode is ignored because archives often
+ * lose the execute permission.
+ */
 function isExecutable(path: string): boolean {
   if (statSync(path, { throwIfNoEntry: false })?.isFile() !== true) return false;
   const start = startOf(path);
   return start.startsWith('#!') || start === '\u007fELF';
 }
 
-/** `Ann Lee_4711_assignsubmission_file_`, also as the beginning of a file's name. */
+/**
+ * Matches a directory name or file name prefix in a Moodle export, for example `Ann Lee_4711_assignsubmission_file_`.
+ */
 const MOODLE = /^(?<student>.+?)_(?<participant>\d+)_assignsubmission_[a-z]+_?/;
-/** `leeann_LATE_4711_9876_project.zip`. */
+/** Matches a file name in a Canvas export, for example `leeann_LATE_4711_9876_project.zip`. */
 const CANVAS = /^(?<student>[^_]+)_(?:LATE_)?(?<participant>\d+)_\d+_(?=.)/;
-/** A directory of `gh classroom clone student-repos`, with repositories named `ASSIGNMENT-USER`. */
+/**
+ * Matches the directory that `gh classroom clone student-repos` creates. Its repositories are named `ASSIGNMENT-USER`.
+ */
 const CLASSROOM = /^(?<assignment>.+)-submissions$/;
 
-/** Whether a learning platform has named a file or directory after its student. */
+/** Returns whether a name follows the Moodle or Canvas convention for submitted files. */
 function isNamedByPlatform(name: string): boolean {
   return MOODLE.test(name) || CANVAS.test(name);
 }
 
-/** Returns whose submission a file or directory in this one is, by its name. Of a name that no platform gave, it is the name itself. */
+/**
+ * Returns a function that maps the name of an entry in this directory to the student's name. The function returns its
+ * argument if the entry follows no platform's naming convention.
+ */
 function studentsIn({ path, file }: Pick<Place, 'path' | 'file'>): (name: string) => string {
   const submitters = readSubmitters(join(file, GRADESCOPE_FILE));
   const assignment = CLASSROOM.exec(stemOf(basename(resolve(path))))?.groups?.['assignment'];
   return (name) => {
-    // Each repository of GitHub Classroom begins with the name of the assignment.
+    // GitHub Classroom prefixes each repository with the name of the assignment.
     if (assignment !== undefined && name.startsWith(`${assignment}-`)) return name.slice(assignment.length + 1) || name;
     return submitters.get(name) ?? (MOODLE.exec(name) ?? CANVAS.exec(name))?.groups?.['student'] ?? name;
   };
 }
 
-/** The id by which Moodle knows whose submission it is; undefined: it is not from there. */
+/** Returns the Moodle participant ID of a submission, or undefined if the submission is not from a Moodle export. */
 export function participantOf({ path }: Submission): string | undefined {
   return partsOf(path).flatMap((part) => MOODLE.exec(part)?.groups?.['participant'] ?? [])[0];
 }
@@ -394,7 +460,10 @@ interface GradescopeSubmission {
   readonly ':submitters'?: readonly { readonly ':name'?: unknown }[];
 }
 
-/** The submitters of each directory, those of a group with commas. Empty where there is no such file, or another one of its name. */
+/**
+ * Reads Gradescope's metadata file and returns the comma-separated names of the submitters for each directory. Returns
+ * an empty map if the file is missing or has an unexpected format.
+ */
 function readSubmitters(file: string): ReadonlyMap<string, string> {
   try {
     const submissions = Object.entries(
@@ -412,27 +481,30 @@ function readSubmitters(file: string): ReadonlyMap<string, string> {
   }
 }
 
-/** What one student or group has handed in. */
+/** The work that one student or group submitted. */
 export interface Submission {
-  /** The student or group, as reports name them. No two of a class have the same. */
+  /** Name of the student or group, as shown in reports. The name is unique within a class. */
   readonly name: string;
-  /** Where it was found, as the teacher names it; in an archive with the path there. */
+  /** Path to show to the instructor. Inside an archive, this is the archive's path followed by the entry's path. */
   readonly path: string;
-  /** The directory with its program; undefined: there is none. */
+  /** Directory that contains the program, or undefined if no program was found. */
   readonly directory: string | undefined;
-  /** Why there is none. */
+  /** Reason why no program was found, or undefined if `directory` is set. */
   readonly problem: string | undefined;
-  /** Only this machine or program cannot read it: there is no grade. */
+  /**
+   * Whether the problem is a limitation of the grader or its machine. If so, the submission receives no grade rather
+   * than zero points.
+   */
   readonly isGraderFailure?: boolean;
 }
 
-/** A file or directory that is no submission. */
+/** A file or directory that was not treated as a submission, and the reason. */
 interface SkippedFile {
   readonly path: string;
   readonly reason: string;
 }
 
-/** All that was found in the directories of a class. */
+/** The result of searching for the submissions of a class. */
 export interface ClassSubmissions {
   readonly submissions: readonly Submission[];
   readonly skipped: readonly SkippedFile[];

@@ -1,4 +1,9 @@
-// The grades of a class: one for each submission, and what many of them have in common. A network counts by its runs, a requirement by its checks.
+// Computes grades from stored results. This module runs no programs, so changing the points does not require a rerun.
+//
+// A grade has one part for each network, which is scored by its runs, and up to two parts for requirements: those with
+// individually assigned points, and those that share the conformance points. A violated requirement costs its points
+// only once, however many networks and checks reveal it. Anything that could not be tested because of the grading
+// machine counts as passed and is flagged for review.
 import { dirname } from 'node:path';
 import { formatPercent } from '../../core/format.js';
 import { formatSeconds } from '../../testbed/checker/format.js';
@@ -24,8 +29,10 @@ import {
 } from './grading-file.js';
 
 /**
- * The grades of all submissions. Nothing is run: the same results with other points are graded anew at once. What most of them break costs nothing: perhaps
- * nobody has asked for it.
+ * Computes the grade of each submission, sorted by name.
+ *
+ * A requirement that most of the class fails costs no points unless the grading file lists it explicitly, because the
+ * assignment may not have included that requirement.
  */
 export function gradeClass(grading: Grading, results: readonly SubmissionResult[]): ClassGrades {
   const names = new Intl.Collator('en', { numeric: true });
@@ -39,7 +46,10 @@ export function gradeClass(grading: Grading, results: readonly SubmissionResult[
   return free.size === 0 ? strict : { grading, grades: gradeAll(free) };
 }
 
-/** Moodle takes one grade for each participant, and of several programs only the teacher knows which one counts. */
+/**
+ * Returns a remark if a Moodle participant submitted several programs. Moodle accepts one grade per participant, so the
+ * instructor must choose.
+ */
 function remarksOn(
   { participant, submission }: SubmissionResult,
   results: readonly SubmissionResult[],
@@ -50,7 +60,11 @@ function remarksOn(
     : [`${dirname(submission)} submitted ${length} programs; choose one and enter its grade manually`];
 }
 
-/** `free`: requirements that cost nothing. */
+/**
+ * Computes the grade of one submission.
+ *
+ * @param waived Requirements that earn their full points regardless of the outcome.
+ */
 function gradeSubmission(
   given: Grading,
   result: SubmissionResult,
@@ -117,7 +131,7 @@ function scoreRequirements(
   };
 }
 
-/** Half a step is rounded upward. */
+/** Sums the earned points, rounds half up to a multiple of `rounding`, and caps the total at `maxPoints`. */
 function totalOf(parts: readonly GradedPart[], { rounding, maxPoints }: Grading): number {
   const earnedInAll = parts.reduce((sum, { earned }) => sum + earned, 0);
   const exact = Math.min(maxPoints, earnedInAll);
@@ -142,49 +156,65 @@ function doubtsOf(
   ];
 }
 
-/** The grades of a class, by name. */
+/** The grades of a class, sorted by submission name, and the configuration that produced them. */
 export interface ClassGrades {
   readonly grading: Grading;
   readonly grades: readonly Grade[];
 }
 
-/** The points of a submission, with the reasons. */
+/** The score of one submission, with the reasons for every deduction. */
 export interface Grade {
   readonly result: SubmissionResult;
-  /** The same parts in the same order for the whole class. */
+  /** Score of each graded part. Every grade in a class has the same parts in the same order. */
   readonly parts: readonly GradedPart[];
-  /** Rounded; undefined: there is no grade, through no flaw of the submission. */
+  /** Rounded total, or undefined if the submission could not be graded for a reason that is not the student's fault. */
   readonly total: number | undefined;
-  /** What others build upon comes first, what costs nothing last. */
+  /**
+   * Problems found in the submission. The most fundamental problems come first, and those that cost no points come
+   * last.
+   */
   readonly failures: readonly GradeFailure[];
-  /** Those that have points or are broken. */
+  /** Grades of the requirements that carry points or that failed. */
   readonly requirements: readonly RequirementGrade[];
-  /** What could not be judged through no flaw of the submission, a line each: it counts as kept. */
+  /**
+   * One-line notes on anything that could not be tested through no fault of the submission. Such items count as passed.
+   */
   readonly doubts: readonly string[];
-  /** What else the teacher should know. */
+  /** Other notes for the instructor. */
   readonly remarks: readonly string[];
 }
 
-/** Why a submission has not all points, in a line: its first flaw that costs some. '' where it has all, or no grade yet. */
+/**
+ * Returns the title of the first failure that costs points. Returns an empty string if there is no such failure or the
+ * submission has no grade.
+ */
 export function firstReason({ failures: [flaw], total }: Pick<Grade, 'failures' | 'total'>): string {
   return total === undefined || flaw === undefined || flaw.cost === 0 ? '' : flaw.title;
 }
 
-/** How many submissions of a class break a requirement. */
+/** Class-wide statistics for a requirement that at least one submission failed. */
 export interface ClassBreach {
   readonly requirement: Requirement;
   readonly statement: string;
   readonly breakers: number;
-  /** Submissions of which it was seen whether they keep it. */
+  /** Number of submissions that either passed or failed the requirement. */
   readonly judged: number;
-  /** So many break it that it may not have been asked for, and the grading file does not say that it was. */
+  /**
+   * Whether most of the class failed the requirement although the grading file does not list it, which suggests that it
+   * was not assigned.
+   */
   readonly isSuspicious: boolean;
 }
 
-/** In fewer submissions a majority is chance. */
+/**
+ * Minimum number of tested submissions for a class-wide failure to be significant. In a smaller sample, a majority may
+ * fail by chance.
+ */
 const LEAST_JUDGED = 5;
 
-/** The requirements that some submission breaks, most often broken first. */
+/**
+ * Returns statistics for each requirement that at least one submission failed, with the most frequent failures first.
+ */
 export function findClassBreaches({ grading, grades }: ClassGrades): readonly ClassBreach[] {
   const all = grades.flatMap(({ requirements }) => requirements);
   const broken = new Map(
@@ -206,7 +236,10 @@ export function findClassBreaches({ grading, grades }: ClassGrades): readonly Cl
   return breaches.toSorted((one, other) => other.breakers - one.breakers);
 }
 
-/** The question about what most of a class break, with the lines of a grading file that answer it; undefined: there is none. */
+/**
+ * Returns a notice that lists the waived requirements and explains how to enforce or exclude them in the grading file.
+ * Returns undefined if no requirement was waived.
+ */
 export function askTeacher(breaches: readonly ClassBreach[]): string | undefined {
   const names = breaches.flatMap(({ requirement, isSuspicious }) => (isSuspicious ? requirement : []));
   if (names.length === 0) return undefined;
@@ -216,23 +249,26 @@ export function askTeacher(breaches: readonly ClassBreach[]): string | undefined
   );
 }
 
-/** Something that a submission does wrong, as its author reads it. */
+/** A problem in a submission, as presented to the student. */
 export interface GradeFailure {
-  /** In one line. */
+  /** One-line summary of the problem. */
   readonly title: string;
-  /** Where and how often it showed, and the last lines of programs that failed. */
+  /** Additional lines, such as where the problem occurred or the last output of a failed program. */
   readonly details: readonly string[];
-  /** What should have come instead; undefined: the title says it. */
+  /** Description of the expected behavior. Omitted if the title is sufficient. */
   readonly expected?: string;
-  /** Datagrams and printed lines, in order of time. */
+  /** Datagrams and output lines that demonstrate the problem, in chronological order. */
   readonly evidence: readonly EvidenceItem[];
-  /** What it costs; undefined: points of networks, whose parts explain them. */
+  /** Points deducted. Undefined for a program failure, whose cost appears in the scores of the affected parts. */
   readonly cost?: number;
-  /** A line for the shell that shows the flaw again, in the directory of the submission. */
+  /** Shell command that reproduces the problem when it is run in the submission's directory. */
   readonly command: string;
 }
 
-/** Programs that did not build or start, or that ended by themselves. Of the same failure in several networks the first is shown. */
+/**
+ * Returns the failures of programs that did not build, did not start or crashed. A failure that recurs in several
+ * networks is reported once.
+ */
 function programFlaws(grading: Grading, result: SubmissionResult): readonly GradeFailure[] {
   const { failure, networks, conformance } = result;
   if (failure !== undefined) return [flawOf(failure, '', conformCommand(grading))];
@@ -257,7 +293,7 @@ function flawOf(reason: string, where: string, command: string): GradeFailure {
   return { title, details: [...(where === '' ? [] : [where]), ...lines], evidence: [], command };
 }
 
-/** Without those that say the same of another node or build. */
+/** Removes failures whose titles differ only in the first word, which is usually the name of a node. */
 function withoutRepetitions(flaws: readonly GradeFailure[]): readonly GradeFailure[] {
   const kinds = flaws.map(({ title }) => title.replace(/^\S+ /, ''));
   return flaws.filter((_, at) => kinds.indexOf(kinds[at] as string) === at);
@@ -265,10 +301,13 @@ function withoutRepetitions(flaws: readonly GradeFailure[]): readonly GradeFailu
 
 type Evidence = NonNullable<CheckedRequirement['evidence']>;
 
-/** Nodes shown that break the same requirement, the first ones. */
+/** Maximum number of occurrences to list for one violated requirement. */
 const MOST_PLACES = 5;
 
-/** The broken requirements, each once, however many networks show it, then what was not seen. What others build upon comes first, as in docs/guide. */
+/**
+ * Returns one failure for each violated requirement, in the order of docs/guide, followed by the failures for untested
+ * requirements.
+ */
 function requirementFlaws(grading: Grading, requirements: readonly RequirementGrade[]): readonly GradeFailure[] {
   const broken = inOrderOfGuide(requirements.filter(({ outcome }) => outcome === 'failed'));
   const flaws = broken.map(({ requirement, statement, points, earned, check, violations }): GradeFailure => {
@@ -295,7 +334,10 @@ function requirementFlaws(grading: Grading, requirements: readonly RequirementGr
   return [...flaws, ...unseenFlaws(grading, requirements)];
 }
 
-/** One for each reason why nothing shows whether requirements are kept, with all that it costs. */
+/**
+ * Groups the untested requirements that lost points by reason, and returns one failure per reason with the group's
+ * total cost.
+ */
 function unseenFlaws(grading: Grading, requirements: readonly RequirementGrade[]): readonly GradeFailure[] {
   const unseen = requirements.filter(({ outcome, points, earned }) => outcome !== 'failed' && earned < points);
   return [...new Set(unseen.map(({ note }) => note))].map((why) => {
@@ -339,7 +381,10 @@ function describeEntry({ at, kind, peer = '', summary, text = '', hex }: Evidenc
   return { at, who, says: summary ?? '', ...(hex === undefined ? {} : { bytes: hex }) };
 }
 
-/** One for each network in which assertions were broken: the first of them, with what the network costs, and the others below it. */
+/**
+ * Returns one failure for each network with failed assertions. The first failed assertion is the title, and the others
+ * are the details.
+ */
 function networkFlaws(grading: Grading, result: SubmissionResult): readonly GradeFailure[] {
   return grading.networks.flatMap((network) => {
     const { name } = network;
@@ -363,12 +408,19 @@ function networkFlaws(grading: Grading, result: SubmissionResult): readonly Grad
   });
 }
 
-/** Plays a network again, in the directory of the submission. Its file is saved from the student's page. */
+/**
+ * Returns the command that reruns a network in the submission's directory. Students download the network file from
+ * their report page.
+ */
 function networkCommand({ commands = {} }: Grading, network: string, seed: number): string {
   return `peerster network run ${formatShellWord(`${network}.yaml`)}${formatOptions({ seed, directory: '.', ...commands })}`;
 }
 
-/** Builds the submission again in its directory, and checks one requirement; without one all of them. Nodes since 2021, which it does not know, play a network. */
+/**
+ * Returns the command that rebuilds the submission and checks the given requirement, or all requirements if none is
+ * given. `peerster conform` does not support the 2021 protocol, so for that profile the command runs the first network
+ * instead.
+ */
 function conformCommand(grading: Grading, requirement?: string): string {
   const { year, networks, commands: { build, node, client } = {} } = grading;
   if (!COURSES_BY_YEAR[year ?? 2018].usesPeersterProtocol && networks[0] !== undefined)
@@ -378,40 +430,49 @@ function conformCommand(grading: Grading, requirement?: string): string {
 }
 
 /**
- * Everything that was observed of one submission, as plain data that JSON keeps. Points are no part of it: other weights need no new run. What is undefined
- * here may be missing in JSON.
+ * Everything that the grader observed about one submission. The result is stored as JSON, so undefined fields may be
+ * absent. It contains no points, which allows the instructor to change the weights without rerunning the submission.
  */
 export interface SubmissionResult {
-  /** The name of the student or the group. No two of a class have the same. */
+  /** Name of the student or group. The name is unique within a class. */
   readonly submission: string;
-  /** Its id in Moodle; undefined: it is not from there. */
+  /** Moodle participant ID, or undefined if the submission is not from a Moodle export. */
   readonly participant?: string | undefined;
-  /** A hash of all that decides the result: the submission's files, the networks and the options. */
+  /** Hash of all inputs that affect the result: the submission's files, the networks and the options. */
   readonly fingerprint: string;
-  /** What was done to build it, in plain words. */
+  /** Human-readable descriptions of the build steps. */
   readonly steps: readonly string[];
-  /** Why it did not build or start, with its last lines. Networks and conformance are empty then. */
+  /**
+   * Error message, including the last output lines, if the submission failed to build or start. In that case,
+   * `networks` is empty and `conformance` is undefined.
+   */
   readonly failure: string | undefined;
-  /** Its failure is that something took too long, which may be the machine's fault. */
+  /** Whether a step timed out, which an overloaded machine may have caused. */
   readonly isTimedOut?: boolean;
-  /** Its failure is one of this machine or program, as a full disk or a missing compiler, and says nothing about the submission. */
+  /**
+   * Whether the failure was caused by the grader or its machine rather than the submission, for example by a full disk
+   * or a missing compiler.
+   */
   readonly isGraderFailure?: boolean;
-  /** Another try would end in the same way: the teacher's commands name no program of it. */
+  /**
+   * Whether an immediate retry would fail in the same way, for example because the configured commands refer to a
+   * missing program.
+   */
   readonly isPermanent?: boolean;
-  /** Only the commands are missing by which it is built, started or called. */
+  /** Whether the instructor must provide build, node or client commands before the submission can be graded. */
   readonly needsCommands?: boolean;
   readonly networks: readonly NetworkResult[];
-  /** The JSON of `peerster conform`; undefined: it was not run. */
+  /** Report of the conformance checks, or undefined if they were not run. */
   readonly conformance: ConformanceReport | undefined;
-  /** Real time from the copy of the directory to the last run. */
+  /** Wall-clock time spent building and testing the submission, in seconds. */
   readonly seconds: number;
 }
 
-/** The runs of one network of the grading file. */
+/** The results of running a submission in one network of the grading file. */
 export interface NetworkResult {
-  /** As in the grading file. */
+  /** Name of the network in the grading file. */
   readonly name: string;
-  /** Why there are no runs, or no more: the nodes did not start. */
+  /** Errors that prevented a run, for example nodes that failed to start. No further runs were attempted. */
   readonly reasons?: readonly string[];
   readonly runs: readonly NetworkRun[];
 }
@@ -420,26 +481,32 @@ export type NetworkRun = Pick<ScenarioRun, 'seed' | 'seconds' | 'assertionResult
   Pick<Network, 'deliveredFraction'> &
   Pick<ScenarioRun['report'], 'deliveries'>;
 
-/** A network, or requirements that share points. */
+/** The score for one part of a grade: a network or a group of requirements. */
 interface GradedPart {
   readonly name: string;
   readonly earned: number;
   readonly points: number;
-  /** In one line. */
+  /** One-line explanation of the score. */
   readonly why: string;
 }
 
-/** Points as they are shown: with two digits at most. */
+/** Formats points with at most two decimal places. */
 export function formatPoints(points: number): string {
   return String(Number(points.toFixed(2)));
 }
 
-/** Whether the machine kept a run from being decided: another one may be. */
+/**
+ * Returns whether a run is invalid because the machine was overloaded, in which case a retry may give a valid result.
+ */
 export function isUndecided({ result: { outcome, machine } }: Pick<NetworkRun, 'result'>): boolean {
   return outcome === 'INVALID' && (machine?.overloadReasons.length ?? 0) > 0;
 }
 
-/** What was played in a network. Runs on a machine that was not fit do not decide. An assertion counts as kept where nothing shows whether it was. `reasons`: why there are no more runs. */
+/**
+ * Returns a submission's runs in one network: the total number of runs (`all`), the runs that were not invalidated by
+ * overload (`valid`), and the errors that prevented further runs (`reasons`). Inconclusive assertions in the valid runs
+ * are marked as passed.
+ */
 function playedIn({ networks }: SubmissionResult, network: string) {
   const { runs = [], reasons = [] } = networks.find(({ name }) => name === network) ?? {};
   const deciding = runs
@@ -451,7 +518,10 @@ function playedIn({ networks }: SubmissionResult, network: string) {
   return { reasons, all: runs.length, deciding };
 }
 
-/** The points of a submission in one network: each run has the same share of them, also one that did not start. Requirements that it breaks there cost theirs once, elsewhere. */
+/**
+ * Scores a submission in one network. All valid runs have equal weight, and a run that failed to start earns nothing.
+ * Requirement violations in these runs are scored separately.
+ */
 function scoreNetwork({ name, points, scenario }: GradedNetwork, result: SubmissionResult): GradedPart {
   const { reasons, deciding: runs } = playedIn(result, name);
   const count = runs.length + reasons.length;
@@ -465,7 +535,7 @@ function scoreNetwork({ name, points, scenario }: GradedNetwork, result: Submiss
   };
 }
 
-/** Why a network needs another look; undefined: it was judged as a whole. */
+/** Returns a note if a network's score relies on missing, invalid or inconclusive runs, and undefined otherwise. */
 function networkDoubt(name: string, result: SubmissionResult): string | undefined {
   const { reasons, all, deciding } = playedIn(result, name);
   const invalid = all - deciding.length;
@@ -482,9 +552,14 @@ function networkDoubt(name: string, result: SubmissionResult): string | undefine
 }
 
 /**
- * What a run earns, 0 to 1. One that keeps everything earns all. Another one earns the share of texts that arrived, multiplied by the share of its assertions that it
- * kept: a network in which nothing arrives keeps `inOrder` without any merit. What is lost costs no more than that: `noneLost` counts as kept, or a text or two, which
- * chance may lose or not, would decide on half of the points. A program that ended by itself counts as one more assertion.
+ * Returns the score of a run, from 0 to 1.
+ *
+ * A run in which all assertions hold and no program crashes scores 1. Otherwise, the score is the fraction of messages
+ * that were delivered, multiplied by the fraction of assertions that held. The product prevents a node that delivers
+ * nothing from earning points for `inOrder`. A crash counts as one additional failed assertion.
+ *
+ * `noneLost` always counts as held, because the delivered fraction already accounts for lost messages. Otherwise, one
+ * or two randomly lost messages would cost half of the points.
  */
 function shareOf(run: NetworkRun, scenario: Scenario): number {
   const { assertionResults, result } = run;
@@ -493,12 +568,12 @@ function shareOf(run: NetworkRun, scenario: Scenario): number {
   return (1 - (wrongIn(run, scenario).length + crashes) / (assertionResults.length + crashes)) * arrivedIn(run);
 }
 
-/** The broken assertions that cost something besides what was lost. */
+/** Returns the failed assertions of a run, except `noneLost`, which the delivered fraction accounts for. */
 function wrongIn({ assertionResults }: NetworkRun, { assertions }: Scenario): NetworkRun['assertionResults'] {
   return assertionResults.filter(({ passed }, at) => !passed && assertions[at]?.kind !== 'noneLost');
 }
 
-/** What no other node has got has not arrived. */
+/** Returns the fraction of messages that were delivered, or 0 if no message reached a node other than its origin. */
 function arrivedIn({ deliveries, deliveredFraction }: NetworkRun): number {
   return deliveries === 0 ? 0 : deliveredFraction;
 }
@@ -519,25 +594,31 @@ function explainRuns(runs: readonly NetworkRun[], scenario: Scenario): string {
 }
 
 /**
- * kept; broken; missed: the node did not come so far as to show it; hidden: a basic requirement is broken, without which nobody can talk with the node
- * about this one; excused: the machine was too busy to judge it, or the teacher's command cannot ask for it.
+ * Outcome of a requirement for grading.
+ *
+ * - `passed`: The node met the requirement.
+ * - `failed`: The node violated the requirement.
+ * - `untested`: The node did not get far enough to demonstrate the behavior. No points are awarded.
+ * - `blocked`: A prerequisite failed, so the requirement could not be tested. Partial credit is awarded.
+ * - `excused`: The machine was overloaded, or the configured client command cannot trigger the behavior. Full points
+ *   are awarded.
  */
 type RequirementOutcome = 'passed' | 'failed' | 'missed' | 'hidden' | 'excused';
 
-/** A requirement as all that was observed of a submission shows it. */
+/** The outcome and score of one requirement, based on both the conformance checks and the network runs. */
 export interface RequirementGrade {
   readonly requirement: Requirement;
-  /** What a node does that keeps it. */
+  /** Description of the required behavior. */
   readonly statement: string;
   readonly outcome: RequirementOutcome;
-  /** Why it was not judged; else ''. */
+  /** Reason why the requirement was not tested, or an empty string if it was tested. */
   readonly note: string;
   readonly points: number;
-  /** Of these points. */
+  /** Points awarded, from 0 to `points`. */
   readonly earned: number;
-  /** The result of `peerster conform`; undefined: it did not look at it. */
+  /** Result from `peerster conform`, or undefined if the conformance run did not include this requirement. */
   readonly check: CheckedRequirement | undefined;
-  /** Where networks showed it to be broken, by their order. */
+  /** Violations that were observed in network runs, in the order of the networks in the grading file. */
   readonly violations: readonly SeenViolation[];
 }
 
@@ -549,7 +630,11 @@ interface SeenViolation {
   readonly violation: Violation;
 }
 
-/** What requirements are worth: points of their own, or their share of what `conformance` has. Those are left out that are not graded, or that the client's command cannot ask for. */
+/**
+ * Returns the points that each requirement is worth. `own` contains individually assigned points, and `shared` contains
+ * equal shares of the conformance points. Requirements that the client command cannot trigger get no share, unless no
+ * other requirements remain.
+ */
 function requirementWorths(grading: Grading, result: SubmissionResult) {
   const own = pointsByRequirement(grading);
   const { conformance: conform, networks, year } = grading;
@@ -572,7 +657,7 @@ function requirementWorths(grading: Grading, result: SubmissionResult) {
   };
 }
 
-/** Each requirement that has points or is broken, in the order of docs/protocol.md. */
+/** Grades each requirement that carries points or that failed, in the order of docs/protocol.md. */
 function gradeRequirements(
   grading: Grading,
   result: SubmissionResult,
@@ -608,8 +693,9 @@ function gradeRequirements(
 }
 
 /**
- * What hidden requirements earn: of those that were judged, the kept ones less the broken ones. So a single basic mistake does not cost half of all points, and
- * a node that does nothing earns nothing.
+ * Returns the fraction of its points that a blocked requirement earns: (passed - failed) / (passed + failed), but at
+ * least 0. With this formula, one basic bug does not cost half of the points, and a node that does nothing still earns
+ * nothing.
  */
 function hiddenShare(judged: readonly Pick<RequirementGrade, 'outcome'>[]): number {
   const count = (wanted: RequirementOutcome): number => judged.filter(({ outcome }) => outcome === wanted).length;
@@ -627,7 +713,10 @@ function seenViolations({ networks }: Grading, result: SubmissionResult): readon
 
 const NOT_PLAYED = 'no network run or check covered this requirement';
 
-/** What was observed of one requirement. `isOwn`: the teacher gave it points, so that it is asked for even where the course does not. */
+/**
+ * The observations about one requirement. `hasOwnPoints` is true if the instructor assigned points to the requirement,
+ * which makes it mandatory even if the EPFL course treats it as optional.
+ */
 type Observed = Pick<RequirementGrade, 'requirement' | 'check' | 'violations'> & { readonly isOwn: boolean };
 
 function outcomeOf({ requirement, check, violations, isOwn }: Observed, result: SubmissionResult): RequirementOutcome {
@@ -645,7 +734,10 @@ function wasKeptInTraffic(requirement: Requirement, { networks }: SubmissionResu
   );
 }
 
-/** Whether its nodes brought anything to one another: a node that does nothing breaks nothing. */
+/**
+ * Returns whether the submission delivered at least one message. Without this condition, an idle node would pass every
+ * requirement by violating none.
+ */
 function tookPart({ networks }: SubmissionResult): boolean {
   return networks.some(({ runs }) => runs.some(({ deliveries }) => deliveries > 0));
 }

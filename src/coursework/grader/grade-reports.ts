@@ -1,4 +1,5 @@
-// The files of a graded class: pages, a table, and what Gradescope and CI read.
+// Writes the reports for a graded class: HTML pages, CSV and Excel tables, JUnit XML, and the import files for Moodle
+// and Gradescope.
 import { existsSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { ensureDirectory } from '../../node/storage/ensure-directory.js';
@@ -16,11 +17,16 @@ import { classPage, studentPage } from './pages.js';
 
 interface Report {
   readonly path: string;
-  /** Undefined: there is none, and an older one is removed. */
+  /** Contents of the file, or undefined to delete any existing file at `path`. */
   readonly text: string | undefined;
 }
 
-/** The texts among the reports of a class: `grades.csv`, `index.html`, `grades.xml` (JUnit), and a page and Gradescope's `results.json` for each submission, or only for one. */
+/**
+ * Generates the text reports of a class: `grades.csv`, `index.html`, `grades.xml` (JUnit), the Moodle files, and an
+ * HTML page and a Gradescope `results.json` for each submission.
+ *
+ * @param submission If given, per-submission reports are generated only for this submission.
+ */
 export function* gradeReports(graded: ClassGrades, submission?: string): Generator<Report> {
   const names = fileNamesOf(graded.grades.map(({ result }) => result.submission));
   const nameOf = (submission: string) => names.get(submission) as string;
@@ -41,7 +47,8 @@ export function* gradeReports(graded: ClassGrades, submission?: string): Generat
     yield { path: `students/${name}.html`, text: page };
     if (participants.includes(grade))
       yield {
-        path: `moodle/feedback/${name.replaceAll('_', '-')}_${grade.result.participant}_assignfeedback_file_/feedback.html`, // Moodle before 4.1 needs the last _
+        // Moodle versions before 4.1 require the trailing underscore in the directory name.
+        path: `moodle/feedback/${name.replaceAll('_', '-')}_${grade.result.participant}_assignfeedback_file_/feedback.html`,
         text: page,
       };
     yield {
@@ -51,7 +58,10 @@ export function* gradeReports(graded: ClassGrades, submission?: string): Generat
   }
 }
 
-/** Writes all reports into a directory, and removes those of submissions that are no longer there. */
+/**
+ * Writes all reports, including `grades.xlsx`, to a directory, and deletes the reports of submissions that no longer
+ * exist.
+ */
 export async function writeReports(directory: string, graded: ClassGrades): Promise<void> {
   removeReports(directory, new Set(fileNamesOf(graded.grades.map(({ result }) => result.submission)).values()));
   writeTexts(directory, graded);
@@ -63,7 +73,10 @@ export async function writeReports(directory: string, graded: ClassGrades): Prom
   await writeWorkbook(table, { stickyRowsCount: 1, columns }).toFile(join(directory, 'grades.xlsx'));
 }
 
-/** Writes the reports that are texts; of single submissions only those of `submission`, if it is given. */
+/**
+ * Writes the text reports to a directory. If `submission` is given, the per-submission reports of other submissions are
+ * not rewritten.
+ */
 export function writeTexts(directory: string, graded: ClassGrades, submission?: string): void {
   for (const { path, text } of gradeReports(graded, submission)) {
     const file = join(directory, path);
@@ -73,7 +86,10 @@ export function writeTexts(directory: string, graded: ClassGrades, submission?: 
   }
 }
 
-/** Removes only what has both a page and a directory for Gradescope, and all of Moodle's, which are written anew: a directory may hold files of others, too. */
+/**
+ * Deletes the reports of obsolete submissions, and all Moodle reports, which the caller regenerates. To protect
+ * unrelated files, a submission's reports are deleted only if both its page and its Gradescope directory exist.
+ */
 function removeReports(directory: string, kept: ReadonlySet<string>): void {
   const results = join(directory, 'gradescope');
   for (const name of existsSync(results) ? readdirSync(results) : []) {
@@ -82,14 +98,17 @@ function removeReports(directory: string, kept: ReadonlySet<string>): void {
     for (const file of [page, join(results, name, 'results.json')]) rmSync(file, { force: true });
   }
   const moodle = join(directory, 'moodle');
+  // Use `force` because a concurrent grading command may have deleted the file already.
   for (const path of existsSync(moodle) ? readdirSync(moodle, { recursive: true, encoding: 'utf8' }) : [])
-    if (['grades.csv', 'feedback.html'].includes(basename(path))) rmSync(join(moodle, path), { force: true }); // another command may be at it, too
+    if (['grades.csv', 'feedback.html'].includes(basename(path))) rmSync(join(moodle, path), { force: true });
 }
 
-/** Most characters of a name; file systems take 255 bytes. */
+/**
+ * Maximum length of a report's base file name, in UTF-16 code units. The limit keeps names within the usual 255 bytes.
+ */
 const LONGEST_NAME = 60;
 
-/** A file name for each submission. No two are the same, also where capital letters do not matter. */
+/** Returns a safe file name for each submission. The names are unique even on a case-insensitive file system. */
 export function fileNamesOf(submissions: readonly string[]): ReadonlyMap<string, string> {
   const taken = new Set<string>();
   return new Map(
@@ -100,7 +119,8 @@ export function fileNamesOf(submissions: readonly string[]): ReadonlyMap<string,
           .replaceAll(/[^\p{L}\p{N}_.-]+/gu, '-')
           .replace(/^[.-]+/, '')
           .slice(0, LONGEST_NAME)
-          .replace(/\p{Cs}$/u, '') || 'submission'; // half a letter, which no link can have
+          // Truncation can split a surrogate pair, and a lone surrogate cannot be encoded in a URL.
+          .replace(/\p{Cs}$/u, '') || 'submission';
       let name = plain;
       for (let count = 2; taken.has(name.toLowerCase()); count++) name = `${plain}-${count}`;
       taken.add(name.toLowerCase());
@@ -109,16 +129,22 @@ export function fileNamesOf(submissions: readonly string[]): ReadonlyMap<string,
   );
 }
 
-/** Spreadsheets take a file without it for one of their old encodings. */
+/** UTF-8 byte order mark. Without it, spreadsheet applications assume a legacy encoding. */
 const BYTE_ORDER_MARK = '\uFEFF';
 
-/** The grades as CSV (RFC 4180). Where a comma stands in numbers, spreadsheets open `grades.xlsx` better, which has the same in it. */
+/**
+ * Formats the grades as CSV (RFC 4180). In locales with a decimal comma, spreadsheet applications work better with
+ * `grades.xlsx`, which contains the same table.
+ */
 export function gradesToCsv(graded: ClassGrades): string {
   const lines = tableOf(graded).map((row) => `${row.map(formatCsvCell).join(',')}\r\n`);
   return [BYTE_ORDER_MARK, ...lines].join('');
 }
 
-/** A row for each submission. The first columns have names that a course's own tables may be joined by. */
+/**
+ * Returns a header row and one row per submission. The first column contains the student's name, so that instructors
+ * can join the table with their own records.
+ */
 function tableOf({ grading, grades }: ClassGrades): (string | number)[][] {
   const parts = grades[0]?.parts ?? [];
   const head = [
@@ -140,7 +166,10 @@ function rowOf(grade: Grade, maximum: number): (string | number)[] {
   return [result.submission, ...points, total ?? '', maximum, firstReason(grade), toCheck, Math.round(result.seconds)];
 }
 
-/** The columns of the worksheet by which Moodle takes grades for an assignment. It leaves out who has none, and refuses grades that are older than its own. */
+/**
+ * Formats the grades as a Moodle grading worksheet. Moodle skips rows without a grade and rejects rows that are older
+ * than its own record, so each row carries the current time.
+ */
 function gradesToMoodle(grades: readonly Grade[]): string {
   const now = new Date().toISOString();
   const rows = grades.map(({ result, total = '' }) => [
@@ -152,12 +181,13 @@ function gradesToMoodle(grades: readonly Grade[]): string {
   return formatCsv([['Identifier', 'Full name', 'Grade', 'Last modified (grade)'], ...rows]);
 }
 
-/** Characters. Gradescope shows all of it on one page. */
+/** Maximum length of the Gradescope output, in characters. Gradescope displays the entire output on one page. */
 const MOST_OUTPUT = 50_000;
 
 /**
- * The `results.json` that an autograder of Gradescope leaves in /autograder/results: a test for each part, and all flaws in the text above them.
- * The score is the rounded total, which wins over the sum of the tests.
+ * Formats a grade as the `results.json` that a Gradescope autograder writes to /autograder/results. Each graded part
+ * becomes a test, and the failures go into the top-level output. The top-level score is the rounded total, which
+ * overrides the sum of the test scores.
  */
 export function gradeToGradescope({ result, parts, total, failures, doubts }: Grade): string {
   const text = [...doubts, ...failures.map(formatFlaw)].join('\n\n');
@@ -180,7 +210,10 @@ export function gradeToGradescope({ result, parts, total, failures, doubts }: Gr
   return `${JSON.stringify(results, undefined, 2)}\n`;
 }
 
-/** The grades as JUnit XML: a suite for each submission, with a test case for each flaw, and one for each part without any. */
+/**
+ * Formats the grades as JUnit XML with one suite per submission. Each failure becomes a failed test case, and each part
+ * with full points becomes a passed test case.
+ */
 export function gradesToJunit({ grading, grades }: ClassGrades): string {
   return formatJunit(grading.name, grades.map(suiteOf));
 }
@@ -199,7 +232,7 @@ function suiteOf({ result, parts, failures, doubts }: Grade): JunitSuite {
   };
 }
 
-/** A flaw with its evidence, as plain text. */
+/** Formats a failure and its evidence as plain text. */
 function formatFlaw({ title, details, expected, evidence, cost, command }: GradeFailure): string {
   return [
     cost === 0 ? `${title} (no points deducted)` : title,

@@ -1,4 +1,5 @@
-// Reads a grading file, as docs/grading-file.md describes it. Its shapes have the sentences for that page.
+// Parses and validates grading files, and defines the default grading configuration. The `about` strings of the shapes
+// in this file are the source of the key reference in docs/grading-file.md.
 import { posix } from 'node:path';
 import { isMap, type Node } from 'yaml';
 import type { ScenarioProblem } from '../../testbed/scenario/checks/problem.js';
@@ -15,88 +16,111 @@ import { readYamlFile, YamlFileError } from '../../testbed/scenario/yaml/yaml-fi
 import { describeRequirement, REQUIREMENTS, requirementsNamed } from '../conformance/checks/all.js';
 import { CHAPTERS, type Requirement, SECTIONS } from '../conformance/requirement.js';
 
-/** What submissions are graded by: the content of a grading file. */
+/** The parsed contents of a grading file, which define how submissions are tested and scored. */
 export interface Grading {
   readonly name: string;
-  /** `--profile` of `peerster conform`; undefined: either year is right, with timeouts of 1 s. */
+  /**
+   * Year of the EPFL course, as in `peerster conform --profile`. If undefined, both 2018 and 2019 behavior is accepted,
+   * with timeouts of 1 s.
+   */
   readonly year: CourseYear | undefined;
   readonly networks: readonly GradedNetwork[];
-  /** Undefined: `peerster conform` is not run. */
+  /** Options for the conformance checks, or undefined to skip the checks. */
   readonly conformance: GradedConformance | undefined;
-  /** Points of their own for requirements (`G5`) and sections (`G`), whatever shows that they are broken: a network or `conformance`. */
+  /**
+   * Points assigned to individual requirements (`G5`) or sections (`G`). The points are lost whether a network run or a
+   * conformance check reveals the violation.
+   */
   readonly requirements: Readonly<Partial<Record<string, number>>>;
-  /** Requirements that count even where most of a class break them. */
+  /** Requirements that cost points even if most of the class fails them. */
   readonly required: ReadonlySet<Requirement>;
-  /** A failure that many have in the same words costs them their points. */
+  /**
+   * Whether to deduct points if many submissions fail with an identical error, instead of blaming the grading machine.
+   */
   readonly penalizeSharedFailures: boolean;
-  /** Totals are rounded to a multiple of this, a half upward. */
+  /** Totals are rounded half up to a multiple of this value. */
   readonly rounding: number;
-  /** What no total exceeds; all points together unless the file says less. */
+  /** Upper limit on a submission's total. Defaults to the sum of all points. */
   readonly maxPoints: number;
-  /** Of every submission, where the teacher has given them. */
+  /** Commands that the instructor specified for all submissions. */
   readonly commands?: GivenCommands;
-  /** Of single students. */
+  /** Commands for individual students. A student's entry replaces `commands` entirely. */
   readonly programs: readonly (GivenCommands & { readonly student: string })[];
 }
 
-/** Commands for the shell that a teacher gives in place of those that a recipe finds. */
+/** Shell commands that the instructor specifies instead of the automatically detected recipe. */
 export interface GivenCommands {
   readonly build?: string | undefined;
   readonly node?: string | undefined;
   readonly client?: string | undefined;
-  /** How its nodes are connected, by the year of the course; undefined: as 2018 and 2019. */
+  /** How the grader controls the nodes: `http` for the 2021 protocol, or undefined for the 2018 and 2019 protocols. */
   readonly interface?: 'http';
 }
 
-/** The commands of a submission: its own, or else those of the whole class. */
+/**
+ * Returns the command overrides for a submission: the student's own overrides if there are any, and otherwise the
+ * class-wide overrides.
+ */
 export function commandsOf({ commands = {}, programs, year }: Grading, submission: string): GivenCommands {
   const { student: _, ...own } = programs.find(({ student }) => isOf(student, submission)) ?? {
     student: '',
     ...commands,
   };
-  const isGiven = (own.build ?? own.node ?? own.client) !== undefined; // a recipe finds it with the others
+  // If no command is overridden, the recipe detects the interface along with the commands.
+  const isGiven = (own.build ?? own.node ?? own.client) !== undefined;
   return isGiven && !COURSES_BY_YEAR[year ?? 2018].usesPeersterProtocol ? { ...own, interface: 'http' } : own;
 }
 
-/** Whether a submission is a student's: who has handed in several has his name before theirs. */
+/**
+ * Returns whether a submission belongs to a student. If a student submitted several programs, their names have the form
+ * `student/program`.
+ */
 export function isOf(student: string, submission: string): boolean {
   return `${submission}/`.startsWith(`${student}/`);
 }
 
-/** A network in which every submission is played. */
+/** A scenario in which every submission runs, with the number of runs and the points that the scenario is worth. */
 export interface GradedNetwork {
-  /** Unique in its grading file. */
+  /** Name of the network, which is unique within the grading file. */
   readonly name: string;
-  /** The network file, first, and the files that it names, by their paths from it. */
+  /** The network file, followed by the files that it references. Paths are relative to the network file. */
   readonly files: readonly [TextFile, ...TextFile[]];
   readonly scenario: Scenario;
-  /** The first of its seeds; each run takes the next one. */
+  /** Seed of the first run. Each later run increments the seed by 1. */
   readonly seed: number;
   readonly runs: number;
   readonly points: number;
 }
 
-/** How `peerster conform` is run. */
+/** The points and the selection of requirements for the conformance checks. */
 interface GradedConformance {
-  /** Shared evenly by the requirements that it decides on and that have no points of their own. */
+  /** Points that are split evenly among the mandatory requirements that have no individually assigned points. */
   readonly points: number;
-  /** `--only`: requirements, sections and chapters of the guide; undefined: all. */
+  /**
+   * Requirements, sections or guide chapters to check, as in `peerster conform --only`. Undefined selects all
+   * requirements.
+   */
   readonly only: readonly string[] | undefined;
 }
 
-/** The points that can be earned at most. */
+/** Returns the sum of all available points. */
 function allPoints(grading: Omit<Grading, 'maxPoints'>): number {
   const all = [
     ...grading.networks.map(({ points }) => points),
     grading.conformance?.points ?? 0,
     ...pointsByRequirement(grading).values(),
   ];
-  return Math.round(all.reduce((sum, each) => sum + each, 0) * 1e6) / 1e6; // shared points are fractions
+  // Round away the floating-point error that arises from splitting points among requirements.
+  return Math.round(all.reduce((sum, each) => sum + each, 0) * 1e6) / 1e6;
 }
 
 /**
- * The grading file that stands for none: half of the points for networks, half for the protocol. Nodes of 2019 wait ten times as long as those of 2018,
- * and so do their networks. Of the texts one is long, as far as all known nodes of the course read it, and one is not in ASCII.
+ * Returns the YAML of the default grading file. For 2018 and 2019, half of the points are for networks and half are for
+ * conformance checks.
+ *
+ * The 2019 networks have a longer timeout because 2019 nodes wait ten times as long as 2018 nodes. The workload
+ * includes one non-ASCII message and one long message that still fits in the receive buffer of every known node of the
+ * EPFL course.
  */
 export function defaultGradingFile(year: CourseYear = 2018, homework = 3): string {
   const { usesPeersterProtocol: isOurs, times } = COURSES_BY_YEAR[year];
@@ -137,8 +161,9 @@ const FILES = `
       assert: noneLost`;
 
 /**
- * In the place of `conformance`, which knows the other years, from the second homework on. The second network loses the answer to the first request for a file, and the
- * request is repeated. Many nodes answer each request only once, so that it has few points.
+ * File-sharing networks that replace the conformance checks in the 2021 profile, starting with homework 2. The second
+ * network drops the reply to the first data request to force a retry. That network is worth few points because many
+ * nodes respond to each request ID only once.
  */
 const DOWNLOADS = `  - name: files
     points: 40${FILES}
@@ -148,7 +173,10 @@ const DOWNLOADS = `  - name: files
 
 const points = number(0, 1_000_000);
 
-/** What a requirement demands, in words; undefined: neither `peerster conform` nor the traffic of networks shows whether it is kept. */
+/**
+ * Returns the description of a requirement, or undefined if neither the conformance checks nor the traffic checks cover
+ * it.
+ */
 export function statementOf(requirement: Requirement): string | undefined {
   const behavior = describeRequirement(requirement);
   return behavior === '' ? TRAFFIC_REQUIREMENTS[requirement as TrafficRequirement] : behavior;
@@ -176,7 +204,10 @@ const requirementPoints = record(
   Object.fromEntries([...sectionFields, ...requirementFields]),
 ) as Shape<Grading['requirements']>;
 
-/** The points of each requirement. Those of a section are shared by its requirements that are asked for and have none of their own. */
+/**
+ * Returns the individually assigned points of each requirement. A section's points are split evenly among its
+ * mandatory, selected requirements that have no points of their own.
+ */
 export function pointsByRequirement(
   grading: Pick<Grading, 'requirements' | 'year' | 'conformance'>,
 ): ReadonlyMap<Requirement, number> {
@@ -192,7 +223,10 @@ export function pointsByRequirement(
   return resolved;
 }
 
-/** Without `only` all of them, also where `peerster conform` is not run. */
+/**
+ * Returns the requirements that `conformance.only` selects. Returns all requirements if `only` or `conformance` is
+ * undefined.
+ */
 export function checkedBy(conformance: Grading['conformance']): ReadonlySet<Requirement> {
   return new Set(conformance?.only?.flatMap(requirementsNamed) ?? REQUIREMENTS);
 }
@@ -208,13 +242,13 @@ function askedIn(
   );
 }
 
-/** A network with the texts of the files that it was read from. */
+/** A parsed network definition and its source text. */
 interface ReadNetwork {
   readonly scenario: Scenario;
-  /** Of a network in a file of its own, without its extension. */
+  /** Base name of the network file without its extension, or undefined for an inline network. */
   readonly fileName: string | undefined;
   readonly text: string;
-  /** By their paths from the network file. */
+  /** Files that the network references, with paths relative to the network file. */
   readonly included: readonly TextFile[];
 }
 
@@ -226,7 +260,7 @@ const name = scalar(
   (value) => (typeof value === 'string' && /^[\p{L}\p{N}_][\p{L}\p{N}_ .-]{0,59}$/u.test(value) ? value : undefined),
 );
 
-/** The path of a network file. Its own problems are reported with their lines in it. */
+/** Shape that reads a network from a separate file. Errors in that file are reported with their own line numbers. */
 const networkFile: Shape<ReadNetwork> = {
   title: 'the path of a network file, relative to this file',
   schema: text.schema,
@@ -259,7 +293,7 @@ function readNetworkFile(path: string, content: string, node: Node, context: Par
   }
 }
 
-/** A network that is written into the grading file. */
+/** Shape that reads a network that is defined inline in the grading file. */
 const ownNetwork: Shape<ReadNetwork> = {
   title: 'a network definition in the network file format',
   schema: { $ref: 'network.schema.json' },
@@ -292,7 +326,7 @@ const entry = record('a graded network', {
   },
 });
 
-/** The networks of a grading file, in their order. */
+/** Shape of the `networks` list in a grading file. */
 const networks: Shape<readonly GradedNetwork[]> = listOf({
   title: entry.title,
   schema: entry.schema,
@@ -405,7 +439,7 @@ const fields = record('a grading file', {
   },
 });
 
-/** A whole grading file; docs/grading.schema.json is its schema. */
+/** Shape of a complete grading file. docs/grading.schema.json is generated from this shape. */
 export const grading: Shape<Grading> = transform(fields, toGrading);
 
 function toGrading(parsed: NonNullable<ReturnType<typeof fields.read>>): Grading {
@@ -430,7 +464,10 @@ function toGrading(parsed: NonNullable<ReturnType<typeof fields.read>>): Grading
   return { ...graded, maxPoints: parsed.maxPoints ?? allPoints(graded) };
 }
 
-/** Without what later homeworks ask for, unless the file says what is checked, or gives it points. */
+/**
+ * Excludes the requirements of later homework assignments from the conformance checks. An explicit `only` list is left
+ * unchanged, and requirements that are listed under `requirements` stay included.
+ */
 function withoutLater(
   conformance: Grading['conformance'],
   written: Grading['requirements'],
@@ -445,14 +482,18 @@ function withoutLater(
 }
 
 /**
- * The grading of a file's text. Throws YamlFileError with all that is wrong with it. `file` is only for its problems; `load` gives the texts of the
- * network files that it names, by their paths from it.
+ * Parses and validates a grading file.
+ *
+ * @param content YAML text of the grading file.
+ * @param file File name to use in error messages.
+ * @param load Returns the contents of a referenced file, given its path relative to the grading file.
+ * @throws YamlFileError with all problems found in the file.
  */
 export function parseGradingFile(content: string, file: string, load: (path: string) => string): Grading {
   return runToCompletion(readYamlFile(content, file, load, readGrading)).value;
 }
 
-// oxlint-disable-next-line require-yield -- it is as quick as its networks, which read themselves at once
+// oxlint-disable-next-line require-yield -- readYamlFile requires a generator, but this parser never pauses
 function* readGrading(contents: unknown, context: ParseContext): Incremental<Grading | undefined> {
   if (!isMap(contents)) {
     context.addProblemAt(
@@ -497,10 +538,13 @@ function* findProblems(grading: Grading): Generator<ScenarioProblem> {
   yield* findUnseen(grading);
 }
 
-/** What reports call other parts. */
+/** Names that reports use for other parts and columns. A network must not have one of these names. */
 const PART_NAMES = ['requirements', 'conform', 'student', 'total', 'max points'];
 
-/** A node of 2019 waits ten times as long as one of 2018: held to the other year's deadlines it would be accused of being late. */
+/**
+ * Reports networks with reserved or duplicate names, and networks whose timeouts are too short for the profile. For
+ * example, a correct 2019 node would miss the 2018 deadlines, which are ten times shorter.
+ */
 function* findNetworkProblems({ networks, year }: Grading): Generator<ScenarioProblem> {
   const names = new Set(PART_NAMES);
   for (const network of networks) {
@@ -521,7 +565,7 @@ function* findNetworkProblems({ networks, year }: Grading): Generator<ScenarioPr
   }
 }
 
-/** Requirements with points that nothing would judge. */
+/** Reports requirements that carry points but that no network or conformance check would test. */
 function* findUnseen(grading: Grading): Generator<ScenarioProblem> {
   const { requirements, conformance, networks } = grading;
   const worths = pointsByRequirement(grading);

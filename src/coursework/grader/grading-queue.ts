@@ -1,4 +1,9 @@
-// Which submissions are graded next, and which again. Each is graded in a process of its own, so that nothing that it does can end the others' grades.
+// Schedules the grading of a class, and builds and runs each submission.
+//
+// `GradingQueue` grades submissions in parallel, and then retries, one at a time, the results that an overloaded or
+// misconfigured machine may have affected. `gradeSubmission` builds a submission and tests it in a separate worker
+// process (grading-worker.ts), so that a misbehaving submission cannot disrupt the grading of the others. The parent
+// and the worker communicate through two files in the worker's directory.
 import { readFileSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { availableParallelism, freemem } from 'node:os';
@@ -24,43 +29,46 @@ import { findClient, type Submission } from './find-submissions.js';
 import { isUndecided, type SubmissionResult } from './grade-class.js';
 import { commandsOf, type GivenCommands, type GradedNetwork, type Grading } from './grading-file.js';
 
-/** How often a submission is graded again before a result stands that says nothing about it. */
+/** Maximum number of times that an inconclusive submission is regraded before its result becomes final. */
 const MOST_REPETITIONS = 3;
 
-/** A submission that is to be graded. */
+/** A submission that is waiting to be graded. */
 export interface QueuedSubmission {
   readonly submission: Submission;
-  /** A hash of all that decides its result. */
+  /** Hash of all inputs that affect the submission's result. */
   readonly fingerprint: string;
-  /** Its result of an earlier command; undefined: it has none. */
+  /** Stored result from an earlier invocation of the grader, or undefined if there is none. */
   readonly known: SubmissionResult | undefined;
 }
 
 interface QueueOptions {
-  /** Submissions that are graded at the same time. */
+  /** Maximum number of submissions to grade concurrently. */
   readonly jobs: number;
-  /** Ends the queue; what is being graded then has no result. */
+  /** Signal that stops the queue. Submissions that are being graded at that time get no result. */
   readonly signal: AbortSignal;
-  /** Grades a submission. `before`: a result of which only the undecided parts are played again. */
+  /** Grades one submission. On a retry, `before` is the previous result, and only its inconclusive parts are rerun. */
   readonly grade: (candidate: QueuedSubmission, before: SubmissionResult | undefined) => Promise<SubmissionResult>;
-  /** Called with each result; `isFinal`: it will not be repeated. */
+  /** Callback for each result. `isFinal` is false if the submission will be retried. */
   readonly onResult: (result: SubmissionResult, isFinal: boolean) => void;
 }
 
 /**
- * The submissions of a class in their order, of which several are graded at the same time. Those about which a busy machine could not decide are repeated at the end,
- * one after another, alone on the machine.
+ * Grades submissions in order, several at a time. Submissions with inconclusive results are retried at the end, one at
+ * a time, so that they have the machine to themselves.
  */
 export class GradingQueue {
-  /** Not yet begun. */
+  /** Submissions whose first attempt has not started. */
   private readonly waiting: QueuedSubmission[] = [];
   private readonly undecided: (readonly [QueuedSubmission, SubmissionResult])[] = [];
-  /** Begun at, in ms of performance.now(). */
+  /** Start time of each submission that is being graded, as returned by `performance.now()`. */
   private readonly active = new Map<QueuedSubmission, number>();
 
   constructor(private readonly options: QueueOptions) {}
 
-  /** What there is to do. */
+  /**
+   * Current progress: the number of waiting submissions, the number of pending retries, and the active submissions with
+   * their start times.
+   */
   get state(): {
     readonly waiting: number;
     readonly undecided: number;
@@ -69,7 +77,7 @@ export class GradingQueue {
     return { waiting: this.waiting.length, undecided: this.undecided.length, active: this.active };
   }
 
-  /** Resolves once each submission has a final result, or the signal has ended the queue. */
+  /** Grades the submissions. Resolves when every submission has a final result or the signal aborts the queue. */
   async run(candidates: readonly QueuedSubmission[]): Promise<void> {
     for (const candidate of candidates) {
       const { known } = candidate;
@@ -96,14 +104,19 @@ export class GradingQueue {
     for (let count = 0; deservesRepetition(result) && count < MOST_REPETITIONS; count++) {
       const repeated = await this.grade(candidate, result);
       if (repeated === undefined) return;
-      const hasFailedSince = repeated.failure !== undefined && result.failure === undefined; // it did start, and what it has shown stands
-      const { isTimedOut: _, ...alone } = hasFailedSince ? result : repeated; // what is late on a quiet machine is slow itself
+      // If a retry fails to start a submission that started earlier, keep the earlier result.
+      const hasFailedSince = repeated.failure !== undefined && result.failure === undefined;
+      // A timeout on an idle machine means that the submission itself is slow, so clear the flag that triggers a retry.
+      const { isTimedOut: _, ...alone } = hasFailedSince ? result : repeated;
       result = alone;
     }
     this.options.onResult(result, true);
   }
 
-  /** Undefined: the signal has ended it. */
+  /**
+   * Grades one submission and converts any error into a grader failure. Returns undefined if the signal aborted the
+   * queue.
+   */
   private async grade(
     candidate: QueuedSubmission,
     before: SubmissionResult | undefined,
@@ -127,18 +140,21 @@ export class GradingQueue {
   }
 }
 
-/** Submissions for each processor: with more the networks disturb one another. docs/grading.md has the measurements. */
+/**
+ * Maximum number of concurrent submissions per CPU. With more submissions, the networks interfere with each other. See
+ * docs/grading.md for measurements.
+ */
 const JOBS_PER_PROCESSOR = 3;
 
-/** Bytes of memory for a submission with ten nodes and what plays them. */
+/** Estimated memory for one submission with ten nodes and its worker process, in bytes. */
 const MEMORY_PER_JOB = 600 * 2 ** 20;
 
-/** As many submissions as this machine can grade at the same time without a fault of its own in their results. */
+/** Returns the number of submissions that this machine can grade concurrently without distorting the results. */
 export function chooseJobs(): number {
   return Math.max(1, Math.min(JOBS_PER_PROCESSOR * availableParallelism(), Math.floor(freemem() / MEMORY_PER_JOB)));
 }
 
-/** What a busy machine has left without a judgment: networks by their names, and `conform`. */
+/** The parts of a result that are inconclusive because the machine was overloaded. */
 interface Undecided {
   readonly networks: ReadonlySet<string>;
   readonly conformance: boolean;
@@ -152,17 +168,23 @@ function undecidedOf({ networks, conformance }: Pick<SubmissionResult, 'networks
   };
 }
 
-/** Whether a submission is to be graded once more, alone on the machine: the machine may be to blame for its result. */
+/**
+ * Returns whether the grading machine may have caused a result, so that the submission should be regraded with nothing
+ * else running.
+ */
 export function deservesRepetition(result: SubmissionResult): boolean {
   const { networks, conformance } = undecidedOf(result);
   if (result.isPermanent === true) return false;
   return result.isTimedOut === true || result.isGraderFailure === true || networks.size > 0 || conformance;
 }
 
-/** Submissions that fail in the same words: fewer may do so by chance. */
+/** Maximum number of submissions with an identical error that is still considered a coincidence. */
 const MOST_ALIKE = 2;
 
-/** The results whose failure many built submissions share word for word, as ones that say nothing: it is this machine's, or that of the commands. */
+/**
+ * Finds the results that failed with exactly the same error as at least two other results, and returns them marked as
+ * grader failures. The likely cause of such an error is the grading machine or the configured commands.
+ */
 export function findCommonFailures(results: readonly SubmissionResult[]): readonly SubmissionResult[] {
   const failed = results.filter(({ failure, isGraderFailure = false }) => failure !== undefined && !isGraderFailure);
   return failed.flatMap((result) => {
@@ -176,7 +198,7 @@ export function findCommonFailures(results: readonly SubmissionResult[]): readon
   });
 }
 
-/** What stands for the result of a submission until it has one. */
+/** Returns the placeholder result for a submission that has not been graded yet. */
 export function notYetGraded(submission: string): SubmissionResult {
   return {
     submission,
@@ -187,7 +209,12 @@ export function notYetGraded(submission: string): SubmissionResult {
   };
 }
 
-/** What is to be played with a built submission. `before`: a result of which only the undecided parts are played again. */
+/**
+ * Creates the worker's job for a built submission.
+ *
+ * @param before The previous result, if this is a retry. The job then includes only the inconclusive parts, unless the
+ *   result needs a full rerun.
+ */
 export function toJob(
   { networks, conformance: conform, year }: Grading,
   program: ExternalProgram,
@@ -209,44 +236,49 @@ export function toJob(
   };
 }
 
-/** Whether a result is to be replaced as a whole. */
+/** Returns whether a retry must repeat all networks and checks rather than only the inconclusive parts. */
 function isWhole({ isTimedOut = false, isGraderFailure = false }: SubmissionResult): boolean {
   return isTimedOut || isGraderFailure;
 }
 
-/** A result with the parts that were played again. */
+/**
+ * Merges the observations from a retry into the previous result. Parts that were not rerun keep their previous values.
+ */
 export function mergeObserved(before: SubmissionResult | undefined, observed: Observed): Observed {
   if (before === undefined || isWhole(before) || observed.failure !== undefined) return observed;
   const networks = before.networks.map((old) => observed.networks.find(({ name }) => name === old.name) ?? old);
   return { ...observed, networks, conformance: observed.conformance ?? before.conformance };
 }
 
-/** What a worker process plays with one submission. */
+/** The networks and checks that a worker process runs for one submission. */
 export interface GradingJob {
-  /** With the built submission as their program. */
+  /** Networks to run. In each scenario, all nodes run the built submission. */
   readonly networks: readonly Pick<GradedNetwork, 'name' | 'scenario' | 'seed' | 'runs'>[];
-  /** Undefined: its requirements are not checked. */
+  /** Options for the conformance checks, or undefined to skip the checks. */
   readonly conform: Pick<NonNullable<Grading['conformance']>, 'only'> | undefined;
   readonly year: Grading['year'];
   /** The built submission. */
   readonly program: ExternalProgram;
 }
 
-/** What a worker has seen of a submission so far. */
+/** The results that a worker has collected for a submission so far. */
 export interface Observed extends Pick<SubmissionResult, 'failure' | 'networks' | 'conformance'> {
-  /** Something took too long, which may be the machine's fault. */
+  /** Whether a step timed out, which an overloaded machine may have caused. */
   readonly isLate: boolean;
 }
 
 export const NOTHING_OBSERVED: Observed = { failure: undefined, networks: [], conformance: undefined, isLate: false };
 
-/** What goes into the directory of a worker, and what comes out. */
+/** The files in a worker's directory, by name: `job` is the input and `observed` is the output. */
 interface WorkerFiles {
   readonly job: GradingJob;
   readonly observed: Observed;
 }
 
-/** Each file is there as a whole or not at all. It has what JSON would lose, as infinite numbers. */
+/**
+ * Atomically writes a file in a worker's directory. The file uses V8 serialization because JSON cannot represent values
+ * such as Infinity.
+ */
 export function writeWorkerFile<Name extends keyof WorkerFiles>(
   directory: string,
   name: Name,
@@ -261,20 +293,28 @@ export function readWorkerFile<Name extends keyof WorkerFiles>(directory: string
 
 export interface GraderOptions extends WorkerOptions {
   readonly grading: Grading;
-  /** The program in the directory of a submission, as far as it is known without looking into it. */
+  /** Returns the initial program description for a submission's directory, before a recipe inspects the files. */
   readonly programIn: (directory: string, commands: GivenCommands) => ExternalProgram;
-  /** Why nothing can be fetched, and until when, by performance.now(), nobody tries: a network that does not answer takes minutes each time. */
+  /**
+   * Shared state of a network outage: the error message, and the `performance.now()` time until which dependency
+   * downloads fail immediately. Without this state, each submission would wait minutes for a timeout.
+   */
   readonly outage: { fault: string; until: number };
 }
 
-/** ms. */
+/** Time for which dependency downloads are skipped after a network outage is detected, in milliseconds. */
 const OUTAGE = 600_000;
 
-/** What was observed of a submission, and how it was built. */
+/** The observations of a submission, together with its build steps and the classification of any failure. */
 type BuiltAndObserved = Observed &
   Pick<SubmissionResult, 'steps' | 'isGraderFailure' | 'isPermanent' | 'needsCommands'>;
 
-/** Grades a submission: builds a copy of it, and plays that. `before`: a result of which only what is undecided is played again. Throws where the signal ends it. */
+/**
+ * Builds a copy of a submission, and runs the networks and conformance checks against it.
+ *
+ * @param before The previous result, if this is a retry. Only its inconclusive parts are rerun.
+ * @throws If the signal aborts grading. Failures of the submission are reported in the result instead.
+ */
 export async function gradeSubmission(
   { submission, fingerprint }: QueuedSubmission,
   before: SubmissionResult | undefined,
@@ -295,7 +335,10 @@ export async function gradeSubmission(
   };
 }
 
-/** What only the teacher can say of a submission, with the line that says it; undefined: that is not why it failed. */
+/**
+ * Returns a message that asks the instructor for a submission's commands, with an example entry for the grading file.
+ * Returns undefined if the failure was not caused by undetectable commands.
+ */
 function askTeacher(
   { name }: Submission,
   { year }: Grading,
@@ -308,7 +351,10 @@ function askTeacher(
   );
 }
 
-/** Throws PROGRAM_FAILED where a client was handed in of which no recipe knows how it is built. */
+/**
+ * Throws PROGRAM_FAILED if the submission contains the source of a client. The caller uses this function when no recipe
+ * could build a client.
+ */
 function checkClient({ directory }: ExternalProgram): void {
   const source = findClient(directory);
   if (source === undefined) return;
@@ -353,7 +399,8 @@ async function observe(
     const facts: PeersterError['metadata'] = fault === undefined && isOfProgram ? error.metadata : {};
     const { step, timedOut, missing = askTeacher(submission, grading, facts) } = facts;
     const why = step === 'build' ? 'the configured commands do not work for this submission: ' : '';
-    const isPermanent = before !== undefined || timedOut === undefined; // a busy machine builds slowly
+    // Allow one retry after a timeout, because a busy machine builds slowly.
+    const isPermanent = before !== undefined || timedOut === undefined;
     if (missing !== undefined && (hasCommands || why === ''))
       return {
         ...failedWith(`${why}${missing}`),
@@ -369,7 +416,10 @@ async function observe(
   }
 }
 
-/** The program with a recipe for all that the teacher has not said, and how it was found. Its build fails where what he starts or calls is not there. */
+/**
+ * Completes the instructor's commands with a detected recipe, and returns the program and the descriptions of its build
+ * steps. The build fails if a program that the instructor's node or client command names is missing.
+ */
 function prepare(given: ExternalProgram): ReturnType<typeof applyRecipe> {
   let { program, steps }: ReturnType<typeof applyRecipe> = { program: given, steps: [] };
   try {
@@ -384,10 +434,15 @@ function prepare(given: ExternalProgram): ReturnType<typeof applyRecipe> {
   return { steps, program: { ...program, node: given.node || program.node, build: [...program.build, ...provide] } };
 }
 
-/** The teacher's build, before which a recipe fetches the dependencies. Where files would have to be changed for that, the build is on its own. */
+/**
+ * Adds the recipe's dependency downloads to a program that has a custom build command. Returns the program unchanged if
+ * the recipe would have to modify source files.
+ */
 function withDependencies(given: ExternalProgram): ExternalProgram {
-  if (!given.isSandboxed) return given; // it has a network
-  const { program } = applyRecipe({ ...given, node: '', client: '', isInPlace: true }, ''); // for its sources alone: no script starts them
+  // Outside the sandbox, the build has network access and can fetch its own dependencies.
+  if (!given.isSandboxed) return given;
+  // Clear the commands so that the recipe is detected from the source files alone.
+  const { program } = applyRecipe({ ...given, node: '', client: '', isInPlace: true }, '');
   const { directory = '', files = {}, fetch = [], bin } = program;
   if (Object.keys(files).length > 0) return given;
   const subdirectory = relative(given.directory ?? '', directory);
@@ -400,19 +455,28 @@ function withDependencies(given: ExternalProgram): ExternalProgram {
   };
 }
 
-/** Whether nobody could publish a text on its nodes. Those since 2021 need no client. */
+/**
+ * Returns whether the program needs a client to publish messages but has none. Nodes for the 2021 protocol need no
+ * client.
+ */
 export function isWithoutClient(program: ExternalProgram): boolean {
   return program.client === undefined && courseOf(program).programs?.clientFlags !== undefined;
 }
 
 /**
- * Ends with 127 where there is no such program. Where one was handed in, a recipe has built another with `_` behind its name, which takes its place. A recipe leaves
- * out one whose flags it does not know: its Makefile may build it, or Go in the directory of that name. That ends after a minute, with 124, less than a build may take:
- * some begin with all tests of a course.
+ * Returns a shell command that ensures that the executable and scripts named in `command` exist after the build.
+ *
+ * If the submission included a prebuilt executable, the recipe's freshly built version (with a `_` suffix) replaces it.
+ * If the executable is missing, for example because the recipe did not recognize its flags, the command tries `make`
+ * and then `go build`. This fallback is limited to one minute, which is less than the build timeout, because some
+ * Makefiles start by running all tests of the course.
+ *
+ * The command exits with status 124 if the fallback times out, or 127 if a file is still missing.
  */
 function provideCommand(command: string, { isSandboxed }: ExternalProgram): string {
   const [name = '', ...others] = splitShellWords(command);
-  const scripts = others.filter((word) => /^[^-{][^{}:]*\.(?:py|[cm]?js|sh|rb|pl|jar)$/.test(word)); // as in `python3 client.py`; a class path has `:`
+  // Find script arguments, as in `python3 client.py`. A word that contains a colon is a class path, not a script.
+  const scripts = others.filter((word) => /^[^-{][^{}:]*\.(?:py|[cm]?js|sh|rb|pl|jar)$/.test(word));
   const path = formatShellWord(name);
   const rebuilt = formatShellWord(`${name}_`);
   const replace = `[ ! -f ${rebuilt} ] || ln -f ${rebuilt} ${path}`;
@@ -433,19 +497,21 @@ function failedWith(failure: string): BuiltAndObserved {
 }
 
 interface WorkerOptions {
-  /** The command that makes this program a worker for a directory. */
+  /** Returns the command line that starts a worker process for the given directory. */
   readonly workerCommand: (directory: string) => readonly string[];
-  /** Programs run in a sandbox. */
+  /** Whether submissions run in a sandbox. */
   readonly isSandboxed: boolean;
   readonly supervisor: SupervisorClient;
-  /** A directory that is removed when the supervisor ends. */
+  /** Temporary directory that is deleted when the supervisor exits. */
   readonly scratch: string;
   readonly signal: AbortSignal;
 }
 
 /**
- * Plays a built submission in a process of its own, which has a time limit and, in a sandbox, no network but its own. Nothing is left of it afterward. Throws where
- * the signal ends it, or this program is to blame.
+ * Runs a job in a worker process with a time limit. In sandbox mode, the worker has its own network namespace. The
+ * worker's directory is deleted afterward.
+ *
+ * @throws If the signal aborts the job or the worker itself fails.
  */
 async function runWorkerProcess(job: GradingJob, options: WorkerOptions): Promise<Observed> {
   const { workerCommand, isSandboxed, supervisor, scratch, signal } = options;
@@ -470,19 +536,28 @@ async function runWorkerProcess(job: GradingJob, options: WorkerOptions): Promis
   }
 }
 
-/** Ms that the nodes of a network may take to start, and the machine to count what they did, beyond the network's own time. */
+/**
+ * Time allowed per run for starting the nodes and collecting the results, in addition to the scenario's duration, in
+ * milliseconds.
+ */
 const START_AND_END = 120_000;
 
-/** Ms for all checks of `peerster conform`: many times what they take a node that answers nothing. */
+/** Time allowed for all conformance checks, in milliseconds. This is many times what an unresponsive node needs. */
 const CONFORMANCE = 3_600_000;
 
-/** Ms after which a worker is ended. Each part of its work has tighter limits of its own: this one is for what no other has foreseen. */
+/**
+ * Returns the time after which a worker is killed, in milliseconds. This is a last resort, because each step has its
+ * own tighter timeout.
+ */
 function limitOf({ networks, conform }: GradingJob): number {
   const played = networks.map(({ scenario, runs }) => runs * (scenario.warmUp + latestEnd(scenario) + START_AND_END));
   return played.reduce((sum, each) => sum + each, conform === undefined ? 0 : CONFORMANCE);
 }
 
-/** What was observed until a worker was ended at its limit, with the reason in place of all that is missing. */
+/**
+ * Completes the observations of a worker that timed out, by recording `reason` for each network or conformance run that
+ * did not finish.
+ */
 function withOverrun(observed: Observed, { networks, conform }: GradingJob, reason: string): Observed {
   const missing = networks.slice(observed.networks.length).map(({ name }) => ({ name, reasons: [reason], runs: [] }));
   return {

@@ -1,4 +1,5 @@
-// The pages of a graded class: one of all, and one for each student, which shows the first flaw to mend.
+// Renders the HTML reports for a graded class: an overview for the instructor, and a page for each student that lists
+// the problems to fix. Each page is a self-contained file.
 
 import { formatCount } from '../../core/format.js';
 import { distribution } from '../../testbed/recording/statistics.js';
@@ -19,7 +20,11 @@ import {
 } from './grade-class.js';
 import type { Grading } from './grading-file.js';
 
-/** The overview of a class as one HTML file. `pageOf`: the address of a student's page from there. */
+/**
+ * Renders the class overview as a self-contained HTML page.
+ *
+ * @param pageOf Returns the URL of a submission's page, relative to the overview.
+ */
 export function classPage(graded: ClassGrades, pageOf: (submission: string) => string): string {
   const breaches = findClassBreaches(graded);
   const lead = `${classLead(graded, breaches)}<div class="beside">${distributionMarkup(graded)}${breachesMarkup(breaches)}</div>`;
@@ -82,7 +87,7 @@ function rowOf(grade: Grade, page: string): SortableRow {
   };
 }
 
-/** As `1:05`, minutes and seconds. */
+/** Formats a duration as minutes and seconds, for example `1:05`. */
 function formatDuration(seconds: number): string {
   const whole = Math.round(seconds);
   return `${Math.floor(whole / 60)}:${String(whole % 60).padStart(2, '0')}`;
@@ -103,16 +108,19 @@ function breachesMarkup(breaches: readonly ClassBreach[]): string {
   return `<section><h2>Failed requirements</h2><div class="words window"><table><tbody>${rows.join('')}</tbody></table></div></section>`;
 }
 
-/** Flaws whose evidence is open from the beginning: mending one often mends others. */
+/** Number of failures whose evidence is expanded initially. Fixing the first failures often fixes the others. */
 const MOST_OPEN = 3;
 
-/** The page of a submission for its student, as one HTML file: flaws first, then the points with their reasons. */
+/**
+ * Renders a student's report as a self-contained HTML page. The page lists the failures first, followed by the points
+ * and their explanations.
+ */
 export function studentPage(grading: Grading, grade: Grade): string {
   const sections = [flawsSection(grade), pointsSection(grade), stepsSection(grade), networksSection(grading)];
   return htmlPage(`${grade.result.submission}: ${grading.name}`, studentLead(grading, grade), sections);
 }
 
-/** For a student without a grade, because only the teacher can say how the program is built or called. */
+/** Message for a student whose submission cannot be graded until the instructor provides its commands. */
 const HELP =
   'Your instructor needs more information to grade this submission (see below). Please send the commands that you use to build and start your node and to run its client.';
 
@@ -172,7 +180,10 @@ function stepsSection({ result: { steps, seconds } }: Grade): Section {
   };
 }
 
-/** The network files, to be saved: the page needs no server. */
+/**
+ * Returns the section with download links for the network files. The links are data URLs, so the page works without a
+ * server.
+ */
 function networksSection({ networks }: Grading): Section | undefined {
   if (networks.length === 0) return undefined;
   const links = networks.flatMap(({ files }) => files).map((file) => `<li>${linkTo(file)}</li>`);

@@ -1,3 +1,6 @@
+// The worker process of the grader. A worker runs one built submission in each network of its job, and then runs the
+// conformance checks. The worker saves its observations after each step, so that partial results survive a timeout.
+
 import { PeersterError } from '../../core/protocol/errors.js';
 import type { ScenarioRun } from '../../testbed/report/results.js';
 import type { Network } from '../../testbed/runner/network.js';
@@ -17,14 +20,18 @@ import {
   writeWorkerFile,
 } from './grading-queue.js';
 
-/** Plays the submission whose job is in the directory of a worker, and writes there what it observes. */
+/** Runs the job that is stored in a worker's directory, and writes the observations to the same directory. */
 export async function runWorker(directory: string, signal: AbortSignal): Promise<void> {
   await playSubmission(readWorkerFile(directory, 'job'), signal, (observed) =>
     writeWorkerFile(directory, 'observed', observed),
   );
 }
 
-/** Plays a built submission in each network, then checks its requirements. `onObserved`: called with everything so far after each of these. */
+/**
+ * Runs a built submission in each network, and then runs the conformance checks.
+ *
+ * @param onObserved Callback that receives all observations so far, at the start and after each step.
+ */
 async function playSubmission(
   job: GradingJob,
   signal: AbortSignal,
@@ -44,7 +51,10 @@ async function playSubmission(
   if (job.conform !== undefined) add({ conformance: await checkConformance(job, signal) });
 }
 
-/** Its requirements can be checked all the same. */
+/**
+ * Returns the result of a network that cannot run because the submission has no client. The conformance checks still
+ * run.
+ */
 function withoutClient({ name }: GradingJob['networks'][number]): PlayedNetwork {
   const reason =
     'no client found to send messages to the node: no separate program accepts -UIPort and -msg; specify the client command with --client or under "programs" in a grading file';
@@ -53,7 +63,7 @@ function withoutClient({ name }: GradingJob['networks'][number]): PlayedNetwork 
 
 interface PlayedNetwork {
   readonly result: NetworkResult;
-  /** Why the nodes did not start, in the first run or a later one; undefined: they did. */
+  /** Error that prevented the nodes from starting in one of the runs, or undefined if they always started. */
   readonly reason?: string;
   readonly isLate?: boolean;
 }
@@ -74,7 +84,10 @@ async function playNetwork(
   }
 }
 
-/** Of a whole report only what grades are made of: a class has hundreds. */
+/**
+ * Extracts the fields of a run that grading needs. Full reports would be too large, because a class has hundreds of
+ * runs.
+ */
 function keepForGrades(
   { deliveredFraction }: Network,
   { seed, seconds, assertionResults, result, report }: ScenarioRun,
@@ -82,11 +95,12 @@ function keepForGrades(
   return { seed, seconds, assertionResults, result, deliveredFraction, deliveries: report.deliveries };
 }
 
-/** Violations of a requirement before it counts as broken, and nodes that are checked at the same time. */
+/** Number of attempts that must violate a requirement before the requirement fails. */
 const ATTEMPTS = 3;
+/** Number of conformance checks that run in parallel for one submission. */
 const NODES = 6;
 
-/** Checks a built submission as `peerster conform` does. */
+/** Runs the checks of `peerster conform` against a built submission. */
 async function checkConformance(
   { program, conform, year }: GradingJob,
   signal: AbortSignal,

@@ -1,3 +1,6 @@
+// Caches the result of each submission on disk, so that the grader reruns only the submissions whose inputs have
+// changed. A result is valid as long as its fingerprint matches.
+
 import { createHash, type Hash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { readdir, readFile, readlink } from 'node:fs/promises';
@@ -8,16 +11,22 @@ import type { Submission } from './find-submissions.js';
 import type { SubmissionResult } from './grade-class.js';
 import { commandsOf, type Grading } from './grading-file.js';
 
-/** The results of a class in a directory, a file each. A file is there as a whole or not at all, however the program ends. */
+/**
+ * Stores each submission's result as a JSON file in one directory. Writes are atomic, so a crash cannot leave a partial
+ * file.
+ */
 export class ResultStore {
-  /** Creates the directory. */
+  /** Creates `directory` if it does not exist. */
   constructor(private readonly directory: string) {
     ensureDirectory(directory);
   }
 
   /**
-   * The result of a submission; undefined: there is none, or it is of other files, options or networks. Where the teacher's commands did not fit, each command
-   * tries once more: the program may be there now that this machine has make.
+   * Returns the stored result of a submission, or undefined if the result is missing, is unreadable or has a different
+   * fingerprint.
+   *
+   * Results that are marked `isPermanent` are also ignored. Each invocation of the grader retries them because the
+   * machine may have changed, for example if `make` has been installed since.
    */
   read(submission: string, fingerprint: string): SubmissionResult | undefined {
     try {
@@ -33,22 +42,28 @@ export class ResultStore {
     replaceFile(this.pathOf(result.submission), `${JSON.stringify(result, undefined, 2)}\n`, PUBLIC);
   }
 
-  /** Names may have any characters, and differ only in those that a system takes for the same. */
+  /**
+   * Returns the path of a submission's result file. A hash suffix distinguishes names that would collide after
+   * sanitizing or on a case-insensitive file system.
+   */
   private pathOf(submission: string): string {
     const hash = createHash('sha256').update(submission).digest('hex').slice(0, 8);
     return join(this.directory, `${submission.replaceAll(/[^\p{L}\p{N}.-]+/gu, '_').slice(0, 80)}-${hash}.json`);
   }
 }
 
-/** Everything besides a submission that decides its result. */
+/** All inputs that affect a result, other than the submission itself. */
 interface GradingConditions {
   readonly grading: Grading;
   readonly isSandboxed: boolean;
-  /** A hash of this program. */
+  /** Hash of the grader's own code. */
   readonly program: string;
 }
 
-/** A hash of all that decides the result of a submission. Points are no part of it: they are given anew each time. */
+/**
+ * Returns a hash of all inputs that affect a submission's result. Points are excluded because grades are recomputed
+ * from the stored results.
+ */
 export async function fingerprintOf(
   { name: student, directory, problem }: Submission,
   conditions: GradingConditions,
@@ -62,7 +77,7 @@ export async function fingerprintOf(
   return createHash('sha256').update(all).digest('hex');
 }
 
-/** A hash of the files and links in a directory with their paths, without .git. */
+/** Returns a hash of the paths, file contents and link targets in a directory tree, excluding `.git`. */
 async function hashDirectory(directory: string): Promise<string> {
   const hash = createHash('sha256');
   await addDirectory(hash, directory, '');
@@ -70,7 +85,8 @@ async function hashDirectory(directory: string): Promise<string> {
 }
 
 async function addDirectory(hash: Hash, root: string, path: string): Promise<void> {
-  const entries = await readdir(join(root, path), { withFileTypes: true }).catch(() => []); // who builds it will say that it cannot be read
+  // Treat an unreadable directory as empty. The build step reports the error.
+  const entries = await readdir(join(root, path), { withFileTypes: true }).catch(() => []);
   for (const entry of entries.toSorted((a, b) => (a.name < b.name ? -1 : 1))) {
     const child = join(path, entry.name);
     if (entry.name === '.git') continue;

@@ -1,3 +1,6 @@
+// Extracts untrusted ZIP and tar archives. Extraction never writes outside the target directory, never creates links or
+// device files, and limits the total size and number of files to defend against archive bombs.
+
 import { isUtf8 } from 'node:buffer';
 import { closeSync, createWriteStream, existsSync, openSync, readSync, statSync } from 'node:fs';
 import { cp, stat } from 'node:fs/promises';
@@ -11,8 +14,9 @@ import { ensureDirectory } from '../../node/storage/ensure-directory.js';
 
 const ARCHIVE = /\.(zip|tar|tgz|rar|7z|tar\.\w+|tbz2?|txz|gz|bz2|xz)$/i;
 
-/** Bytes and files that an archive may unpack to. An archive of a whole class is large itself, so it may have a multiple of its size. */
+/** Minimum extraction budget of an archive, in bytes. */
 const MOST_BYTES = 512 * 2 ** 20;
+/** Factor by which a large archive, such as the export of a whole class, may expand. */
 const MOST_GROWTH = 20;
 const MOST_FILES = 200_000;
 const TOO_MUCH = 'the extracted contents exceed the limit on size or number of files';
@@ -21,21 +25,28 @@ export function isArchive(name: string): boolean {
   return ARCHIVE.test(name);
 }
 
-/** The name of an archive without its ending. */
+/** Returns a file name without its archive extension. Other names are returned unchanged. */
 export function stemOf(name: string): string {
   return name.replace(ARCHIVE, '');
 }
 
 /**
- * Unpacks an archive into a new directory. Nothing is written outside of it: paths lose what would lead there, as with unzip and tar. A link inside becomes a copy of
- * what it leads to, as far as there is room; other links, pipes and devices are left out. Throws an Error of one line for an archive that is damaged or unpacks to
- * too much, UNSUPPORTED for one with a password: `allowance` is for it and the archives around it together.
+ * Extracts a ZIP or tar archive into `directory`, which is created if necessary.
+ *
+ * Like `unzip` and `tar`, this function strips path components that would escape the directory. A link to a target
+ * inside the directory is replaced with a copy of the target if the budget allows. Other links, pipes and devices are
+ * skipped.
+ *
+ * @param allowance Budget that this archive shares with its enclosing archives.
+ * @throws Error if the archive is corrupt or exceeds the budget.
+ * @throws PeersterError with code UNSUPPORTED if the archive is password-protected.
  */
 export async function unpack(archive: string, directory: string, allowance: Allowance): Promise<void> {
   ensureDirectory(directory);
-  const isZip = startOf(archive).startsWith('PK'); // its name may be wrong
+  // Detect the format from the contents, because the file extension may be wrong.
+  const isZip = startOf(archive).startsWith('PK');
   const links = await (isZip ? unpackZip : unpackTar)(archive, directory, allowance);
-  // A link may lead to a later one, and that one, too.
+  // Make three passes, because a link can point to another link that has not been resolved yet.
   for (const [path, target] of [...links, ...links, ...links]) {
     const isInside = `${target}/`.startsWith(`${directory}/`) && !path.startsWith(`${target}/`);
     if (isInside && existsSync(target) && !existsSync(path))
@@ -43,7 +54,7 @@ export async function unpack(archive: string, directory: string, allowance: Allo
   }
 }
 
-/** The first four bytes of a file, by which its kind is known, as Latin-1. */
+/** Returns the first four bytes of a file as a Latin-1 string, for identifying the file type. */
 export function startOf(path: string): string {
   const start = Buffer.alloc(4);
   const file = openSync(path, 'r');
@@ -52,7 +63,7 @@ export function startOf(path: string): string {
   return start.toString('latin1');
 }
 
-/** What may still be unpacked of an archive, and of those inside it. */
+/** Tracks how many more bytes and files may be extracted from an archive and its nested archives. */
 export class Allowance {
   private files = MOST_FILES;
 
@@ -62,7 +73,7 @@ export class Allowance {
     return new Allowance(Math.max(MOST_BYTES, MOST_GROWTH * (await stat(archive)).size));
   }
 
-  /** Whether there may be another file, of this size. */
+  /** Charges one file of `size` bytes to the budget. Returns false if the file does not fit. */
   take(size: number): boolean {
     this.files--;
     if (this.files < 0 || size > this.bytes) return false;
@@ -71,17 +82,19 @@ export class Allowance {
   }
 }
 
-/** The links of an archive, and what they lead to, as absolute paths. */
+/** Maps the absolute path of each link in an archive to the absolute path of its target. */
 type Links = Map<string, string>;
 
 async function unpackZip(archive: string, directory: string, allowance: Allowance): Promise<Links> {
   const links: Links = new Map();
-  const zip = await openPromise(archive, { decodeStrings: false }); // refuses sizes that are not true
+  // The ZIP reader rejects entries whose actual size differs from their declared size.
+  const zip = await openPromise(archive, { decodeStrings: false });
   for await (const entry of zip.eachEntry()) {
     const name = nameOf(entry);
     const path = pathIn(directory, name);
     const mode = entry.externalFileAttributes >>> 16;
-    const isLink = (mode & 0o170000) === 0o120000 && entry.uncompressedSize < 4_096; // bytes of the longest path
+    // A link's contents are its target path, which cannot exceed PATH_MAX (4,096 bytes).
+    const isLink = (mode & 0o170000) === 0o120000 && entry.uncompressedSize < 4_096;
     if (entry.isEncrypted())
       throw new PeersterError(
         'UNSUPPORTED',
@@ -102,12 +115,18 @@ async function unpackZip(archive: string, directory: string, allowance: Allowanc
   return links;
 }
 
-/** Where in the directory a path of an archive leads, without what would lead out of it. */
+/**
+ * Resolves the path of an archive entry inside `directory`, dropping any `..` components that would escape the
+ * directory.
+ */
 function pathIn(directory: string, name: string): string {
   return join(directory, join(sep, name));
 }
 
-/** Its path as the archive has it. macOS writes UTF-8 and does not say so. */
+/**
+ * Returns the decoded name of a ZIP entry. A name that is valid UTF-8 is decoded as UTF-8, because macOS does not set
+ * the UTF-8 flag.
+ */
 function nameOf({ generalPurposeBitFlag: flags, fileNameRaw, extraFields }: Entry): string {
   const marked = isUtf8(fileNameRaw) ? flags | 0x800 : flags;
   return getFileNameLowLevel(marked, fileNameRaw, extraFields, false);

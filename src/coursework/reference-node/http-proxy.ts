@@ -1,5 +1,8 @@
-// The HTTP paths by which the course's tests, and its web page, control a node since 2021. `200` is success and `400` a reason; the tests end with any other
-// status. A browser page of any site may call them: that is how the course's own page works, so the port is open to this machine alone.
+// The HTTP API through which the tests and the web GUI of the EPFL course control a node since 2021.
+//
+// Status 200 means success, and status 400 carries an error message. The course's tests abort on any other status. The
+// API allows cross-origin requests from any site, because the course's GUI depends on that. The port must therefore be
+// reachable only from the local machine.
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { buffer } from 'node:stream/consumers';
 import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
@@ -9,17 +12,23 @@ import type { JsonMessage } from '../../wire/json-packets.js';
 import type { JsonNode } from './json-node.js';
 import { formatJson, parseJson } from './json-socket.js';
 
-/** Answers with a text, bytes, or a value as JSON; undefined: with nothing. */
+/**
+ * Handles one HTTP request. A string or byte array result is sent unchanged, undefined is sent as an empty body, and
+ * any other value is sent as JSON.
+ */
 type Method = (node: JsonNode, query: URLSearchParams, body: Buffer) => unknown;
 
-/** `example`: the body of a POST, for whoever sends another one. */
+/** The handlers for one URL path. `example` is a valid POST body, which is shown in error messages. */
 interface Path {
   readonly GET?: Method;
   readonly POST?: Method;
   readonly example?: string;
 }
 
-/** A POST that takes a JSON value as `example`, which must have all fields of that but those in `optional`. */
+/**
+ * Creates an endpoint that accepts a JSON body by POST. The body must contain every field of `example`, except the
+ * fields listed in `optional`.
+ */
 function takes<const T extends object>(
   example: T,
   act: (node: JsonNode, body: T) => unknown,
@@ -53,7 +62,7 @@ const PATHS: Readonly<Record<string, Path>> = {
   '/socket/ins': { GET: ({ socket }) => socket.received },
   '/socket/outs': { GET: ({ socket }) => socket.sent },
   '/socket/address': { GET: ({ address }) => address },
-  '/registry/pktnotify': {}, // see watch
+  '/registry/pktnotify': {}, // Handled separately by `streamPackets`.
   '/registry/messages': { GET: ({ processed }) => processed },
   '/service/stop': { POST: (node) => node.close() },
   '/datasharing/upload': { POST: ({ files }, _query, body) => files.upload(body) },
@@ -79,10 +88,13 @@ const PATHS: Readonly<Record<string, Path>> = {
   ),
 };
 
-/** Serves the paths for a node; the caller lets it listen. It goes on when the node has stopped: lists are read afterward. */
+/**
+ * Creates the HTTP server for a node. The caller must start listening. The server keeps running after the node stops,
+ * because the course's tests read the packet lists afterward.
+ */
 export function createHttpProxy(node: JsonNode): Server {
   return createServer((request, response) => {
-    answer(node, request, response).catch(() => response.destroy()); // the caller is gone
+    answer(node, request, response).catch(() => response.destroy()); // The client has disconnected.
   });
 }
 
@@ -112,7 +124,7 @@ async function answer(node: JsonNode, request: IncomingMessage, response: Server
   }
 }
 
-/** Sends each packet as it is processed, as server-sent events. */
+/** Streams each packet that the node processes to the client as a server-sent event. */
 function watch({ watchers }: JsonNode, request: IncomingMessage, response: ServerResponse): void {
   response.writeHead(200, { 'Content-Type': 'text/event-stream', 'Cache-Control': 'no-cache' }).flushHeaders();
   const write = (packet: object): void => void response.write(`data: ${formatJson(packet)}\n\n`);
@@ -120,7 +132,12 @@ function watch({ watchers }: JsonNode, request: IncomingMessage, response: Serve
   request.on('close', () => watchers.delete(write));
 }
 
-/** Ms of a duration as Go writes it, `1m30s` or ns, at most what a timer can wait: some 24 days. Throws INVALID_REQUEST. */
+/**
+ * Parses a Go duration, given as a string such as `1m30s` or as a number of nanoseconds.
+ *
+ * @returns The duration in milliseconds, capped at the maximum timer delay (about 24 days).
+ * @throws PeersterError with code INVALID_REQUEST if the string is not a valid duration.
+ */
 export function parseGoDuration(text: string | number): number {
   if (typeof text === 'number') return Math.min(text / 1e6, LONGEST_TIMER);
   const parts = [...text.matchAll(/(\d+\.?\d*|\.\d+)(h|ms|m|s|[u\u00b5]s|ns)/g)];

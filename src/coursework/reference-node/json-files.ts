@@ -1,5 +1,8 @@
-// Files among nodes of the course since 2021. A file is cut into chunks, and the metafile lists their keys; both lie in one store under their SHA-256. The
-// catalog has the nodes from which each key can be had, and searches fill it.
+// File sharing and search, as the EPFL course has specified them since 2021.
+//
+// A file is split into chunks, and its metafile lists the keys of the chunks, one per line. Chunks and metafiles share
+// one blob store, in which the key is the hexadecimal SHA-256 hash of the contents. A naming store maps file names to
+// metahashes. The catalog records which nodes have each key, and is populated from search replies.
 import { createHash, randomUUID } from 'node:crypto';
 import { EventEmitter, on, once } from 'node:events';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -10,35 +13,39 @@ import { ensureDirectory } from '../../node/storage/ensure-directory.js';
 import { timeoutSignal } from '../../node/udp/system-clock.js';
 import type { JsonMessage, JsonPacket } from '../../wire/json-packets.js';
 
-/** Named as the flags of the course's program. */
+/** File-sharing options. The property names match the command-line flags of the EPFL course's node. */
 export interface FileOptions {
-  /** Where chunks and names are kept; unset: in memory. */
+  /** Directory in which to persist blobs and file names. If undefined, they are stored only in memory. */
   readonly storagefolder?: string | undefined;
-  /** Bytes. */
+  /** Chunk size, in bytes. */
   readonly chunksize: number;
-  /** A request without an answer goes out again after so many ms, `backoffretry` times, after `backofffactor` times the last wait each. */
+  /** Time to wait for the reply to a data request before the first retry, in milliseconds. */
   readonly backoffinitial: number;
+  /** Factor by which the wait grows after each retry. */
   readonly backofffactor: number;
+  /** Maximum number of retries of a data request. */
   readonly backoffretry: number;
 }
 
-/** The node that shares the files. */
+/** The node operations that file sharing depends on. */
 interface Host {
   readonly address: string;
   readonly neighbors: readonly string[];
-  /** `nextHop`: that of its table, unless told otherwise. Throws NO_ROUTE. */
+  /**
+   * Sends a message to one node. `nextHop` defaults to the routing table's entry. Throws NO_ROUTE if there is no entry.
+   */
   unicast(destination: string, message: JsonMessage, nextHop?: string): void;
 }
 
-/** What a node has of a file. */
+/** An entry in a search reply, which describes the chunks that a node has of one file. */
 interface FoundFile {
   readonly Name: string;
   readonly Metahash: string;
-  /** For each chunk its key as bytes in base64; null: the node does not have it. */
+  /** Base64-encoded key of each chunk, or null for a chunk that the node does not have. */
   readonly Chunks: readonly (string | null)[] | null;
 }
 
-/** The four messages about files: each has some of these. */
+/** The combined fields of the four file-sharing messages. Each message type uses a subset of these fields. */
 interface Payload {
   readonly RequestID: string;
   readonly Key: string;
@@ -51,21 +58,28 @@ interface Payload {
 
 type SearchBudgets = Readonly<Record<'Initial' | 'Factor' | 'Retry', number>>;
 
-/** A request that comes again so soon is a copy that the network has made, ms. */
+/** Time during which a repeated request ID is treated as a network duplicate, in milliseconds. */
 const COPY_TIME = 500;
-/** Chunks of a file: an answer to a search has 91 bytes for each. */
+/** Maximum number of chunks per file. A search reply needs 91 bytes per chunk and must fit in one datagram. */
 const MOST_CHUNKS = 650;
-/** Characters of the files that one answer names: it must fit a datagram with what is around them. */
+/**
+ * Maximum length of the JSON file list in one search reply, in characters. The limit leaves space in the datagram for
+ * the packet header.
+ */
 const MOST_BYTES = 60_000;
 
+/** Stores, serves, searches for and downloads files on behalf of a node. */
 export class JsonFiles {
-  /** The nodes that have a key. */
+  /** Maps each chunk key or metahash to the addresses of the remote nodes that have the data. */
   readonly catalog = new Map<string, Set<string>>();
   private readonly blobs: Store;
   private readonly names: Store;
-  /** Has an event for each answer: by the id of a search, and by the key and the node of a download, whose repetitions have other ids. */
+  /**
+   * Emits an event for each reply. Search replies are keyed by request ID. Data replies are keyed by blob key and
+   * sender, because each retry has a new request ID.
+   */
   private readonly answers = new EventEmitter().setMaxListeners(0);
-  /** Ids of requests that came in the last COPY_TIME. */
+  /** IDs of the requests that arrived within the last `DUPLICATE_WINDOW_MS`. */
   private readonly recent = new Set<string>();
 
   constructor(
@@ -76,7 +90,11 @@ export class JsonFiles {
     this.names = new Store(options.storagefolder, 'naming');
   }
 
-  /** Returns the metahash. Throws INVALID_REQUEST for a file that others could not get. */
+  /**
+   * Splits a file into chunks, stores the chunks and the metafile, and returns the metahash.
+   *
+   * @throws PeersterError with code INVALID_REQUEST if the file has too many chunks for a search reply.
+   */
   upload(bytes: Uint8Array): string {
     const { chunksize } = this.options;
     if (bytes.length > MOST_CHUNKS * chunksize)
@@ -88,30 +106,43 @@ export class JsonFiles {
     return this.add(Buffer.from(keys.join('\n')));
   }
 
-  /** Throws UNKNOWN_FILE where no node gives a block. */
+  /**
+   * Returns the contents of a file, downloading any missing blocks from the nodes in the catalog.
+   *
+   * @throws PeersterError with code UNKNOWN_FILE if a block cannot be retrieved.
+   */
   async download(metahash: string): Promise<Uint8Array> {
     const chunks: Uint8Array[] = [];
     for (const key of keysIn(await this.fetch(metahash))) chunks.push(await this.fetch(key));
     return Buffer.concat(chunks);
   }
 
-  /** Throws INVALID_REQUEST for a name that cannot be that of a file in the storage directory. */
+  /**
+   * Associates a file name with a metahash.
+   *
+   * @throws PeersterError with code INVALID_REQUEST if the name cannot be stored in the storage directory.
+   */
   tag(name: string, metahash: string): void {
     this.names.set(name, Buffer.from(metahash));
   }
 
-  /** The metahash; empty where the name is not known. */
+  /** Returns the metahash for a file name, or an empty string if the name is unknown. */
   resolve(name: string): string {
     return this.names.get(name)?.toString() ?? '';
   }
 
-  /** Notes that a node has a key. */
+  /** Records in the catalog that a remote node has the data for `key`. */
   note(key: string, node: string): void {
     if (node === this.host.address) return;
     this.catalog.set(key, (this.catalog.get(key) ?? new Set()).add(node));
   }
 
-  /** The names that fit, here and among `budget` nodes, after `timeout` ms. Throws INVALID_REQUEST. */
+  /**
+   * Searches this node and up to `budget` other nodes for `timeout` milliseconds, and returns all file names that match
+   * `pattern`.
+   *
+   * @throws PeersterError with code INVALID_REQUEST if the pattern is not a valid regular expression.
+   */
   async searchAll(pattern: string, budget: number, timeout: number): Promise<readonly string[]> {
     const names = new Set(this.ownFiles(pattern).map(({ Name }) => Name));
     for await (const { Name } of this.search(pattern, budget, timeout)) names.add(Name);
@@ -119,8 +150,13 @@ export class JsonFiles {
   }
 
   /**
-   * A name that fits, of a file that one node has whole; empty where there is none. Up to `Retry` rounds, each of `timeout` ms: the first asks `Initial`
-   * nodes, the next ones `Factor` times as many. Throws INVALID_REQUEST.
+   * Runs an expanding-ring search for a matching file that a single node has in full.
+   *
+   * The search runs up to `Retry` rounds of `timeout` milliseconds each. The first round has a budget of `Initial`, and
+   * each later round multiplies the budget by `Factor`.
+   *
+   * @returns The name of the first such file, or an empty string if none is found.
+   * @throws PeersterError with code INVALID_REQUEST if the pattern is not a valid regular expression.
    */
   async searchFirst(pattern: string, { Initial, Factor, Retry }: SearchBudgets, timeout: number): Promise<string> {
     const own = this.ownFiles(pattern).find(isWhole);
@@ -153,8 +189,9 @@ export class JsonFiles {
     const source = sources[Math.floor(Math.random() * sources.length)];
     if (source === undefined)
       throw new PeersterError('UNKNOWN_FILE', `no node is known to have ${key}; search for the file first`);
-    const block = await this.request(key, source).catch(() => undefined); // there is no route to it
-    // The metahash of 2021 and 2022 is that of the hashes themselves, joined.
+    // The request throws if there is no route to the source. Treat that as a missing response.
+    const block = await this.request(key, source).catch(() => undefined);
+    // In 2021 and 2022, the metahash was the hash of the concatenated binary chunk hashes, so accept that form too.
     if (block !== undefined && (keyOf(block) === key || keyOf(Buffer.from(keysIn(block).join(''), 'hex')) === key)) {
       this.blobs.set(key, block);
       return block;
@@ -166,7 +203,10 @@ export class JsonFiles {
     );
   }
 
-  /** Undefined: no answer came. Each repetition has an id of its own: many nodes answer an id only once. */
+  /**
+   * Requests a block with exponential backoff, and returns undefined if no reply arrives. Each retry uses a new request
+   * ID because many nodes respond to each ID only once.
+   */
   private async request(Key: string, source: string): Promise<Buffer | undefined> {
     const { backoffinitial, backofffactor, backoffretry } = this.options;
     for (let attempt = 0; attempt <= backoffretry; attempt++) {
@@ -174,7 +214,7 @@ export class JsonFiles {
       const answer = once(this.answers, `${Key} ${source}`, {
         signal: timeoutSignal(backoffinitial * backofffactor ** attempt),
       });
-      const [block] = (await answer.catch(() => [])) as Buffer[]; // the time is over
+      const [block] = (await answer.catch(() => [])) as Buffer[]; // The promise rejects on timeout.
       if (block !== undefined) return block;
     }
     return undefined;
@@ -186,7 +226,7 @@ export class JsonFiles {
     try {
       this.host.unicast(source, { Type: 'datareply', Payload: { RequestID, Key, Value } });
     } catch {
-      // Whoever has no way back sends nothing.
+      // There is no route back to the requester, so drop the reply.
     }
   }
 
@@ -197,7 +237,7 @@ export class JsonFiles {
     return false;
   }
 
-  /** The files of all answers, until `timeout` is over. */
+  /** Sends a search request and yields the files in each reply until `timeout` milliseconds have passed. */
   private async *search(Pattern: string, Budget: number, timeout: number): AsyncGenerator<FoundFile, void> {
     const RequestID = randomUUID();
     const answers = on(this.answers, `search ${RequestID}`, { signal: timeoutSignal(timeout) });
@@ -205,11 +245,14 @@ export class JsonFiles {
     try {
       for await (const [files] of answers) yield* files as readonly FoundFile[];
     } catch {
-      // The time is over.
+      // The timeout ends the iteration by aborting it.
     }
   }
 
-  /** Splits the budget of a request as evenly as possible; what is left over goes to random neighbors. */
+  /**
+   * Sends a search request to neighbors, splitting its budget as evenly as possible. Randomly chosen neighbors receive
+   * the remainder.
+   */
   private forward(
     request: Pick<Payload, 'RequestID' | 'Origin' | 'Pattern' | 'Budget'>,
     neighbors: readonly string[],
@@ -222,7 +265,10 @@ export class JsonFiles {
     }
   }
 
-  /** A request that has come back on a circle is not passed on again. It may have the id of an earlier round, which was seconds ago. */
+  /**
+   * Replies to a search request and forwards it. A recent duplicate is not forwarded, which stops requests from
+   * looping. Request IDs expire quickly because a later round of the same search may reuse the ID.
+   */
   private answerSearch(request: Payload, { Source, RelayedBy }: JsonPacket['Header']): void {
     const others = this.host.neighbors.filter((node) => node !== RelayedBy && node !== Source);
     const { RequestID, Origin, Pattern, Budget } = request;
@@ -241,7 +287,10 @@ export class JsonFiles {
     this.answers.emit(`search ${RequestID}`, Responses ?? []);
   }
 
-  /** The files of which this node has the metafile, and whose name fits. Throws INVALID_REQUEST. */
+  /**
+   * Returns the files whose names match `pattern` and whose metafiles this node has. Throws INVALID_REQUEST if the
+   * pattern is invalid.
+   */
   private ownFiles(pattern: string): readonly FoundFile[] {
     const expression = compile(pattern);
     if (expression === undefined)
@@ -259,7 +308,7 @@ export class JsonFiles {
   }
 }
 
-/** Files in as many lists as it takes datagrams; an empty one for none. */
+/** Splits a list of files into batches that each fit in one datagram. An empty list yields one empty batch. */
 function inDatagrams(files: readonly FoundFile[]): readonly (readonly FoundFile[])[] {
   if (files.length < 2 || JSON.stringify(files).length <= MOST_BYTES) return [files];
   const half = files.length >> 1;
@@ -279,7 +328,7 @@ function isWhole({ Chunks }: FoundFile): boolean {
   return Chunks?.every((key) => key !== null) === true;
 }
 
-/** Undefined for what is no pattern. */
+/** Compiles a regular expression in RE2 syntax. Returns undefined if the pattern is invalid. */
 function compile(pattern: string): RE2JS | undefined {
   try {
     return RE2JS.compile(pattern);
@@ -288,10 +337,13 @@ function compile(pattern: string): RE2JS | undefined {
   }
 }
 
-/** Bytes that file systems take. */
+/** Maximum length of a file name on common file systems, in bytes. */
 const LONGEST_FILE_NAME = 255;
 
-/** Values by key, in memory and, where there is a directory for them, as files there. */
+/**
+ * An in-memory key-value store. If a directory is configured, the store also persists each entry as a file and loads
+ * the existing files at startup.
+ */
 class Store extends Map<string, Buffer> {
   private readonly directory: string | undefined;
 
@@ -309,7 +361,10 @@ class Store extends Map<string, Buffer> {
     this.directory = directory;
   }
 
-  /** Whether a key can be the name of a file where this is a directory. */
+  /**
+   * Returns whether `key` can be stored. A persistent store requires a nonempty key whose escaped form fits in a file
+   * name.
+   */
   takes(key: string): boolean {
     return this.directory === undefined || (key !== '' && Buffer.byteLength(fileNameOf(key)) <= LONGEST_FILE_NAME);
   }
@@ -322,7 +377,10 @@ class Store extends Map<string, Buffer> {
   }
 }
 
-/** What no system takes in a name is %XX there. A name may come from another node: it must not lead out of the directory. */
+/**
+ * Converts a key to a file name by percent-encoding unsafe characters. Keys can come from other nodes, so the result
+ * must not escape the storage directory.
+ */
 function fileNameOf(key: string): string {
   return key.replace(/^\.+$|[/\\:?"<>|\0]|%(?=[0-7][\dA-F])/g, (found) =>
     encodeURIComponent(found).replaceAll('.', '%2E'),

@@ -1,5 +1,9 @@
-// A node as the course asks for since 2021 (docs/course-since-2021.md): packets for one node go along a table of next hops, rumors by the core of this program, and
-// every message that is for this node is processed once. What is for files goes to `JsonFiles`.
+// The reference node for the protocol that the EPFL course has used since 2021. See docs/course-since-2021.md.
+//
+// Peerster's core disseminates the rumors, and `JsonSocketAdapter` translates the core's packets to and from the
+// course's JSON format. This file adds what the core does not cover: a routing table for unicast packets, heartbeats,
+// and the processing of each message that is addressed to this node. `DataSharingService` handles the file-sharing
+// messages.
 
 import { BUILT_IN_STRATEGIES } from '../../core/dissemination/built-in-strategies.js';
 import { Mongering } from '../../core/dissemination/mongering.js';
@@ -16,7 +20,10 @@ import {
 import { type FileOptions, JsonFiles } from './json-files.js';
 import { formatJson, JsonSocket, messageOf, RecentList, textOf } from './json-socket.js';
 
-/** Named as the flags of the course's program. Times in ms; 0: never. */
+/**
+ * Options for `Course2021Node`. The property names match the command-line flags of the EPFL course's node. Durations
+ * are in milliseconds, and 0 disables the corresponding timer.
+ */
 export interface JsonNodeOptions extends FileOptions {
   readonly nodeaddr: string;
   readonly antientropy: number;
@@ -25,7 +32,10 @@ export interface JsonNodeOptions extends FileOptions {
   readonly continuemongering: number;
 }
 
-/** With these the core answers as nodes of the course do. They have no window: with a small one, texts would wait for a neighbor that is gone. */
+/**
+ * Settings that make the core behave like a node of the EPFL course. The send window is large because those nodes have
+ * no flow control, and a small window would stall messages behind an unreachable neighbor.
+ */
 const PLAIN = {
   extensions: 0,
   sendWindow: 64,
@@ -34,24 +44,28 @@ const PLAIN = {
   amplificationLimit: 0,
   startupStatusPeers: 0,
 };
-/** The longest wait of the core, ms. */
+/** Maximum timer duration that the core accepts, in milliseconds. */
 const LONGEST_WAIT = 3_600_000;
 
-/** The types that the course's tests know: any other one in a list of messages would end them. */
+/**
+ * Matches the message types that the course's tests recognize. The tests abort if the list of processed messages
+ * contains any other type.
+ */
 const LISTED = /^(chat|rumor|status|ack|empty|private|datarequest|datareply|searchrequest|searchreply)$/;
 
+/** A node that implements the JSON protocol that the EPFL course has used since 2021. */
 export class JsonNode {
   readonly files: JsonFiles;
   readonly processed = new RecentList<JsonMessage>();
-  /** Called with each packet as its message is processed. */
+  /** Callbacks that receive each packet when its message is processed. */
   readonly watchers = new Set<(packet: JsonPacket) => void>();
-  /** The next hop by destination. A neighbor is its own. */
+  /** Routing table, which maps each destination to its next hop. A neighbor is its own next hop. */
   readonly routes = new Map<string, string>();
-  /** `ip:port`, which is also its name. */
+  /** The node's address as `ip:port`, which also serves as its name. */
   readonly address: string;
 
   private constructor(
-    /** The node of this program that spreads the rumors. */
+    /** The embedded Peerster node that disseminates rumors. */
     readonly core: UdpNode,
     readonly socket: JsonSocket,
     options: JsonNodeOptions,
@@ -72,7 +86,11 @@ export class JsonNode {
     core.closing.addEventListener('abort', () => clearInterval(heartbeat), { once: true });
   }
 
-  /** Throws INVALID_ADDRESS, INVALID_SETTING and DISK_FAILED. */
+  /**
+   * Starts a node that listens on `options.nodeaddr`.
+   *
+   * @throws PeersterError with code INVALID_ADDRESS, INVALID_SETTING or DISK_FAILED.
+   */
   static async open(options: JsonNodeOptions): Promise<JsonNode> {
     let socket: JsonSocket | undefined;
     const core = await openUdpNode({
@@ -94,12 +112,18 @@ export class JsonNode {
     return [...this.routes.keys()].filter((node) => this.routes.get(node) === node && node !== this.address);
   }
 
-  /** Throws INVALID_ADDRESS. */
+  /**
+   * Adds the given addresses as neighbors, ignoring the node's own address. Throws INVALID_ADDRESS if an address is
+   * invalid.
+   */
   async addPeers(addresses: readonly string[]): Promise<void> {
     for (const address of addresses) if (address !== this.address) await this.setRoute(address, address);
   }
 
-  /** An empty next hop removes the entry. Throws INVALID_ADDRESS. */
+  /**
+   * Sets the next hop for a destination. An empty `nextHop` removes the route. Throws INVALID_ADDRESS if the
+   * destination is invalid.
+   */
   async setRoute(destination: string, nextHop: string): Promise<void> {
     const peer = await this.core.resolve(destination);
     if (nextHop === '') this.routes.delete(destination);
@@ -107,7 +131,12 @@ export class JsonNode {
     this.core.command((node) => (destination === nextHop ? void node.addPeer(peer) : void node.removePeer(peer)));
   }
 
-  /** `nextHop`: that of the table, unless told otherwise. Throws NO_ROUTE, CLOSED. */
+  /**
+   * Sends a message to one node.
+   *
+   * @param nextHop Neighbor to send the packet to. Defaults to the routing table's entry for `destination`.
+   * @throws PeersterError with code NO_ROUTE if there is no next hop, or CLOSED if the node has stopped.
+   */
   unicast(destination: string, message: JsonMessage, nextHop = this.routes.get(destination)): void {
     this.core.closing.throwIfAborted();
     if (nextHop === undefined)
@@ -118,7 +147,11 @@ export class JsonNode {
     this.socket.sendMessage(message, destination, nextHop);
   }
 
-  /** Makes a message the next rumor of this node. Throws INVALID_REQUEST, TEXT_TOO_LONG, CLOSED. */
+  /**
+   * Publishes a message as this node's next rumor.
+   *
+   * @throws PeersterError with code INVALID_REQUEST, TEXT_TOO_LONG or CLOSED.
+   */
   broadcast(message: JsonMessage): void {
     const { Recipients, Msg } = (message.Payload ?? {}) as Partial<PrivatePayload>;
     const isWhole = message.Type !== 'private' || (typeof Recipients === 'object' && typeof Msg?.Type === 'string');
@@ -142,31 +175,35 @@ export class JsonNode {
 
   private relay({ Header, Msg }: JsonPacket): void {
     const nextHop = this.routes.get(Header.Destination);
-    // 0 ends the way of a packet that was relayed. Many nodes begin with it, from which Go counts down to 2^64 - 1.
+    // Drop a packet with TTL 0 only if it has already been relayed. Many nodes send new packets with TTL 0, which Go's
+    // unsigned arithmetic decrements to 2^64 - 1.
     const left = Header.TTL === undefined ? undefined : BigInt(formatJson(Header.TTL));
     if (nextHop === undefined || (left === 0n && Header.RelayedBy !== Header.Source)) return;
     const TTL = left === undefined ? {} : { TTL: BigInt.asUintN(64, left - 1n) };
     this.socket.sendPacket({ Header: { ...Header, ...TTL, RelayedBy: this.address }, Msg }, nextHop);
   }
 
-  /** A rumor that was the next one of its origin. */
+  /** Updates the route to the origin of a new, in-order rumor and processes the rumor's message. */
   private accept({ origin, text }: { readonly origin: string; readonly text: string }, from: string): void {
     if (origin === this.address) return;
     if (this.routes.get(origin) !== origin) this.routes.set(origin, from);
     try {
       this.processText(text, origin);
     } catch {
-      // It cannot be understood, and is passed on all the same.
+      // Ignore a malformed message. The core still forwards the rumor.
     }
   }
 
-  /** Processes the message of a rumor. */
+  /** Converts a rumor's payload to a message and processes the message as if `source` had sent it directly. */
   private processText(text: string, source: string): void {
     const Header = { PacketID: '', Timestamp: 0, Source: source, RelayedBy: source, Destination: this.address };
     this.process({ Header, Msg: messageOf(text) });
   }
 
-  /** Processes a message, and what is inside of a private one for this node. */
+  /**
+   * Processes a packet's message. If the message is a private message for this node, the wrapped message is processed
+   * too.
+   */
   private process(packet: JsonPacket): void {
     const { Header, Msg } = packet;
     if (LISTED.test(Msg.Type)) this.processed.add(Msg);

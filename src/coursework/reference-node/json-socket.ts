@@ -1,14 +1,16 @@
-// How a node of this program gossips as those of the course since 2021 do. Its core stays as it is, and speaks the packets of 2018; this stands between the core
-// and its socket, and writes them as JSON, and the other way round. What has no place in those packets, as all about files, goes to `onPacket` only.
+// Translates between the core's packets (the 2018 protocol) and the JSON packets that the EPFL course has used since
+// 2021. The adapter sits between the core and its UDP socket, so the core needs no changes. Messages without a 2018
+// equivalent, including all file-sharing messages, go only to `onPacket`.
 //
-// | core | since 2021 |
+// | Core | Since 2021 |
 // | --- | --- |
-// | rumor with a text | `rumor` with a `chat`; a text that is a message in JSON is that message |
-// | route rumor | `rumor` with `empty` |
-// | private message | a `chat` for one node |
-// | Status: the next id of each origin | `ack` where it answers a rumor, else `status`: the last id of each |
+// | rumor | `rumor` that wraps a `chat`, or that wraps the message that the payload encodes as JSON |
+// | route rumor | `rumor` that wraps an `empty` message |
+// | private message | `chat` that is addressed to one node |
+// | Status (next ID per origin) | `ack` in response to a rumor, otherwise `status` (last ID per origin) |
 //
-// Numbers keep their digits: they go beyond 2^53, and Go nodes refuse a packet in which one has changed.
+// JSON numbers are parsed losslessly, because they can exceed 2^53 and Go nodes reject a packet whose numbers have
+// changed.
 import { randomUUID } from 'node:crypto';
 import { LosslessNumber, parse, stringify } from 'lossless-json';
 import { formatAddress } from '../../core/protocol/address.js';
@@ -26,20 +28,30 @@ import {
   unwrapPrivateMessage,
 } from '../../wire/json-packets.js';
 
-/** Nodes until 2023 take 1 off at each hop. */
+/** Initial TTL of outgoing packets. Until 2023, nodes decremented the TTL at each hop. */
 const MOST_HOPS = 64;
-/** Characters of the packets or messages that come to a list before older ones go. */
+/** Total size of the items, in characters of JSON, that a `RecentList` accumulates before it evicts older items. */
 const MOST_CHARACTERS = 25_000_000;
 
+/**
+ * Wraps a UDP socket so that the core exchanges JSON packets with other nodes. The adapter also records recent packets
+ * for the HTTP API.
+ */
 export class JsonSocket implements DatagramPath {
-  /** `ip:port`, by which other nodes know this one. */
+  /** The node's address as `ip:port`, which identifies the node to other nodes. */
   readonly address: string;
   readonly received = new RecentList<JsonPacket>();
   readonly sent = new RecentList<JsonPacket>();
-  /** Called with each packet, before the core. Throws anything for one that cannot be understood. */
+  /**
+   * Callback for each incoming packet, called before the core receives the packet. If the callback throws, the packet
+   * is dropped as malformed.
+   */
   onPacket: (packet: JsonPacket) => void = () => {};
   private toCore: OnDatagram = () => {};
-  /** Headers of packets with rumors that are not acknowledged yet, by the node that they came from. */
+  /**
+   * Headers of the rumor packets that still need an acknowledgment, keyed by the address of the neighbor that relayed
+   * them.
+   */
   private readonly unacknowledged = new Map<string, JsonHeader[]>();
 
   constructor(private readonly socket: UdpSocket) {
@@ -56,12 +68,13 @@ export class JsonSocket implements DatagramPath {
         this.onPacket(packet);
         if (packet.Header.Destination === this.address) this.handToCore(packet);
       } catch {
-        onDatagram(new Uint8Array(0), host, port); // counted there as dropped
+        // Pass an empty datagram to the core so that the core counts the drop.
+        onDatagram(new Uint8Array(0), host, port);
       }
     });
   }
 
-  /** Sends a packet of the core. */
+  /** Translates a datagram from the core into JSON and sends the result. */
   send(bytes: Uint8Array, to: UdpPeer): void {
     const packet = decode(bytes, 'course');
     const address = formatAddress(to);
@@ -80,7 +93,9 @@ export class JsonSocket implements DatagramPath {
     if (headers.length === 0) this.sendMessage({ Type: 'status', Payload: Status }, address);
   }
 
-  /** Makes a packet for a node and sends it to the next one on the way there. Throws INVALID_ADDRESS. */
+  /**
+   * Wraps a message in a new packet and sends the packet to `nextHop`. Throws INVALID_ADDRESS if `nextHop` is invalid.
+   */
   sendMessage(Msg: JsonMessage, Destination: string, nextHop = Destination): void {
     const Timestamp = BigInt(Date.now()) * 1_000_000n;
     const { address } = this;
@@ -93,7 +108,10 @@ export class JsonSocket implements DatagramPath {
     );
   }
 
-  /** Throws INVALID_ADDRESS. */
+  /**
+   * Serializes a packet, sends it to `nextHop` and records it in `sent`. Throws INVALID_ADDRESS if `nextHop` is
+   * invalid.
+   */
   sendPacket(packet: JsonPacket, nextHop: string): void {
     const { host, port } = parseAddress(nextHop, 'peer');
     const bytes = Buffer.from(formatJson(packet));
@@ -101,7 +119,10 @@ export class JsonSocket implements DatagramPath {
     this.sent.add(packet, bytes.length);
   }
 
-  /** Hands it a text, or a message about rumors. A Status is that of the node that made the packet; all else comes from who passed it on: that is the way to its origin. */
+  /**
+   * Translates an incoming message and delivers it to the core. A Status is attributed to the packet's source. Rumors
+   * and private messages are attributed to the relaying neighbor, which is the next hop toward their origin.
+   */
   private handToCore({ Header, Msg }: JsonPacket): void {
     const { Source, RelayedBy } = Header;
     const hand = (packet: Packet, from = Source): void => {
@@ -123,7 +144,10 @@ export class JsonSocket implements DatagramPath {
   }
 }
 
-/** Whether a packet can be acknowledged and passed on. Throws INVALID_ADDRESS. */
+/**
+ * Returns whether a header has the fields needed to acknowledge and forward the packet. Throws INVALID_ADDRESS if
+ * `Source` or `RelayedBy` is not a valid address.
+ */
 function isWhole({ PacketID, Source, RelayedBy, Destination }: JsonHeader): boolean {
   for (const address of [Source, RelayedBy]) parseAddress(address, 'peer');
   return typeof PacketID === 'string' && typeof Destination === 'string';
@@ -135,18 +159,21 @@ function statusOf(lastIds: unknown): Packet {
   );
 }
 
-/** The message that a text of a rumor stands for. */
+/** Converts a rumor's payload to a JSON message. This is the inverse of `messageToText`. */
 export function messageOf(text: string): JsonMessage {
   if (text === '') return { Type: 'empty', Payload: {} };
   try {
     if (text.startsWith('{"Type":')) return parseJson(text) as JsonMessage;
   } catch {
-    // It only looks like one.
+    // The payload only resembles a JSON message, so treat it as chat text.
   }
   return { Type: 'chat', Payload: { Message: text } };
 }
 
-/** The text by which the core spreads a message. That of a chat is its own, so that people can read it in lists of messages. */
+/**
+ * Converts a JSON message to a rumor payload. A plain chat message becomes its own text so that it is readable in
+ * message listings. An `empty` message becomes an empty string, and any other message becomes JSON.
+ */
 export function textOf({ Type, Payload }: JsonMessage): string {
   if (Type === 'empty') return '';
   const text = formatJson({ Type, Payload });
@@ -154,7 +181,7 @@ export function textOf({ Type, Payload }: JsonMessage): string {
   return typeof chat === 'string' && formatJson(messageOf(chat)) === text ? chat : text;
 }
 
-/** Throws SyntaxError. */
+/** Parses JSON without losing numeric precision. Throws SyntaxError if the text is not valid JSON. */
 export function parseJson(text: string): unknown {
   return parse(text, null, (digits) =>
     String(Number(digits)) === digits ? Number(digits) : new LosslessNumber(digits),
@@ -165,13 +192,18 @@ export function formatJson(value: unknown): string {
   return stringify(value) ?? 'null';
 }
 
-/** Packets or messages, the newest ones last: as many as reach a bound, and those after them. */
+/**
+ * An append-only list with bounded memory use. Each time the newly added items reach `GENERATION_SIZE_CHARS`, the list
+ * evicts the previous generation of items.
+ */
 export class RecentList<T> extends Array<T> {
   static override readonly [Symbol.species] = Array;
   private characters = 0;
   private oldCount = 0;
 
-  /** `size`: of its JSON, where that is known. */
+  /**
+   * Appends an item. Pass `size`, the length of the item's JSON, if it is known, to avoid serializing the item again.
+   */
   add(item: T, size = formatJson(item).length): void {
     this.push(item);
     this.characters += size;

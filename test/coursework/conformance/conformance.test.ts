@@ -1,3 +1,5 @@
+// Tests how conformance attempts are combined, and the passive checks of datagrams and output lines.
+
 import { describe, expect, test } from 'vitest';
 import { lineViolation, wireViolations } from '../../../src/coursework/conformance/passive.js';
 import type { Requirement } from '../../../src/coursework/conformance/requirement.js';
@@ -7,7 +9,7 @@ import { encodeVectors } from '../../wire/support/vectors.js';
 
 const EVIDENCE = { expected: 'x', bytes: undefined, actual: '', entries: [] };
 
-/** An attempt that showed `kept` and `broken`. */
+/** Returns an attempt in which the given requirements passed or were violated. */
 function play(kept: readonly Requirement[], broken: readonly Requirement[]): Attempt {
   const evidence = new Map(broken.map((requirement) => [requirement, EVIDENCE]));
   return {
@@ -24,39 +26,39 @@ function play(kept: readonly Requirement[], broken: readonly Requirement[]): Att
 
 const after = (...plays: readonly Attempt[]) => sumUp(plays, ['F3', 'F15'], 3);
 
-describe('what several attempts say together', () => {
-  test('nothing broken is settled at once', () => {
+describe('combineAttempts', () => {
+  test('finishes after one attempt if no requirement is violated', () => {
     const together = after(play(['F3', 'F15'], []));
     expect(together.isSettled).toBe(true);
     expect([...together.kept]).toEqual(['F3', 'F15']);
     expect(together.violations.size).toBe(0);
   });
 
-  test('broken so many times is broken, and not before', () => {
+  test('fails a requirement only after the required number of violations', () => {
     expect(after(play([], ['F3']), play([], ['F3'])).isSettled).toBe(false);
     const together = after(play([], ['F3']), play([], ['F3']), play([], ['F3']));
     expect([...together.violations.keys()]).toEqual(['F3']);
   });
 
-  test('kept once is never broken', () => {
+  test('reports a requirement as flaky rather than failed if any attempt passes it', () => {
     const together = after(play([], ['F3']), play(['F3', 'F15'], []), play([], ['F3']), play([], ['F3']));
     expect(together.violations.size).toBe(0);
     expect([...together.flaky]).toEqual(['F3']);
   });
 
-  test('a requirement that another one hid is not taken for kept', () => {
+  test('does not count a requirement as passed if another violation ended the attempt early', () => {
     const plays = [play([], ['F3']), play([], ['F15']), play([], ['F15'])];
     expect(after(...plays).isSettled).toBe(false);
     expect([...after(...plays, play([], ['F15'])).violations.keys()]).toEqual(['F15']);
   });
 
-  test('what is looked at in all attempts is kept where it is not broken', () => {
+  test('passes a passive requirement if a later attempt does not repeat the violation', () => {
     const together = after(play(['F3', 'F15'], ['W5']), play(['F3', 'F15'], []));
     expect(together.isSettled).toBe(true);
     expect([...together.flaky]).toEqual(['W5']);
   });
 
-  test('attempts come to an end', () => {
+  test('stops at the attempt limit if every attempt violates a different requirement', () => {
     const plays = Array.from({ length: 9 }, (_, i) => play([], [`Q${i + 1}` as Requirement]));
     const together = sumUp(
       plays,
@@ -68,7 +70,7 @@ describe('what several attempts say together', () => {
   });
 });
 
-test('a program that failed is not tried again, however busy the machine', async () => {
+test('runWithRetries reports a program crash without retrying, even on an overloaded machine', async () => {
   const check = { requirements: { F3: 'x' } as Record<Requirement, string>, run: async () => {} };
   const failed: Attempt = { ...play([], ['F3']), excessiveLag: 900, failures: ['exit status 2'] };
   const { failures, violations } = await runWithRetries(check, async () => failed, { attempts: 3, toleratesLag: true });
@@ -76,34 +78,34 @@ test('a program that failed is not tried again, however busy the machine', async
   expect([...violations.keys()]).toEqual(['F3']);
 });
 
-describe('the form of datagrams', () => {
+describe('findWireViolations', () => {
   const packets = encodeVectors.filter(({ name }) => !/\.(empty|two)$/.test(name) || name.includes('status'));
 
   test.each(packets.map((vector) => [vector.name, vector.hex]))(
-    '%s, as the Go codec writes it, breaks nothing',
+    "accepts the Go codec's encoding of %s",
     (_name, bytes) => {
       expect(wireViolations(fromHex(bytes))).toEqual([]);
     },
   );
 
   test.each([
-    ['W1', 'the length of a field is wrong', '120c0a0141'],
-    ['W2', 'two messages', '12080a014110011a01781a00'],
-    ['W2', 'no message', ''],
-    ['W4', 'a field of another year', '12080a014110011a01784a00'],
-    ['W5', 'the id comes before the origin', '120810010a01411a0178'],
-    ['W6', 'the text is left out', '12050a01411001'],
-    ['W14', 'the id has two bytes where one does', '12090a01411081001a0178'],
-  ])('%s: %s', (requirement, _what, bytes) => {
+    ['W1', 'a field has the wrong length', '120c0a0141'],
+    ['W2', 'a packet contains two messages', '12080a014110011a01781a00'],
+    ['W2', 'a packet contains no message', ''],
+    ['W4', 'a packet uses field 9', '12080a014110011a01784a00'],
+    ['W5', 'the ID is encoded before the origin', '120810010a01411a0178'],
+    ['W6', 'the text field is omitted', '12050a01411001'],
+    ['W14', 'the ID uses an overlong varint', '12090a01411081001a0178'],
+  ])('reports %s if %s', (requirement, _what, bytes) => {
     expect(wireViolations(fromHex(bytes)).map(([broken]) => broken)).toEqual([requirement]);
   });
 
-  test('W17: more bytes than a datagram carries', () => {
+  test('reports W17 for a packet that exceeds the maximum datagram size', () => {
     expect(wireViolations(new Uint8Array(65_508)).map(([broken]) => broken)).toEqual(['W17']);
   });
 });
 
-describe('the form of lines', () => {
+describe('findLineViolation', () => {
   test.each([
     'RUMOR origin A from 127.0.0.1:5000 ID 1 contents hello  there',
     'RUMOR origin A from 127.0.0.1:5000 ID 1 contents',
@@ -111,9 +113,9 @@ describe('the form of lines', () => {
     'STATUS from 127.0.0.1:5000 peer A nextID 2 peer B nextID 1',
     'PEERS',
     'PEERS 127.0.0.1:5000,127.0.0.1:5001',
-    'a line of its own',
+    'some debug output',
     'PEERSONAL',
-  ])('%s', (line) => {
+  ])('accepts the output line "%s"', (line) => {
     expect(lineViolation(line)).toBeUndefined();
   });
 
@@ -123,7 +125,7 @@ describe('the form of lines', () => {
     ['O6', 'RUMOR origin A from A ID 1 contents x'],
     ['O7', 'STATUS from 127.0.0.1:5000 origin A nextID 2'],
     ['O12', 'DSDV A: 127.0.0.1:5000:'],
-  ])('%s: %s', (requirement, line) => {
+  ])('reports %s for the output line "%s"', (requirement, line) => {
     expect(lineViolation(line)?.[0]).toBe(requirement);
   });
 
@@ -138,7 +140,7 @@ describe('the form of lines', () => {
     'IN SYNC WITH ?',
     'DSDV ?',
     'PRIVATE ?',
-  ])('%s: the expected line is shown, and is a right one', (line) => {
+  ])('suggests a valid example for the malformed line "%s"', (line) => {
     const [, example = ''] = /^a line like "(.+)"$/.exec(lineViolation(line)?.[1] ?? '') ?? [];
     expect(example).toMatch(new RegExp(`^${line.replace(' ?', '')} `));
     expect(lineViolation(example)).toBeUndefined();

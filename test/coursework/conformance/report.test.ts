@@ -60,8 +60,8 @@ function resultOf(requirement: Requirement, state: RequirementState): Requiremen
   return { requirement, state, description: '', note: '', evidence: undefined };
 }
 
-describe('reports of results', () => {
-  test('what is broken comes first, with its datagrams in words and bytes; then what was judged, by topic, and what to do next', () => {
+describe('conformance reports', () => {
+  test('the terminal report shows failures with their evidence, then results by section, then the next step', () => {
     expect(conformanceReport(RESULT, false).map(plainText)).toEqual([
       ...EVIDENCE,
       'gossip                     FAILED G5   passed G4',
@@ -72,7 +72,7 @@ describe('reports of results', () => {
     ]);
   });
 
-  test('verbose, there is a line for each requirement', () => {
+  test('the verbose report lists every requirement with its state', () => {
     expect(conformanceReport(RESULT, true).map(plainText).slice(0, -4)).toEqual([
       ...EVIDENCE,
       'G4       passed      holds back',
@@ -81,7 +81,7 @@ describe('reports of results', () => {
     ]);
   });
 
-  test('of many broken requirements those are shown with their evidence on which others build, and all if verbose', () => {
+  test('the report shows evidence for the three most fundamental failures, or for all failures if verbose', () => {
     const broken = ['Q1', 'G12', 'G9', 'W3', 'G5'].map((name) => ({
       ...resultOf(name as Requirement, 'failed'),
       about: 'x',
@@ -94,7 +94,7 @@ describe('reports of results', () => {
     expect(heads(true)).toEqual(['G5', 'G9', 'G12', 'Q1', 'W3']);
   });
 
-  test('what was not judged is one line, with what stood in the way of the first requirement that decides', () => {
+  test('the report summarizes untested requirements in one line and explains the first mandatory one', () => {
     const requirements = [
       resultOf('G1', 'passed'),
       { ...resultOf('G12', 'skipped'), note: 'the check stopped early because G5 failed' },
@@ -107,7 +107,7 @@ describe('reports of results', () => {
     ]);
   });
 
-  test('advice is named, and the guide goes on behind it', () => {
+  test('the report lists warnings and still suggests the next chapter of the guide', () => {
     const chapter = CHAPTERS.find(({ name }) => name === 'rumors')?.requirements ?? [];
     const requirements = chapter.map((name) => resultOf(name, name === 'I2' ? 'warning' : 'passed'));
     expect(conformanceReport({ failures: [], requirements }, false).map(plainText).slice(-3)).toEqual([
@@ -117,7 +117,7 @@ describe('reports of results', () => {
     ]);
   });
 
-  test('a program that failed comes first, with its last lines', () => {
+  test("the report starts with a program failure and includes the program's last output", () => {
     const failed = { ...RESULT, failures: [FAILURE] };
     expect(nextStep(failed)).toMatch(/^fix the program failure first/);
     expect(conformanceReport(failed, false).map(plainText).slice(0, 3)).toEqual([
@@ -131,14 +131,14 @@ describe('reports of results', () => {
     expect(xml).toContain('<failure message="the node exited: exit status 2; last output:">');
   });
 
-  test('what cannot be seen in a printed line is shown', () => {
+  test('evidenceLines escapes invisible characters in output lines', () => {
     const entries = [{ at: 1, kind: 'line', text: 'PEERS\u00a0a\u200b,b ' }] as const;
     expect(evidenceLines('O8', { expected: '', actual: '', entries }).at(-1)).toContain(
       'PEERS\\u00a0a\\u200b,b\\u0020',
     );
   });
 
-  test('of many datagrams and lines those that decide are shown, and all where so many are wanted', () => {
+  test('evidenceLines keeps the most relevant transcript entries up to the limit', () => {
     const printed = Array.from({ length: 12 }, (_, at) => ({ at, kind: 'line', text: `line ${at}` }) as const);
     const sent = { at: 0, kind: 'sent', peer: 'a', hex: '12', summary: 'rumor' } as const;
     const entries = [
@@ -163,7 +163,7 @@ describe('reports of results', () => {
     expect(shown('R3', 15)).toHaveLength(15);
   });
 
-  test('JSON has the same, datagrams as hex and words', () => {
+  test('the JSON report contains the command, the counts and the full evidence', () => {
     const told = JSON.parse(conformanceToJson(['./Peerster'], RESULT)) as {
       counts: unknown;
       command: unknown;
@@ -173,7 +173,7 @@ describe('reports of results', () => {
     expect(told.requirements[1]?.evidence).toEqual(REQUIREMENTS[1]?.evidence);
   });
 
-  test('JUnit XML has a test case for each, and what is not judged is skipped', () => {
+  test('the JUnit report has one test case per requirement and marks untested requirements as skipped', () => {
     const xml = conformanceToJunit(['./Peerster', '-x="1"'], RESULT);
     expect(xml).toContain(
       '<testsuite name="./Peerster -x=&quot;1&quot;" tests="4" failures="1" errors="0" skipped="2">',
@@ -186,7 +186,7 @@ describe('reports of results', () => {
   });
 });
 
-describe('the next step', () => {
+describe('suggestNextStep', () => {
   const kept = (...names: readonly string[]) => ({
     failures: [],
     requirements: REQUIREMENT_NAMES.filter((name) => names.includes(name)).map((name) => resultOf(name, 'passed')),
@@ -195,32 +195,36 @@ describe('the next step', () => {
 
   test.each([
     [
-      'a chapter is the next one',
+      'the next chapter after a chapter passes',
       chapter('rumors'),
       'continue with chapter 3 of the guide, docs/guide/status.md (test it with --only status)',
     ],
     [
-      'the last chapter is the whole node',
+      'a full run after the last chapter passes',
       chapter('search'),
       'run the same command without --only to test all requirements',
     ],
-    ['part of a chapter is the whole node', ['G5'], 'run the same command without --only to test all requirements'],
     [
-      'the whole node is a network',
+      'a full run after part of a chapter passes',
+      ['G5'],
+      'run the same command without --only to test all requirements',
+    ],
+    [
+      'a network test after all requirements pass',
       REQUIREMENT_NAMES,
       'run several of these nodes in a network with faults; see docs/external-nodes.md',
     ],
-  ])('after %s', (_, names, step) => {
+  ])('suggests %s', (_, names, step) => {
     expect(nextStep(kept(...names))).toBe(step);
   });
 
-  test('after one broken requirement that was judged alone is its description', () => {
+  test('links to the documentation without a retest hint if the only selected requirement fails', () => {
     expect(nextStep({ failures: [], requirements: [resultOf('G2', 'failed')] })).toBe(
       'fix G2 first; see docs/protocol.md#g-gossip and docs/guide/rumors.md',
     );
   });
 
-  test('where nothing could be judged is how programs are started', () => {
+  test('links to the startup instructions if no requirement could be tested', () => {
     const requirements = [{ ...resultOf('G5', 'skipped'), note: 'the node is gone' }];
     expect(nextStep({ failures: [], requirements })).toBe('see docs/conform.md for how to start a node and its client');
   });

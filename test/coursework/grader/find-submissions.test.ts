@@ -1,3 +1,6 @@
+// Tests how the grader finds submissions in directories, archives and the exports of learning platforms, including
+// malicious archives.
+
 import { execFileSync } from 'node:child_process';
 import {
   mkdirSync,
@@ -20,7 +23,10 @@ import { encodeZip, SYMBOLIC_LINK, writeZip } from '../../support/zip-file.js';
 
 const { path: root } = makeTestDirectory();
 
-/** A directory with these files, each of which says its path. */
+/**
+ * Creates a temporary directory with the given files. Each file contains its own path, and a trailing slash creates a
+ * directory.
+ */
 function directoryWith(...files: readonly string[]): string {
   const directory = mkdtempSync(join(root, 'class-'));
   for (const file of files) {
@@ -30,7 +36,7 @@ function directoryWith(...files: readonly string[]): string {
   return directory;
 }
 
-/** Each name with the file `main.go` of its program, or with its problem. */
+/** Finds submissions and maps each name to the contents of its `main.go`, or to its problem if it has no program. */
 async function find(...paths: readonly string[]): Promise<Record<string, string>> {
   const { submissions } = await findSubmissions(paths, { scratch: directoryWith() });
   const contentOf = (directory: string): string => readFileSync(join(directory, 'main.go'), 'utf8');
@@ -42,7 +48,7 @@ async function find(...paths: readonly string[]): Promise<Record<string, string>
   );
 }
 
-test('a directory of directories is a class', async () => {
+test('findSubmissions treats each subdirectory of a class directory as one submission', async () => {
   const directory = directoryWith('ann/main.go', 'bob/main.go', 'bob/client/main.go');
   expect(await find(directory)).toEqual({ ann: 'ann/main.go', bob: 'bob/main.go' });
   expect(await find(join(directory, 'ann'), join(directory, 'bob'))).toEqual({
@@ -51,7 +57,7 @@ test('a directory of directories is a class', async () => {
   });
 });
 
-test('a directory with a program is one submission, whatever packages it has', async () => {
+test('findSubmissions treats a program with several packages as one submission', async () => {
   const directory = directoryWith('ann/main.go', 'ann/gossip/gossip.go', 'ann/files/files.go', 'ann/client/main.go');
   expect(await find(join(directory, 'ann'))).toEqual({ ann: 'ann/main.go' });
   const parts = [
@@ -68,7 +74,7 @@ test('a directory with a program is one submission, whatever packages it has', a
   });
 });
 
-test('a script of the teacher beside the submissions makes no program of the class', async () => {
+test("findSubmissions does not mistake a class directory with an instructor's script for one program", async () => {
   const directory = directoryWith('ann/main.go', 'ann/client/main.go', 'bob/main.go', 'bob/go.mod', 'collect.py');
   expect(await find(directory)).toEqual({ ann: 'ann/main.go', bob: 'bob/main.go' });
 });
@@ -78,14 +84,14 @@ const [NODE, CLIENT] = [
   'flag.String("UIPort", "", ""); flag.String("msg", "", "")',
 ];
 
-/** A directory with these files and texts. */
+/** Creates a temporary directory from a map of file paths to contents. */
 function directoryOf(files: Readonly<Record<string, string>>): string {
   const directory = directoryWith(...Object.keys(files));
   for (const [path, text] of Object.entries(files)) writeFileSync(join(directory, path), text);
   return directory;
 }
 
-/** The files of each submission, or its problem. */
+/** Finds submissions and maps each name to its sorted list of files, or to its problem if it has no program. */
 async function findFiles(directory: string): Promise<Record<string, readonly string[] | string>> {
   const { submissions } = await findSubmissions([directory], { scratch: directoryWith() });
   const filesIn = (path: string) =>
@@ -100,7 +106,7 @@ async function findFiles(directory: string): Promise<Record<string, readonly str
   );
 }
 
-test('a script or Makefile of the teacher leaves each student a submission, whatever theirs lie in', async () => {
+test("findSubmissions finds nested and zipped submissions next to an instructor's script or Makefile", async () => {
   const zip = encodeZip([{ name: 'Peerster/main.go', content: NODE }]);
   const moodle = directoryWith('Ann_1_assignsubmission_file_/', 'Bob_2_assignsubmission_file_/', 'Makefile');
   for (const name of ['Ann_1', 'Bob_2']) writeFileSync(join(moodle, `${name}_assignsubmission_file_/hw.zip`), zip);
@@ -118,7 +124,7 @@ test('a script or Makefile of the teacher leaves each student a submission, what
   expect(await findFiles(mixed)).toMatchObject({ bob: ['main.go'] });
 });
 
-test('one node is one submission, with the client that lies apart from it and without what has no node', async () => {
+test('findSubmissions merges a node with its separate client and skips unrelated directories', async () => {
   const directory = directoryOf({
     ...{ 'ann/Peerster/main.go': NODE, 'ann/report/plot.py': 'plot()' },
     ...{ 'bob/gossiper/main.go': NODE, 'bob/cli/main.go': CLIENT, 'bob/common/text.go': '' },
@@ -148,21 +154,21 @@ test('one node is one submission, with the client that lies apart from it and wi
     gus: ['node/main.go', 'peerster_client/main.go'],
     hal: ['client2/main.go', 'node/main.go'],
   });
-  // Given alone.
+  // The result is the same if a student's directory is passed on its own.
   expect(await findFiles(join(directory, 'bob'))).toEqual({
     bob: ['cli/main.go', 'common/text.go', 'gossiper/main.go'],
   });
   expect(await findFiles(join(directory, 'eve'))).toEqual({ eve: ['client/main.go', 'node/main.go'] });
 });
 
-test('two students are two submissions, also where one has only a node, and the other only a client', async () => {
+test("findSubmissions does not merge one student's node with another student's client", async () => {
   const expected = { ann: ['main.go'], bob: ['send.go'] };
   expect(await findFiles(directoryOf({ 'ann/main.go': NODE, 'bob/send.go': CLIENT }))).toEqual(expected);
   const [ann, bob] = ['ann_1_assignsubmission_file_client', 'bob_2_assignsubmission_file_client'];
   expect(await findFiles(directoryOf({ [`${ann}/main.go`]: NODE, [`${bob}/send.go`]: CLIENT }))).toEqual(expected);
 });
 
-test('tests and scripts that start the node are a part of its program', async () => {
+test('findSubmissions does not mistake tests or launch scripts for additional nodes', async () => {
   const [python, run] = ['parser.add_argument("--gossipAddr")', 'Popen([PROGRAM, "--gossipAddr", address])'];
   const directory = directoryOf({
     ...{ 'ann/pyproject.toml': '', 'ann/peerster/__main__.py': python, 'ann/tests/test_run.py': run },
@@ -181,7 +187,7 @@ test('tests and scripts that start the node are a part of its program', async ()
   for (const name of ['ann', 'bob']) expect(Object.keys(await findFiles(join(directory, name)))).toEqual([name]);
 });
 
-test('a program is found in directories around it and beside other things', async () => {
+test('findSubmissions finds a program that is nested in wrapper directories or next to unrelated files', async () => {
   const directory = directoryWith(
     'ann/hw1/Peerster/main.go',
     'ann/__MACOSX/hw1/main.go',
@@ -192,7 +198,7 @@ test('a program is found in directories around it and beside other things', asyn
   expect(await find(directory)).toEqual({ ann: 'ann/hw1/Peerster/main.go', bob: 'bob/code/main.go' });
 });
 
-test('one more level of directories is a part of the names', async () => {
+test('findSubmissions includes intermediate directories in submission names', async () => {
   const directory = directoryWith(
     'monday/ann/main.go',
     'monday/bob/main.go',
@@ -202,7 +208,7 @@ test('one more level of directories is a part of the names', async () => {
   expect(Object.keys(await find(directory))).toEqual(['friday/ann', 'friday/eve', 'monday/ann', 'monday/bob']);
 });
 
-test('directories of one name are told apart by their paths', async () => {
+test('findSubmissions distinguishes directories with the same name by their paths', async () => {
   const directory = directoryWith('ann/Peerster/main.go', 'bob/Peerster/main.go');
   const found = await find(
     join(directory, 'ann/Peerster'),
@@ -212,7 +218,7 @@ test('directories of one name are told apart by their paths', async () => {
   expect(found).toEqual({ 'ann/Peerster': 'ann/Peerster/main.go', 'bob/Peerster': 'bob/Peerster/main.go' });
 });
 
-test('names with accents stay what they are, though macOS takes them apart and does not say that they are UTF-8', async () => {
+test('findSubmissions decodes accented names in a macOS ZIP file that uses NFD without the UTF-8 flag', async () => {
   const directory = directoryWith();
   const names = ['Zoë Müller_4711_assignsubmission_file_/main.go', 'Ann_12_assignsubmission_file_/main.go'];
   const marked = Buffer.from(encodeZip(names.map((name) => ({ name: name.normalize('NFD') })))).toString('latin1');
@@ -225,7 +231,7 @@ test('names with accents stay what they are, though macOS takes them apart and d
   ]);
 });
 
-test('students are named as the platforms name them', async () => {
+test('findSubmissions extracts student names from Moodle, GitHub Classroom, Gradescope and Canvas exports', async () => {
   const moodle = directoryWith(
     'Ann Lee_4711_assignsubmission_file_/x/main.go',
     'Bob Ray_12_assignsubmission_file_/main.go',
@@ -246,7 +252,7 @@ test('students are named as the platforms name them', async () => {
   expect(Object.keys(await find(canvas))).toEqual(['foxeve', 'leeann', 'raybob']);
 });
 
-test('a participant of Moodle has one submission: the program, whatever came with it', async () => {
+test('findSubmissions returns one submission per Moodle participant and skips accompanying files', async () => {
   const directory = directoryWith(
     'Ann Lee_4711_assignsubmission_file_/main.go',
     'Ann Lee_4711_assignsubmission_onlinetext_/onlinetext.html',
@@ -264,7 +270,7 @@ test('a participant of Moodle has one submission: the program, whatever came wit
   ]);
 });
 
-test('several programs of one student have his name before theirs, also without a directory around them', async () => {
+test('findSubmissions names a student\'s multiple uploads "student/upload" in a flat export', async () => {
   const directory = directoryWith();
   const files = [
     'Ann Lee_4711_assignsubmission_file_hw1.zip',
@@ -276,7 +282,7 @@ test('several programs of one student have his name before theirs, also without 
   expect(Object.keys(await find(directory))).toEqual(['Ann Lee/hw1', 'Ann Lee/hw2', 'raybob/a', 'raybob/b']);
 });
 
-test('archives are unpacked, also in archives', async () => {
+test('findSubmissions extracts archives, including nested archives', async () => {
   const directory = directoryWith('ann/Peerster/main.go');
   writeZip(join(directory, 'bob.zip'), [{ name: 'hw1/main.go', content: "bob's" }, { name: '__MACOSX/hw1/._main.go' }]);
   await create({ file: join(directory, 'ann.tar.gz'), cwd: join(directory, 'ann'), gzip: true }, ['Peerster']);
@@ -290,7 +296,7 @@ test('archives are unpacked, also in archives', async () => {
   expect(await find(join(outer, 'class.zip'))).toEqual({ ann: 'ann/Peerster/main.go', eve: "eve's" });
 });
 
-test('the directory of the grades is no submission, and neither is that of an earlier command', async () => {
+test('findSubmissions skips the output directories of the current and earlier grading runs', async () => {
   const directory = directoryWith('ann/main.go', 'bob/main.go', 'grades/ann/index.html');
   const old = directoryWith('ann/main.go', 'bob/main.go', 'first/results/', 'first/grades.csv');
   expect(Object.keys(await find(old))).toEqual(['ann', 'bob']);
@@ -302,7 +308,7 @@ test('the directory of the grades is no submission, and neither is that of an ea
   expect(skipped).toEqual([]);
 });
 
-test('nobody is left out who has handed in no program, or one that cannot be unpacked', async () => {
+test('findSubmissions reports a problem for each student with no program or an unreadable archive', async () => {
   const directory = directoryWith('ann/main.go', 'bob/report.pdf', 'cleo/', 'dan.rar', 'eve.zip', 'notes.txt');
   writeFileSync(join(directory, 'dan.rar'), 'Rar!');
   expect(await find(directory)).toEqual({
@@ -323,11 +329,11 @@ test('nobody is left out who has handed in no program, or one that cannot be unp
   expect(submissions.flatMap(({ name, isGraderFailure }) => (isGraderFailure === true ? name : []))).toEqual([
     'dan',
     'fay',
-  ]); // whom this machine leaves without a grade
+  ]); // These failures are limitations of the grader, so the students get no grade rather than zero points.
   expect(skipped).toEqual([{ path: join(directory, 'notes.txt'), reason: 'not a directory or an archive' }]);
 });
 
-test('the others are found where the files of one participant are too large to be put together', async () => {
+test("findSubmissions still finds the other participants if one participant's files are too large to merge", async () => {
   const [node, client] = ['Ann_1_assignsubmission_file_node', 'Ann_1_assignsubmission_file_client'];
   const directory = directoryOf({
     [`${node}/main.go`]: NODE,
@@ -343,7 +349,7 @@ test('the others are found where the files of one participant are too large to b
   ]);
 });
 
-test('an archive writes nothing outside of its directory', async () => {
+test('extracting a malicious archive writes no files outside the target directory', async () => {
   const directory = directoryWith('ann/main.go');
   writeZip(join(directory, 'slip.zip'), [{ name: 'main.go' }, { name: '../../slipped', content: 'x' }]);
   writeZip(join(directory, 'unicode.zip'), [{ name: 'é/../../../slipped', unicodeName: 'main.go', content: 'x' }]);
@@ -367,7 +373,7 @@ test('an archive writes nothing outside of its directory', async () => {
     expect(() => readFileSync(join(place, 'slipped'))).toThrow('ENOENT');
 });
 
-test('an archive is unpacked as unzip and tar do it, whatever its name, and its links are copies of what is in it', async () => {
+test('extraction detects the archive format from the contents and replaces internal links with copies', async () => {
   const directory = directoryWith(
     'ann/Peerster/main.go',
     'ann/Peerster/client/main.go',
@@ -394,19 +400,19 @@ test('an archive is unpacked as unzip and tar do it, whatever its name, and its 
   }
 });
 
-test('an archive that unpacks to far more than a program is refused before it does', async () => {
+test('extraction rejects an archive whose declared size exceeds the limit', async () => {
   const directory = directoryWith('ann/main.go');
   writeZip(join(directory, 'bomb.zip'), [{ name: 'main.go', claimedSize: 2 ** 31 }]);
   expect(await find(directory)).toMatchObject({ bomb: expect.stringMatching(/^cannot extract bomb\.zip: /) });
 });
 
-test('an archive has no more files than a class', async () => {
+test('ExtractionBudget rejects more than 200,000 files', async () => {
   const allowance = await Allowance.of(fileURLToPath(import.meta.url));
   for (let file = 0; file < 200_000; file++) allowance.take(0);
   expect(allowance.take(0)).toBe(false);
 });
 
-test('links to links are copies as well, and one for which there is no room costs only itself', async () => {
+test('extractArchive resolves chains of links and skips only the link that exceeds the budget', async () => {
   const directory = directoryWith();
   const link = (name: string, content: string) => ({ name, content, mode: SYMBOLIC_LINK });
   const links = [link('a', 'b'), link('b', 'c'), link('c', 'main.go'), link('large', 'data')];
@@ -417,16 +423,17 @@ test('links to links are copies as well, and one for which there is no room cost
   expect(readdirSync(join(directory, 'ann')).toSorted()).toEqual(['a', 'b', 'c', 'data', 'main.go']);
 });
 
-test('archives in archives have one limit together', async () => {
+test('nested archives share one extraction budget', async () => {
   const [inner, outer] = [directoryWith(), directoryWith('ann/main.go')];
-  writeZip(join(inner, 'inner.zip'), [{ name: 'main.go', claimedSize: 2 ** 29 - 10 }]); // just what one may unpack to
+  // On its own, this archive is just within the limit.
+  writeZip(join(inner, 'inner.zip'), [{ name: 'main.go', claimedSize: 2 ** 29 - 10 }]);
   await create({ file: join(outer, 'eve.tar'), cwd: inner }, ['inner.zip']);
   expect(await find(outer)).toMatchObject({
     eve: 'cannot extract inner.zip: the extracted contents exceed the limit on size or number of files',
   });
 });
 
-test('a link to the program or the archive of another student is no submission', async () => {
+test("findSubmissions does not follow symbolic links to another student's program or archive", async () => {
   const directory = directoryWith('ann/main.go', 'bob/', 'eve/');
   writeZip(join(directory, 'ann.zip'), [{ name: 'main.go' }]);
   symlinkSync('../ann', join(directory, 'bob', 'project'));
@@ -436,7 +443,7 @@ test('a link to the program or the archive of another student is no submission',
   expect(await find(directory)).toEqual({ ann: 'ann/main.go', bob: none, eve: none });
 });
 
-test('a pipe in a tar archive is left out, and the program beside it is found', async () => {
+test('findSubmissions skips a named pipe in a tar archive and still finds the program', async () => {
   const directory = directoryWith('ann/main.go');
   execFileSync('mkfifo', [join(directory, 'ann', 'pipe')]);
   execFileSync('tar', ['-cf', join(directory, 'bob.tar'), '-C', join(directory, 'ann'), 'main.go', 'pipe']);

@@ -1,3 +1,5 @@
+// Tests how gradeClass converts the results of network runs and conformance checks into points.
+
 import { describe, expect, test } from 'vitest';
 import {
   findClassBreaches,
@@ -21,12 +23,12 @@ function gradeOf(text: string, result: Partial<SubmissionResult>): Grade {
 const played = (...runs: readonly NetworkRun[]) => ({ networks: [{ name: 'ring', runs }] });
 const LOST = [assertion('in order', true), assertion('no messages lost', false)];
 
-describe('the points of a network', () => {
-  test('are all there for runs that keep everything', () => {
+describe('network scoring', () => {
+  test('awards full points if all assertions hold in every run', () => {
     expect(gradeOf(RING, played(run(), run({ seed: 2 })))).toMatchObject({ total: 10, failures: [], doubts: [] });
   });
 
-  test('are shared by its runs, and in a run by what arrived and by the other assertions', () => {
+  test('weights runs equally and scales each run by its delivered fraction and passed assertions', () => {
     const lost = run({ seed: 2, assertionResults: LOST, deliveredFraction: 0.8, deliveries: 8 });
     const { total, failures } = gradeOf(RING, played(run(), lost));
     expect(total).toBe(5 + 5 * 0.8);
@@ -37,12 +39,12 @@ describe('the points of a network', () => {
     expect(gradeOf(RING, played(run(), mixed)).total).toBe(5 + 5 * 0.5 * 0.8);
   });
 
-  test('are none for nodes that do nothing, though these keep every order', () => {
+  test('awards no points to nodes that deliver nothing, even though the order assertion holds', () => {
     const nothing = run({ assertionResults: LOST, deliveredFraction: 0.1, deliveries: 0 });
     expect(gradeOf(RING, played(nothing)).total).toBe(0);
   });
 
-  test('are fewer where a program ended by itself, which comes first with its last lines', () => {
+  test("deducts points for a crash and reports the crash with the program's last output", () => {
     const ended = run({
       result: {
         outcome: 'FAIL',
@@ -59,7 +61,7 @@ describe('the points of a network', () => {
     ]);
   });
 
-  test('do not suffer from a machine that was not fit, and the teacher sees it', () => {
+  test('ignores runs on an overloaded machine and flags them for review', () => {
     const invalid = run({
       assertionResults: LOST,
       result: { outcome: 'INVALID', machine: UNFIT, violations: [violation('G5')] },
@@ -75,7 +77,7 @@ describe('the points of a network', () => {
     });
   });
 
-  test('do not suffer where nothing shows whether an assertion was kept, and the teacher sees it', () => {
+  test('counts an inconclusive assertion as passed and flags it for review', () => {
     const unknown = { ...assertion('few hops', false), isInconclusive: true };
     const doubts = ['assertion "few hops" was inconclusive in network ring and counts as passed'];
     const alone = played(
@@ -91,7 +93,7 @@ describe('the points of a network', () => {
     expect(gradeOf(RING, played(lost))).toMatchObject({ total: 8, failures: [{ cost: 2, details: [] }], doubts });
   });
 
-  test('are none where the nodes did not start', () => {
+  test('awards no points for a run whose nodes fail to start', () => {
     const { total, failures } = gradeOf(RING, {
       networks: [{ name: 'ring', reasons: ['n1 did not open its port'], runs: [] }],
     });
@@ -102,10 +104,10 @@ describe('the points of a network', () => {
   });
 });
 
-describe('the points of requirements', () => {
+describe('requirement scoring', () => {
   const BOTH = `${RING}conformance: { points: 20, only: [G5, G1] }\n`;
 
-  test('are lost once, however many networks and runs show that one is broken', () => {
+  test("deducts a requirement's points only once if several runs violate it", () => {
     const broken = run({ result: { outcome: 'FAIL', violations: [violation('G5'), violation('G5', 'n3')] } });
     const { total, failures } = gradeOf(BOTH, {
       ...played(broken, { ...broken, seed: 2 }),
@@ -118,12 +120,12 @@ describe('the points of requirements', () => {
     expect(failures[0]?.details).toHaveLength(4);
   });
 
-  test('are those of the requirement where it has some, also if the course only advises it', () => {
+  test('deducts individually assigned points even if the course treats the requirement as optional', () => {
     const text = 'conformance: 0\nrequirements: { F15: 4, G5: 6 }';
     expect(gradeOf(text, { conformance: conformance({ F15: 'warning', G5: 'passed' }) }).total).toBe(6);
   });
 
-  test('are shared within a section', () => {
+  test("splits a section's points evenly among its requirements", () => {
     const { parts } = gradeOf('conformance: 0\nrequirements: { A: 9 }', {
       conformance: conformance({ A1: 'passed', A2: 'passed', A3: 'failed' }),
     });
@@ -132,7 +134,7 @@ describe('the points of requirements', () => {
     ]);
   });
 
-  test('are none for what the node did not come to, and given where the machine was too busy', () => {
+  test('awards no points for an untested requirement unless the machine was overloaded', () => {
     const notes = {
       G1: { note: 'the check stopped early because G5 failed' },
       G5: { note: 'busy', reason: { kind: 'machine-busy' } },
@@ -144,7 +146,7 @@ describe('the points of requirements', () => {
     expect(doubts).toEqual(['G5 could not be tested and counts as passed: busy']);
   });
 
-  test('that one reason costs are one flaw', () => {
+  test('reports requirements that are untested for the same reason as one failure', () => {
     const silent = { note: 'the node prints none of the required output lines' };
     const { failures } = gradeOf('conformance: { points: 20, only: [G5, O6, O8, O9] }', {
       conformance: conformance({ G5: 'passed', O6: silent, O8: silent, O9: silent }),
@@ -154,11 +156,11 @@ describe('the points of requirements', () => {
     ]);
   });
 
-  test('hidden by one basic flaw are earned as far as the others are kept', () => {
+  test('gives partial credit for requirements that a failed prerequisite blocks', () => {
     const hidden = { note: '', reason: { kind: 'blocked-by', requirement: 'G5' } } as const;
     const text = 'rounding: 0.01\nconformance: { points: 60, only: [G5, G1, G2, W1, M1, F1] }';
     const mostlyRight = conformance({ G5: 'failed', G1: 'passed', G2: 'passed', W1: 'passed', M1: hidden, F1: hidden });
-    // Three kept, and two that earn (3 - 1) / 4.
+    // Three requirements pass, and each of the two blocked requirements earns (3 - 1) / 4 of its points.
     expect(gradeOf(text, { conformance: mostlyRight })).toMatchObject({
       total: 40,
       parts: [{ why: '3 of 6 requirements passed; failed: G5; blocked by another failure: M1 F1' }],
@@ -167,7 +169,7 @@ describe('the points of requirements', () => {
     expect(gradeOf(text, { conformance: mostlyWrong }).total).toBe(10);
   });
 
-  test("are shared by the others where the teacher's command cannot ask for one", () => {
+  test('redistributes the points of requirements that the client command cannot trigger', () => {
     const unasked = {
       note: 'the client command has no {dest} placeholder',
       reason: { kind: 'no-placeholder' },
@@ -184,7 +186,7 @@ describe('the points of requirements', () => {
     expect(gradedBy('conformance: { points: 20, only: M1 }', 'failed').total).toBe(20);
   });
 
-  test('do not depend on what a client prints', () => {
+  test("awards the same points regardless of the client's error message", () => {
     const earned = ['cannot send', 'cannot send (X9)', 'the machine was too busy'].map(
       (note) =>
         gradeOf('conformance: { points: 100, only: [C2, C4] }', {
@@ -194,7 +196,7 @@ describe('the points of requirements', () => {
     expect(earned).toEqual([50, 50, 50]);
   });
 
-  test('show flaws in the order of the guide, each with a line that repeats it', () => {
+  test('lists failures in the order of the guide, each with a command that reproduces it', () => {
     const { failures } = gradeOf('profile: 2018\nconformance: { points: 10, only: [G5, Q1, S2] }', {
       conformance: conformance({ G5: 'failed', Q1: 'failed', S2: 'failed' }),
     });
@@ -203,7 +205,7 @@ describe('the points of requirements', () => {
   });
 });
 
-test('what was not asked for costs nothing, and comes last', () => {
+test('gradeClass deducts nothing for a requirement with zero points and lists its failure last', () => {
   const observed = { conformance: conformance({ G5: 'failed', G12: 'failed', F1: 'failed' }) };
   const { parts, failures } = gradeOf(
     'conformance: { points: 20, only: [G5, G12, F1] }\nrequirements: { G12: 0 }',
@@ -223,7 +225,7 @@ test('what was not asked for costs nothing, and comes last', () => {
   );
 });
 
-test('a submission that does not build has no points, and its reason', () => {
+test('gradeClass awards zero points to a submission that fails to build and reports the build error', () => {
   const failure = 'go build -o Peerster .: exit status 1; last output:\n  main.go:3: undefined: x';
   expect(gradeOf(`${RING}conformance: 10`, { failure })).toMatchObject({
     total: 0,
@@ -237,17 +239,17 @@ test('a submission that does not build has no points, and its reason', () => {
 });
 
 test.each([
-  ['a half is rounded upward', 'rounding: 1', 5],
-  ['a quarter is kept', 'rounding: 0.25', 4.5],
-  ['no total exceeds the maximum', 'rounding: 1\nmaxPoints: 4', 4],
-])('%s', (_, options, total) => {
+  ['rounds a total of 4.5 up to 5 if rounding is 1', 'rounding: 1', 5],
+  ['keeps a total of 4.5 if rounding is 0.25', 'rounding: 0.25', 4.5],
+  ['caps the total at maxPoints', 'rounding: 1\nmaxPoints: 4', 4],
+])('gradeClass %s', (_, options, total) => {
   const text = `networks: { name: ring, points: 9, ${NETWORK} }\n${options}`;
   expect(gradeOf(text, played(run({ assertionResults: LOST, deliveredFraction: 0.5, deliveries: 1 }))).total).toBe(
     total,
   );
 });
 
-test('a requirement that most of a class breaks costs nothing until the teacher has asked for it, and those that did not build do not count', () => {
+test('gradeClass waives a requirement that most tested submissions fail, unless the grading file requires it', () => {
   const breaking = (count: number) =>
     Array.from({ length: 6 }, (_, at) =>
       submission(`s${at}`, { conformance: conformance({ G5: at < count ? 'failed' : 'passed' }) }),

@@ -28,8 +28,8 @@ function problemsOf(text: string, files: Readonly<Record<string, string>> = {}):
   }
 }
 
-describe('a grading file', () => {
-  test('has networks of its own and from files, with the texts that repeat them', () => {
+describe('parseGradingFile', () => {
+  test('reads inline networks and network files, and retains their source text', () => {
     const text = `networks:\n  - { name: own, points: 10, runs: 2, seed: 7, ${NETWORK} }\n  - { file: nets/lost.yaml, points: 5 }\n`;
     const graph = 'n1 n2\nn2 n3\n';
     const { networks, maxPoints } = grading(text, {
@@ -47,26 +47,26 @@ describe('a grading file', () => {
 
   test.each([
     [
-      'in lines of its own',
+      'in YAML block style',
       'network:\n      nodes: [007, 1.10]\n      topology: line\n      workload: { once: 0 } # the first\n      assert: [noneLost]\n    points: 1',
     ],
     [
-      'with an alias',
+      'that uses a YAML alias',
       'points: &one 1\n    network: { seed: *one, nodes: 2, topology: line, workload: { once: 0 }, assert: [noneLost] }',
     ],
-  ])('repeats a network %s as it was written', (_what, written) => {
+  ])('preserves the source of an inline network %s', (_what, written) => {
     const [own] = grading(`networks:\n  - name: own\n    ${written}\n`).networks;
     expect({ ...parseNetworkFile(own?.files[0].text ?? '', 'own.yaml'), notes: [] }).toEqual(own?.scenario);
   });
 
   test.each([
     [
-      'a key that is not there',
+      'an unknown key',
       `${GRADED}maxPoint: 5`,
       [`2: unknown key "maxPoint" in a grading file; did you mean "maxPoints"?`],
     ],
     [
-      'a requirement that does not exist',
+      'an unknown requirement',
       `${GRADED}requirements: { G55: 3 }`,
       [expect.stringContaining('2: unknown key "G55" in a map of requirements to points; valid keys: W')],
     ],
@@ -76,7 +76,7 @@ describe('a grading file', () => {
       [expect.stringContaining('1: this network has no assertions')],
     ],
     [
-      'two networks of one name',
+      'two networks with the same name',
       `networks:\n  - { name: a, points: 5, ${NETWORK} }\n  - { name: A, points: 5, ${NETWORK} }`,
       [expect.stringContaining('3: the name "A" is reserved or already in use')],
     ],
@@ -86,57 +86,57 @@ describe('a grading file', () => {
       [expect.stringContaining('1: this network requires a "name"')],
     ],
     [
-      'neither a file nor a network',
+      'an entry with neither "file" nor "network"',
       'networks: { name: a, points: 5 }',
       [expect.stringContaining('1: a graded network requires exactly one of "file"')],
     ],
     [
-      'no points at all',
+      'a file that assigns no points',
       'conformance: 0',
       ['1: no points are assigned; add points under "networks", "conformance" or "requirements"'],
     ],
-    ['a rounding to nothing', `${GRADED}rounding: 100`, ['1: rounding (100) must not exceed maxPoints (10)']],
-    ['checks of nothing', 'conformance: { points: 4, only: [] }', [expect.stringContaining('1: "only" is empty')]],
     [
-      'a maximum that nobody reaches',
-      `${GRADED}maxPoints: 20`,
-      ['1: maxPoints is 20, but only 10 points are available'],
+      'a rounding step greater than maxPoints',
+      `${GRADED}rounding: 100`,
+      ['1: rounding (100) must not exceed maxPoints (10)'],
     ],
+    ['an empty "only" list', 'conformance: { points: 4, only: [] }', [expect.stringContaining('1: "only" is empty')]],
+    ['an unreachable maxPoints', `${GRADED}maxPoints: 20`, ['1: maxPoints is 20, but only 10 points are available']],
     [
-      'what only conform can judge, without it',
+      'a requirement that needs disabled conformance checks',
       `${GRADED}requirements: { G5: 1, O8: 1 }`,
       ['2: only peerster conform can check O8; add "conformance: 0" to enable it'],
     ],
     [
-      'a requirement where nothing is played',
+      'a requirement without any network or conformance check',
       'requirements: { G5: 5 }',
       [expect.stringContaining('can check G5; add "conformance: 0"')],
     ],
     [
-      'what conform is not asked for',
+      'a requirement that "only" excludes',
       `conformance: { points: 1, only: rumors }\nrequirements: { F2: 1 }`,
       ['2: only peerster conform can check F2; add them to "conformance.only"'],
     ],
     [
-      'a section of a later homework',
+      'a section from a later homework assignment',
       'homework: 1\nconformance: 1\nrequirements: { Q: 5 }',
       ['3: Q has points but is excluded by "only" or "homework"'],
     ],
     [
-      'a network that waits shorter than nodes of the year',
+      'network timeouts that are too short for the profile',
       `profile: 2019\n${GRADED}`,
       ['2: this network\'s timeouts are too short for 2019 nodes; add "profile: 2019" to the network'],
     ],
     [
-      'a list',
+      'a top-level list',
       '- a',
       ['1: a grading file must be a map with "networks", "conformance" or both; see docs/grading-file.md'],
     ],
-  ])('is refused with the line and what to do: %s', (_, text, problems) => {
+  ])('reports the line number and an explanation for %s', (_, text, problems) => {
     expect(problemsOf(text)).toEqual(problems);
   });
 
-  test('reports the problems of its network files by their own lines', () => {
+  test("reports errors in a referenced network file with that file's line numbers", () => {
     const text = 'networks:\n  - { file: a.yaml, points: 1 }\n  - { file: b.yaml, points: 1 }';
     expect(problemsOf(text, { 'a.yaml': 'nodes: 2\ntopolgy: ring\n' })).toEqual([
       '2: a.yaml:2:1: unknown key "topolgy" in a network definition; did you mean "topology"?',
@@ -144,7 +144,7 @@ describe('a grading file', () => {
     ]);
   });
 
-  test('takes no file from outside the directory of its network, which a student could not save there', () => {
+  test("rejects a reference to a file outside the network file's directory", () => {
     const text = `networks: { name: a, points: 1, network: { nodes: 3, topology: { file: ../graph.txt }, workload: { once: 0 }, assert: noneLost } }`;
     expect(problemsOf(text, { '../graph.txt': 'n1 n2\nn2 n3\n' })).toEqual([
       expect.stringContaining('../graph.txt is outside the network file'),
@@ -152,16 +152,16 @@ describe('a grading file', () => {
   });
 });
 
-describe('the schema of grading files', () => {
+describe('grading file schema', () => {
   const read = (name: string) => JSON.parse(readFileSync(join(ROOT, 'docs', name), 'utf8')) as object;
   const accepts = new Ajv2020({ strict: false })
     .addSchema(read('network.schema.json'), 'network.schema.json')
     .compile(read('grading.schema.json'));
 
   test.each([
-    ['the example', EXAMPLE],
-    ['the default', defaultGradingFile()],
-    ['points by section', `${GRADED}requirements: { G: 3 }`],
+    ['the example grading file', EXAMPLE],
+    ['the default grading file', defaultGradingFile()],
+    ['points assigned to a section', `${GRADED}requirements: { G: 3 }`],
   ])('accepts %s', (_, text) => {
     accepts(parse(text));
     expect(accepts.errors ?? []).toEqual([]);
@@ -171,12 +171,12 @@ describe('the schema of grading files', () => {
     `${GRADED}maxPoint: 5`,
     `${GRADED}conformance: many`,
     'networks: { name: a, points: 5, network: { nods: 3 } }',
-  ])('refuses %s', (text) => {
+  ])('rejects the invalid grading file %s', (text) => {
     expect(accepts(parse(text))).toBe(false);
   });
 });
 
-test('the example can be read, and its points are 100', () => {
+test('examples/grading.yaml parses and is worth 100 points', () => {
   const load = (path: string) => readFileSync(join(ROOT, 'examples', path), 'utf8');
   expect(parseGradingFile(EXAMPLE, 'grading.yaml', load)).toMatchObject({
     maxPoints: 100,
@@ -184,16 +184,16 @@ test('the example can be read, and its points are 100', () => {
   });
 });
 
-test.each([2018, 2019] as const)('without a file nodes of %i have 100 points to earn', (year) => {
+test.each([2018, 2019] as const)('the default grading file for %i is worth 100 points', (year) => {
   expect(grading(defaultGradingFile(year))).toMatchObject({ maxPoints: 100, year, conformance: { points: 50 } });
 });
 
-test('a file that gives no points changes the default, as by the commands of one student', () => {
+test('a grading file without points extends the default configuration, for example with per-student commands', () => {
   const changed = grading('programs: { student: Ann Lee, client: ./send }');
   expect(changed).toMatchObject({ maxPoints: 100, year: 2018, conformance: { points: 50 } });
   expect(
     grading(defaultGradingFile().replace('conformance: 50', 'conformance: 30\nrequirements: { G5: 20 }')).maxPoints,
-  ).toBe(100); // as docs/grading.md has it
+  ).toBe(100); // docs/grading.md shows this example.
   expect(grading('requirements: { G12: 0 }')).toMatchObject({
     maxPoints: 100,
     networks: changed.networks,
@@ -201,7 +201,8 @@ test('a file that gives no points changes the default, as by the commands of one
   });
   const all = { ...changed, commands: { build: 'make' } };
   expect([commandsOf(all, 'Ann Lee'), commandsOf(all, 'Bob')]).toEqual([{ client: './send' }, { build: 'make' }]);
-  const since2021 = { ...all, year: 2021 } as const; // its nodes have no client, and are called otherwise
+  // Nodes for the 2021 protocol have no client and are controlled over HTTP.
+  const since2021 = { ...all, year: 2021 } as const;
   expect(commandsOf(since2021, 'Bob')).toEqual({ build: 'make', interface: 'http' });
   expect(commandsOf({ ...since2021, commands: {} }, 'Bob')).toEqual({});
   expect([commandsOf(all, 'Ann Lee/second'), commandsOf(all, 'Ann Leeson')]).toEqual([
@@ -210,7 +211,7 @@ test('a file that gives no points changes the default, as by the commands of one
   ]);
 });
 
-test('a homework leaves out what later ones ask for', () => {
+test('the homework key excludes the requirements of later assignments', () => {
   const checkedIn = (text: string) =>
     ['G5', 'W5', 'F1', 'Q1'].filter((requirement) => grading(text).conformance?.only?.includes(requirement));
   expect([checkedIn('homework: 1'), checkedIn('homework: 2')]).toEqual([
@@ -224,7 +225,7 @@ test('a homework leaves out what later ones ask for', () => {
   expect([own.maxPoints, own.conformance?.only?.includes('F1')]).toEqual([40, true]);
 });
 
-test('nodes since 2021 are asked for files from the second homework on, and for little where an answer is lost', () => {
+test('the 2021 profile adds file-sharing networks starting with homework 2', () => {
   const pointsIn = (homework: number) =>
     Object.fromEntries(
       grading(`profile: 2021\nhomework: ${homework}`).networks.map(({ name, points }) => [name, points]),
@@ -233,7 +234,7 @@ test('nodes since 2021 are asked for files from the second homework on, and for 
   expect(pointsIn(2)).toEqual({ ...pointsIn(1), files: 40, 'files-with-lost-reply': 10 });
 });
 
-test('docs/grading-file.md shows the default', () => {
+test('docs/grading-file.md contains the default grading file', () => {
   expect(readFileSync(join(ROOT, 'docs/grading-file.md'), 'utf8')).toContain(
     `\`\`\`yaml\n${defaultGradingFile()}\`\`\``,
   );

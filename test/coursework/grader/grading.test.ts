@@ -1,3 +1,5 @@
+// Tests the grading queue's scheduling and retries, and the cache of submission results.
+
 import { readdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, test } from 'vitest';
@@ -24,7 +26,10 @@ const candidate = (name: string, known?: SubmissionResult): QueuedSubmission => 
 const invalid = (name: string): SubmissionResult =>
   submissionResult(name, { networks: [{ name: 'ring', runs: [gradedRun('INVALID')] }] });
 
-/** Grades by `results`, one for each time that a submission is graded, and records what happens. */
+/**
+ * Creates a queue with a fake grader and records its calls. `results` lists, for each submission, the outcome of each
+ * successive attempt.
+ */
 function makeQueue(
   results: Readonly<Record<string, readonly (SubmissionResult | Error)[]>>,
   signal = new AbortController().signal,
@@ -52,35 +57,35 @@ function makeQueue(
   return { queue, begun, final, most: () => most };
 }
 
-describe('a class', () => {
-  test('is graded in its order, as many at a time as there are jobs', async () => {
+describe('GradingQueue', () => {
+  test('grades submissions in order and limits concurrency to the number of jobs', async () => {
     const { queue, begun, final, most } = makeQueue({});
     await queue.run(['ann', 'bob', 'cleo'].map((name) => candidate(name)));
     expect([begun, [...final.keys()], most()]).toEqual([['ann', 'bob', 'cleo'], ['ann', 'bob', 'cleo'], 2]);
   });
 
-  test('whom a busy machine left undecided is graded again, alone, until it is decided', async () => {
+  test('retries an inconclusive submission on its own until the result is conclusive', async () => {
     const { queue, begun, final } = makeQueue({ ann: [invalid('ann'), invalid('ann')] });
     await queue.run(['ann', 'bob', 'cleo'].map((name) => candidate(name)));
     expect(begun).toEqual(['ann', 'bob', 'cleo', 'ann again, alone', 'ann again, alone']);
     expect(final.get('ann')).toEqual(submissionResult('ann'));
   });
 
-  test('what stays undecided stands after three repetitions', async () => {
+  test('accepts an inconclusive result as final after three retries', async () => {
     const { queue, begun, final } = makeQueue({ ann: Array.from({ length: 9 }, () => invalid('ann')) });
     await queue.run([candidate('ann')]);
     expect(begun).toHaveLength(4);
     expect(final.get('ann')).toEqual(invalid('ann'));
   });
 
-  test('who has started before loses nothing where a repetition does not start', async () => {
+  test('keeps the earlier result if the submission fails to start during a retry', async () => {
     const failed = submissionResult('ann', { failure: 'n1 has ended' });
     const { queue, final } = makeQueue({ ann: [invalid('ann'), failed, failed, failed] });
     await queue.run([candidate('ann')]);
     expect(final.get('ann')).toEqual(invalid('ann'));
   });
 
-  test('what was late is graded once more: alone it is slow itself', async () => {
+  test('retries a timed-out submission once and accepts a second timeout as final', async () => {
     const late = submissionResult('ann', { failure: 'not ready after 15 s', isTimedOut: true });
     const { queue, begun, final } = makeQueue({ ann: [late, late] });
     await queue.run([candidate('ann')]);
@@ -88,20 +93,20 @@ describe('a class', () => {
     expect(final.get('ann')?.failure).toBe('not ready after 15 s');
   });
 
-  test('an undecided result of an earlier command is only repeated', async () => {
+  test('retries a stored inconclusive result without repeating the first pass', async () => {
     const { queue, begun } = makeQueue({});
     await queue.run([candidate('ann', invalid('ann'))]);
     expect(begun).toEqual(['ann again, alone']);
   });
 
-  test('is graded to its end, whatever goes wrong with one submission', async () => {
+  test('grades the remaining submissions if grading one submission throws an error', async () => {
     const { queue, final } = makeQueue({ ann: Array.from({ length: 4 }, () => new Error('EACCES')) });
     await queue.run(['ann', 'bob'].map((name) => candidate(name)));
     expect(final.get('ann')).toMatchObject({ isGraderFailure: true, failure: 'cannot grade the submission: EACCES' });
     expect(final.get('bob')).toEqual(submissionResult('bob'));
   });
 
-  test('begins nobody else once it is stopped', async () => {
+  test('starts no further submissions after it is aborted', async () => {
     const stop = new AbortController();
     const { queue, begun } = makeQueue({}, stop.signal);
     const run = queue.run(['ann', 'bob', 'cleo'].map((name) => candidate(name)));
@@ -111,7 +116,7 @@ describe('a class', () => {
   });
 });
 
-test('a failure that many share word for word is none of theirs', () => {
+test('findCommonFailures blames the grader for an error that three submissions share', () => {
   const failing = (name: string, failure: string) => submissionResult(name, { failure });
   const own = failing('eve', 'main.go:3: undefined: x');
   const alike = ['ann', 'bob', 'cleo'].map((name) => failing(name, 'cc: not found'));
@@ -123,7 +128,7 @@ test('a failure that many share word for word is none of theirs', () => {
 
 const { path: root, write } = makeTestDirectory();
 
-test('a result is kept for the submission and everything that decided it', () => {
+test('ResultStore returns a result only if the submission name and fingerprint match', () => {
   const directory = join(root, 'results');
   const store = new ResultStore(directory);
   for (const name of ['Ann Lee', 'Ann/Lee', 'ann lee', '../up']) store.write(submissionResult(name));
@@ -142,7 +147,7 @@ test('a result is kept for the submission and everything that decided it', () =>
   expect(store.read('Ann Lee', 'f')).toBeUndefined();
 });
 
-test('a damaged file is no result', () => {
+test('ResultStore ignores a corrupt result file', () => {
   const directory = join(root, 'damaged');
   const store = new ResultStore(directory);
   store.write(submissionResult('ann'));
@@ -150,7 +155,7 @@ test('a damaged file is no result', () => {
   expect(store.read('ann', 'f')).toBeUndefined();
 });
 
-test('a fingerprint changes with the files, the networks, the commands and the program, and not with points or places', async () => {
+test('computeFingerprint depends on the files, networks, commands and grader, but not on points or paths', async () => {
   const gradingOf = (text: string) => parseGradingFile(text, 'grading.yaml', () => '');
   const conditions = { grading: gradingOf(defaultGradingFile()), isSandboxed: true, program: 'p' };
   const submissionIn = (directory: string) => ({ name: 'ann', path: directory, directory, problem: undefined });
@@ -176,7 +181,7 @@ test('a fingerprint changes with the files, the networks, the commands and the p
   expect(await fingerprintOf(submissionIn(copy), conditions)).not.toBe(fingerprint);
 });
 
-test('a file whose name is not in UTF-8 keeps no submission from being graded', async () => {
+test('fingerprinting and copying a submission tolerate a file name that is not valid UTF-8', async () => {
   const directory = dirname(write('latin/main.go', 'package main'));
   writeFileSync(Buffer.concat([Buffer.from(join(directory, 'r')), Buffer.from([0xe9])]), '');
   const conditions = { grading: parseGradingFile(defaultGradingFile(), '', () => ''), isSandboxed: true, program: 'p' };
@@ -187,7 +192,7 @@ test('a file whose name is not in UTF-8 keeps no submission from being graded', 
   expect(readdirSync(join(root, 'copied'))).toEqual(['main.go']);
 });
 
-test('a repetition replaces what was undecided, and leaves the rest as it was', () => {
+test('mergeObservations replaces the rerun networks and keeps the other results', () => {
   const network = (name: string, outcome: Outcome) => ({ name, runs: [gradedRun(outcome)] });
   const conformance = { requirements: [] } as unknown as NonNullable<SubmissionResult['conformance']>;
   const before = submissionResult('ann', {

@@ -1,3 +1,5 @@
+// Tests the grader's reports: CSV, Excel, HTML, JUnit XML, and the import files for Moodle and Gradescope.
+
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import fc from 'fast-check';
@@ -44,7 +46,7 @@ const GRADED = gradeClass(GRADING, [
 ]);
 const gradeOf = (name: string) => GRADED.grades.find(({ result }) => result.submission === name) as Grade;
 
-/** The cells of CSV by RFC 4180, as a spreadsheet reads them. */
+/** Parses CSV (RFC 4180) into rows of cells. */
 function parseCsv(text: string): readonly (readonly string[])[] {
   const rows: string[][] = [[]];
   for (const [, quoted, plain, end] of text.matchAll(/(?:"((?:[^"]|"")*)"|([^",\r\n]*))(,|\r\n|$)/g)) {
@@ -55,7 +57,7 @@ function parseCsv(text: string): readonly (readonly string[])[] {
 }
 
 describe('grades.csv', () => {
-  test('has a line for each submission, by name, with points by part and the first reason', () => {
+  test('has one row per submission, sorted by name, with the points of each part and the first failure', () => {
     const text = gradesToCsv(GRADED);
     expect(text.charAt(0)).toBe('\uFEFF');
     const [head, ...rows] = parseCsv(text.slice(1));
@@ -86,7 +88,7 @@ describe('grades.csv', () => {
     ]);
   });
 
-  test('returns any text as it was, but for control characters, and never as a formula', () => {
+  test('preserves cell text except for control characters and escapes spreadsheet formulas', () => {
     const unit = fc.constantFrom(
       '=',
       '+',
@@ -123,7 +125,7 @@ describe('grades.csv', () => {
   });
 });
 
-test("Gradescope's results.json has the total as score, a test for each part, and all flaws", () => {
+test('the Gradescope results contain the total score, one test per part, and all failures', () => {
   const results = JSON.parse(gradeToGradescope(gradeOf('=HYPERLINK("x")'))) as { readonly output: string };
   expect(results).toMatchObject({
     score: 10,
@@ -137,7 +139,7 @@ test("Gradescope's results.json has the total as score, a test for each part, an
   expect(results.output).toContain('to reproduce: peerster network run ring.yaml --seed 1 --directory .');
 });
 
-test('JUnit XML has a suite for each submission, and a failure for each flaw', () => {
+test('the JUnit report has one suite per submission and one failed test case per problem', () => {
   const xml = gradesToJunit(GRADED);
   expect(xml).toContain('<testsuites name="Homework &lt;1&gt;">');
   expect(xml).toContain(
@@ -146,10 +148,10 @@ test('JUnit XML has a suite for each submission, and a failure for each flaw', (
   expect(xml).toContain('<testsuite name="Zoë" tests="2" failures="0"');
 });
 
-describe('the page of a student', () => {
+describe('renderStudentPage', () => {
   const page = studentPage(GRADING, gradeOf('=HYPERLINK("x")'));
 
-  test('shows flaws before points, with their evidence in order of time and a line that repeats each', () => {
+  test('shows failures before points, each with chronological evidence and a command to reproduce it', () => {
     const inOrder = [
       '10 <span class="quiet">of 20 points',
       'G5 failed',
@@ -164,17 +166,17 @@ describe('the page of a student', () => {
     expect(places).not.toContain(-1);
   });
 
-  test('has the networks in it, to be saved', () => {
+  test('embeds the network files as download links', () => {
     const [, text = ''] = /download="ring.yaml" href="data:text\/plain;charset=utf-8,([^"]*)"/.exec(page) ?? [];
     expect(decodeURIComponent(text)).toBe(GRADING.networks[0]?.files[0].text);
   });
 
-  test('says so where there is no flaw', () => {
+  test('states the number of problems found', () => {
     expect(studentPage(GRADING, gradeOf('Zoë'))).toContain('No problems found.');
     expect(studentPage(GRADING, gradeOf('Carl'))).toContain('1 problem found.');
   });
 
-  test('asks for the commands where only they are missing', () => {
+  test('asks the student for commands only if missing commands prevented grading', () => {
     const pageOf = (isUnclear: boolean) => {
       const result = submission('Ann', {
         failure: 'nothing shows how its node is built',
@@ -189,7 +191,7 @@ describe('the page of a student', () => {
   });
 });
 
-test('the overview links to the page of each student and warns of what did not build', () => {
+test("the class overview links to each student's page and warns about submissions that failed to build", () => {
   const page = classPage(GRADED, (name) => `students/${name.length}.html`);
   expect([...page.matchAll(/<a href="students\/(\d+)\.html"/g)].map(([, length]) => Number(length))).toEqual([
     15, 7, 4, 3,
@@ -197,7 +199,7 @@ test('the overview links to the page of each student and warns of what did not b
   expect(page).toContain('1 submission failed to build or start');
 });
 
-test('reports are files, each with a name of its own', () => {
+test('every report gets a unique, safe file name', () => {
   const paths = [...gradeReports(GRADED)].map(({ path }) => path);
   expect(paths).toHaveLength(new Set(paths).size);
   expect(paths).toEqual(
@@ -225,10 +227,11 @@ test('reports are files, each with a name of its own', () => {
     'submission',
   ]);
   const long = 'a'.repeat(59);
-  expect([...fileNamesOf([`${long}\u{20BB7}`]).values()]).toEqual([long]); // the first half of the last letter could stand in no link
+  // Truncation must not leave a lone surrogate, which cannot be encoded in a URL.
+  expect([...fileNamesOf([`${long}\u{20BB7}`]).values()]).toEqual([long]);
 });
 
-test('Moodle gets back the grades and the pages of its participants', () => {
+test('the Moodle reports contain a grade row and a feedback page for each participant with one program', () => {
   const of = (name: string, participant?: string, about = {}) => submission(name, { participant, ...about });
   const results = [
     ...[
@@ -236,7 +239,8 @@ test('Moodle gets back the grades and the pages of its participants', () => {
       of('Ann', '12', { failure: 'there is no go', isGraderFailure: true }),
       of('not from Moodle'),
     ],
-    ...[of('Bob/first', '13'), of('Bob/second', '13')], // no one knows which program counts
+    // Only the instructor can decide which of Bob's programs counts.
+    ...[of('Bob/first', '13'), of('Bob/second', '13')],
   ];
   const all = [...gradeReports(gradeClass(GRADING, results))];
   for (const { text } of all.filter(({ path }) => ['grades.csv', 'index.html'].includes(path)))
@@ -252,7 +256,7 @@ test('Moodle gets back the grades and the pages of its participants', () => {
   );
 });
 
-test('grades.xlsx has texts as texts and points as numbers, whatever stands between their digits in a country', async () => {
+test('grades.xlsx stores names as strings and points as numbers', async () => {
   const directory = newDirectory();
   await writeReports(directory, GRADED);
   const parts = unzipSync(readFileSync(join(directory, 'grades.xlsx')));
@@ -264,10 +268,10 @@ test('grades.xlsx has texts as texts and points as numbers, whatever stands betw
   );
   expect(cells.slice(8, 13)).toEqual(['=HYPERLINK("x")', 5, 5, 10, 20]);
   expect(sheet).not.toContain('<f>');
-  expect(sheet).toMatch(/<cols><col [^>]*width="17/); // as wide as the longest name
+  expect(sheet).toMatch(/<cols><col [^>]*width="17/); // The first column is wide enough for the longest name.
 });
 
-test('Gradescope gets no result, not even an older one, of a submission without a grade', async () => {
+test('writeReports deletes the old Gradescope result of a submission that has no grade', async () => {
   const directory = newDirectory();
   await writeReports(directory, GRADED);
   await writeReports(
@@ -279,7 +283,7 @@ test('Gradescope gets no result, not even an older one, of a submission without 
   expect(readdirSync(join(directory, 'students'))).toEqual(['Carl.html']);
 });
 
-test('reports of a submission that is no longer there are removed, and nothing else', async () => {
+test('writeReports deletes the reports of removed submissions and keeps unrelated files', async () => {
   const directory = newDirectory();
   await writeReports(directory, GRADED);
   writeFileSync(join(directory, 'students/notes.html'), 'of the teacher');

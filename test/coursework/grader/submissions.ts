@@ -1,3 +1,5 @@
+// Factories for the grading configurations and submission results that the grader tests use.
+
 import type { ConformanceReport } from '../../../src/coursework/conformance/report.js';
 import type { Requirement } from '../../../src/coursework/conformance/requirement.js';
 import type { RequirementResult, RequirementState } from '../../../src/coursework/conformance/run-conformance.js';
@@ -6,7 +8,7 @@ import { type Grading, parseGradingFile } from '../../../src/coursework/grader/g
 import type { Violation } from '../../../src/testbed/checker/result.js';
 import type { TrafficRequirement } from '../../../src/testbed/scenario/traffic-requirements.js';
 
-/** A network of three nodes, as it is written into a grading file. */
+/** YAML for an inline three-node network in a grading file. */
 export const NETWORK = 'network: { nodes: 3, topology: ring, workload: { once: 0 }, assert: [inOrder, noneLost] }';
 
 export function grading(text: string, files: Readonly<Record<string, string>> = {}): Grading {
@@ -30,7 +32,7 @@ export function submission(name: string, overrides: Partial<SubmissionResult> = 
   };
 }
 
-/** A run in which two assertions are kept and everything arrives, unless told otherwise. */
+/** Returns a network run. By default, both assertions hold and all messages are delivered. */
 export function run(
   overrides: Partial<Omit<NetworkRun, 'result'>> & { readonly result?: Partial<NetworkRun['result']> } = {},
 ): NetworkRun {
@@ -73,7 +75,7 @@ export function violation(requirement: TrafficRequirement, node = 'n2'): Violati
   };
 }
 
-/** The results of `peerster conform` for these requirements, each with its state or the reason why it was not judged. */
+/** Returns a conformance report. `states` maps each requirement to its state or to the reason why it was skipped. */
 export function conformance(
   states: Readonly<Partial<Record<Requirement, RequirementState | Pick<RequirementResult, 'note' | 'reason'>>>>,
 ): ConformanceReport {

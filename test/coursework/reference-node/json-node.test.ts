@@ -27,7 +27,7 @@ async function open(options: Partial<JsonNodeOptions> = {}): Promise<JsonNode> {
   return node;
 }
 
-/** Each a peer of the next one, which is not told. */
+/** Starts a chain of nodes. Each node adds the next node as a peer, but not the previous node. */
 async function openLine(
   options: Partial<JsonNodeOptions> = {},
   count = 3,
@@ -42,7 +42,7 @@ const stranger = createSocket('udp4').unref();
 const sendText = ({ address }: JsonNode, text: string) =>
   stranger.send(text, Number(address.split(':')[1]), '127.0.0.1');
 
-/** Sends a message as `text` in a packet of the stranger. `fields`: what its header has instead. */
+/** Sends a packet that contains the JSON message `text` from an unknown sender. `fields` overrides header fields. */
 function sendPacket(to: JsonNode, text: string, fields = {}): void {
   const header = { PacketID: 'x', Timestamp: 1, Source: NOBODY, RelayedBy: NOBODY, Destination: to.address, ...fields };
   sendText(to, `{"Header":${formatJson(header)},"Msg":${text}}`);
@@ -55,7 +55,7 @@ const newestAt = ({ core }: JsonNode) => core.query(({ log }) => log.at(log.end 
 const payloadsIn = (packets: readonly JsonPacket[], type: string) =>
   packets.flatMap(({ Msg }) => (Msg.Type === type ? [Msg.Payload] : []));
 
-test('every node processes each broadcast once, in the order of its origin, and can send a private message back', async () => {
+test('every node processes each broadcast once and in order, and can reply with a private message', async () => {
   const line = await openLine({}, 4);
   for (const text of ['a', 'b', 'c']) line[0].broadcast(chat(text));
   for (const node of line) await expect.poll(() => chatsOf(node)).toEqual(['a', 'b', 'c']);
@@ -64,7 +64,7 @@ test('every node processes each broadcast once, in the order of its origin, and 
   await expect.poll(() => newestAt(line[0])).toMatchObject({ kind: 'private', origin: line[3]?.address, text: 'psst' });
 });
 
-test('a rumor that a neighbor does not acknowledge goes to another one, whatever the coin would show', async () => {
+test('the node forwards an unacknowledged rumor to another neighbor without flipping the coin', async () => {
   const [node, living] = await openLine({ antientropy: 0, acktimeout: 50, continuemongering: 0 });
   await node.addPeers(Array.from({ length: 100 }, (_, at) => `127.0.0.${at + 2}:9`));
   const texts = Array.from({ length: 12 }, (_, at) => `text ${at}`);
@@ -72,14 +72,14 @@ test('a rumor that a neighbor does not acknowledge goes to another one, whatever
   await expect.poll(() => chatsOf(living)).toEqual(texts);
 });
 
-test('numbers beyond 2^53 keep their digits on the whole way', async () => {
+test('numbers above 2^53 keep their exact digits when a message is relayed', async () => {
   const [first, , last] = await openLine();
   const text = '{"Type":"chat","Payload":{"Message":"hi","Number":18446744073709551615,"Ratio":1.10}}';
   first.broadcast(parseJson(text) as JsonMessage);
   await expect.poll(() => last.processed.map(formatJson)).toContain(text);
 });
 
-test('a private message is opened by its recipients only', async () => {
+test('only the recipients of a private message process its contents', async () => {
   const [first, second, third] = await openLine();
   first.broadcast({ Type: 'private', Payload: { Recipients: { [third.address]: {} }, Msg: chat('psst') } });
   await expect.poll(() => chatsOf(third)).toEqual(['psst']);
@@ -88,7 +88,7 @@ test('a private message is opened by its recipients only', async () => {
   expect([...chatsOf(first), ...chatsOf(second)]).toEqual([]);
 });
 
-test('a packet for one node goes along the table, and without an entry nowhere', async () => {
+test('unicast follows the routing table and fails if there is no route', async () => {
   const [first, second, third] = await openLine();
   expect(() => first.unicast(third.address, chat('too early'))).toThrow(/no route/);
   await first.setRoute(third.address, second.address);
@@ -103,7 +103,7 @@ test('a packet for one node goes along the table, and without an entry nowhere',
   });
 });
 
-test('a packet goes on with TTL 1, or where it began with 0, as in Go, and ends once it was counted down to that; what the tests of the course do not know is in no list', async () => {
+test('the node relays packets unless an already relayed packet has TTL 0, and omits unknown types from its message list', async () => {
   const [{ address: Source }, second, third] = await openLine();
   const send = (Type: string, TTL: number, RelayedBy = Source) =>
     sendPacket(second, formatJson({ Type, Payload: {} }), { TTL, Source, RelayedBy, Destination: third.address });
@@ -117,7 +117,7 @@ test('a packet goes on with TTL 1, or where it began with 0, as in Go, and ends 
   expect(third.processed.map(({ Type }) => Type).filter((type) => type !== 'status')).toEqual(['empty', 'chat']);
 });
 
-test('a packet without an id or an address is dropped, and in no list; a whole one shows the way to an origin: by who passed its rumor on', async () => {
+test('the node drops packets with incomplete headers and learns a route from the relay of a valid rumor', async () => {
   const node = await open();
   const rumor = formatJson({ Type: 'rumor', Payload: { Rumors: [{ Origin: 'a', Sequence: 1, Msg: chat('hi') }] } });
   for (const field of ['PacketID', 'Source', 'RelayedBy', 'Destination'])
@@ -130,7 +130,7 @@ test('a packet without an id or an address is dropped, and in no list; a whole o
   expect(node.core.counters.drops['bad-message-count']).toBe(5);
 });
 
-test('a search that fits more files than a datagram holds finds all of them', async () => {
+test('a search finds all matching files even if the results exceed one datagram', async () => {
   const [first, second] = await openLine();
   await second.addPeers([first.address]);
   const names = Array.from({ length: 15 }, (_, at) => `file ${at}`);
@@ -138,14 +138,14 @@ test('a search that fits more files than a datagram holds finds all of them', as
   await expect.poll(async () => (await first.files.searchAll('^file', 1, 500)).toSorted()).toEqual(names.toSorted());
 });
 
-test('a search with a large budget does not circle', async () => {
+test('a search with a large budget does not loop around a ring', async () => {
   const ring = await openLine();
   await ring[2].addPeers([ring[0].address]);
   await ring[0].files.searchAll('x', 1_000, 300);
   expect(ring.flatMap(({ socket }) => payloadsIn(socket.sent, 'searchrequest')).length).toBeLessThan(7);
 });
 
-test('a file is found and downloaded over a node between', async () => {
+test('a node finds and downloads a file through an intermediate node', async () => {
   const [{ files, routes }, , third] = await openLine({ heartbeat: 100 });
   await expect.poll(() => [routes.size, third.routes.size]).toEqual([3, 3]);
   const bytes = Buffer.from(Array.from({ length: 20_000 }, (_, at) => at % 251));
@@ -158,7 +158,7 @@ test('a file is found and downloaded over a node between', async () => {
   expect(await files.download(files.resolve('notes.txt'))).toEqual(bytes);
 });
 
-test('a file of 2021 is downloaded by its metahash, that of the joined hashes', async () => {
+test('a node downloads a file whose metahash uses the 2021 format', async () => {
   const hash = (bytes: string | Uint8Array) => createHash('sha256').update(bytes).digest('hex');
   const key = hash('block');
   const metahash = hash(Buffer.from(key, 'hex'));
@@ -171,7 +171,7 @@ test('a file of 2021 is downloaded by its metahash, that of the joined hashes', 
   expect(await node.files.download(metahash)).toEqual(Buffer.from('block'));
 });
 
-test('the directory for names may have any file, and gets a file by the name itself', async () => {
+test('the naming store loads existing files and escapes only unsafe file names', async () => {
   const storagefolder = join(directory, 'names');
   write('names/naming/50%.txt', 'a');
   write('names/naming/directory/x', 'b');
@@ -184,13 +184,14 @@ test('the directory for names may have any file, and gets a file by the name its
   expect(names.map((name) => again.files.resolve(name))).toEqual(['a', 'a', 'a', 'a']);
 });
 
-test('a lost answer is asked for again under another id; a copy of a request gets no second answer', async () => {
+test('the node retries a data request with a new ID and does not reply to a duplicate request', async () => {
   const [node, { address, socket }] = await openLine({ backoffinitial: 300 });
   const asked = () => payloadsIn(socket.received, 'datarequest');
   socket.onPacket = () =>
     asked()[2] && socket.sendMessage({ Type: 'datareply', Payload: { ...asked()[2], Value: 'AAAA' } }, node.address);
   node.files.note('key', address);
-  await expect(node.files.download('key')).rejects.toThrow(/does not have/); // the bytes have another hash
+  // The data in the reply does not match the key.
+  await expect(node.files.download('key')).rejects.toThrow(/does not have/);
   expect(new Set(asked().map((request) => request?.['RequestID'])).size).toBe(3);
   for (const _ of [1, 2])
     socket.sendMessage({ Type: 'datarequest', Payload: { RequestID: 'r1', Key: 'unknown' } }, node.address);
@@ -208,7 +209,7 @@ test.each([
   '{"Type":"ack","Payload":5}',
   '{"Type":"searchrequest","Payload":{"RequestID":"s","Origin":"nowhere","Pattern":"(","Budget":-3}}',
   '{"Type":"searchreply","Payload":{"RequestID":"s","Responses":[{"Name":"../../escape","Metahash":"a","Chunks":[5]}]}}',
-])('a packet that cannot be understood ends nothing: %s', async (text) => {
+])('the node keeps running after receiving the malformed packet %s', async (text) => {
   const [node, other] = await openLine();
   sendText(other, text);
   for (const address of [NOBODY, '[::1]:5']) sendPacket(other, text, { Source: address, RelayedBy: address });
@@ -216,17 +217,17 @@ test.each([
   await expect.poll(() => chatsOf(other)).toEqual(['after it']);
 });
 
-test('the lists of packets are bounded by their size, too', () => {
+test('RecentList evicts old items when their total size exceeds the limit', () => {
   const list = new RecentList<string>();
   for (let count = 0; count < 60; count++) list.add('x'.repeat(1_000_000));
   expect(list.length).toBeLessThan(51);
 });
 
-test.each(['1..5s', '5', '.s', '1s ', ''])('"%s" is no duration', (text) =>
+test.each(['1..5s', '5', '.s', '1s ', ''])('parseGoDuration rejects "%s"', (text) =>
   expect(() => parseGoDuration(text)).toThrow('invalid duration'),
 );
 
-test('its HTTP paths answer as the tests of the course expect, and say what is wrong', async () => {
+test("the HTTP API returns the status codes that the course's tests expect, with descriptive errors", async () => {
   const node = await open({ storagefolder: directory });
   const server = createHttpProxy(node);
   onTestFinished(() => void server.close());

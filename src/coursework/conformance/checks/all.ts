@@ -1,3 +1,6 @@
+// The catalog of conformance checks. Every requirement in docs/protocol.md is covered by a scripted check, is checked
+// passively in all traffic and output, or is listed here with the reason why it cannot be checked.
+
 import { type Check } from '../harness/harness.js';
 import { EXTENSION_REQUIREMENTS, LINE_REQUIREMENTS, WIRE_REQUIREMENTS } from '../passive.js';
 import { CHAPTERS, type Requirement, SECTIONS } from '../requirement.js';
@@ -8,7 +11,7 @@ import { SPREADING_CHECKS } from './mongering.js';
 import { HOP_LIMIT_CHECK, ROUTING_CHECKS } from './routing.js';
 import { WIRE_CHECKS } from './wire.js';
 
-/** Those that take longest come first, so that none is left over at the end. */
+/** All conformance checks. The slowest checks come first, so that a parallel run does not end with one long check. */
 export const CHECKS: readonly Check[] = [
   ...SPREADING_CHECKS,
   ...ROUTING_CHECKS,
@@ -18,17 +21,19 @@ export const CHECKS: readonly Check[] = [
   ...WIRE_CHECKS,
 ];
 
-/** The requirements that are checked in everything that a node sends and prints. */
+/** Descriptions of the requirements that are checked passively, in every datagram and output line of the node. */
 export const PASSIVE_REQUIREMENTS: Readonly<Record<Requirement, string>> = {
   ...WIRE_REQUIREMENTS,
   ...LINE_REQUIREMENTS,
   ...EXTENSION_REQUIREMENTS,
 };
 
-/** The check that runs where only passive requirements are wanted. */
+/** Check that generates traffic and output if the user selected only passive requirements. */
 export const DEFAULT_CHECK: Check = HOP_LIMIT_CHECK;
 
-/** Requirements that no check covers, by the reason. */
+/**
+ * Requirements that no check covers. Each key is a reason, and each value is a space-separated list of requirements.
+ */
 const BY_REASON: Readonly<Record<string, string>> = {
   'only a client that runs a search could observe this behavior': 'W10',
   "the course's Go codec behaves differently, and nodes that use it are not at fault": 'W11',
@@ -54,14 +59,14 @@ const BY_REASON: Readonly<Record<string, string>> = {
     'E1 E2 E3 E4 E5 E6 E7 E8 E9 E10 E11 E12 E13 E14 E15 E16 E17 E18 E19 E20 E21 E22 E23',
 };
 
-/** The same the other way round: the reason for each requirement. */
+/** Maps each requirement that no check covers to the reason why the requirement is not checked. */
 export const UNCHECKED_REQUIREMENTS: Readonly<Record<Requirement, string>> = Object.fromEntries(
   Object.entries(BY_REASON).flatMap(([reason, requirements]) =>
     requirements.split(' ').map((requirement) => [requirement, reason]),
   ),
 );
 
-/** Every requirement of docs/protocol.md, in its order. */
+/** All requirements in docs/protocol.md, in document order. */
 export const REQUIREMENTS: readonly Requirement[] = [
   ...new Set([
     ...CHECKS.flatMap(({ requirements }) => Object.keys(requirements)),
@@ -74,7 +79,12 @@ function positionOf(requirement: string): number {
   return Object.keys(SECTIONS).indexOf(requirement.charAt(0)) * 100 + Number(requirement.slice(1));
 }
 
-/** The requirements that a name stands for: its own (`G5`), a section (`G`) or a chapter of docs/guide (`rumors`). Empty: it names none. */
+/**
+ * Expands a selector to a list of requirements.
+ *
+ * @param name A requirement (`G5`), a section letter (`G`) or a chapter of docs/guide (`rumors`).
+ * @returns The matching requirements, or an empty array if the name is unknown.
+ */
 export function requirementsNamed(name: string): readonly Requirement[] {
   const chapter = CHAPTERS.find((each) => each.name === name);
   if (chapter !== undefined) return chapter.requirements;
@@ -83,7 +93,10 @@ export function requirementsNamed(name: string): readonly Requirement[] {
   );
 }
 
-/** What a node does that keeps a requirement, as far as these checks can observe it; '' if none covers it. */
+/**
+ * Describes the behavior that `checks` and the passive checks verify for a requirement. Returns an empty string if no
+ * check covers the requirement.
+ */
 export function describeRequirement(requirement: Requirement, checks = CHECKS): string {
   return [...checks.map(({ requirements }) => requirements[requirement]), PASSIVE_REQUIREMENTS[requirement]]
     .filter((description) => description !== undefined)

@@ -1,4 +1,4 @@
-// How files are shared, downloaded and found.
+// Conformance checks for file sharing, downloads and search (sections F and Q of docs/protocol.md).
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import {
@@ -18,7 +18,7 @@ import { areEqual, ChunkedFile, EVEN, ODD } from '../fixtures.js';
 import { type Check, expectLine, type Harness, type ScriptedPeer, SETTLING } from '../harness/harness.js';
 import { InconclusiveError, type Requirement, timingViolation, ViolationError } from '../requirement.js';
 
-/** Ms between two looks, and within which nothing more comes. */
+/** Base interval for repeating a request or polling for a downloaded file, in milliseconds. */
 const POLL_INTERVAL = 150;
 
 const serving: Check = {
@@ -52,7 +52,10 @@ const serving: Check = {
   },
 };
 
-/** Repeats a request until the reply comes: the node may still be indexing the file. The data must have the requested hash. */
+/**
+ * Requests a metafile or chunk, and verifies that the data in the reply matches the hash. The request is repeated until
+ * the reply deadline because the node may still be indexing the file.
+ */
 async function requestBlock(
   harness: Harness,
   ann: ScriptedPeer,
@@ -82,7 +85,10 @@ async function requestBlock(
   );
 }
 
-/** Every request is answered twice, first with other data; the last block comes twice. */
+/**
+ * Checks downloads. The scripted peer responds to each request with a corrupted block, followed by two copies of the
+ * correct block.
+ */
 const downloading: Check = {
   requirements: {
     F4: 'A node must accept a DataReply only if its data matches the requested hash.',
@@ -143,7 +149,10 @@ function answerRequest(ann: ScriptedPeer, { origin, destination, hashValue }: Da
   for (const each of [wrong, data, data]) ann.send(dataReply(destination, origin, 9, hashValue, each));
 }
 
-/** The finished file; undefined if there is none in time. Repeats are after 5 s in the course. */
+/**
+ * Polls until the file at `path` has `length` bytes, and returns its contents. Returns undefined on timeout or if
+ * `shouldAbort` returns true.
+ */
 async function waitForDownload(
   harness: Harness,
   path: string,
@@ -159,11 +168,15 @@ async function waitForDownload(
   return undefined;
 }
 
-/** Ms for a download of three blocks, of which one request or the other may have to be repeated. */
+/**
+ * Timeout for downloading a file of three chunks, in milliseconds. The timeout allows for one retransmission, which
+ * nodes of the EPFL course send after 5 s.
+ */
 const DOWNLOAD_LIMIT = 8_000;
 
-/** Ms in which a request is a duplicate, and in which it is none any more. */
+/** Time during which a repeated search request counts as a duplicate (Q6), in milliseconds. */
 const DUPLICATE_TIME = 500;
+/** Delay after which a repeated search request safely counts as a new request, in milliseconds. */
 const NEW_REQUEST_TIME = DUPLICATE_TIME + 200;
 
 const answering: Check = {
@@ -192,7 +205,10 @@ const answering: Check = {
   },
 };
 
-/** Asks, with keywords that are new each time, until the node has the file. */
+/**
+ * Searches for the shared file and returns the reply. The node may still be indexing the file, so the request is
+ * repeated once after the duplicate window has passed.
+ */
 async function waitForReply(harness: Harness, ann: ScriptedPeer): Promise<SearchReply> {
   ann.send(searchRequest('Ann', 5, ['list']));
   const first = await harness.waitFor(() => ann.packetsOf('searchReply')[0], NEW_REQUEST_TIME);
@@ -223,7 +239,7 @@ function checkResult({ destination, hopLimit, results }: SearchReply, right: Sea
     throw new ViolationError('Q2', ['chunks 1,2,3 of 3', right], `chunks ${map} of ${result.chunkCount}`);
 }
 
-/** The chunk map of a result is one field of bytes. */
+/** Verifies that each search result encodes its chunk map as a single packed field (W7). */
 function checkPackedMaps(ann: ScriptedPeer): void {
   const reply = ann.received.find(({ packet }) => packet?.kind === 'searchReply');
   if (reply === undefined) return;
@@ -237,7 +253,11 @@ function checkPackedMaps(ann: ScriptedPeer): void {
   }
 }
 
-/** Waits for the shares of the first round, in ascending order, at some neighbors. `right`: the possible ones. */
+/**
+ * Waits for the first search request at each of `peers`, and verifies how the node split the budget.
+ *
+ * @param acceptable The valid splits, each as a comma-separated list of budgets in ascending order.
+ */
 async function checkBudgets(harness: Harness, peers: readonly ScriptedPeer[], right: readonly string[]): Promise<void> {
   const budgets = () =>
     peers.flatMap((peer) => peer.packetsOf('searchRequest').slice(0, 1)).map(({ budget }) => budget);
@@ -291,7 +311,7 @@ const seeking: Check = {
   async run(harness) {
     const peers = [harness.peer(0), harness.peer(1), harness.peer(2)];
     await harness.runClient({ keywords: 'list', budget: '5' });
-    // In 2018 some nodes did not count their own step.
+    // In 2018, some nodes did not subtract their own hop from the budget.
     await checkBudgets(
       harness,
       peers,
@@ -327,7 +347,7 @@ async function checkFoundLines(harness: Harness): Promise<void> {
     );
 }
 
-/** How often the node has printed a line. What it also writes to a log counts once. */
+/** Counts the output lines that match `pattern`. A line that the node both prints and logs counts only once. */
 function countLines({ transcript }: Harness, form: RegExp): number {
   const lines = transcript.flatMap((entry) =>
     entry.kind === 'line' && form.test(bareLine(entry.text)) ? entry.text : [],

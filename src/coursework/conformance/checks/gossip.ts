@@ -1,4 +1,5 @@
-// Which rumors a node holds, under which ids and names, whom it knows, and what it answers to a rumor and to a Status.
+// Conformance checks for the basics of gossip: rumor IDs and origins, version vectors, peer discovery, and the
+// responses to rumors and Status packets (sections G, I and P of docs/protocol.md).
 import { type Rumor, rumor, status, want } from '../../../core/protocol/packet.js';
 import { LONG_TEXT } from '../fixtures.js';
 import { type Check, type Harness, nextIdIn, SyncedPeers } from '../harness/harness.js';
@@ -15,7 +16,7 @@ const ids: Check = {
     for (const text of ['first', 'second', 'third']) {
       await harness.runClient({ text });
       const published = () => own().find((each) => each.text === text);
-      // Where not even the first one comes, the client may be at fault.
+      // If the first message never appears, the client may be at fault, so the result is inconclusive.
       const seen =
         text === 'first'
           ? await harness.waitFor(published)
@@ -40,7 +41,8 @@ const vector: Check = {
     const a = harness.peer(0);
     const mark = a.received.length;
     for (const id of [1, 2, 3]) a.send(rumor('Ann', id, `text ${id}`));
-    // Some nodes answer no rumor, and show what they hold by anti-entropy alone: to any peer.
+    // Some nodes never acknowledge rumors and reveal their version vector only through anti-entropy, which can go to
+    // any peer.
     const right = () => harness.peers.some((peer) => peer.statuses().some((told) => nextIdIn(told, 'Ann') === 4));
     const expected = ['a Status with next ID 4 for the origin of rumors 1 to 3', status([want('Ann', 4)])] as const;
     await harness.expect('G2', expected, right).catch((error: Error) => {
@@ -55,8 +57,8 @@ const vector: Check = {
 };
 
 /**
- * Nobody acknowledges, so that what is seen within a part of that time is the first step alone. A node may draw the peer from which a
- * rumor came, too, but not each time.
+ * Checks the first hop of a new rumor. The peers send no acknowledgments, so no coin flip can occur before the
+ * acknowledgment timeout. The node may choose the sender as the recipient, but not for every rumor.
  */
 const spreading: Check = {
   requirements: {
@@ -85,7 +87,7 @@ const spreading: Check = {
   },
 };
 
-/** Fewer than may be in flight to a peer (L2). */
+/** Number of rumors in the forwarding check. The number is below the limit on rumors in flight to one peer (L2). */
 const STEPS = 4;
 
 const drawing: Check = {
@@ -103,7 +105,10 @@ const drawing: Check = {
   },
 };
 
-/** One of two peers is never chosen once in 2^19 attempts. */
+/**
+ * Maximum number of rumors used to observe a random choice. With two peers, a fair node picks the same peer every time
+ * with probability 2^-19.
+ */
 const DRAWS = 20;
 
 const order: Check = {
@@ -111,7 +116,7 @@ const order: Check = {
   async run(harness) {
     const a = harness.peer(0);
     a.send(rumor('Ann', 3, 'out of order'));
-    // A Status that shows the rumor of Bob was written after that of Ann had come.
+    // Bob's rumor is a marker: a Status that covers the marker was built after Ann's rumor arrived.
     const answer = await harness.sendUntilHeld(a, rumor('Bob', 1, 'marker rumor'));
     const nothing = [
       'a Status that does not acknowledge rumor 3 before rumors 1 and 2 have arrived',
@@ -165,7 +170,9 @@ const acknowledgment: Check = {
 
 const ANN = [1, 2, 3].map((id) => rumor('Ann', id, `text ${id}`));
 
-/** Each case uses a peer that has received nothing yet, so that nothing is in flight to it. */
+/**
+ * Checks that the node sends missing rumors. Each case uses a fresh peer, so that no rumor is in flight to that peer.
+ */
 const missing: Check = {
   requirements: {
     G9: "A node must compare version vectors in both directions and detect origins that the peer's Status omits.",
@@ -176,13 +183,13 @@ const missing: Check = {
     await new SyncedPeers(harness).giveRumors(...ANN);
     const cases = [
       ['G16', [], 1],
-      ['G16', [], 1], // a coin may have sent the first one
+      ['G16', [], 1], // Repeated because the first response could have been caused by a coin flip.
       ['G10', [want('Ann', 2)], 2],
       ['G9', [want('Bob', 4)], 1],
     ] as const;
     for (const [i, [requirement, vector, first]] of cases.entries()) {
       const asking = harness.peer(3 + i);
-      // The node may send rumors of its own first, one for each Status.
+      // The node may send its own rumors first, one per Status. Acknowledge them so that the node gets to Ann's rumors.
       asking.onPacket = (packet) =>
         packet.kind === 'rumor' &&
         packet.origin !== 'Ann' &&
@@ -200,7 +207,7 @@ const missing: Check = {
 const asking: Check = {
   requirements: { G11: 'A node must send its Status to a peer that has more rumors and is missing none.' },
   async run(harness) {
-    // A Status of anti-entropy is rarely so quick, and never so often.
+    // An anti-entropy Status can imitate one prompt response, but not seven in a row.
     const peers = [0, 0, 1, 2, 0, 1, 2].map((number) => harness.peer(number));
     const { reply, promptReply } = harness.deadlines;
     await tolerateSlowStart(harness, async () => {
@@ -219,8 +226,12 @@ const asking: Check = {
   },
 };
 
-/** G15 lets a node wait between two Statuses to one peer. */
+/**
+ * Pause between Status packets, in milliseconds. G15 lets a node wait 100 ms between two Status packets to the same
+ * peer.
+ */
 const BETWEEN = 120;
+/** Number of in-sync Status packets that the G14 check sends. */
 const SAME = 8;
 
 const ending: Check = {
@@ -247,8 +258,8 @@ const ending: Check = {
 };
 
 /**
- * The only peer besides the sender of the rumors is one that the node was not configured with. A node may draw the sender, too (G3), so
- * one rumor would convict by chance.
+ * Checks peer discovery. Apart from the sender of the rumors, the node's only peer is a discovered peer. The check
+ * sends several rumors because the node may randomly choose the sender as the recipient (G3).
  */
 const learning: Check = {
   requirements: { P1: 'A node must add the sender of a packet to its peers.' },
@@ -283,7 +294,10 @@ const listing: Check = {
   },
 };
 
-/** What the node prints of its peers once a fourth has made itself known; blanks are left to O8. */
+/**
+ * Introduces a fourth peer and returns the PEERS line that includes that peer. Whitespace is normalized because the O1
+ * and O8 checks cover it.
+ */
 async function waitForPeersLine(harness: Harness): Promise<string> {
   const newcomer = harness.peer(3);
   await harness.sendUntilHeld(newcomer, rumor('Bob', 1, 'here I am'));
@@ -346,7 +360,7 @@ const restart: Check = {
   },
 };
 
-/** The next id of the node's name, as others know it. */
+/** Next ID that the peers expect from the node, based on the rumors that the node published before its restart. */
 const EARLIER_NEXT_ID = 8;
 
 const collision: Check = {

@@ -1,4 +1,5 @@
-// What a node prints, and how it and its client are called.
+// Conformance checks for the node's output lines and for the command lines of the node and its client (sections O and C
+// of docs/protocol.md).
 import { privateMessage, rumor, simple, status, want } from '../../../core/protocol/packet.js';
 import { type Check, expectLine, expectLineAndPeers, type Harness, SyncedPeers } from '../harness/harness.js';
 import { InconclusiveError, ViolationError } from '../requirement.js';
@@ -34,7 +35,8 @@ const routes: Check = {
     await harness.sendUntilHeld(a, rumor('Ann', 1, 'hello Ann'));
     await expectLine(harness, 'O12', `DSDV Ann ${a.address}`);
     await harness.sendUntilHeld(b, rumor('Ann', 2, ''));
-    await harness.sendUntilHeld(b, rumor('Bob', 1, 'hello Bob')); // its line comes after those of the route rumor
+    // Bob's rumor is a marker: its DSDV line follows any output for the route rumor.
+    await harness.sendUntilHeld(b, rumor('Bob', 1, 'hello Bob'));
     await expectLine(harness, 'O12', `DSDV Bob ${b.address}`);
     const line = `DSDV Ann ${b.address}`;
     if (harness.lines().some((each) => each.trimEnd() === line))

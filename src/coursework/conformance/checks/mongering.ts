@@ -1,12 +1,16 @@
-// How rumors get on: by the coin, by anti-entropy, and in simple mode to everybody.
+// Conformance checks for dissemination: the coin flips of rumor mongering, anti-entropy, and broadcast in simple mode
+// (sections G, A and S of docs/protocol.md).
 import { rumor, type Status, simple, status, want } from '../../../core/protocol/packet.js';
 import { LONG_TEXT } from '../fixtures.js';
 import { type Check, type Harness, nextIdIn, type ScriptedPeer, SETTLING, SyncedPeers } from '../harness/harness.js';
 import { hiddenBy, InconclusiveError, type Requirement, timingViolation, ViolationError } from '../requirement.js';
 
-/** With a fair coin all throws are tails once in 2^24 attempts. */
+/** Number of rumors in the coin check. A fair coin comes up tails for all of them with probability 2^-24. */
 const THROWS = 24;
-/** A fair coin sends a rumor to two peers on average; twelve standard deviations more of all of them is no fair coin. */
+/**
+ * Maximum plausible number of transmissions in the coin check. With a fair coin, each rumor is sent twice on average,
+ * so this limit is about ten standard deviations above the expected total.
+ */
 const TOO_MANY = THROWS * 5;
 
 const coin: Check = {
@@ -35,7 +39,10 @@ const coin: Check = {
   },
 };
 
-/** Half of them would be sent on again. */
+/**
+ * Number of acknowledged rumors in the G13 check. A node that flips the coin again on timeout forwards about half of
+ * them.
+ */
 const ACKNOWLEDGED = 14;
 
 const once: Check = {
@@ -50,7 +57,10 @@ const once: Check = {
   },
 };
 
-/** All coins have been flipped; what would follow are those of rumors that the node takes for not acknowledged. */
+/**
+ * Verifies that the node stays quiet past the acknowledgment timeout. The caller has acknowledged every rumor and
+ * waited for the coin flips, so further rumors mean that the node missed the acknowledgments.
+ */
 async function expectNoMoreRumors(harness: Harness, syncedPeers: SyncedPeers, requirement: Requirement): Promise<void> {
   const before = syncedPeers.deliveries.length;
   await harness.wait(harness.deadlines.profile.ack * 1.5 + SETTLING);
@@ -64,16 +74,24 @@ async function expectNoMoreRumors(harness: Harness, syncedPeers: SyncedPeers, re
     );
 }
 
-/** Ms in which nothing comes when all coins have been flipped: well below what the node waits for an acknowledgment. */
+/**
+ * Returns the period of silence after which all coin flips are assumed to be done, in milliseconds. The period is well
+ * below the acknowledgment timeout.
+ */
 function quietTime({ deadlines }: Harness): number {
   return Math.min(300, deadlines.profile.ack / 4);
 }
-/** One rumor may be late because an acknowledgment was. */
+/**
+ * Minimum number of late rumors that counts as a violation. A single late rumor may be due to a delayed acknowledgment.
+ */
 const SEVERAL = 2;
 
-/** Of those that the node takes for not acknowledged half would be sent on. */
+/** Number of rumors in the G6 check. A node forwards about half of the rumors that it considers unacknowledged. */
 const TOGETHER = 24;
-/** So many peers that at most times none has more than may be in flight to it (L2). */
+/**
+ * Indexes of the receiving peers. With four receivers, the rumors in flight to each peer usually stay within the limit
+ * (L2).
+ */
 const RECEIVERS = [1, 2, 3, 4];
 
 const together: Check = {
@@ -96,7 +114,10 @@ const together: Check = {
   },
 };
 
-/** With a fair coin all throws are tails once in 2^12 attempts, and three attempts must agree. */
+/**
+ * Number of unacknowledged rumors in the G7 check. A fair coin comes up tails for all of them with probability 2^-12,
+ * and a violation must also recur in several attempts.
+ */
 const UNANSWERED = 12;
 
 const timeout: Check = {
@@ -106,7 +127,8 @@ const timeout: Check = {
     for (let id = 1; id <= UNANSWERED; id++) a?.send(rumor('Ann', id, `text ${id}`));
     const sent = () => [a, ...silent].flatMap((peer) => [...new Set(peer?.rumors().map(({ id }) => id))]);
     const wentOn = () => new Set(sent()).size < sent().length;
-    // A node may send one rumor after the other, each when the time for the one before is over.
+    // A node may send rumors one at a time, each after the previous rumor times out. Keep waiting while it makes
+    // progress.
     for (let count = -1; !wentOn() && count < sent().length; ) {
       count = sent().length;
       await harness.waitFor(() => sent().length > count, harness.deadlines.afterAckTimeout);

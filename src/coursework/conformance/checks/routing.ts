@@ -1,8 +1,10 @@
+// Conformance checks for route rumors, the routing table and private messages (sections R and M of docs/protocol.md).
+
 import { type PrivateMessage, privateMessage, rumor } from '../../../core/protocol/packet.js';
 import { type Check, type Harness, type ScriptedPeer, SETTLING, SyncedPeers } from '../harness/harness.js';
 import { InconclusiveError, timingViolation, ViolationError } from '../requirement.js';
 
-/** Ms between two route rumors with `-rtimer=1`. */
+/** Interval between route rumors with `-rtimer=1`, in milliseconds. */
 const PERIOD = 1_000;
 
 const routeRumors: Check = {
@@ -56,7 +58,10 @@ async function sendRumorOfAnn(harness: Harness, from: ScriptedPeer, id: number):
   await harness.sendUntilHeld(from, rumor('Ann', id, `text ${id}`));
 }
 
-/** A peer sends a private message for Ann; it must come to `nextHop` with one hop less. */
+/**
+ * Sends the node a private message for Ann, and verifies that the node forwards the message to `nextHop` with a
+ * decremented hop limit.
+ */
 async function expectForwarded(
   harness: Harness,
   requirement: 'R3' | 'M1',
@@ -78,7 +83,10 @@ function findPrivateMessage(peer: ScriptedPeer, text: string): PrivateMessage | 
   return peer.packets().find((packet): packet is PrivateMessage => packet.kind === 'private' && packet.text === text);
 }
 
-/** Has texts, numbers that are zero, and lines in it. */
+/**
+ * Checks hop limits. This is also the default check for passive requirements, because it makes the node send strings
+ * and zero-valued fields and print output lines.
+ */
 export const HOP_LIMIT_CHECK: Check = {
   requirements: {
     M3: 'A node must drop a packet that is addressed to another node and has a hop limit of 0.',
@@ -92,7 +100,7 @@ export const HOP_LIMIT_CHECK: Check = {
     b.send(privateMessage('Zoe', 0, 'no hops left', 'Ann', 0));
     b.send(privateMessage('Zoe', 0, 'for the node', harness.name, 0));
     b.send(privateMessage('Zoe', 0, 'with hops left', harness.name, 5));
-    // With hop limit 1 some nodes of 2018 send nothing on.
+    // Use a hop limit of 2, because some 2018 nodes do not forward a message with a hop limit of 1.
     b.send(privateMessage('Zoe', 0, 'two hops left', 'Ann', 2));
     const last = await harness.waitFor(() => findPrivateMessage(a, 'two hops left'));
     if (last === undefined) throw new InconclusiveError('the node does not forward private messages');

@@ -1,4 +1,5 @@
-// What a node reads and writes: the bytes of datagrams, and what is no packet at all.
+// Conformance checks for decoding and robustness: unusual but valid encodings, and malformed datagrams (sections W and
+// B of docs/protocol.md).
 import { dataRequest, rumor, status, want } from '../../../core/protocol/packet.js';
 import { Random } from '../../../core/protocol/random.js';
 import { encode } from '../../../wire/codec.js';
@@ -8,7 +9,7 @@ import { timingViolation, ViolationError } from '../requirement.js';
 
 const LONG = 'x'.repeat(3_000);
 
-/** Some nodes read what an earlier datagram has left in their buffer. */
+/** Detects nodes that decode stale bytes that an earlier, longer datagram left in their receive buffer. */
 const exactLength: Check = {
   requirements: { W8: 'A node must decode only the bytes that it received, not leftovers from an earlier datagram.' },
   async run(harness) {
@@ -101,7 +102,7 @@ const survival: Check = {
   async run(harness) {
     const a = harness.peer(0);
     for (const [, bytes] of MALFORMED) a.sendBytes(new Uint8Array(bytes));
-    // Cut anywhere, a rumor is malformed.
+    // Every proper prefix of an encoded rumor is malformed.
     const whole = encode(rumor('Cut', 1, 'a message to be truncated'), 'course');
     for (let length = 1; length < whole.length; length++) a.sendBytes(whole.subarray(0, length));
     for (const bytes of randomDatagrams()) a.sendBytes(bytes);
@@ -128,13 +129,13 @@ const survival: Check = {
   },
 };
 
-/** Invalid packets with random bytes, the same in every attempt. */
+/** Returns malformed datagrams with pseudorandom contents. The seed is fixed, so every attempt sends the same bytes. */
 function randomDatagrams(): readonly Uint8Array[] {
   const random = new Random(7);
   return Array.from({ length: RANDOM_DATAGRAMS }, () => {
     const bytes = Uint8Array.from({ length: 2 + random.below(40) }, () => random.below(256));
-    bytes[0] = 0x12; // looks like a rumor
-    bytes[1] = bytes.length; // and claims two bytes more than there are
+    bytes[0] = 0x12; // Tag of the rumor field.
+    bytes[1] = bytes.length; // A length that exceeds the remaining data by two bytes.
     return bytes;
   });
 }
@@ -142,7 +143,7 @@ function randomDatagrams(): readonly Uint8Array[] {
 async function waitForSignOfLife(harness: Harness) {
   const a = harness.peer(0);
   const mark = a.received.length;
-  // The datagram may be lost in the node's socket after so many others, so it is repeated.
+  // Retry because the preceding flood may have overflowed the node's receive buffer.
   for (let attempt = 0; attempt < 5; attempt++) {
     a.send(rumor('Ann', 1, 'still there?'));
     const answer = await harness.waitFor(
@@ -160,7 +161,10 @@ async function waitForSignOfLife(harness: Harness) {
   );
 }
 
-/** Whether the node shows in any other way than by an answer that it has read a text: it prints it, or sends it on. */
+/**
+ * Returns whether the node has printed or forwarded `text`, which proves that the node is alive even if it sent no
+ * acknowledgment.
+ */
 function hasTaken(harness: Harness, text: string): boolean {
   const isForwarded = harness.peers.some((peer) => peer.rumors().some((rumor) => rumor.text === text));
   return isForwarded || harness.lines().some((line) => line.includes(text));

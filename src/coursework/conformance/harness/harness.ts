@@ -1,5 +1,11 @@
-// What a check works with: the node under test, scripted peers around it, a transcript of their datagrams, and waits that end as its failure. Checks know
-// no clock but that of the harness: the node runs on sockets in real time (socket-nodes.ts), or over stdio in virtual time (stdio-nodes.ts).
+// The environment in which a conformance check runs.
+//
+// A `Harness` starts the node under test, surrounds it with `ScriptedPeer` instances, and records every datagram and
+// output line in a transcript. A `Check` drives the peers and waits for the node's responses, within the limits that
+// `Deadlines` defines. `SyncedPeers` automates the common case of peers that acknowledge every rumor.
+//
+// Checks must use only the harness's clock, because the same check runs in real time on UDP sockets (socket-harness.ts)
+// and in virtual time over stdio (stdio-harness.ts).
 import { type Packet, type Rumor, type Status, status, want } from '../../../core/protocol/packet.js';
 import { bareLine } from '../../../node/logging/line-reader.js';
 import type { Course } from '../../../testbed/scenario/courses/course.js';
@@ -17,54 +23,68 @@ import type { ProcessExit } from '../../../testbed/supervisor/protocol.js';
 import { type Bundle, decode, encode } from '../../../wire/codec.js';
 import { type Expectation, hiddenBy, InconclusiveError, type Requirement, timingViolation } from '../requirement.js';
 
-/** How the node under test is started for a check. */
+/** Options for starting the node under test in one check. */
 export interface CheckSetup {
-  /** Peers in the node's arguments; default 3. The harness has more peers than these. */
+  /**
+   * Number of scripted peers to pass to the node at startup. Defaults to 3. The remaining peers are unknown to the
+   * node.
+   */
   readonly configuredPeers?: number;
-  /** The node is started in simple mode. */
+  /** Whether to start the node in simple mode. */
   readonly simple?: boolean;
-  /** Seconds between its route rumors. */
+  /** Interval between the node's route rumors, in seconds. */
   readonly rtimer?: number;
-  /** The node's own address is among its configured peers. */
+  /** Whether to include the node's own address in its configured peers. */
   readonly ownAddress?: boolean;
-  /** The directory of the node has SHARED_FILES. */
+  /** Whether to create `SHARED_FILES` in the node's working directory. */
   readonly sharesFiles?: true;
-  /** The check sends bytes that no node writes, so the form of forwarded datagrams is not checked. */
+  /**
+   * Whether the check sends nonstandard encodings. If so, the encoding of the node's datagrams is not checked, because
+   * the node may forward the bytes unchanged.
+   */
   readonly hasUnusualInput?: boolean;
 }
 
-/** A scripted dialogue with one node that checks some requirements. */
+/** A scripted exchange with one node that verifies a group of requirements. */
 export interface Check {
-  /** The observable part of each requirement, in words. */
+  /** Description of the behavior that this check verifies, for each requirement that the check covers. */
   readonly requirements: Readonly<Record<Requirement, string>>;
   readonly setup?: CheckSetup;
-  /** It is about what a stdio node does not have: sockets, flags, a client, files. */
+  /** Whether the check needs features that a stdio node lacks: sockets, flags, a client program or files. */
   readonly needsSockets?: true;
-  /** The requirement that a node breaks by ending during this check. */
+  /** Requirement that counts as violated if the node exits during this check. */
   readonly brokenByCrash?: Requirement;
   /**
-   * Resolves when the node has kept all requirements. Throws ViolationError at the first broken one, and InconclusiveError where the check
-   * cannot go on for another reason.
+   * Runs the check. Resolves if the node meets all of the check's requirements.
+   *
+   * @throws ViolationError at the first violated requirement.
+   * @throws InconclusiveError if the check cannot continue for another reason.
    */
   run(harness: Harness): Promise<void>;
 }
 
-/** The name of the node under test, and how many scripted peers are around it. */
+/** Name that the harness assigns to the node under test. */
 export const NAME = 'Tested';
+/** Number of scripted peers in each harness. */
 export const PEERS = 7;
 
-/** A program under test, and how it is checked. */
+/** The program under test, with the commands and deadlines that the harness uses for it. */
 export interface HarnessOptions {
   readonly program: ExternalProgram;
-  /** The commands of the program for sockets; without a client that of this program. */
+  /** Command that starts the node on UDP sockets. */
   readonly node: CommandTemplate;
+  /** Command that runs the client. This is Peerster's own client if the program has none. */
   readonly client: CommandTemplate;
   readonly deadlines: Deadlines;
-  /** Stops all checks. */
+  /** Signal that aborts all checks. */
   readonly signal?: AbortSignal | undefined;
 }
 
-/** Throws INVALID_SETTING for commands that cannot be. */
+/**
+ * Creates the harness options for a program.
+ *
+ * @throws PeersterError with code INVALID_SETTING if the node or client command is invalid.
+ */
 export function harnessOptionsFor(program: ExternalProgram, profile: Profile, signal?: AbortSignal): HarnessOptions {
   return {
     program,
@@ -75,7 +95,10 @@ export function harnessOptionsFor(program: ExternalProgram, profile: Profile, si
   };
 }
 
-/** The peers with which the node is configured, of all that are around it. */
+/**
+ * Returns the peers to pass to the node at startup. The list includes the node's own address (`own`) if the setup
+ * requests it.
+ */
 export function configuredPeers<T>(
   { configuredPeers = 3, ownAddress = false }: CheckSetup,
   own: T,
@@ -85,33 +108,45 @@ export function configuredPeers<T>(
   return ownAddress ? configured.toSpliced(1, 0, own) : configured;
 }
 
-/** A datagram between a scripted peer and the node, a line that the node printed, or a command of its user. */
+/** An event in a check: a datagram between a scripted peer and the node, an output line, or a client command. */
 type Happening =
-  /** `source`: the address from which the node sent it. */
+  /** A datagram that `peer` sent or received. For a received datagram, `source` is the sender's address. */
   | { readonly kind: 'sent' | 'received'; readonly peer: string; readonly bytes: Uint8Array; readonly source?: string }
   | { readonly kind: 'line' | 'client'; readonly text: string };
 
-/** `at`: ms since the start of the attempt. */
+/** A transcript event with its time (`at`), in milliseconds since the start of the attempt. */
 export type TranscriptEntry = Happening & { readonly at: number };
 
-/** The node under test, with its scripted peers and its client: on sockets, or over stdio. */
+/**
+ * Controls the node under test, its scripted peers and its client during one attempt of a check. Subclasses provide the
+ * transport and the clock.
+ */
 export abstract class Harness {
   readonly name = NAME;
   readonly deadlines: Deadlines;
-  /** The configured ones come first, in their order. */
+  /** All scripted peers. The node's configured peers come first, in the order in which they were passed to the node. */
   readonly peers: readonly ScriptedPeer[];
-  /** What happened so far, in order. */
+  /** All events of this attempt so far, in chronological order. */
   readonly transcript: TranscriptEntry[] = [];
-  /** Requirements that are known to be kept even if a later one of the same check is broken. */
+  /**
+   * Requirements that have already passed. They still count as passed if the check fails later on another requirement.
+   */
   readonly kept = new Set<Requirement>();
-  /** How the node ended, in words; undefined while it runs. */
+  /** Description of how the node exited, or undefined while the node is running. */
   endReason: string | undefined;
-  /** The node that ended by itself and the client that could not publish a text, each with its last lines. */
+  /**
+   * Error messages, including the last output lines, for a node that exited or a client that failed to publish a
+   * message.
+   */
   readonly failures: string[] = [];
   hasStarted = false;
   private readonly printed: string[] = [];
 
-  /** Addresses are `ip:port`. `directory`: in which node and client run; empty where they share no files. */
+  /**
+   * Creates a harness. All addresses have the form `ip:port`.
+   *
+   * @param directory Working directory of the node and its client, or an empty string if they use no files.
+   */
   constructor(
     protected readonly options: HarnessOptions,
     readonly address: string,
@@ -128,33 +163,44 @@ export abstract class Harness {
     });
   }
 
-  /** ms since the start of the attempt. */
+  /** Time since the start of the attempt, in milliseconds. */
   abstract readonly now: number;
-  /** Resolves once the node takes datagrams, or has ended. Throws InconclusiveError where it does neither. */
+  /**
+   * Starts the node, and resolves when the node accepts datagrams or has exited.
+   *
+   * @throws InconclusiveError if the node does neither in time.
+   */
   protected abstract startNode(): Promise<void>;
-  /** `from`: the number of a peer. */
+  /** Sends a datagram to the node from the scripted peer with index `from`. */
   protected abstract send(bytes: Uint8Array, from: number): void;
-  /** Lets time pass until something may have changed, for `ms` at most. */
+  /** Waits, or advances virtual time, until the next event or for at most `ms` milliseconds. */
   protected abstract pass(ms: number): Promise<void>;
-  /** Does something later. Returns a function that cancels it. */
+  /** Schedules a callback to run after `ms` milliseconds. Returns a function that cancels the callback. */
   protected abstract after(ms: number, act: () => void): () => void;
-  /** Runs a user's command. Resolves with how it ended. */
+  /** Runs a client command and returns its exit status and output, even if the command fails. */
   abstract tryClient(call: ClientCall): Promise<ProcessExit>;
-  /** What takes such commands, if that is under test, too. */
+  /**
+   * Name, for error messages, of the program that handles client commands. Undefined if Peerster's own client handles
+   * them, because that client is not under test.
+   */
   protected abstract readonly checkedClient: 'the client' | 'the node' | undefined;
   abstract close(): Promise<void>;
 
-  /** The longest time, ms, for which this program got no processor while the node ran. */
+  /** Longest event-loop stall of the checker process during this attempt, in milliseconds. */
   get lag(): number {
     return 0;
   }
 
-  /** Whether another program has taken what the node needs. Only to be asked once it is closed. */
+  /** Returns whether another process occupies one of the node's ports. Call this method only after `close`. */
   async wasHindered(): Promise<boolean> {
     return false;
   }
 
-  /** Throws InconclusiveError where the node does not start. */
+  /**
+   * Starts the node under test.
+   *
+   * @throws InconclusiveError if the node fails to start.
+   */
   async start(): Promise<void> {
     await this.startNode();
     this.checkRunning();
@@ -165,7 +211,7 @@ export abstract class Harness {
     return this.peers[number] as ScriptedPeer;
   }
 
-  /** The lines that the node has printed after the first `from`, without what a logger puts around them. */
+  /** Returns the node's output lines starting at index `from`, without logger decorations such as timestamps. */
   lines(from = 0): readonly string[] {
     return this.printed.slice(from);
   }
@@ -174,7 +220,12 @@ export abstract class Harness {
     for (const requirement of requirements) this.kept.add(requirement);
   }
 
-  /** Calls `probe` at every change until it finds something; undefined after `ms`. Throws InconclusiveError where the node is gone. */
+  /**
+   * Calls `probe` after every event until it returns a value other than false or undefined.
+   *
+   * @returns The probe's value, or undefined if `ms` milliseconds pass first.
+   * @throws InconclusiveError if the node exits or the run is aborted.
+   */
   async waitFor<T>(probe: () => T | false | undefined, ms = this.deadlines.reply): Promise<T | undefined> {
     const end = this.now + ms;
     for (;;) {
@@ -187,7 +238,7 @@ export abstract class Harness {
     }
   }
 
-  /** As `waitFor`, but throws ViolationError after `ms`. */
+  /** Like `waitFor`, but treats a timeout as a violation of `requirement` and throws ViolationError. */
   async expect<T>(
     requirement: Requirement,
     expected: Expectation,
@@ -205,7 +256,7 @@ export abstract class Harness {
     await this.waitFor(() => false, ms);
   }
 
-  /** Throws InconclusiveError where the node is gone, or somebody has stopped the run. */
+  /** Throws InconclusiveError if the node has exited or the run has been aborted. */
   checkRunning(): void {
     if (this.options.signal?.aborted === true) throw new InconclusiveError('the run was interrupted');
     if (this.endReason !== undefined)
@@ -214,12 +265,19 @@ export abstract class Harness {
       );
   }
 
-  /** The error where no Status to a peer after its first `from` datagrams acknowledges a rumor: none came (G5), or they do not cover it (G2). */
+  /**
+   * Returns the error for a rumor that the node did not acknowledge. The cause is G5 if `peer` has received no Status
+   * since datagram index `from`, or G2 if the Status packets did not cover the rumor.
+   */
   unacknowledged(peer: ScriptedPeer, from: number): InconclusiveError {
     return hiddenBy(peer.statuses(from).length > 0 ? 'G2' : 'G5');
   }
 
-  /** Sends a rumor from a peer and returns the Status that acknowledges it. Throws InconclusiveError without one. */
+  /**
+   * Sends a rumor from `peer` and returns the Status that acknowledges the rumor.
+   *
+   * @throws InconclusiveError if no acknowledgment arrives in time.
+   */
   async sendUntilHeld(peer: ScriptedPeer, rumor: Rumor): Promise<Status> {
     const from = peer.received.length;
     peer.send(rumor);
@@ -230,7 +288,12 @@ export abstract class Harness {
     return status;
   }
 
-  /** Runs a user's command to its end. Throws InconclusiveError where it fails. Every text can be published. */
+  /**
+   * Runs a client command to completion. A failure to publish a plain message is also recorded in `failures`, because
+   * every client must support that command.
+   *
+   * @throws InconclusiveError if the command fails.
+   */
   async runClient(call: ClientCall): Promise<void> {
     const exit = await this.tryClient(call);
     if (exit.status === 0) return;
@@ -245,7 +308,10 @@ export abstract class Harness {
     );
   }
 
-  /** A datagram came from the node. `source`: the address that it came from. */
+  /**
+   * Records a datagram that the node sent from address `source`, and delivers it to the scripted peer with index
+   * `peer`.
+   */
   protected onDatagram(peer: number, bytes: Uint8Array, source: string): void {
     const receiver = this.peer(peer);
     this.record({ kind: 'received', peer: receiver.address, bytes, source });
@@ -257,7 +323,12 @@ export abstract class Harness {
     this.record({ kind: 'line', text });
   }
 
-  /** The node is over. `failure`: the same as `why`, with its last lines. */
+  /**
+   * Records that the node has exited.
+   *
+   * @param why Short description of the exit.
+   * @param failure Full error message, including the node's last output lines.
+   */
   protected onEnd(why: string, failure: string): void {
     this.endReason = why;
     this.failures.push(failure);
@@ -268,34 +339,41 @@ export abstract class Harness {
   }
 }
 
-/** A datagram from the node. */
+/** A datagram that a scripted peer received from the node. */
 interface ReceivedDatagram {
   readonly bytes: Uint8Array;
-  /** Undefined where it cannot be decoded. */
+  /** The decoded packet, or undefined if the datagram is malformed. */
   readonly packet: Packet | Bundle | undefined;
 }
 
-/** Ms from a Status to its answer: by then the node has read what was sent together with the rumor that the Status acknowledges. */
+/**
+ * Delay before a scripted peer responds to a Status, in milliseconds. The delay gives the node time to process the rest
+ * of a burst of rumors, which avoids needless retransmissions.
+ */
 const ANSWER_DELAY = 20;
 
 /**
- * A peer of the node that a check plays. By itself it does what every peer does for another one: it sends a rumor again for which a Status of the node
- * asks. Datagrams may be lost, and a node may read them in another order than they came.
+ * A simulated neighbor of the node under test, controlled by a check.
+ *
+ * The peer's only automatic behavior is to retransmit a rumor that it sent earlier if the node's Status requests that
+ * rumor. This is necessary because datagrams can be lost, and because the node may process them out of order.
  */
 export class ScriptedPeer {
   readonly received: ReceivedDatagram[] = [];
-  /** Called with each packet that comes, after it has been recorded. */
+  /**
+   * Callback for each decoded packet from the node. The callback runs after the packet has been added to `received`.
+   */
   onPacket: ((packet: Packet | Bundle) => void) | undefined;
-  /** From here to the node. */
+  /** Rumors that this peer has sent to the node, retained for retransmission. */
   private readonly sentRumors: Rumor[] = [];
   private cancelAnswer = (): void => {};
 
   constructor(
-    /** `ip:port`. */
+    /** Address of this peer, as `ip:port`. */
     readonly address: string,
-    /** Sends the node a datagram. */
+    /** Sends a raw datagram to the node. */
     readonly sendBytes: (bytes: Uint8Array) => void,
-    /** Does something in so many ms. Returns a function that cancels it. */
+    /** Schedules a callback to run after `ms` milliseconds. Returns a function that cancels the callback. */
     private readonly after: (ms: number, act: () => void) => () => void,
   ) {}
 
@@ -304,7 +382,7 @@ export class ScriptedPeer {
     this.sendBytes(encode(packet, 'course'));
   }
 
-  /** The packets of one kind that came after the first `from` datagrams. */
+  /** Returns the received packets of the given kind, skipping the first `from` datagrams. */
   packetsOf<K extends Packet['kind']>(kind: K, from = 0): readonly Extract<Packet, { kind: K }>[] {
     return this.packets(from).filter((packet): packet is Extract<Packet, { kind: K }> => packet.kind === kind);
   }
@@ -321,7 +399,7 @@ export class ScriptedPeer {
     return this.received.slice(from).flatMap(({ packet }) => packet ?? []);
   }
 
-  /** A datagram has come from the node. */
+  /** Records and decodes a datagram from the node, and passes the packet to `onPacket`. */
   receive(bytes: Uint8Array): void {
     const packet = decode(bytes, 'course');
     const decoded = typeof packet === 'string' ? undefined : packet;
@@ -331,7 +409,9 @@ export class ScriptedPeer {
     this.onPacket?.(decoded);
   }
 
-  /** Of several Statuses in short time the last one is answered. */
+  /**
+   * Schedules the retransmission of a rumor that `status` requests. A newer Status cancels the pending retransmission.
+   */
   private answerSoon(status: Status): void {
     this.cancelAnswer();
     this.cancelAnswer = this.after(ANSWER_DELAY, () => {
@@ -341,24 +421,30 @@ export class ScriptedPeer {
   }
 }
 
-/** The next id that a Status names for an origin; 1: it names none. */
+/** Returns the next ID that a Status requests for `origin`, or 1 if the Status omits that origin. */
 export function nextIdIn(status: Status, origin: string): number {
   return status.want.find(({ identifier }) => identifier === origin)?.nextId ?? 1;
 }
 
-/** Ms in which what was sent is read, and in which what was sent at the same time as something that has come comes too. */
+/**
+ * Time to wait before concluding that a packet or output line will not appear, in milliseconds. This is long enough for
+ * the node to process its pending input and for packets that were sent together to arrive.
+ */
 export const SETTLING = 200;
 
-/** Ms between two checks whether the run was stopped. */
+/** Maximum interval between checks for an aborted run while waiting, in milliseconds. */
 const LONGEST_WAIT = 200;
 
-/** What differs between the years of the course. Timeouts are those of the node under test, ms. */
+/**
+ * Timing and protocol variant that the node under test is expected to follow. Both depend on the year of the EPFL
+ * course.
+ */
 export interface Profile {
-  /** How long it waits for the acknowledgment of a rumor. */
+  /** The node's acknowledgment timeout, in milliseconds. */
   readonly ack: number;
-  /** Between two Statuses of anti-entropy. */
+  /** The node's anti-entropy interval, in milliseconds. */
   readonly antiEntropy: number;
-  /** undefined: where the years differ, either way is right. */
+  /** Year of the EPFL course. If undefined, the checks accept the behavior of both 2018 and 2019. */
   readonly year?: CourseYear;
 }
 
@@ -367,12 +453,18 @@ export function profileOf(year: CourseYear): Profile {
   return { ack: ackTimeout, antiEntropy, year };
 }
 
-/** Limit for an answer that waits for no timeout, ms. A program may load much of its code with the first packet: in Java that took 1.8 s on a busy machine. */
+/**
+ * Default deadline for a response that does not depend on a protocol timeout, in milliseconds. The deadline is generous
+ * because a program may load much of its code on the first packet. A Java node took 1.8 s on a busy machine.
+ */
 const REPLY_TIME = 5_000;
 
-/** The deadlines of checks: multiples of the node's own timeouts, so that a correct node under load meets them. */
+/**
+ * Deadlines for conformance checks, in milliseconds. They are derived from the node's own timeouts, with enough margin
+ * for a correct node on a busy machine.
+ */
 export class Deadlines {
-  /** `reply`: limit for an answer that waits for no timeout, ms. */
+  /** @param reply Deadline for a response that does not depend on a protocol timeout, in milliseconds. */
   constructor(
     readonly profile: Profile,
     readonly reply = REPLY_TIME,
@@ -383,44 +475,54 @@ export class Deadlines {
   }
 
   /**
-   * Limit for a Status that answers, but for the first one: after it the other side gives up waiting. One of anti-entropy rarely comes so soon several
-   * times.
+   * Deadline for a Status response once the node has warmed up. The deadline is at most the acknowledgment timeout,
+   * after which a real peer stops waiting. Anti-entropy is unlikely to meet this deadline several times in a row.
    */
   get promptReply(): number {
     return Math.min(this.reply, this.profile.ack);
   }
 
-  /** Limit for what a node sends after an acknowledgment timeout. */
+  /** Deadline for a packet that the node sends only after an acknowledgment times out. */
   get afterAckTimeout(): number {
     return 2 * this.profile.ack + this.reply;
   }
 
-  /** Whether a packet may leave its source with this hop limit: in 2018 the source took nothing off. */
+  /**
+   * Returns whether a packet may leave its source with this hop limit. The limit is 9, or 10 for a 2018 node that does
+   * not count its own hop.
+   */
   isSourceHopLimit(hopLimit: number): boolean {
     return hopLimit === 9 || (hopLimit === 10 && !this.course.decrementsAtOrigin);
   }
 
-  /** Limit for `periods` Statuses of anti-entropy. */
+  /** Returns the deadline for receiving the given number of anti-entropy Status packets. */
   afterPeriods(periods: number): number {
     return 2 * periods * this.profile.antiEntropy + this.reply;
   }
 }
 
-/** Ms without a rumor after which none is in flight. */
+/** Period without rumors after which no rumor is assumed to be in flight, in milliseconds. */
 const QUIET_TIME = 150;
 
-/** Rumors that are acknowledged, far more than a fair coin makes: a node that always sends on would never come to an end. */
+/**
+ * Maximum number of rumors that `SyncedPeers` acknowledges. The limit is far above what a fair coin produces, and it
+ * ends the exchange with a node that always forwards.
+ */
 const MOST_ANSWERED = 500;
 
 /**
- * Peers that share one vector and acknowledge every rumor, so that the node is always in sync with all of them.
+ * Makes all scripted peers share one version vector and acknowledge every rumor, so that the node is always in sync
+ * with them.
  */
 export class SyncedPeers {
   private readonly nextIds = new Map<string, number>();
-  /** Every rumor that came, with its receiver. */
+  /** Every rumor that the node has sent, with the peer that received it. */
   readonly deliveries: { readonly peer: ScriptedPeer; readonly rumor: Rumor }[] = [];
 
-  /** `held`: the initial vector. Without it the peers acknowledge all rumors that have come so far. */
+  /**
+   * @param initialVector Initial version vector. If omitted, the peers acknowledge all rumors that they have received
+   *   so far.
+   */
   constructor(
     private readonly harness: Harness,
     held?: Status,
@@ -432,7 +534,7 @@ export class SyncedPeers {
     }
   }
 
-  /** Sends the node a rumor from the first peer. Resolves with the peer to which the node forwards it first. */
+  /** Sends the node a rumor from peer 0, and returns the first peer to which the node forwards the rumor. */
   async spread(rumor: Rumor): Promise<ScriptedPeer> {
     const from = this.deliveries.length;
     this.recordNextId(rumor);
@@ -444,14 +546,22 @@ export class SyncedPeers {
     return first.peer;
   }
 
-  /** Gives the node rumors. Resolves once it holds them and none is in flight. */
+  /**
+   * Sends rumors to the node and waits until the node has stored them and has stopped mongering. Afterward, the peers
+   * no longer acknowledge rumors.
+   */
   async giveRumors(...rumors: readonly Rumor[]): Promise<void> {
     for (const rumor of rumors) await this.spread(rumor);
     await this.expectQuiet(QUIET_TIME);
     for (const peer of this.harness.peers) peer.onPacket = undefined;
   }
 
-  /** Waits until no rumor has come for `quiet` ms, or `limit` ms have passed, or `enough`. Resolves with whether the node is done with all that it has sent. */
+  /**
+   * Waits until no rumor has arrived for `quiet` milliseconds. Gives up after `limit` milliseconds, or when `enough`
+   * returns true.
+   *
+   * @returns Whether the node went quiet and every rumor that it sent was acknowledged.
+   */
   async waitUntilQuiet(quiet: number, limit: number, enough: () => boolean = () => false): Promise<boolean> {
     const end = this.harness.now + limit;
     let count = -1;
@@ -462,7 +572,12 @@ export class SyncedPeers {
     return count === this.deliveries.length && count <= MOST_ANSWERED;
   }
 
-  /** Resolves once no rumor has come for `quiet` ms. Throws InconclusiveError for a node that still passes them on: what it sends then answers nothing. */
+  /**
+   * Waits until no rumor has arrived for `quiet` milliseconds.
+   *
+   * @throws InconclusiveError if the node keeps forwarding rumors, because its later packets could not be attributed to
+   *   a request.
+   */
   async expectQuiet(quiet: number): Promise<void> {
     if (!(await this.waitUntilQuiet(quiet, this.harness.deadlines.reply))) throw hiddenBy('G12');
   }
@@ -483,8 +598,10 @@ export class SyncedPeers {
 }
 
 /**
- * Waits for a line that contains the text, as `grep` does in the scripts of the course: dates or names may stand before it. Throws
- * ViolationError.
+ * Waits for an output line that contains `line`, and marks the requirement as passed. Like `grep` in the test scripts
+ * of the EPFL course, the match allows a prefix such as a timestamp.
+ *
+ * @throws ViolationError if no such line appears in time.
  */
 export async function expectLine(harness: Harness, requirement: `O${number}`, line: string): Promise<void> {
   const found = await harness.waitFor(() => harness.lines().some((each) => each.includes(line)));
@@ -492,7 +609,7 @@ export async function expectLine(harness: Harness, requirement: `O${number}`, li
   harness.markKept(requirement);
 }
 
-/** As `expectLine`, for a line that PEERS follows, after whatever other parts of the node print meanwhile. */
+/** Like `expectLine`, but also waits for a later PEERS line. Other output may appear between the two lines. */
 export async function expectLineAndPeers(harness: Harness, requirement: `O${number}`, line: string): Promise<void> {
   await expectLine(harness, requirement, line);
   const at = harness.lines().findIndex((each) => each.includes(line));

@@ -1,4 +1,5 @@
-// The node under test as a process, and its peers as UDP sockets, in real time.
+// The real-time harness. The node under test runs as a separate process, and each scripted peer is a UDP socket on the
+// loopback interface.
 import { createSocket, type Socket } from 'node:dgram';
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -17,7 +18,10 @@ import { SHARED_FILES } from '../fixtures.js';
 import { InconclusiveError } from '../requirement.js';
 import { type CheckSetup, configuredPeers, Harness, type HarnessOptions, NAME, PEERS } from './harness.js';
 
-/** Starts nodes and clients on sockets. None of them outlives this process, however it ends. */
+/**
+ * Creates harnesses that run the node and its client as processes. A supervisor ensures that none of these processes
+ * outlives the checker, even if the checker crashes.
+ */
 export class SocketNodes {
   readonly programs = new ExternalPrograms();
   readonly program: ExternalProgram;
@@ -26,7 +30,12 @@ export class SocketNodes {
     this.program = { ...options.program, interface: 'sockets', isInPlace: false };
   }
 
-  /** `seed`: of the random choices of the node. Throws PROGRAM_FAILED, INVALID_REQUEST. */
+  /**
+   * Allocates ports, sockets and a working directory for a new harness. The node starts when the caller calls `start`.
+   *
+   * @param seed Seed for the node's random choices.
+   * @throws PeersterError with code PROGRAM_FAILED or INVALID_REQUEST if the program cannot be prepared.
+   */
   async open(setup: CheckSetup, seed: number): Promise<Harness> {
     const { freePorts } = this.programs;
     const ports = [await freePorts.take(), await freePorts.take()] as const;
@@ -44,28 +53,29 @@ export class SocketNodes {
 }
 
 async function openSocket(): Promise<Socket> {
-  const socket = createSocket('udp4').on('error', () => {}); // the node is gone, which is noticed otherwise
+  // Ignore socket errors. They mean that the node has exited, which the harness detects from the process.
+  const socket = createSocket('udp4').on('error', () => {});
   socket.bind(0, '127.0.0.1');
   await once(socket, 'listening');
   return socket;
 }
 
-/** How a node is started, and with what around it. */
+/** Settings and resources for one run of the node. */
 interface SocketNodePlace {
   readonly setup: CheckSetup;
   readonly seed: number;
-  /** Of the node: free when it starts. */
+  /** The node's gossip port and UIPort, which were free when they were allocated. */
   readonly ports: readonly [gossip: number, ui: number];
-  /** Of the peers. */
+  /** One UDP socket for each scripted peer. */
   readonly sockets: readonly Socket[];
   readonly directory: string;
 }
 
-/** Ms between two looks whether a node has opened its sockets. */
+/** Interval for polling whether the node has opened its ports, in milliseconds. */
 const POLL_INTERVAL = 10;
-/** Ms to wait for a node where the system does not report open ports. */
+/** Time to wait for the node to start if the operating system does not report open ports, in milliseconds. */
 const BLIND_WAIT = 2_000;
-/** Ms between two samples of the event loop's lag. */
+/** Sampling interval for event-loop lag, in milliseconds. */
 const LAG_INTERVAL = 20;
 
 class SocketHarness extends Harness {
@@ -73,7 +83,7 @@ class SocketHarness extends Harness {
   private readonly began = performance.now();
   private readonly eventLoop = new EventLoopLag(LAG_INTERVAL);
   private process: ProcessHandle | undefined;
-  /** Ends the present wait. */
+  /** Resolves the pending `waitForEvent` call early. */
   private wake = (): void => {};
 
   constructor(
@@ -98,7 +108,12 @@ class SocketHarness extends Harness {
     return this.eventLoop.longest();
   }
 
-  /** The client of this program needs neither a sandbox nor a turn. Throws InconclusiveError for a call that the command has no placeholder for. */
+  /**
+   * Runs a client command. Peerster's own client is trusted, so it bypasses the sandbox and the supervisor's client
+   * queue.
+   *
+   * @throws InconclusiveError if the client command has no placeholder for one of the call's arguments.
+   */
   async tryClient(call: ClientCall): Promise<ProcessExit> {
     const { program, programs } = this.nodes;
     const { directory } = this;
@@ -169,7 +184,10 @@ class SocketHarness extends Harness {
     return () => clearTimeout(timer);
   }
 
-  /** The command of the node. A flag of a check goes where the command has its placeholder, or to its end. */
+  /**
+   * Returns the command line of the node. A flag that the check needs replaces its placeholder, or is appended if the
+   * command has no such placeholder.
+   */
   private argv(): readonly string[] {
     const { node } = this.options;
     const { setup, ports, seed } = this.place;
@@ -194,7 +212,8 @@ class SocketHarness extends Harness {
     while (this.endReason === undefined) {
       const isUp = await isPortOpen(ports[0], 'udp');
       if (isUp === undefined) return sleep(BLIND_WAIT);
-      // Without a UIPort only the checks that need a client are inconclusive.
+      // Proceed after the timeout even if the UIPort is still closed. Only the checks that use the client will be
+      // inconclusive.
       const isWhole = isUp && (!this.options.node.has('ui') || (await isPortOpen(ports[1], 'any')) !== false);
       if (isWhole || (isUp && this.now > start)) return;
       if (this.now > start)

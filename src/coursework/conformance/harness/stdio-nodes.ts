@@ -1,4 +1,5 @@
-// The node under test as a stdio program, in virtual time: none passes while the node is waited for, so no machine is too slow for it.
+// The virtual-time harness for stdio nodes. The clock does not advance while the node computes a step, so the speed of
+// the machine does not affect the protocol deadlines.
 import { setImmediate } from 'node:timers/promises';
 import { settings } from '../../../core/protocol/settings.js';
 import { NodeAddresses } from '../../../testbed/engines/emulated/node-addresses.js';
@@ -13,13 +14,13 @@ import type { ProcessExit } from '../../../testbed/supervisor/protocol.js';
 import { type CheckSetup, configuredPeers, Harness, type HarnessOptions, NAME, PEERS } from './harness.js';
 
 const addresses = new NodeAddresses();
-/** The numbers of the scripted peers among the addresses; the node has 0. */
+/** Address indexes of the scripted peers. The node under test has index 0. */
 const NUMBERS = Array.from({ length: PEERS }, (_, peer) => peer + 1);
 
-/** ms that a datagram takes to the node. */
+/** Simulated latency from a scripted peer to the node, in milliseconds. */
 const DELAY = 5;
 
-/** Starts stdio nodes, one after the other. A program that can begin anew is started once. */
+/** Creates harnesses for a stdio node, one at a time. If the program is reusable, all harnesses share one process. */
 export class StdioNodes {
   private readonly pool = new ProgramPool();
 
@@ -27,7 +28,12 @@ export class StdioNodes {
     this.pool.shareProcessor();
   }
 
-  /** `seed`: of the random choices of the node. Throws PROGRAM_FAILED, INVALID_REQUEST. */
+  /**
+   * Prepares the program and returns a new harness for it.
+   *
+   * @param seed Seed for the node's random choices.
+   * @throws PeersterError with code PROGRAM_FAILED or INVALID_REQUEST if the program cannot be prepared.
+   */
   async open(setup: CheckSetup, seed: number): Promise<Harness> {
     await this.pool.prepare(this.options.program, 1);
     return new StdioHarness(this.pool, this.options, setup, seed);
@@ -57,7 +63,8 @@ class StdioHarness extends Harness {
       addresses,
       format: courseOf(options.program).datagrams,
       send: (data: Uint8Array, to: number) => {
-        if (NUMBERS.includes(to)) this.onDatagram(to - 1, data, address); // what goes to itself, or to nobody, is lost
+        // Drop datagrams that are addressed to the node itself or to an unknown address.
+        if (NUMBERS.includes(to)) this.onDatagram(to - 1, data, address);
       },
       onPrinted: (text: string) => this.onLine(text),
       onFailure: ({ message }: Error) => {
@@ -89,7 +96,7 @@ class StdioHarness extends Harness {
 
   protected async startNode(): Promise<void> {
     do {
-      await setImmediate(); // a signal may stop the run
+      await setImmediate(); // Yield to the event loop so that a signal can abort the run.
       this.checkRunning();
     } while (!this.node.start());
   }
@@ -98,12 +105,12 @@ class StdioHarness extends Harness {
     this.after(DELAY, () => this.node.advanceTo(this.now).receive(bytes, new VirtualPeer(from + 1)));
   }
 
-  /** Programs know whole ms. */
+  /** Advances virtual time to the next event. The time is rounded up because stdio nodes use whole milliseconds. */
   protected async pass(ms: number): Promise<void> {
     this.now = Math.min(Math.ceil(this.now + ms), this.actions.next, this.node.nextDeadline);
     this.actions.run(this.now);
     this.node.advanceTo(this.now).fireTimers();
-    await setImmediate(); // a signal may stop the run
+    await setImmediate(); // Yield to the event loop so that a signal can abort the run.
   }
 
   protected after(ms: number, act: () => void): () => void {
