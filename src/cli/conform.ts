@@ -4,14 +4,14 @@ import { statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { InvalidArgumentError, Option, Command as Parser } from 'commander';
 import { formatCount } from '../core/format.js';
-import { requirementsNamed } from '../coursework/conformance/checks/all.js';
+import { selectRequirements } from '../coursework/conformance/checks/all.js';
 import {
+  type CourseProfile,
+  createHarnessOptions,
+  getCourseProfile,
   type HarnessOptions,
-  harnessOptionsFor,
-  type Profile,
-  profileOf,
 } from '../coursework/conformance/harness/harness.js';
-import { conformanceReport, conformanceToJson, conformanceToJunit } from '../coursework/conformance/report.js';
+import { conformanceToJson, conformanceToJunit, formatConformanceReport } from '../coursework/conformance/report.js';
 import { CHAPTERS, type Requirement } from '../coursework/conformance/requirement.js';
 import {
   type ConformanceOptions,
@@ -95,7 +95,7 @@ export const conformCommand = commanderCommand((io: Io) =>
         '--profile <profile>',
         "course year (2018 or 2019), or the node's timeouts in seconds, such as 10 or ack=1,anti-entropy=10",
       )
-        .default({ ack: 1_000, antiEntropy: 1_000 } satisfies Profile, '1')
+        .default({ ack: 1_000, antiEntropy: 1_000 } satisfies CourseProfile, '1')
         .argParser(parseProfile),
     )
     .option(
@@ -136,14 +136,14 @@ async function conform(command: readonly string[], flags: ConformFlags, io: Io):
 async function check(command: readonly string[], program: ExternalProgram, flags: ConformFlags, io: Io): Promise<void> {
   const findFiles = () => (program.directory === undefined ? withAbsoluteFiles(program) : program);
   const harnessOptions = withUsageErrors(
-    () => harnessOptionsFor(findFiles(), flags.profile, io.stopSignal()),
+    () => createHarnessOptions(findFiles(), flags.profile, io.stopSignal()),
     'INVALID_SETTING',
   );
   io.keepStatus();
   const results = await runChecks(harnessOptions, flags, io);
   const format = process.stdout.isTTY && allowsColor(io) ? paint : plainText;
   if (flags.json !== '-')
-    for (const line of conformanceReport(results, flags.verbose === true)) io.out(`${format(line)}\n`);
+    for (const line of formatConformanceReport(results, flags.verbose === true)) io.out(`${format(line)}\n`);
   if (flags.json !== undefined) writeOutput(flags.json, conformanceToJson(command, results), io);
   if (flags.junit !== undefined) writeOutput(flags.junit, conformanceToJunit(command, results), io);
   const broken = results.requirements.flatMap(({ requirement, state }) => (state === 'failed' ? [requirement] : []));
@@ -196,7 +196,7 @@ function programOf(command: readonly string[], flags: ConformFlags): ExternalPro
 /** The options of `peerster conform`. */
 interface ConformFlags extends Omit<ConformanceOptions, 'onProgress'> {
   readonly client?: string;
-  readonly profile: Profile;
+  readonly profile: CourseProfile;
   readonly json?: string;
   readonly junit?: string;
   readonly directory?: string;
@@ -207,7 +207,7 @@ interface ConformFlags extends Omit<ConformanceOptions, 'onProgress'> {
 
 /** The requirements in `G5,M,rumors`: single ones, sections, and chapters of the guide. Capital letters do not matter. Throws InvalidArgumentError. */
 export function parseRequirements(text: string): ReadonlySet<Requirement> {
-  const named = (part: string) => [part.toUpperCase(), part.toLowerCase()].flatMap(requirementsNamed);
+  const named = (part: string) => [part.toUpperCase(), part.toLowerCase()].flatMap(selectRequirements);
   const parts = text.split(',').map((part) => part.trim());
   const wrong = parts.find((part) => named(part).length === 0);
   if (wrong === undefined) return new Set(parts.flatMap(named));
@@ -218,8 +218,8 @@ export function parseRequirements(text: string): ReadonlySet<Requirement> {
 }
 
 /** The profile of `2019`, `10` or `ack=1,anti-entropy=10` (seconds; default 1 s). Throws InvalidArgumentError. */
-export function parseProfile(text: string): Profile {
-  if (text === '2018' || text === '2019') return profileOf(Number(text) as CourseYear);
+export function parseProfile(text: string): CourseProfile {
+  if (text === '2018' || text === '2019') return getCourseProfile(Number(text) as CourseYear);
   const times = { ack: 1_000, 'anti-entropy': 1_000 };
   for (const part of /^\d/.test(text) ? [`ack=${text}`, `anti-entropy=${text}`] : text.split(',')) {
     const [, name, seconds] = /^ *(ack|anti-entropy)=(\d+(?:\.\d+)?) *$/.exec(part) ?? [];

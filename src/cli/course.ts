@@ -7,7 +7,7 @@ import { openPort, reasonOf, UI_PORT } from '../api/server/bind.js';
 import { formatAddress } from '../core/protocol/address.js';
 import { PeersterError } from '../core/protocol/errors.js';
 import { createHttpProxy, parseGoDuration } from '../coursework/reference-node/http-proxy.js';
-import { JsonNode, type JsonNodeOptions } from '../coursework/reference-node/json-node.js';
+import { Course2021Node, type Course2021NodeOptions } from '../coursework/reference-node/json-node.js';
 import { replaceFile } from '../node/storage/partial-files.js';
 import { parseAddress } from '../node/udp/addresses/address.js';
 import { whenAborted } from '../node/when-aborted.js';
@@ -92,14 +92,14 @@ function duration(flag: string, about: string, value: string): Option {
   return new Option(`${flag} <duration>`, about).default(parse(value), value).argParser(parse);
 }
 
-interface StartFlags extends JsonNodeOptions {
+interface StartFlags extends Course2021NodeOptions {
   readonly proxyaddr: string;
   readonly uiport?: number;
 }
 
 async function start(flags: StartFlags, io: Io): Promise<void> {
   const stopped = whenAborted(io.stopSignal());
-  const node = await JsonNode.open(flags);
+  const node = await Course2021Node.open(flags);
   const http = createHttpProxy(node);
   const files = ['proxyaddress', 'socketaddress'].map((name) => addressFile(io, name));
   try {
@@ -127,7 +127,7 @@ const NO_FILES =
   'this node supports file sharing, search and downloads only through the /datasharing endpoints at --proxyaddr; see docs/course-since-2021.md';
 
 /** Returns the URL. What serves it is loaded only here: the tests give a program five seconds to start, and start many at once. */
-async function servePage({ core }: JsonNode, port: number): Promise<string> {
+async function servePage({ core }: Course2021Node, port: number): Promise<string> {
   const [{ serveNode }, { serveWeb }] = await Promise.all([
     import('../api/serve-node.js'),
     import('../api/gateway/web-server.js'),

@@ -12,36 +12,36 @@ import { suggestSpelling } from '../core/protocol/spelling.js';
 import {
   type ClassSubmissions,
   findSubmissions,
-  participantOf,
+  getMoodleParticipantId,
   type Submission,
 } from '../coursework/grader/find-submissions.js';
 import {
-  askTeacher,
   type ClassGrades,
-  findClassBreaches,
-  firstReason,
+  formatWaiverNotice,
   type Grade,
+  getFirstFailureTitle,
   gradeClass,
   type SubmissionResult,
+  summarizeFailedRequirements,
 } from '../coursework/grader/grade-class.js';
 import {
-  commandsOf,
-  type GivenCommands,
-  type Grading,
-  isOf,
+  belongsToStudent,
+  type CommandOverrides,
+  type GradingConfig,
+  getCommandOverrides,
   parseGradingFile,
 } from '../coursework/grader/grading-file.js';
 import {
-  chooseJobs,
-  deservesRepetition,
   findCommonFailures,
   type GraderOptions,
   GradingQueue,
+  getDefaultJobCount,
   gradeSubmission,
   notYetGraded,
   type QueuedSubmission,
+  shouldRetry,
 } from '../coursework/grader/grading-queue.js';
-import { fingerprintOf, ResultStore } from '../coursework/grader/result-store.js';
+import { computeFingerprint, ResultStore } from '../coursework/grader/result-store.js';
 import { ensureDirectory } from '../node/storage/ensure-directory.js';
 import { alignLeft, truncate } from '../testbed/report/terminal/width.js';
 import { COURSE_2018 } from '../testbed/scenario/courses/peerster.js';
@@ -152,7 +152,7 @@ async function grade(paths: readonly string[], flags: GradeFlags, io: Io): Promi
   const commands = { build, node, client };
   const grading = { ...readGrading(flags, io), commands };
   const programs = [{ student: '' }, ...grading.programs].map(({ student }) =>
-    programIn('.', commandsOf(grading, student), false),
+    programIn('.', getCommandOverrides(grading, student), false),
   ); // these commands may be wrong
   const clients = programs.flatMap(({ client }) => (client === undefined ? [] : parseClientTemplate(client)));
   const { ui: _, ...asked } = COURSE_2018.programs.clientFlags;
@@ -173,7 +173,7 @@ async function grade(paths: readonly string[], flags: GradeFlags, io: Io): Promi
   const grader = {
     ...{ grading, isSandboxed, supervisor, scratch, signal, outage: { fault: '', until: 0 } },
     workerCommand: (directory: string) => [process.execPath, program, 'grade', WORKER, directory],
-    programIn: (directory: string, given: GivenCommands) => programIn(directory, given, isSandboxed),
+    createProgram: (directory: string, given: CommandOverrides) => programIn(directory, given, isSandboxed),
   };
   try {
     await gradeFound(paths, grader, flags, io);
@@ -194,13 +194,13 @@ async function gradeFound(paths: readonly string[], grader: GraderOptions, flags
   checkSubmissions(found.submissions, to);
   showFound(found, io);
   for (const { student } of grading.programs)
-    if (!found.submissions.some(({ name }) => isOf(student, name)))
+    if (!found.submissions.some(({ name }) => belongsToStudent(student, name)))
       io.err(`warning: the grading file has commands for "${student}", but no such submission was found\n`);
   await reportGrades(to, await gradeAll(found.submissions, grader, flags, io), io);
 }
 
 /** Throws UsageError for commands that cannot be. */
-function programIn(directory: string, commands: GivenCommands, isSandboxed: boolean): ExternalProgram {
+function programIn(directory: string, commands: CommandOverrides, isSandboxed: boolean): ExternalProgram {
   return { ...(programFromFlags({ directory, ...commands }) as ExternalProgram), isSandboxed };
 }
 
@@ -249,7 +249,7 @@ function checkSubmissions(submissions: readonly Submission[], to: string): void 
 function readGrading(
   { grading: file, profile, homework }: Pick<GradeFlags, 'grading' | 'profile' | 'homework'>,
   io: Io,
-): Grading {
+): GradingConfig {
   if (file !== undefined && (profile ?? homework) !== undefined)
     throw new UsageError(
       '--profile and --homework cannot be used with --grading; set "profile" and "homework" in the grading file instead',
@@ -271,7 +271,7 @@ function readGrading(
 }
 
 /** Every node of a graded network is the submission. */
-function checkNetworks({ networks }: Grading): void {
+function checkNetworks({ networks }: GradingConfig): void {
   const other = networks.find(({ scenario }) => scenario.programs.length > 0);
   if (other !== undefined)
     throw new UsageError(
@@ -301,11 +301,16 @@ async function reportGrades(directory: string, graded: ClassGrades, io: Io): Pro
   const { writeReports } = await loadReports();
   await writeReports(directory, graded);
   io.out(`\ngrades  ${join(directory, 'grades.csv')} (also grades.xlsx)\nreport  ${join(directory, 'index.html')}\n`);
-  const remarks = [askTeacher(findClassBreaches(graded)) ?? [], ...graded.grades.map((grade) => grade.remarks)].flat();
+  const remarks = [
+    formatWaiverNotice(summarizeFailedRequirements(graded)) ?? [],
+    ...graded.grades.map((grade) => grade.remarks),
+  ].flat();
   for (const remark of new Set(remarks)) io.out(`warning  ${remark}\n`);
-  const doubts = new Set(graded.grades.flatMap((grade) => grade.doubts));
+  const doubts = new Set(graded.grades.flatMap((grade) => grade.reviewNotes));
   for (const doubt of doubts) {
-    const students = graded.grades.flatMap((grade) => (grade.doubts.includes(doubt) ? grade.result.submission : []));
+    const students = graded.grades.flatMap((grade) =>
+      grade.reviewNotes.includes(doubt) ? grade.result.submission : [],
+    );
     io.out(`needs review  ${students.join(', ')}: ${doubt}\n`);
   }
   if (doubts.size > 0) throw new ExitError(UNDECIDED_STATUS);
@@ -332,20 +337,20 @@ async function gradeAll(
   flags: GradeFlags,
   io: Io,
 ): Promise<ClassGrades> {
-  const { outputDir: to, jobs = chooseJobs(), regrade = [] } = flags;
+  const { outputDir: to, jobs = getDefaultJobCount(), regrade = [] } = flags;
   const store = new ResultStore(join(to, 'results'));
   const candidates = await findCandidates(submissions, store, grader, regrade);
   const results = new Map<string, SubmissionResult>();
-  for (const { known } of candidates)
+  for (const { cachedResult: known } of candidates)
     if (known !== undefined && known.isTimedOut !== true) results.set(known.submission, known);
   const judged = () => judgeTogether(submissions, results, grader.grading);
   const before = judged();
   const remaining = candidates
-    .map((candidate, at) => ({ ...candidate, known: candidate.known && before[at] }))
-    .filter(({ known }) => known === undefined || deservesRepetition(known));
+    .map((candidate, at) => ({ ...candidate, cachedResult: candidate.cachedResult && before[at] }))
+    .filter(({ cachedResult }) => cachedResult === undefined || shouldRetry(cachedResult));
   const grades = () => gradeClass(grader.grading, judged());
   io.out(describeWork(remaining.length, candidates.length - remaining.length, jobs));
-  const { writeReports, writeTexts } = await loadReports();
+  const { writeReports, writeTextReports: writeTexts } = await loadReports();
   await writeReports(to, grades());
   const queue = new GradingQueue({
     jobs,
@@ -362,7 +367,7 @@ async function gradeAll(
   await queue.run(remaining).finally(() => display.close());
   if (grader.signal.aborted) {
     await writeReports(to, grades());
-    const { length } = judged().filter((result) => !deservesRepetition(result));
+    const { length } = judged().filter((result) => !shouldRetry(result));
     throw new Error(
       `interrupted after grading ${length} of ${submissions.length} submissions; run the same command again to resume`,
     );
@@ -374,7 +379,7 @@ async function gradeAll(
 function judgeTogether(
   submissions: readonly Submission[],
   results: ReadonlyMap<string, SubmissionResult>,
-  { penalizeSharedFailures }: Grading,
+  { penalizeSharedFailures }: GradingConfig,
 ): readonly SubmissionResult[] {
   const resultOf = ({ name }: Submission) => results.get(name) ?? notYetGraded(name);
   const common = penalizeSharedFailures
@@ -382,7 +387,7 @@ function judgeTogether(
     : findCommonFailures(submissions.filter(({ directory }) => directory !== undefined).map(resultOf));
   return submissions.map((submission) => ({
     ...(common.find((result) => result.submission === submission.name) ?? resultOf(submission)),
-    participant: participantOf(submission),
+    participant: getMoodleParticipantId(submission),
   }));
 }
 
@@ -399,18 +404,18 @@ async function findCandidates(
   regrade: readonly string[],
 ): Promise<readonly QueuedSubmission[]> {
   const names = submissions.flatMap(({ name }) => [name, dirname(name)]);
-  const unknown = regrade.find((student) => !names.some((name) => isOf(student, name)));
+  const unknown = regrade.find((student) => !names.some((name) => belongsToStudent(student, name)));
   const near = suggestSpelling(unknown ?? '', names);
   if (unknown !== undefined)
     throw new UsageError(`unknown submission "${unknown}"${near === undefined ? '' : `; did you mean "${near}"?`}`);
   const program = createHash('sha256').update(readFileSync(findBuiltProgram())).digest('hex');
   const candidates: QueuedSubmission[] = [];
   for (const submission of submissions) {
-    const fingerprint = await fingerprintOf(submission, { grading, isSandboxed, program });
-    const known = regrade.some((student) => isOf(student, submission.name))
+    const fingerprint = await computeFingerprint(submission, { grading, isSandboxed, program });
+    const known = regrade.some((student) => belongsToStudent(student, submission.name))
       ? undefined
       : store.read(submission.name, fingerprint);
-    candidates.push({ submission, fingerprint, known });
+    candidates.push({ submission, fingerprint, cachedResult: known });
   }
   return candidates;
 }
@@ -444,7 +449,7 @@ class ClassDisplay {
     if (grade.result.failure === undefined) this.seconds.push(grade.result.seconds);
     this.progressLine.clear();
     this.io.out(
-      `${`${place}  ${alignLeft(submission, 24)} ${points}  ${firstReason(grade) || grade.doubts.join('; ')}`.trimEnd()}\n`,
+      `${`${place}  ${alignLeft(submission, 24)} ${points}  ${getFirstFailureTitle(grade) || grade.reviewNotes.join('; ')}`.trimEnd()}\n`,
     );
     this.update();
   }
@@ -460,7 +465,7 @@ class ClassDisplay {
   }
 
   private describe(): string {
-    const { waiting, undecided, active } = this.queue.state;
+    const { waiting, pendingRetries: undecided, active } = this.queue.state;
     const now = performance.now();
     const running = [...active]
       .map(([{ submission }, beganAt]) => `${submission.name} (${formatMinutes((now - beganAt) / 1_000)})`)

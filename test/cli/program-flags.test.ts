@@ -9,7 +9,7 @@ import {
   programChoicesFromFlags,
   programFromFlags,
 } from '../../src/cli/network/options.js';
-import { requirementsNamed } from '../../src/coursework/conformance/checks/all.js';
+import { selectRequirements } from '../../src/coursework/conformance/checks/all.js';
 import { parseClientCommand, parseNodeCommand } from '../../src/testbed/scenario/programs/commands.js';
 import type { ExternalProgram } from '../../src/testbed/scenario/programs/external-program.js';
 import { makeTestDirectory } from '../support/test-directory.js';
@@ -135,7 +135,7 @@ describe('peerster conform', () => {
     [' g5 , o1', ['G5', 'O1']],
     ['Anti-entropy,M', ['anti-entropy', 'M']],
   ])('--only %s', (text, asked) => {
-    expect(parseRequirements(text)).toEqual(new Set(asked.flatMap(requirementsNamed)));
+    expect(parseRequirements(text)).toEqual(new Set(asked.flatMap(selectRequirements)));
   });
 
   test.each(['12', 'Z1', 'G5;M', 'gossip', ''])('--only %j is refused, as it was typed', (text) => {

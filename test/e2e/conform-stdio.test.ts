@@ -1,6 +1,6 @@
 // @module-tag virtual-time
 import { beforeAll, describe, expect, test } from 'vitest';
-import { harnessOptionsFor } from '../../src/coursework/conformance/harness/harness.js';
+import { createHarnessOptions } from '../../src/coursework/conformance/harness/harness.js';
 import type { Requirement } from '../../src/coursework/conformance/requirement.js';
 import { type ConformanceResult, runConformance } from '../../src/coursework/conformance/run-conformance.js';
 import { DEFAULT_PROGRAM } from '../../src/testbed/scenario/programs/external-program.js';
@@ -24,7 +24,7 @@ test('what a stdio node sends to itself, or to nobody, is lost', async () => {
   const program = { ...DEFAULT_PROGRAM, interface: 'stdio', node: `node -e '${SENDS_TO_ITSELF}' --` } as const;
   const options = { only: new Set<Requirement>(['A1']), jobs: 1, attempts: 1 };
   const { failures, requirements } = await runConformance(
-    harnessOptionsFor(program, { ack: 1_000, antiEntropy: 1_000 }),
+    createHarnessOptions(program, { ack: 1_000, antiEntropy: 1_000 }),
     options,
   );
   expect([failures, requirements.map(({ state }) => state)]).toEqual([[], ['failed']]);
@@ -39,7 +39,7 @@ describe('a node in Go that answers over stdio, judged in virtual time', require
   function judge(flag: string, only?: Requirement, client?: string): Promise<ConformanceResult> {
     const program = { ...DEFAULT_PROGRAM, interface: 'stdio', node: `${directory}/Peerster ${flag}`, client } as const;
     const options = { only: only && new Set([only]), jobs: 1, attempts: 3, strict: only !== undefined };
-    return runConformance(harnessOptionsFor(program, { ack: 1_000, antiEntropy: 1_000 }), options);
+    return runConformance(createHarnessOptions(program, { ack: 1_000, antiEntropy: 1_000 }), options);
   }
 
   test.each(VARIANTS)('is accused of nothing, written as it may be: %s', async (variant) => {
@@ -57,7 +57,7 @@ describe('a node in Go that answers over stdio, judged in virtual time', require
       const node = `${directory}/Peerster -variant=slow-start -mutant=${mutant}`;
       const program = { ...DEFAULT_PROGRAM, interface: 'stdio', node } as const;
       const options = { only: only && new Set([only]), jobs: 1, attempts: 1 };
-      const result = await runConformance(harnessOptionsFor(program, { ack: 400, antiEntropy }), options);
+      const result = await runConformance(createHarnessOptions(program, { ack: 400, antiEntropy }), options);
       expect(result.failures).toEqual([]);
       return result.requirements.filter(({ state }) => state === 'failed').map(({ requirement }) => requirement);
     }

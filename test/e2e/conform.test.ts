@@ -1,6 +1,6 @@
 import { beforeAll, describe, test } from 'vitest';
 import { REQUIREMENTS } from '../../src/coursework/conformance/checks/all.js';
-import { Deadlines, harnessOptionsFor } from '../../src/coursework/conformance/harness/harness.js';
+import { createHarnessOptions, Deadlines } from '../../src/coursework/conformance/harness/harness.js';
 import { evidenceLines } from '../../src/coursework/conformance/report.js';
 import type { Requirement } from '../../src/coursework/conformance/requirement.js';
 import {
@@ -21,7 +21,7 @@ const PROFILE = { ack: 400, antiEntropy: 600 };
 type Options = Partial<ConformanceOptions> & { readonly soon?: number };
 
 function checkNode(node: string, client: string, options: Options = {}): Promise<ConformanceResult> {
-  const harnessOptions = harnessOptionsFor({ ...DEFAULT_PROGRAM, node, client }, PROFILE);
+  const harnessOptions = createHarnessOptions({ ...DEFAULT_PROGRAM, node, client }, PROFILE);
   const deadlines = new Deadlines(PROFILE, options.soon);
   return runConformance({ ...harnessOptions, deadlines }, { jobs: 6, attempts: 3, strict: true, ...options });
 }

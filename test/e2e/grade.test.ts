@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { parseGradingFile } from '../../src/coursework/grader/grading-file.js';
 import {
-  deservesRepetition,
   gradeSubmission,
   readWorkerFile,
+  shouldRetry,
   writeWorkerFile,
 } from '../../src/coursework/grader/grading-queue.js';
 import { runWorker } from '../../src/coursework/grader/play-submission.js';
@@ -202,10 +202,10 @@ async function gradeProgram(
     grading: parseGradingFile(grading, 'grading.yaml', () => ''),
     workerCommand: () => ['false'],
     outage,
-    programIn: (directory: string) => shellProgram('true', { directory, ...changes }),
+    createProgram: (directory: string) => shellProgram('true', { directory, ...changes }),
   };
   const submission = { name: 'ann', path: directory, directory, problem: undefined };
-  return gradeSubmission({ submission, fingerprint: '', known: undefined }, undefined, options);
+  return gradeSubmission({ submission, fingerprint: '', cachedResult: undefined }, undefined, options);
 }
 
 test('a build that speaks of a full disk has failed by itself where the disk has room', async () => {
@@ -217,7 +217,7 @@ test('a build that speaks of a full disk has failed by itself where the disk has
 
 test('a machine that lacks a tool, or what the trial of a recipe needs, says nothing about a submission', async () => {
   const lacking = await gradeProgram({ build: ['gocc -o Peerster .'] });
-  expect([lacking.failure, deservesRepetition(lacking)]).toEqual([
+  expect([lacking.failure, shouldRetry(lacking)]).toEqual([
     expect.stringContaining('gocc is not installed on this machine'),
     true,
   ]);
@@ -268,11 +268,11 @@ test("a program that the teacher names is built by the submission's Makefile, an
     expect((await gradeProgram({ client: command }, undefined, files({ 'sh/a': '' }))).failure).not.toContain(
       'the configured commands',
     );
-  expect(deservesRepetition(await gradeProgram({ client, build: ['exit 124'] }))).toBe(true); // `timeout` ended it
+  expect(shouldRetry(await gradeProgram({ client, build: ['exit 124'] }))).toBe(true); // `timeout` ended it
   const script = 'python3 client/send.py {text}';
   for (const changes of [{ client }, { client, build: ['true'] }, { client: script }, { build: ['./build.sh'] }]) {
     const result = await gradeProgram(changes, undefined, directory);
-    expect([result.failure, result.isGraderFailure, deservesRepetition(result)]).toEqual([
+    expect([result.failure, result.isGraderFailure, shouldRetry(result)]).toEqual([
       expect.stringMatching(/^the configured commands do not work for this submission: .*\/(?:send|build\.sh)/),
       true,
       false,
@@ -290,11 +290,7 @@ test('where nothing shows how a node is built, or nobody knows which one is mean
     [two, 'found more than one Python file with -gossipAddr: a.py, b.py'],
   ] as const) {
     const result = await gradeProgram({ node: '' }, undefined, handIn);
-    expect([result.failure, result.isGraderFailure, deservesRepetition(result)]).toEqual([
-      `${reason}; ${asked}`,
-      true,
-      false,
-    ]);
+    expect([result.failure, result.isGraderFailure, shouldRetry(result)]).toEqual([`${reason}; ${asked}`, true, false]);
   }
 });
 
@@ -315,7 +311,7 @@ test('where nothing shows how a client is built, the teacher is asked, and nobod
   const result = await gradeProgram({}, undefined, handIn, GRADING);
   const unknown =
     /^cannot determine how to build the client from client\/client\.c; .*programs: \{ student: "ann", client: \.\/client\/client \}/;
-  expect([result.failure, result.isGraderFailure, deservesRepetition(result)]).toEqual([
+  expect([result.failure, result.isGraderFailure, shouldRetry(result)]).toEqual([
     expect.stringMatching(unknown),
     true,
     false,

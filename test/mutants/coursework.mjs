@@ -9,7 +9,7 @@ export const COURSEWORK = [
   [
     'one-violation-of-many-attempts-is-enough',
     'conformance/run-conformance.ts',
-    '.length >= often);',
+    '.length >= minViolations);',
     '.length >= 1);',
   ],
   [
@@ -30,11 +30,11 @@ export const COURSEWORK = [
     'if (failures.length > 0)',
     'if (failures.length > results.length)',
   ],
-  ['unfit-machine-costs-points', 'grader/grade-class.ts', '.filter((run) => !isUndecided(run))', ''],
+  ['unfit-machine-costs-points', 'grader/grade-class.ts', '.filter((run) => !isInvalidatedByOverload(run))', ''],
   [
     'what-most-break-costs-points',
     'grader/grade-class.ts',
-    'free.has(each.requirement) ? 1 : shares[each.outcome]',
+    'waived.has(each.requirement) ? 1 : shares[each.outcome]',
     'shares[each.outcome]',
   ],
   [
@@ -46,20 +46,20 @@ export const COURSEWORK = [
   [
     'requirement-of-the-teacher-is-only-advice',
     'grader/grade-class.ts',
-    " || (check?.state === 'warning' && isOwn)",
+    "|| (check?.state === 'warning' && hasOwnPoints)",
     '',
   ],
   [
     'report-of-a-student-who-left-stays',
     'grader/grade-reports.ts',
-    'if (kept.has(name) || !existsSync(page)) continue;',
+    'if (currentNames.has(name) || !existsSync(page)) continue;',
     'continue;',
   ],
   [
     'late-submission-is-graded-again-and-again',
     'grader/grading-queue.ts',
-    'const { isTimedOut: _, ...alone } = hasFailedSince',
-    'const alone = hasFailedSince',
+    'const { isTimedOut: _, ...latest } = hasFailedSince',
+    'const latest = hasFailedSince',
   ],
   [
     'repeated-network-loses-the-checked-requirements',

@@ -4,7 +4,7 @@
 import { sha256 } from '../../core/hashing/sha256.js';
 import { Random } from '../../core/protocol/random.js';
 
-const CHUNK = 8_192;
+const CHUNK_SIZE_BYTES = 8_192;
 
 /**
  * A long, non-ASCII payload that exposes small buffers and encoding bugs. A datagram with this payload still fits in
@@ -23,8 +23,8 @@ export class ChunkedFile {
   readonly metahash: Uint8Array;
 
   constructor(readonly bytes: Uint8Array) {
-    this.chunks = Array.from({ length: Math.ceil(bytes.length / CHUNK) }, (_, i) =>
-      bytes.subarray(i * CHUNK, (i + 1) * CHUNK),
+    this.chunks = Array.from({ length: Math.ceil(bytes.length / CHUNK_SIZE_BYTES) }, (_, i) =>
+      bytes.subarray(i * CHUNK_SIZE_BYTES, (i + 1) * CHUNK_SIZE_BYTES),
     );
     this.hashes = this.chunks.map((chunk) => sha256(chunk));
     this.metafile = new Uint8Array(Buffer.concat(this.hashes));
@@ -43,28 +43,27 @@ export class ChunkedFile {
 
   /** Returns the metafile or chunk with the given hash, or undefined if the hash matches neither. */
   block(hash: Uint8Array): Uint8Array | undefined {
-    const at = this.hashes.findIndex((each) => areEqual(each, hash));
-    return areEqual(this.metahash, hash) ? this.metafile : this.chunks[at];
+    const at = this.hashes.findIndex((each) => bytesEqual(each, hash));
+    return bytesEqual(this.metahash, hash) ? this.metafile : this.chunks[at];
   }
 }
 
 /** A file whose size is not a multiple of the 8,192-byte chunk size. */
-export const ODD = ChunkedFile.ofLength(20_000);
+export const UNALIGNED_FILE = ChunkedFile.ofLength(20_000);
 /** A file whose size is an exact multiple of the 8,192-byte chunk size. */
-export const EVEN = ChunkedFile.ofLength(16_384);
+export const ALIGNED_FILE = ChunkedFile.ofLength(16_384);
 
 /**
  * Contents of the files that are placed in the node's working directory for its client to share, keyed by relative
  * path.
  */
 export const SHARED_FILES = Object.fromEntries(
-  Object.entries({ 'odd.bin': ODD, 'even.bin': EVEN, 'reading-list.txt': ODD }).map(([name, { bytes }]) => [
-    `_SharedFiles/${name}`,
-    Buffer.from(bytes).toString('latin1'),
-  ]),
+  Object.entries({ 'odd.bin': UNALIGNED_FILE, 'even.bin': ALIGNED_FILE, 'reading-list.txt': UNALIGNED_FILE }).map(
+    ([name, { bytes }]) => [`_SharedFiles/${name}`, Buffer.from(bytes).toString('latin1')],
+  ),
 );
 
-export function areEqual(one: Uint8Array, other: Uint8Array): boolean {
+export function bytesEqual(one: Uint8Array, other: Uint8Array): boolean {
   return Buffer.compare(one, other) === 0;
 }
 

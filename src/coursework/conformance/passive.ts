@@ -12,17 +12,27 @@ import type { Requirement } from './requirement.js';
 const ADDRESS = String.raw`\d+\.\d+\.\d+\.\d+:\d+`;
 
 /** Formats of the known output lines, each with its requirement, its leading keywords, a pattern and an example. */
-const LINE_FORMS = [
-  lineForm('O3', 'CLIENT MESSAGE', ' .+', ' hello'),
-  lineForm('O5', 'SIMPLE MESSAGE', String.raw` origin \S+ from @ contents( .*)?`, ' origin Ann from @ contents hello'),
-  lineForm('O6', 'RUMOR origin', String.raw` .* from @ ID \d+ contents( .*)?`, ' Ann from @ ID 1 contents hello'),
-  lineForm('O7', 'STATUS from', String.raw` @( peer .* nextID \d+)*`, ' @ peer Ann nextID 2 peer Bob nextID 1'),
-  lineForm('O8', 'PEERS', '( @(,@)*)?', ' @,127.0.0.1:5001'),
-  lineForm('O9', 'MONGERING', ' with @'),
-  lineForm('O10', 'FLIPPED COIN', ' sending rumor to @'),
-  lineForm('O11', 'IN SYNC WITH', ' @'),
-  lineForm('O12', 'DSDV', ' .* @', ' Ann @'),
-  lineForm(
+const LINE_FORMATS = [
+  defineLineFormat('O3', 'CLIENT MESSAGE', ' .+', ' hello'),
+  defineLineFormat(
+    'O5',
+    'SIMPLE MESSAGE',
+    String.raw` origin \S+ from @ contents( .*)?`,
+    ' origin Ann from @ contents hello',
+  ),
+  defineLineFormat(
+    'O6',
+    'RUMOR origin',
+    String.raw` .* from @ ID \d+ contents( .*)?`,
+    ' Ann from @ ID 1 contents hello',
+  ),
+  defineLineFormat('O7', 'STATUS from', String.raw` @( peer .* nextID \d+)*`, ' @ peer Ann nextID 2 peer Bob nextID 1'),
+  defineLineFormat('O8', 'PEERS', '( @(,@)*)?', ' @,127.0.0.1:5001'),
+  defineLineFormat('O9', 'MONGERING', ' with @'),
+  defineLineFormat('O10', 'FLIPPED COIN', ' sending rumor to @'),
+  defineLineFormat('O11', 'IN SYNC WITH', ' @'),
+  defineLineFormat('O12', 'DSDV', ' .* @', ' Ann @'),
+  defineLineFormat(
     'O13',
     'PRIVATE',
     String.raw` origin .* hop-limit \d+ contents( .*)?`,
@@ -31,7 +41,7 @@ const LINE_FORMS = [
 ];
 
 /** Defines the format of an output line. In `rest` and `example`, `@` is a placeholder for an `ip:port` address. */
-function lineForm(requirement: Requirement, start: string, rest: string, example = rest) {
+function defineLineFormat(requirement: Requirement, start: string, rest: string, example = rest) {
   const pattern = new RegExp(`^${start}${rest.replaceAll('@', ADDRESS)}$`);
   return { requirement, start, pattern, example: start + example.replaceAll('@', '127.0.0.1:5000') };
 }
@@ -41,19 +51,19 @@ export const LINE_REQUIREMENTS: Readonly<Record<Requirement, string>> = {
 };
 
 /** Returns the format whose keywords start `line`, or undefined if the line is not a known output line. */
-export function formOf(line: string) {
-  return LINE_FORMS.find(({ start }) => line === start || line.startsWith(`${start} `));
+export function findLineFormat(line: string) {
+  return LINE_FORMATS.find(({ start }) => line === start || line.startsWith(`${start} `));
 }
 
 /**
  * Returns the requirements for which at least one line has the correct format. For these requirements, other lines that
  * start with the same keywords are treated as debug output.
  */
-export function formsKept(lines: readonly string[]): ReadonlySet<Requirement> {
+export function findWellFormedRequirements(lines: readonly string[]): ReadonlySet<Requirement> {
   return new Set(
     lines.flatMap((line) => {
-      const form = formOf(line);
-      return form?.pattern.test(line.trimEnd()) === true ? form.requirement : [];
+      const format = findLineFormat(line);
+      return format?.pattern.test(line.trimEnd()) === true ? format.requirement : [];
     }),
   );
 }
@@ -62,10 +72,10 @@ export function formsKept(lines: readonly string[]): ReadonlySet<Requirement> {
  * Returns the requirement that a line violates and a description of the expected format. Returns undefined if the line
  * is well formed or is not a known output line. Message payloads are not checked.
  */
-export function lineViolation(line: string): readonly [Requirement, string] | undefined {
-  const form = formOf(line);
-  if (form === undefined) return undefined;
-  const { requirement, pattern, example } = form;
+export function findLineViolation(line: string): readonly [Requirement, string] | undefined {
+  const format = findLineFormat(line);
+  if (format === undefined) return undefined;
+  const { requirement, pattern, example } = format;
   const trimmed = line.trimEnd();
   if (!pattern.test(trimmed)) return [requirement, `a line like "${example}"`];
   return trimmed === line ? undefined : ['O1', 'no trailing whitespace'];
@@ -83,7 +93,7 @@ export const WIRE_REQUIREMENTS: Readonly<Record<Requirement, string>> = {
 };
 
 /** Returns the encoding requirements that a datagram violates, each with a description of the expected encoding. */
-export function wireViolations(bytes: Uint8Array): readonly (readonly [Requirement, string])[] {
+export function findWireViolations(bytes: Uint8Array): readonly (readonly [Requirement, string])[] {
   const { fields, disposition } = explain(bytes, 'course');
   if (disposition.dropped && disposition.reason === 'oversize')
     return [['W17', `at most ${LIMITS.datagramBytes} bytes`]];
@@ -95,7 +105,7 @@ export function wireViolations(bytes: Uint8Array): readonly (readonly [Requireme
   if (disposition.dropped && disposition.reason === 'bad-message-count') return [['W2', disposition.message]];
   const order = outOfOrder(fields);
   if (order !== undefined) return [['W5', `fields in ascending order (${order})`]];
-  const absent = fields.flatMap(missingFields)[0];
+  const absent = fields.flatMap(findMissingFields)[0];
   if (absent !== undefined) return [['W6', absent]];
   return hasLongVarints(bytes, fields) ? [['W14', 'the shortest encoding of each varint']] : [];
 }
@@ -103,14 +113,14 @@ export function wireViolations(bytes: Uint8Array): readonly (readonly [Requireme
 /**
  * Fields that may be absent. Only nodes of the `reference` dialect write `route`, and `keywords` may be an empty list.
  */
-const OPTIONAL = new Set(['StatusPacket.route', 'SearchRequest.keywords']);
+const OPTIONAL_FIELDS = new Set(['StatusPacket.route', 'SearchRequest.keywords']);
 
-function missingFields(field: ExplainedField): readonly string[] {
+function findMissingFields(field: ExplainedField): readonly string[] {
   return nestedMessages([field]).flatMap(({ name, fields }) =>
     Object.entries(GOSSIP_SCHEMA[name])
       .filter(
         ([number, [label, kind]]) =>
-          Number(number) < 16 && !(kind in GOSSIP_SCHEMA) && !OPTIONAL.has(`${name}.${label}`),
+          Number(number) < 16 && !(kind in GOSSIP_SCHEMA) && !OPTIONAL_FIELDS.has(`${name}.${label}`),
       )
       .filter(([number]) => !fields.some((each) => each.number === Number(number)))
       .map(([number, [label]]) => `field ${number} (${label}) of ${name} to be present`),

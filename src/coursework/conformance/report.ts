@@ -22,7 +22,7 @@ import type {
  * Maximum number of failed requirements that are shown with evidence unless the report is verbose. Fixing one failure
  * often fixes the others.
  */
-const MOST_SHOWN = 3;
+const MAX_DETAILED_FAILURES = 3;
 
 /**
  * Formats conformance results for a terminal: program failures, evidence for failed requirements, a summary table and
@@ -30,21 +30,21 @@ const MOST_SHOWN = 3;
  *
  * @param isVerbose Whether to show all evidence and one table row per requirement.
  */
-export function conformanceReport(result: ConformanceResult, isVerbose: boolean): readonly Line[] {
+export function formatConformanceReport(result: ConformanceResult, isVerbose: boolean): readonly Line[] {
   const { failures, requirements } = result;
-  const broken = brokenResults(requirements);
-  const shown = isVerbose ? broken : broken.slice(0, MOST_SHOWN);
-  const table = isVerbose ? requirementTable(requirements) : topicLines(requirements);
+  const failed = getFailedResults(requirements);
+  const shown = isVerbose ? failed : failed.slice(0, MAX_DETAILED_FAILURES);
+  const table = isVerbose ? requirementTable(requirements) : sectionLines(requirements);
   return [
     ...failures.flatMap(failureLines),
     ...shown.flatMap((each) => violationLines(each, isVerbose)),
     ...table,
     ...(table.length === 0 ? [] : [[span('')]]),
     countLine(requirements),
-    ...hiddenEvidence(broken.slice(shown.length)),
-    ...adviceLine(requirements),
-    ...notJudgedLine(requirements),
-    [span('next        ', 'bold'), span(nextStep(result))],
+    ...hiddenEvidence(failed.slice(shown.length)),
+    ...warningsLine(requirements),
+    ...untestedLine(requirements),
+    [span('next        ', 'bold'), span(suggestNextStep(result))],
   ];
 }
 
@@ -62,7 +62,9 @@ function violationLines(
     span(`${requirement}  ${description || sectionLink(requirement)}`, 'bold'),
   ];
   const lines =
-    evidence === undefined ? [] : evidenceLines(requirement, evidence, isVerbose ? Number.POSITIVE_INFINITY : SHOWN);
+    evidence === undefined
+      ? []
+      : evidenceLines(requirement, evidence, isVerbose ? Number.POSITIVE_INFINITY : DEFAULT_MAX_EVIDENCE_ENTRIES);
   return [head, ...lines.map((line): Line => [span(`  ${printable(line)}`)]), [span('')]];
 }
 
@@ -84,7 +86,7 @@ function hiddenEvidence(hidden: readonly RequirementResult[]): readonly Line[] {
   return [[span('also failed ', 'bold'), span(`${names} (use --verbose for details)`)]];
 }
 
-function adviceLine(results: readonly RequirementResult[]): readonly Line[] {
+function warningsLine(results: readonly RequirementResult[]): readonly Line[] {
   const names = results.flatMap(({ requirement, state }) => (state === 'warning' ? requirement : [])).join(' ');
   return names === ''
     ? []
@@ -100,14 +102,14 @@ function adviceLine(results: readonly RequirementResult[]): readonly Line[] {
  * Returns the summary of untested requirements. The summary counts mandatory and optional requirements separately, and
  * explains why the first mandatory requirement was not tested.
  */
-function notJudgedLine(results: readonly RequirementResult[]): readonly Line[] {
-  const missed = missedResults(results);
-  const others = countStates(results).skipped - missed.length;
-  const [first] = missed;
+function untestedLine(results: readonly RequirementResult[]): readonly Line[] {
+  const untested = getUntestedResults(results);
+  const others = countStates(results).skipped - untested.length;
+  const [first] = untested;
   const parts = [
     ...(first === undefined
       ? []
-      : [`${missed.length} required by the course, starting with ${first.requirement}: ${printable(first.note)}`]),
+      : [`${untested.length} required by the course, starting with ${first.requirement}: ${printable(first.note)}`]),
     ...(others === 0 ? [] : [`${others} not required by the course`]),
   ];
   return parts.length === 0
@@ -127,13 +129,13 @@ const STATES: Readonly<Record<RequirementState, readonly [name: string, style: S
  * Returns one table row per requirement. Consecutive requirements that were skipped for the same reason share a row.
  */
 function requirementTable(results: readonly RequirementResult[]): readonly Line[] {
-  return inRuns(results, isAlike).map((run) =>
+  return groupConsecutive(results, canShareRow).map((run) =>
     row(run[0] as RequirementResult, formatRun(run.map(({ requirement }) => requirement))),
   );
 }
 
 /** Splits `items` into groups of consecutive items. A new group starts wherever `isTogether` returns false. */
-function inRuns<T>(items: readonly T[], isTogether: (one: T, next: T) => boolean): readonly (readonly T[])[] {
+function groupConsecutive<T>(items: readonly T[], isTogether: (one: T, next: T) => boolean): readonly (readonly T[])[] {
   const runs: T[][] = [];
   for (const [at, item] of items.entries())
     if (at > 0 && isTogether(items[at - 1] as T, item)) runs.at(-1)?.push(item);
@@ -141,9 +143,9 @@ function inRuns<T>(items: readonly T[], isTogether: (one: T, next: T) => boolean
   return runs;
 }
 
-function isAlike(one: RequirementResult, other: RequirementResult): boolean {
+function canShareRow(one: RequirementResult, other: RequirementResult): boolean {
   if (one.state !== 'skipped' || other.state !== 'skipped') return false;
-  return one.note === other.note && isNext(one.requirement, other.requirement);
+  return one.note === other.note && isConsecutive(one.requirement, other.requirement);
 }
 
 function row({ state, description, note }: RequirementResult, name: string): Line {
@@ -156,17 +158,17 @@ function row({ state, description, note }: RequirementResult, name: string): Lin
   ];
 }
 
-const WIDTH = Math.max(...Object.values(SECTIONS).map((title) => title.length)) + 2;
+const SECTION_COLUMN_WIDTH = Math.max(...Object.values(SECTIONS).map((title) => title.length)) + 2;
 
 /** Returns one line for each protocol section that has tested requirements, with the requirements grouped by state. */
-function topicLines(results: readonly RequirementResult[]): readonly Line[] {
+function sectionLines(results: readonly RequirementResult[]): readonly Line[] {
   return Object.entries(SECTIONS).flatMap(([letter, title]) => {
-    const states = statesOf(results.filter(({ requirement }) => requirement.startsWith(letter)));
-    return states.length === 0 ? [] : [[span(title.padEnd(WIDTH), 'bold'), ...states]];
+    const states = formatStates(results.filter(({ requirement }) => requirement.startsWith(letter)));
+    return states.length === 0 ? [] : [[span(title.padEnd(SECTION_COLUMN_WIDTH), 'bold'), ...states]];
   });
 }
 
-function statesOf(results: readonly RequirementResult[]): Line {
+function formatStates(results: readonly RequirementResult[]): Line {
   const parts = (['failed', 'passed', 'warning'] as const).flatMap((state) => {
     const requirements = results.flatMap((result) => (result.state === state ? result.requirement : []));
     const [name, style] = STATES[state];
@@ -177,7 +179,7 @@ function statesOf(results: readonly RequirementResult[]): Line {
 
 /** Formats a sorted list of requirements compactly, for example `G1–G4 G6`. */
 function formatRequirements(requirements: readonly Requirement[]): string {
-  return inRuns(requirements, isNext)
+  return groupConsecutive(requirements, isConsecutive)
     .map((run) => (run.length > 2 ? formatRun(run) : run.join(' ')))
     .join(' ');
 }
@@ -187,7 +189,7 @@ function formatRun(run: readonly Requirement[]): string {
 }
 
 /** Returns whether the second requirement directly follows the first in the same section, for example G5 after G4. */
-function isNext(one: Requirement, other: Requirement): boolean {
+function isConsecutive(one: Requirement, other: Requirement): boolean {
   return one.charAt(0) === other.charAt(0) && Number(other.slice(1)) === Number(one.slice(1)) + 1;
 }
 
@@ -198,20 +200,20 @@ function countStates(results: readonly RequirementResult[]): Readonly<Record<Req
 }
 
 /** Returns a one-line suggestion of what the author of the node should do next. */
-export function nextStep({ failures, requirements: results }: ConformanceResult): string {
+export function suggestNextStep({ failures, requirements: results }: ConformanceResult): string {
   if (failures.length > 0)
     return 'fix the program failure first, because it can hide other problems; see the output above';
-  const [broken] = brokenResults(results);
-  if (broken !== undefined)
-    return `fix ${broken.requirement} first; see ${pagesOf(broken.requirement)}${results.length === 1 ? '' : ` (retest with --only ${broken.requirement})`}`;
-  const judged = new Set(results.flatMap(({ requirement, state }) => (state === 'skipped' ? [] : requirement)));
-  if (judged.size === 0) return 'see docs/conform.md for how to start a node and its client';
-  const [missed] = missedResults(results);
-  if (missed !== undefined) return `${missed.requirement} has not been tested yet; see the reason above`;
+  const [failed] = getFailedResults(results);
+  if (failed !== undefined)
+    return `fix ${failed.requirement} first; see ${formatDocLinks(failed.requirement)}${results.length === 1 ? '' : ` (retest with --only ${failed.requirement})`}`;
+  const tested = new Set(results.flatMap(({ requirement, state }) => (state === 'skipped' ? [] : requirement)));
+  if (tested.size === 0) return 'see docs/conform.md for how to start a node and its client';
+  const [untested] = getUntestedResults(results);
+  if (untested !== undefined) return `${untested.requirement} has not been tested yet; see the reason above`;
   if (results.length === REQUIREMENTS.length)
     return 'run several of these nodes in a network with faults; see docs/external-nodes.md';
   const last = CHAPTERS.findLastIndex(({ requirements }) =>
-    requirements.every((requirement) => judged.has(requirement)),
+    requirements.every((requirement) => tested.has(requirement)),
   );
   const next = last < 0 ? undefined : CHAPTERS[last + 1];
   if (next === undefined) return 'run the same command without --only to test all requirements';
@@ -219,42 +221,42 @@ export function nextStep({ failures, requirements: results }: ConformanceResult)
 }
 
 /** Returns the failed requirements in the order of the guide, so that the most fundamental failures come first. */
-function brokenResults(results: readonly RequirementResult[]): readonly RequirementResult[] {
-  return inOrderOfGuide(results.filter(({ state }) => state === 'failed'));
+function getFailedResults(results: readonly RequirementResult[]): readonly RequirementResult[] {
+  return sortByGuideOrder(results.filter(({ state }) => state === 'failed'));
 }
 
 /** Returns the requirements that the EPFL course mandates but that could not be tested, in the order of the guide. */
-function missedResults(results: readonly RequirementResult[]): readonly RequirementResult[] {
-  return inOrderOfGuide(
+function getUntestedResults(results: readonly RequirementResult[]): readonly RequirementResult[] {
+  return sortByGuideOrder(
     results.filter(({ requirement, state }) => state === 'skipped' && COURSE_2018.requiredIds.has(requirement)),
   );
 }
 
 /** Sorts results by the chapter of docs/guide that introduces their requirement, so that prerequisites come first. */
-export function inOrderOfGuide<T extends { readonly requirement: Requirement }>(results: readonly T[]): readonly T[] {
-  return results.toSorted((one, other) => chapterOf(one.requirement) - chapterOf(other.requirement));
+export function sortByGuideOrder<T extends { readonly requirement: Requirement }>(results: readonly T[]): readonly T[] {
+  return results.toSorted((one, other) => getChapterIndex(one.requirement) - getChapterIndex(other.requirement));
 }
 
 /**
  * Returns the index of the chapter that introduces a requirement. Requirements in no chapter sort after the last
  * chapter.
  */
-function chapterOf(requirement: Requirement): number {
-  const place = CHAPTERS.findIndex(({ requirements }) => requirements.includes(requirement));
-  return place < 0 ? CHAPTERS.length : place;
+function getChapterIndex(requirement: Requirement): number {
+  const index = CHAPTERS.findIndex(({ requirements }) => requirements.includes(requirement));
+  return index < 0 ? CHAPTERS.length : index;
 }
 
-function pagesOf(requirement: Requirement): string {
-  const chapter = CHAPTERS[chapterOf(requirement)];
+function formatDocLinks(requirement: Requirement): string {
+  const chapter = CHAPTERS[getChapterIndex(requirement)];
   return chapter === undefined
     ? sectionLink(requirement)
     : `${sectionLink(requirement)} and docs/guide/${chapter.name}.md`;
 }
 
 /** Default maximum number of transcript entries to show as evidence. */
-const SHOWN = 10;
+const DEFAULT_MAX_EVIDENCE_ENTRIES = 10;
 /** Maximum number of bytes of a datagram to show in hexadecimal. */
-const HEX_BYTES = 48;
+const MAX_HEX_BYTES = 48;
 
 /**
  * Selects up to `limit` transcript entries that best explain a violation, and returns them in chronological order.
@@ -265,47 +267,51 @@ const HEX_BYTES = 48;
  * 2. Other datagrams from the node.
  * 3. Other output lines.
  */
-export function decidingEntries(
+export function selectRelevantEntries(
   requirement: Requirement,
   { hex, entries }: CheckEvidence,
-  most = SHOWN,
+  limit = DEFAULT_MAX_EVIDENCE_ENTRIES,
 ): readonly EvidenceEntry[] {
   const rank = (entry: EvidenceEntry): number => {
     if (entry.kind === 'line') return requirement.startsWith('O') ? 0 : 2;
     return entry.kind === 'received' && hex !== undefined && entry.hex?.slice(0, 2) !== hex.slice(0, 2) ? 1 : 0;
   };
   const sorted = entries.toReversed().toSorted((one, other) => rank(one) - rank(other));
-  const deciding = new Set(sorted.slice(0, most));
-  return entries.filter((entry) => deciding.has(entry));
+  const selected = new Set(sorted.slice(0, limit));
+  return entries.filter((entry) => selected.has(entry));
 }
 
 /**
  * Formats the evidence for a failed requirement: the expected behavior, followed by up to `limit` relevant transcript
  * entries.
  */
-export function evidenceLines(requirement: Requirement, evidence: CheckEvidence, most = SHOWN): readonly string[] {
+export function evidenceLines(
+  requirement: Requirement,
+  evidence: CheckEvidence,
+  limit = DEFAULT_MAX_EVIDENCE_ENTRIES,
+): readonly string[] {
   const { expected, hex, summary = '', actual, entries } = evidence;
-  const example = hex === undefined ? [] : [`          ${summary}`, `          ${shortened(hex)}`];
+  const example = hex === undefined ? [] : [`          ${summary}`, `          ${truncateHex(hex)}`];
   const lines = [`expected  ${expected}`, ...example, ...(actual === '' ? [] : [`actual    ${actual}`])];
   if (!entries.some(({ kind }) => kind === 'received')) lines.push('received  no datagrams');
-  const left = entries.length - most;
+  const left = entries.length - limit;
   if (left > 0) lines.push(`          … ${left} more (use --verbose to show all)`);
-  return [...lines, ...decidingEntries(requirement, evidence, most).flatMap(entryLines)].map(visible);
+  return [...lines, ...selectRelevantEntries(requirement, evidence, limit).flatMap(entryLines)].map(visible);
 }
 
 function entryLines({ kind, peer, text, summary, hex = '', ...entry }: EvidenceEntry): readonly string[] {
   const at = `+${formatSeconds(entry.at)}`;
   if (kind === 'line') return [`printed   ${at}  ${text}`];
   if (kind === 'client') return [`client    ${at}  ${text}`];
-  const way = kind === 'sent' ? `from ${peer}` : `to ${peer}`;
+  const direction = kind === 'sent' ? `from ${peer}` : `to ${peer}`;
   return [
-    `${(kind === 'sent' ? 'sent' : 'received').padEnd(10)}${at}  ${way}  ${summary}`,
-    `          ${' '.repeat(at.length)}  ${shortened(hex)}`,
+    `${(kind === 'sent' ? 'sent' : 'received').padEnd(10)}${at}  ${direction}  ${summary}`,
+    `          ${' '.repeat(at.length)}  ${truncateHex(hex)}`,
   ];
 }
 
-function shortened(hex: string): string {
-  return formatHex(Buffer.from(hex, 'hex'), HEX_BYTES);
+function truncateHex(hex: string): string {
+  return formatHex(Buffer.from(hex, 'hex'), MAX_HEX_BYTES);
 }
 
 /** The JSON report of `peerster conform`. */
@@ -318,7 +324,7 @@ export interface ConformanceReport {
 }
 
 /** Creates the JSON report for the results of checking `command`, including all evidence. */
-export function conformanceReportOf(
+export function createConformanceReport(
   command: readonly string[],
   { failures, requirements }: ConformanceResult,
 ): ConformanceReport {
@@ -326,7 +332,7 @@ export function conformanceReportOf(
 }
 
 export function conformanceToJson(command: readonly string[], results: ConformanceResult): string {
-  return `${JSON.stringify(conformanceReportOf(command, results), undefined, 2)}\n`;
+  return `${JSON.stringify(createConformanceReport(command, results), undefined, 2)}\n`;
 }
 
 /**
@@ -340,14 +346,14 @@ export function conformanceToJunit(command: readonly string[], { failures, requi
       : [
           {
             name: 'The node and its client must run without errors.',
-            failure: brokenBy(failures.join('\n').split('\n')),
+            failure: toJunitFailure(failures.join('\n').split('\n')),
           },
         ];
   const cases = [...failed, ...requirements.map(toCase)];
   return formatJunit('peerster conform', [{ name: command.join(' '), className: 'docs/protocol.md', cases }]);
 }
 
-function brokenBy(lines: readonly string[]): NonNullable<JunitCase['failure']> {
+function toJunitFailure(lines: readonly string[]): NonNullable<JunitCase['failure']> {
   return { message: lines[0] ?? '', details: lines.join('\n') };
 }
 
@@ -355,6 +361,6 @@ function toCase({ requirement, state, description, note, evidence }: Requirement
   const name = `${requirement} ${description}`.trim();
   if (state === 'passed') return { name };
   return state === 'failed'
-    ? { name, failure: brokenBy(evidence === undefined ? [] : evidenceLines(requirement, evidence)) }
+    ? { name, failure: toJunitFailure(evidence === undefined ? [] : evidenceLines(requirement, evidence)) }
     : { name, skipped: note };
 }

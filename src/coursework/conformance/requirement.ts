@@ -19,16 +19,16 @@ export class ViolationError extends Error {
     readonly requirement: Requirement,
     expected: Expectation,
     /** Description of the node's actual behavior, if the transcript does not make it obvious. */
-    readonly seen?: string,
+    readonly actual?: string,
     /**
      * Length of the period in which an event was required or forbidden, in milliseconds. Infinity if the violation does
      * not depend on timing.
      */
     readonly window = Infinity,
   ) {
-    const [words, packet] = typeof expected === 'string' ? [expected] : expected;
-    super(`${requirement}: expected ${words}`);
-    this.expected = words;
+    const [description, packet] = typeof expected === 'string' ? [expected] : expected;
+    super(`${requirement}: expected ${description}`);
+    this.expected = description;
     this.packet = packet;
   }
 }
@@ -41,16 +41,16 @@ export function timingViolation(
   requirement: Requirement,
   expected: Expectation,
   window: number,
-  seen?: string,
+  actual?: string,
 ): ViolationError {
-  return new ViolationError(requirement, expected, seen, window);
+  return new ViolationError(requirement, expected, actual, window);
 }
 
 /**
  * Machine-readable reason why a requirement was not tested. The grader uses the reason to decide how many points to
  * award.
  */
-export type UnjudgedReason =
+export type SkipReason =
   | { readonly kind: 'blocked-by'; readonly requirement: Requirement }
   | { readonly kind: 'machine-busy' | 'no-placeholder' };
 
@@ -61,7 +61,7 @@ export type UnjudgedReason =
 export class InconclusiveError extends Error {
   constructor(
     message: string,
-    readonly reason?: UnjudgedReason,
+    readonly reason?: SkipReason,
   ) {
     super(message);
   }
@@ -70,7 +70,7 @@ export class InconclusiveError extends Error {
 /**
  * Requirements that other checks depend on, each with the symptom that appears if the node violates that requirement.
  */
-const BASIC_FLAWS = {
+const PREREQUISITE_SYMPTOMS = {
   G2: "the node's Status does not include the rumor that it received",
   G3: 'the node did not forward any rumor',
   G5: 'the node did not acknowledge any rumor',
@@ -78,8 +78,11 @@ const BASIC_FLAWS = {
 } as const;
 
 /** Returns the error for a check that cannot continue because the node violates a prerequisite. */
-export function hiddenBy(requirement: keyof typeof BASIC_FLAWS): InconclusiveError {
-  return new InconclusiveError(`${BASIC_FLAWS[requirement]} (${requirement})`, { kind: 'blocked-by', requirement });
+export function createBlockedError(requirement: keyof typeof PREREQUISITE_SYMPTOMS): InconclusiveError {
+  return new InconclusiveError(`${PREREQUISITE_SYMPTOMS[requirement]} (${requirement})`, {
+    kind: 'blocked-by',
+    requirement,
+  });
 }
 
 /**

@@ -19,10 +19,16 @@ import {
   UNCHECKED_REQUIREMENTS,
 } from './checks/all.js';
 import type { Check, Harness, HarnessOptions, TranscriptEntry } from './harness/harness.js';
-import { SocketNodes } from './harness/socket-nodes.js';
-import { StdioNodes } from './harness/stdio-nodes.js';
-import { formOf, formsKept, isExtension, lineViolation, wireViolations } from './passive.js';
-import { InconclusiveError, type Requirement, type UnjudgedReason, ViolationError } from './requirement.js';
+import { SocketHarnessFactory } from './harness/socket-nodes.js';
+import { StdioHarnessFactory } from './harness/stdio-nodes.js';
+import {
+  findLineFormat,
+  findLineViolation,
+  findWellFormedRequirements,
+  findWireViolations,
+  isExtension,
+} from './passive.js';
+import { InconclusiveError, type Requirement, type SkipReason, ViolationError } from './requirement.js';
 
 export interface ConformanceOptions {
   /** Requirements to check. Defaults to all requirements. */
@@ -55,14 +61,14 @@ export async function runConformance(
   // If only passive requirements are selected, run one check anyway to generate traffic and output.
   const wanted = checks.length > 0 || !Object.keys(PASSIVE_REQUIREMENTS).some(isWanted) ? checks : [DEFAULT_CHECK];
   const results = await runChecks(wanted, harnessOptions, options);
-  const decides = (requirement: Requirement) =>
+  const isMandatory = (requirement: Requirement) =>
     options.strict === true || harnessOptions.deadlines.course.requiredIds.has(requirement);
   const startFailure = describeStartFailure(results, harnessOptions.program?.directory);
-  const reason = startFailure === undefined ? foreignFormat(results) : 'the node did not start';
+  const reason = startFailure === undefined ? describeUnknownProtocol(results) : 'the node did not start';
   const requirements = REQUIREMENTS.filter(isWanted).map((requirement) =>
     reason === undefined
-      ? resultOf(requirement, results, decides(requirement))
-      : notJudged(requirement, '', { note: reason }),
+      ? computeRequirementResult(requirement, results, isMandatory(requirement))
+      : createSkippedResult(requirement, '', { note: reason }),
   );
   return { failures: startFailure === undefined ? describeFailures(results) : [startFailure], requirements };
 }
@@ -81,16 +87,16 @@ function describeStartFailure(results: readonly CheckResult[], directory: string
 }
 
 /** Maximum number of checks whose program failures are described in full. */
-const MOST_DESCRIBED = 2;
+const MAX_DESCRIBED_CHECKS = 2;
 
 function describeFailures(results: readonly CheckResult[]): readonly string[] {
   const failed = results.filter(({ failures }) => failures.length > 0);
-  const described = failed.slice(0, MOST_DESCRIBED).flatMap(({ check, failures }) => {
-    const [about] = Object.values(check.requirements);
-    return failures.map((failure) => `${failure}\n  This happened while checking the requirement: ${about}`);
+  const described = failed.slice(0, MAX_DESCRIBED_CHECKS).flatMap(({ check, failures }) => {
+    const [description] = Object.values(check.requirements);
+    return failures.map((failure) => `${failure}\n  This happened while checking the requirement: ${description}`);
   });
-  return failed.length > MOST_DESCRIBED
-    ? [...described, `similar failures occurred in ${formatCount(failed.length - MOST_DESCRIBED, 'more check')}`]
+  return failed.length > MAX_DESCRIBED_CHECKS
+    ? [...described, `similar failures occurred in ${formatCount(failed.length - MAX_DESCRIBED_CHECKS, 'more check')}`]
     : described;
 }
 
@@ -98,10 +104,11 @@ function describeFailures(results: readonly CheckResult[]): readonly string[] {
  * Returns an explanation if the node sent datagrams but none of them could be decoded as a 2018 or 2019 packet.
  * Otherwise, returns undefined.
  */
-function foreignFormat(results: readonly CheckResult[]): string | undefined {
+function describeUnknownProtocol(results: readonly CheckResult[]): string | undefined {
   const attempts = results.filter(({ hasSent }) => hasSent);
-  const [first] = attempts.map(({ foreignDatagram }) => foreignDatagram);
-  if (first === undefined || attempts.some(({ foreignDatagram }) => foreignDatagram === undefined)) return undefined;
+  const [first] = attempts.map(({ undecodableDatagram }) => undecodableDatagram);
+  if (first === undefined || attempts.some(({ undecodableDatagram }) => undecodableDatagram === undefined))
+    return undefined;
   return `the node uses a different protocol, possibly from another year of the course: it sent ${describeDatagram(first)} and no packets in the 2018 or 2019 format`;
 }
 
@@ -119,37 +126,41 @@ async function runChecks(
   const inVirtualTime = isStdio ? checks.filter(({ needsSockets }) => needsSockets !== true) : [];
   const onSockets = isStdio && !program.client ? [] : checks.filter((check) => !inVirtualTime.includes(check));
   const results: CheckResult[] = [];
-  const runAll = async (pending: Check[], jobs: number, nodes: StdioNodes | SocketNodes): Promise<void> => {
-    const retries = nodes instanceof StdioNodes ? { ...options, toleratesLag: false } : options;
+  const runAll = async (
+    pending: Check[],
+    jobs: number,
+    factory: StdioHarnessFactory | SocketHarnessFactory,
+  ): Promise<void> => {
+    const retries = factory instanceof StdioHarnessFactory ? { ...options, toleratesLag: false } : options;
     const worker = async (): Promise<void> => {
-      for (let check = pending.shift(); check !== undefined && !isOver(results, signal); check = pending.shift()) {
-        results.push(await runWithRetries(check, attemptsOf(check, nodes), retries));
+      for (let check = pending.shift(); check !== undefined && !shouldStop(results, signal); check = pending.shift()) {
+        results.push(await runWithRetries(check, createAttemptRunner(check, factory), retries));
         options.onProgress?.(results.length, inVirtualTime.length + onSockets.length);
       }
     };
     try {
       await Promise.all(Array.from({ length: jobs }, worker));
     } finally {
-      await nodes.close();
+      await factory.close();
     }
   };
-  if (inVirtualTime.length > 0) await runAll([...inVirtualTime], 1, new StdioNodes(harnessOptions));
-  if (onSockets.length > 0) await runAll([...onSockets], options.jobs, new SocketNodes(harnessOptions));
+  if (inVirtualTime.length > 0) await runAll([...inVirtualTime], 1, new StdioHarnessFactory(harnessOptions));
+  if (onSockets.length > 0) await runAll([...onSockets], options.jobs, new SocketHarnessFactory(harnessOptions));
   return results;
 }
 
 /** Number of checks without special flags in which the node must fail to start before the run is abandoned. */
-const MOST_UNSTARTED = 2;
+const MAX_START_FAILURES = 2;
 
 /**
  * Returns whether to skip the remaining checks, because the run was aborted or the node repeatedly failed to start and
  * has never started.
  */
-function isOver(results: readonly CheckResult[], signal: AbortSignal | undefined): boolean {
+function shouldStop(results: readonly CheckResult[], signal: AbortSignal | undefined): boolean {
   // Ignore checks that pass -rtimer or -simple, because some nodes do not support these flags.
   const plain = results.filter(({ check: { setup } }) => setup?.rtimer === undefined && setup?.simple !== true);
   const isUnstarted = ({ startFailure }: CheckResult) => startFailure !== undefined;
-  return signal?.aborted === true || (plain.length >= MOST_UNSTARTED && results.every(isUnstarted));
+  return signal?.aborted === true || (plain.length >= MAX_START_FAILURES && results.every(isUnstarted));
 }
 
 /**
@@ -157,70 +168,79 @@ function isOver(results: readonly CheckResult[], signal: AbortSignal | undefined
  *
  * @param isMandatory Whether a violation is a failure rather than a warning.
  */
-function resultOf(requirement: Requirement, results: readonly CheckResult[], decides: boolean): RequirementResult {
-  const about = describeRequirement(
+function computeRequirementResult(
+  requirement: Requirement,
+  results: readonly CheckResult[],
+  isMandatory: boolean,
+): RequirementResult {
+  const description = describeRequirement(
     requirement,
     CHECKS.filter((check) => results.some((result) => result.check === check)),
   );
   const [evidence] = results.flatMap(({ violations }) => violations.get(requirement) ?? []);
-  if (evidence !== undefined && decides)
-    return { requirement, state: 'failed', description: about, note: '', evidence };
+  if (evidence !== undefined && isMandatory) return { requirement, state: 'failed', description, note: '', evidence };
   if (evidence !== undefined)
     return {
       requirement,
       state: 'warning',
-      description: about,
+      description,
       note: 'not met, but not required by the course; use --strict to treat this as a failure',
       evidence,
     };
-  if (results.some((result) => isLost(requirement, result)))
-    return notJudged(requirement, about, { note: 'the node or its client failed before the check finished' });
-  const checkedBy = results.filter(({ check, kept }) => requirement in check.requirements && kept.has(requirement));
+  if (results.some((result) => wasInterruptedByFailure(requirement, result)))
+    return createSkippedResult(requirement, description, {
+      note: 'the node or its client failed before the check finished',
+    });
+  const checkedBy = results.filter(({ check, passed }) => requirement in check.requirements && passed.has(requirement));
   const note = results.some((result) => result.flaky.has(requirement)) ? 'passed on retry' : '';
-  if (checkedBy.length > 0 || isPassivelyKept(requirement, results))
-    return { requirement, state: 'passed', description: about, note, evidence: undefined };
-  return notJudged(requirement, about, whyUnchecked(requirement, results));
+  if (checkedBy.length > 0 || passedPassively(requirement, results))
+    return { requirement, state: 'passed', description, note, evidence: undefined };
+  return createSkippedResult(requirement, description, getSkipReason(requirement, results));
 }
 
-type Unchecked = NonNullable<Attempt['unchecked']>;
+type Unchecked = NonNullable<CheckAttempt['unchecked']>;
 
-function notJudged(requirement: Requirement, about: string, unchecked: Unchecked): RequirementResult {
-  return { requirement, state: 'skipped', description: about, ...unchecked, evidence: undefined };
+function createSkippedResult(requirement: Requirement, description: string, unchecked: Unchecked): RequirementResult {
+  return { requirement, state: 'skipped', description, ...unchecked, evidence: undefined };
 }
 
 /**
  * Returns whether a program failed before this check had verified the requirement. In that case, a pass in another
  * check is insufficient because it covers only part of the requirement.
  */
-function isLost(requirement: Requirement, { check, failures, kept }: CheckResult): boolean {
-  return failures.length > 0 && requirement in check.requirements && !kept.has(requirement);
+function wasInterruptedByFailure(requirement: Requirement, { check, failures, passed }: CheckResult): boolean {
+  return failures.length > 0 && requirement in check.requirements && !passed.has(requirement);
 }
 
 /** Returns whether the requirement is passive and the node produced traffic or output in which to check it. */
-function isPassivelyKept(requirement: Requirement, results: readonly CheckResult[]): boolean {
+function passedPassively(requirement: Requirement, results: readonly CheckResult[]): boolean {
   if (!(requirement in PASSIVE_REQUIREMENTS)) return false;
   return results.some(({ hasPrinted, hasSent }) => (requirement.startsWith('O') ? hasPrinted : hasSent));
 }
 
-const ONLY_SOCKETS =
+const REQUIRES_SOCKETS_NOTE =
   'this check requires sockets; use --client to specify the client command of a node that supports them';
 
 /**
  * Returns the reason why a requirement was not tested. A passive requirement can take its reason from any check,
  * because every check contributes traffic.
  */
-function whyUnchecked(requirement: Requirement, results: readonly CheckResult[]): Unchecked {
+function getSkipReason(requirement: Requirement, results: readonly CheckResult[]): Unchecked {
   const isPassive = requirement in PASSIVE_REQUIREMENTS;
   const checkedBy = results.filter(({ check }) => isPassive || requirement in check.requirements);
   const [first] = checkedBy.flatMap(({ unchecked }) => unchecked ?? []);
-  const isPlayable = CHECKS.every((check) => !(requirement in check.requirements && check.needsSockets === true));
-  const missing = isPlayable ? 'the node sent no relevant packets and printed no relevant lines' : ONLY_SOCKETS;
+  const runsWithoutSockets = CHECKS.every(
+    (check) => !(requirement in check.requirements && check.needsSockets === true),
+  );
+  const missing = runsWithoutSockets
+    ? 'the node sent no relevant packets and printed no relevant lines'
+    : REQUIRES_SOCKETS_NOTE;
   return first ?? { note: UNCHECKED_REQUIREMENTS[requirement] ?? missing };
 }
 
 /** The result of running a check once, against a freshly started node. */
-export interface Attempt {
-  readonly kept: ReadonlySet<Requirement>;
+export interface CheckAttempt {
+  readonly passed: ReadonlySet<Requirement>;
   readonly violations: ReadonlyMap<Requirement, CheckEvidence>;
   /** Reason why the check ended before testing its remaining requirements, or undefined if the check completed. */
   readonly unchecked: Pick<RequirementResult, 'note' | 'reason'> | undefined;
@@ -231,7 +251,7 @@ export interface Attempt {
   /** Whether the node printed at least one known output line. */
   readonly hasPrinted: boolean;
   /** The node's first datagram, if none of its datagrams could be decoded. */
-  readonly foreignDatagram: Uint8Array | undefined;
+  readonly undecodableDatagram: Uint8Array | undefined;
   /** Failures of the node or its client after startup. See `Harness.failures`. */
   readonly failures: readonly string[];
   /** Error message, including the last output lines, if the node exited during startup. */
@@ -242,36 +262,45 @@ export interface Attempt {
  * Returns a function that runs one attempt of `check` with a given seed. The function restarts the attempt if a program
  * failed while another process occupied the node's ports.
  */
-function attemptsOf(check: Check, nodes: StdioNodes | SocketNodes): (seed: number) => Promise<Attempt> {
+function createAttemptRunner(
+  check: Check,
+  factory: StdioHarnessFactory | SocketHarnessFactory,
+): (seed: number) => Promise<CheckAttempt> {
   return async (seed) => {
     for (let start = 1; ; start++) {
-      const harness = await nodes.open(check.setup ?? {}, seed);
+      const harness = await factory.open(check.setup ?? {}, seed);
       const attempt = await runCheck(check, harness);
-      if (start === MOST_STARTS || attempt.failures.length === 0 || !(await harness.wasHindered())) return attempt;
+      if (start === MOST_STARTS || attempt.failures.length === 0 || !(await harness.hasPortConflict())) return attempt;
     }
   };
 }
 
-async function runCheck(check: Check, harness: Harness): Promise<Attempt> {
+async function runCheck(check: Check, harness: Harness): Promise<CheckAttempt> {
   try {
     await harness.start();
     await check.run(harness);
     harness.checkRunning();
-    return attemptOf(check, harness, { kept: new Set(Object.keys(check.requirements) as Requirement[]) });
+    return createAttempt(check, harness, { passed: new Set(Object.keys(check.requirements) as Requirement[]) });
   } catch (error) {
     const entries = harness.transcript;
     if (error instanceof InconclusiveError) {
-      const broken = harness.hasStarted && harness.endReason !== undefined ? check.brokenByCrash : undefined;
+      const violated = harness.hasStarted && harness.exitReason !== undefined ? check.violatedByCrash : undefined;
       const crash =
-        broken && ([broken, evidenceOf('the node to keep running', entries, undefined, harness.endReason)] as const);
-      return attemptOf(check, harness, { violation: crash, unchecked: { note: error.message, reason: error.reason } });
+        violated &&
+        ([violated, createEvidence('the node to keep running', entries, undefined, harness.exitReason)] as const);
+      return createAttempt(check, harness, {
+        violation: crash,
+        unchecked: { note: error.message, reason: error.reason },
+      });
     }
     if (!(error instanceof ViolationError)) throw error;
-    const { requirement, expected, packet, seen, window } = error;
-    if (requirement.startsWith('O') && !harness.lines().some(formOf))
-      return attemptOf(check, harness, { unchecked: { note: 'the node prints none of the required output lines' } });
-    return attemptOf(check, harness, {
-      violation: [requirement, evidenceOf(expected, entries, packet && encode(packet, 'course'), seen)],
+    const { requirement, expected, packet, actual, window } = error;
+    if (requirement.startsWith('O') && !harness.lines().some(findLineFormat))
+      return createAttempt(check, harness, {
+        unchecked: { note: 'the node prints none of the required output lines' },
+      });
+    return createAttempt(check, harness, {
+      violation: [requirement, createEvidence(expected, entries, packet && encode(packet, 'course'), actual)],
       unchecked: { note: `the check stopped early because ${requirement} failed` },
       window,
     });
@@ -281,55 +310,57 @@ async function runCheck(check: Check, harness: Harness): Promise<Attempt> {
 }
 
 /** Describes how an attempt ended. */
-interface CheckEnd {
+interface CheckOutcome {
   /** Requirements that passed. Defaults to the requirements that the check has marked as passed so far. */
-  readonly kept?: ReadonlySet<Requirement>;
+  readonly passed?: ReadonlySet<Requirement>;
   readonly violation?: readonly [Requirement, CheckEvidence] | undefined;
-  readonly unchecked?: Attempt['unchecked'];
+  readonly unchecked?: CheckAttempt['unchecked'];
   /** Time window of a timing violation, in milliseconds. Omitted if the violation does not depend on timing. */
   readonly window?: number;
 }
 
 /** Creates the result of an attempt, including the passive violations in the attempt's transcript. */
-function attemptOf(
+function createAttempt(
   { setup }: Check,
   harness: Harness,
-  { kept = harness.kept, violation, unchecked, window = Infinity }: CheckEnd,
-): Attempt {
+  { passed = harness.passed, violation, unchecked, window = Infinity }: CheckOutcome,
+): CheckAttempt {
   const { transcript: entries, failures, hasStarted, lag } = harness;
-  const passive = passiveViolations(entries, harness.address, setup?.hasUnusualInput === true);
+  const passive = findPassiveViolations(entries, harness.address, setup?.hasUnusualInput === true);
   const violations = new Map(violation === undefined ? passive : [...passive, violation]);
   const received = entries.flatMap((entry) => (entry.kind === 'received' ? [entry.bytes] : []));
   return {
-    kept: new Set([...kept].filter((requirement) => !violations.has(requirement))),
+    passed: new Set([...passed].filter((requirement) => !violations.has(requirement))),
     violations,
     unchecked,
     excessiveLag: lag > window / 4 ? lag : undefined,
     hasSent: received.length > 0,
-    hasPrinted: harness.lines().some(formOf),
-    foreignDatagram: received.some((bytes) => typeof decode(bytes, 'course') !== 'string') ? undefined : received[0],
+    hasPrinted: harness.lines().some(findLineFormat),
+    undecodableDatagram: received.some((bytes) => typeof decode(bytes, 'course') !== 'string')
+      ? undefined
+      : received[0],
     failures: hasStarted ? [...failures] : [],
     startFailure: hasStarted ? undefined : failures[0],
   };
 }
 
 /** Returns the evidence for the first violation of each passive requirement in a transcript. */
-function passiveViolations(
+function findPassiveViolations(
   entries: readonly TranscriptEntry[],
   address: string,
   hasUnusualInput: boolean,
 ): ReadonlyMap<Requirement, CheckEvidence> {
   const violations = new Map<Requirement, CheckEvidence>();
-  const printedWell = formsKept(entries.flatMap((entry) => (entry.kind === 'line' ? entry.text : [])));
+  const wellFormed = findWellFormedRequirements(entries.flatMap((entry) => (entry.kind === 'line' ? entry.text : [])));
   for (const [i, entry] of entries.entries()) {
-    for (const [requirement, expected] of violationsIn(entry, address, hasUnusualInput)) {
-      if (!violations.has(requirement) && !printedWell.has(requirement))
+    for (const [requirement, expected] of findEntryViolations(entry, address, hasUnusualInput)) {
+      if (!violations.has(requirement) && !wellFormed.has(requirement))
         violations.set(
           requirement,
-          evidenceOf(
+          createEvidence(
             expected,
             entries.slice(Math.max(0, i - 2), i + 1),
-            'bytes' in entry ? canonicalForm(requirement, entry.bytes) : undefined,
+            'bytes' in entry ? encodeCanonically(requirement, entry.bytes) : undefined,
           ),
         );
     }
@@ -337,17 +368,17 @@ function passiveViolations(
   return violations;
 }
 
-function violationsIn(
+function findEntryViolations(
   entry: TranscriptEntry,
   address: string,
   hasUnusualInput: boolean,
 ): readonly (readonly [Requirement, string])[] {
-  const broken = entry.kind === 'line' ? lineViolation(entry.text) : undefined;
-  if (entry.kind !== 'received') return broken === undefined ? [] : [broken];
+  const violated = entry.kind === 'line' ? findLineViolation(entry.text) : undefined;
+  if (entry.kind !== 'received') return violated === undefined ? [] : [violated];
   if (entry.source !== address)
     return [['P1', `a datagram from the node's gossip address ${address}, not from ${entry.source}`]];
   const packet = decode(entry.bytes, 'course');
-  const form = hasUnusualInput ? [] : wireViolations(entry.bytes);
+  const form = hasUnusualInput ? [] : findWireViolations(entry.bytes);
   if (typeof packet === 'string' || !isExtension(packet)) return form;
   return [...form, ['X3', 'no bundles or partial Status packets sent to a peer that announced no capabilities']];
 }
@@ -356,19 +387,19 @@ function violationsIn(
  * Returns the correct encoding of a datagram, or undefined if the requirement is not about encoding or the datagram is
  * malformed.
  */
-function canonicalForm(requirement: Requirement, bytes: Uint8Array): Uint8Array | undefined {
-  const packet = FORM_REQUIREMENTS.has(requirement) ? decode(bytes, 'course') : 'malformed';
+function encodeCanonically(requirement: Requirement, bytes: Uint8Array): Uint8Array | undefined {
+  const packet = ENCODING_REQUIREMENTS.has(requirement) ? decode(bytes, 'course') : 'malformed';
   if (typeof packet === 'string') return undefined;
   return encode(packet.kind === 'rumor' ? { ...packet, raw: undefined } : packet, 'course');
 }
 
-const FORM_REQUIREMENTS: ReadonlySet<Requirement> = new Set<Requirement>(['W5', 'W6', 'W14']);
+const ENCODING_REQUIREMENTS: ReadonlySet<Requirement> = new Set<Requirement>(['W5', 'W6', 'W14']);
 
 /**
  * Maximum number of attempts of a check, as a multiple of the number of required violations. Extra attempts are needed
  * because a check stops at its first violation, so one violation can mask another.
  */
-const MOST_ATTEMPTS = 3;
+const MAX_ATTEMPTS_FACTOR = 3;
 
 /**
  * Combines the attempts of one check. A requirement fails if at least `minViolations` attempts violated it and no
@@ -377,24 +408,28 @@ const MOST_ATTEMPTS = 3;
  * @param requirements The check's own requirements. Any other (passive) requirement passes if a later attempt does not
  *   repeat the violation.
  */
-export function sumUp(all: readonly Attempt[], requirements: readonly Requirement[], often: number) {
-  const evidenceOf = (requirement: Requirement) => all.flatMap(({ violations }) => violations.get(requirement) ?? []);
-  const wasKept = (requirement: Requirement): boolean => {
-    if (requirements.includes(requirement)) return all.some(({ kept }) => kept.has(requirement));
-    const breaks = ({ violations }: Attempt) => violations.has(requirement);
-    return !all.slice(all.findIndex(breaks)).every(breaks);
+export function combineAttempts(
+  all: readonly CheckAttempt[],
+  requirements: readonly Requirement[],
+  minViolations: number,
+) {
+  const getEvidence = (requirement: Requirement) => all.flatMap(({ violations }) => violations.get(requirement) ?? []);
+  const hasPassed = (requirement: Requirement): boolean => {
+    if (requirements.includes(requirement)) return all.some(({ passed }) => passed.has(requirement));
+    const violates = ({ violations }: CheckAttempt) => violations.has(requirement);
+    return !all.slice(all.findIndex(violates)).every(violates);
   };
-  const broken = [...new Set(all.flatMap(({ violations }) => [...violations.keys()]))];
-  const neverKept = broken.filter((requirement) => !wasKept(requirement));
-  const violations = neverKept.filter((requirement) => evidenceOf(requirement).length >= often);
+  const violated = [...new Set(all.flatMap(({ violations }) => [...violations.keys()]))];
+  const neverPassed = violated.filter((requirement) => !hasPassed(requirement));
+  const violations = neverPassed.filter((requirement) => getEvidence(requirement).length >= minViolations);
   return {
-    kept: new Set([...all.flatMap(({ kept }) => [...kept]), ...broken.filter(wasKept)]),
+    passed: new Set([...all.flatMap(({ passed }) => [...passed]), ...violated.filter(hasPassed)]),
     violations: new Map(
-      violations.map((requirement) => [requirement, evidenceOf(requirement).at(-1) as CheckEvidence]),
+      violations.map((requirement) => [requirement, getEvidence(requirement).at(-1) as CheckEvidence]),
     ),
-    flaky: new Set(broken.filter(wasKept)),
+    flaky: new Set(violated.filter(hasPassed)),
     /** Whether the attempts are conclusive or the attempt limit has been reached. */
-    isSettled: neverKept.length === 0 || violations.length > 0 || all.length >= MOST_ATTEMPTS * often,
+    isSettled: neverPassed.length === 0 || violations.length > 0 || all.length >= MAX_ATTEMPTS_FACTOR * minViolations,
   };
 }
 
@@ -402,16 +437,16 @@ export function sumUp(all: readonly Attempt[], requirements: readonly Requiremen
  * The final result of a check: its last attempt, with the passed and violated requirements combined across all
  * attempts.
  */
-export interface CheckResult extends Attempt {
+export interface CheckResult extends CheckAttempt {
   readonly check: Check;
   /** Requirements that were violated in one attempt and passed in another. */
   readonly flaky: ReadonlySet<Requirement>;
 }
 
 /** Number of attempts that can be discarded because of an overloaded machine before the check is abandoned. */
-const MOST_DISCARDED = 5;
+const MAX_DISCARDED_ATTEMPTS = 5;
 /** Delay before retrying a discarded attempt, in milliseconds. */
-const PAUSE = 500;
+const RETRY_DELAY_MS = 500;
 
 /**
  * Repeats a check until every violated requirement has passed on a retry, a requirement has been violated in `attempts`
@@ -423,29 +458,29 @@ const PAUSE = 500;
  */
 export async function runWithRetries(
   check: Check,
-  runAttempt: (seed: number) => Promise<Attempt>,
+  runAttempt: (seed: number) => Promise<CheckAttempt>,
   { attempts, toleratesLag = true }: Pick<ConformanceOptions, 'attempts' | 'toleratesLag'>,
 ): Promise<CheckResult> {
-  const all: Attempt[] = [];
+  const all: CheckAttempt[] = [];
   for (let discarded = 0, unstarted = 0, seed = 1; ; seed++) {
     const attempt = await runAttempt(seed);
     if (toleratesLag && !attempt.hasSent && attempt.violations.size === 0 && unstarted++ === 0) continue;
     const hasFailed = attempt.failures.length > 0;
     const isDiscarded = toleratesLag && attempt.excessiveLag !== undefined && !hasFailed;
     if (!isDiscarded) all.push(attempt);
-    const { kept, violations, flaky, isSettled } = sumUp(
+    const { passed, violations, flaky, isSettled } = combineAttempts(
       all,
       Object.keys(check.requirements) as Requirement[],
       attempts,
     );
-    if (isDiscarded && ++discarded >= MOST_DISCARDED) return { ...tooBusy(attempt), check, flaky };
-    if (isDiscarded) await setTimeout(PAUSE);
-    else if (hasFailed) return { ...attempt, kept, check, flaky };
-    else if (isSettled) return { ...attempt, kept, violations, check, flaky };
+    if (isDiscarded && ++discarded >= MAX_DISCARDED_ATTEMPTS) return { ...markOverloaded(attempt), check, flaky };
+    if (isDiscarded) await setTimeout(RETRY_DELAY_MS);
+    else if (hasFailed) return { ...attempt, passed, check, flaky };
+    else if (isSettled) return { ...attempt, passed, violations, check, flaky };
   }
 }
 
-function tooBusy(attempt: Attempt): Attempt {
+function markOverloaded(attempt: CheckAttempt): CheckAttempt {
   return {
     ...attempt,
     violations: new Map(),
@@ -469,7 +504,7 @@ export interface RequirementResult {
   /** Reason why the requirement was skipped, or a remark such as "passed on retry". May be empty. */
   readonly note: string;
   /** Machine-readable reason for skipping the requirement, if the reason affects grading. */
-  readonly reason?: UnjudgedReason | undefined;
+  readonly reason?: SkipReason | undefined;
   readonly evidence?: CheckEvidence | undefined;
 }
 
@@ -510,17 +545,17 @@ export interface EvidenceEntry extends Pick<TranscriptEntry, 'at' | 'kind'>, Par
  *
  * @param bytes The expected datagram, if there is one.
  */
-function evidenceOf(
+function createEvidence(
   expected: string,
   entries: readonly TranscriptEntry[],
   bytes: Uint8Array | undefined,
-  seen = '',
+  actual = '',
 ): CheckEvidence {
   const described = entries.map((entry) => {
     const at = Math.round(entry.at);
     return 'bytes' in entry ? { at, kind: entry.kind, peer: entry.peer, ...describe(entry.bytes) } : { ...entry, at };
   });
-  return { expected, ...(bytes && describe(bytes)), actual: seen, entries: described };
+  return { expected, ...(bytes && describe(bytes)), actual, entries: described };
 }
 
 function describe(datagram: Uint8Array): DescribedDatagram {

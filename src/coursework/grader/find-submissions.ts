@@ -12,16 +12,16 @@ import { isDirectory } from '../../node/storage/ensure-directory.js';
 import { copyDirectory, readSourceTree } from '../../testbed/external/build/build-program.js';
 import { isClient, isNode } from '../../testbed/external/build/recipes/course-programs.js';
 import { isTest } from '../../testbed/external/build/recipes/script-recipes.js';
-import { Allowance, isArchive, startOf, stemOf, unpack } from './unpack.js';
+import { ExtractionBudget, extractArchive, isArchive, readMagicBytes, stripArchiveExtension } from './unpack.js';
 
 /** Maximum nesting depth of directories and archives to search for programs. */
-const DEEPEST = 8;
+const MAX_SEARCH_DEPTH = 8;
 
 /** Magic numbers of the archive formats that the instructor must extract manually: RAR, 7z, bzip2 and xz. */
-const FOREIGN = /^(Rar!|7z|BZh|.7zX)/;
+const UNSUPPORTED_ARCHIVE_MAGIC = /^(Rar!|7z|BZh|.7zX)/;
 
 /** A file or directory to search for submissions. */
-interface Place {
+interface SearchLocation {
   /** Path to show to the instructor. Inside an archive, this is the archive's path followed by the entry's path. */
   readonly path: string;
   /** Actual path on disk. */
@@ -35,7 +35,7 @@ interface Place {
    * Extraction budget shared with the enclosing archive. Undefined outside archives and at the top level of a student's
    * files, so that each student gets a separate budget.
    */
-  readonly allowance?: Allowance | undefined;
+  readonly budget?: ExtractionBudget | undefined;
 }
 
 interface SearchDirectories {
@@ -53,24 +53,30 @@ interface SearchDirectories {
  *   directories.
  * @returns The submissions, which have unique names, and the files that were skipped.
  */
-export async function findSubmissions(paths: readonly string[], places: SearchDirectories): Promise<ClassSubmissions> {
-  const finder = new SubmissionFinder(places);
+export async function findSubmissions(
+  paths: readonly string[],
+  directories: SearchDirectories,
+): Promise<ClassSubmissions> {
+  const finder = new SubmissionFinder(directories);
   // Deduplicate by real path, so that a submission that is listed twice is graded once.
   const files = new Map(paths.map((path) => [realpathSync(path), path]));
   const found: Submission[] = [];
   for (const [file, path] of files) {
-    const studentOf = studentsIn({ path: dirname(resolve(path)), file: dirname(file) });
+    const studentOf = createStudentResolver({ path: dirname(resolve(path)), file: dirname(file) });
     found.push(
       ...(await finder.search({
         path,
         file,
-        name: studentOf(stemOf(basename(resolve(path)))),
+        name: studentOf(stripArchiveExtension(basename(resolve(path)))),
         isClass: true,
         depth: 0,
       })),
     );
   }
-  return { submissions: withUniqueNames(await finder.joinParticipants(found, participantOf)), skipped: finder.skipped };
+  return {
+    submissions: withUniqueNames(await finder.mergeByParticipant(found, getMoodleParticipantId)),
+    skipped: finder.skipped,
+  };
 }
 
 class SubmissionFinder {
@@ -83,18 +89,18 @@ class SubmissionFinder {
    * Returns the submissions at a location. An error becomes a submission with a `problem`, so that the rest of the
    * search continues.
    */
-  async search(place: Place): Promise<readonly Submission[]> {
-    const { path, file, name, depth, isClass } = place;
+  async search(location: SearchLocation): Promise<readonly Submission[]> {
+    const { path, file, name, depth, isClass } = location;
     try {
-      if (isArchive(file) && !isDirectory(file)) return await this.searchArchive(place);
+      if (isArchive(file) && !isDirectory(file)) return await this.searchArchive(location);
       if (!statSync(file).isDirectory())
-        return [withProblem(place, `no program found, only the file ${basename(path)}`)];
+        return [withProblem(location, `no program found, only the file ${basename(path)}`)];
       if (isProgramDirectory(file, isClass)) return [{ name, path, directory: file, problem: undefined }];
-      return depth > DEEPEST
-        ? [withProblem(place, 'no program found: directories are nested too deeply')]
-        : await this.searchDirectory(place);
+      return depth > MAX_SEARCH_DEPTH
+        ? [withProblem(location, 'no program found: directories are nested too deeply')]
+        : await this.searchDirectory(location);
     } catch (error) {
-      return [withOwnFailure(place, error)];
+      return [withGraderFailure(location, error)];
     }
   }
 
@@ -102,7 +108,7 @@ class SubmissionFinder {
    * Merges the uploads that have the same participant ID. A failure to merge one participant's files does not affect
    * the other participants.
    */
-  async joinParticipants(
+  async mergeByParticipant(
     found: readonly Submission[],
     idOf: (of: Submission) => string | undefined,
   ): Promise<readonly Submission[]> {
@@ -111,73 +117,74 @@ class SubmissionFinder {
       const id = idOf(each);
       const all = id === undefined ? [each] : found.filter((other) => idOf(other) === id);
       if (all[0] !== each) continue;
-      const chosen = await this.choose(all).catch((error: unknown) => [withOwnFailure(each, error)]);
+      const chosen = await this.choose(all).catch((error: unknown) => [withGraderFailure(each, error)]);
       joined.push(...(chosen.length === 1 ? chosen : chosen.map(withFileName)));
     }
     return joined;
   }
 
-  private async searchArchive(place: Place): Promise<readonly Submission[]> {
-    if (FOREIGN.test(startOf(place.file)))
+  private async searchArchive(location: SearchLocation): Promise<readonly Submission[]> {
+    if (UNSUPPORTED_ARCHIVE_MAGIC.test(readMagicBytes(location.file)))
       throw new Error('unsupported archive format; extract the archive into a directory of the same name next to it');
     const directory = join(this.directories.scratch, String(this.unpacked++));
-    const allowance = place.allowance ?? (await Allowance.of(place.file));
+    const budget = location.budget ?? (await ExtractionBudget.forArchive(location.file));
     try {
-      await unpack(place.file, directory, allowance);
+      await extractArchive(location.file, directory, budget);
     } catch (error) {
       // Errors such as a full disk or a password-protected archive are not counted against the student.
       if (error instanceof PeersterError || (error as NodeJS.ErrnoException).syscall !== undefined) throw error;
-      return [withProblem(place, `cannot extract ${basename(place.path)}: ${(error as Error).message}`)];
+      return [withProblem(location, `cannot extract ${basename(location.path)}: ${(error as Error).message}`)];
     }
-    return this.search({ ...place, file: directory, depth: place.depth + 1, allowance });
+    return this.search({ ...location, file: directory, depth: location.depth + 1, budget });
   }
 
-  private async searchDirectory(place: Place): Promise<readonly Submission[]> {
-    const { path, file, isClass } = place;
-    const names = this.withoutOthers(place, listDirectory(file));
+  private async searchDirectory(location: SearchLocation): Promise<readonly Submission[]> {
+    const { path, file, isClass } = location;
+    const names = this.filterEntries(location, listDirectory(file));
     // A name that is not valid UTF-8 appears not to exist. Keep such an entry, because it may be a student's directory.
-    const holders = names.filter(
+    const containers = names.filter(
       (name) => isArchive(name) || isDirectory(join(file, name)) || !existsSync(join(file, name)),
     );
-    if (isClass && (holders.length > 1 || names.some(isNamedByPlatform))) {
-      const found = await this.searchClass(place, names, holders);
-      const isOne =
-        holders.some((name) => CLIENT_NAME.test(name)) && isNodeWithClient(found.map(({ directory }) => directory));
-      return isOne ? (await this.choose(found)).map((each) => ({ ...each, name: place.name })) : found;
+    if (isClass && (containers.length > 1 || names.some(isNamedByPlatform))) {
+      const found = await this.searchClass(location, names, containers);
+      const isSingleSubmission =
+        containers.some((name) => CLIENT_NAME.test(name)) && isNodeWithClient(found.map(({ directory }) => directory));
+      return isSingleSubmission ? (await this.choose(found)).map((each) => ({ ...each, name: location.name })) : found;
     }
-    const studentOf = studentsIn(place);
+    const studentOf = createStudentResolver(location);
     const found: Submission[] = [];
-    for (const name of holders) {
-      const whose = holders.length > 1 ? `${place.name}/${studentOf(stemOf(name))}` : place.name;
-      found.push(...(await this.search(placeIn(place, name, whose))));
+    for (const name of containers) {
+      const owner =
+        containers.length > 1 ? `${location.name}/${studentOf(stripArchiveExtension(name))}` : location.name;
+      found.push(...(await this.search(getChildLocation(location, name, owner))));
     }
     if (found.every(({ directory, isGraderFailure = false }) => directory === undefined && !isGraderFailure)) {
-      if (hasParts(file, names)) return [{ name: place.name, path, directory: file, problem: undefined }];
-      if (found.length !== 1) return [withProblem(place, describeContent(names))];
+      if (hasProgramFiles(file, names)) return [{ name: location.name, path, directory: file, problem: undefined }];
+      if (found.length !== 1) return [withProblem(location, describeContent(names))];
     }
     const chosen = await this.choose(found, true);
-    return chosen.length === 1 ? [{ ...(chosen[0] as Submission), name: place.name }] : chosen;
+    return chosen.length === 1 ? [{ ...(chosen[0] as Submission), name: location.name }] : chosen;
   }
 
   /** Searches a class directory, in which each subdirectory or archive belongs to one student or group. */
   private async searchClass(
-    place: Place,
+    location: SearchLocation,
     names: readonly string[],
-    holders: readonly string[],
+    containers: readonly string[],
   ): Promise<readonly Submission[]> {
-    const studentOf = studentsIn(place);
+    const studentOf = createStudentResolver(location);
     const idsInCanvas = new Map<Submission, string | undefined>();
     for (const name of names) {
-      if (holders.includes(name) || isNamedByPlatform(name)) {
+      if (containers.includes(name) || isNamedByPlatform(name)) {
         const found = await this.search({
-          ...placeIn(place, name, studentOf(stemOf(name))),
+          ...getChildLocation(location, name, studentOf(stripArchiveExtension(name))),
           isClass: false,
-          allowance: undefined,
+          budget: undefined,
         });
         for (const each of found) idsInCanvas.set(each, CANVAS.exec(name)?.groups?.['participant']);
-      } else this.skipped.push({ path: join(place.path, name), reason: 'not a directory or an archive' });
+      } else this.skipped.push({ path: join(location.path, name), reason: 'not a directory or an archive' });
     }
-    return this.joinParticipants([...idsInCanvas.keys()], (each) => idsInCanvas.get(each));
+    return this.mergeByParticipant([...idsInCanvas.keys()], (each) => idsInCanvas.get(each));
   }
 
   /**
@@ -196,21 +203,21 @@ class SubmissionFinder {
     const programs = found.filter(({ directory }) => directory !== undefined);
     const nodes = programs.filter((each) => findSource(each.directory, isNode));
     const unread = found.filter(({ isGraderFailure }) => isGraderFailure);
-    const kept = [nodes, programs, unread.slice(0, 1), found.slice(0, 1)].find(({ length }) => length > 0) ?? [];
-    if (isGroup && kept.length > 1) return found;
-    const [node] = kept as [Submission];
-    const isApart = isNodeWithClient(programs.map(({ directory }) => directory));
-    const parts = isApart ? programs : kept;
+    const selected = [nodes, programs, unread.slice(0, 1), found.slice(0, 1)].find(({ length }) => length > 0) ?? [];
+    if (isGroup && selected.length > 1) return found;
+    const [node] = selected as [Submission];
+    const hasSeparateClient = isNodeWithClient(programs.map(({ directory }) => directory));
+    const parts = hasSeparateClient ? programs : selected;
     for (const each of found)
       if (!parts.includes(each))
         this.skipped.push({
           path: each.path,
           reason: each.problem ?? 'contains no node program, but another part of the submission does',
         });
-    if (!isApart) return kept;
+    if (!hasSeparateClient) return selected;
     const directory = join(this.directories.scratch, String(this.unpacked++));
     for (const [at, part] of parts.entries()) {
-      const name = stemOf(basename(part.path));
+      const name = stripArchiveExtension(basename(part.path));
       // Names collide if, for example, each archive contains a directory named Peerster.
       const isTaken = existsSync(join(directory, name));
       await copyDirectory(part.directory as string, join(directory, isTaken ? String(at) : '', name));
@@ -218,10 +225,10 @@ class SubmissionFinder {
     return [{ ...node, directory }];
   }
 
-  private withoutOthers({ path, file }: Place, names: readonly string[]): readonly string[] {
+  private filterEntries({ path, file }: SearchLocation, names: readonly string[]): readonly string[] {
     return names.filter((name) => {
       if (join(file, name) === this.directories.except) return false;
-      const reason = reasonToLeaveOut(join(file, name));
+      const reason = getSkipReason(join(file, name));
       if (reason !== undefined) this.skipped.push({ path: join(path, name), reason });
       return reason === undefined;
     });
@@ -231,28 +238,34 @@ class SubmissionFinder {
 /**
  * Returns the reason to skip a file or directory regardless of its contents, or undefined if it may be a submission.
  */
-function reasonToLeaveOut(file: string): string | undefined {
+function getSkipReason(file: string): string | undefined {
   const kindOf = (path: string) => lstatSync(path, { throwIfNoEntry: false });
   // A symbolic link could point to another student's program or form a cycle.
   if (kindOf(file)?.isSymbolicLink()) return 'symbolic links are not followed; pass the target path instead';
-  if (isArchive(file) && kindOf(stemOf(file))?.isDirectory())
+  if (isArchive(file) && kindOf(stripArchiveExtension(file))?.isDirectory())
     return 'already extracted into a directory of the same name';
   return ['results', 'grades.csv'].every((name) => existsSync(join(file, name)))
     ? 'contains grades from an earlier run'
     : undefined;
 }
 
-function placeIn(place: Place, child: string, name: string): Place {
-  return { ...place, path: join(place.path, child), file: join(place.file, child), name, depth: place.depth + 1 };
+function getChildLocation(location: SearchLocation, child: string, name: string): SearchLocation {
+  return {
+    ...location,
+    path: join(location.path, child),
+    file: join(location.file, child),
+    name,
+    depth: location.depth + 1,
+  };
 }
 
-function withProblem({ name, path }: Pick<Place, 'name' | 'path'>, problem: string): Submission {
+function withProblem({ name, path }: Pick<SearchLocation, 'name' | 'path'>, problem: string): Submission {
   return { name, path, directory: undefined, problem };
 }
 
-function withOwnFailure(place: Pick<Place, 'name' | 'path'>, error: unknown): Submission {
+function withGraderFailure(location: Pick<SearchLocation, 'name' | 'path'>, error: unknown): Submission {
   return {
-    ...withProblem(place, `cannot read ${basename(place.path)}: ${(error as Error).message}`),
+    ...withProblem(location, `cannot read ${basename(location.path)}: ${(error as Error).message}`),
     isGraderFailure: true,
   };
 }
@@ -262,18 +275,18 @@ function withOwnFailure(place: Pick<Place, 'name' | 'path'>, error: unknown): Su
  * without a per-student directory.
  */
 function withFileName(each: Submission): Submission {
-  const file = partsOf(each.path).find(isNamedByPlatform) ?? '';
-  const own = stemOf(file).replace(MOODLE, '').replace(CANVAS, '');
+  const file = splitPath(each.path).find(isNamedByPlatform) ?? '';
+  const own = stripArchiveExtension(file).replace(MOODLE, '').replace(CANVAS, '');
   return own === '' || each.name.includes('/') ? each : { ...each, name: `${each.name}/${own}` };
 }
 
 /** Maximum number of file names to list in the error for a directory that contains no program. */
-const LISTED = 3;
+const MAX_LISTED_NAMES = 3;
 
 function describeContent(names: readonly string[]): string {
   if (names.length === 0) return 'no program found: the directory is empty or contains only symbolic links';
-  const more = names.length > LISTED ? `, and ${names.length - LISTED} more` : '';
-  return `no program found, only ${names.slice(0, LISTED).join(', ')}${more}`;
+  const more = names.length > MAX_LISTED_NAMES ? `, and ${names.length - MAX_LISTED_NAMES} more` : '';
+  return `no program found, only ${names.slice(0, MAX_LISTED_NAMES).join(', ')}${more}`;
 }
 
 /**
@@ -296,20 +309,20 @@ function withUniqueNames(found: readonly Submission[]): readonly Submission[] {
  * components if the path does.
  */
 function shortestPath({ path }: Submission, others: readonly Submission[]): string {
-  const parts = partsOf(path);
+  const parts = splitPath(path);
   for (let count = 2; count < parts.length; count++) {
-    const endOf = (each: string) => partsOf(each).slice(-count).join('/');
+    const endOf = (each: string) => splitPath(each).slice(-count).join('/');
     if (others.filter((other) => endOf(other.path) === endOf(path)).length === 1) return endOf(path);
   }
   return parts.join('/');
 }
 
-function partsOf(path: string): readonly string[] {
+function splitPath(path: string): readonly string[] {
   return path.split(/[/\\]/).filter((part) => part !== '' && part !== '.' && part !== '..');
 }
 
 /** Entries that mark the root of a program. All subdirectories of such a directory belong to that program. */
-const OWN_FILES =
+const PROGRAM_ROOT_MARKERS =
   /^(client|go\.mod|cmakelists\.txt|cargo\.toml|pom\.xml|build\.(gradle|gradle\.kts|sbt|zig)|mix\.exs)$/i;
 /**
  * Matches typical names of a client's directory or archive, which are unlikely to be student names. A match next to a
@@ -322,18 +335,18 @@ const BUILD_FILES = /^((gnu)?makefile|dockerfile|package\.json|pyproject\.toml|r
 const SOURCE = /\.(go|py|rs|java|kt|scala|js|mjs|cjs|ts|c|cc|cpp|cxx|h|hpp|cs|hs|ml|ex|exs|erl|rb|swift|zig)$/i;
 
 /** Conventional names of the source directories in a program. */
-const PARTS = ['client', 'src', 'cmd'];
+const SOURCE_DIRECTORIES = ['client', 'src', 'cmd'];
 
 /** Name of the metadata file that Gradescope exports next to directories such as `submission_4711`. */
 const GRADESCOPE_FILE = 'submission_metadata.yml';
 
 /** Matches hidden files and the metadata that operating systems, editors and learning platforms create. */
-const LITTER = new RegExp(String.raw`^(\..*|__MACOSX|Thumbs\.db|desktop\.ini|~\$.*|${GRADESCOPE_FILE})$`, 'i');
+const IGNORED_NAMES = new RegExp(String.raw`^(\..*|__MACOSX|Thumbs\.db|desktop\.ini|~\$.*|${GRADESCOPE_FILE})$`, 'i');
 
 /** Returns the entries of a directory in natural sort order, without hidden and metadata files. */
 function listDirectory(directory: string): readonly string[] {
   return readdirSync(directory)
-    .filter((name) => !LITTER.test(name))
+    .filter((name) => !IGNORED_NAMES.test(name))
     .toSorted((a, b) => a.localeCompare(b, 'en', { numeric: true }));
 }
 
@@ -350,17 +363,21 @@ const PROJECT_FILES = /^(package\.json|pyproject\.toml|requirements\.txt)$/i;
  */
 function isProgramDirectory(directory: string, isClass: boolean): boolean {
   const names = listDirectory(directory);
-  if (names.some((name) => OWN_FILES.test(name))) return true;
-  if (!hasParts(directory, names)) return false;
+  if (names.some((name) => PROGRAM_ROOT_MARKERS.test(name))) return true;
+  if (!hasProgramFiles(directory, names)) return false;
   const isProgram = (text: string, path: string) =>
     (isNode(text) && !isTest(path)) ||
-    (isClass && (isArchive(path) || path.split('/').some((part) => OWN_FILES.test(part))));
-  const mayHoldOne = (name: string) =>
+    (isClass && (isArchive(path) || path.split('/').some((part) => PROGRAM_ROOT_MARKERS.test(part))));
+  const mayContainProgram = (name: string) =>
     isDirectory(join(directory, name)) ? findSource(join(directory, name), isProgram) : isClass && isArchive(name);
   const isProject =
     !isClass &&
     findSource(directory, (text, path) => !path.includes('/') && (PROJECT_FILES.test(path) || isNode(text)));
-  if (!isProject && names.filter((name) => !PARTS.includes(name) && !isTest(`${name}/`) && mayHoldOne(name)).length > 1)
+  if (
+    !isProject &&
+    names.filter((name) => !SOURCE_DIRECTORIES.includes(name) && !isTest(`${name}/`) && mayContainProgram(name))
+      .length > 1
+  )
     return false;
   return (
     findSource(directory, isNode) !== undefined || findSource(directory, (_, path) => isArchive(path)) === undefined
@@ -401,13 +418,13 @@ function findSource(
   }
 }
 
-function hasParts(directory: string, names: readonly string[]): boolean {
-  return names.some((name) => BUILD_FILES.test(name) || isPart(directory, name));
+function hasProgramFiles(directory: string, names: readonly string[]): boolean {
+  return names.some((name) => BUILD_FILES.test(name) || isProgramEntry(directory, name));
 }
 
-function isPart(directory: string, name: string): boolean {
+function isProgramEntry(directory: string, name: string): boolean {
   const path = join(directory, name);
-  if (isDirectory(path)) return PARTS.includes(name);
+  if (isDirectory(path)) return SOURCE_DIRECTORIES.includes(name);
   return !isNamedByPlatform(name) && (SOURCE.test(name) || (!name.includes('.') && isExecutable(path)));
 }
 
@@ -417,7 +434,7 @@ function isPart(directory: string, name: string): boolean {
  */
 function isExecutable(path: string): boolean {
   if (statSync(path, { throwIfNoEntry: false })?.isFile() !== true) return false;
-  const start = startOf(path);
+  const start = readMagicBytes(path);
   return start.startsWith('#!') || start === '\u007fELF';
 }
 
@@ -441,9 +458,9 @@ function isNamedByPlatform(name: string): boolean {
  * Returns a function that maps the name of an entry in this directory to the student's name. The function returns its
  * argument if the entry follows no platform's naming convention.
  */
-function studentsIn({ path, file }: Pick<Place, 'path' | 'file'>): (name: string) => string {
+function createStudentResolver({ path, file }: Pick<SearchLocation, 'path' | 'file'>): (name: string) => string {
   const submitters = readSubmitters(join(file, GRADESCOPE_FILE));
-  const assignment = CLASSROOM.exec(stemOf(basename(resolve(path))))?.groups?.['assignment'];
+  const assignment = CLASSROOM.exec(stripArchiveExtension(basename(resolve(path))))?.groups?.['assignment'];
   return (name) => {
     // GitHub Classroom prefixes each repository with the name of the assignment.
     if (assignment !== undefined && name.startsWith(`${assignment}-`)) return name.slice(assignment.length + 1) || name;
@@ -452,8 +469,8 @@ function studentsIn({ path, file }: Pick<Place, 'path' | 'file'>): (name: string
 }
 
 /** Returns the Moodle participant ID of a submission, or undefined if the submission is not from a Moodle export. */
-export function participantOf({ path }: Submission): string | undefined {
-  return partsOf(path).flatMap((part) => MOODLE.exec(part)?.groups?.['participant'] ?? [])[0];
+export function getMoodleParticipantId({ path }: Submission): string | undefined {
+  return splitPath(path).flatMap((part) => MOODLE.exec(part)?.groups?.['participant'] ?? [])[0];
 }
 
 interface GradescopeSubmission {

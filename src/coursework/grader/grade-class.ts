@@ -17,15 +17,15 @@ import type { Scenario } from '../../testbed/scenario/scenario.js';
 import { TRAFFIC_REQUIREMENTS, type TrafficRequirement } from '../../testbed/scenario/traffic-requirements.js';
 import { splitFailure } from '../../testbed/supervisor/process-handle.js';
 import { REQUIREMENTS, UNCHECKED_REQUIREMENTS } from '../conformance/checks/all.js';
-import { type ConformanceReport, decidingEntries, inOrderOfGuide } from '../conformance/report.js';
+import { type ConformanceReport, selectRelevantEntries, sortByGuideOrder } from '../conformance/report.js';
 import type { Requirement } from '../conformance/requirement.js';
 import {
-  checkedBy,
-  commandsOf,
-  type GradedNetwork,
-  type Grading,
+  type GradingConfig,
+  type GradingScenario,
+  getCommandOverrides,
+  getRequirementStatement,
+  getSelectedRequirements,
   pointsByRequirement,
-  statementOf,
 } from './grading-file.js';
 
 /**
@@ -34,23 +34,23 @@ import {
  * A requirement that most of the class fails costs no points unless the grading file lists it explicitly, because the
  * assignment may not have included that requirement.
  */
-export function gradeClass(grading: Grading, results: readonly SubmissionResult[]): ClassGrades {
+export function gradeClass(grading: GradingConfig, results: readonly SubmissionResult[]): ClassGrades {
   const names = new Intl.Collator('en', { numeric: true });
   const sorted = results.toSorted((one, other) => names.compare(one.submission, other.submission));
-  const gradeAll = (free: ReadonlySet<Requirement>) =>
-    sorted.map((result) => ({ ...gradeSubmission(grading, result, free), remarks: remarksOn(result, results) }));
+  const gradeAll = (waived: ReadonlySet<Requirement>) =>
+    sorted.map((result) => ({ ...computeGrade(grading, result, waived), remarks: getRemarks(result, results) }));
   const strict = { grading, grades: gradeAll(new Set()) };
-  const free = new Set(
-    findClassBreaches(strict).flatMap(({ requirement, isSuspicious }) => (isSuspicious ? requirement : [])),
+  const waived = new Set(
+    summarizeFailedRequirements(strict).flatMap(({ requirement, isWaived }) => (isWaived ? requirement : [])),
   );
-  return free.size === 0 ? strict : { grading, grades: gradeAll(free) };
+  return waived.size === 0 ? strict : { grading, grades: gradeAll(waived) };
 }
 
 /**
  * Returns a remark if a Moodle participant submitted several programs. Moodle accepts one grade per participant, so the
  * instructor must choose.
  */
-function remarksOn(
+function getRemarks(
   { participant, submission }: SubmissionResult,
   results: readonly SubmissionResult[],
 ): readonly string[] {
@@ -65,41 +65,50 @@ function remarksOn(
  *
  * @param waived Requirements that earn their full points regardless of the outcome.
  */
-function gradeSubmission(
-  given: Grading,
+function computeGrade(
+  given: GradingConfig,
   result: SubmissionResult,
-  free: ReadonlySet<Requirement>,
+  waived: ReadonlySet<Requirement>,
 ): Omit<Grade, 'remarks'> {
-  const grading = { ...given, commands: commandsOf(given, result.submission) };
-  const requirements = gradeRequirements(grading, result, free);
+  const grading = { ...given, commands: getCommandOverrides(given, result.submission) };
+  const requirements = gradeRequirements(grading, result, waived);
   const parts = scoreParts(grading, result, requirements);
-  const flaws = programFlaws(grading, result);
+  const problems = getProgramFailures(grading, result);
   if (result.isGraderFailure === true) {
-    const nothing = parts.map((part) => ({ ...part, earned: 0, why: 'the submission was not graded' }));
-    return { result, parts: nothing, total: undefined, failures: [], requirements: [], doubts: [result.failure ?? ''] };
+    const zeroed = parts.map((part) => ({ ...part, earned: 0, why: 'the submission was not graded' }));
+    return {
+      result,
+      parts: zeroed,
+      total: undefined,
+      failures: [],
+      requirements: [],
+      reviewNotes: [result.failure ?? ''],
+    };
   }
   if (result.failure !== undefined) {
-    const nothing = parts.map((part) => ({ ...part, earned: 0, why: 'the submission failed to build or start' }));
-    return { result, parts: nothing, total: 0, failures: flaws, requirements, doubts: [] };
+    const zeroed = parts.map((part) => ({ ...part, earned: 0, why: 'the submission failed to build or start' }));
+    return { result, parts: zeroed, total: 0, failures: problems, requirements, reviewNotes: [] };
   }
   return {
     result,
     parts,
-    total: totalOf(parts, grading),
-    failures: [...flaws, ...requirementFlaws(grading, requirements), ...networkFlaws(grading, result)].toSorted(
-      (one, other) => Number(one.cost === 0) - Number(other.cost === 0),
-    ),
+    total: computeTotal(parts, grading),
+    failures: [
+      ...problems,
+      ...getRequirementFailures(grading, requirements),
+      ...getNetworkFailures(grading, result),
+    ].toSorted((one, other) => Number(one.cost === 0) - Number(other.cost === 0)),
     requirements,
-    doubts: doubtsOf(grading, result, requirements),
+    reviewNotes: getReviewNotes(grading, result, requirements),
   };
 }
 
 function scoreParts(
-  grading: Grading,
+  grading: GradingConfig,
   result: SubmissionResult,
   requirements: readonly RequirementGrade[],
 ): readonly GradedPart[] {
-  const { own, shared } = requirementWorths(grading, result);
+  const { own, shared } = allocatePoints(grading, result);
   return [
     ...grading.networks.map((network) => scoreNetwork(network, result)),
     ...(own.size === 0 ? [] : [scoreRequirements('requirements', own, requirements)]),
@@ -109,18 +118,18 @@ function scoreParts(
 
 function scoreRequirements(
   name: string,
-  worths: ReadonlyMap<Requirement, number>,
+  pointValues: ReadonlyMap<Requirement, number>,
   all: readonly RequirementGrade[],
 ): GradedPart {
-  const requirements = all.filter(({ requirement }) => worths.has(requirement));
+  const requirements = all.filter(({ requirement }) => pointValues.has(requirement));
   const namesOf = (outcome: RequirementGrade['outcome']) =>
     requirements.flatMap((each) => (each.outcome === outcome ? each.requirement : [])).join(' ');
-  const [broken, missed, hidden] = [namesOf('failed'), namesOf('missed'), namesOf('hidden')];
+  const [failed, untested, blocked] = [namesOf('failed'), namesOf('untested'), namesOf('blocked')];
   const why = [
     `${requirements.filter(({ outcome }) => outcome === 'passed' || outcome === 'excused').length} of ${requirements.length} requirements passed`,
-    ...(broken === '' ? [] : [`failed: ${broken}`]),
-    ...(missed === '' ? [] : [`not tested: ${missed}`]),
-    ...(hidden === '' ? [] : [`blocked by another failure: ${hidden}`]),
+    ...(failed === '' ? [] : [`failed: ${failed}`]),
+    ...(untested === '' ? [] : [`not tested: ${untested}`]),
+    ...(blocked === '' ? [] : [`blocked by another failure: ${blocked}`]),
   ].join('; ');
   const sum = (amounts: readonly number[]) => amounts.reduce((total, each) => total + each, 0);
   return {
@@ -132,22 +141,22 @@ function scoreRequirements(
 }
 
 /** Sums the earned points, rounds half up to a multiple of `rounding`, and caps the total at `maxPoints`. */
-function totalOf(parts: readonly GradedPart[], { rounding, maxPoints }: Grading): number {
+function computeTotal(parts: readonly GradedPart[], { rounding, maxPoints }: GradingConfig): number {
   const earnedInAll = parts.reduce((sum, { earned }) => sum + earned, 0);
   const exact = Math.min(maxPoints, earnedInAll);
   const rounded = Math.floor(exact / rounding + 0.5 + 1e-9) * rounding;
   return Number(Math.min(maxPoints, rounded).toFixed(3));
 }
 
-function doubtsOf(
-  { networks }: Grading,
+function getReviewNotes(
+  { networks }: GradingConfig,
   result: SubmissionResult,
   requirements: readonly RequirementGrade[],
 ): readonly string[] {
   const excused = requirements.filter(({ outcome }) => outcome === 'excused');
   const [first] = excused;
   return [
-    ...networks.flatMap(({ name }) => networkDoubt(name, result) ?? []),
+    ...networks.flatMap(({ name }) => getNetworkReviewNote(name, result) ?? []),
     ...(first === undefined
       ? []
       : [
@@ -158,7 +167,7 @@ function doubtsOf(
 
 /** The grades of a class, sorted by submission name, and the configuration that produced them. */
 export interface ClassGrades {
-  readonly grading: Grading;
+  readonly grading: GradingConfig;
   readonly grades: readonly Grade[];
 }
 
@@ -179,7 +188,7 @@ export interface Grade {
   /**
    * One-line notes on anything that could not be tested through no fault of the submission. Such items count as passed.
    */
-  readonly doubts: readonly string[];
+  readonly reviewNotes: readonly string[];
   /** Other notes for the instructor. */
   readonly remarks: readonly string[];
 }
@@ -188,60 +197,60 @@ export interface Grade {
  * Returns the title of the first failure that costs points. Returns an empty string if there is no such failure or the
  * submission has no grade.
  */
-export function firstReason({ failures: [flaw], total }: Pick<Grade, 'failures' | 'total'>): string {
-  return total === undefined || flaw === undefined || flaw.cost === 0 ? '' : flaw.title;
+export function getFirstFailureTitle({ failures: [problem], total }: Pick<Grade, 'failures' | 'total'>): string {
+  return total === undefined || problem === undefined || problem.cost === 0 ? '' : problem.title;
 }
 
 /** Class-wide statistics for a requirement that at least one submission failed. */
-export interface ClassBreach {
+export interface RequirementStats {
   readonly requirement: Requirement;
   readonly statement: string;
-  readonly breakers: number;
+  readonly failedCount: number;
   /** Number of submissions that either passed or failed the requirement. */
-  readonly judged: number;
+  readonly testedCount: number;
   /**
    * Whether most of the class failed the requirement although the grading file does not list it, which suggests that it
    * was not assigned.
    */
-  readonly isSuspicious: boolean;
+  readonly isWaived: boolean;
 }
 
 /**
  * Minimum number of tested submissions for a class-wide failure to be significant. In a smaller sample, a majority may
  * fail by chance.
  */
-const LEAST_JUDGED = 5;
+const MIN_TESTED_SUBMISSIONS = 5;
 
 /**
  * Returns statistics for each requirement that at least one submission failed, with the most frequent failures first.
  */
-export function findClassBreaches({ grading, grades }: ClassGrades): readonly ClassBreach[] {
+export function summarizeFailedRequirements({ grading, grades }: ClassGrades): readonly RequirementStats[] {
   const all = grades.flatMap(({ requirements }) => requirements);
-  const broken = new Map(
+  const failed = new Map(
     all.filter(({ outcome }) => outcome === 'failed').map(({ requirement, statement }) => [requirement, statement]),
   );
-  const breaches = [...broken].map(([requirement, statement]) => {
+  const stats = [...failed].map(([requirement, statement]) => {
     const outcomes = all.filter((each) => each.requirement === requirement).map(({ outcome }) => outcome);
-    const breakers = outcomes.filter((outcome) => outcome === 'failed').length;
-    const judged = breakers + outcomes.filter((outcome) => outcome === 'passed').length;
-    const isAnswered = grading.required.has(requirement) || requirement in grading.requirements;
+    const failedCount = outcomes.filter((outcome) => outcome === 'failed').length;
+    const testedCount = failedCount + outcomes.filter((outcome) => outcome === 'passed').length;
+    const isListed = grading.required.has(requirement) || requirement in grading.requirements;
     return {
       requirement,
       statement,
-      breakers,
-      judged,
-      isSuspicious: !isAnswered && judged >= LEAST_JUDGED && breakers > judged / 2,
+      failedCount,
+      testedCount,
+      isWaived: !isListed && testedCount >= MIN_TESTED_SUBMISSIONS && failedCount > testedCount / 2,
     };
   });
-  return breaches.toSorted((one, other) => other.breakers - one.breakers);
+  return stats.toSorted((one, other) => other.failedCount - one.failedCount);
 }
 
 /**
  * Returns a notice that lists the waived requirements and explains how to enforce or exclude them in the grading file.
  * Returns undefined if no requirement was waived.
  */
-export function askTeacher(breaches: readonly ClassBreach[]): string | undefined {
-  const names = breaches.flatMap(({ requirement, isSuspicious }) => (isSuspicious ? requirement : []));
+export function formatWaiverNotice(stats: readonly RequirementStats[]): string | undefined {
+  const names = stats.flatMap(({ requirement, isWaived }) => (isWaived ? requirement : []));
   if (names.length === 0) return undefined;
   return (
     `Most of the class failed ${names.join(', ')}, so no points were deducted. To deduct points, add ` +
@@ -269,79 +278,89 @@ export interface GradeFailure {
  * Returns the failures of programs that did not build, did not start or crashed. A failure that recurs in several
  * networks is reported once.
  */
-function programFlaws(grading: Grading, result: SubmissionResult): readonly GradeFailure[] {
+function getProgramFailures(grading: GradingConfig, result: SubmissionResult): readonly GradeFailure[] {
   const { failure, networks, conformance } = result;
-  if (failure !== undefined) return [flawOf(failure, '', conformCommand(grading))];
+  if (failure !== undefined) return [createProgramFailure(failure, '', conformCommand(grading))];
   const unstarted = networks.flatMap(({ name, reasons = [] }) =>
-    reasons.map((reason) => flawOf(reason, `in network ${name}`, networkCommand(grading, name, 1))),
+    reasons.map((reason) => createProgramFailure(reason, `in network ${name}`, networkCommand(grading, name, 1))),
   );
-  const ended = networks.flatMap(({ name, runs }) =>
+  const crashed = networks.flatMap(({ name, runs }) =>
     runs.flatMap(({ seed, result: { failures } }) =>
       failures.length === 0
         ? []
-        : flawOf(failures.join('\n'), `in network ${name} with seed ${seed}`, networkCommand(grading, name, seed)),
+        : createProgramFailure(
+            failures.join('\n'),
+            `in network ${name} with seed ${seed}`,
+            networkCommand(grading, name, seed),
+          ),
     ),
   );
-  const alone = (conformance?.failures ?? []).map((reason) =>
-    flawOf(reason, 'during the conformance checks', conformCommand(grading)),
+  const duringConformance = (conformance?.failures ?? []).map((reason) =>
+    createProgramFailure(reason, 'during the conformance checks', conformCommand(grading)),
   );
-  return withoutRepetitions([...unstarted, ...ended, ...alone]);
+  return deduplicateFailures([...unstarted, ...crashed, ...duringConformance]);
 }
 
-function flawOf(reason: string, where: string, command: string): GradeFailure {
+function createProgramFailure(reason: string, where: string, command: string): GradeFailure {
   const { title, lines } = splitFailure(reason);
   return { title, details: [...(where === '' ? [] : [where]), ...lines], evidence: [], command };
 }
 
 /** Removes failures whose titles differ only in the first word, which is usually the name of a node. */
-function withoutRepetitions(flaws: readonly GradeFailure[]): readonly GradeFailure[] {
-  const kinds = flaws.map(({ title }) => title.replace(/^\S+ /, ''));
-  return flaws.filter((_, at) => kinds.indexOf(kinds[at] as string) === at);
+function deduplicateFailures(problems: readonly GradeFailure[]): readonly GradeFailure[] {
+  const kinds = problems.map(({ title }) => title.replace(/^\S+ /, ''));
+  return problems.filter((_, at) => kinds.indexOf(kinds[at] as string) === at);
 }
 
 type Evidence = NonNullable<CheckedRequirement['evidence']>;
 
 /** Maximum number of occurrences to list for one violated requirement. */
-const MOST_PLACES = 5;
+const MAX_LISTED_VIOLATIONS = 5;
 
 /**
  * Returns one failure for each violated requirement, in the order of docs/guide, followed by the failures for untested
  * requirements.
  */
-function requirementFlaws(grading: Grading, requirements: readonly RequirementGrade[]): readonly GradeFailure[] {
-  const broken = inOrderOfGuide(requirements.filter(({ outcome }) => outcome === 'failed'));
-  const flaws = broken.map(({ requirement, statement, points, earned, check, violations }): GradeFailure => {
+function getRequirementFailures(
+  grading: GradingConfig,
+  requirements: readonly RequirementGrade[],
+): readonly GradeFailure[] {
+  const failed = sortByGuideOrder(requirements.filter(({ outcome }) => outcome === 'failed'));
+  const problems = failed.map(({ requirement, statement, points, earned, check, violations }): GradeFailure => {
     const [first] = violations;
-    const places = violations.map(
+    const occurrences = violations.map(
       ({ network, seed, violation: { node, description, at } }) =>
         `${network}, seed ${seed}: ${node} ${description} (${formatSeconds(at)})`,
     );
-    const flaw = {
+    const problem = {
       title: `${requirement} failed: ${statement}`,
-      details: firstOf(places),
+      details: truncateOccurrences(occurrences),
       cost: points - earned,
     };
     if (check?.evidence !== undefined)
       return {
-        ...flaw,
+        ...problem,
         ...describeEvidence(requirement, check.evidence),
         command: conformCommand(grading, requirement),
       };
     const command =
       first === undefined ? conformCommand(grading, requirement) : networkCommand(grading, first.network, first.seed);
-    return { ...flaw, evidence: first === undefined ? [] : evidenceItems(first.violation), command };
+    return { ...problem, evidence: first === undefined ? [] : evidenceItems(first.violation), command };
   });
-  return [...flaws, ...unseenFlaws(grading, requirements)];
+  return [...problems, ...getUntestedFailures(grading, requirements)];
 }
 
 /**
  * Groups the untested requirements that lost points by reason, and returns one failure per reason with the group's
  * total cost.
  */
-function unseenFlaws(grading: Grading, requirements: readonly RequirementGrade[]): readonly GradeFailure[] {
-  const unseen = requirements.filter(({ outcome, points, earned }) => outcome !== 'failed' && earned < points);
-  return [...new Set(unseen.map(({ note }) => note))].map((why) => {
-    const some = unseen.filter(({ note }) => note === why);
+function getUntestedFailures(
+  grading: GradingConfig,
+  requirements: readonly RequirementGrade[],
+): readonly GradeFailure[] {
+  const untested = requirements.filter(({ outcome, points, earned }) => outcome !== 'failed' && earned < points);
+  return [...new Set(untested.map(({ note }) => note))].map((why) => {
+    const some = untested.filter(({ note }) => note === why);
     const names = some.map(({ requirement }) => requirement);
     const details = some.map(({ requirement, statement }) => `${requirement}: ${statement}`);
     const cost = some.reduce((sum, { points, earned }) => sum + points - earned, 0);
@@ -355,15 +374,15 @@ function unseenFlaws(grading: Grading, requirements: readonly RequirementGrade[]
   });
 }
 
-function firstOf(places: readonly string[]): readonly string[] {
-  const more = places.length - MOST_PLACES;
-  return more <= 0 ? places : [...places.slice(0, MOST_PLACES), `… and ${more} more`];
+function truncateOccurrences(occurrences: readonly string[]): readonly string[] {
+  const more = occurrences.length - MAX_LISTED_VIOLATIONS;
+  return more <= 0 ? occurrences : [...occurrences.slice(0, MAX_LISTED_VIOLATIONS), `… and ${more} more`];
 }
 
 function describeEvidence(requirement: Requirement, evidence: Evidence): Pick<GradeFailure, 'expected' | 'evidence'> {
   const { expected, summary, actual, entries } = evidence;
   const last = entries.at(-1)?.at ?? 0;
-  const shown = decidingEntries(requirement, evidence);
+  const shown = selectRelevantEntries(requirement, evidence);
   const left = entries.length - shown.length;
   const others =
     left === 0 ? [] : [{ at: 0, who: '…', says: `${left} more (add --verbose to the command below to show all)` }];
@@ -385,17 +404,17 @@ function describeEntry({ at, kind, peer = '', summary, text = '', hex }: Evidenc
  * Returns one failure for each network with failed assertions. The first failed assertion is the title, and the others
  * are the details.
  */
-function networkFlaws(grading: Grading, result: SubmissionResult): readonly GradeFailure[] {
+function getNetworkFailures(grading: GradingConfig, result: SubmissionResult): readonly GradeFailure[] {
   return grading.networks.flatMap((network) => {
     const { name } = network;
-    const { deciding: runs } = playedIn(result, name);
-    const broken = brokenAssertions(runs).flatMap(({ assertion, failed }) =>
+    const { valid: runs } = getNetworkRuns(result, name);
+    const failures = brokenAssertions(runs).flatMap(({ assertion, failed }) =>
       failed.map(({ seed, measured }) => ({
         seed,
         text: `assertion "${assertion}" failed${runs.length === 1 ? '' : ` with seed ${seed}`}: ${measured}`,
       })),
     );
-    const [first, ...others] = broken;
+    const [first, ...others] = failures;
     if (first === undefined) return [];
     const { points, earned } = scoreNetwork(network, result);
     return {
@@ -412,7 +431,7 @@ function networkFlaws(grading: Grading, result: SubmissionResult): readonly Grad
  * Returns the command that reruns a network in the submission's directory. Students download the network file from
  * their report page.
  */
-function networkCommand({ commands = {} }: Grading, network: string, seed: number): string {
+function networkCommand({ commands = {} }: GradingConfig, network: string, seed: number): string {
   return `peerster network run ${formatShellWord(`${network}.yaml`)}${formatOptions({ seed, directory: '.', ...commands })}`;
 }
 
@@ -421,7 +440,7 @@ function networkCommand({ commands = {} }: Grading, network: string, seed: numbe
  * given. `peerster conform` does not support the 2021 protocol, so for that profile the command runs the first network
  * instead.
  */
-function conformCommand(grading: Grading, requirement?: string): string {
+function conformCommand(grading: GradingConfig, requirement?: string): string {
   const { year, networks, commands: { build, node, client } = {} } = grading;
   if (!COURSES_BY_YEAR[year ?? 2018].usesPeersterProtocol && networks[0] !== undefined)
     return networkCommand(grading, networks[0].name, networks[0].seed);
@@ -498,7 +517,7 @@ export function formatPoints(points: number): string {
 /**
  * Returns whether a run is invalid because the machine was overloaded, in which case a retry may give a valid result.
  */
-export function isUndecided({ result: { outcome, machine } }: Pick<NetworkRun, 'result'>): boolean {
+export function isInvalidatedByOverload({ result: { outcome, machine } }: Pick<NetworkRun, 'result'>): boolean {
   return outcome === 'INVALID' && (machine?.overloadReasons.length ?? 0) > 0;
 }
 
@@ -507,26 +526,26 @@ export function isUndecided({ result: { outcome, machine } }: Pick<NetworkRun, '
  * overload (`valid`), and the errors that prevented further runs (`reasons`). Inconclusive assertions in the valid runs
  * are marked as passed.
  */
-function playedIn({ networks }: SubmissionResult, network: string) {
+function getNetworkRuns({ networks }: SubmissionResult, network: string) {
   const { runs = [], reasons = [] } = networks.find(({ name }) => name === network) ?? {};
-  const deciding = runs
-    .filter((run) => !isUndecided(run))
+  const valid = runs
+    .filter((run) => !isInvalidatedByOverload(run))
     .map((run) => ({
       ...run,
       assertionResults: run.assertionResults.map((each) => (each.isInconclusive ? { ...each, passed: true } : each)),
     }));
-  return { reasons, all: runs.length, deciding };
+  return { reasons, all: runs.length, valid };
 }
 
 /**
  * Scores a submission in one network. All valid runs have equal weight, and a run that failed to start earns nothing.
  * Requirement violations in these runs are scored separately.
  */
-function scoreNetwork({ name, points, scenario }: GradedNetwork, result: SubmissionResult): GradedPart {
-  const { reasons, deciding: runs } = playedIn(result, name);
+function scoreNetwork({ name, points, scenario }: GradingScenario, result: SubmissionResult): GradedPart {
+  const { reasons, valid: runs } = getNetworkRuns(result, name);
   const count = runs.length + reasons.length;
-  if (count === 0) return { name, points, earned: points, why: networkDoubt(name, result) ?? '' };
-  const earned = (points * runs.reduce((sum, run) => sum + shareOf(run, scenario), 0)) / count;
+  if (count === 0) return { name, points, earned: points, why: getNetworkReviewNote(name, result) ?? '' };
+  const earned = (points * runs.reduce((sum, run) => sum + scoreRun(run, scenario), 0)) / count;
   return {
     name,
     points,
@@ -536,12 +555,12 @@ function scoreNetwork({ name, points, scenario }: GradedNetwork, result: Submiss
 }
 
 /** Returns a note if a network's score relies on missing, invalid or inconclusive runs, and undefined otherwise. */
-function networkDoubt(name: string, result: SubmissionResult): string | undefined {
-  const { reasons, all, deciding } = playedIn(result, name);
-  const invalid = all - deciding.length;
+function getNetworkReviewNote(name: string, result: SubmissionResult): string | undefined {
+  const { reasons, all, valid } = getNetworkRuns(result, name);
+  const invalid = all - valid.length;
   if (reasons.length > 0) return undefined;
   if (all === 0) return `network ${name} was not run and counts as passed`;
-  const unknown = deciding
+  const unknown = valid
     .flatMap(({ assertionResults }) => assertionResults)
     .find(({ isInconclusive }) => isInconclusive);
   if (invalid === 0)
@@ -561,32 +580,38 @@ function networkDoubt(name: string, result: SubmissionResult): string | undefine
  * `noneLost` always counts as held, because the delivered fraction already accounts for lost messages. Otherwise, one
  * or two randomly lost messages would cost half of the points.
  */
-function shareOf(run: NetworkRun, scenario: Scenario): number {
+function scoreRun(run: NetworkRun, scenario: Scenario): number {
   const { assertionResults, result } = run;
   const crashes = result.failures.length > 0 ? 1 : 0;
   if (crashes === 0 && assertionResults.every(({ passed }) => passed)) return 1;
-  return (1 - (wrongIn(run, scenario).length + crashes) / (assertionResults.length + crashes)) * arrivedIn(run);
+  return (
+    (1 - (getPenalizedAssertions(run, scenario).length + crashes) / (assertionResults.length + crashes)) *
+    getDeliveredFraction(run)
+  );
 }
 
 /** Returns the failed assertions of a run, except `noneLost`, which the delivered fraction accounts for. */
-function wrongIn({ assertionResults }: NetworkRun, { assertions }: Scenario): NetworkRun['assertionResults'] {
+function getPenalizedAssertions(
+  { assertionResults }: NetworkRun,
+  { assertions }: Scenario,
+): NetworkRun['assertionResults'] {
   return assertionResults.filter(({ passed }, at) => !passed && assertions[at]?.kind !== 'noneLost');
 }
 
 /** Returns the fraction of messages that were delivered, or 0 if no message reached a node other than its origin. */
-function arrivedIn({ deliveries, deliveredFraction }: NetworkRun): number {
+function getDeliveredFraction({ deliveries, deliveredFraction }: NetworkRun): number {
   return deliveries === 0 ? 0 : deliveredFraction;
 }
 
 function explainRuns(runs: readonly NetworkRun[], scenario: Scenario): string {
-  const imperfect = runs.filter((run) => shareOf(run, scenario) < 1);
+  const imperfect = runs.filter((run) => scoreRun(run, scenario) < 1);
   const all = runs.length === 1 ? '1 run' : `${runs.length} runs`;
   if (imperfect.length === 0) return `all assertions held in ${all}`;
   const [first] = imperfect as [NetworkRun];
-  const arrived = arrivedIn(first);
+  const delivered = getDeliveredFraction(first);
   const details = [
-    `${formatPercent(arrived)} of messages were delivered${arrived > 0 && arrived < 1 ? ' (this can vary between runs)' : ''}`,
-    ...wrongIn(first, scenario).map(({ assertion }) => `assertion "${assertion}" failed`),
+    `${formatPercent(delivered)} of messages were delivered${delivered > 0 && delivered < 1 ? ' (this can vary between runs)' : ''}`,
+    ...getPenalizedAssertions(first, scenario).map(({ assertion }) => `assertion "${assertion}" failed`),
     ...(first.result.failures.length > 0 ? ['a program failed'] : []),
   ].join(', ');
   if (runs.length === 1) return details;
@@ -603,7 +628,7 @@ function explainRuns(runs: readonly NetworkRun[], scenario: Scenario): string {
  * - `excused`: The machine was overloaded, or the configured client command cannot trigger the behavior. Full points
  *   are awarded.
  */
-type RequirementOutcome = 'passed' | 'failed' | 'missed' | 'hidden' | 'excused';
+type RequirementOutcome = 'passed' | 'failed' | 'untested' | 'blocked' | 'excused';
 
 /** The outcome and score of one requirement, based on both the conformance checks and the network runs. */
 export interface RequirementGrade {
@@ -619,12 +644,12 @@ export interface RequirementGrade {
   /** Result from `peerster conform`, or undefined if the conformance run did not include this requirement. */
   readonly check: CheckedRequirement | undefined;
   /** Violations that were observed in network runs, in the order of the networks in the grading file. */
-  readonly violations: readonly SeenViolation[];
+  readonly violations: readonly NetworkViolation[];
 }
 
 type CheckedRequirement = ConformanceReport['requirements'][number];
 
-interface SeenViolation {
+interface NetworkViolation {
   readonly network: string;
   readonly seed: number;
   readonly violation: Violation;
@@ -635,60 +660,71 @@ interface SeenViolation {
  * equal shares of the conformance points. Requirements that the client command cannot trigger get no share, unless no
  * other requirements remain.
  */
-function requirementWorths(grading: Grading, result: SubmissionResult) {
+function allocatePoints(grading: GradingConfig, result: SubmissionResult) {
   const own = pointsByRequirement(grading);
   const { conformance: conform, networks, year } = grading;
-  const wanted = checkedBy(conform);
-  const decides = (requirement: Requirement) =>
+  const wanted = getSelectedRequirements(conform);
+  const isMandatory = (requirement: Requirement) =>
     requirement in UNCHECKED_REQUIREMENTS
       ? networks.length > 0 && requirement in TRAFFIC_REQUIREMENTS
       : COURSES_BY_YEAR[year ?? 2018].requiredIds.has(requirement);
-  const deciding = REQUIREMENTS.filter(
-    (requirement) => wanted.has(requirement) && !own.has(requirement) && decides(requirement),
+  const mandatory = REQUIREMENTS.filter(
+    (requirement) => wanted.has(requirement) && !own.has(requirement) && isMandatory(requirement),
   );
-  const unasked = result.conformance?.requirements.filter(({ reason }) => reason?.kind === 'no-placeholder') ?? [];
-  const asked = deciding.filter((requirement) => !unasked.some((each) => each.requirement === requirement));
-  const sharing = asked.length === 0 ? deciding : asked;
+  const untriggerable =
+    result.conformance?.requirements.filter(({ reason }) => reason?.kind === 'no-placeholder') ?? [];
+  const triggerable = mandatory.filter(
+    (requirement) => !untriggerable.some((each) => each.requirement === requirement),
+  );
+  const sharing = triggerable.length === 0 ? mandatory : triggerable;
   const worth = (conform?.points ?? 0) / sharing.length;
-  const worthy = new Map([...own].filter(([, points]) => points > 0));
+  const withPoints = new Map([...own].filter(([, points]) => points > 0));
   return {
-    own: worthy,
+    own: withPoints,
     shared: new Map(conform === undefined ? [] : sharing.map((requirement) => [requirement, worth] as const)),
   };
 }
 
 /** Grades each requirement that carries points or that failed, in the order of docs/protocol.md. */
 function gradeRequirements(
-  grading: Grading,
+  grading: GradingConfig,
   result: SubmissionResult,
-  free: ReadonlySet<Requirement>,
+  waived: ReadonlySet<Requirement>,
 ): readonly RequirementGrade[] {
-  const { own, shared } = requirementWorths(grading, result);
-  const seen = seenViolations(grading, result);
+  const { own, shared } = allocatePoints(grading, result);
+  const seen = collectViolations(grading, result);
   const isPending =
     grading.conformance !== undefined && result.conformance === undefined && result.failure === undefined;
-  const judged = REQUIREMENTS.flatMap((requirement) => {
+  const outcomes = REQUIREMENTS.flatMap((requirement) => {
     const check = result.conformance?.requirements.find((each) => each.requirement === requirement);
     const violations = seen.filter(({ violation }) => violation.requirement === requirement);
     const points = own.get(requirement) ?? shared.get(requirement);
-    const found = outcomeOf({ requirement, check, violations, isOwn: (own.get(requirement) ?? 0) > 0 }, result);
+    const found = getOutcome({ requirement, check, violations, hasOwnPoints: (own.get(requirement) ?? 0) > 0 }, result);
     const outcome = isPending && found !== 'failed' ? 'excused' : found;
     if (points === undefined && outcome !== 'failed') return [];
-    const note = outcome === 'passed' || outcome === 'failed' ? '' : (check?.note ?? NOT_PLAYED);
+    const note = outcome === 'passed' || outcome === 'failed' ? '' : (check?.note ?? NOT_COVERED_NOTE);
     return [
-      { requirement, statement: statementOf(requirement) ?? '', outcome, note, points: points ?? 0, check, violations },
+      {
+        requirement,
+        statement: getRequirementStatement(requirement) ?? '',
+        outcome,
+        note,
+        points: points ?? 0,
+        check,
+        violations,
+      },
     ];
   });
   const shares = {
     passed: 1,
     excused: 1,
     failed: 0,
-    missed: 0,
-    hidden: hiddenShare(judged.filter(({ requirement, points }) => points > 0 && !free.has(requirement))),
+    untested: 0,
+    blocked: getBlockedCredit(outcomes.filter(({ requirement, points }) => points > 0 && !waived.has(requirement))),
   } as const;
-  return judged.map((each) => ({
+  return outcomes.map((each) => ({
     ...each,
-    earned: each.points * (free.has(each.requirement) ? 1 : shares[each.outcome]),
+    earned: each.points * (waived.has(each.requirement) ? 1 : shares[each.outcome]),
   }));
 }
 
@@ -697,38 +733,45 @@ function gradeRequirements(
  * least 0. With this formula, one basic bug does not cost half of the points, and a node that does nothing still earns
  * nothing.
  */
-function hiddenShare(judged: readonly Pick<RequirementGrade, 'outcome'>[]): number {
-  const count = (wanted: RequirementOutcome): number => judged.filter(({ outcome }) => outcome === wanted).length;
-  const [kept, broken] = [count('passed'), count('failed')];
-  return Math.max(0, kept - broken) / Math.max(1, kept + broken);
+function getBlockedCredit(outcomes: readonly Pick<RequirementGrade, 'outcome'>[]): number {
+  const count = (wanted: RequirementOutcome): number => outcomes.filter(({ outcome }) => outcome === wanted).length;
+  const [passed, failed] = [count('passed'), count('failed')];
+  return Math.max(0, passed - failed) / Math.max(1, passed + failed);
 }
 
-function seenViolations({ networks }: Grading, result: SubmissionResult): readonly SeenViolation[] {
+function collectViolations({ networks }: GradingConfig, result: SubmissionResult): readonly NetworkViolation[] {
   return networks.flatMap(({ name: network }) =>
-    playedIn(result, network).deciding.flatMap(({ seed, result: { violations } }) =>
+    getNetworkRuns(result, network).valid.flatMap(({ seed, result: { violations } }) =>
       violations.map((violation) => ({ network, seed, violation })),
     ),
   );
 }
 
-const NOT_PLAYED = 'no network run or check covered this requirement';
+const NOT_COVERED_NOTE = 'no network run or check covered this requirement';
 
 /**
  * The observations about one requirement. `hasOwnPoints` is true if the instructor assigned points to the requirement,
  * which makes it mandatory even if the EPFL course treats it as optional.
  */
-type Observed = Pick<RequirementGrade, 'requirement' | 'check' | 'violations'> & { readonly isOwn: boolean };
+type RequirementObservations = Pick<RequirementGrade, 'requirement' | 'check' | 'violations'> & {
+  readonly hasOwnPoints: boolean;
+};
 
-function outcomeOf({ requirement, check, violations, isOwn }: Observed, result: SubmissionResult): RequirementOutcome {
-  if (violations.length > 0 || check?.state === 'failed' || (check?.state === 'warning' && isOwn)) return 'failed';
-  if (check?.state === 'passed' || check?.state === 'warning' || wasKeptInTraffic(requirement, result)) return 'passed';
+function getOutcome(
+  { requirement, check, violations, hasOwnPoints }: RequirementObservations,
+  result: SubmissionResult,
+): RequirementOutcome {
+  if (violations.length > 0 || check?.state === 'failed' || (check?.state === 'warning' && hasOwnPoints))
+    return 'failed';
+  if (check?.state === 'passed' || check?.state === 'warning' || wasCheckedInTraffic(requirement, result))
+    return 'passed';
   if (check?.reason?.kind === 'machine-busy' || check?.reason?.kind === 'no-placeholder') return 'excused';
-  if (check?.reason?.kind === 'blocked-by') return 'hidden';
+  if (check?.reason?.kind === 'blocked-by') return 'blocked';
   const wasLookedFor = check !== undefined && !(requirement in UNCHECKED_REQUIREMENTS);
-  return !wasLookedFor && tookPart(result) ? 'passed' : 'missed';
+  return !wasLookedFor && deliveredAnyMessage(result) ? 'passed' : 'untested';
 }
 
-function wasKeptInTraffic(requirement: Requirement, { networks }: SubmissionResult): boolean {
+function wasCheckedInTraffic(requirement: Requirement, { networks }: SubmissionResult): boolean {
   return networks.some(({ runs }) =>
     runs.some((run) => (run.result.checkCounts[requirement as TrafficRequirement] ?? 0) > 0),
   );
@@ -738,6 +781,6 @@ function wasKeptInTraffic(requirement: Requirement, { networks }: SubmissionResu
  * Returns whether the submission delivered at least one message. Without this condition, an idle node would pass every
  * requirement by violating none.
  */
-function tookPart({ networks }: SubmissionResult): boolean {
+function deliveredAnyMessage({ networks }: SubmissionResult): boolean {
   return networks.some(({ runs }) => runs.some(({ deliveries }) => deliveries > 0));
 }

@@ -12,8 +12,8 @@ import {
   type JunitSuite,
 } from '../../testbed/report/exports.js';
 import { displayWidth } from '../../testbed/report/terminal/width.js';
-import { type ClassGrades, firstReason, formatPoints, type Grade, type GradeFailure } from './grade-class.js';
-import { classPage, studentPage } from './pages.js';
+import { type ClassGrades, formatPoints, type Grade, type GradeFailure, getFirstFailureTitle } from './grade-class.js';
+import { renderClassPage, renderStudentPage } from './pages.js';
 
 interface Report {
   readonly path: string;
@@ -27,13 +27,13 @@ interface Report {
  *
  * @param submission If given, per-submission reports are generated only for this submission.
  */
-export function* gradeReports(graded: ClassGrades, submission?: string): Generator<Report> {
-  const names = fileNamesOf(graded.grades.map(({ result }) => result.submission));
+export function* generateReports(graded: ClassGrades, submission?: string): Generator<Report> {
+  const names = assignFileNames(graded.grades.map(({ result }) => result.submission));
   const nameOf = (submission: string) => names.get(submission) as string;
   yield { path: 'grades.csv', text: gradesToCsv(graded) };
   yield {
     path: 'index.html',
-    text: classPage(graded, (submission) => `students/${encodeURIComponent(nameOf(submission))}.html`),
+    text: renderClassPage(graded, (submission) => `students/${encodeURIComponent(nameOf(submission))}.html`),
   };
   yield { path: 'grades.xml', text: gradesToJunit(graded) };
   const participants = graded.grades.filter(
@@ -43,7 +43,7 @@ export function* gradeReports(graded: ClassGrades, submission?: string): Generat
   for (const grade of graded.grades) {
     if (submission !== undefined && submission !== grade.result.submission) continue;
     const name = nameOf(grade.result.submission);
-    const page = studentPage(graded.grading, grade);
+    const page = renderStudentPage(graded.grading, grade);
     yield { path: `students/${name}.html`, text: page };
     if (participants.includes(grade))
       yield {
@@ -63,10 +63,10 @@ export function* gradeReports(graded: ClassGrades, submission?: string): Generat
  * exist.
  */
 export async function writeReports(directory: string, graded: ClassGrades): Promise<void> {
-  removeReports(directory, new Set(fileNamesOf(graded.grades.map(({ result }) => result.submission)).values()));
-  writeTexts(directory, graded);
+  removeReports(directory, new Set(assignFileNames(graded.grades.map(({ result }) => result.submission)).values()));
+  writeTextReports(directory, graded);
   const { default: writeWorkbook } = await import('write-excel-file/node');
-  const table = tableOf(graded);
+  const table = buildTable(graded);
   const columns = (table[0] ?? []).map((_, at) => ({
     width: Math.min(60, Math.max(...table.map((row) => displayWidth(`${row[at]}  `)))),
   }));
@@ -77,8 +77,8 @@ export async function writeReports(directory: string, graded: ClassGrades): Prom
  * Writes the text reports to a directory. If `submission` is given, the per-submission reports of other submissions are
  * not rewritten.
  */
-export function writeTexts(directory: string, graded: ClassGrades, submission?: string): void {
-  for (const { path, text } of gradeReports(graded, submission)) {
+export function writeTextReports(directory: string, graded: ClassGrades, submission?: string): void {
+  for (const { path, text } of generateReports(graded, submission)) {
     const file = join(directory, path);
     ensureDirectory(dirname(file));
     if (text === undefined) rmSync(file, { force: true });
@@ -90,11 +90,11 @@ export function writeTexts(directory: string, graded: ClassGrades, submission?: 
  * Deletes the reports of obsolete submissions, and all Moodle reports, which the caller regenerates. To protect
  * unrelated files, a submission's reports are deleted only if both its page and its Gradescope directory exist.
  */
-function removeReports(directory: string, kept: ReadonlySet<string>): void {
+function removeReports(directory: string, currentNames: ReadonlySet<string>): void {
   const results = join(directory, 'gradescope');
   for (const name of existsSync(results) ? readdirSync(results) : []) {
     const page = join(directory, 'students', `${name}.html`);
-    if (kept.has(name) || !existsSync(page)) continue;
+    if (currentNames.has(name) || !existsSync(page)) continue;
     for (const file of [page, join(results, name, 'results.json')]) rmSync(file, { force: true });
   }
   const moodle = join(directory, 'moodle');
@@ -106,10 +106,10 @@ function removeReports(directory: string, kept: ReadonlySet<string>): void {
 /**
  * Maximum length of a report's base file name, in UTF-16 code units. The limit keeps names within the usual 255 bytes.
  */
-const LONGEST_NAME = 60;
+const MAX_FILE_NAME_CHARS = 60;
 
 /** Returns a safe file name for each submission. The names are unique even on a case-insensitive file system. */
-export function fileNamesOf(submissions: readonly string[]): ReadonlyMap<string, string> {
+export function assignFileNames(submissions: readonly string[]): ReadonlyMap<string, string> {
   const taken = new Set<string>();
   return new Map(
     submissions.map((submission) => {
@@ -118,7 +118,7 @@ export function fileNamesOf(submissions: readonly string[]): ReadonlyMap<string,
           .normalize('NFC')
           .replaceAll(/[^\p{L}\p{N}_.-]+/gu, '-')
           .replace(/^[.-]+/, '')
-          .slice(0, LONGEST_NAME)
+          .slice(0, MAX_FILE_NAME_CHARS)
           // Truncation can split a surrogate pair, and a lone surrogate cannot be encoded in a URL.
           .replace(/\p{Cs}$/u, '') || 'submission';
       let name = plain;
@@ -137,7 +137,7 @@ const BYTE_ORDER_MARK = '\uFEFF';
  * `grades.xlsx`, which contains the same table.
  */
 export function gradesToCsv(graded: ClassGrades): string {
-  const lines = tableOf(graded).map((row) => `${row.map(formatCsvCell).join(',')}\r\n`);
+  const lines = buildTable(graded).map((row) => `${row.map(formatCsvCell).join(',')}\r\n`);
   return [BYTE_ORDER_MARK, ...lines].join('');
 }
 
@@ -145,7 +145,7 @@ export function gradesToCsv(graded: ClassGrades): string {
  * Returns a header row and one row per submission. The first column contains the student's name, so that instructors
  * can join the table with their own records.
  */
-function tableOf({ grading, grades }: ClassGrades): (string | number)[][] {
+function buildTable({ grading, grades }: ClassGrades): (string | number)[][] {
   const parts = grades[0]?.parts ?? [];
   const head = [
     'student',
@@ -156,14 +156,22 @@ function tableOf({ grading, grades }: ClassGrades): (string | number)[][] {
     'needs review',
     'seconds',
   ];
-  return [head, ...grades.map((grade) => rowOf(grade, grading.maxPoints))];
+  return [head, ...grades.map((grade) => buildRow(grade, grading.maxPoints))];
 }
 
-function rowOf(grade: Grade, maximum: number): (string | number)[] {
-  const { result, parts, total, doubts, remarks } = grade;
+function buildRow(grade: Grade, maximum: number): (string | number)[] {
+  const { result, parts, total, reviewNotes, remarks } = grade;
   const points = parts.map(({ earned }) => (total === undefined ? '' : Number(formatPoints(earned))));
-  const toCheck = [...doubts, ...remarks].join('; ');
-  return [result.submission, ...points, total ?? '', maximum, firstReason(grade), toCheck, Math.round(result.seconds)];
+  const toCheck = [...reviewNotes, ...remarks].join('; ');
+  return [
+    result.submission,
+    ...points,
+    total ?? '',
+    maximum,
+    getFirstFailureTitle(grade),
+    toCheck,
+    Math.round(result.seconds),
+  ];
 }
 
 /**
@@ -182,15 +190,15 @@ function gradesToMoodle(grades: readonly Grade[]): string {
 }
 
 /** Maximum length of the Gradescope output, in characters. Gradescope displays the entire output on one page. */
-const MOST_OUTPUT = 50_000;
+const MAX_GRADESCOPE_OUTPUT_CHARS = 50_000;
 
 /**
  * Formats a grade as the `results.json` that a Gradescope autograder writes to /autograder/results. Each graded part
  * becomes a test, and the failures go into the top-level output. The top-level score is the rounded total, which
  * overrides the sum of the test scores.
  */
-export function gradeToGradescope({ result, parts, total, failures, doubts }: Grade): string {
-  const text = [...doubts, ...failures.map(formatFlaw)].join('\n\n');
+export function gradeToGradescope({ result, parts, total, failures, reviewNotes }: Grade): string {
+  const text = [...reviewNotes, ...failures.map(formatFailure)].join('\n\n');
   const tests = parts.map(({ name, earned, points, why }) => ({
     name,
     score: Number(formatPoints(earned)),
@@ -198,7 +206,7 @@ export function gradeToGradescope({ result, parts, total, failures, doubts }: Gr
     status: formatPoints(earned) === formatPoints(points) ? 'passed' : 'failed',
     output: why,
   }));
-  const output = text === '' ? 'No problems found.' : text.slice(0, MOST_OUTPUT);
+  const output = text === '' ? 'No problems found.' : text.slice(0, MAX_GRADESCOPE_OUTPUT_CHARS);
   const results = {
     score: total,
     execution_time: Math.round(result.seconds),
@@ -215,25 +223,28 @@ export function gradeToGradescope({ result, parts, total, failures, doubts }: Gr
  * with full points becomes a passed test case.
  */
 export function gradesToJunit({ grading, grades }: ClassGrades): string {
-  return formatJunit(grading.name, grades.map(suiteOf));
+  return formatJunit(grading.name, grades.map(toJunitSuite));
 }
 
-function suiteOf({ result, parts, failures, doubts }: Grade): JunitSuite {
-  const broken = failures.map(
-    (flaw): JunitCase => ({ name: flaw.title, failure: { message: flaw.title, details: formatFlaw(flaw) } }),
+function toJunitSuite({ result, parts, failures, reviewNotes }: Grade): JunitSuite {
+  const failedCases = failures.map(
+    (failure): JunitCase => ({
+      name: failure.title,
+      failure: { message: failure.title, details: formatFailure(failure) },
+    }),
   );
-  const whole = parts.filter(({ earned, points }) => earned >= points).map(({ name }): JunitCase => ({ name }));
-  const doubtful = doubts.map((doubt): JunitCase => ({ name: 'needs regrading', skipped: doubt }));
+  const passedCases = parts.filter(({ earned, points }) => earned >= points).map(({ name }): JunitCase => ({ name }));
+  const skippedCases = reviewNotes.map((note): JunitCase => ({ name: 'needs regrading', skipped: note }));
   return {
     name: result.submission,
     className: result.submission,
     seconds: result.seconds,
-    cases: [...broken, ...whole, ...doubtful],
+    cases: [...failedCases, ...passedCases, ...skippedCases],
   };
 }
 
 /** Formats a failure and its evidence as plain text. */
-function formatFlaw({ title, details, expected, evidence, cost, command }: GradeFailure): string {
+function formatFailure({ title, details, expected, evidence, cost, command }: GradeFailure): string {
   return [
     cost === 0 ? `${title} (no points deducted)` : title,
     ...details.map((line) => `  ${line}`),

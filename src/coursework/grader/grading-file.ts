@@ -13,20 +13,20 @@ import { type Field, listOf, record, transform, withShorthand } from '../../test
 import { bool, integer, number, scalar, text } from '../../testbed/scenario/yaml/shape/scalars.js';
 import type { ParseContext, Shape, TextFile } from '../../testbed/scenario/yaml/shape/shape.js';
 import { readYamlFile, YamlFileError } from '../../testbed/scenario/yaml/yaml-file.js';
-import { describeRequirement, REQUIREMENTS, requirementsNamed } from '../conformance/checks/all.js';
+import { describeRequirement, REQUIREMENTS, selectRequirements } from '../conformance/checks/all.js';
 import { CHAPTERS, type Requirement, SECTIONS } from '../conformance/requirement.js';
 
 /** The parsed contents of a grading file, which define how submissions are tested and scored. */
-export interface Grading {
+export interface GradingConfig {
   readonly name: string;
   /**
    * Year of the EPFL course, as in `peerster conform --profile`. If undefined, both 2018 and 2019 behavior is accepted,
    * with timeouts of 1 s.
    */
   readonly year: CourseYear | undefined;
-  readonly networks: readonly GradedNetwork[];
+  readonly networks: readonly GradingScenario[];
   /** Options for the conformance checks, or undefined to skip the checks. */
-  readonly conformance: GradedConformance | undefined;
+  readonly conformance: ConformanceGrading | undefined;
   /**
    * Points assigned to individual requirements (`G5`) or sections (`G`). The points are lost whether a network run or a
    * conformance check reveals the violation.
@@ -43,13 +43,13 @@ export interface Grading {
   /** Upper limit on a submission's total. Defaults to the sum of all points. */
   readonly maxPoints: number;
   /** Commands that the instructor specified for all submissions. */
-  readonly commands?: GivenCommands;
+  readonly commands?: CommandOverrides;
   /** Commands for individual students. A student's entry replaces `commands` entirely. */
-  readonly programs: readonly (GivenCommands & { readonly student: string })[];
+  readonly programs: readonly (CommandOverrides & { readonly student: string })[];
 }
 
 /** Shell commands that the instructor specifies instead of the automatically detected recipe. */
-export interface GivenCommands {
+export interface CommandOverrides {
   readonly build?: string | undefined;
   readonly node?: string | undefined;
   readonly client?: string | undefined;
@@ -61,8 +61,11 @@ export interface GivenCommands {
  * Returns the command overrides for a submission: the student's own overrides if there are any, and otherwise the
  * class-wide overrides.
  */
-export function commandsOf({ commands = {}, programs, year }: Grading, submission: string): GivenCommands {
-  const { student: _, ...own } = programs.find(({ student }) => isOf(student, submission)) ?? {
+export function getCommandOverrides(
+  { commands = {}, programs, year }: GradingConfig,
+  submission: string,
+): CommandOverrides {
+  const { student: _, ...own } = programs.find(({ student }) => belongsToStudent(student, submission)) ?? {
     student: '',
     ...commands,
   };
@@ -75,12 +78,12 @@ export function commandsOf({ commands = {}, programs, year }: Grading, submissio
  * Returns whether a submission belongs to a student. If a student submitted several programs, their names have the form
  * `student/program`.
  */
-export function isOf(student: string, submission: string): boolean {
+export function belongsToStudent(student: string, submission: string): boolean {
   return `${submission}/`.startsWith(`${student}/`);
 }
 
 /** A scenario in which every submission runs, with the number of runs and the points that the scenario is worth. */
-export interface GradedNetwork {
+export interface GradingScenario {
   /** Name of the network, which is unique within the grading file. */
   readonly name: string;
   /** The network file, followed by the files that it references. Paths are relative to the network file. */
@@ -93,7 +96,7 @@ export interface GradedNetwork {
 }
 
 /** The points and the selection of requirements for the conformance checks. */
-interface GradedConformance {
+interface ConformanceGrading {
   /** Points that are split evenly among the mandatory requirements that have no individually assigned points. */
   readonly points: number;
   /**
@@ -104,7 +107,7 @@ interface GradedConformance {
 }
 
 /** Returns the sum of all available points. */
-function allPoints(grading: Omit<Grading, 'maxPoints'>): number {
+function sumPoints(grading: Omit<GradingConfig, 'maxPoints'>): number {
   const all = [
     ...grading.networks.map(({ points }) => points),
     grading.conformance?.points ?? 0,
@@ -147,11 +150,11 @@ networks:
     network:${common}
       topology: regular:3
       timeline: { at: 1 s, partition: [[n1, n2, n3, n4, n5], "*"], for: 3 s }
-${isOurs ? 'conformance: 50' : homework > 1 ? DOWNLOADS : ''}
+${isOurs ? 'conformance: 50' : homework > 1 ? DOWNLOAD_NETWORKS_YAML : ''}
 `;
 }
 
-const FILES = `
+const FILE_SHARING_NETWORK_YAML = `
     network:
       profile: 2021
       nodes: 3
@@ -165,10 +168,10 @@ const FILES = `
  * network drops the reply to the first data request to force a retry. That network is worth few points because many
  * nodes respond to each request ID only once.
  */
-const DOWNLOADS = `  - name: files
-    points: 40${FILES}
+const DOWNLOAD_NETWORKS_YAML = `  - name: files
+    points: 40${FILE_SHARING_NETWORK_YAML}
   - name: files-with-lost-reply
-    points: 10${FILES}
+    points: 10${FILE_SHARING_NETWORK_YAML}
       timeline: { at: 3500 ms, linkFailure: all, on: { outOf: n1 }, for: 6 s }`;
 
 const points = number(0, 1_000_000);
@@ -177,13 +180,13 @@ const points = number(0, 1_000_000);
  * Returns the description of a requirement, or undefined if neither the conformance checks nor the traffic checks cover
  * it.
  */
-export function statementOf(requirement: Requirement): string | undefined {
+export function getRequirementStatement(requirement: Requirement): string | undefined {
   const behavior = describeRequirement(requirement);
   return behavior === '' ? TRAFFIC_REQUIREMENTS[requirement as TrafficRequirement] : behavior;
 }
 
 const sectionFields = Object.entries(SECTIONS)
-  .filter(([letter]) => askedIn(letter, 2019).length > 0)
+  .filter(([letter]) => getMandatoryRequirements(letter, 2019).length > 0)
   .map(
     ([letter, name]) =>
       [
@@ -195,21 +198,21 @@ const sectionFields = Object.entries(SECTIONS)
       ] as const,
   );
 const requirementFields = REQUIREMENTS.flatMap((requirement): [string, Field<number>][] => {
-  const about = statementOf(requirement);
+  const about = getRequirementStatement(requirement);
   return about === undefined ? [] : [[requirement, { shape: points, about }]];
 });
 
 const requirementPoints = record(
   'a map of requirements to points',
   Object.fromEntries([...sectionFields, ...requirementFields]),
-) as Shape<Grading['requirements']>;
+) as Shape<GradingConfig['requirements']>;
 
 /**
  * Returns the individually assigned points of each requirement. A section's points are split evenly among its
  * mandatory, selected requirements that have no points of their own.
  */
 export function pointsByRequirement(
-  grading: Pick<Grading, 'requirements' | 'year' | 'conformance'>,
+  grading: Pick<GradingConfig, 'requirements' | 'year' | 'conformance'>,
 ): ReadonlyMap<Requirement, number> {
   const { requirements: written, year, conformance } = grading;
   const resolved = new Map<Requirement, number>();
@@ -217,7 +220,7 @@ export function pointsByRequirement(
     const sharing =
       name.length > 1
         ? [name as Requirement]
-        : askedIn(name, year, conformance).filter((requirement) => !(requirement in written));
+        : getMandatoryRequirements(name, year, conformance).filter((requirement) => !(requirement in written));
     for (const requirement of sharing) resolved.set(requirement, amount / sharing.length);
   }
   return resolved;
@@ -227,23 +230,23 @@ export function pointsByRequirement(
  * Returns the requirements that `conformance.only` selects. Returns all requirements if `only` or `conformance` is
  * undefined.
  */
-export function checkedBy(conformance: Grading['conformance']): ReadonlySet<Requirement> {
-  return new Set(conformance?.only?.flatMap(requirementsNamed) ?? REQUIREMENTS);
+export function getSelectedRequirements(conformance: GradingConfig['conformance']): ReadonlySet<Requirement> {
+  return new Set(conformance?.only?.flatMap(selectRequirements) ?? REQUIREMENTS);
 }
 
-function askedIn(
+function getMandatoryRequirements(
   section: string,
   year: CourseYear | undefined,
-  conformance?: Grading['conformance'],
+  conformance?: GradingConfig['conformance'],
 ): readonly Requirement[] {
-  const checked = checkedBy(conformance);
-  return requirementsNamed(section).filter(
+  const checked = getSelectedRequirements(conformance);
+  return selectRequirements(section).filter(
     (requirement) => COURSES_BY_YEAR[year ?? 2018].requiredIds.has(requirement) && checked.has(requirement),
   );
 }
 
 /** A parsed network definition and its source text. */
-interface ReadNetwork {
+interface NetworkSource {
   readonly scenario: Scenario;
   /** Base name of the network file without its extension, or undefined for an inline network. */
   readonly fileName: string | undefined;
@@ -261,7 +264,7 @@ const name = scalar(
 );
 
 /** Shape that reads a network from a separate file. Errors in that file are reported with their own line numbers. */
-const networkFile: Shape<ReadNetwork> = {
+const networkFile: Shape<NetworkSource> = {
   title: 'the path of a network file, relative to this file',
   schema: text.schema,
   read(node, context) {
@@ -271,7 +274,7 @@ const networkFile: Shape<ReadNetwork> = {
   },
 };
 
-function readNetworkFile(path: string, content: string, node: Node, context: ParseContext): ReadNetwork | undefined {
+function readNetworkFile(path: string, content: string, node: Node, context: ParseContext): NetworkSource | undefined {
   const included: TextFile[] = [];
   const load = (other: string): string => {
     const file = { path: other, text: context.load(posix.join(posix.dirname(path), other)) };
@@ -294,7 +297,7 @@ function readNetworkFile(path: string, content: string, node: Node, context: Par
 }
 
 /** Shape that reads a network that is defined inline in the grading file. */
-const ownNetwork: Shape<ReadNetwork> = {
+const inlineNetwork: Shape<NetworkSource> = {
   title: 'a network definition in the network file format',
   schema: { $ref: 'network.schema.json' },
   read(node, context) {
@@ -312,7 +315,7 @@ const entry = record('a graded network', {
   },
   file: { shape: networkFile, about: 'Path of a network file, relative to this file.' },
   network: {
-    shape: ownNetwork,
+    shape: inlineNetwork,
     about: 'Inline network definition, as an alternative to "file". See docs/network-file.md.',
   },
   points: { shape: points, about: 'Points awarded if all assertions hold in all runs.', required: true },
@@ -327,7 +330,7 @@ const entry = record('a graded network', {
 });
 
 /** Shape of the `networks` list in a grading file. */
-const networks: Shape<readonly GradedNetwork[]> = listOf({
+const networks: Shape<readonly GradingScenario[]> = listOf({
   title: entry.title,
   schema: entry.schema,
   read(node, context) {
@@ -353,7 +356,7 @@ const networks: Shape<readonly GradedNetwork[]> = listOf({
 });
 
 function reportProblems(
-  { scenario, included }: ReadNetwork,
+  { scenario, included }: NetworkSource,
   worth: number,
   addProblem: (message: string) => void,
 ): void {
@@ -369,14 +372,14 @@ function reportProblems(
 }
 
 const names = [...CHAPTERS.map(({ name }) => name), ...Object.keys(SECTIONS), ...REQUIREMENTS];
-const nameOfRequirements = scalar(
+const requirementSelector = scalar(
   'a chapter of docs/guide (such as rumors), or a section or requirement of docs/protocol.md (such as G or G5)',
   { enum: names },
   (value) => names.find((name) => name === value),
 );
 
-const conformance: Shape<GradedConformance> = withShorthand(
-  transform(points, (amount): GradedConformance => ({ points: amount, only: undefined })),
+const conformance: Shape<ConformanceGrading> = withShorthand(
+  transform(points, (amount): ConformanceGrading => ({ points: amount, only: undefined })),
   record('a map of conformance options', {
     points: {
       shape: points,
@@ -384,7 +387,7 @@ const conformance: Shape<GradedConformance> = withShorthand(
       required: true,
     },
     only: {
-      shape: listOf(nameOfRequirements),
+      shape: listOf(requirementSelector),
       about: 'Requirements, sections or guide chapters to check (default: all).',
     },
   }),
@@ -419,7 +422,7 @@ const fields = record('a grading file', {
       'Points for individual requirements or sections, for example { G5: 5, F: 10 }. Use 0 to exclude one from grading.',
   },
   required: {
-    shape: listOf(nameOfRequirements),
+    shape: listOf(requirementSelector),
     about: 'Requirements that cost points even if most of the class fails them.',
   },
   programs: {
@@ -440,9 +443,9 @@ const fields = record('a grading file', {
 });
 
 /** Shape of a complete grading file. docs/grading.schema.json is generated from this shape. */
-export const grading: Shape<Grading> = transform(fields, toGrading);
+export const gradingFileShape: Shape<GradingConfig> = transform(fields, toGrading);
 
-function toGrading(parsed: NonNullable<ReturnType<typeof fields.read>>): Grading {
+function toGrading(parsed: NonNullable<ReturnType<typeof fields.read>>): GradingConfig {
   const year = parsed.profile === undefined ? undefined : (Number(parsed.profile) as CourseYear);
   const { networks: written, conformance, requirements = {} } = parsed;
   const isDefault =
@@ -452,8 +455,8 @@ function toGrading(parsed: NonNullable<ReturnType<typeof fields.read>>): Grading
     : { networks: written ?? [], conformance };
   const graded = {
     networks: chosen.networks,
-    conformance: withoutLater(chosen.conformance, requirements, parsed.homework),
-    required: new Set(parsed.required?.flatMap(requirementsNamed)),
+    conformance: excludeLaterHomework(chosen.conformance, requirements, parsed.homework),
+    required: new Set(parsed.required?.flatMap(selectRequirements)),
     name: parsed.name ?? 'Grades',
     year: year ?? (isDefault ? 2018 : undefined),
     requirements,
@@ -461,18 +464,18 @@ function toGrading(parsed: NonNullable<ReturnType<typeof fields.read>>): Grading
     penalizeSharedFailures: parsed.penalizeSharedFailures ?? false,
     rounding: parsed.rounding ?? 0.5,
   };
-  return { ...graded, maxPoints: parsed.maxPoints ?? allPoints(graded) };
+  return { ...graded, maxPoints: parsed.maxPoints ?? sumPoints(graded) };
 }
 
 /**
  * Excludes the requirements of later homework assignments from the conformance checks. An explicit `only` list is left
  * unchanged, and requirements that are listed under `requirements` stay included.
  */
-function withoutLater(
-  conformance: Grading['conformance'],
-  written: Grading['requirements'],
+function excludeLaterHomework(
+  conformance: GradingConfig['conformance'],
+  written: GradingConfig['requirements'],
   homework = 3,
-): Grading['conformance'] {
+): GradingConfig['conformance'] {
   const later = CHAPTERS.filter((chapter) => chapter.homework > homework).flatMap((chapter) => chapter.requirements);
   if (conformance === undefined || conformance.only !== undefined || later.length === 0) return conformance;
   return {
@@ -489,12 +492,12 @@ function withoutLater(
  * @param load Returns the contents of a referenced file, given its path relative to the grading file.
  * @throws YamlFileError with all problems found in the file.
  */
-export function parseGradingFile(content: string, file: string, load: (path: string) => string): Grading {
+export function parseGradingFile(content: string, file: string, load: (path: string) => string): GradingConfig {
   return runToCompletion(readYamlFile(content, file, load, readGrading)).value;
 }
 
 // oxlint-disable-next-line require-yield -- readYamlFile requires a generator, but this parser never pauses
-function* readGrading(contents: unknown, context: ParseContext): Incremental<Grading | undefined> {
+function* readGrading(contents: unknown, context: ParseContext): Incremental<GradingConfig | undefined> {
   if (!isMap(contents)) {
     context.addProblemAt(
       0,
@@ -502,15 +505,15 @@ function* readGrading(contents: unknown, context: ParseContext): Incremental<Gra
     );
     return undefined;
   }
-  const read = grading.read(contents, context);
+  const read = gradingFileShape.read(contents, context);
   if (read === undefined) return undefined;
   for (const { where, message } of findProblems(read)) context.addProblemOf(where, message);
   return read;
 }
 
-function* findProblems(grading: Grading): Generator<ScenarioProblem> {
+function* findProblems(grading: GradingConfig): Generator<ScenarioProblem> {
   const { maxPoints, rounding, conformance, year } = grading;
-  const all = allPoints(grading);
+  const all = sumPoints(grading);
   if (all === 0)
     yield {
       where: grading,
@@ -535,18 +538,18 @@ function* findProblems(grading: Grading): Generator<ScenarioProblem> {
       message: '"only" is empty; list at least one requirement or remove the key',
     };
   yield* findNetworkProblems(grading);
-  yield* findUnseen(grading);
+  yield* findUntestedRequirements(grading);
 }
 
 /** Names that reports use for other parts and columns. A network must not have one of these names. */
-const PART_NAMES = ['requirements', 'conform', 'student', 'total', 'max points'];
+const RESERVED_NAMES = ['requirements', 'conform', 'student', 'total', 'max points'];
 
 /**
  * Reports networks with reserved or duplicate names, and networks whose timeouts are too short for the profile. For
  * example, a correct 2019 node would miss the 2018 deadlines, which are ten times shorter.
  */
-function* findNetworkProblems({ networks, year }: Grading): Generator<ScenarioProblem> {
-  const names = new Set(PART_NAMES);
+function* findNetworkProblems({ networks, year }: GradingConfig): Generator<ScenarioProblem> {
+  const names = new Set(RESERVED_NAMES);
   for (const network of networks) {
     const name = network.name.toLowerCase();
     if (names.has(name))
@@ -566,20 +569,20 @@ function* findNetworkProblems({ networks, year }: Grading): Generator<ScenarioPr
 }
 
 /** Reports requirements that carry points but that no network or conformance check would test. */
-function* findUnseen(grading: Grading): Generator<ScenarioProblem> {
+function* findUntestedRequirements(grading: GradingConfig): Generator<ScenarioProblem> {
   const { requirements, conformance, networks } = grading;
-  const worths = pointsByRequirement(grading);
-  const names = [...worths.keys()].join(' ');
-  const unasked = Object.keys(requirements).find((name) => requirements[name] !== 0 && !names.includes(name));
-  if (unasked !== undefined)
-    yield { where: requirements, message: `${unasked} has points but is excluded by "only" or "homework"` };
-  const checked = conformance === undefined ? new Set<Requirement>() : checkedBy(conformance);
-  const unseen = [...worths].flatMap(([requirement, worth]) =>
+  const pointValues = pointsByRequirement(grading);
+  const names = [...pointValues.keys()].join(' ');
+  const excluded = Object.keys(requirements).find((name) => requirements[name] !== 0 && !names.includes(name));
+  if (excluded !== undefined)
+    yield { where: requirements, message: `${excluded} has points but is excluded by "only" or "homework"` };
+  const checked = conformance === undefined ? new Set<Requirement>() : getSelectedRequirements(conformance);
+  const untested = [...pointValues].flatMap(([requirement, worth]) =>
     worth > 0 && !(networks.length > 0 && requirement in TRAFFIC_REQUIREMENTS) && !checked.has(requirement)
       ? requirement
       : [],
   );
   const how = conformance === undefined ? 'add "conformance: 0" to enable it' : 'add them to "conformance.only"';
-  if (unseen.length > 0)
-    yield { where: requirements, message: `only peerster conform can check ${unseen.join(', ')}; ${how}` };
+  if (untested.length > 0)
+    yield { where: requirements, message: `only peerster conform can check ${untested.join(', ')}; ${how}` };
 }

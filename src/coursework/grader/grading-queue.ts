@@ -24,13 +24,18 @@ import {
 import { latestEnd } from '../../testbed/scenario/scenario.js';
 import { isolatedCommand } from '../../testbed/supervisor/isolated-run.js';
 import type { SupervisorClient } from '../../testbed/supervisor/process-handle.js';
-import { conformanceReportOf } from '../conformance/report.js';
+import { createConformanceReport } from '../conformance/report.js';
 import { findClient, type Submission } from './find-submissions.js';
-import { isUndecided, type SubmissionResult } from './grade-class.js';
-import { commandsOf, type GivenCommands, type GradedNetwork, type Grading } from './grading-file.js';
+import { isInvalidatedByOverload, type SubmissionResult } from './grade-class.js';
+import {
+  type CommandOverrides,
+  type GradingConfig,
+  type GradingScenario,
+  getCommandOverrides,
+} from './grading-file.js';
 
 /** Maximum number of times that an inconclusive submission is regraded before its result becomes final. */
-const MOST_REPETITIONS = 3;
+const MAX_RETRIES = 3;
 
 /** A submission that is waiting to be graded. */
 export interface QueuedSubmission {
@@ -38,7 +43,7 @@ export interface QueuedSubmission {
   /** Hash of all inputs that affect the submission's result. */
   readonly fingerprint: string;
   /** Stored result from an earlier invocation of the grader, or undefined if there is none. */
-  readonly known: SubmissionResult | undefined;
+  readonly cachedResult: SubmissionResult | undefined;
 }
 
 interface QueueOptions {
@@ -59,7 +64,7 @@ interface QueueOptions {
 export class GradingQueue {
   /** Submissions whose first attempt has not started. */
   private readonly waiting: QueuedSubmission[] = [];
-  private readonly undecided: (readonly [QueuedSubmission, SubmissionResult])[] = [];
+  private readonly pendingRetries: (readonly [QueuedSubmission, SubmissionResult])[] = [];
   /** Start time of each submission that is being graded, as returned by `performance.now()`. */
   private readonly active = new Map<QueuedSubmission, number>();
 
@@ -71,44 +76,44 @@ export class GradingQueue {
    */
   get state(): {
     readonly waiting: number;
-    readonly undecided: number;
+    readonly pendingRetries: number;
     readonly active: ReadonlyMap<QueuedSubmission, number>;
   } {
-    return { waiting: this.waiting.length, undecided: this.undecided.length, active: this.active };
+    return { waiting: this.waiting.length, pendingRetries: this.pendingRetries.length, active: this.active };
   }
 
   /** Grades the submissions. Resolves when every submission has a final result or the signal aborts the queue. */
   async run(candidates: readonly QueuedSubmission[]): Promise<void> {
     for (const candidate of candidates) {
-      const { known } = candidate;
-      if (known === undefined) this.waiting.push(candidate);
-      else if (deservesRepetition(known)) this.undecided.push([candidate, known]);
+      const { cachedResult } = candidate;
+      if (cachedResult === undefined) this.waiting.push(candidate);
+      else if (shouldRetry(cachedResult)) this.pendingRetries.push([candidate, cachedResult]);
     }
     await Promise.all(Array.from({ length: this.options.jobs }, () => this.gradeWaiting()));
-    for (let next = this.undecided.shift(); next !== undefined; next = this.undecided.shift())
-      await this.repeat(...next);
+    for (let next = this.pendingRetries.shift(); next !== undefined; next = this.pendingRetries.shift())
+      await this.retry(...next);
   }
 
   private async gradeWaiting(): Promise<void> {
     for (let next = this.waiting.shift(); next !== undefined; next = this.waiting.shift()) {
       const result = await this.grade(next, undefined);
       if (result === undefined) return;
-      const isFinal = !deservesRepetition(result);
-      if (!isFinal) this.undecided.push([next, result]);
+      const isFinal = !shouldRetry(result);
+      if (!isFinal) this.pendingRetries.push([next, result]);
       this.options.onResult(result, isFinal);
     }
   }
 
-  private async repeat(candidate: QueuedSubmission, before: SubmissionResult): Promise<void> {
+  private async retry(candidate: QueuedSubmission, before: SubmissionResult): Promise<void> {
     let result = before;
-    for (let count = 0; deservesRepetition(result) && count < MOST_REPETITIONS; count++) {
+    for (let count = 0; shouldRetry(result) && count < MAX_RETRIES; count++) {
       const repeated = await this.grade(candidate, result);
       if (repeated === undefined) return;
       // If a retry fails to start a submission that started earlier, keep the earlier result.
       const hasFailedSince = repeated.failure !== undefined && result.failure === undefined;
       // A timeout on an idle machine means that the submission itself is slow, so clear the flag that triggers a retry.
-      const { isTimedOut: _, ...alone } = hasFailedSince ? result : repeated;
-      result = alone;
+      const { isTimedOut: _, ...latest } = hasFailedSince ? result : repeated;
+      result = latest;
     }
     this.options.onResult(result, true);
   }
@@ -144,24 +149,27 @@ export class GradingQueue {
  * Maximum number of concurrent submissions per CPU. With more submissions, the networks interfere with each other. See
  * docs/grading.md for measurements.
  */
-const JOBS_PER_PROCESSOR = 3;
+const JOBS_PER_CPU = 3;
 
 /** Estimated memory for one submission with ten nodes and its worker process, in bytes. */
-const MEMORY_PER_JOB = 600 * 2 ** 20;
+const MEMORY_PER_JOB_BYTES = 600 * 2 ** 20;
 
 /** Returns the number of submissions that this machine can grade concurrently without distorting the results. */
-export function chooseJobs(): number {
-  return Math.max(1, Math.min(JOBS_PER_PROCESSOR * availableParallelism(), Math.floor(freemem() / MEMORY_PER_JOB)));
+export function getDefaultJobCount(): number {
+  return Math.max(1, Math.min(JOBS_PER_CPU * availableParallelism(), Math.floor(freemem() / MEMORY_PER_JOB_BYTES)));
 }
 
 /** The parts of a result that are inconclusive because the machine was overloaded. */
-interface Undecided {
+interface InconclusiveParts {
   readonly networks: ReadonlySet<string>;
   readonly conformance: boolean;
 }
 
-function undecidedOf({ networks, conformance }: Pick<SubmissionResult, 'networks' | 'conformance'>): Undecided {
-  const invalid = networks.filter(({ runs }) => runs.some(isUndecided));
+function findInconclusiveParts({
+  networks,
+  conformance,
+}: Pick<SubmissionResult, 'networks' | 'conformance'>): InconclusiveParts {
+  const invalid = networks.filter(({ runs }) => runs.some(isInvalidatedByOverload));
   return {
     networks: new Set(invalid.map(({ name }) => name)),
     conformance: conformance?.requirements.some(({ reason }) => reason?.kind === 'machine-busy') === true,
@@ -172,14 +180,14 @@ function undecidedOf({ networks, conformance }: Pick<SubmissionResult, 'networks
  * Returns whether the grading machine may have caused a result, so that the submission should be regraded with nothing
  * else running.
  */
-export function deservesRepetition(result: SubmissionResult): boolean {
-  const { networks, conformance } = undecidedOf(result);
+export function shouldRetry(result: SubmissionResult): boolean {
+  const { networks, conformance } = findInconclusiveParts(result);
   if (result.isPermanent === true) return false;
   return result.isTimedOut === true || result.isGraderFailure === true || networks.size > 0 || conformance;
 }
 
 /** Maximum number of submissions with an identical error that is still considered a coincidence. */
-const MOST_ALIKE = 2;
+const MAX_IDENTICAL_FAILURES = 2;
 
 /**
  * Finds the results that failed with exactly the same error as at least two other results, and returns them marked as
@@ -189,7 +197,7 @@ export function findCommonFailures(results: readonly SubmissionResult[]): readon
   const failed = results.filter(({ failure, isGraderFailure = false }) => failure !== undefined && !isGraderFailure);
   return failed.flatMap((result) => {
     const { length } = failed.filter(({ failure }) => failure === result.failure);
-    if (length <= MOST_ALIKE) return [];
+    if (length <= MAX_IDENTICAL_FAILURES) return [];
     return {
       ...result,
       isGraderFailure: true,
@@ -215,12 +223,12 @@ export function notYetGraded(submission: string): SubmissionResult {
  * @param before The previous result, if this is a retry. The job then includes only the inconclusive parts, unless the
  *   result needs a full rerun.
  */
-export function toJob(
-  { networks, conformance: conform, year }: Grading,
+export function createJob(
+  { networks, conformance: conform, year }: GradingConfig,
   program: ExternalProgram,
   before: SubmissionResult | undefined,
 ): GradingJob {
-  const missing = before === undefined || isWhole(before) ? undefined : undecidedOf(before);
+  const missing = before === undefined || needsFullRerun(before) ? undefined : findInconclusiveParts(before);
   return {
     networks: networks
       .filter(({ name }) => missing?.networks.has(name) ?? true)
@@ -237,15 +245,18 @@ export function toJob(
 }
 
 /** Returns whether a retry must repeat all networks and checks rather than only the inconclusive parts. */
-function isWhole({ isTimedOut = false, isGraderFailure = false }: SubmissionResult): boolean {
+function needsFullRerun({ isTimedOut = false, isGraderFailure = false }: SubmissionResult): boolean {
   return isTimedOut || isGraderFailure;
 }
 
 /**
  * Merges the observations from a retry into the previous result. Parts that were not rerun keep their previous values.
  */
-export function mergeObserved(before: SubmissionResult | undefined, observed: Observed): Observed {
-  if (before === undefined || isWhole(before) || observed.failure !== undefined) return observed;
+export function mergeObservations(
+  before: SubmissionResult | undefined,
+  observed: WorkerObservations,
+): WorkerObservations {
+  if (before === undefined || needsFullRerun(before) || observed.failure !== undefined) return observed;
   const networks = before.networks.map((old) => observed.networks.find(({ name }) => name === old.name) ?? old);
   return { ...observed, networks, conformance: observed.conformance ?? before.conformance };
 }
@@ -253,26 +264,31 @@ export function mergeObserved(before: SubmissionResult | undefined, observed: Ob
 /** The networks and checks that a worker process runs for one submission. */
 export interface GradingJob {
   /** Networks to run. In each scenario, all nodes run the built submission. */
-  readonly networks: readonly Pick<GradedNetwork, 'name' | 'scenario' | 'seed' | 'runs'>[];
+  readonly networks: readonly Pick<GradingScenario, 'name' | 'scenario' | 'seed' | 'runs'>[];
   /** Options for the conformance checks, or undefined to skip the checks. */
-  readonly conform: Pick<NonNullable<Grading['conformance']>, 'only'> | undefined;
-  readonly year: Grading['year'];
+  readonly conform: Pick<NonNullable<GradingConfig['conformance']>, 'only'> | undefined;
+  readonly year: GradingConfig['year'];
   /** The built submission. */
   readonly program: ExternalProgram;
 }
 
 /** The results that a worker has collected for a submission so far. */
-export interface Observed extends Pick<SubmissionResult, 'failure' | 'networks' | 'conformance'> {
+export interface WorkerObservations extends Pick<SubmissionResult, 'failure' | 'networks' | 'conformance'> {
   /** Whether a step timed out, which an overloaded machine may have caused. */
   readonly isLate: boolean;
 }
 
-export const NOTHING_OBSERVED: Observed = { failure: undefined, networks: [], conformance: undefined, isLate: false };
+export const EMPTY_OBSERVATIONS: WorkerObservations = {
+  failure: undefined,
+  networks: [],
+  conformance: undefined,
+  isLate: false,
+};
 
 /** The files in a worker's directory, by name: `job` is the input and `observed` is the output. */
 interface WorkerFiles {
   readonly job: GradingJob;
-  readonly observed: Observed;
+  readonly observed: WorkerObservations;
 }
 
 /**
@@ -292,9 +308,9 @@ export function readWorkerFile<Name extends keyof WorkerFiles>(directory: string
 }
 
 export interface GraderOptions extends WorkerOptions {
-  readonly grading: Grading;
+  readonly grading: GradingConfig;
   /** Returns the initial program description for a submission's directory, before a recipe inspects the files. */
-  readonly programIn: (directory: string, commands: GivenCommands) => ExternalProgram;
+  readonly createProgram: (directory: string, commands: CommandOverrides) => ExternalProgram;
   /**
    * Shared state of a network outage: the error message, and the `performance.now()` time until which dependency
    * downloads fail immediately. Without this state, each submission would wait minutes for a timeout.
@@ -303,10 +319,10 @@ export interface GraderOptions extends WorkerOptions {
 }
 
 /** Time for which dependency downloads are skipped after a network outage is detected, in milliseconds. */
-const OUTAGE = 600_000;
+const OUTAGE_BACKOFF_MS = 600_000;
 
 /** The observations of a submission, together with its build steps and the classification of any failure. */
-type BuiltAndObserved = Observed &
+type BuildAndRunResult = WorkerObservations &
   Pick<SubmissionResult, 'steps' | 'isGraderFailure' | 'isPermanent' | 'needsCommands'>;
 
 /**
@@ -320,10 +336,10 @@ export async function gradeSubmission(
   before: SubmissionResult | undefined,
   options: GraderOptions,
 ): Promise<SubmissionResult> {
-  const beganAt = performance.now();
+  const startedAt = performance.now();
   const { name, directory, problem = '', isGraderFailure = false } = submission;
   const { isLate, failure, ...observed } = directory
-    ? await observe(submission, before, options)
+    ? await buildAndRun(submission, before, options)
     : { ...failedWith(problem), isGraderFailure };
   return {
     submission: name,
@@ -331,7 +347,7 @@ export async function gradeSubmission(
     ...observed,
     failure: directory === undefined ? failure : failure?.replaceAll(directory, 'the submission'),
     ...(isLate && { isTimedOut: isLate }),
-    seconds: (performance.now() - beganAt) / 1_000,
+    seconds: (performance.now() - startedAt) / 1_000,
   };
 }
 
@@ -339,9 +355,9 @@ export async function gradeSubmission(
  * Returns a message that asks the instructor for a submission's commands, with an example entry for the grading file.
  * Returns undefined if the failure was not caused by undetectable commands.
  */
-function askTeacher(
+function formatMissingCommandsHint(
   { name }: Submission,
-  { year }: Grading,
+  { year }: GradingConfig,
   { unclear, commands }: PeersterError['metadata'],
 ): string | undefined {
   const all = `build: make, node: ./node${COURSES_BY_YEAR[year ?? 2018].usesPeersterProtocol ? ', client: ./client' : ''}`;
@@ -355,7 +371,7 @@ function askTeacher(
  * Throws PROGRAM_FAILED if the submission contains the source of a client. The caller uses this function when no recipe
  * could build a client.
  */
-function checkClient({ directory }: ExternalProgram): void {
+function rejectUnbuildableClient({ directory }: ExternalProgram): void {
   const source = findClient(directory);
   if (source === undefined) return;
   const commands = `client: ./${join(dirname(source), 'client')}`;
@@ -365,39 +381,39 @@ function checkClient({ directory }: ExternalProgram): void {
   });
 }
 
-async function observe(
+async function buildAndRun(
   submission: Submission,
   before: SubmissionResult | undefined,
   options: GraderOptions,
-): Promise<BuiltAndObserved> {
+): Promise<BuildAndRunResult> {
   const { grading, signal, outage } = options;
-  const given = options.programIn(submission.directory ?? '', commandsOf(grading, submission.name));
+  const given = options.createProgram(submission.directory ?? '', getCommandOverrides(grading, submission.name));
   const builder = new ExternalPrograms(signal);
   let [program, steps]: readonly [ExternalProgram, readonly string[]] = [given, []];
   try {
     ({ program, steps } = prepare(given));
-    if (grading.networks.length > 0 && isWithoutClient(program)) checkClient(given);
+    if (grading.networks.length > 0 && isMissingClient(program)) rejectUnbuildableClient(given);
     if (grading.conformance !== undefined && !courseOf(program).usesPeersterProtocol)
       throw new Error(`${UNSUPPORTED_COURSE_MESSAGE}; use --profile 2021 to grade it`);
     if ((program.fetch ?? []).length > 0 && performance.now() < outage.until) throw new Error(outage.fault);
     const [first] = await builder.buildAll([{ nodes: ['*'], program }]);
-    const observed = await runWorkerProcess(toJob(grading, first?.program ?? program, before), options);
+    const observed = await runWorkerProcess(createJob(grading, first?.program ?? program, before), options);
     if (observed.failure !== undefined)
       throw new PeersterError('PROGRAM_FAILED', observed.failure, observed.isLate ? { timedOut: 'yes' } : {});
-    return { steps, ...mergeObserved(before, observed) };
+    return { steps, ...mergeObservations(before, observed) };
   } catch (error) {
     if (signal.aborted) throw error;
     const { message } = error as Error;
-    const isOfProgram =
+    const isProgramError =
       error instanceof PeersterError &&
       (error.code === 'PROGRAM_FAILED' || (error.code === 'INVALID_REQUEST' && error.metadata['system'] === undefined));
-    const fault = isOfProgram ? await builder.findMachineFault(program, error) : message;
+    const fault = isProgramError ? await builder.findMachineFault(program, error) : message;
     signal.throwIfAborted();
-    if (fault !== undefined && isOfProgram && error.metadata['silent'] !== undefined)
-      Object.assign(outage, { fault, until: performance.now() + OUTAGE });
+    if (fault !== undefined && isProgramError && error.metadata['silent'] !== undefined)
+      Object.assign(outage, { fault, until: performance.now() + OUTAGE_BACKOFF_MS });
     const hasCommands = given.node !== '' || given.client !== undefined || given.build.length > 0;
-    const facts: PeersterError['metadata'] = fault === undefined && isOfProgram ? error.metadata : {};
-    const { step, timedOut, missing = askTeacher(submission, grading, facts) } = facts;
+    const details: PeersterError['metadata'] = fault === undefined && isProgramError ? error.metadata : {};
+    const { step, timedOut, missing = formatMissingCommandsHint(submission, grading, details) } = details;
     const why = step === 'build' ? 'the configured commands do not work for this submission: ' : '';
     // Allow one retry after a timeout, because a busy machine builds slowly.
     const isPermanent = before !== undefined || timedOut === undefined;
@@ -409,7 +425,7 @@ async function observe(
         isPermanent,
         needsCommands: step !== 'fetch',
       };
-    if (fault === undefined && isOfProgram) return { ...failedWith(message), steps, isLate: timedOut !== undefined };
+    if (fault === undefined && isProgramError) return { ...failedWith(message), steps, isLate: timedOut !== undefined };
     return { ...failedWith(`grader error, not caused by the submission: ${fault}`), steps, isGraderFailure: true };
   } finally {
     await builder.close();
@@ -430,7 +446,7 @@ function prepare(given: ExternalProgram): ReturnType<typeof applyRecipe> {
   }
   const provide = [given.node, given.client ?? '']
     .filter((command) => command !== '')
-    .map((command) => provideCommand(command, given));
+    .map((command) => createEnsureProgramCommand(command, given));
   return { steps, program: { ...program, node: given.node || program.node, build: [...program.build, ...provide] } };
 }
 
@@ -459,7 +475,7 @@ function withDependencies(given: ExternalProgram): ExternalProgram {
  * Returns whether the program needs a client to publish messages but has none. Nodes for the 2021 protocol need no
  * client.
  */
-export function isWithoutClient(program: ExternalProgram): boolean {
+export function isMissingClient(program: ExternalProgram): boolean {
   return program.client === undefined && courseOf(program).programs?.clientFlags !== undefined;
 }
 
@@ -473,7 +489,7 @@ export function isWithoutClient(program: ExternalProgram): boolean {
  *
  * The command exits with status 124 if the fallback times out, or 127 if a file is still missing.
  */
-function provideCommand(command: string, { isSandboxed }: ExternalProgram): string {
+function createEnsureProgramCommand(command: string, { isSandboxed }: ExternalProgram): string {
   const [name = '', ...others] = splitShellWords(command);
   // Find script arguments, as in `python3 client.py`. A word that contains a colon is a class path, not a script.
   const scripts = others.filter((word) => /^[^-{][^{}:]*\.(?:py|[cm]?js|sh|rb|pl|jar)$/.test(word));
@@ -482,18 +498,18 @@ function provideCommand(command: string, { isSandboxed }: ExternalProgram): stri
   const replace = `[ ! -f ${rebuilt} ] || ln -f ${rebuilt} ${path}`;
   const prepare = `[ "$(head -c 2 ${path} 2>&1)" != '#!' ] || { ${convertLineEnds(name)}; chmod +x ${path}; }`;
   const run = scripts.map((each) => ` && [ -f ${formatShellWord(each)} ]`).join('');
-  const isThere = `[ -x "$(command -v ${path})" ] && [ ! -d "$(command -v ${path})" ]${run}`;
+  const exists = `[ -x "$(command -v ${path})" ] && [ ! -d "$(command -v ${path})" ]${run}`;
   const missing = [name, ...scripts].join(' with ');
   const besides = isSandboxed ? ' (the sandbox contains only the submission and system directories such as /usr)' : '';
   const hint = quoteShellWord(
     `cannot find ${missing} after the build${besides}; specify a different "node", "client" or "build" command`,
   );
-  const build = `make; ${isThere} || make ${path} || go build -o ${path} ${formatShellWord(`./${dirname(name)}`)}`;
-  return `${replace}; ${prepare}; ${isThere} || timeout 60 sh -c ${quoteShellWord(build)} > /dev/null 2>&1; status=$?; ${isThere} || { echo ${hint}; exit $((status == 124 ? 124 : 127)); }`;
+  const build = `make; ${exists} || make ${path} || go build -o ${path} ${formatShellWord(`./${dirname(name)}`)}`;
+  return `${replace}; ${prepare}; ${exists} || timeout 60 sh -c ${quoteShellWord(build)} > /dev/null 2>&1; status=$?; ${exists} || { echo ${hint}; exit $((status == 124 ? 124 : 127)); }`;
 }
 
-function failedWith(failure: string): BuiltAndObserved {
-  return { ...NOTHING_OBSERVED, steps: [], failure };
+function failedWith(failure: string): BuildAndRunResult {
+  return { ...EMPTY_OBSERVATIONS, steps: [], failure };
 }
 
 interface WorkerOptions {
@@ -513,7 +529,7 @@ interface WorkerOptions {
  *
  * @throws If the signal aborts the job or the worker itself fails.
  */
-async function runWorkerProcess(job: GradingJob, options: WorkerOptions): Promise<Observed> {
+async function runWorkerProcess(job: GradingJob, options: WorkerOptions): Promise<WorkerObservations> {
   const { workerCommand, isSandboxed, supervisor, scratch, signal } = options;
   const directory = await mkdtemp(join(scratch, 'worker-'));
   writeWorkerFile(directory, 'job', job);
@@ -525,9 +541,9 @@ async function runWorkerProcess(job: GradingJob, options: WorkerOptions): Promis
   const stop = (): void => void worker.kill();
   signal.addEventListener('abort', stop, { once: true });
   try {
-    const { status, why, lines, isLate } = await worker.exitWithin(limitOf(job));
+    const { status, why, lines, isLate } = await worker.exitWithin(getWorkerTimeout(job));
     signal.throwIfAborted();
-    if (isLate === true) return withOverrun(readWorkerFile(directory, 'observed'), job, why);
+    if (isLate === true) return markTimedOut(readWorkerFile(directory, 'observed'), job, why);
     if (status !== 0) throw new Error([why, ...lines.map(({ text }) => text)].join('\n'));
     return readWorkerFile(directory, 'observed');
   } finally {
@@ -540,25 +556,31 @@ async function runWorkerProcess(job: GradingJob, options: WorkerOptions): Promis
  * Time allowed per run for starting the nodes and collecting the results, in addition to the scenario's duration, in
  * milliseconds.
  */
-const START_AND_END = 120_000;
+const RUN_OVERHEAD_MS = 120_000;
 
 /** Time allowed for all conformance checks, in milliseconds. This is many times what an unresponsive node needs. */
-const CONFORMANCE = 3_600_000;
+const CONFORMANCE_TIMEOUT_MS = 3_600_000;
 
 /**
  * Returns the time after which a worker is killed, in milliseconds. This is a last resort, because each step has its
  * own tighter timeout.
  */
-function limitOf({ networks, conform }: GradingJob): number {
-  const played = networks.map(({ scenario, runs }) => runs * (scenario.warmUp + latestEnd(scenario) + START_AND_END));
-  return played.reduce((sum, each) => sum + each, conform === undefined ? 0 : CONFORMANCE);
+function getWorkerTimeout({ networks, conform }: GradingJob): number {
+  const durations = networks.map(
+    ({ scenario, runs }) => runs * (scenario.warmUp + latestEnd(scenario) + RUN_OVERHEAD_MS),
+  );
+  return durations.reduce((sum, each) => sum + each, conform === undefined ? 0 : CONFORMANCE_TIMEOUT_MS);
 }
 
 /**
  * Completes the observations of a worker that timed out, by recording `reason` for each network or conformance run that
  * did not finish.
  */
-function withOverrun(observed: Observed, { networks, conform }: GradingJob, reason: string): Observed {
+function markTimedOut(
+  observed: WorkerObservations,
+  { networks, conform }: GradingJob,
+  reason: string,
+): WorkerObservations {
   const missing = networks.slice(observed.networks.length).map(({ name }) => ({ name, reasons: [reason], runs: [] }));
   return {
     ...observed,
@@ -566,7 +588,7 @@ function withOverrun(observed: Observed, { networks, conform }: GradingJob, reas
     conformance:
       conform === undefined
         ? undefined
-        : (observed.conformance ?? conformanceReportOf([], { failures: [reason], requirements: [] })),
+        : (observed.conformance ?? createConformanceReport([], { failures: [reason], requirements: [] })),
     isLate: true,
   };
 }

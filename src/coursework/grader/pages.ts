@@ -9,34 +9,34 @@ import { htmlPage, htmlTable, type Section, type SortableRow, sortableTable } fr
 import { evidenceTable } from '../../testbed/report/html/sections.js';
 import type { TextFile } from '../../testbed/scenario/yaml/shape/shape.js';
 import {
-  askTeacher,
-  type ClassBreach,
   type ClassGrades,
-  findClassBreaches,
-  firstReason,
   formatPoints,
+  formatWaiverNotice,
   type Grade,
   type GradeFailure,
+  getFirstFailureTitle,
+  type RequirementStats,
+  summarizeFailedRequirements,
 } from './grade-class.js';
-import type { Grading } from './grading-file.js';
+import type { GradingConfig } from './grading-file.js';
 
 /**
  * Renders the class overview as a self-contained HTML page.
  *
  * @param pageOf Returns the URL of a submission's page, relative to the overview.
  */
-export function classPage(graded: ClassGrades, pageOf: (submission: string) => string): string {
-  const breaches = findClassBreaches(graded);
-  const lead = `${classLead(graded, breaches)}<div class="beside">${distributionMarkup(graded)}${breachesMarkup(breaches)}</div>`;
+export function renderClassPage(graded: ClassGrades, pageOf: (submission: string) => string): string {
+  const stats = summarizeFailedRequirements(graded);
+  const lead = `${classLead(graded, stats)}<div class="beside">${distributionMarkup(graded)}${failedRequirementsMarkup(stats)}</div>`;
   return htmlPage(graded.grading.name, lead, [gradesSection(graded, pageOf)]);
 }
 
-function classLead({ grading, grades }: ClassGrades, breaches: readonly ClassBreach[]): string {
+function classLead({ grading, grades }: ClassGrades, stats: readonly RequirementStats[]): string {
   const median = distribution(grades.flatMap(({ total }) => total ?? []))?.median ?? 0;
   const unbuilt = grades.filter(({ result, total }) => result.failure !== undefined && total !== undefined).length;
-  const doubtful = grades.filter(({ doubts }) => doubts.length > 0).length;
-  const facts = `${formatCount(grades.length, 'submission')}. The median score is ${median} of ${grading.maxPoints} points.`;
-  const question = askTeacher(breaches);
+  const needingReview = grades.filter(({ reviewNotes }) => reviewNotes.length > 0).length;
+  const overview = `${formatCount(grades.length, 'submission')}. The median score is ${median} of ${grading.maxPoints} points.`;
+  const question = formatWaiverNotice(stats);
   const warnings = [
     ...(question === undefined ? [] : [question]),
     ...(unbuilt === 0
@@ -44,13 +44,13 @@ function classLead({ grading, grades }: ClassGrades, breaches: readonly ClassBre
       : [
           `${formatCount(unbuilt, 'submission')} failed to build or start and received no points. See the student pages for details.`,
         ]),
-    ...(doubtful === 0
+    ...(needingReview === 0
       ? []
       : [
-          `${formatCount(doubtful, 'submission')} could not be fully tested. Inconclusive checks count as passed until you regrade.`,
+          `${formatCount(needingReview, 'submission')} could not be fully tested. Inconclusive checks count as passed until you regrade.`,
         ]),
   ];
-  return `<p>${facts}</p>${warnings.map((warning) => `<p class="warning">${escapeMarkup(warning)}</p>`).join('')}`;
+  return `<p>${overview}</p>${warnings.map((warning) => `<p class="warning">${escapeMarkup(warning)}</p>`).join('')}`;
 }
 
 function gradesSection({ grading, grades }: ClassGrades, pageOf: (submission: string) => string): Section {
@@ -62,28 +62,28 @@ function gradesSection({ grading, grades }: ClassGrades, pageOf: (submission: st
     ...parts.map(({ name, points }) => ({ name: `${name} (${formatPoints(points)})` })),
     { name: 'time' },
   ];
-  const rows = grades.map((grade) => rowOf(grade, pageOf(grade.result.submission)));
+  const rows = grades.map((grade) => buildRow(grade, pageOf(grade.result.submission)));
   return { heading: 'Grades', content: sortableTable(columns, rows) };
 }
 
-function rowOf(grade: Grade, page: string): SortableRow {
-  const { result, parts, total, failures, requirements, doubts, remarks } = grade;
+function buildRow(grade: Grade, page: string): SortableRow {
+  const { result, parts, total, failures, requirements, reviewNotes, remarks } = grade;
   const { submission, seconds } = result;
-  const reason = firstReason(grade);
+  const reason = getFirstFailureTitle(grade);
   const more =
     failures.length > 1 && reason !== '' ? ` <span class="quiet">and ${failures.length - 1} more</span>` : '';
-  const checks = [...doubts, ...remarks].join('; ');
-  const doubt = checks === '' ? '' : `<span class="quiet">needs review: ${escapeMarkup(checks)}</span>`;
-  const broken = requirements.filter(({ outcome }) => outcome === 'failed').map(({ requirement }) => requirement);
+  const checks = [...reviewNotes, ...remarks].join('; ');
+  const note = checks === '' ? '' : `<span class="quiet">needs review: ${escapeMarkup(checks)}</span>`;
+  const failed = requirements.filter(({ outcome }) => outcome === 'failed').map(({ requirement }) => requirement);
   return {
     cells: [
       { text: submission, markup: `<a href="${escapeMarkup(page)}">${escapeMarkup(submission)}</a>` },
       { text: String(total ?? ''), value: total ?? -1, markup: `<b>${total ?? ''}</b>` },
-      { text: reason, markup: `${escapeMarkup(reason)}${more}${doubt}` },
+      { text: reason, markup: `${escapeMarkup(reason)}${more}${note}` },
       ...parts.map(({ earned }) => ({ text: formatPoints(earned), value: earned })),
       { text: formatDuration(seconds), value: seconds },
     ],
-    keywords: broken.join(' '),
+    keywords: failed.join(' '),
   };
 }
 
@@ -98,39 +98,39 @@ function distributionMarkup({ grades }: ClassGrades): string {
   return `<section><h2>Points</h2><figure>${histogramChart('Number of submissions by score', 'points', totals)}</figure></section>`;
 }
 
-function breachesMarkup(breaches: readonly ClassBreach[]): string {
-  if (breaches.length === 0) return '';
-  const rows = breaches.map(({ requirement, statement, breakers, judged }) => {
-    const bar = `<span class="amount series0" style="width:${Math.round((breakers / judged) * 100)}%"></span>`;
-    const who = `<button data-filter="${requirement}" title="Show the students who failed this requirement">${breakers} of ${judged}</button>`;
+function failedRequirementsMarkup(stats: readonly RequirementStats[]): string {
+  if (stats.length === 0) return '';
+  const rows = stats.map(({ requirement, statement, failedCount, testedCount }) => {
+    const bar = `<span class="amount series0" style="width:${Math.round((failedCount / testedCount) * 100)}%"></span>`;
+    const who = `<button data-filter="${requirement}" title="Show the students who failed this requirement">${failedCount} of ${testedCount}</button>`;
     return `<tr><td>${requirement}</td><td>${who}${bar}</td><td>${escapeMarkup(statement)}</td></tr>`;
   });
   return `<section><h2>Failed requirements</h2><div class="words window"><table><tbody>${rows.join('')}</tbody></table></div></section>`;
 }
 
 /** Number of failures whose evidence is expanded initially. Fixing the first failures often fixes the others. */
-const MOST_OPEN = 3;
+const MAX_EXPANDED_FAILURES = 3;
 
 /**
  * Renders a student's report as a self-contained HTML page. The page lists the failures first, followed by the points
  * and their explanations.
  */
-export function studentPage(grading: Grading, grade: Grade): string {
-  const sections = [flawsSection(grade), pointsSection(grade), stepsSection(grade), networksSection(grading)];
+export function renderStudentPage(grading: GradingConfig, grade: Grade): string {
+  const sections = [failuresSection(grade), pointsSection(grade), stepsSection(grade), networksSection(grading)];
   return htmlPage(`${grade.result.submission}: ${grading.name}`, studentLead(grading, grade), sections);
 }
 
 /** Message for a student whose submission cannot be graded until the instructor provides its commands. */
-const HELP =
+const MISSING_COMMANDS_MESSAGE =
   'Your instructor needs more information to grade this submission (see below). Please send the commands that you use to build and start your node and to run its client.';
 
-function studentLead({ maxPoints }: Grading, { result, total, failures, doubts }: Grade): string {
+function studentLead({ maxPoints }: GradingConfig, { result, total, failures, reviewNotes }: Grade): string {
   const { length } = failures.filter(({ cost }) => cost !== 0);
   const several = `${length} problems found. Start with the first one, because it may cause the others.`;
   const none = failures.length > 0 ? 'No points were deducted for the problems below.' : 'No problems found.';
   const summary = [none, '1 problem found.'][length] ?? several;
-  const help = result.needsCommands === true ? ` ${HELP}` : '';
-  const open = doubts.map((doubt) => `<p class="warning">${escapeMarkup(doubt)}</p>`).join('');
+  const help = result.needsCommands === true ? ` ${MISSING_COMMANDS_MESSAGE}` : '';
+  const open = reviewNotes.map((note) => `<p class="warning">${escapeMarkup(note)}</p>`).join('');
   const score =
     total === undefined
       ? `Not graded yet <span class="quiet">(${maxPoints} points possible)</span>`
@@ -138,18 +138,18 @@ function studentLead({ maxPoints }: Grading, { result, total, failures, doubts }
   return `<p class="total">${score}</p><p>${summary}${help}</p>${open}`;
 }
 
-function flawsSection({ failures }: Grade): Section | undefined {
+function failuresSection({ failures }: Grade): Section | undefined {
   if (failures.length === 0) return undefined;
   return {
     heading: 'Problems',
     caption:
       'To reproduce a problem, install Peerster and run the command shown below the problem in your submission directory.',
-    content: failures.map((flaw, at) => flawMarkup(flaw, at < MOST_OPEN)).join(''),
+    content: failures.map((failure, at) => failureMarkup(failure, at < MAX_EXPANDED_FAILURES)).join(''),
   };
 }
 
-function flawMarkup({ title, details, expected, evidence, cost, command }: GradeFailure, isOpen: boolean): string {
-  const price =
+function failureMarkup({ title, details, expected, evidence, cost, command }: GradeFailure, isOpen: boolean): string {
+  const deduction =
     cost === undefined
       ? ''
       : ` <span class="quiet">${cost === 0 ? 'no points deducted' : `−${formatPoints(cost)}`}</span>`;
@@ -158,8 +158,9 @@ function flawMarkup({ title, details, expected, evidence, cost, command }: Grade
     evidence.length === 0 ? '' : evidenceTable(evidence),
     details.length === 0 ? '' : `<pre>${escapeMarkup(details.join('\n'))}</pre>`,
   ].join('');
-  const proof = shown === '' ? '' : `<details${isOpen ? ' open' : ''}><summary>Evidence</summary>${shown}</details>`;
-  return `<h3>${escapeMarkup(title)}${price}</h3>${proof}<pre class="command">${escapeMarkup(command)}</pre>`;
+  const evidenceMarkup =
+    shown === '' ? '' : `<details${isOpen ? ' open' : ''}><summary>Evidence</summary>${shown}</details>`;
+  return `<h3>${escapeMarkup(title)}${deduction}</h3>${evidenceMarkup}<pre class="command">${escapeMarkup(command)}</pre>`;
 }
 
 function pointsSection({ parts }: Grade): Section {
@@ -184,7 +185,7 @@ function stepsSection({ result: { steps, seconds } }: Grade): Section {
  * Returns the section with download links for the network files. The links are data URLs, so the page works without a
  * server.
  */
-function networksSection({ networks }: Grading): Section | undefined {
+function networksSection({ networks }: GradingConfig): Section | undefined {
   if (networks.length === 0) return undefined;
   const links = networks.flatMap(({ files }) => files).map((file) => `<li>${linkTo(file)}</li>`);
   return {

@@ -6,23 +6,23 @@ import type { ScenarioRun } from '../../testbed/report/results.js';
 import type { Network } from '../../testbed/runner/network.js';
 import { runAll } from '../../testbed/runner/run-all.js';
 import { defaultEngineFor } from '../../testbed/scenario/programs/external-program.js';
-import { requirementsNamed } from '../conformance/checks/all.js';
-import { harnessOptionsFor, profileOf } from '../conformance/harness/harness.js';
-import { type ConformanceReport, conformanceReportOf } from '../conformance/report.js';
+import { selectRequirements } from '../conformance/checks/all.js';
+import { createHarnessOptions, getCourseProfile } from '../conformance/harness/harness.js';
+import { type ConformanceReport, createConformanceReport } from '../conformance/report.js';
 import { runConformance } from '../conformance/run-conformance.js';
 import type { NetworkResult, NetworkRun } from './grade-class.js';
 import {
+  EMPTY_OBSERVATIONS,
   type GradingJob,
-  isWithoutClient,
-  NOTHING_OBSERVED,
-  type Observed,
+  isMissingClient,
   readWorkerFile,
+  type WorkerObservations,
   writeWorkerFile,
 } from './grading-queue.js';
 
 /** Runs the job that is stored in a worker's directory, and writes the observations to the same directory. */
 export async function runWorker(directory: string, signal: AbortSignal): Promise<void> {
-  await playSubmission(readWorkerFile(directory, 'job'), signal, (observed) =>
+  await runSubmission(readWorkerFile(directory, 'job'), signal, (observed) =>
     writeWorkerFile(directory, 'observed', observed),
   );
 }
@@ -32,18 +32,20 @@ export async function runWorker(directory: string, signal: AbortSignal): Promise
  *
  * @param onObserved Callback that receives all observations so far, at the start and after each step.
  */
-async function playSubmission(
+async function runSubmission(
   job: GradingJob,
   signal: AbortSignal,
-  onObserved: (observed: Observed) => void,
+  onObserved: (observed: WorkerObservations) => void,
 ): Promise<void> {
-  let observed = NOTHING_OBSERVED;
-  const add = (more: Partial<Observed>): void => onObserved((observed = { ...observed, ...more }));
+  let observed = EMPTY_OBSERVATIONS;
+  const add = (more: Partial<WorkerObservations>): void => onObserved((observed = { ...observed, ...more }));
   add({});
   for (const network of job.networks) {
-    const played = isWithoutClient(job.program) ? withoutClient(network) : await playNetwork(network, signal);
-    const { reason, isLate = false } = played;
-    const networks = [...observed.networks, played.result];
+    const outcome = isMissingClient(job.program)
+      ? createMissingClientOutcome(network)
+      : await runGradingScenario(network, signal);
+    const { reason, isLate = false } = outcome;
+    const networks = [...observed.networks, outcome.result];
     if (reason !== undefined && networks.every(({ runs }) => runs.length === 0))
       return add({ failure: reason, isLate });
     add({ networks, isLate: observed.isLate || isLate });
@@ -55,25 +57,25 @@ async function playSubmission(
  * Returns the result of a network that cannot run because the submission has no client. The conformance checks still
  * run.
  */
-function withoutClient({ name }: GradingJob['networks'][number]): PlayedNetwork {
+function createMissingClientOutcome({ name }: GradingJob['networks'][number]): NetworkOutcome {
   const reason =
     'no client found to send messages to the node: no separate program accepts -UIPort and -msg; specify the client command with --client or under "programs" in a grading file';
   return { result: { name, reasons: [reason], runs: [] } };
 }
 
-interface PlayedNetwork {
+interface NetworkOutcome {
   readonly result: NetworkResult;
   /** Error that prevented the nodes from starting in one of the runs, or undefined if they always started. */
   readonly reason?: string;
   readonly isLate?: boolean;
 }
 
-async function playNetwork(
+async function runGradingScenario(
   { name, scenario, ...options }: GradingJob['networks'][number],
   signal: AbortSignal,
-): Promise<PlayedNetwork> {
+): Promise<NetworkOutcome> {
   const runs: NetworkRun[] = [];
-  const onRunEnd = (network: Network, run: ScenarioRun): void => void runs.push(keepForGrades(network, run));
+  const onRunEnd = (network: Network, run: ScenarioRun): void => void runs.push(summarizeRun(network, run));
   try {
     await runAll(scenario, { engine: defaultEngineFor(scenario.programs), ...options, signal, onRunEnd });
     return { result: { name, runs }, isLate: runs.some(({ result }) => result.wasKilled) };
@@ -88,7 +90,7 @@ async function playNetwork(
  * Extracts the fields of a run that grading needs. Full reports would be too large, because a class has hundreds of
  * runs.
  */
-function keepForGrades(
+function summarizeRun(
   { deliveredFraction }: Network,
   { seed, seconds, assertionResults, result, report }: ScenarioRun,
 ): NetworkRun {
@@ -96,17 +98,21 @@ function keepForGrades(
 }
 
 /** Number of attempts that must violate a requirement before the requirement fails. */
-const ATTEMPTS = 3;
+const CONFORMANCE_ATTEMPTS = 3;
 /** Number of conformance checks that run in parallel for one submission. */
-const NODES = 6;
+const CONFORMANCE_JOBS = 6;
 
 /** Runs the checks of `peerster conform` against a built submission. */
 async function checkConformance(
   { program, conform, year }: GradingJob,
   signal: AbortSignal,
 ): Promise<ConformanceReport> {
-  const only = conform?.only === undefined ? undefined : new Set(conform.only.flatMap(requirementsNamed));
-  const harnessOptions = harnessOptionsFor(program, profileOf(year ?? 2018), signal);
-  const results = await runConformance(harnessOptions, { only, attempts: ATTEMPTS, jobs: NODES });
-  return conformanceReportOf([program.node], results);
+  const only = conform?.only === undefined ? undefined : new Set(conform.only.flatMap(selectRequirements));
+  const harnessOptions = createHarnessOptions(program, getCourseProfile(year ?? 2018), signal);
+  const results = await runConformance(harnessOptions, {
+    only,
+    attempts: CONFORMANCE_ATTEMPTS,
+    jobs: CONFORMANCE_JOBS,
+  });
+  return createConformanceReport([program.node], results);
 }

@@ -9,7 +9,7 @@ import { ensureDirectory } from '../../node/storage/ensure-directory.js';
 import { PUBLIC, replaceFile } from '../../node/storage/partial-files.js';
 import type { Submission } from './find-submissions.js';
 import type { SubmissionResult } from './grade-class.js';
-import { commandsOf, type Grading } from './grading-file.js';
+import { type GradingConfig, getCommandOverrides } from './grading-file.js';
 
 /**
  * Stores each submission's result as a JSON file in one directory. Writes are atomic, so a crash cannot leave a partial
@@ -54,7 +54,7 @@ export class ResultStore {
 
 /** All inputs that affect a result, other than the submission itself. */
 interface GradingConditions {
-  readonly grading: Grading;
+  readonly grading: GradingConfig;
   readonly isSandboxed: boolean;
   /** Hash of the grader's own code. */
   readonly program: string;
@@ -64,16 +64,16 @@ interface GradingConditions {
  * Returns a hash of all inputs that affect a submission's result. Points are excluded because grades are recomputed
  * from the stored results.
  */
-export async function fingerprintOf(
+export async function computeFingerprint(
   { name: student, directory, problem }: Submission,
   conditions: GradingConditions,
 ): Promise<string> {
   const { grading, ...others } = conditions;
   const networks = grading.networks.map(({ name, files, seed, runs }) => ({ name, files, seed, runs }));
   const conform = grading.conformance && { year: grading.year, only: grading.conformance.only };
-  const played = { networks, conform, commands: commandsOf(grading, student) };
+  const testPlan = { networks, conform, commands: getCommandOverrides(grading, student) };
   const content = directory === undefined ? problem : await hashDirectory(directory);
-  const all = JSON.stringify([content, played, others]);
+  const all = JSON.stringify([content, testPlan, others]);
   return createHash('sha256').update(all).digest('hex');
 }
 

@@ -15,18 +15,18 @@ import { ensureDirectory } from '../../node/storage/ensure-directory.js';
 const ARCHIVE = /\.(zip|tar|tgz|rar|7z|tar\.\w+|tbz2?|txz|gz|bz2|xz)$/i;
 
 /** Minimum extraction budget of an archive, in bytes. */
-const MOST_BYTES = 512 * 2 ** 20;
+const BASE_BUDGET_BYTES = 512 * 2 ** 20;
 /** Factor by which a large archive, such as the export of a whole class, may expand. */
-const MOST_GROWTH = 20;
-const MOST_FILES = 200_000;
-const TOO_MUCH = 'the extracted contents exceed the limit on size or number of files';
+const MAX_EXPANSION_RATIO = 20;
+const MAX_FILES = 200_000;
+const LIMIT_EXCEEDED_MESSAGE = 'the extracted contents exceed the limit on size or number of files';
 
 export function isArchive(name: string): boolean {
   return ARCHIVE.test(name);
 }
 
 /** Returns a file name without its archive extension. Other names are returned unchanged. */
-export function stemOf(name: string): string {
+export function stripArchiveExtension(name: string): string {
   return name.replace(ARCHIVE, '');
 }
 
@@ -37,25 +37,25 @@ export function stemOf(name: string): string {
  * inside the directory is replaced with a copy of the target if the budget allows. Other links, pipes and devices are
  * skipped.
  *
- * @param allowance Budget that this archive shares with its enclosing archives.
+ * @param budget Budget that this archive shares with its enclosing archives.
  * @throws Error if the archive is corrupt or exceeds the budget.
  * @throws PeersterError with code UNSUPPORTED if the archive is password-protected.
  */
-export async function unpack(archive: string, directory: string, allowance: Allowance): Promise<void> {
+export async function extractArchive(archive: string, directory: string, budget: ExtractionBudget): Promise<void> {
   ensureDirectory(directory);
   // Detect the format from the contents, because the file extension may be wrong.
-  const isZip = startOf(archive).startsWith('PK');
-  const links = await (isZip ? unpackZip : unpackTar)(archive, directory, allowance);
+  const isZip = readMagicBytes(archive).startsWith('PK');
+  const links = await (isZip ? extractZip : extractTar)(archive, directory, budget);
   // Make three passes, because a link can point to another link that has not been resolved yet.
   for (const [path, target] of [...links, ...links, ...links]) {
     const isInside = `${target}/`.startsWith(`${directory}/`) && !path.startsWith(`${target}/`);
     if (isInside && existsSync(target) && !existsSync(path))
-      await cp(target, path, { recursive: true, filter: (file) => allowance.take(statSync(file).size) });
+      await cp(target, path, { recursive: true, filter: (file) => budget.tryConsume(statSync(file).size) });
   }
 }
 
 /** Returns the first four bytes of a file as a Latin-1 string, for identifying the file type. */
-export function startOf(path: string): string {
+export function readMagicBytes(path: string): string {
   const start = Buffer.alloc(4);
   const file = openSync(path, 'r');
   readSync(file, start);
@@ -64,17 +64,17 @@ export function startOf(path: string): string {
 }
 
 /** Tracks how many more bytes and files may be extracted from an archive and its nested archives. */
-export class Allowance {
-  private files = MOST_FILES;
+export class ExtractionBudget {
+  private files = MAX_FILES;
 
   private constructor(private bytes: number) {}
 
-  static async of(archive: string): Promise<Allowance> {
-    return new Allowance(Math.max(MOST_BYTES, MOST_GROWTH * (await stat(archive)).size));
+  static async forArchive(archive: string): Promise<ExtractionBudget> {
+    return new ExtractionBudget(Math.max(BASE_BUDGET_BYTES, MAX_EXPANSION_RATIO * (await stat(archive)).size));
   }
 
   /** Charges one file of `size` bytes to the budget. Returns false if the file does not fit. */
-  take(size: number): boolean {
+  tryConsume(size: number): boolean {
     this.files--;
     if (this.files < 0 || size > this.bytes) return false;
     this.bytes -= size;
@@ -85,13 +85,13 @@ export class Allowance {
 /** Maps the absolute path of each link in an archive to the absolute path of its target. */
 type Links = Map<string, string>;
 
-async function unpackZip(archive: string, directory: string, allowance: Allowance): Promise<Links> {
+async function extractZip(archive: string, directory: string, budget: ExtractionBudget): Promise<Links> {
   const links: Links = new Map();
   // The ZIP reader rejects entries whose actual size differs from their declared size.
   const zip = await openPromise(archive, { decodeStrings: false });
   for await (const entry of zip.eachEntry()) {
-    const name = nameOf(entry);
-    const path = pathIn(directory, name);
+    const name = decodeEntryName(entry);
+    const path = resolveEntryPath(directory, name);
     const mode = entry.externalFileAttributes >>> 16;
     // A link's contents are its target path, which cannot exceed PATH_MAX (4,096 bytes).
     const isLink = (mode & 0o170000) === 0o120000 && entry.uncompressedSize < 4_096;
@@ -100,7 +100,7 @@ async function unpackZip(archive: string, directory: string, allowance: Allowanc
         'UNSUPPORTED',
         'the archive is password-protected; extract it into a directory of the same name next to it',
       );
-    if (!allowance.take(entry.uncompressedSize)) throw new Error(TOO_MUCH);
+    if (!budget.tryConsume(entry.uncompressedSize)) throw new Error(LIMIT_EXCEEDED_MESSAGE);
     if (name.endsWith('/')) ensureDirectory(path);
     else if (isLink) links.set(path, resolve(dirname(path), await text(await zip.openReadStreamPromise(entry))));
     else {
@@ -119,7 +119,7 @@ async function unpackZip(archive: string, directory: string, allowance: Allowanc
  * Resolves the path of an archive entry inside `directory`, dropping any `..` components that would escape the
  * directory.
  */
-function pathIn(directory: string, name: string): string {
+function resolveEntryPath(directory: string, name: string): string {
   return join(directory, join(sep, name));
 }
 
@@ -127,23 +127,23 @@ function pathIn(directory: string, name: string): string {
  * Returns the decoded name of a ZIP entry. A name that is valid UTF-8 is decoded as UTF-8, because macOS does not set
  * the UTF-8 flag.
  */
-function nameOf({ generalPurposeBitFlag: flags, fileNameRaw, extraFields }: Entry): string {
+function decodeEntryName({ generalPurposeBitFlag: flags, fileNameRaw, extraFields }: Entry): string {
   const marked = isUtf8(fileNameRaw) ? flags | 0x800 : flags;
   return getFileNameLowLevel(marked, fileNameRaw, extraFields, false);
 }
 
-async function unpackTar(archive: string, directory: string, allowance: Allowance): Promise<Links> {
+async function extractTar(archive: string, directory: string, budget: ExtractionBudget): Promise<Links> {
   const links: Links = new Map();
   const problems: Error[] = [];
   const filter = (_path: string, given: unknown): boolean => {
     if (problems.length > 0) return false;
     const entry = given as ReadEntry;
-    const path = pathIn(directory, entry.path);
+    const path = resolveEntryPath(directory, entry.path);
     entry.path = relative(directory, path) || '.';
     if (entry.mode !== undefined) entry.mode |= 0o600;
     if (entry.type === 'SymbolicLink') links.set(path, resolve(dirname(path), entry.linkpath ?? ''));
-    if (entry.type === 'Link') links.set(path, pathIn(directory, entry.linkpath ?? ''));
-    if (!allowance.take(entry.size)) problems.push(new Error(TOO_MUCH));
+    if (entry.type === 'Link') links.set(path, resolveEntryPath(directory, entry.linkpath ?? ''));
+    if (!budget.tryConsume(entry.size)) problems.push(new Error(LIMIT_EXCEEDED_MESSAGE));
     return problems.length === 0 && !entry.type.endsWith('Link');
   };
   const onwarn = (code: string, message: unknown, cause: unknown): void => {

@@ -9,19 +9,19 @@ import { invalidRequest, PeersterError } from '../../core/protocol/errors.js';
 import { DURATION_UNITS } from '../../core/units.js';
 import { LONGEST_TIMER } from '../../node/udp/system-clock.js';
 import type { JsonMessage } from '../../wire/json-packets.js';
-import type { JsonNode } from './json-node.js';
+import type { Course2021Node } from './json-node.js';
 import { formatJson, parseJson } from './json-socket.js';
 
 /**
  * Handles one HTTP request. A string or byte array result is sent unchanged, undefined is sent as an empty body, and
  * any other value is sent as JSON.
  */
-type Method = (node: JsonNode, query: URLSearchParams, body: Buffer) => unknown;
+type Handler = (node: Course2021Node, query: URLSearchParams, body: Buffer) => unknown;
 
 /** The handlers for one URL path. `example` is a valid POST body, which is shown in error messages. */
-interface Path {
-  readonly GET?: Method;
-  readonly POST?: Method;
+interface Endpoint {
+  readonly GET?: Handler;
+  readonly POST?: Handler;
   readonly example?: string;
 }
 
@@ -29,36 +29,38 @@ interface Path {
  * Creates an endpoint that accepts a JSON body by POST. The body must contain every field of `example`, except the
  * fields listed in `optional`.
  */
-function takes<const T extends object>(
+function jsonEndpoint<const T extends object>(
   example: T,
-  act: (node: JsonNode, body: T) => unknown,
+  handle: (node: Course2021Node, body: T) => unknown,
   optional: readonly string[] = [],
-): Path {
-  const post: Method = (node, _query, bytes) => {
+): Endpoint {
+  const post: Handler = (node, _query, bytes) => {
     const body = parseJson(bytes.toString()) as T;
     const missing = Object.keys(example).find(
       (field) => body[field as keyof T] === undefined && !optional.includes(field),
     );
     if (missing !== undefined)
       throw invalidRequest(`missing field ${missing} in the request body; example: ${JSON.stringify(example)}`);
-    return act(node, body);
+    return handle(node, body);
   };
   return { example: JSON.stringify(example), POST: post };
 }
 
-const CHAT: JsonMessage = { Type: 'chat', Payload: { Message: 'hi' } };
+const EXAMPLE_CHAT: JsonMessage = { Type: 'chat', Payload: { Message: 'hi' } };
 
-const PATHS: Readonly<Record<string, Path>> = {
-  '/messaging/peers': takes(['127.0.0.1:4002'], (node, peers) => node.addPeers(peers), ['0']),
+const ENDPOINTS: Readonly<Record<string, Endpoint>> = {
+  '/messaging/peers': jsonEndpoint(['127.0.0.1:4002'], (node, peers) => node.addPeers(peers), ['0']),
   '/messaging/routing': {
-    ...takes({ Origin: '127.0.0.1:4003', RelayAddr: '127.0.0.1:4002' }, (node, { Origin, RelayAddr }) =>
+    ...jsonEndpoint({ Origin: '127.0.0.1:4003', RelayAddr: '127.0.0.1:4002' }, (node, { Origin, RelayAddr }) =>
       node.setRoute(Origin, RelayAddr),
     ),
     GET: ({ routes, address }, query) =>
       query.get('graphviz') === 'on' ? toDot(routes, address) : Object.fromEntries(routes),
   },
-  '/messaging/unicast': takes({ Dest: '127.0.0.1:4003', Msg: CHAT }, (node, { Dest, Msg }) => node.unicast(Dest, Msg)),
-  '/messaging/broadcast': takes(CHAT, (node, message) => node.broadcast(message), ['Type', 'Payload']),
+  '/messaging/unicast': jsonEndpoint({ Dest: '127.0.0.1:4003', Msg: EXAMPLE_CHAT }, (node, { Dest, Msg }) =>
+    node.unicast(Dest, Msg),
+  ),
+  '/messaging/broadcast': jsonEndpoint(EXAMPLE_CHAT, (node, message) => node.broadcast(message), ['Type', 'Payload']),
   '/socket/ins': { GET: ({ socket }) => socket.received },
   '/socket/outs': { GET: ({ socket }) => socket.sent },
   '/socket/address': { GET: ({ address }) => address },
@@ -68,21 +70,21 @@ const PATHS: Readonly<Record<string, Path>> = {
   '/datasharing/upload': { POST: ({ files }, _query, body) => files.upload(body) },
   '/datasharing/download': { GET: ({ files }, query) => files.download(query.get('key') ?? '') },
   '/datasharing/naming': {
-    ...takes(['notes.txt', '9f86...'], ({ files }, [name, metahash]) => files.tag(name, metahash)),
+    ...jsonEndpoint(['notes.txt', '9f86...'], ({ files }, [name, metahash]) => files.tag(name, metahash)),
     GET: ({ files }, query) => files.resolve(query.get('name') ?? ''),
   },
   '/datasharing/catalog': {
-    ...takes(['9f86...', '127.0.0.1:4002'], ({ files }, [key, node]) => files.note(key, node)),
+    ...jsonEndpoint(['9f86...', '127.0.0.1:4002'], ({ files }, [key, node]) => files.addToCatalog(key, node)),
     GET: ({ files }) =>
       Object.fromEntries(
         [...files.catalog].map(([key, nodes]) => [key, Object.fromEntries([...nodes].map((node) => [node, {}]))]),
       ),
   },
-  '/datasharing/searchAll': takes(
+  '/datasharing/searchAll': jsonEndpoint(
     { Pattern: '^n', Budget: 3, Timeout: '2s' },
     ({ files }, { Pattern, Budget, Timeout }) => files.searchAll(Pattern, Budget, parseGoDuration(Timeout)),
   ),
-  '/datasharing/searchFirst': takes(
+  '/datasharing/searchFirst': jsonEndpoint(
     { Pattern: '^n', Initial: 1, Factor: 2, Retry: 4, Timeout: '2s' },
     ({ files }, { Pattern, Timeout, ...budgets }) => files.searchFirst(Pattern, budgets, parseGoDuration(Timeout)),
   ),
@@ -92,18 +94,18 @@ const PATHS: Readonly<Record<string, Path>> = {
  * Creates the HTTP server for a node. The caller must start listening. The server keeps running after the node stops,
  * because the course's tests read the packet lists afterward.
  */
-export function createHttpProxy(node: JsonNode): Server {
+export function createHttpProxy(node: Course2021Node): Server {
   return createServer((request, response) => {
-    answer(node, request, response).catch(() => response.destroy()); // The client has disconnected.
+    handleRequest(node, request, response).catch(() => response.destroy()); // The client has disconnected.
   });
 }
 
-async function answer(node: JsonNode, request: IncomingMessage, response: ServerResponse): Promise<void> {
+async function handleRequest(node: Course2021Node, request: IncomingMessage, response: ServerResponse): Promise<void> {
   response.setHeader('Access-Control-Allow-Origin', '*').setHeader('Access-Control-Allow-Headers', '*');
   const { pathname, searchParams } = new URL(request.url ?? '/', 'http://node');
-  const methods = PATHS[pathname];
+  const methods = ENDPOINTS[pathname];
   const method = methods?.[request.method as 'GET' | 'POST'];
-  if (pathname === '/registry/pktnotify' && request.method === 'GET') return watch(node, request, response);
+  if (pathname === '/registry/pktnotify' && request.method === 'GET') return streamPackets(node, request, response);
   if (method === undefined)
     return void response.writeHead(request.method === 'OPTIONS' ? 200 : methods === undefined ? 502 : 405).end();
   const body = await buffer(request);
@@ -125,7 +127,7 @@ async function answer(node: JsonNode, request: IncomingMessage, response: Server
 }
 
 /** Streams each packet that the node processes to the client as a server-sent event. */
-function watch({ watchers }: JsonNode, request: IncomingMessage, response: ServerResponse): void {
+function streamPackets({ watchers }: Course2021Node, request: IncomingMessage, response: ServerResponse): void {
   response.writeHead(200, { 'Content-Type': 'text/event-stream', 'Cache-Control': 'no-cache' }).flushHeaders();
   const write = (packet: object): void => void response.write(`data: ${formatJson(packet)}\n\n`);
   watchers.add(write);
@@ -141,8 +143,8 @@ function watch({ watchers }: JsonNode, request: IncomingMessage, response: Serve
 export function parseGoDuration(text: string | number): number {
   if (typeof text === 'number') return Math.min(text / 1e6, LONGEST_TIMER);
   const parts = [...text.matchAll(/(\d+\.?\d*|\.\d+)(h|ms|m|s|[u\u00b5]s|ns)/g)];
-  const isRead = text === '0' || (parts.length > 0 && parts.map(([part]) => part).join('') === text);
-  if (!isRead)
+  const isValid = text === '0' || (parts.length > 0 && parts.map(([part]) => part).join('') === text);
+  if (!isValid)
     throw new PeersterError(
       'INVALID_REQUEST',
       `invalid duration "${text}": must be a Go duration such as 10s, 3m20s or 500ms`,

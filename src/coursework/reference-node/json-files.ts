@@ -14,7 +14,7 @@ import { timeoutSignal } from '../../node/udp/system-clock.js';
 import type { JsonMessage, JsonPacket } from '../../wire/json-packets.js';
 
 /** File-sharing options. The property names match the command-line flags of the EPFL course's node. */
-export interface FileOptions {
+export interface DataSharingOptions {
   /** Directory in which to persist blobs and file names. If undefined, they are stored only in memory. */
   readonly storagefolder?: string | undefined;
   /** Chunk size, in bytes. */
@@ -28,7 +28,7 @@ export interface FileOptions {
 }
 
 /** The node operations that file sharing depends on. */
-interface Host {
+interface DataSharingHost {
   readonly address: string;
   readonly neighbors: readonly string[];
   /**
@@ -59,17 +59,17 @@ interface Payload {
 type SearchBudgets = Readonly<Record<'Initial' | 'Factor' | 'Retry', number>>;
 
 /** Time during which a repeated request ID is treated as a network duplicate, in milliseconds. */
-const COPY_TIME = 500;
+const DUPLICATE_WINDOW_MS = 500;
 /** Maximum number of chunks per file. A search reply needs 91 bytes per chunk and must fit in one datagram. */
-const MOST_CHUNKS = 650;
+const MAX_CHUNKS = 650;
 /**
  * Maximum length of the JSON file list in one search reply, in characters. The limit leaves space in the datagram for
  * the packet header.
  */
-const MOST_BYTES = 60_000;
+const MAX_SEARCH_REPLY_CHARS = 60_000;
 
 /** Stores, serves, searches for and downloads files on behalf of a node. */
-export class JsonFiles {
+export class DataSharingService {
   /** Maps each chunk key or metahash to the addresses of the remote nodes that have the data. */
   readonly catalog = new Map<string, Set<string>>();
   private readonly blobs: Store;
@@ -78,13 +78,13 @@ export class JsonFiles {
    * Emits an event for each reply. Search replies are keyed by request ID. Data replies are keyed by blob key and
    * sender, because each retry has a new request ID.
    */
-  private readonly answers = new EventEmitter().setMaxListeners(0);
+  private readonly replies = new EventEmitter().setMaxListeners(0);
   /** IDs of the requests that arrived within the last `DUPLICATE_WINDOW_MS`. */
   private readonly recent = new Set<string>();
 
   constructor(
-    private readonly host: Host,
-    private readonly options: FileOptions,
+    private readonly host: DataSharingHost,
+    private readonly options: DataSharingOptions,
   ) {
     this.blobs = new Store(options.storagefolder, 'blob');
     this.names = new Store(options.storagefolder, 'naming');
@@ -97,9 +97,9 @@ export class JsonFiles {
    */
   upload(bytes: Uint8Array): string {
     const { chunksize } = this.options;
-    if (bytes.length > MOST_CHUNKS * chunksize)
+    if (bytes.length > MAX_CHUNKS * chunksize)
       throw invalidRequest(
-        `file too large: its chunk list does not fit in a datagram; start the node with --chunksize ${Math.ceil(bytes.length / MOST_CHUNKS)} or more`,
+        `file too large: its chunk list does not fit in a datagram; start the node with --chunksize ${Math.ceil(bytes.length / MAX_CHUNKS)} or more`,
       );
     const keys: string[] = [];
     for (let at = 0; at < bytes.length; at += chunksize) keys.push(this.add(bytes.subarray(at, at + chunksize)));
@@ -113,7 +113,7 @@ export class JsonFiles {
    */
   async download(metahash: string): Promise<Uint8Array> {
     const chunks: Uint8Array[] = [];
-    for (const key of keysIn(await this.fetch(metahash))) chunks.push(await this.fetch(key));
+    for (const key of parseMetafile(await this.fetch(metahash))) chunks.push(await this.fetch(key));
     return Buffer.concat(chunks);
   }
 
@@ -132,7 +132,7 @@ export class JsonFiles {
   }
 
   /** Records in the catalog that a remote node has the data for `key`. */
-  note(key: string, node: string): void {
+  addToCatalog(key: string, node: string): void {
     if (node === this.host.address) return;
     this.catalog.set(key, (this.catalog.get(key) ?? new Set()).add(node));
   }
@@ -144,7 +144,7 @@ export class JsonFiles {
    * @throws PeersterError with code INVALID_REQUEST if the pattern is not a valid regular expression.
    */
   async searchAll(pattern: string, budget: number, timeout: number): Promise<readonly string[]> {
-    const names = new Set(this.ownFiles(pattern).map(({ Name }) => Name));
+    const names = new Set(this.findLocalFiles(pattern).map(({ Name }) => Name));
     for await (const { Name } of this.search(pattern, budget, timeout)) names.add(Name);
     return [...names];
   }
@@ -159,32 +159,32 @@ export class JsonFiles {
    * @throws PeersterError with code INVALID_REQUEST if the pattern is not a valid regular expression.
    */
   async searchFirst(pattern: string, { Initial, Factor, Retry }: SearchBudgets, timeout: number): Promise<string> {
-    const own = this.ownFiles(pattern).find(isWhole);
+    const own = this.findLocalFiles(pattern).find(hasAllChunks);
     if (own !== undefined) return own.Name;
     for (let round = 0; round < Retry; round++)
       for await (const file of this.search(pattern, Initial * Factor ** round, timeout))
-        if (isWhole(file)) return file.Name;
+        if (hasAllChunks(file)) return file.Name;
     return '';
   }
 
   process({ Header, Msg }: JsonPacket): void {
     const payload = Msg.Payload as unknown as Payload;
-    if (Msg.Type === 'datarequest') this.answer(payload, Header.Source);
+    if (Msg.Type === 'datarequest') this.handleDataRequest(payload, Header.Source);
     if (Msg.Type === 'datareply')
-      this.answers.emit(`${payload.Key} ${Header.Source}`, Buffer.from(payload.Value ?? '', 'base64'));
-    if (Msg.Type === 'searchrequest') this.answerSearch(payload, Header);
-    if (Msg.Type === 'searchreply') this.learn(payload, Header.Source);
+      this.replies.emit(`${payload.Key} ${Header.Source}`, Buffer.from(payload.Value ?? '', 'base64'));
+    if (Msg.Type === 'searchrequest') this.handleSearchRequest(payload, Header);
+    if (Msg.Type === 'searchreply') this.handleSearchReply(payload, Header.Source);
   }
 
   private add(block: Uint8Array): string {
-    const key = keyOf(block);
+    const key = hashBlock(block);
     this.blobs.set(key, Buffer.from(block));
     return key;
   }
 
   private async fetch(key: string): Promise<Uint8Array> {
-    const held = this.blobs.get(key);
-    if (held !== undefined) return held;
+    const stored = this.blobs.get(key);
+    if (stored !== undefined) return stored;
     const sources = [...(this.catalog.get(key) ?? [])];
     const source = sources[Math.floor(Math.random() * sources.length)];
     if (source === undefined)
@@ -192,7 +192,10 @@ export class JsonFiles {
     // The request throws if there is no route to the source. Treat that as a missing response.
     const block = await this.request(key, source).catch(() => undefined);
     // In 2021 and 2022, the metahash was the hash of the concatenated binary chunk hashes, so accept that form too.
-    if (block !== undefined && (keyOf(block) === key || keyOf(Buffer.from(keysIn(block).join(''), 'hex')) === key)) {
+    if (
+      block !== undefined &&
+      (hashBlock(block) === key || hashBlock(Buffer.from(parseMetafile(block).join(''), 'hex')) === key)
+    ) {
       this.blobs.set(key, block);
       return block;
     }
@@ -211,17 +214,17 @@ export class JsonFiles {
     const { backoffinitial, backofffactor, backoffretry } = this.options;
     for (let attempt = 0; attempt <= backoffretry; attempt++) {
       this.host.unicast(source, { Type: 'datarequest', Payload: { RequestID: randomUUID(), Key } });
-      const answer = once(this.answers, `${Key} ${source}`, {
+      const reply = once(this.replies, `${Key} ${source}`, {
         signal: timeoutSignal(backoffinitial * backofffactor ** attempt),
       });
-      const [block] = (await answer.catch(() => [])) as Buffer[]; // The promise rejects on timeout.
+      const [block] = (await reply.catch(() => [])) as Buffer[]; // The promise rejects on timeout.
       if (block !== undefined) return block;
     }
     return undefined;
   }
 
-  private answer({ RequestID, Key }: Payload, source: string): void {
-    if (this.isCopy(RequestID)) return;
+  private handleDataRequest({ RequestID, Key }: Payload, source: string): void {
+    if (this.isDuplicate(RequestID)) return;
     const Value = this.blobs.get(Key)?.toString('base64') ?? null;
     try {
       this.host.unicast(source, { Type: 'datareply', Payload: { RequestID, Key, Value } });
@@ -230,20 +233,20 @@ export class JsonFiles {
     }
   }
 
-  private isCopy(id: string): boolean {
+  private isDuplicate(id: string): boolean {
     if (this.recent.has(id)) return true;
     this.recent.add(id);
-    setTimeout(() => this.recent.delete(id), COPY_TIME).unref();
+    setTimeout(() => this.recent.delete(id), DUPLICATE_WINDOW_MS).unref();
     return false;
   }
 
   /** Sends a search request and yields the files in each reply until `timeout` milliseconds have passed. */
   private async *search(Pattern: string, Budget: number, timeout: number): AsyncGenerator<FoundFile, void> {
     const RequestID = randomUUID();
-    const answers = on(this.answers, `search ${RequestID}`, { signal: timeoutSignal(timeout) });
+    const replies = on(this.replies, `search ${RequestID}`, { signal: timeoutSignal(timeout) });
     this.forward({ RequestID, Origin: this.host.address, Pattern, Budget }, this.host.neighbors);
     try {
-      for await (const [files] of answers) yield* files as readonly FoundFile[];
+      for await (const [files] of replies) yield* files as readonly FoundFile[];
     } catch {
       // The timeout ends the iteration by aborting it.
     }
@@ -269,29 +272,30 @@ export class JsonFiles {
    * Replies to a search request and forwards it. A recent duplicate is not forwarded, which stops requests from
    * looping. Request IDs expire quickly because a later round of the same search may reuse the ID.
    */
-  private answerSearch(request: Payload, { Source, RelayedBy }: JsonPacket['Header']): void {
+  private handleSearchRequest(request: Payload, { Source, RelayedBy }: JsonPacket['Header']): void {
     const others = this.host.neighbors.filter((node) => node !== RelayedBy && node !== Source);
     const { RequestID, Origin, Pattern, Budget } = request;
-    if (Budget > 1 && !this.isCopy(RequestID)) this.forward({ ...request, Budget: Budget - 1 }, others);
-    for (const Responses of inDatagrams(compile(Pattern) === undefined ? [] : this.ownFiles(Pattern)))
+    if (Budget > 1 && !this.isDuplicate(RequestID)) this.forward({ ...request, Budget: Budget - 1 }, others);
+    for (const Responses of splitIntoBatches(compile(Pattern) === undefined ? [] : this.findLocalFiles(Pattern)))
       this.host.unicast(Origin, { Type: 'searchreply', Payload: { RequestID, Responses } }, Source);
   }
 
-  private learn({ RequestID, Responses }: Payload, source: string): void {
+  private handleSearchReply({ RequestID, Responses }: Payload, source: string): void {
     for (const { Name, Metahash, Chunks } of Responses ?? []) {
-      if (!this.names.takes(Name)) continue;
+      if (!this.names.isValidKey(Name)) continue;
       this.tag(Name, Metahash);
-      this.note(Metahash, source);
-      for (const key of Chunks ?? []) if (key !== null) this.note(Buffer.from(key, 'base64').toString(), source);
+      this.addToCatalog(Metahash, source);
+      for (const key of Chunks ?? [])
+        if (key !== null) this.addToCatalog(Buffer.from(key, 'base64').toString(), source);
     }
-    this.answers.emit(`search ${RequestID}`, Responses ?? []);
+    this.replies.emit(`search ${RequestID}`, Responses ?? []);
   }
 
   /**
    * Returns the files whose names match `pattern` and whose metafiles this node has. Throws INVALID_REQUEST if the
    * pattern is invalid.
    */
-  private ownFiles(pattern: string): readonly FoundFile[] {
+  private findLocalFiles(pattern: string): readonly FoundFile[] {
     const expression = compile(pattern);
     if (expression === undefined)
       throw invalidRequest(`invalid pattern "${pattern}": must be a regular expression in Go (RE2) syntax`);
@@ -302,29 +306,31 @@ export class JsonFiles {
       return {
         Name,
         Metahash,
-        Chunks: keysIn(metafile).map((key) => (this.blobs.has(key) ? Buffer.from(key).toString('base64') : null)),
+        Chunks: parseMetafile(metafile).map((key) =>
+          this.blobs.has(key) ? Buffer.from(key).toString('base64') : null,
+        ),
       };
     });
   }
 }
 
 /** Splits a list of files into batches that each fit in one datagram. An empty list yields one empty batch. */
-function inDatagrams(files: readonly FoundFile[]): readonly (readonly FoundFile[])[] {
-  if (files.length < 2 || JSON.stringify(files).length <= MOST_BYTES) return [files];
+function splitIntoBatches(files: readonly FoundFile[]): readonly (readonly FoundFile[])[] {
+  if (files.length < 2 || JSON.stringify(files).length <= MAX_SEARCH_REPLY_CHARS) return [files];
   const half = files.length >> 1;
-  return [...inDatagrams(files.slice(0, half)), ...inDatagrams(files.slice(half))];
+  return [...splitIntoBatches(files.slice(0, half)), ...splitIntoBatches(files.slice(half))];
 }
 
-function keyOf(block: Uint8Array): string {
+function hashBlock(block: Uint8Array): string {
   return createHash('sha256').update(block).digest('hex');
 }
 
-function keysIn(metafile: Uint8Array): readonly string[] {
+function parseMetafile(metafile: Uint8Array): readonly string[] {
   const keys = Buffer.from(metafile).toString().split('\n');
   return keys.filter((key) => key !== '');
 }
 
-function isWhole({ Chunks }: FoundFile): boolean {
+function hasAllChunks({ Chunks }: FoundFile): boolean {
   return Chunks?.every((key) => key !== null) === true;
 }
 
@@ -338,7 +344,7 @@ function compile(pattern: string): RE2JS | undefined {
 }
 
 /** Maximum length of a file name on common file systems, in bytes. */
-const LONGEST_FILE_NAME = 255;
+const MAX_FILE_NAME_BYTES = 255;
 
 /**
  * An in-memory key-value store. If a directory is configured, the store also persists each entry as a file and loads
@@ -365,14 +371,16 @@ class Store extends Map<string, Buffer> {
    * Returns whether `key` can be stored. A persistent store requires a nonempty key whose escaped form fits in a file
    * name.
    */
-  takes(key: string): boolean {
-    return this.directory === undefined || (key !== '' && Buffer.byteLength(fileNameOf(key)) <= LONGEST_FILE_NAME);
+  isValidKey(key: string): boolean {
+    return (
+      this.directory === undefined || (key !== '' && Buffer.byteLength(escapeFileName(key)) <= MAX_FILE_NAME_BYTES)
+    );
   }
 
   override set(key: string, value: Buffer): this {
-    if (!this.takes(key))
-      throw invalidRequest(`invalid file name "${key}": must be between 1 and ${LONGEST_FILE_NAME} bytes long`);
-    if (this.directory !== undefined) writeFileSync(join(this.directory, fileNameOf(key)), value);
+    if (!this.isValidKey(key))
+      throw invalidRequest(`invalid file name "${key}": must be between 1 and ${MAX_FILE_NAME_BYTES} bytes long`);
+    if (this.directory !== undefined) writeFileSync(join(this.directory, escapeFileName(key)), value);
     return super.set(key, value);
   }
 }
@@ -381,7 +389,7 @@ class Store extends Map<string, Buffer> {
  * Converts a key to a file name by percent-encoding unsafe characters. Keys can come from other nodes, so the result
  * must not escape the storage directory.
  */
-function fileNameOf(key: string): string {
+function escapeFileName(key: string): string {
   return key.replace(/^\.+$|[/\\:?"<>|\0]|%(?=[0-7][\dA-F])/g, (found) =>
     encodeURIComponent(found).replaceAll('.', '%2E'),
   );

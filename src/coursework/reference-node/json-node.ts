@@ -17,14 +17,14 @@ import {
   type PrivatePayload,
   unwrapPrivateMessage,
 } from '../../wire/json-packets.js';
-import { type FileOptions, JsonFiles } from './json-files.js';
-import { formatJson, JsonSocket, messageOf, RecentList, textOf } from './json-socket.js';
+import { type DataSharingOptions, DataSharingService } from './json-files.js';
+import { formatJson, JsonSocketAdapter, messageToText, RecentList, textToMessage } from './json-socket.js';
 
 /**
  * Options for `Course2021Node`. The property names match the command-line flags of the EPFL course's node. Durations
  * are in milliseconds, and 0 disables the corresponding timer.
  */
-export interface JsonNodeOptions extends FileOptions {
+export interface Course2021NodeOptions extends DataSharingOptions {
   readonly nodeaddr: string;
   readonly antientropy: number;
   readonly heartbeat: number;
@@ -36,7 +36,7 @@ export interface JsonNodeOptions extends FileOptions {
  * Settings that make the core behave like a node of the EPFL course. The send window is large because those nodes have
  * no flow control, and a small window would stall messages behind an unreachable neighbor.
  */
-const PLAIN = {
+const COURSE_SETTINGS = {
   extensions: 0,
   sendWindow: 64,
   idRecoveryTimeout: 0,
@@ -45,17 +45,17 @@ const PLAIN = {
   startupStatusPeers: 0,
 };
 /** Maximum timer duration that the core accepts, in milliseconds. */
-const LONGEST_WAIT = 3_600_000;
+const MAX_TIMER_MS = 3_600_000;
 
 /**
  * Matches the message types that the course's tests recognize. The tests abort if the list of processed messages
  * contains any other type.
  */
-const LISTED = /^(chat|rumor|status|ack|empty|private|datarequest|datareply|searchrequest|searchreply)$/;
+const KNOWN_MESSAGE_TYPES = /^(chat|rumor|status|ack|empty|private|datarequest|datareply|searchrequest|searchreply)$/;
 
 /** A node that implements the JSON protocol that the EPFL course has used since 2021. */
-export class JsonNode {
-  readonly files: JsonFiles;
+export class Course2021Node {
+  readonly files: DataSharingService;
   readonly processed = new RecentList<JsonMessage>();
   /** Callbacks that receive each packet when its message is processed. */
   readonly watchers = new Set<(packet: JsonPacket) => void>();
@@ -67,12 +67,12 @@ export class JsonNode {
   private constructor(
     /** The embedded Peerster node that disseminates rumors. */
     readonly core: UdpNode,
-    readonly socket: JsonSocket,
-    options: JsonNodeOptions,
+    readonly socket: JsonSocketAdapter,
+    options: Course2021NodeOptions,
   ) {
     this.address = socket.address;
     this.routes.set(this.address, this.address);
-    this.files = new JsonFiles(this, options);
+    this.files = new DataSharingService(this, options);
     socket.onPacket = (packet) =>
       packet.Header.Destination === this.address ? this.process(packet) : this.relay(packet);
     core.onEvent(new Set(['client', 'rumor', 'released']), (event) => {
@@ -81,8 +81,8 @@ export class JsonNode {
         this.accept(event.rumor, formatAddress(event.from));
     });
     if (options.heartbeat === 0) return;
-    this.announce();
-    const heartbeat = setInterval(() => this.announce(), options.heartbeat);
+    this.sendHeartbeat();
+    const heartbeat = setInterval(() => this.sendHeartbeat(), options.heartbeat);
     core.closing.addEventListener('abort', () => clearInterval(heartbeat), { once: true });
   }
 
@@ -91,21 +91,21 @@ export class JsonNode {
    *
    * @throws PeersterError with code INVALID_ADDRESS, INVALID_SETTING or DISK_FAILED.
    */
-  static async open(options: JsonNodeOptions): Promise<JsonNode> {
-    let socket: JsonSocket | undefined;
+  static async open(options: Course2021NodeOptions): Promise<Course2021Node> {
+    let socket: JsonSocketAdapter | undefined;
     const core = await openUdpNode({
       gossipAddress: options.nodeaddr,
       isNamedByAddress: true,
       strategy: { ...BUILT_IN_STRATEGIES.mongering, create: (parts) => new Mongering(parts, undefined, true) },
       settings: {
-        ...PLAIN,
-        antiEntropy: Math.min(options.antientropy, LONGEST_WAIT),
-        ackTimeout: Math.min(options.acktimeout || LONGEST_WAIT, LONGEST_WAIT),
+        ...COURSE_SETTINGS,
+        antiEntropy: Math.min(options.antientropy, MAX_TIMER_MS),
+        ackTimeout: Math.min(options.acktimeout || MAX_TIMER_MS, MAX_TIMER_MS),
         coin: options.continuemongering,
       },
-      wrapSocket: (udp) => (socket = new JsonSocket(udp)),
+      wrapSocket: (udp) => (socket = new JsonSocketAdapter(udp)),
     });
-    return new JsonNode(core, socket as unknown as JsonSocket, options);
+    return new Course2021Node(core, socket as unknown as JsonSocketAdapter, options);
   }
 
   get neighbors(): readonly string[] {
@@ -154,13 +154,14 @@ export class JsonNode {
    */
   broadcast(message: JsonMessage): void {
     const { Recipients, Msg } = (message.Payload ?? {}) as Partial<PrivatePayload>;
-    const isWhole = message.Type !== 'private' || (typeof Recipients === 'object' && typeof Msg?.Type === 'string');
-    if (typeof message.Type !== 'string' || !isWhole)
+    const isValidPayload =
+      message.Type !== 'private' || (typeof Recipients === 'object' && typeof Msg?.Type === 'string');
+    if (typeof message.Type !== 'string' || !isValidPayload)
       throw invalidRequest(
         'invalid message: expected an object such as {"Type":"chat","Payload":{"Message":"hi"}}; a private message requires Recipients and Msg in its payload',
       );
-    if (message.Type === 'empty') return this.announce();
-    this.core.command((node) => node.publish(textOf(message)));
+    if (message.Type === 'empty') return this.sendHeartbeat();
+    this.core.command((node) => node.publish(messageToText(message)));
   }
 
   async close(): Promise<void> {
@@ -168,7 +169,7 @@ export class JsonNode {
     await this.core.closed;
   }
 
-  private announce(): void {
+  private sendHeartbeat(): void {
     this.core.command((node) => node.issueRoute());
     this.processText('', this.address);
   }
@@ -197,7 +198,7 @@ export class JsonNode {
   /** Converts a rumor's payload to a message and processes the message as if `source` had sent it directly. */
   private processText(text: string, source: string): void {
     const Header = { PacketID: '', Timestamp: 0, Source: source, RelayedBy: source, Destination: this.address };
-    this.process({ Header, Msg: messageOf(text) });
+    this.process({ Header, Msg: textToMessage(text) });
   }
 
   /**
@@ -206,7 +207,7 @@ export class JsonNode {
    */
   private process(packet: JsonPacket): void {
     const { Header, Msg } = packet;
-    if (LISTED.test(Msg.Type)) this.processed.add(Msg);
+    if (KNOWN_MESSAGE_TYPES.test(Msg.Type)) this.processed.add(Msg);
     for (const watcher of this.watchers) watcher(packet);
     this.files.process(packet);
     const inner = unwrapPrivateMessage(Msg, this.address);

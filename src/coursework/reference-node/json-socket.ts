@@ -29,15 +29,15 @@ import {
 } from '../../wire/json-packets.js';
 
 /** Initial TTL of outgoing packets. Until 2023, nodes decremented the TTL at each hop. */
-const MOST_HOPS = 64;
+const INITIAL_TTL = 64;
 /** Total size of the items, in characters of JSON, that a `RecentList` accumulates before it evicts older items. */
-const MOST_CHARACTERS = 25_000_000;
+const GENERATION_SIZE_CHARS = 25_000_000;
 
 /**
  * Wraps a UDP socket so that the core exchanges JSON packets with other nodes. The adapter also records recent packets
  * for the HTTP API.
  */
-export class JsonSocket implements DatagramPath {
+export class JsonSocketAdapter implements DatagramPath {
   /** The node's address as `ip:port`, which identifies the node to other nodes. */
   readonly address: string;
   readonly received = new RecentList<JsonPacket>();
@@ -63,10 +63,10 @@ export class JsonSocket implements DatagramPath {
     this.socket.receive((bytes, host, port) => {
       try {
         const packet = parseJsonPacket(bytes, parseJson);
-        if (packet === undefined || !isWhole(packet.Header)) throw new TypeError('malformed packet');
+        if (packet === undefined || !isValidHeader(packet.Header)) throw new TypeError('malformed packet');
         this.received.add(packet, bytes.length);
         this.onPacket(packet);
-        if (packet.Header.Destination === this.address) this.handToCore(packet);
+        if (packet.Header.Destination === this.address) this.deliverToCore(packet);
       } catch {
         // Pass an empty datagram to the core so that the core counts the drop.
         onDatagram(new Uint8Array(0), host, port);
@@ -81,9 +81,12 @@ export class JsonSocket implements DatagramPath {
     if (typeof packet === 'string') return;
     if (packet.kind === 'rumor') {
       const { origin: Origin, id: Sequence, text } = packet;
-      this.sendMessage({ Type: 'rumor', Payload: { Rumors: [{ Origin, Sequence, Msg: messageOf(text) }] } }, address);
+      this.sendMessage(
+        { Type: 'rumor', Payload: { Rumors: [{ Origin, Sequence, Msg: textToMessage(text) }] } },
+        address,
+      );
     }
-    if (packet.kind === 'private') this.sendMessage(messageOf(packet.text), packet.destination, address);
+    if (packet.kind === 'private') this.sendMessage(textToMessage(packet.text), packet.destination, address);
     if (packet.kind !== 'status') return;
     const Status = Object.fromEntries(packet.want.map(({ identifier, nextId }) => [identifier, nextId - 1]));
     const headers = this.unacknowledged.get(address) ?? [];
@@ -101,7 +104,14 @@ export class JsonSocket implements DatagramPath {
     const { address } = this;
     this.sendPacket(
       {
-        Header: { PacketID: randomUUID(), Timestamp, Source: address, RelayedBy: address, Destination, TTL: MOST_HOPS },
+        Header: {
+          PacketID: randomUUID(),
+          Timestamp,
+          Source: address,
+          RelayedBy: address,
+          Destination,
+          TTL: INITIAL_TTL,
+        },
         Msg,
       },
       nextHop,
@@ -123,23 +133,24 @@ export class JsonSocket implements DatagramPath {
    * Translates an incoming message and delivers it to the core. A Status is attributed to the packet's source. Rumors
    * and private messages are attributed to the relaying neighbor, which is the next hop toward their origin.
    */
-  private handToCore({ Header, Msg }: JsonPacket): void {
+  private deliverToCore({ Header, Msg }: JsonPacket): void {
     const { Source, RelayedBy } = Header;
-    const hand = (packet: Packet, from = Source): void => {
+    const deliver = (packet: Packet, from = Source): void => {
       const { host, port } = parseAddress(from, 'peer');
       this.toCore(encode(packet, 'course'), host, port);
     };
-    if (Msg.Type === 'status') hand(statusOf(Msg.Payload));
-    if (Msg.Type === 'ack') hand(statusOf(Msg.Payload?.['Status']));
-    const handPrivate = (origin: string, id: number, message: JsonMessage | undefined): void => {
-      if (message?.Type === 'chat') hand(privateMessage(origin, id, textOf(message), this.address, 1), RelayedBy);
+    if (Msg.Type === 'status') deliver(toStatusPacket(Msg.Payload));
+    if (Msg.Type === 'ack') deliver(toStatusPacket(Msg.Payload?.['Status']));
+    const deliverPrivate = (origin: string, id: number, message: JsonMessage | undefined): void => {
+      if (message?.Type === 'chat')
+        deliver(privateMessage(origin, id, messageToText(message), this.address, 1), RelayedBy);
     };
-    handPrivate(Source, 0, Msg);
+    deliverPrivate(Source, 0, Msg);
     if (Msg.Type === 'rumor')
       this.unacknowledged.set(RelayedBy, [...(this.unacknowledged.get(RelayedBy) ?? []), Header]);
     for (const { Origin, Sequence, Msg: message } of extractJsonRumors({ Msg })) {
-      hand(rumor(Origin, Sequence, textOf(message)), RelayedBy);
-      handPrivate(Origin, Sequence, unwrapPrivateMessage(message, this.address));
+      deliver(rumor(Origin, Sequence, messageToText(message)), RelayedBy);
+      deliverPrivate(Origin, Sequence, unwrapPrivateMessage(message, this.address));
     }
   }
 }
@@ -148,19 +159,19 @@ export class JsonSocket implements DatagramPath {
  * Returns whether a header has the fields needed to acknowledge and forward the packet. Throws INVALID_ADDRESS if
  * `Source` or `RelayedBy` is not a valid address.
  */
-function isWhole({ PacketID, Source, RelayedBy, Destination }: JsonHeader): boolean {
+function isValidHeader({ PacketID, Source, RelayedBy, Destination }: JsonHeader): boolean {
   for (const address of [Source, RelayedBy]) parseAddress(address, 'peer');
   return typeof PacketID === 'string' && typeof Destination === 'string';
 }
 
-function statusOf(lastIds: unknown): Packet {
+function toStatusPacket(lastIds: unknown): Packet {
   return status(
     Object.entries((lastIds ?? {}) as Record<string, number>).map(([origin, lastId]) => want(origin, lastId + 1)),
   );
 }
 
 /** Converts a rumor's payload to a JSON message. This is the inverse of `messageToText`. */
-export function messageOf(text: string): JsonMessage {
+export function textToMessage(text: string): JsonMessage {
   if (text === '') return { Type: 'empty', Payload: {} };
   try {
     if (text.startsWith('{"Type":')) return parseJson(text) as JsonMessage;
@@ -174,11 +185,11 @@ export function messageOf(text: string): JsonMessage {
  * Converts a JSON message to a rumor payload. A plain chat message becomes its own text so that it is readable in
  * message listings. An `empty` message becomes an empty string, and any other message becomes JSON.
  */
-export function textOf({ Type, Payload }: JsonMessage): string {
+export function messageToText({ Type, Payload }: JsonMessage): string {
   if (Type === 'empty') return '';
   const text = formatJson({ Type, Payload });
   const chat = Payload?.Message;
-  return typeof chat === 'string' && formatJson(messageOf(chat)) === text ? chat : text;
+  return typeof chat === 'string' && formatJson(textToMessage(chat)) === text ? chat : text;
 }
 
 /** Parses JSON without losing numeric precision. Throws SyntaxError if the text is not valid JSON. */
@@ -207,7 +218,7 @@ export class RecentList<T> extends Array<T> {
   add(item: T, size = formatJson(item).length): void {
     this.push(item);
     this.characters += size;
-    if (this.characters < MOST_CHARACTERS) return;
+    if (this.characters < GENERATION_SIZE_CHARS) return;
     this.splice(0, this.oldCount);
     this.oldCount = this.length;
     this.characters = 0;

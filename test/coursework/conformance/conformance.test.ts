@@ -1,78 +1,82 @@
 // Tests how conformance attempts are combined, and the passive checks of datagrams and output lines.
 
 import { describe, expect, test } from 'vitest';
-import { lineViolation, wireViolations } from '../../../src/coursework/conformance/passive.js';
+import { findLineViolation, findWireViolations } from '../../../src/coursework/conformance/passive.js';
 import type { Requirement } from '../../../src/coursework/conformance/requirement.js';
-import { type Attempt, runWithRetries, sumUp } from '../../../src/coursework/conformance/run-conformance.js';
+import {
+  type CheckAttempt,
+  combineAttempts,
+  runWithRetries,
+} from '../../../src/coursework/conformance/run-conformance.js';
 import { fromHex } from '../../wire/support/hex.js';
 import { encodeVectors } from '../../wire/support/vectors.js';
 
 const EVIDENCE = { expected: 'x', bytes: undefined, actual: '', entries: [] };
 
 /** Returns an attempt in which the given requirements passed or were violated. */
-function play(kept: readonly Requirement[], broken: readonly Requirement[]): Attempt {
-  const evidence = new Map(broken.map((requirement) => [requirement, EVIDENCE]));
+function attempt(passed: readonly Requirement[], violated: readonly Requirement[]): CheckAttempt {
+  const evidence = new Map(violated.map((requirement) => [requirement, EVIDENCE]));
   return {
-    kept: new Set(kept),
+    passed: new Set(passed),
     violations: evidence,
     unchecked: undefined,
     excessiveLag: undefined,
     hasSent: true,
     hasPrinted: true,
-    foreignDatagram: undefined,
+    undecodableDatagram: undefined,
     failures: [],
   };
 }
 
-const after = (...plays: readonly Attempt[]) => sumUp(plays, ['F3', 'F15'], 3);
+const combine = (...attempts: readonly CheckAttempt[]) => combineAttempts(attempts, ['F3', 'F15'], 3);
 
 describe('combineAttempts', () => {
   test('finishes after one attempt if no requirement is violated', () => {
-    const together = after(play(['F3', 'F15'], []));
-    expect(together.isSettled).toBe(true);
-    expect([...together.kept]).toEqual(['F3', 'F15']);
-    expect(together.violations.size).toBe(0);
+    const combined = combine(attempt(['F3', 'F15'], []));
+    expect(combined.isSettled).toBe(true);
+    expect([...combined.passed]).toEqual(['F3', 'F15']);
+    expect(combined.violations.size).toBe(0);
   });
 
   test('fails a requirement only after the required number of violations', () => {
-    expect(after(play([], ['F3']), play([], ['F3'])).isSettled).toBe(false);
-    const together = after(play([], ['F3']), play([], ['F3']), play([], ['F3']));
-    expect([...together.violations.keys()]).toEqual(['F3']);
+    expect(combine(attempt([], ['F3']), attempt([], ['F3'])).isSettled).toBe(false);
+    const combined = combine(attempt([], ['F3']), attempt([], ['F3']), attempt([], ['F3']));
+    expect([...combined.violations.keys()]).toEqual(['F3']);
   });
 
   test('reports a requirement as flaky rather than failed if any attempt passes it', () => {
-    const together = after(play([], ['F3']), play(['F3', 'F15'], []), play([], ['F3']), play([], ['F3']));
-    expect(together.violations.size).toBe(0);
-    expect([...together.flaky]).toEqual(['F3']);
+    const combined = combine(attempt([], ['F3']), attempt(['F3', 'F15'], []), attempt([], ['F3']), attempt([], ['F3']));
+    expect(combined.violations.size).toBe(0);
+    expect([...combined.flaky]).toEqual(['F3']);
   });
 
   test('does not count a requirement as passed if another violation ended the attempt early', () => {
-    const plays = [play([], ['F3']), play([], ['F15']), play([], ['F15'])];
-    expect(after(...plays).isSettled).toBe(false);
-    expect([...after(...plays, play([], ['F15'])).violations.keys()]).toEqual(['F15']);
+    const attempts = [attempt([], ['F3']), attempt([], ['F15']), attempt([], ['F15'])];
+    expect(combine(...attempts).isSettled).toBe(false);
+    expect([...combine(...attempts, attempt([], ['F15'])).violations.keys()]).toEqual(['F15']);
   });
 
   test('passes a passive requirement if a later attempt does not repeat the violation', () => {
-    const together = after(play(['F3', 'F15'], ['W5']), play(['F3', 'F15'], []));
-    expect(together.isSettled).toBe(true);
-    expect([...together.flaky]).toEqual(['W5']);
+    const combined = combine(attempt(['F3', 'F15'], ['W5']), attempt(['F3', 'F15'], []));
+    expect(combined.isSettled).toBe(true);
+    expect([...combined.flaky]).toEqual(['W5']);
   });
 
   test('stops at the attempt limit if every attempt violates a different requirement', () => {
-    const plays = Array.from({ length: 9 }, (_, i) => play([], [`Q${i + 1}` as Requirement]));
-    const together = sumUp(
-      plays,
-      plays.map((_, i) => `Q${i + 1}` as Requirement),
+    const attempts = Array.from({ length: 9 }, (_, i) => attempt([], [`Q${i + 1}` as Requirement]));
+    const combined = combineAttempts(
+      attempts,
+      attempts.map((_, i) => `Q${i + 1}` as Requirement),
       3,
     );
-    expect(together.isSettled).toBe(true);
-    expect(together.violations.size).toBe(0);
+    expect(combined.isSettled).toBe(true);
+    expect(combined.violations.size).toBe(0);
   });
 });
 
 test('runWithRetries reports a program crash without retrying, even on an overloaded machine', async () => {
   const check = { requirements: { F3: 'x' } as Record<Requirement, string>, run: async () => {} };
-  const failed: Attempt = { ...play([], ['F3']), excessiveLag: 900, failures: ['exit status 2'] };
+  const failed: CheckAttempt = { ...attempt([], ['F3']), excessiveLag: 900, failures: ['exit status 2'] };
   const { failures, violations } = await runWithRetries(check, async () => failed, { attempts: 3, toleratesLag: true });
   expect(failures).toEqual(failed.failures);
   expect([...violations.keys()]).toEqual(['F3']);
@@ -84,7 +88,7 @@ describe('findWireViolations', () => {
   test.each(packets.map((vector) => [vector.name, vector.hex]))(
     "accepts the Go codec's encoding of %s",
     (_name, bytes) => {
-      expect(wireViolations(fromHex(bytes))).toEqual([]);
+      expect(findWireViolations(fromHex(bytes))).toEqual([]);
     },
   );
 
@@ -97,11 +101,11 @@ describe('findWireViolations', () => {
     ['W6', 'the text field is omitted', '12050a01411001'],
     ['W14', 'the ID uses an overlong varint', '12090a01411081001a0178'],
   ])('reports %s if %s', (requirement, _what, bytes) => {
-    expect(wireViolations(fromHex(bytes)).map(([broken]) => broken)).toEqual([requirement]);
+    expect(findWireViolations(fromHex(bytes)).map(([violated]) => violated)).toEqual([requirement]);
   });
 
   test('reports W17 for a packet that exceeds the maximum datagram size', () => {
-    expect(wireViolations(new Uint8Array(65_508)).map(([broken]) => broken)).toEqual(['W17']);
+    expect(findWireViolations(new Uint8Array(65_508)).map(([violated]) => violated)).toEqual(['W17']);
   });
 });
 
@@ -116,7 +120,7 @@ describe('findLineViolation', () => {
     'some debug output',
     'PEERSONAL',
   ])('accepts the output line "%s"', (line) => {
-    expect(lineViolation(line)).toBeUndefined();
+    expect(findLineViolation(line)).toBeUndefined();
   });
 
   test.each([
@@ -126,7 +130,7 @@ describe('findLineViolation', () => {
     ['O7', 'STATUS from 127.0.0.1:5000 origin A nextID 2'],
     ['O12', 'DSDV A: 127.0.0.1:5000:'],
   ])('reports %s for the output line "%s"', (requirement, line) => {
-    expect(lineViolation(line)?.[0]).toBe(requirement);
+    expect(findLineViolation(line)?.[0]).toBe(requirement);
   });
 
   test.each([
@@ -141,8 +145,8 @@ describe('findLineViolation', () => {
     'DSDV ?',
     'PRIVATE ?',
   ])('suggests a valid example for the malformed line "%s"', (line) => {
-    const [, example = ''] = /^a line like "(.+)"$/.exec(lineViolation(line)?.[1] ?? '') ?? [];
+    const [, example = ''] = /^a line like "(.+)"$/.exec(findLineViolation(line)?.[1] ?? '') ?? [];
     expect(example).toMatch(new RegExp(`^${line.replace(' ?', '')} `));
-    expect(lineViolation(example)).toBeUndefined();
+    expect(findLineViolation(example)).toBeUndefined();
   });
 });

@@ -1,11 +1,11 @@
 import { describe, expect, test } from 'vitest';
 import { REQUIREMENTS as REQUIREMENT_NAMES } from '../../../src/coursework/conformance/checks/all.js';
 import {
-  conformanceReport,
   conformanceToJson,
   conformanceToJunit,
   evidenceLines,
-  nextStep,
+  formatConformanceReport,
+  suggestNextStep,
 } from '../../../src/coursework/conformance/report.js';
 import { CHAPTERS, type Requirement } from '../../../src/coursework/conformance/requirement.js';
 import type {
@@ -56,13 +56,13 @@ const EVIDENCE = [
   '',
 ];
 
-function resultOf(requirement: Requirement, state: RequirementState): RequirementResult {
+function makeResult(requirement: Requirement, state: RequirementState): RequirementResult {
   return { requirement, state, description: '', note: '', evidence: undefined };
 }
 
 describe('conformance reports', () => {
   test('the terminal report shows failures with their evidence, then results by section, then the next step', () => {
-    expect(conformanceReport(RESULT, false).map(plainText)).toEqual([
+    expect(formatConformanceReport(RESULT, false).map(plainText)).toEqual([
       ...EVIDENCE,
       'gossip                     FAILED G5   passed G4',
       '',
@@ -73,7 +73,7 @@ describe('conformance reports', () => {
   });
 
   test('the verbose report lists every requirement with its state', () => {
-    expect(conformanceReport(RESULT, true).map(plainText).slice(0, -4)).toEqual([
+    expect(formatConformanceReport(RESULT, true).map(plainText).slice(0, -4)).toEqual([
       ...EVIDENCE,
       'G4       passed      holds back',
       'G5       FAILED      answers <all> rumors',
@@ -82,12 +82,12 @@ describe('conformance reports', () => {
   });
 
   test('the report shows evidence for the three most fundamental failures, or for all failures if verbose', () => {
-    const broken = ['Q1', 'G12', 'G9', 'W3', 'G5'].map((name) => ({
-      ...resultOf(name as Requirement, 'failed'),
+    const failed = ['Q1', 'G12', 'G9', 'W3', 'G5'].map((name) => ({
+      ...makeResult(name as Requirement, 'failed'),
       about: 'x',
     }));
     const heads = (isVerbose: boolean) =>
-      conformanceReport({ failures: [], requirements: broken }, isVerbose)
+      formatConformanceReport({ failures: [], requirements: failed }, isVerbose)
         .map(plainText)
         .flatMap((line) => /^FAILED  (\S+)|^(also failed .*)/.exec(line)?.slice(1).join('') ?? []);
     expect(heads(false)).toEqual(['G5', 'G9', 'G12', 'also failed Q1 W3 (use --verbose for details)']);
@@ -96,12 +96,12 @@ describe('conformance reports', () => {
 
   test('the report summarizes untested requirements in one line and explains the first mandatory one', () => {
     const requirements = [
-      resultOf('G1', 'passed'),
-      { ...resultOf('G12', 'skipped'), note: 'the check stopped early because G5 failed' },
-      { ...resultOf('G2', 'skipped'), note: 'the client failed' },
-      { ...resultOf('D3', 'skipped'), note: 'no reference node' },
+      makeResult('G1', 'passed'),
+      { ...makeResult('G12', 'skipped'), note: 'the check stopped early because G5 failed' },
+      { ...makeResult('G2', 'skipped'), note: 'the client failed' },
+      { ...makeResult('D3', 'skipped'), note: 'no reference node' },
     ];
-    expect(conformanceReport({ failures: [], requirements }, false).map(plainText).slice(-2)).toEqual([
+    expect(formatConformanceReport({ failures: [], requirements }, false).map(plainText).slice(-2)).toEqual([
       'not tested  2 required by the course, starting with G2: the client failed; 1 not required by the course (use --verbose to see the reasons)',
       'next        G2 has not been tested yet; see the reason above',
     ]);
@@ -109,8 +109,8 @@ describe('conformance reports', () => {
 
   test('the report lists warnings and still suggests the next chapter of the guide', () => {
     const chapter = CHAPTERS.find(({ name }) => name === 'rumors')?.requirements ?? [];
-    const requirements = chapter.map((name) => resultOf(name, name === 'I2' ? 'warning' : 'passed'));
-    expect(conformanceReport({ failures: [], requirements }, false).map(plainText).slice(-3)).toEqual([
+    const requirements = chapter.map((name) => makeResult(name, name === 'I2' ? 'warning' : 'passed'));
+    expect(formatConformanceReport({ failures: [], requirements }, false).map(plainText).slice(-3)).toEqual([
       '12 passed, 0 failed, 1 warning, 0 not tested',
       'warnings    I2: not required by the course (use --strict to treat warnings as failures)',
       'next        continue with chapter 3 of the guide, docs/guide/status.md (test it with --only status)',
@@ -119,8 +119,8 @@ describe('conformance reports', () => {
 
   test("the report starts with a program failure and includes the program's last output", () => {
     const failed = { ...RESULT, failures: [FAILURE] };
-    expect(nextStep(failed)).toMatch(/^fix the program failure first/);
-    expect(conformanceReport(failed, false).map(plainText).slice(0, 3)).toEqual([
+    expect(suggestNextStep(failed)).toMatch(/^fix the program failure first/);
+    expect(formatConformanceReport(failed, false).map(plainText).slice(0, 3)).toEqual([
       'FAILED  the node exited: exit status 2; last output:',
       '  panic: no such <map>',
       '',
@@ -147,8 +147,8 @@ describe('conformance reports', () => {
       ...printed,
       { ...sent, kind: 'received' } as const,
     ];
-    const shown = (requirement: Requirement, most?: number) =>
-      evidenceLines(requirement, { expected: '', hex: '22', actual: '', entries }, most).flatMap(
+    const shown = (requirement: Requirement, limit?: number) =>
+      evidenceLines(requirement, { expected: '', hex: '22', actual: '', entries }, limit).flatMap(
         (line) => /… .*|rumor|private|line \d+$/.exec(line) ?? [],
       );
     expect(shown('R3')).toEqual([
@@ -164,13 +164,13 @@ describe('conformance reports', () => {
   });
 
   test('the JSON report contains the command, the counts and the full evidence', () => {
-    const told = JSON.parse(conformanceToJson(['./Peerster'], RESULT)) as {
+    const report = JSON.parse(conformanceToJson(['./Peerster'], RESULT)) as {
       counts: unknown;
       command: unknown;
       requirements: { evidence?: unknown }[];
     };
-    expect(told).toMatchObject({ command: ['./Peerster'], counts: { passed: 1, failed: 1, skipped: 2 } });
-    expect(told.requirements[1]?.evidence).toEqual(REQUIREMENTS[1]?.evidence);
+    expect(report).toMatchObject({ command: ['./Peerster'], counts: { passed: 1, failed: 1, skipped: 2 } });
+    expect(report.requirements[1]?.evidence).toEqual(REQUIREMENTS[1]?.evidence);
   });
 
   test('the JUnit report has one test case per requirement and marks untested requirements as skipped', () => {
@@ -187,9 +187,9 @@ describe('conformance reports', () => {
 });
 
 describe('suggestNextStep', () => {
-  const kept = (...names: readonly string[]) => ({
+  const passing = (...names: readonly string[]) => ({
     failures: [],
-    requirements: REQUIREMENT_NAMES.filter((name) => names.includes(name)).map((name) => resultOf(name, 'passed')),
+    requirements: REQUIREMENT_NAMES.filter((name) => names.includes(name)).map((name) => makeResult(name, 'passed')),
   });
   const chapter = (name: string) => CHAPTERS.find((each) => each.name === name)?.requirements ?? [];
 
@@ -215,17 +215,19 @@ describe('suggestNextStep', () => {
       'run several of these nodes in a network with faults; see docs/external-nodes.md',
     ],
   ])('suggests %s', (_, names, step) => {
-    expect(nextStep(kept(...names))).toBe(step);
+    expect(suggestNextStep(passing(...names))).toBe(step);
   });
 
   test('links to the documentation without a retest hint if the only selected requirement fails', () => {
-    expect(nextStep({ failures: [], requirements: [resultOf('G2', 'failed')] })).toBe(
+    expect(suggestNextStep({ failures: [], requirements: [makeResult('G2', 'failed')] })).toBe(
       'fix G2 first; see docs/protocol.md#g-gossip and docs/guide/rumors.md',
     );
   });
 
   test('links to the startup instructions if no requirement could be tested', () => {
-    const requirements = [{ ...resultOf('G5', 'skipped'), note: 'the node is gone' }];
-    expect(nextStep({ failures: [], requirements })).toBe('see docs/conform.md for how to start a node and its client');
+    const requirements = [{ ...makeResult('G5', 'skipped'), note: 'the node is gone' }];
+    expect(suggestNextStep({ failures: [], requirements })).toBe(
+      'see docs/conform.md for how to start a node and its client',
+    );
   });
 });

@@ -16,8 +16,8 @@ import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { create } from 'tar';
 import { expect, test } from 'vitest';
-import { findSubmissions, participantOf } from '../../../src/coursework/grader/find-submissions.js';
-import { Allowance, unpack } from '../../../src/coursework/grader/unpack.js';
+import { findSubmissions, getMoodleParticipantId } from '../../../src/coursework/grader/find-submissions.js';
+import { ExtractionBudget, extractArchive } from '../../../src/coursework/grader/unpack.js';
 import { makeTestDirectory } from '../../support/test-directory.js';
 import { encodeZip, SYMBOLIC_LINK, writeZip } from '../../support/zip-file.js';
 
@@ -27,7 +27,7 @@ const { path: root } = makeTestDirectory();
  * Creates a temporary directory with the given files. Each file contains its own path, and a trailing slash creates a
  * directory.
  */
-function directoryWith(...files: readonly string[]): string {
+function createFiles(...files: readonly string[]): string {
   const directory = mkdtempSync(join(root, 'class-'));
   for (const file of files) {
     mkdirSync(file.endsWith('/') ? join(directory, file) : dirname(join(directory, file)), { recursive: true });
@@ -38,7 +38,7 @@ function directoryWith(...files: readonly string[]): string {
 
 /** Finds submissions and maps each name to the contents of its `main.go`, or to its problem if it has no program. */
 async function find(...paths: readonly string[]): Promise<Record<string, string>> {
-  const { submissions } = await findSubmissions(paths, { scratch: directoryWith() });
+  const { submissions } = await findSubmissions(paths, { scratch: createFiles() });
   const contentOf = (directory: string): string => readFileSync(join(directory, 'main.go'), 'utf8');
   return Object.fromEntries(
     submissions.map(({ name, directory, problem = '' }) => [
@@ -49,7 +49,7 @@ async function find(...paths: readonly string[]): Promise<Record<string, string>
 }
 
 test('findSubmissions treats each subdirectory of a class directory as one submission', async () => {
-  const directory = directoryWith('ann/main.go', 'bob/main.go', 'bob/client/main.go');
+  const directory = createFiles('ann/main.go', 'bob/main.go', 'bob/client/main.go');
   expect(await find(directory)).toEqual({ ann: 'ann/main.go', bob: 'bob/main.go' });
   expect(await find(join(directory, 'ann'), join(directory, 'bob'))).toEqual({
     ann: 'ann/main.go',
@@ -58,7 +58,7 @@ test('findSubmissions treats each subdirectory of a class directory as one submi
 });
 
 test('findSubmissions treats a program with several packages as one submission', async () => {
-  const directory = directoryWith('ann/main.go', 'ann/gossip/gossip.go', 'ann/files/files.go', 'ann/client/main.go');
+  const directory = createFiles('ann/main.go', 'ann/gossip/gossip.go', 'ann/files/files.go', 'ann/client/main.go');
   expect(await find(join(directory, 'ann'))).toEqual({ ann: 'ann/main.go' });
   const parts = [
     'ann/web/package.json',
@@ -68,14 +68,14 @@ test('findSubmissions treats a program with several packages as one submission',
     'rusty/node/Cargo.toml',
     'rusty/common/Cargo.toml',
   ];
-  expect(await find(directoryWith('ann/main.go', 'ann/client/main.go', ...parts))).toEqual({
+  expect(await find(createFiles('ann/main.go', 'ann/client/main.go', ...parts))).toEqual({
     ann: 'ann/main.go',
     rusty: 'rusty/main.go',
   });
 });
 
 test("findSubmissions does not mistake a class directory with an instructor's script for one program", async () => {
-  const directory = directoryWith('ann/main.go', 'ann/client/main.go', 'bob/main.go', 'bob/go.mod', 'collect.py');
+  const directory = createFiles('ann/main.go', 'ann/client/main.go', 'bob/main.go', 'bob/go.mod', 'collect.py');
   expect(await find(directory)).toEqual({ ann: 'ann/main.go', bob: 'bob/main.go' });
 });
 
@@ -85,15 +85,15 @@ const [NODE, CLIENT] = [
 ];
 
 /** Creates a temporary directory from a map of file paths to contents. */
-function directoryOf(files: Readonly<Record<string, string>>): string {
-  const directory = directoryWith(...Object.keys(files));
+function createFilesWithContents(files: Readonly<Record<string, string>>): string {
+  const directory = createFiles(...Object.keys(files));
   for (const [path, text] of Object.entries(files)) writeFileSync(join(directory, path), text);
   return directory;
 }
 
 /** Finds submissions and maps each name to its sorted list of files, or to its problem if it has no program. */
 async function findFiles(directory: string): Promise<Record<string, readonly string[] | string>> {
-  const { submissions } = await findSubmissions([directory], { scratch: directoryWith() });
+  const { submissions } = await findSubmissions([directory], { scratch: createFiles() });
   const filesIn = (path: string) =>
     readdirSync(path, { recursive: true, encoding: 'utf8' })
       .filter((file) => file.includes('.'))
@@ -108,9 +108,9 @@ async function findFiles(directory: string): Promise<Record<string, readonly str
 
 test("findSubmissions finds nested and zipped submissions next to an instructor's script or Makefile", async () => {
   const zip = encodeZip([{ name: 'Peerster/main.go', content: NODE }]);
-  const moodle = directoryWith('Ann_1_assignsubmission_file_/', 'Bob_2_assignsubmission_file_/', 'Makefile');
+  const moodle = createFiles('Ann_1_assignsubmission_file_/', 'Bob_2_assignsubmission_file_/', 'Makefile');
   for (const name of ['Ann_1', 'Bob_2']) writeFileSync(join(moodle, `${name}_assignsubmission_file_/hw.zip`), zip);
-  const mixed = directoryOf({
+  const mixed = createFilesWithContents({
     'ann/main.go': NODE,
     'bob/Peerster/main.go': NODE,
     'run.py': 'Popen(["./Peerster", "-gossipAddr"])',
@@ -125,7 +125,7 @@ test("findSubmissions finds nested and zipped submissions next to an instructor'
 });
 
 test('findSubmissions merges a node with its separate client and skips unrelated directories', async () => {
-  const directory = directoryOf({
+  const directory = createFilesWithContents({
     ...{ 'ann/Peerster/main.go': NODE, 'ann/report/plot.py': 'plot()' },
     ...{ 'bob/gossiper/main.go': NODE, 'bob/cli/main.go': CLIENT, 'bob/common/text.go': '' },
     ...{ 'cleo/main.go': NODE, 'cleo/cli/main.go': CLIENT, 'cleo/web/package.json': '{}', 'cleo/tools/Makefile': '' },
@@ -163,14 +163,16 @@ test('findSubmissions merges a node with its separate client and skips unrelated
 
 test("findSubmissions does not merge one student's node with another student's client", async () => {
   const expected = { ann: ['main.go'], bob: ['send.go'] };
-  expect(await findFiles(directoryOf({ 'ann/main.go': NODE, 'bob/send.go': CLIENT }))).toEqual(expected);
+  expect(await findFiles(createFilesWithContents({ 'ann/main.go': NODE, 'bob/send.go': CLIENT }))).toEqual(expected);
   const [ann, bob] = ['ann_1_assignsubmission_file_client', 'bob_2_assignsubmission_file_client'];
-  expect(await findFiles(directoryOf({ [`${ann}/main.go`]: NODE, [`${bob}/send.go`]: CLIENT }))).toEqual(expected);
+  expect(await findFiles(createFilesWithContents({ [`${ann}/main.go`]: NODE, [`${bob}/send.go`]: CLIENT }))).toEqual(
+    expected,
+  );
 });
 
 test('findSubmissions does not mistake tests or launch scripts for additional nodes', async () => {
   const [python, run] = ['parser.add_argument("--gossipAddr")', 'Popen([PROGRAM, "--gossipAddr", address])'];
-  const directory = directoryOf({
+  const directory = createFilesWithContents({
     ...{ 'ann/pyproject.toml': '', 'ann/peerster/__main__.py': python, 'ann/tests/test_run.py': run },
     ...{
       'bob/package.json': '{}',
@@ -188,7 +190,7 @@ test('findSubmissions does not mistake tests or launch scripts for additional no
 });
 
 test('findSubmissions finds a program that is nested in wrapper directories or next to unrelated files', async () => {
-  const directory = directoryWith(
+  const directory = createFiles(
     'ann/hw1/Peerster/main.go',
     'ann/__MACOSX/hw1/main.go',
     'bob/report/report.pdf',
@@ -199,17 +201,12 @@ test('findSubmissions finds a program that is nested in wrapper directories or n
 });
 
 test('findSubmissions includes intermediate directories in submission names', async () => {
-  const directory = directoryWith(
-    'monday/ann/main.go',
-    'monday/bob/main.go',
-    'friday/ann/main.go',
-    'friday/eve/main.go',
-  );
+  const directory = createFiles('monday/ann/main.go', 'monday/bob/main.go', 'friday/ann/main.go', 'friday/eve/main.go');
   expect(Object.keys(await find(directory))).toEqual(['friday/ann', 'friday/eve', 'monday/ann', 'monday/bob']);
 });
 
 test('findSubmissions distinguishes directories with the same name by their paths', async () => {
-  const directory = directoryWith('ann/Peerster/main.go', 'bob/Peerster/main.go');
+  const directory = createFiles('ann/Peerster/main.go', 'bob/Peerster/main.go');
   const found = await find(
     join(directory, 'ann/Peerster'),
     join(directory, 'bob/Peerster'),
@@ -219,48 +216,48 @@ test('findSubmissions distinguishes directories with the same name by their path
 });
 
 test('findSubmissions decodes accented names in a macOS ZIP file that uses NFD without the UTF-8 flag', async () => {
-  const directory = directoryWith();
+  const directory = createFiles();
   const names = ['Zoë Müller_4711_assignsubmission_file_/main.go', 'Ann_12_assignsubmission_file_/main.go'];
   const marked = Buffer.from(encodeZip(names.map((name) => ({ name: name.normalize('NFD') })))).toString('latin1');
   const unmarked = marked.replaceAll('\u001e\u0003\u0014\0\0\u0008', '\u001e\u0003\u0014\0\0\0');
   writeFileSync(join(directory, 'class.zip'), unmarked, 'latin1');
-  const { submissions } = await findSubmissions([join(directory, 'class.zip')], { scratch: directoryWith() });
-  expect(submissions.map((each) => [each.name, participantOf(each)])).toEqual([
+  const { submissions } = await findSubmissions([join(directory, 'class.zip')], { scratch: createFiles() });
+  expect(submissions.map((each) => [each.name, getMoodleParticipantId(each)])).toEqual([
     ['Ann', '12'],
     ['Zoë Müller', '4711'],
   ]);
 });
 
 test('findSubmissions extracts student names from Moodle, GitHub Classroom, Gradescope and Canvas exports', async () => {
-  const moodle = directoryWith(
+  const moodle = createFiles(
     'Ann Lee_4711_assignsubmission_file_/x/main.go',
     'Bob Ray_12_assignsubmission_file_/main.go',
   );
   expect(Object.keys(await find(moodle))).toEqual(['Ann Lee', 'Bob Ray']);
   expect(Object.keys(await find(join(moodle, 'Ann Lee_4711_assignsubmission_file_')))).toEqual(['Ann Lee']);
-  const classroom = directoryWith('gossip-submissions/gossip-ann-lee/main.go', 'gossip-submissions/gossip-bob/main.go');
+  const classroom = createFiles('gossip-submissions/gossip-ann-lee/main.go', 'gossip-submissions/gossip-bob/main.go');
   expect(Object.keys(await find(join(classroom, 'gossip-submissions')))).toEqual(['ann-lee', 'bob']);
-  const gradescope = directoryWith('submission_7/main.go', 'submission_8/main.go', 'submission_metadata.yml');
+  const gradescope = createFiles('submission_7/main.go', 'submission_8/main.go', 'submission_metadata.yml');
   const metadata =
     'submission_7:\n  :submitters:\n  - :name: Ann Lee\n    :sid: 1\n  - :name: Bob Ray\nsubmission_8:\n  :submitters:\n  - :name: Eve Fox\n';
   writeFileSync(join(gradescope, 'submission_metadata.yml'), metadata);
   expect(Object.keys(await find(gradescope))).toEqual(['Ann Lee, Bob Ray', 'Eve Fox']);
   expect(Object.keys(await find(join(gradescope, 'submission_8')))).toEqual(['Eve Fox']);
-  const canvas = directoryWith('leeann_12_347_report.pdf', 'foxeve_14_348_report.pdf');
+  const canvas = createFiles('leeann_12_347_report.pdf', 'foxeve_14_348_report.pdf');
   for (const name of ['leeann_LATE_12_345_hw1.zip', 'raybob_13_346_hw1-2.zip'])
     writeZip(join(canvas, name), [{ name: 'main.go', content: name }]);
   expect(Object.keys(await find(canvas))).toEqual(['foxeve', 'leeann', 'raybob']);
 });
 
 test('findSubmissions returns one submission per Moodle participant and skips accompanying files', async () => {
-  const directory = directoryWith(
+  const directory = createFiles(
     'Ann Lee_4711_assignsubmission_file_/main.go',
     'Ann Lee_4711_assignsubmission_onlinetext_/onlinetext.html',
     'Ann Lee_12_assignsubmission_file_report.pdf',
     'Ann Lee_12_assignsubmission_onlinetext.html',
   );
-  const { submissions, skipped } = await findSubmissions([directory], { scratch: directoryWith() });
-  expect(submissions.map((each) => [participantOf(each), each.problem])).toEqual([
+  const { submissions, skipped } = await findSubmissions([directory], { scratch: createFiles() });
+  expect(submissions.map((each) => [getMoodleParticipantId(each), each.problem])).toEqual([
     ['12', 'no program found, only the file Ann Lee_12_assignsubmission_file_report.pdf'],
     ['4711', undefined],
   ]);
@@ -271,7 +268,7 @@ test('findSubmissions returns one submission per Moodle participant and skips ac
 });
 
 test('findSubmissions names a student\'s multiple uploads "student/upload" in a flat export', async () => {
-  const directory = directoryWith();
+  const directory = createFiles();
   const files = [
     'Ann Lee_4711_assignsubmission_file_hw1.zip',
     'Ann Lee_4711_assignsubmission_file_hw2.zip',
@@ -283,12 +280,12 @@ test('findSubmissions names a student\'s multiple uploads "student/upload" in a 
 });
 
 test('findSubmissions extracts archives, including nested archives', async () => {
-  const directory = directoryWith('ann/Peerster/main.go');
+  const directory = createFiles('ann/Peerster/main.go');
   writeZip(join(directory, 'bob.zip'), [{ name: 'hw1/main.go', content: "bob's" }, { name: '__MACOSX/hw1/._main.go' }]);
   await create({ file: join(directory, 'ann.tar.gz'), cwd: join(directory, 'ann'), gzip: true }, ['Peerster']);
   rmSync(join(directory, 'ann'), { recursive: true });
   expect(await find(directory)).toEqual({ ann: 'ann/Peerster/main.go', bob: "bob's" });
-  const outer = directoryWith();
+  const outer = createFiles();
   writeZip(join(outer, 'class.zip'), [
     { name: 'export/eve/main.go', content: "eve's" },
     { name: 'export/ann.tgz', content: readFileSync(join(directory, 'ann.tar.gz')) },
@@ -297,11 +294,11 @@ test('findSubmissions extracts archives, including nested archives', async () =>
 });
 
 test('findSubmissions skips the output directories of the current and earlier grading runs', async () => {
-  const directory = directoryWith('ann/main.go', 'bob/main.go', 'grades/ann/index.html');
-  const old = directoryWith('ann/main.go', 'bob/main.go', 'first/results/', 'first/grades.csv');
+  const directory = createFiles('ann/main.go', 'bob/main.go', 'grades/ann/index.html');
+  const old = createFiles('ann/main.go', 'bob/main.go', 'first/results/', 'first/grades.csv');
   expect(Object.keys(await find(old))).toEqual(['ann', 'bob']);
   const { submissions, skipped } = await findSubmissions([directory], {
-    scratch: directoryWith(),
+    scratch: createFiles(),
     except: join(directory, 'grades'),
   });
   expect(submissions.map(({ name }) => name)).toEqual(['ann', 'bob']);
@@ -309,7 +306,7 @@ test('findSubmissions skips the output directories of the current and earlier gr
 });
 
 test('findSubmissions reports a problem for each student with no program or an unreadable archive', async () => {
-  const directory = directoryWith('ann/main.go', 'bob/report.pdf', 'cleo/', 'dan.rar', 'eve.zip', 'notes.txt');
+  const directory = createFiles('ann/main.go', 'bob/report.pdf', 'cleo/', 'dan.rar', 'eve.zip', 'notes.txt');
   writeFileSync(join(directory, 'dan.rar'), 'Rar!');
   expect(await find(directory)).toEqual({
     ann: 'ann/main.go',
@@ -325,7 +322,7 @@ test('findSubmissions reports a problem for each student with no program or an u
   expect(await find(directory)).toMatchObject({
     fay: 'cannot read fay.zip: the archive is password-protected; extract it into a directory of the same name next to it',
   });
-  const { skipped, submissions } = await findSubmissions([directory], { scratch: directoryWith() });
+  const { skipped, submissions } = await findSubmissions([directory], { scratch: createFiles() });
   expect(submissions.flatMap(({ name, isGraderFailure }) => (isGraderFailure === true ? name : []))).toEqual([
     'dan',
     'fay',
@@ -335,14 +332,14 @@ test('findSubmissions reports a problem for each student with no program or an u
 
 test("findSubmissions still finds the other participants if one participant's files are too large to merge", async () => {
   const [node, client] = ['Ann_1_assignsubmission_file_node', 'Ann_1_assignsubmission_file_client'];
-  const directory = directoryOf({
+  const directory = createFilesWithContents({
     [`${node}/main.go`]: NODE,
     [`${client}/main.go`]: CLIENT,
     'Bob_2_assignsubmission_file_/main.go': NODE,
   });
   writeFileSync(join(directory, client, 'data'), '');
   truncateSync(join(directory, client, 'data'), 2 ** 29 + 1);
-  const { submissions } = await findSubmissions([directory], { scratch: directoryWith() });
+  const { submissions } = await findSubmissions([directory], { scratch: createFiles() });
   expect(submissions).toMatchObject([
     { name: 'Ann', problem: expect.stringContaining('too many'), isGraderFailure: true },
     { name: 'Bob', problem: undefined },
@@ -350,7 +347,7 @@ test("findSubmissions still finds the other participants if one participant's fi
 });
 
 test('extracting a malicious archive writes no files outside the target directory', async () => {
-  const directory = directoryWith('ann/main.go');
+  const directory = createFiles('ann/main.go');
   writeZip(join(directory, 'slip.zip'), [{ name: 'main.go' }, { name: '../../slipped', content: 'x' }]);
   writeZip(join(directory, 'unicode.zip'), [{ name: 'é/../../../slipped', unicodeName: 'main.go', content: 'x' }]);
   writeZip(join(directory, 'link.zip'), [
@@ -364,7 +361,7 @@ test('extracting a malicious archive writes no files outside the target director
     'out',
     '../slip.zip',
   ]);
-  const scratch = directoryWith();
+  const scratch = createFiles();
   const { submissions } = await findSubmissions([directory], { scratch });
   expect(Object.fromEntries(submissions.map(({ name, problem }) => [name, problem]))).toEqual({
     ...{ ann: undefined, link: undefined, slip: undefined, tar: undefined, unicode: undefined },
@@ -374,11 +371,7 @@ test('extracting a malicious archive writes no files outside the target director
 });
 
 test('extraction detects the archive format from the contents and replaces internal links with copies', async () => {
-  const directory = directoryWith(
-    'ann/Peerster/main.go',
-    'ann/Peerster/client/main.go',
-    'ann/Peerster/common/flags.go',
-  );
+  const directory = createFiles('ann/Peerster/main.go', 'ann/Peerster/client/main.go', 'ann/Peerster/common/flags.go');
   symlinkSync('../main.go', join(directory, 'ann/Peerster/client/shared.go'));
   symlinkSync('..', join(directory, 'ann/Peerster/client/circle'));
   symlinkSync('../common', join(directory, 'ann/Peerster/client/common'));
@@ -390,7 +383,7 @@ test('extraction detects the archive format from the contents and replaces inter
     { name: '/Peerster/main.go', content: 'ann/Peerster/main.go' },
   ]);
   const { submissions } = await findSubmissions([join(directory, 'tar.zip'), join(directory, 'zip.tar')], {
-    scratch: directoryWith(),
+    scratch: createFiles(),
   });
   expect(submissions.map(({ name }) => name)).toEqual(['tar', 'zip']);
   for (const { directory: program = '' } of submissions) {
@@ -401,30 +394,30 @@ test('extraction detects the archive format from the contents and replaces inter
 });
 
 test('extraction rejects an archive whose declared size exceeds the limit', async () => {
-  const directory = directoryWith('ann/main.go');
+  const directory = createFiles('ann/main.go');
   writeZip(join(directory, 'bomb.zip'), [{ name: 'main.go', claimedSize: 2 ** 31 }]);
   expect(await find(directory)).toMatchObject({ bomb: expect.stringMatching(/^cannot extract bomb\.zip: /) });
 });
 
 test('ExtractionBudget rejects more than 200,000 files', async () => {
-  const allowance = await Allowance.of(fileURLToPath(import.meta.url));
-  for (let file = 0; file < 200_000; file++) allowance.take(0);
-  expect(allowance.take(0)).toBe(false);
+  const budget = await ExtractionBudget.forArchive(fileURLToPath(import.meta.url));
+  for (let file = 0; file < 200_000; file++) budget.tryConsume(0);
+  expect(budget.tryConsume(0)).toBe(false);
 });
 
 test('extractArchive resolves chains of links and skips only the link that exceeds the budget', async () => {
-  const directory = directoryWith();
+  const directory = createFiles();
   const link = (name: string, content: string) => ({ name, content, mode: SYMBOLIC_LINK });
   const links = [link('a', 'b'), link('b', 'c'), link('c', 'main.go'), link('large', 'data')];
   writeZip(join(directory, 'ann.zip'), [...links, { name: 'main.go' }, { name: 'data', content: 'x'.repeat(1_000) }]);
-  const allowance = await Allowance.of(join(directory, 'ann.zip'));
-  allowance.take(2 ** 29 - 1_500);
-  await unpack(join(directory, 'ann.zip'), join(directory, 'ann'), allowance);
+  const budget = await ExtractionBudget.forArchive(join(directory, 'ann.zip'));
+  budget.tryConsume(2 ** 29 - 1_500);
+  await extractArchive(join(directory, 'ann.zip'), join(directory, 'ann'), budget);
   expect(readdirSync(join(directory, 'ann')).toSorted()).toEqual(['a', 'b', 'c', 'data', 'main.go']);
 });
 
 test('nested archives share one extraction budget', async () => {
-  const [inner, outer] = [directoryWith(), directoryWith('ann/main.go')];
+  const [inner, outer] = [createFiles(), createFiles('ann/main.go')];
   // On its own, this archive is just within the limit.
   writeZip(join(inner, 'inner.zip'), [{ name: 'main.go', claimedSize: 2 ** 29 - 10 }]);
   await create({ file: join(outer, 'eve.tar'), cwd: inner }, ['inner.zip']);
@@ -434,7 +427,7 @@ test('nested archives share one extraction budget', async () => {
 });
 
 test("findSubmissions does not follow symbolic links to another student's program or archive", async () => {
-  const directory = directoryWith('ann/main.go', 'bob/', 'eve/');
+  const directory = createFiles('ann/main.go', 'bob/', 'eve/');
   writeZip(join(directory, 'ann.zip'), [{ name: 'main.go' }]);
   symlinkSync('../ann', join(directory, 'bob', 'project'));
   symlinkSync('../ann.zip', join(directory, 'eve', 'project.zip'));
@@ -444,7 +437,7 @@ test("findSubmissions does not follow symbolic links to another student's progra
 });
 
 test('findSubmissions skips a named pipe in a tar archive and still finds the program', async () => {
-  const directory = directoryWith('ann/main.go');
+  const directory = createFiles('ann/main.go');
   execFileSync('mkfifo', [join(directory, 'ann', 'pipe')]);
   execFileSync('tar', ['-cf', join(directory, 'bob.tar'), '-C', join(directory, 'ann'), 'main.go', 'pipe']);
   expect(await find(join(directory, 'bob.tar'))).toEqual({ bob: 'ann/main.go' });

@@ -2,15 +2,15 @@
 
 import { describe, expect, test } from 'vitest';
 import {
-  findClassBreaches,
-  firstReason,
   type Grade,
+  getFirstFailureTitle,
   gradeClass,
   type NetworkRun,
   type SubmissionResult,
+  summarizeFailedRequirements,
 } from '../../../src/coursework/grader/grade-class.js';
-import { deservesRepetition } from '../../../src/coursework/grader/grading-queue.js';
-import { studentPage } from '../../../src/coursework/grader/pages.js';
+import { shouldRetry } from '../../../src/coursework/grader/grading-queue.js';
+import { renderStudentPage } from '../../../src/coursework/grader/pages.js';
 import { UNFIT } from '../../support/submission-result.js';
 import { assertion, conformance, grading, NETWORK, run, submission, violation } from './submissions.js';
 
@@ -20,28 +20,32 @@ function gradeOf(text: string, result: Partial<SubmissionResult>): Grade {
   return gradeClass(grading(text), [submission('ann', result)]).grades[0] as Grade;
 }
 
-const played = (...runs: readonly NetworkRun[]) => ({ networks: [{ name: 'ring', runs }] });
+const withRuns = (...runs: readonly NetworkRun[]) => ({ networks: [{ name: 'ring', runs }] });
 const LOST = [assertion('in order', true), assertion('no messages lost', false)];
 
 describe('network scoring', () => {
   test('awards full points if all assertions hold in every run', () => {
-    expect(gradeOf(RING, played(run(), run({ seed: 2 })))).toMatchObject({ total: 10, failures: [], doubts: [] });
+    expect(gradeOf(RING, withRuns(run(), run({ seed: 2 })))).toMatchObject({
+      total: 10,
+      failures: [],
+      reviewNotes: [],
+    });
   });
 
   test('weights runs equally and scales each run by its delivered fraction and passed assertions', () => {
     const lost = run({ seed: 2, assertionResults: LOST, deliveredFraction: 0.8, deliveries: 8 });
-    const { total, failures } = gradeOf(RING, played(run(), lost));
+    const { total, failures } = gradeOf(RING, withRuns(run(), lost));
     expect(total).toBe(5 + 5 * 0.8);
     expect(failures).toMatchObject([
       { title: 'network ring: assertion "no messages lost" failed with seed 2: 1 of 2 never', cost: 1 },
     ]);
     const mixed = { ...lost, assertionResults: [assertion('in order', false), assertion('no messages lost', false)] };
-    expect(gradeOf(RING, played(run(), mixed)).total).toBe(5 + 5 * 0.5 * 0.8);
+    expect(gradeOf(RING, withRuns(run(), mixed)).total).toBe(5 + 5 * 0.5 * 0.8);
   });
 
   test('awards no points to nodes that deliver nothing, even though the order assertion holds', () => {
     const nothing = run({ assertionResults: LOST, deliveredFraction: 0.1, deliveries: 0 });
-    expect(gradeOf(RING, played(nothing)).total).toBe(0);
+    expect(gradeOf(RING, withRuns(nothing)).total).toBe(0);
   });
 
   test("deducts points for a crash and reports the crash with the program's last output", () => {
@@ -51,7 +55,7 @@ describe('network scoring', () => {
         failures: ['n1 exited: exit status 2; last output:\n  panic', 'n2 also exited'],
       },
     });
-    const { total, failures } = gradeOf(RING, played(ended));
+    const { total, failures } = gradeOf(RING, withRuns(ended));
     expect(total).toBe(6.67);
     expect(failures).toMatchObject([
       {
@@ -66,31 +70,35 @@ describe('network scoring', () => {
       assertionResults: LOST,
       result: { outcome: 'INVALID', machine: UNFIT, violations: [violation('G5')] },
     });
-    expect(gradeOf(RING, played(invalid, run()))).toMatchObject({
+    expect(gradeOf(RING, withRuns(invalid, run()))).toMatchObject({
       total: 10,
       failures: [],
-      doubts: ['ignored 1 of 2 runs of network ring because the machine was overloaded'],
+      reviewNotes: ['ignored 1 of 2 runs of network ring because the machine was overloaded'],
     });
-    expect(gradeOf(RING, played(invalid))).toMatchObject({
+    expect(gradeOf(RING, withRuns(invalid))).toMatchObject({
       total: 10,
-      doubts: ['network ring counts as passed because the machine was too overloaded for a reliable result'],
+      reviewNotes: ['network ring counts as passed because the machine was too overloaded for a reliable result'],
     });
   });
 
   test('counts an inconclusive assertion as passed and flags it for review', () => {
     const unknown = { ...assertion('few hops', false), isInconclusive: true };
-    const doubts = ['assertion "few hops" was inconclusive in network ring and counts as passed'];
-    const alone = played(
+    const reviewNotes = ['assertion "few hops" was inconclusive in network ring and counts as passed'];
+    const alone = withRuns(
       run({ assertionResults: [assertion('in order', true), unknown], result: { outcome: 'INVALID' } }),
     );
-    expect(gradeOf(RING, alone)).toMatchObject({ total: 10, failures: [], doubts });
-    expect(deservesRepetition(submission('ann', alone))).toBe(false);
+    expect(gradeOf(RING, alone)).toMatchObject({ total: 10, failures: [], reviewNotes });
+    expect(shouldRetry(submission('ann', alone))).toBe(false);
     const lost = run({
       assertionResults: [unknown, assertion('no messages lost', false)],
       deliveredFraction: 0.8,
       result: { outcome: 'FAIL' },
     });
-    expect(gradeOf(RING, played(lost))).toMatchObject({ total: 8, failures: [{ cost: 2, details: [] }], doubts });
+    expect(gradeOf(RING, withRuns(lost))).toMatchObject({
+      total: 8,
+      failures: [{ cost: 2, details: [] }],
+      reviewNotes,
+    });
   });
 
   test('awards no points for a run whose nodes fail to start', () => {
@@ -110,7 +118,7 @@ describe('requirement scoring', () => {
   test("deducts a requirement's points only once if several runs violate it", () => {
     const broken = run({ result: { outcome: 'FAIL', violations: [violation('G5'), violation('G5', 'n3')] } });
     const { total, failures } = gradeOf(BOTH, {
-      ...played(broken, { ...broken, seed: 2 }),
+      ...withRuns(broken, { ...broken, seed: 2 }),
       conformance: conformance({ G1: 'passed', G5: 'failed' }),
     });
     expect(total).toBe(20);
@@ -139,11 +147,11 @@ describe('requirement scoring', () => {
       G1: { note: 'the check stopped early because G5 failed' },
       G5: { note: 'busy', reason: { kind: 'machine-busy' } },
     } as const;
-    const { total, doubts, parts } = gradeOf('conformance: { points: 20, only: [G5, G1] }', {
+    const { total, reviewNotes, parts } = gradeOf('conformance: { points: 20, only: [G5, G1] }', {
       conformance: conformance(notes),
     });
     expect([total, parts[0]?.why]).toEqual([10, '1 of 2 requirements passed; not tested: G1']);
-    expect(doubts).toEqual(['G5 could not be tested and counts as passed: busy']);
+    expect(reviewNotes).toEqual(['G5 could not be tested and counts as passed: busy']);
   });
 
   test('reports requirements that are untested for the same reason as one failure', () => {
@@ -157,29 +165,43 @@ describe('requirement scoring', () => {
   });
 
   test('gives partial credit for requirements that a failed prerequisite blocks', () => {
-    const hidden = { note: '', reason: { kind: 'blocked-by', requirement: 'G5' } } as const;
+    const blocked = { note: '', reason: { kind: 'blocked-by', requirement: 'G5' } } as const;
     const text = 'rounding: 0.01\nconformance: { points: 60, only: [G5, G1, G2, W1, M1, F1] }';
-    const mostlyRight = conformance({ G5: 'failed', G1: 'passed', G2: 'passed', W1: 'passed', M1: hidden, F1: hidden });
+    const mostlyRight = conformance({
+      G5: 'failed',
+      G1: 'passed',
+      G2: 'passed',
+      W1: 'passed',
+      M1: blocked,
+      F1: blocked,
+    });
     // Three requirements pass, and each of the two blocked requirements earns (3 - 1) / 4 of its points.
     expect(gradeOf(text, { conformance: mostlyRight })).toMatchObject({
       total: 40,
       parts: [{ why: '3 of 6 requirements passed; failed: G5; blocked by another failure: M1 F1' }],
     });
-    const mostlyWrong = conformance({ G5: 'failed', G1: 'failed', G2: 'failed', W1: 'passed', M1: hidden, F1: hidden });
+    const mostlyWrong = conformance({
+      G5: 'failed',
+      G1: 'failed',
+      G2: 'failed',
+      W1: 'passed',
+      M1: blocked,
+      F1: blocked,
+    });
     expect(gradeOf(text, { conformance: mostlyWrong }).total).toBe(10);
   });
 
   test('redistributes the points of requirements that the client command cannot trigger', () => {
-    const unasked = {
+    const untriggerable = {
       note: 'the client command has no {dest} placeholder',
       reason: { kind: 'no-placeholder' },
     } as const;
     const gradedBy = (text: string, state: 'passed' | 'failed') =>
-      gradeOf(text, { conformance: conformance({ G5: state, G1: 'passed', M1: unasked, M2: unasked }) });
+      gradeOf(text, { conformance: conformance({ G5: state, G1: 'passed', M1: untriggerable, M2: untriggerable }) });
     const text = 'conformance: { points: 20, only: [G5, G1, M1, M2] }';
     expect(gradedBy(text, 'passed')).toMatchObject({
       total: 20,
-      doubts: [],
+      reviewNotes: [],
       parts: [{ why: '2 of 2 requirements passed' }],
     });
     expect(gradedBy(text, 'failed').total).toBe(10);
@@ -218,9 +240,9 @@ test('gradeClass deducts nothing for a requirement with zero points and lists it
     ['G12', 0],
   ]);
   const only = 'conformance: { points: 20, only: [G5, G12] }\nrequirements: { G12: 0 }';
-  const free = gradeOf(only, { conformance: conformance({ G5: 'passed', G12: 'failed' }) });
-  expect(firstReason(free)).toBe('');
-  expect(studentPage(grading('conformance: 20'), free)).toMatch(
+  const waived = gradeOf(only, { conformance: conformance({ G5: 'passed', G12: 'failed' }) });
+  expect(getFirstFailureTitle(waived)).toBe('');
+  expect(renderStudentPage(grading('conformance: 20'), waived)).toMatch(
     /No points were deducted for the problems below.*no points deducted/s,
   );
 });
@@ -229,7 +251,7 @@ test('gradeClass awards zero points to a submission that fails to build and repo
   const failure = 'go build -o Peerster .: exit status 1; last output:\n  main.go:3: undefined: x';
   expect(gradeOf(`${RING}conformance: 10`, { failure })).toMatchObject({
     total: 0,
-    doubts: [],
+    reviewNotes: [],
     failures: [{ title: 'go build -o Peerster .: exit status 1', details: ['  main.go:3: undefined: x'] }],
     parts: [{ earned: 0 }, { earned: 0, points: expect.closeTo(10) }],
   });
@@ -244,25 +266,25 @@ test.each([
   ['caps the total at maxPoints', 'rounding: 1\nmaxPoints: 4', 4],
 ])('gradeClass %s', (_, options, total) => {
   const text = `networks: { name: ring, points: 9, ${NETWORK} }\n${options}`;
-  expect(gradeOf(text, played(run({ assertionResults: LOST, deliveredFraction: 0.5, deliveries: 1 }))).total).toBe(
+  expect(gradeOf(text, withRuns(run({ assertionResults: LOST, deliveredFraction: 0.5, deliveries: 1 }))).total).toBe(
     total,
   );
 });
 
 test('gradeClass waives a requirement that most tested submissions fail, unless the grading file requires it', () => {
-  const breaking = (count: number) =>
+  const classWithFailures = (count: number) =>
     Array.from({ length: 6 }, (_, at) =>
       submission(`s${at}`, { conformance: conformance({ G5: at < count ? 'failed' : 'passed' }) }),
     );
-  const breachesOf = (results: readonly SubmissionResult[]) =>
-    findClassBreaches(gradeClass(grading('conformance: 10'), results));
-  expect(breachesOf([...breaking(4), submission('none', { failure: 'no program' })])).toMatchObject([
-    { requirement: 'G5', breakers: 4, judged: 6, isSuspicious: true },
+  const statsOf = (results: readonly SubmissionResult[]) =>
+    summarizeFailedRequirements(gradeClass(grading('conformance: 10'), results));
+  expect(statsOf([...classWithFailures(4), submission('none', { failure: 'no program' })])).toMatchObject([
+    { requirement: 'G5', failedCount: 4, testedCount: 6, isWaived: true },
   ]);
-  expect(breachesOf(breaking(3))).toMatchObject([{ breakers: 3, isSuspicious: false }]);
+  expect(statsOf(classWithFailures(3))).toMatchObject([{ failedCount: 3, isWaived: false }]);
   const totalsBy = (text: string, results: readonly SubmissionResult[]) =>
     gradeClass(grading(text), results).grades.map(({ total }) => total);
   const only = 'conformance: { points: 10, only: G5 }\n';
-  expect(totalsBy(only, breaking(4))).toEqual([10, 10, 10, 10, 10, 10]);
-  expect(totalsBy(`${only}required: G5`, breaking(4))).toEqual([0, 0, 0, 0, 10, 10]);
+  expect(totalsBy(only, classWithFailures(4))).toEqual([10, 10, 10, 10, 10, 10]);
+  expect(totalsBy(`${only}required: G5`, classWithFailures(4))).toEqual([0, 0, 0, 0, 10, 10]);
 });

@@ -4,8 +4,8 @@ import { Ajv2020 } from 'ajv/dist/2020.js';
 import { describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import {
-  commandsOf,
   defaultGradingFile,
+  getCommandOverrides,
   parseGradingFile,
   pointsByRequirement,
 } from '../../../src/coursework/grader/grading-file.js';
@@ -200,12 +200,15 @@ test('a grading file without points extends the default configuration, for examp
     requirements: { G12: 0 },
   });
   const all = { ...changed, commands: { build: 'make' } };
-  expect([commandsOf(all, 'Ann Lee'), commandsOf(all, 'Bob')]).toEqual([{ client: './send' }, { build: 'make' }]);
+  expect([getCommandOverrides(all, 'Ann Lee'), getCommandOverrides(all, 'Bob')]).toEqual([
+    { client: './send' },
+    { build: 'make' },
+  ]);
   // Nodes for the 2021 protocol have no client and are controlled over HTTP.
   const since2021 = { ...all, year: 2021 } as const;
-  expect(commandsOf(since2021, 'Bob')).toEqual({ build: 'make', interface: 'http' });
-  expect(commandsOf({ ...since2021, commands: {} }, 'Bob')).toEqual({});
-  expect([commandsOf(all, 'Ann Lee/second'), commandsOf(all, 'Ann Leeson')]).toEqual([
+  expect(getCommandOverrides(since2021, 'Bob')).toEqual({ build: 'make', interface: 'http' });
+  expect(getCommandOverrides({ ...since2021, commands: {} }, 'Bob')).toEqual({});
+  expect([getCommandOverrides(all, 'Ann Lee/second'), getCommandOverrides(all, 'Ann Leeson')]).toEqual([
     { client: './send' },
     { build: 'make' },
   ]);

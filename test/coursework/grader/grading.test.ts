@@ -8,19 +8,19 @@ import { defaultGradingFile, parseGradingFile } from '../../../src/coursework/gr
 import {
   findCommonFailures,
   GradingQueue,
-  mergeObserved,
+  mergeObservations,
   type QueuedSubmission,
 } from '../../../src/coursework/grader/grading-queue.js';
-import { fingerprintOf, ResultStore } from '../../../src/coursework/grader/result-store.js';
+import { computeFingerprint, ResultStore } from '../../../src/coursework/grader/result-store.js';
 import type { Outcome } from '../../../src/testbed/checker/result.js';
 import { copyDirectory } from '../../../src/testbed/external/build/build-program.js';
 import { gradedRun, submissionResult } from '../../support/submission-result.js';
 import { makeTestDirectory } from '../../support/test-directory.js';
 
-const candidate = (name: string, known?: SubmissionResult): QueuedSubmission => ({
+const candidate = (name: string, cachedResult?: SubmissionResult): QueuedSubmission => ({
   submission: { name, path: name, directory: name, problem: undefined },
   fingerprint: 'f',
-  known,
+  cachedResult,
 });
 
 const invalid = (name: string): SubmissionResult =>
@@ -34,18 +34,18 @@ function makeQueue(
   results: Readonly<Record<string, readonly (SubmissionResult | Error)[]>>,
   signal = new AbortController().signal,
 ) {
-  const begun: string[] = [];
+  const started: string[] = [];
   const final = new Map<string, SubmissionResult>();
   let running = 0;
-  let most = 0;
+  let maxConcurrency = 0;
   const queue = new GradingQueue({
     jobs: 2,
     signal,
     grade: async ({ submission: { name } }, before) => {
-      most = Math.max(most, ++running);
+      maxConcurrency = Math.max(maxConcurrency, ++running);
       const isAlone = running === 1;
-      const times = begun.filter((each) => each.startsWith(name)).length;
-      begun.push(`${name}${before === undefined ? '' : isAlone ? ' again, alone' : ' again'}`);
+      const times = started.filter((each) => each.startsWith(name)).length;
+      started.push(`${name}${before === undefined ? '' : isAlone ? ' again, alone' : ' again'}`);
       await Promise.resolve();
       running--;
       const result = results[name]?.[times] ?? submissionResult(name);
@@ -54,27 +54,31 @@ function makeQueue(
     },
     onResult: (result, isFinal) => void (isFinal && final.set(result.submission, result)),
   });
-  return { queue, begun, final, most: () => most };
+  return { queue, started, final, getMaxConcurrency: () => maxConcurrency };
 }
 
 describe('GradingQueue', () => {
   test('grades submissions in order and limits concurrency to the number of jobs', async () => {
-    const { queue, begun, final, most } = makeQueue({});
+    const { queue, started, final, getMaxConcurrency } = makeQueue({});
     await queue.run(['ann', 'bob', 'cleo'].map((name) => candidate(name)));
-    expect([begun, [...final.keys()], most()]).toEqual([['ann', 'bob', 'cleo'], ['ann', 'bob', 'cleo'], 2]);
+    expect([started, [...final.keys()], getMaxConcurrency()]).toEqual([
+      ['ann', 'bob', 'cleo'],
+      ['ann', 'bob', 'cleo'],
+      2,
+    ]);
   });
 
   test('retries an inconclusive submission on its own until the result is conclusive', async () => {
-    const { queue, begun, final } = makeQueue({ ann: [invalid('ann'), invalid('ann')] });
+    const { queue, started, final } = makeQueue({ ann: [invalid('ann'), invalid('ann')] });
     await queue.run(['ann', 'bob', 'cleo'].map((name) => candidate(name)));
-    expect(begun).toEqual(['ann', 'bob', 'cleo', 'ann again, alone', 'ann again, alone']);
+    expect(started).toEqual(['ann', 'bob', 'cleo', 'ann again, alone', 'ann again, alone']);
     expect(final.get('ann')).toEqual(submissionResult('ann'));
   });
 
   test('accepts an inconclusive result as final after three retries', async () => {
-    const { queue, begun, final } = makeQueue({ ann: Array.from({ length: 9 }, () => invalid('ann')) });
+    const { queue, started, final } = makeQueue({ ann: Array.from({ length: 9 }, () => invalid('ann')) });
     await queue.run([candidate('ann')]);
-    expect(begun).toHaveLength(4);
+    expect(started).toHaveLength(4);
     expect(final.get('ann')).toEqual(invalid('ann'));
   });
 
@@ -87,16 +91,16 @@ describe('GradingQueue', () => {
 
   test('retries a timed-out submission once and accepts a second timeout as final', async () => {
     const late = submissionResult('ann', { failure: 'not ready after 15 s', isTimedOut: true });
-    const { queue, begun, final } = makeQueue({ ann: [late, late] });
+    const { queue, started, final } = makeQueue({ ann: [late, late] });
     await queue.run([candidate('ann')]);
-    expect(begun).toEqual(['ann', 'ann again, alone']);
+    expect(started).toEqual(['ann', 'ann again, alone']);
     expect(final.get('ann')?.failure).toBe('not ready after 15 s');
   });
 
   test('retries a stored inconclusive result without repeating the first pass', async () => {
-    const { queue, begun } = makeQueue({});
+    const { queue, started } = makeQueue({});
     await queue.run([candidate('ann', invalid('ann'))]);
-    expect(begun).toEqual(['ann again, alone']);
+    expect(started).toEqual(['ann again, alone']);
   });
 
   test('grades the remaining submissions if grading one submission throws an error', async () => {
@@ -108,22 +112,22 @@ describe('GradingQueue', () => {
 
   test('starts no further submissions after it is aborted', async () => {
     const stop = new AbortController();
-    const { queue, begun } = makeQueue({}, stop.signal);
+    const { queue, started } = makeQueue({}, stop.signal);
     const run = queue.run(['ann', 'bob', 'cleo'].map((name) => candidate(name)));
     stop.abort();
     await run;
-    expect(begun).toEqual(['ann', 'bob']);
+    expect(started).toEqual(['ann', 'bob']);
   });
 });
 
 test('findCommonFailures blames the grader for an error that three submissions share', () => {
   const failing = (name: string, failure: string) => submissionResult(name, { failure });
   const own = failing('eve', 'main.go:3: undefined: x');
-  const alike = ['ann', 'bob', 'cleo'].map((name) => failing(name, 'cc: not found'));
-  expect(findCommonFailures([...alike, own])).toMatchObject(
-    alike.map(({ submission }) => ({ submission, isGraderFailure: true })),
+  const identical = ['ann', 'bob', 'cleo'].map((name) => failing(name, 'cc: not found'));
+  expect(findCommonFailures([...identical, own])).toMatchObject(
+    identical.map(({ submission }) => ({ submission, isGraderFailure: true })),
   );
-  expect(findCommonFailures([...alike.slice(1), own])).toEqual([]);
+  expect(findCommonFailures([...identical.slice(1), own])).toEqual([]);
 });
 
 const { path: root, write } = makeTestDirectory();
@@ -163,11 +167,11 @@ test('computeFingerprint depends on the files, networks, commands and grader, bu
     string,
     string,
   ];
-  const fingerprint = await fingerprintOf(submissionIn(directory), conditions);
+  const fingerprint = await computeFingerprint(submissionIn(directory), conditions);
   const otherPoints = gradingOf(
     defaultGradingFile().replace('points: 10', 'points: 12').replace('conformance: 50', 'conformance: 48'),
   );
-  expect(await fingerprintOf(submissionIn(copy), { ...conditions, grading: otherPoints })).toBe(fingerprint);
+  expect(await computeFingerprint(submissionIn(copy), { ...conditions, grading: otherPoints })).toBe(fingerprint);
   const otherNetworks = gradingOf(defaultGradingFile().replace('loss: 20%', 'loss: 21%'));
   const changed = [
     { grading: otherNetworks },
@@ -176,16 +180,16 @@ test('computeFingerprint depends on the files, networks, commands and grader, bu
     { program: 'q' },
   ];
   for (const change of changed)
-    expect(await fingerprintOf(submissionIn(directory), { ...conditions, ...change })).not.toBe(fingerprint);
+    expect(await computeFingerprint(submissionIn(directory), { ...conditions, ...change })).not.toBe(fingerprint);
   write('copy/main.go', 'package node');
-  expect(await fingerprintOf(submissionIn(copy), conditions)).not.toBe(fingerprint);
+  expect(await computeFingerprint(submissionIn(copy), conditions)).not.toBe(fingerprint);
 });
 
 test('fingerprinting and copying a submission tolerate a file name that is not valid UTF-8', async () => {
   const directory = dirname(write('latin/main.go', 'package main'));
   writeFileSync(Buffer.concat([Buffer.from(join(directory, 'r')), Buffer.from([0xe9])]), '');
   const conditions = { grading: parseGradingFile(defaultGradingFile(), '', () => ''), isSandboxed: true, program: 'p' };
-  expect(await fingerprintOf({ name: 'ann', path: directory, directory, problem: undefined }, conditions)).toMatch(
+  expect(await computeFingerprint({ name: 'ann', path: directory, directory, problem: undefined }, conditions)).toMatch(
     /^\w+$/,
   );
   await copyDirectory(directory, join(root, 'copied'));
@@ -200,7 +204,7 @@ test('mergeObservations replaces the rerun networks and keeps the other results'
     conformance,
   });
   const observed = { failure: undefined, isLate: false, networks: [network('ring', 'FAIL')], conformance: undefined };
-  expect(mergeObserved(before, observed)).toEqual({
+  expect(mergeObservations(before, observed)).toEqual({
     ...observed,
     networks: [network('ring', 'FAIL'), network('star', 'PASS')],
     conformance,

@@ -8,14 +8,14 @@ import { describe, expect, test } from 'vitest';
 import type { Grade } from '../../../src/coursework/grader/grade-class.js';
 import { gradeClass } from '../../../src/coursework/grader/grade-class.js';
 import {
-  fileNamesOf,
-  gradeReports,
+  assignFileNames,
+  generateReports,
   gradesToCsv,
   gradesToJunit,
   gradeToGradescope,
   writeReports,
 } from '../../../src/coursework/grader/grade-reports.js';
-import { classPage, studentPage } from '../../../src/coursework/grader/pages.js';
+import { renderClassPage, renderStudentPage } from '../../../src/coursework/grader/pages.js';
 import { formatCsvCell } from '../../../src/testbed/report/exports.js';
 import { newDirectory } from '../../support/test-directory.js';
 import { assertion, conformance, grading, NETWORK, run, submission } from './submissions.js';
@@ -149,7 +149,7 @@ test('the JUnit report has one suite per submission and one failed test case per
 });
 
 describe('renderStudentPage', () => {
-  const page = studentPage(GRADING, gradeOf('=HYPERLINK("x")'));
+  const page = renderStudentPage(GRADING, gradeOf('=HYPERLINK("x")'));
 
   test('shows failures before points, each with chronological evidence and a command to reproduce it', () => {
     const inOrder = [
@@ -161,9 +161,9 @@ describe('renderStudentPage', () => {
       'network ring: assertion',
       '<h2>Points',
     ];
-    const places = inOrder.map((text) => page.indexOf(text));
-    expect(places).toEqual(places.toSorted((a, b) => a - b));
-    expect(places).not.toContain(-1);
+    const positions = inOrder.map((text) => page.indexOf(text));
+    expect(positions).toEqual(positions.toSorted((a, b) => a - b));
+    expect(positions).not.toContain(-1);
   });
 
   test('embeds the network files as download links', () => {
@@ -172,8 +172,8 @@ describe('renderStudentPage', () => {
   });
 
   test('states the number of problems found', () => {
-    expect(studentPage(GRADING, gradeOf('Zoë'))).toContain('No problems found.');
-    expect(studentPage(GRADING, gradeOf('Carl'))).toContain('1 problem found.');
+    expect(renderStudentPage(GRADING, gradeOf('Zoë'))).toContain('No problems found.');
+    expect(renderStudentPage(GRADING, gradeOf('Carl'))).toContain('1 problem found.');
   });
 
   test('asks the student for commands only if missing commands prevented grading', () => {
@@ -184,7 +184,7 @@ describe('renderStudentPage', () => {
         isPermanent: true,
         needsCommands: isUnclear,
       });
-      return studentPage(GRADING, gradeClass(GRADING, [result]).grades[0] as Grade);
+      return renderStudentPage(GRADING, gradeClass(GRADING, [result]).grades[0] as Grade);
     };
     expect(pageOf(true)).toContain('send the commands that you use to build and start your node');
     expect(pageOf(false)).not.toContain('send the commands');
@@ -192,7 +192,7 @@ describe('renderStudentPage', () => {
 });
 
 test("the class overview links to each student's page and warns about submissions that failed to build", () => {
-  const page = classPage(GRADED, (name) => `students/${name.length}.html`);
+  const page = renderClassPage(GRADED, (name) => `students/${name.length}.html`);
   expect([...page.matchAll(/<a href="students\/(\d+)\.html"/g)].map(([, length]) => Number(length))).toEqual([
     15, 7, 4, 3,
   ]);
@@ -200,7 +200,7 @@ test("the class overview links to each student's page and warns about submission
 });
 
 test('every report gets a unique, safe file name', () => {
-  const paths = [...gradeReports(GRADED)].map(({ path }) => path);
+  const paths = [...generateReports(GRADED)].map(({ path }) => path);
   expect(paths).toHaveLength(new Set(paths).size);
   expect(paths).toEqual(
     expect.arrayContaining([
@@ -211,7 +211,7 @@ test('every report gets a unique, safe file name', () => {
       'gradescope/Zoë/results.json',
     ]),
   );
-  const changed = [...gradeReports(GRADED, 'Zoë')].map(({ path }) => path);
+  const changed = [...generateReports(GRADED, 'Zoë')].map(({ path }) => path);
   expect(changed).toEqual([
     'grades.csv',
     'index.html',
@@ -219,7 +219,7 @@ test('every report gets a unique, safe file name', () => {
     'students/Zoë.html',
     'gradescope/Zoë/results.json',
   ]);
-  expect([...fileNamesOf(['a/b', 'a b', 'A-B', '../x', '..']).values()]).toEqual([
+  expect([...assignFileNames(['a/b', 'a b', 'A-B', '../x', '..']).values()]).toEqual([
     'a-b',
     'a-b-2',
     'A-B-3',
@@ -228,7 +228,7 @@ test('every report gets a unique, safe file name', () => {
   ]);
   const long = 'a'.repeat(59);
   // Truncation must not leave a lone surrogate, which cannot be encoded in a URL.
-  expect([...fileNamesOf([`${long}\u{20BB7}`]).values()]).toEqual([long]);
+  expect([...assignFileNames([`${long}\u{20BB7}`]).values()]).toEqual([long]);
 });
 
 test('the Moodle reports contain a grade row and a feedback page for each participant with one program', () => {
@@ -242,7 +242,7 @@ test('the Moodle reports contain a grade row and a feedback page for each partic
     // Only the instructor can decide which of Bob's programs counts.
     ...[of('Bob/first', '13'), of('Bob/second', '13')],
   ];
-  const all = [...gradeReports(gradeClass(GRADING, results))];
+  const all = [...generateReports(gradeClass(GRADING, results))];
   for (const { text } of all.filter(({ path }) => ['grades.csv', 'index.html'].includes(path)))
     expect(text?.match(/Bob submitted 2 programs; choose one and enter its grade manually/g)).toHaveLength(2);
   const reports = all.filter(({ path }) => path.startsWith('moodle/'));

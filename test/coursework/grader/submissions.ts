@@ -4,14 +4,14 @@ import type { ConformanceReport } from '../../../src/coursework/conformance/repo
 import type { Requirement } from '../../../src/coursework/conformance/requirement.js';
 import type { RequirementResult, RequirementState } from '../../../src/coursework/conformance/run-conformance.js';
 import type { NetworkRun, SubmissionResult } from '../../../src/coursework/grader/grade-class.js';
-import { type Grading, parseGradingFile } from '../../../src/coursework/grader/grading-file.js';
+import { type GradingConfig, parseGradingFile } from '../../../src/coursework/grader/grading-file.js';
 import type { Violation } from '../../../src/testbed/checker/result.js';
 import type { TrafficRequirement } from '../../../src/testbed/scenario/traffic-requirements.js';
 
 /** YAML for an inline three-node network in a grading file. */
 export const NETWORK = 'network: { nodes: 3, topology: ring, workload: { once: 0 }, assert: [inOrder, noneLost] }';
 
-export function grading(text: string, files: Readonly<Record<string, string>> = {}): Grading {
+export function grading(text: string, files: Readonly<Record<string, string>> = {}): GradingConfig {
   return parseGradingFile(text, 'grading.yaml', (path) => {
     const content = files[path];
     if (content === undefined) throw new Error('there is no such file');

@@ -6,16 +6,16 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { openPort } from '../../../src/api/server/bind.js';
 import { createHttpProxy, parseGoDuration } from '../../../src/coursework/reference-node/http-proxy.js';
-import { JsonNode, type JsonNodeOptions } from '../../../src/coursework/reference-node/json-node.js';
+import { Course2021Node, type Course2021NodeOptions } from '../../../src/coursework/reference-node/json-node.js';
 import { formatJson, parseJson, RecentList } from '../../../src/coursework/reference-node/json-socket.js';
 import type { JsonMessage, JsonPacket } from '../../../src/wire/json-packets.js';
 import { makeTestDirectory } from '../../support/test-directory.js';
 
 const { path: directory, write } = makeTestDirectory();
 
-async function open(options: Partial<JsonNodeOptions> = {}): Promise<JsonNode> {
+async function open(options: Partial<Course2021NodeOptions> = {}): Promise<Course2021Node> {
   const gossip = { nodeaddr: '127.0.0.1:0', antientropy: 100, heartbeat: 0, acktimeout: 1_000, continuemongering: 0.5 };
-  const node = await JsonNode.open({
+  const node = await Course2021Node.open({
     ...gossip,
     chunksize: 8_192,
     backoffinitial: 100,
@@ -29,29 +29,36 @@ async function open(options: Partial<JsonNodeOptions> = {}): Promise<JsonNode> {
 
 /** Starts a chain of nodes. Each node adds the next node as a peer, but not the previous node. */
 async function openLine(
-  options: Partial<JsonNodeOptions> = {},
+  options: Partial<Course2021NodeOptions> = {},
   count = 3,
-): Promise<[JsonNode, JsonNode, JsonNode, ...JsonNode[]]> {
+): Promise<[Course2021Node, Course2021Node, Course2021Node, ...Course2021Node[]]> {
   const line = await Promise.all(Array.from({ length: count }, () => open(options)));
   for (const [at, node] of line.slice(1).entries()) await line[at]?.addPeers([node.address]);
   return line as Awaited<ReturnType<typeof openLine>>;
 }
 
-const NOBODY = '127.0.0.1:9';
-const stranger = createSocket('udp4').unref();
-const sendText = ({ address }: JsonNode, text: string) =>
-  stranger.send(text, Number(address.split(':')[1]), '127.0.0.1');
+const UNUSED_ADDRESS = '127.0.0.1:9';
+const unknownSender = createSocket('udp4').unref();
+const sendText = ({ address }: Course2021Node, text: string) =>
+  unknownSender.send(text, Number(address.split(':')[1]), '127.0.0.1');
 
 /** Sends a packet that contains the JSON message `text` from an unknown sender. `fields` overrides header fields. */
-function sendPacket(to: JsonNode, text: string, fields = {}): void {
-  const header = { PacketID: 'x', Timestamp: 1, Source: NOBODY, RelayedBy: NOBODY, Destination: to.address, ...fields };
+function sendPacket(to: Course2021Node, text: string, fields = {}): void {
+  const header = {
+    PacketID: 'x',
+    Timestamp: 1,
+    Source: UNUSED_ADDRESS,
+    RelayedBy: UNUSED_ADDRESS,
+    Destination: to.address,
+    ...fields,
+  };
   sendText(to, `{"Header":${formatJson(header)},"Msg":${text}}`);
 }
 
 const chat = (Message: string): JsonMessage => ({ Type: 'chat', Payload: { Message } });
-const chatsOf = ({ processed }: JsonNode) =>
+const chatsOf = ({ processed }: Course2021Node) =>
   processed.filter(({ Type }) => Type === 'chat').map(({ Payload }) => Payload?.Message);
-const newestAt = ({ core }: JsonNode) => core.query(({ log }) => log.at(log.end - 1));
+const newestAt = ({ core }: Course2021Node) => core.query(({ log }) => log.at(log.end - 1));
 const payloadsIn = (packets: readonly JsonPacket[], type: string) =>
   packets.flatMap(({ Msg }) => (Msg.Type === type ? [Msg.Payload] : []));
 
@@ -65,11 +72,11 @@ test('every node processes each broadcast once and in order, and can reply with 
 });
 
 test('the node forwards an unacknowledged rumor to another neighbor without flipping the coin', async () => {
-  const [node, living] = await openLine({ antientropy: 0, acktimeout: 50, continuemongering: 0 });
+  const [node, reachable] = await openLine({ antientropy: 0, acktimeout: 50, continuemongering: 0 });
   await node.addPeers(Array.from({ length: 100 }, (_, at) => `127.0.0.${at + 2}:9`));
   const texts = Array.from({ length: 12 }, (_, at) => `text ${at}`);
   for (const text of texts) node.broadcast(chat(text));
-  await expect.poll(() => chatsOf(living)).toEqual(texts);
+  await expect.poll(() => chatsOf(reachable)).toEqual(texts);
 });
 
 test('numbers above 2^53 keep their exact digits when a message is relayed', async () => {
@@ -107,13 +114,13 @@ test('the node relays packets unless an already relayed packet has TTL 0, and om
   const [{ address: Source }, second, third] = await openLine();
   const send = (Type: string, TTL: number, RelayedBy = Source) =>
     sendPacket(second, formatJson({ Type, Payload: {} }), { TTL, Source, RelayedBy, Destination: third.address });
-  send('private', 0, NOBODY);
+  send('private', 0, UNUSED_ADDRESS);
   send('custom', 0);
   send('empty', 0);
   send('chat', 1);
-  const passedOn = () =>
+  const relayedTtls = () =>
     third.socket.received.filter(({ Header }) => Header.Source === Source).map(({ Header }) => formatJson(Header.TTL));
-  await expect.poll(passedOn).toEqual([...Array(2).fill(String(2n ** 64n - 1n)), '0']);
+  await expect.poll(relayedTtls).toEqual([...Array(2).fill(String(2n ** 64n - 1n)), '0']);
   expect(third.processed.map(({ Type }) => Type).filter((type) => type !== 'status')).toEqual(['empty', 'chat']);
 });
 
@@ -164,10 +171,10 @@ test('a node downloads a file whose metahash uses the 2021 format', async () => 
   const metahash = hash(Buffer.from(key, 'hex'));
   write(`old/blob/${key}`, 'block');
   write(`old/blob/${metahash}`, key);
-  const [node, holder] = [await open(), await open({ storagefolder: join(directory, 'old') })];
-  await node.addPeers([holder.address]);
-  await holder.addPeers([node.address]);
-  for (const each of [key, metahash]) node.files.note(each, holder.address);
+  const [node, source] = [await open(), await open({ storagefolder: join(directory, 'old') })];
+  await node.addPeers([source.address]);
+  await source.addPeers([node.address]);
+  for (const each of [key, metahash]) node.files.addToCatalog(each, source.address);
   expect(await node.files.download(metahash)).toEqual(Buffer.from('block'));
 });
 
@@ -186,13 +193,14 @@ test('the naming store loads existing files and escapes only unsafe file names',
 
 test('the node retries a data request with a new ID and does not reply to a duplicate request', async () => {
   const [node, { address, socket }] = await openLine({ backoffinitial: 300 });
-  const asked = () => payloadsIn(socket.received, 'datarequest');
+  const dataRequests = () => payloadsIn(socket.received, 'datarequest');
   socket.onPacket = () =>
-    asked()[2] && socket.sendMessage({ Type: 'datareply', Payload: { ...asked()[2], Value: 'AAAA' } }, node.address);
-  node.files.note('key', address);
+    dataRequests()[2] &&
+    socket.sendMessage({ Type: 'datareply', Payload: { ...dataRequests()[2], Value: 'AAAA' } }, node.address);
+  node.files.addToCatalog('key', address);
   // The data in the reply does not match the key.
   await expect(node.files.download('key')).rejects.toThrow(/does not have/);
-  expect(new Set(asked().map((request) => request?.['RequestID'])).size).toBe(3);
+  expect(new Set(dataRequests().map((request) => request?.['RequestID'])).size).toBe(3);
   for (const _ of [1, 2])
     socket.sendMessage({ Type: 'datarequest', Payload: { RequestID: 'r1', Key: 'unknown' } }, node.address);
   await expect.poll(() => payloadsIn(node.socket.received, 'datarequest')).toHaveLength(2);
@@ -212,7 +220,7 @@ test.each([
 ])('the node keeps running after receiving the malformed packet %s', async (text) => {
   const [node, other] = await openLine();
   sendText(other, text);
-  for (const address of [NOBODY, '[::1]:5']) sendPacket(other, text, { Source: address, RelayedBy: address });
+  for (const address of [UNUSED_ADDRESS, '[::1]:5']) sendPacket(other, text, { Source: address, RelayedBy: address });
   node.broadcast(chat('after it'));
   await expect.poll(() => chatsOf(other)).toEqual(['after it']);
 });

@@ -1,6 +1,6 @@
 import { expect } from 'vitest';
 import { gradeClass } from '../../../src/coursework/grader/grade-class.js';
-import { classPage } from '../../../src/coursework/grader/pages.js';
+import { renderClassPage } from '../../../src/coursework/grader/pages.js';
 import { conformance, grading, submission } from '../../coursework/grader/submissions.js';
 import { test } from './browser.js';
 
@@ -24,7 +24,7 @@ const GRADED = gradeClass(GRADING, [
 test('the table of a class is sorted by the numbers of a column, and shows only who breaks a requirement', async ({
   page,
 }) => {
-  await page.setContent(classPage(GRADED, (name) => `${name}.html`));
+  await page.setContent(renderClassPage(GRADED, (name) => `${name}.html`));
   const shown = () => page.locator('.class tbody tr:visible td:first-child').allTextContents();
   await page.getByRole('button', { name: 'time' }).click();
   expect(await shown()).toEqual(['Carl', 'Ann', 'Bob']);

@@ -4,20 +4,20 @@
 import { type Check } from '../harness/harness.js';
 import { EXTENSION_REQUIREMENTS, LINE_REQUIREMENTS, WIRE_REQUIREMENTS } from '../passive.js';
 import { CHAPTERS, type Requirement, SECTIONS } from '../requirement.js';
-import { FILES_CHECKS } from './files.js';
+import { FILE_CHECKS } from './files.js';
 import { GOSSIP_CHECKS } from './gossip.js';
-import { LINES_CHECKS } from './lines.js';
-import { SPREADING_CHECKS } from './mongering.js';
+import { OUTPUT_CHECKS } from './lines.js';
+import { DISSEMINATION_CHECKS } from './mongering.js';
 import { HOP_LIMIT_CHECK, ROUTING_CHECKS } from './routing.js';
 import { WIRE_CHECKS } from './wire.js';
 
 /** All conformance checks. The slowest checks come first, so that a parallel run does not end with one long check. */
 export const CHECKS: readonly Check[] = [
-  ...SPREADING_CHECKS,
+  ...DISSEMINATION_CHECKS,
   ...ROUTING_CHECKS,
-  ...FILES_CHECKS,
+  ...FILE_CHECKS,
   ...GOSSIP_CHECKS,
-  ...LINES_CHECKS,
+  ...OUTPUT_CHECKS,
   ...WIRE_CHECKS,
 ];
 
@@ -34,7 +34,7 @@ export const DEFAULT_CHECK: Check = HOP_LIMIT_CHECK;
 /**
  * Requirements that no check covers. Each key is a reason, and each value is a space-separated list of requirements.
  */
-const BY_REASON: Readonly<Record<string, string>> = {
+const UNCHECKED_BY_REASON: Readonly<Record<string, string>> = {
   'only a client that runs a search could observe this behavior': 'W10',
   "the course's Go codec behaves differently, and nodes that use it are not at fault": 'W11',
   'the requirement is optional (SHOULD or MAY)':
@@ -61,7 +61,7 @@ const BY_REASON: Readonly<Record<string, string>> = {
 
 /** Maps each requirement that no check covers to the reason why the requirement is not checked. */
 export const UNCHECKED_REQUIREMENTS: Readonly<Record<Requirement, string>> = Object.fromEntries(
-  Object.entries(BY_REASON).flatMap(([reason, requirements]) =>
+  Object.entries(UNCHECKED_BY_REASON).flatMap(([reason, requirements]) =>
     requirements.split(' ').map((requirement) => [requirement, reason]),
   ),
 );
@@ -73,9 +73,9 @@ export const REQUIREMENTS: readonly Requirement[] = [
     ...Object.keys(PASSIVE_REQUIREMENTS),
     ...Object.keys(UNCHECKED_REQUIREMENTS),
   ]),
-].sort((one, other) => positionOf(one) - positionOf(other)) as Requirement[];
+].sort((one, other) => getSortKey(one) - getSortKey(other)) as Requirement[];
 
-function positionOf(requirement: string): number {
+function getSortKey(requirement: string): number {
   return Object.keys(SECTIONS).indexOf(requirement.charAt(0)) * 100 + Number(requirement.slice(1));
 }
 
@@ -85,7 +85,7 @@ function positionOf(requirement: string): number {
  * @param name A requirement (`G5`), a section letter (`G`) or a chapter of docs/guide (`rumors`).
  * @returns The matching requirements, or an empty array if the name is unknown.
  */
-export function requirementsNamed(name: string): readonly Requirement[] {
+export function selectRequirements(name: string): readonly Requirement[] {
   const chapter = CHAPTERS.find((each) => each.name === name);
   if (chapter !== undefined) return chapter.requirements;
   return REQUIREMENTS.filter((requirement) =>

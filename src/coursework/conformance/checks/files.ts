@@ -14,14 +14,14 @@ import {
 } from '../../../core/protocol/packet.js';
 import { bareLine } from '../../../node/logging/line-reader.js';
 import { explain } from '../../../wire/explain.js';
-import { areEqual, ChunkedFile, EVEN, ODD } from '../fixtures.js';
-import { type Check, expectLine, type Harness, type ScriptedPeer, SETTLING } from '../harness/harness.js';
+import { ALIGNED_FILE, bytesEqual, ChunkedFile, UNALIGNED_FILE } from '../fixtures.js';
+import { type Check, expectLine, type Harness, type ScriptedPeer, SETTLE_TIME_MS } from '../harness/harness.js';
 import { InconclusiveError, type Requirement, timingViolation, ViolationError } from '../requirement.js';
 
 /** Base interval for repeating a request or polling for a downloaded file, in milliseconds. */
-const POLL_INTERVAL = 150;
+const POLL_INTERVAL_MS = 150;
 
-const serving: Check = {
+const serveBlocksCheck: Check = {
   requirements: {
     F1: 'A node must split a file into chunks of 8,192 bytes.',
     F2: 'A node must concatenate the chunk hashes into a metafile, whose hash identifies the file.',
@@ -33,20 +33,20 @@ const serving: Check = {
   setup: { sharesFiles: true },
   async run(harness) {
     const ann = harness.peer(0);
-    await harness.sendUntilHeld(ann, rumor('Ann', 1, 'hello from Ann'));
+    await harness.sendAndAwaitAck(ann, rumor('Ann', 1, 'hello from Ann'));
     await harness.runClient({ file: 'odd.bin' });
-    const metafile = await requestBlock(harness, ann, ODD, ODD.metahash, 'F2');
-    const right = dataReply(harness.name, 'Ann', 9, ODD.metahash, ODD.metafile);
+    const metafile = await requestBlock(harness, ann, UNALIGNED_FILE, UNALIGNED_FILE.metahash, 'F2');
+    const expectedPacket = dataReply(harness.name, 'Ann', 9, UNALIGNED_FILE.metahash, UNALIGNED_FILE.metafile);
     if (!harness.deadlines.isSourceHopLimit(metafile.hopLimit))
-      throw new ViolationError('F3', ['hop limit 9', right], `hop limit ${metafile.hopLimit}`);
-    harness.markKept('F2');
-    for (const hash of ODD.hashes) await requestBlock(harness, ann, ODD, hash, 'F1');
-    harness.markKept('F1', 'F3');
+      throw new ViolationError('F3', ['hop limit 9', expectedPacket], `hop limit ${metafile.hopLimit}`);
+    harness.markPassed('F2');
+    for (const hash of UNALIGNED_FILE.hashes) await requestBlock(harness, ann, UNALIGNED_FILE, hash, 'F1');
+    harness.markPassed('F1', 'F3');
     const mark = ann.received.length;
     ann.send(dataRequest('Ann', harness.name, 9, new Uint8Array(32).fill(7)));
     await harness.runClient({ file: 'even.bin' });
-    await requestBlock(harness, ann, EVEN, EVEN.metahash, 'F6');
-    harness.markKept('F6');
+    await requestBlock(harness, ann, ALIGNED_FILE, ALIGNED_FILE.metahash, 'F6');
+    harness.markPassed('F6');
     const unexpected = ann.packets(mark).find((packet) => packet.kind === 'dataReply' && packet.hashValue[0] === 7);
     if (unexpected !== undefined) throw new ViolationError('F15', 'no reply to a request for an unknown hash');
   },
@@ -64,22 +64,22 @@ async function requestBlock(
   requirement: Requirement,
 ): Promise<DataReply> {
   const mark = ann.received.length;
-  const right = dataReply(harness.name, 'Ann', 9, hash, file.block(hash) as Uint8Array);
+  const expectedPacket = dataReply(harness.name, 'Ann', 9, hash, file.block(hash) as Uint8Array);
   const end = harness.now + harness.deadlines.reply;
   while (harness.now < end) {
     ann.send(dataRequest('Ann', harness.name, 9, hash));
     const reply = await harness.waitFor(
-      () => ann.packetsOf('dataReply', mark).find(({ hashValue }) => areEqual(hashValue, hash)),
-      2 * POLL_INTERVAL,
+      () => ann.packetsOf('dataReply', mark).find(({ hashValue }) => bytesEqual(hashValue, hash)),
+      2 * POLL_INTERVAL_MS,
     );
     if (reply === undefined) continue;
-    if (!areEqual(new ChunkedFile(reply.data).hashes[0] ?? new Uint8Array(0), hash))
-      throw new ViolationError('F3', ['data that matches the requested hash', right]);
+    if (!bytesEqual(new ChunkedFile(reply.data).hashes[0] ?? new Uint8Array(0), hash))
+      throw new ViolationError('F3', ['data that matches the requested hash', expectedPacket]);
     return reply;
   }
   throw timingViolation(
     requirement,
-    ['a DataReply with the requested block', right],
+    ['a DataReply with the requested block', expectedPacket],
     harness.deadlines.reply,
     'no DataReply',
   );
@@ -89,7 +89,7 @@ async function requestBlock(
  * Checks downloads. The scripted peer responds to each request with a corrupted block, followed by two copies of the
  * correct block.
  */
-const downloading: Check = {
+const downloadCheck: Check = {
   requirements: {
     F4: 'A node must accept a DataReply only if its data matches the requested hash.',
     F10: 'A node must download from the source that the user specified.',
@@ -98,18 +98,18 @@ const downloading: Check = {
     B4: 'A node must keep running if it receives the final DataReply twice.',
   },
   needsSockets: true,
-  brokenByCrash: 'B4',
+  violatedByCrash: 'B4',
   async run(harness) {
     const ann = harness.peer(0);
-    await harness.sendUntilHeld(ann, rumor('Ann', 1, 'hello from Ann'));
+    await harness.sendAndAwaitAck(ann, rumor('Ann', 1, 'hello from Ann'));
     for (const [name, file] of [
-      ['odd.bin', ODD],
-      ['even.bin', EVEN],
+      ['odd.bin', UNALIGNED_FILE],
+      ['even.bin', ALIGNED_FILE],
     ] as const)
       await download(harness, ann, name, file);
-    harness.markKept('F4', 'F10');
-    await harness.sendUntilHeld(ann, rumor('Bob', 1, 'still there?'));
-    harness.markKept('B4');
+    harness.markPassed('F4', 'F10');
+    await harness.sendAndAwaitAck(ann, rumor('Bob', 1, 'still there?'));
+    harness.markPassed('B4');
     await expectLine(harness, 'O14', 'DOWNLOADING metafile of odd.bin from Ann');
     await expectLine(harness, 'O14', 'DOWNLOADING odd.bin chunk 1 from Ann');
     await expectLine(harness, 'O14', 'DOWNLOADING odd.bin chunk 3 from Ann');
@@ -118,13 +118,13 @@ const downloading: Check = {
 };
 
 async function download(harness: Harness, ann: ScriptedPeer, name: string, file: ChunkedFile): Promise<void> {
-  ann.onPacket = (packet) => packet.kind === 'dataRequest' && answerRequest(ann, packet, file);
+  ann.onPacket = (packet) => packet.kind === 'dataRequest' && respondToRequest(ann, packet, file);
   const mark = ann.received.length;
   const hasUnknownRequest = () =>
     ann.packetsOf('dataRequest', mark).some(({ hashValue }) => file.block(hashValue) === undefined);
   await harness.runClient({ file: name, request: file.metahashHex, dest: 'Ann' });
-  const isAsked = () => ann.packetsOf('dataRequest', mark).length > 0;
-  await harness.expect('F10', 'a DataRequest sent to the next hop toward Ann', isAsked);
+  const hasRequest = () => ann.packetsOf('dataRequest', mark).length > 0;
+  await harness.expect('F10', 'a DataRequest sent to the next hop toward Ann', hasRequest);
   const result = await waitForDownload(
     harness,
     join(harness.directory, '_Downloads', name),
@@ -138,11 +138,11 @@ async function download(harness: Harness, ann: ScriptedPeer, name: string, file:
       'a request for a hash from a corrupted metafile',
     );
   if (result === undefined) throw new InconclusiveError('the download did not finish');
-  if (!areEqual(result, file.bytes))
+  if (!bytesEqual(result, file.bytes))
     throw new ViolationError('F4', 'a download identical to the shared file', 'a file that contains corrupted data');
 }
 
-function answerRequest(ann: ScriptedPeer, { origin, destination, hashValue }: DataRequest, file: ChunkedFile): void {
+function respondToRequest(ann: ScriptedPeer, { origin, destination, hashValue }: DataRequest, file: ChunkedFile): void {
   const data = file.block(hashValue);
   if (data === undefined) return;
   const wrong = data.map((byte, i) => (i === 0 ? byte ^ 1 : byte));
@@ -157,13 +157,13 @@ async function waitForDownload(
   harness: Harness,
   path: string,
   length: number,
-  isHopeless: () => boolean,
+  shouldAbort: () => boolean,
 ): Promise<Uint8Array | undefined> {
-  const end = harness.now + DOWNLOAD_LIMIT;
-  while (harness.now < end && !isHopeless()) {
+  const end = harness.now + DOWNLOAD_TIMEOUT_MS;
+  while (harness.now < end && !shouldAbort()) {
     const bytes = await readFile(path).catch(() => undefined);
     if (bytes?.length === length) return bytes;
-    await harness.wait(POLL_INTERVAL / 3);
+    await harness.wait(POLL_INTERVAL_MS / 3);
   }
   return undefined;
 }
@@ -172,14 +172,14 @@ async function waitForDownload(
  * Timeout for downloading a file of three chunks, in milliseconds. The timeout allows for one retransmission, which
  * nodes of the EPFL course send after 5 s.
  */
-const DOWNLOAD_LIMIT = 8_000;
+const DOWNLOAD_TIMEOUT_MS = 8_000;
 
 /** Time during which a repeated search request counts as a duplicate (Q6), in milliseconds. */
-const DUPLICATE_TIME = 500;
+const DUPLICATE_WINDOW_MS = 500;
 /** Delay after which a repeated search request safely counts as a new request, in milliseconds. */
-const NEW_REQUEST_TIME = DUPLICATE_TIME + 200;
+const SEARCH_RETRY_DELAY_MS = DUPLICATE_WINDOW_MS + 200;
 
-const answering: Check = {
+const searchResponseCheck: Check = {
   requirements: {
     Q1: 'A node must match keywords anywhere in a file name, case-sensitively, with * as a wildcard.',
     Q2: 'A node must answer a search with the file name, metahash, 1-based chunk map and chunk count, and still forward the request.',
@@ -191,16 +191,16 @@ const answering: Check = {
   setup: { sharesFiles: true },
   async run(harness) {
     const [ann, b, c] = [harness.peer(0), harness.peer(1), harness.peer(2)];
-    await harness.sendUntilHeld(ann, rumor('Ann', 1, 'hello from Ann'));
+    await harness.sendAndAwaitAck(ann, rumor('Ann', 1, 'hello from Ann'));
     await harness.runClient({ file: 'reading-list.txt' });
     const reply = await waitForReply(harness, ann);
     checkPackedMaps(ann);
-    harness.markKept('W7');
+    harness.markPassed('W7');
     checkResult(reply, expectedReply(harness), harness.deadlines.isSourceHopLimit(reply.hopLimit));
     await checkBudgets(harness, [b, c], ['2, 2']);
-    harness.markKept('Q2', 'Q3');
+    harness.markPassed('Q2', 'Q3');
     await checkDuplicates(harness, ann, b);
-    harness.markKept('Q6');
+    harness.markPassed('Q6');
     await checkPatterns(harness, ann);
   },
 };
@@ -211,7 +211,7 @@ const answering: Check = {
  */
 async function waitForReply(harness: Harness, ann: ScriptedPeer): Promise<SearchReply> {
   ann.send(searchRequest('Ann', 5, ['list']));
-  const first = await harness.waitFor(() => ann.packetsOf('searchReply')[0], NEW_REQUEST_TIME);
+  const first = await harness.waitFor(() => ann.packetsOf('searchReply')[0], SEARCH_RETRY_DELAY_MS);
   if (first !== undefined) return first;
   ann.send(searchRequest('Ann', 5, ['list']));
   const expected = ['a SearchReply that lists the file', expectedReply(harness)] as const;
@@ -219,24 +219,28 @@ async function waitForReply(harness: Harness, ann: ScriptedPeer): Promise<Search
 }
 
 function expectedReply(harness: Harness): SearchReply {
-  return searchReply(harness.name, 'Ann', 9, [searchResult('reading-list.txt', ODD.metahash, [1, 2, 3], 3)]);
+  return searchReply(harness.name, 'Ann', 9, [searchResult('reading-list.txt', UNALIGNED_FILE.metahash, [1, 2, 3], 3)]);
 }
 
-function checkResult({ destination, hopLimit, results }: SearchReply, right: SearchReply, isFresh: boolean): void {
+function checkResult(
+  { destination, hopLimit, results }: SearchReply,
+  expectedPacket: SearchReply,
+  hasInitialHopLimit: boolean,
+): void {
   const [result] = results;
   const map = result?.chunkMap.join(',');
-  if (destination !== 'Ann' || !isFresh)
+  if (destination !== 'Ann' || !hasInitialHopLimit)
     throw new ViolationError(
       'Q2',
-      ['destination Ann and hop limit 9', right],
+      ['destination Ann and hop limit 9', expectedPacket],
       `destination ${destination} and hop limit ${hopLimit}`,
     );
   if (result?.fileName !== 'reading-list.txt')
-    throw new ViolationError('Q2', ['the file name reading-list.txt', right], result?.fileName ?? 'no result');
-  if (Buffer.compare(result.metafileHash, ODD.metahash) !== 0)
-    throw new ViolationError('Q2', ['the metahash of the file', right]);
+    throw new ViolationError('Q2', ['the file name reading-list.txt', expectedPacket], result?.fileName ?? 'no result');
+  if (Buffer.compare(result.metafileHash, UNALIGNED_FILE.metahash) !== 0)
+    throw new ViolationError('Q2', ['the metahash of the file', expectedPacket]);
   if (map !== '1,2,3' || result.chunkCount !== 3)
-    throw new ViolationError('Q2', ['chunks 1,2,3 of 3', right], `chunks ${map} of ${result.chunkCount}`);
+    throw new ViolationError('Q2', ['chunks 1,2,3 of 3', expectedPacket], `chunks ${map} of ${result.chunkCount}`);
 }
 
 /** Verifies that each search result encodes its chunk map as a single packed field (W7). */
@@ -258,7 +262,11 @@ function checkPackedMaps(ann: ScriptedPeer): void {
  *
  * @param acceptable The valid splits, each as a comma-separated list of budgets in ascending order.
  */
-async function checkBudgets(harness: Harness, peers: readonly ScriptedPeer[], right: readonly string[]): Promise<void> {
+async function checkBudgets(
+  harness: Harness,
+  peers: readonly ScriptedPeer[],
+  acceptable: readonly string[],
+): Promise<void> {
   const budgets = () =>
     peers.flatMap((peer) => peer.packetsOf('searchRequest').slice(0, 1)).map(({ budget }) => budget);
   await harness.waitFor(() => budgets().length === peers.length);
@@ -266,10 +274,10 @@ async function checkBudgets(harness: Harness, peers: readonly ScriptedPeer[], ri
     .toSorted((one, other) => one - other)
     .join(', ');
   if (got === '') throw new InconclusiveError('the node sent no search request');
-  if (!right.includes(got))
+  if (!acceptable.includes(got))
     throw timingViolation(
       'Q3',
-      `budgets ${right.join(' or ')} sent to ${peers.length} neighbors`,
+      `budgets ${acceptable.join(' or ')} sent to ${peers.length} neighbors`,
       harness.deadlines.reply,
       got,
     );
@@ -279,12 +287,12 @@ async function checkDuplicates(harness: Harness, ann: ScriptedPeer, other: Scrip
   const forwarded = () => other.packetsOf('searchRequest').filter(({ keywords }) => keywords[0] === 'twice').length;
   for (let i = 0; i < 2; i++) ann.send(searchRequest('Ann', 5, ['twice']));
   await harness.expect('Q2', 'a forwarded search request', () => forwarded() > 0);
-  await harness.wait(SETTLING);
+  await harness.wait(SETTLE_TIME_MS);
   if (forwarded() > 1)
     throw timingViolation(
       'Q6',
       'the node to drop the duplicate request',
-      DUPLICATE_TIME,
+      DUPLICATE_WINDOW_MS,
       `${forwarded()} copies were forwarded`,
     );
 }
@@ -295,11 +303,11 @@ async function checkPatterns(harness: Harness, ann: ScriptedPeer): Promise<void>
   ann.send(searchRequest('Ann', 2, ['read*list']));
   const hits = () => ann.packetsOf('searchReply', mark).length;
   await harness.expect('Q1', 'a reply to the search for "read*list"', () => hits() > 0);
-  await harness.wait(SETTLING);
+  await harness.wait(SETTLE_TIME_MS);
   if (hits() > 1) throw new ViolationError('Q1', 'no reply to the search for "LIST"');
 }
 
-const seeking: Check = {
+const searchResultsCheck: Check = {
   requirements: {
     Q3: 'A node must also decrement the budget of its own searches, so a budget of 5 leaves 4 for its neighbors.',
     Q5: 'A node must count a search result as a full match if the replying node has every chunk of the file.',
@@ -317,27 +325,31 @@ const seeking: Check = {
       peers,
       harness.deadlines.course.decrementsAtOrigin ? ['1, 1, 2'] : ['1, 1, 2', '1, 2, 2'],
     );
-    harness.markKept('Q3');
+    harness.markPassed('Q3');
     await checkFoundLines(harness);
   },
 };
 
 async function checkFoundLines(harness: Harness): Promise<void> {
   const [ann, bob, cat] = [harness.peer(0), harness.peer(1), harness.peer(2)];
-  const sendReply = (from: ScriptedPeer, name: string, map: readonly number[], file = ODD, count = 3) =>
+  const sendReply = (from: ScriptedPeer, name: string, map: readonly number[], file = UNALIGNED_FILE, count = 3) =>
     from.send(searchReply(name, harness.name, 9, [searchResult('reading-list.txt', file.metahash, map, count)]));
   sendReply(ann, 'Ann', [1, 2, 3]);
-  sendReply(cat, 'Cat', [1], EVEN, 2);
+  sendReply(cat, 'Cat', [1], ALIGNED_FILE, 2);
   sendReply(ann, 'Ann', [1, 2, 3]);
-  await expectLine(harness, 'O16', `FOUND match reading-list.txt at Ann metafile=${ODD.metahashHex} chunks=1,2,3`);
-  await harness.wait(SETTLING);
+  await expectLine(
+    harness,
+    'O16',
+    `FOUND match reading-list.txt at Ann metafile=${UNALIGNED_FILE.metahashHex} chunks=1,2,3`,
+  );
+  await harness.wait(SETTLE_TIME_MS);
   const finished = () => countLines(harness, /^SEARCH FINISHED\s*$/);
   if (finished() > 0) throw new ViolationError('Q5', 'the search to continue after only one full match');
   sendReply(bob, 'Bob', [1, 2, 3]);
   await expectLine(harness, 'O17', 'SEARCH FINISHED');
-  harness.markKept('Q5');
+  harness.markPassed('Q5');
   sendReply(bob, 'Bob', [1, 2, 3]);
-  await harness.wait(SETTLING);
+  await harness.wait(SETTLE_TIME_MS);
   const times = countLines(harness, /^FOUND match reading-list\.txt at Ann/);
   if (times > 1 || finished() > 1)
     throw new ViolationError(
@@ -348,15 +360,15 @@ async function checkFoundLines(harness: Harness): Promise<void> {
 }
 
 /** Counts the output lines that match `pattern`. A line that the node both prints and logs counts only once. */
-function countLines({ transcript }: Harness, form: RegExp): number {
+function countLines({ transcript }: Harness, pattern: RegExp): number {
   const lines = transcript.flatMap((entry) =>
-    entry.kind === 'line' && form.test(bareLine(entry.text)) ? entry.text : [],
+    entry.kind === 'line' && pattern.test(bareLine(entry.text)) ? entry.text : [],
   );
-  const plain = lines.filter((line) => form.test(line)).length;
+  const plain = lines.filter((line) => pattern.test(line)).length;
   return Math.max(plain, lines.length - plain);
 }
 
-const ring: Check = {
+const expandingRingCheck: Check = {
   requirements: {
     Q4: 'If no budget is given, a node must start a search with a budget of 2 and double it on each retry.',
   },
@@ -368,11 +380,11 @@ const ring: Check = {
     if ((await harness.waitFor(() => budgets().length > 0)) === undefined)
       throw new InconclusiveError('the node sent no search request');
     await harness.waitFor(() => budgets().length > 2, 2 * harness.deadlines.reply);
-    const right = harness.deadlines.course.decrementsAtOrigin ? ['1, 3, 7'] : ['1, 3, 7', '2, 4, 8'];
-    if (!right.includes(budgets().slice(0, 3).join(', ')))
+    const acceptable = harness.deadlines.course.decrementsAtOrigin ? ['1, 3, 7'] : ['1, 3, 7', '2, 4, 8'];
+    if (!acceptable.includes(budgets().slice(0, 3).join(', ')))
       throw timingViolation(
         'Q4',
-        `budgets ${right.join(' or ')} sent to the only neighbor`,
+        `budgets ${acceptable.join(' or ')} sent to the only neighbor`,
         1_000,
         budgets().join(', '),
       );
@@ -380,4 +392,10 @@ const ring: Check = {
   needsSockets: true,
 };
 
-export const FILES_CHECKS: readonly Check[] = [downloading, serving, ring, answering, seeking];
+export const FILE_CHECKS: readonly Check[] = [
+  downloadCheck,
+  serveBlocksCheck,
+  expandingRingCheck,
+  searchResponseCheck,
+  searchResultsCheck,
+];

@@ -2,14 +2,14 @@
 // responses to rumors and Status packets (sections G, I and P of docs/protocol.md).
 import { type Rumor, rumor, status, want } from '../../../core/protocol/packet.js';
 import { LONG_TEXT } from '../fixtures.js';
-import { type Check, type Harness, nextIdIn, SyncedPeers } from '../harness/harness.js';
-import { hiddenBy, InconclusiveError, timingViolation, ViolationError } from '../requirement.js';
+import { type Check, getNextId, type Harness, SyncedPeers } from '../harness/harness.js';
+import { createBlockedError, InconclusiveError, timingViolation, ViolationError } from '../requirement.js';
 
-const ids: Check = {
+const rumorIdCheck: Check = {
   requirements: {
     G1: 'A node must assign consecutive IDs, starting at 1, to its client messages and route rumors.',
   },
-  brokenByCrash: 'G1',
+  violatedByCrash: 'G1',
   async run(harness) {
     const syncedPeers = new SyncedPeers(harness);
     const own = () => syncedPeers.deliveries.map(({ rumor }) => rumor).filter(({ origin }) => origin === harness.name);
@@ -22,18 +22,18 @@ const ids: Check = {
           ? await harness.waitFor(published)
           : await harness.expect('G1', `a rumor with the text "${text}"`, published);
       if (seen === undefined) throw new InconclusiveError("the node did not send the client's message as a rumor");
-      const right = 1 + Math.max(0, ...own().flatMap(({ id }) => (id < seen.id ? id : [])));
-      if (seen.id !== right)
+      const expectedId = 1 + Math.max(0, ...own().flatMap(({ id }) => (id < seen.id ? id : [])));
+      if (seen.id !== expectedId)
         throw new ViolationError(
           'G1',
-          [`ID ${right} for "${text}"`, rumor(harness.name, right, text)],
+          [`ID ${expectedId} for "${text}"`, rumor(harness.name, expectedId, text)],
           `ID ${seen.id}`,
         );
     }
   },
 };
 
-const vector: Check = {
+const versionVectorCheck: Check = {
   requirements: {
     G2: 'A node must list the next expected ID for each known origin in its Status, and no other origins.',
   },
@@ -43,15 +43,16 @@ const vector: Check = {
     for (const id of [1, 2, 3]) a.send(rumor('Ann', id, `text ${id}`));
     // Some nodes never acknowledge rumors and reveal their version vector only through anti-entropy, which can go to
     // any peer.
-    const right = () => harness.peers.some((peer) => peer.statuses().some((told) => nextIdIn(told, 'Ann') === 4));
+    const isAcknowledged = () =>
+      harness.peers.some((peer) => peer.statuses().some((reply) => getNextId(reply, 'Ann') === 4));
     const expected = ['a Status with next ID 4 for the origin of rumors 1 to 3', status([want('Ann', 4)])] as const;
-    await harness.expect('G2', expected, right).catch((error: Error) => {
-      throw error instanceof ViolationError && a.statuses(mark).length === 0 ? hiddenBy('G5') : error;
+    await harness.expect('G2', expected, isAcknowledged).catch((error: Error) => {
+      throw error instanceof ViolationError && a.statuses(mark).length === 0 ? createBlockedError('G5') : error;
     });
-    const strange = a
+    const unexpected = a
       .statuses(mark)
-      .find((told) => told.want.some((each) => !['Ann', harness.name].includes(each.identifier)));
-    if (strange !== undefined)
+      .find((reply) => reply.want.some((each) => !['Ann', harness.name].includes(each.identifier)));
+    if (unexpected !== undefined)
       throw new ViolationError('G2', 'a Status that lists only origins from which the node has rumors');
   },
 };
@@ -60,47 +61,51 @@ const vector: Check = {
  * Checks the first hop of a new rumor. The peers send no acknowledgments, so no coin flip can occur before the
  * acknowledgment timeout. The node may choose the sender as the recipient, but not for every rumor.
  */
-const spreading: Check = {
+const forwardingCheck: Check = {
   requirements: {
     G3: 'A node must forward a new rumor unchanged to one random peer, and must not always choose the sender.',
   },
   async run(harness) {
     const peers = [0, 1, 2].map((number) => harness.peer(number));
     const receivers = new Set<unknown>();
-    for (let id = 1; id <= STEPS; id++) {
+    for (let id = 1; id <= FORWARDED_RUMOR_COUNT; id++) {
       const sent = rumor('Ann', id, `${LONG_TEXT} ${id}`);
       harness.peer(0).send(sent);
-      const holders = () =>
+      const recipients = () =>
         peers.filter((peer) => peer.rumors().some((each) => each.origin === 'Ann' && each.id === id));
       const expected = [`rumor ${id} forwarded to a peer`, sent] as const;
-      receivers.add(await harness.expect('G3', expected, () => holders()[0], harness.deadlines.afterAckTimeout));
+      receivers.add(await harness.expect('G3', expected, () => recipients()[0], harness.deadlines.afterAckTimeout));
       if (id > 1) continue;
-      const alone = harness.deadlines.profile.ack / 3;
-      await harness.wait(alone);
-      if (holders().length > 1) throw timingViolation('G3', 'a new rumor to be sent to only one peer', alone);
+      const observationMs = harness.deadlines.profile.ack / 3;
+      await harness.wait(observationMs);
+      if (recipients().length > 1)
+        throw timingViolation('G3', 'a new rumor to be sent to only one peer', observationMs);
     }
     const texts = peers.flatMap((peer) => peer.rumors().flatMap(({ origin, text }) => (origin === 'Ann' ? text : [])));
     if (!texts.every((text) => text.startsWith(LONG_TEXT)))
       throw new ViolationError('G3', 'each rumor to be forwarded with its text unchanged');
     if (receivers.size === 1 && receivers.has(peers[0]))
-      throw new ViolationError('G3', `at least one of ${STEPS} rumors to be forwarded to a peer other than the sender`);
+      throw new ViolationError(
+        'G3',
+        `at least one of ${FORWARDED_RUMOR_COUNT} rumors to be forwarded to a peer other than the sender`,
+      );
   },
 };
 
 /** Number of rumors in the forwarding check. The number is below the limit on rumors in flight to one peer (L2). */
-const STEPS = 4;
+const FORWARDED_RUMOR_COUNT = 4;
 
-const drawing: Check = {
+const randomPeerCheck: Check = {
   requirements: { P6: 'A node must choose peers at random.' },
   async run(harness) {
     const syncedPeers = new SyncedPeers(harness);
     const drawn = new Set<unknown>();
-    for (let id = 1; id <= DRAWS && drawn.size < 2; id++)
+    for (let id = 1; id <= MAX_DRAWS && drawn.size < 2; id++)
       drawn.add(await syncedPeers.spread(rumor('Ann', id, `text ${id}`)));
     if (drawn.size < 2)
       throw new ViolationError(
         'P6',
-        `at least two different peers to be chosen as the first recipient across ${DRAWS} rumors`,
+        `at least two different peers to be chosen as the first recipient across ${MAX_DRAWS} rumors`,
       );
   },
 };
@@ -109,23 +114,23 @@ const drawing: Check = {
  * Maximum number of rumors used to observe a random choice. With two peers, a fair node picks the same peer every time
  * with probability 2^-19.
  */
-const DRAWS = 20;
+const MAX_DRAWS = 20;
 
-const order: Check = {
+const orderingCheck: Check = {
   requirements: { G4: 'A node must not accept a rumor until it has all earlier rumors from the same origin.' },
   async run(harness) {
     const a = harness.peer(0);
     a.send(rumor('Ann', 3, 'out of order'));
     // Bob's rumor is a marker: a Status that covers the marker was built after Ann's rumor arrived.
-    const answer = await harness.sendUntilHeld(a, rumor('Bob', 1, 'marker rumor'));
-    const nothing = [
+    const answer = await harness.sendAndAwaitAck(a, rumor('Bob', 1, 'marker rumor'));
+    const expectation = [
       'a Status that does not acknowledge rumor 3 before rumors 1 and 2 have arrived',
       status([want('Bob', 2)]),
     ] as const;
-    if (nextIdIn(answer, 'Ann') !== 1) throw new ViolationError('G4', nothing);
+    if (getNextId(answer, 'Ann') !== 1) throw new ViolationError('G4', expectation);
     const mark = a.received.length;
     for (const id of [1, 2, 3]) a.send(rumor('Ann', id, `text ${id}`));
-    const inOrder = () => a.statuses(mark).some((told) => nextIdIn(told, 'Ann') === 4);
+    const inOrder = () => a.statuses(mark).some((reply) => getNextId(reply, 'Ann') === 4);
     await harness.expect('G4', 'a Status with next ID 4 after rumors 1, 2 and 3 arrive in order', inOrder);
   },
 };
@@ -148,7 +153,7 @@ async function tolerateSlowStart(harness: Harness, runSeries: () => Promise<void
   }
 }
 
-const acknowledgment: Check = {
+const acknowledgmentCheck: Check = {
   requirements: { G5: 'A node must acknowledge every rumor, including duplicates, by sending a Status to the sender.' },
   async run(harness) {
     const a = harness.peer(0);
@@ -168,19 +173,19 @@ const acknowledgment: Check = {
   },
 };
 
-const ANN = [1, 2, 3].map((id) => rumor('Ann', id, `text ${id}`));
+const ANN_RUMORS = [1, 2, 3].map((id) => rumor('Ann', id, `text ${id}`));
 
 /**
  * Checks that the node sends missing rumors. Each case uses a fresh peer, so that no rumor is in flight to that peer.
  */
-const missing: Check = {
+const missingRumorsCheck: Check = {
   requirements: {
     G9: "A node must compare version vectors in both directions and detect origins that the peer's Status omits.",
     G10: 'A node must send a peer the rumors that it is missing, starting with the lowest ID.',
     G16: 'A node must treat an empty Status as coming from a peer that has no rumors.',
   },
   async run(harness) {
-    await new SyncedPeers(harness).giveRumors(...ANN);
+    await new SyncedPeers(harness).preloadRumors(...ANN_RUMORS);
     const cases = [
       ['G16', [], 1],
       ['G16', [], 1], // Repeated because the first response could have been caused by a coin flip.
@@ -188,23 +193,23 @@ const missing: Check = {
       ['G9', [want('Bob', 4)], 1],
     ] as const;
     for (const [i, [requirement, vector, first]] of cases.entries()) {
-      const asking = harness.peer(3 + i);
+      const requester = harness.peer(3 + i);
       // The node may send its own rumors first, one per Status. Acknowledge them so that the node gets to Ann's rumors.
-      asking.onPacket = (packet) =>
+      requester.onPacket = (packet) =>
         packet.kind === 'rumor' &&
         packet.origin !== 'Ann' &&
-        asking.send(status([...vector, want(packet.origin, packet.id + 1)]));
-      asking.send(status(vector));
-      const expected = [`rumor ${first} from Ann to be sent first`, ANN[first - 1] as Rumor] as const;
-      const ofAnn = () => asking.rumors().find(({ origin }) => origin === 'Ann');
-      const came = await harness.expect(requirement, expected, ofAnn);
-      if (came.id !== first) throw new ViolationError('G10', expected, `rumor ${came.id}`);
-      harness.markKept(requirement);
+        requester.send(status([...vector, want(packet.origin, packet.id + 1)]));
+      requester.send(status(vector));
+      const expected = [`rumor ${first} from Ann to be sent first`, ANN_RUMORS[first - 1] as Rumor] as const;
+      const findAnnRumor = () => requester.rumors().find(({ origin }) => origin === 'Ann');
+      const received = await harness.expect(requirement, expected, findAnnRumor);
+      if (received.id !== first) throw new ViolationError('G10', expected, `rumor ${received.id}`);
+      harness.markPassed(requirement);
     }
   },
 };
 
-const asking: Check = {
+const statusResponseCheck: Check = {
   requirements: { G11: 'A node must send its Status to a peer that has more rumors and is missing none.' },
   async run(harness) {
     // An anti-entropy Status can imitate one prompt response, but not seven in a row.
@@ -220,7 +225,7 @@ const asking: Check = {
           () => peer.statuses(mark).length > 0,
           i === 0 ? reply : promptReply,
         );
-        await harness.wait(BETWEEN);
+        await harness.wait(STATUS_GAP_MS);
       }
     });
   },
@@ -230,29 +235,29 @@ const asking: Check = {
  * Pause between Status packets, in milliseconds. G15 lets a node wait 100 ms between two Status packets to the same
  * peer.
  */
-const BETWEEN = 120;
+const STATUS_GAP_MS = 120;
 /** Number of in-sync Status packets that the G14 check sends. */
-const SAME = 8;
+const IN_SYNC_STATUS_COUNT = 8;
 
-const ending: Check = {
+const inSyncCheck: Check = {
   requirements: { G14: 'A node must not reply to a Status from a peer that is in sync with it.' },
   async run(harness) {
-    await new SyncedPeers(harness).giveRumors(...ANN);
+    await new SyncedPeers(harness).preloadRumors(...ANN_RUMORS);
     const other = harness.peer(3);
     const mark = other.received.length;
-    const began = harness.now;
-    for (let i = 0; i < SAME; i++) {
+    const startedAt = harness.now;
+    for (let i = 0; i < IN_SYNC_STATUS_COUNT; i++) {
       other.send(status([want('Ann', 4)]));
-      await harness.wait(BETWEEN / 3);
+      await harness.wait(STATUS_GAP_MS / 3);
     }
-    await harness.wait(BETWEEN);
-    const answers = other.statuses(mark).filter((told) => nextIdIn(told, 'Ann') === 4).length;
-    const antiEntropyStatuses = 1 + Math.ceil((harness.now - began) / harness.deadlines.profile.antiEntropy);
+    await harness.wait(STATUS_GAP_MS);
+    const answers = other.statuses(mark).filter((reply) => getNextId(reply, 'Ann') === 4).length;
+    const antiEntropyStatuses = 1 + Math.ceil((harness.now - startedAt) / harness.deadlines.profile.antiEntropy);
     if (answers > antiEntropyStatuses)
       throw new ViolationError(
         'G14',
         'no reply to a Status from a peer that is in sync',
-        `${answers} replies to ${SAME} Status packets`,
+        `${answers} replies to ${IN_SYNC_STATUS_COUNT} Status packets`,
       );
   },
 };
@@ -261,34 +266,35 @@ const ending: Check = {
  * Checks peer discovery. Apart from the sender of the rumors, the node's only peer is a discovered peer. The check
  * sends several rumors because the node may randomly choose the sender as the recipient (G3).
  */
-const learning: Check = {
+const peerDiscoveryCheck: Check = {
   requirements: { P1: 'A node must add the sender of a packet to its peers.' },
   setup: { configuredPeers: 1 },
   async run(harness) {
-    const [told, newcomer] = [harness.peer(0), harness.peer(3)];
-    await harness.sendUntilHeld(newcomer, rumor('Bob', 1, 'here I am'));
+    const [configured, newcomer] = [harness.peer(0), harness.peer(3)];
+    await harness.sendAndAwaitAck(newcomer, rumor('Bob', 1, 'here I am'));
     const reached = () => newcomer.rumors().some(({ origin }) => origin === 'Ann');
-    for (let id = 1; id <= DRAWS && !reached(); id++) await harness.sendUntilHeld(told, rumor('Ann', id, `text ${id}`));
+    for (let id = 1; id <= MAX_DRAWS && !reached(); id++)
+      await harness.sendAndAwaitAck(configured, rumor('Ann', id, `text ${id}`));
     await harness.expect(
       'P1',
-      [`at least one of ${DRAWS} rumors to be sent to a newly discovered peer`, rumor('Ann', 1, 'text 1')],
+      [`at least one of ${MAX_DRAWS} rumors to be sent to a newly discovered peer`, rumor('Ann', 1, 'text 1')],
       reached,
       harness.deadlines.afterAckTimeout,
     );
   },
 };
 
-const listing: Check = {
+const peerListCheck: Check = {
   requirements: {
     P2: 'A node must list its configured peers first, in order, followed by its discovered peers.',
     P3: 'A node must exclude its own address from its peers.',
   },
-  setup: { ownAddress: true },
+  setup: { includesOwnAddress: true },
   async run(harness) {
     const line = await waitForPeersLine(harness);
     if (line.includes(harness.address))
       throw new ViolationError('P3', `a peer list without the node's own address, ${harness.address}`, line);
-    harness.markKept('P3');
+    harness.markPassed('P3');
     const wanted = [0, 1, 2, 3].map((number) => harness.peer(number).address).join(',');
     if (line !== `PEERS ${wanted}`) throw new ViolationError('P2', `PEERS ${wanted}`, line);
   },
@@ -300,16 +306,16 @@ const listing: Check = {
  */
 async function waitForPeersLine(harness: Harness): Promise<string> {
   const newcomer = harness.peer(3);
-  await harness.sendUntilHeld(newcomer, rumor('Bob', 1, 'here I am'));
+  await harness.sendAndAwaitAck(newcomer, rumor('Bob', 1, 'here I am'));
   const last = () => harness.lines().find((line) => line.startsWith('PEERS') && line.includes(newcomer.address));
   const line = await harness.waitFor(last);
   if (line === undefined) throw new InconclusiveError('the node printed no PEERS line that includes the new peer');
   return line.trimEnd().replaceAll(/, +/g, ',');
 }
 
-const LAST = 4_294_967_295;
+const MAX_UINT32 = 4_294_967_295;
 
-const bounds: Check = {
+const rumorValidationCheck: Check = {
   requirements: {
     I2: 'A node must drop a rumor if its origin is empty or longer than 255 bytes, or if its ID is 0 or 2³² − 1.',
     I4: 'A node must track the ID of a rumor with empty text like any other ID.',
@@ -320,25 +326,25 @@ const bounds: Check = {
       rumor('', 1, 'x'),
       rumor('n'.repeat(256), 1, 'x'),
       rumor('Bob', 0, 'x'),
-      rumor('Cat', LAST, 'x'),
+      rumor('Cat', MAX_UINT32, 'x'),
     ])
       a.send(bad);
     const mark = a.received.length;
     a.send(rumor('Ann', 1, ''));
-    const held = () => a.statuses(mark).find((told) => nextIdIn(told, 'Ann') === 2);
-    const told = await harness.expect(
+    const findAck = () => a.statuses(mark).find((reply) => getNextId(reply, 'Ann') === 2);
+    const reply = await harness.expect(
       'I4',
       ['a Status with next ID 2 for the origin of a route rumor', status([want('Ann', 2)])],
-      held,
+      findAck,
     );
-    harness.markKept('I4');
-    const bad = told.want.find(({ identifier }) => identifier !== 'Ann' && identifier !== harness.name);
+    harness.markPassed('I4');
+    const bad = reply.want.find(({ identifier }) => identifier !== 'Ann' && identifier !== harness.name);
     const expected = ['a Status that lists only the origin of the valid rumor', status([want('Ann', 2)])] as const;
     if (bad !== undefined) throw new ViolationError('I2', expected);
   },
 };
 
-const restart: Check = {
+const restartCheck: Check = {
   requirements: {
     I5: 'After a restart, a node must use IDs higher than those that its peers have already seen from it.',
   },
@@ -347,15 +353,15 @@ const restart: Check = {
     peers[0]?.send(status([want(harness.name, EARLIER_NEXT_ID)]));
     for (let id = 1; id < EARLIER_NEXT_ID; id++)
       peers[0]?.send(rumor(harness.name, id, `text ${id} from before the restart`));
-    await harness.sendUntilHeld(harness.peer(0), rumor('Ann', 1, 'marker rumor'));
+    await harness.sendAndAwaitAck(harness.peer(0), rumor('Ann', 1, 'marker rumor'));
     await harness.runClient({ text: 'after a restart' });
     const published = () => peers.flatMap((peer) => peer.rumors()).find(({ text }) => text === 'after a restart');
-    const came = await harness.expect('I5', "a rumor with the client's message", published);
-    if (came.id < EARLIER_NEXT_ID)
+    const received = await harness.expect('I5', "a rumor with the client's message", published);
+    if (received.id < EARLIER_NEXT_ID)
       throw new ViolationError(
         'I5',
         [`an ID of at least ${EARLIER_NEXT_ID}`, rumor(harness.name, EARLIER_NEXT_ID, 'after a restart')],
-        `ID ${came.id}`,
+        `ID ${received.id}`,
       );
   },
 };
@@ -363,25 +369,25 @@ const restart: Check = {
 /** Next ID that the peers expect from the node, based on the rumors that the node published before its restart. */
 const EARLIER_NEXT_ID = 8;
 
-const collision: Check = {
+const idCollisionCheck: Check = {
   requirements: { I6: 'A node must keep the original text if a rumor ID arrives again with different text.' },
   async run(harness) {
-    const [a, asking] = [harness.peer(0), harness.peer(3)];
-    await harness.sendUntilHeld(a, rumor('Ann', 1, 'the first text'));
+    const [a, requester] = [harness.peer(0), harness.peer(3)];
+    await harness.sendAndAwaitAck(a, rumor('Ann', 1, 'the first text'));
     a.send(rumor('Ann', 1, 'another text'));
-    await harness.sendUntilHeld(a, rumor('Ann', 2, 'the next rumor'));
-    asking.send(status([]));
-    const first = () => asking.rumors().find(({ id }) => id === 1);
-    const right = rumor('Ann', 1, 'the first text');
-    const came = await harness.expect('I6', ['rumor 1 sent to a peer that is missing it', right], first);
-    if (came.text !== 'the first text')
-      throw new ViolationError('I6', ['the first text', right], JSON.stringify(came.text));
+    await harness.sendAndAwaitAck(a, rumor('Ann', 2, 'the next rumor'));
+    requester.send(status([]));
+    const first = () => requester.rumors().find(({ id }) => id === 1);
+    const original = rumor('Ann', 1, 'the first text');
+    const received = await harness.expect('I6', ['rumor 1 sent to a peer that is missing it', original], first);
+    if (received.text !== 'the first text')
+      throw new ViolationError('I6', ['the first text', original], JSON.stringify(received.text));
   },
 };
 
 export const GOSSIP_CHECKS: readonly Check[] = [
-  ...[missing, asking, ending],
-  ...[ids, vector, spreading, drawing, order, acknowledgment],
-  ...[learning, listing],
-  ...[bounds, restart, collision],
+  ...[missingRumorsCheck, statusResponseCheck, inSyncCheck],
+  ...[rumorIdCheck, versionVectorCheck, forwardingCheck, randomPeerCheck, orderingCheck, acknowledgmentCheck],
+  ...[peerDiscoveryCheck, peerListCheck],
+  ...[rumorValidationCheck, restartCheck, idCollisionCheck],
 ];

@@ -4,7 +4,7 @@ import { privateMessage, rumor, simple, status, want } from '../../../core/proto
 import { type Check, expectLine, expectLineAndPeers, type Harness, SyncedPeers } from '../harness/harness.js';
 import { InconclusiveError, ViolationError } from '../requirement.js';
 
-const gossip: Check = {
+const rumorLinesCheck: Check = {
   requirements: {
     O6: 'A node must print a RUMOR line for each new rumor, followed by a PEERS line.',
     O19: 'A node must print duplicate rumors and route rumors in the same format as new rumors.',
@@ -13,40 +13,40 @@ const gossip: Check = {
   },
   async run(harness) {
     const [a, b] = [harness.peer(0), harness.peer(1)];
-    await harness.sendUntilHeld(a, rumor('Ann', 1, 'hello Ann'));
+    await harness.sendAndAwaitAck(a, rumor('Ann', 1, 'hello Ann'));
     await expectLineAndPeers(harness, 'O6', `RUMOR origin Ann from ${a.address} ID 1 contents hello Ann`);
     await expectLine(harness, 'O8', `PEERS ${[0, 1, 2].map((number) => harness.peer(number).address).join(',')}`);
     const isSent = () => harness.lines().some((line) => /^MONGERING with \S+\s*$/.test(line));
     await harness.expect('O9', 'a "MONGERING with …" line', isSent);
-    harness.markKept('O9');
+    harness.markPassed('O9');
     b.send(rumor('Ann', 1, 'hello Ann'));
     await expectLineAndPeers(harness, 'O19', `RUMOR origin Ann from ${b.address} ID 1 contents hello Ann`);
     b.send(rumor('Ann', 2, ''));
     await expectLineAndPeers(harness, 'O19', `RUMOR origin Ann from ${b.address} ID 2 contents`);
-    await harness.sendUntilHeld(b, rumor('Ann', 3, 'again'));
+    await harness.sendAndAwaitAck(b, rumor('Ann', 3, 'again'));
     await expectLine(harness, 'O6', `RUMOR origin Ann from ${b.address} ID 3 contents again`);
   },
 };
 
-const routes: Check = {
+const routeLinesCheck: Check = {
   requirements: { O12: 'A node must print a DSDV line when a newer rumor updates a route, except for route rumors.' },
   async run(harness) {
     const [a, b] = [harness.peer(0), harness.peer(1)];
-    await harness.sendUntilHeld(a, rumor('Ann', 1, 'hello Ann'));
+    await harness.sendAndAwaitAck(a, rumor('Ann', 1, 'hello Ann'));
     await expectLine(harness, 'O12', `DSDV Ann ${a.address}`);
-    await harness.sendUntilHeld(b, rumor('Ann', 2, ''));
+    await harness.sendAndAwaitAck(b, rumor('Ann', 2, ''));
     // Bob's rumor is a marker: its DSDV line follows any output for the route rumor.
-    await harness.sendUntilHeld(b, rumor('Bob', 1, 'hello Bob'));
+    await harness.sendAndAwaitAck(b, rumor('Bob', 1, 'hello Bob'));
     await expectLine(harness, 'O12', `DSDV Bob ${b.address}`);
     const line = `DSDV Ann ${b.address}`;
     if (harness.lines().some((each) => each.trimEnd() === line))
       throw new ViolationError('O12', 'no DSDV line for a route rumor', line);
-    await harness.sendUntilHeld(b, rumor('Ann', 3, 'again'));
+    await harness.sendAndAwaitAck(b, rumor('Ann', 3, 'again'));
     await expectLine(harness, 'O12', line);
   },
 };
 
-const statuses: Check = {
+const statusLinesCheck: Check = {
   requirements: {
     O7: 'A node must print a STATUS line for each Status that it receives, followed by a PEERS line.',
     O11: 'A node must print an IN SYNC WITH line when a peer has the same rumors.',
@@ -54,7 +54,7 @@ const statuses: Check = {
   async run(harness) {
     const a = harness.peer(0);
     const syncedPeers = new SyncedPeers(harness);
-    await syncedPeers.giveRumors(rumor('Ann', 1, 'hello'));
+    await syncedPeers.preloadRumors(rumor('Ann', 1, 'hello'));
     a.send(syncedPeers.vector());
     await expectLine(harness, 'O11', `IN SYNC WITH ${a.address}`);
     a.send(status([want('Ann', 3), want('Bob', 2)]));
@@ -62,19 +62,20 @@ const statuses: Check = {
   },
 };
 
-const coin: Check = {
+const coinLineCheck: Check = {
   requirements: { O10: 'A node must print a FLIPPED COIN line when it forwards a rumor after a coin flip.' },
   async run(harness) {
     const syncedPeers = new SyncedPeers(harness);
     const heads = () => harness.lines().some((line) => /^FLIPPED COIN sending rumor to \S+\s*$/.test(line));
     for (let id = 1; id <= 20 && !heads(); id++) await syncedPeers.spread(rumor('Ann', id, `text ${id}`));
-    const wentOn = syncedPeers.deliveries.length > new Set(syncedPeers.deliveries.map(({ rumor: { id } }) => id)).size;
-    if (!wentOn && !heads()) throw new InconclusiveError('no coin flip came up heads');
+    const wasForwarded =
+      syncedPeers.deliveries.length > new Set(syncedPeers.deliveries.map(({ rumor: { id } }) => id)).size;
+    if (!wasForwarded && !heads()) throw new InconclusiveError('no coin flip came up heads');
     await harness.expect('O10', 'a "FLIPPED COIN sending rumor to …" line', heads);
   },
 };
 
-const order: Check = {
+const lineOrderCheck: Check = {
   requirements: {
     O18: 'A node must print lines in this order: RUMOR, PEERS, DSDV, MONGERING for a rumor, and STATUS, PEERS, IN SYNC WITH for a Status.',
   },
@@ -82,7 +83,7 @@ const order: Check = {
     const a = harness.peer(0);
     a.send(status([]));
     await expectInOrder(harness, ['STATUS', 'PEERS', 'IN SYNC WITH']);
-    await harness.sendUntilHeld(a, rumor('Ann', 1, 'hello'));
+    await harness.sendAndAwaitAck(a, rumor('Ann', 1, 'hello'));
     await expectInOrder(harness, ['RUMOR', 'PEERS', 'DSDV', 'MONGERING']);
   },
 };
@@ -97,13 +98,13 @@ async function expectInOrder(harness: Harness, starts: readonly string[]): Promi
       .findIndex((line) => line.startsWith(start));
   const all = await harness.waitFor(() => first() >= 0 && starts.every((start) => after(start) >= 0));
   if (all === undefined) throw new InconclusiveError(`the node did not print all of these lines: ${starts.join(', ')}`);
-  const places = starts.map(after);
+  const positions = starts.map(after);
   const seen = starts.toSorted((one, other) => after(one) - after(other));
-  if (places.some((place, i) => place < (places[i - 1] ?? 0)))
+  if (positions.some((place, i) => place < (positions[i - 1] ?? 0)))
     throw new ViolationError('O18', starts.join(', '), seen.join(', '));
 }
 
-const texts: Check = {
+const clientLineCheck: Check = {
   requirements: { O3: 'A node must print a CLIENT MESSAGE line for each client message, followed by a PEERS line.' },
   async run(harness) {
     await harness.runClient({ text: 'hello from the client' });
@@ -111,7 +112,7 @@ const texts: Check = {
   },
 };
 
-const privates: Check = {
+const privateLinesCheck: Check = {
   requirements: {
     O4: 'A node must print a CLIENT MESSAGE line with the destination for each private message from a client.',
     O13: 'A node must print a PRIVATE line for each private message that is addressed to it.',
@@ -120,13 +121,13 @@ const privates: Check = {
     const a = harness.peer(0);
     a.send(privateMessage('Zoe', 0, 'for your eyes', harness.name, 4));
     await expectLine(harness, 'O13', 'PRIVATE origin Zoe hop-limit 4 contents for your eyes');
-    await harness.sendUntilHeld(a, rumor('Ann', 1, 'here'));
+    await harness.sendAndAwaitAck(a, rumor('Ann', 1, 'here'));
     await harness.runClient({ text: 'secret', dest: 'Ann' });
     await expectLine(harness, 'O4', 'CLIENT MESSAGE secret dest Ann');
   },
 };
 
-const simples: Check = {
+const simpleLineCheck: Check = {
   requirements: {
     O5: 'A node must print a SIMPLE MESSAGE line for each SimpleMessage that it receives, followed by a PEERS line.',
   },
@@ -138,16 +139,16 @@ const simples: Check = {
   },
 };
 
-const flags: Check = {
+const nodeFlagsCheck: Check = {
   requirements: {
     C2: 'A node must start with the given flags and take part in gossip.',
     P1: 'A node must send packets from its gossip address, because peers identify it by that address.',
   },
   needsSockets: true,
-  run: async (harness) => void (await harness.sendUntilHeld(harness.peer(0), rumor('Ann', 1, 'hello'))),
+  run: async (harness) => void (await harness.sendAndAwaitAck(harness.peer(0), rumor('Ann', 1, 'hello'))),
 };
 
-const client: Check = {
+const clientFlagsCheck: Check = {
   requirements: {
     C4: 'A client must accept -msg, both alone and with -dest.',
     C5: 'A client must reject invalid flag combinations and malformed hashes with exit status 1.',
@@ -156,7 +157,7 @@ const client: Check = {
   async run(harness) {
     const good = await harness.tryClient({ text: 'hello' });
     if (good.status !== 0) throw new InconclusiveError(`the client failed: ${good.lines.at(-1)?.text ?? good.why}`);
-    harness.markKept('C4');
+    harness.markPassed('C4');
     const cases = [
       [{ text: 'x', file: 'y' }, 'ERROR (Bad argument combination)'],
       [{ file: 'y', request: 'no hash' }, 'ERROR (Unable to decode hex hash)'],
@@ -164,22 +165,22 @@ const client: Check = {
     for (const [clientArguments, line] of cases) {
       const { status, lines, why } = await harness.tryClient(clientArguments);
       const texts = lines.map(({ text }) => text.trim());
-      const isRight = status === 1 && texts.includes(line);
-      if (!isRight)
+      const isCorrect = status === 1 && texts.includes(line);
+      if (!isCorrect)
         throw new ViolationError('C5', `${line} and exit status 1`, `${texts.join(' / ') || 'no output'} (${why})`);
     }
   },
 };
 
-export const LINES_CHECKS: readonly Check[] = [
-  gossip,
-  routes,
-  statuses,
-  coin,
-  order,
-  texts,
-  privates,
-  simples,
-  flags,
-  client,
+export const OUTPUT_CHECKS: readonly Check[] = [
+  rumorLinesCheck,
+  routeLinesCheck,
+  statusLinesCheck,
+  coinLineCheck,
+  lineOrderCheck,
+  clientLineCheck,
+  privateLinesCheck,
+  simpleLineCheck,
+  nodeFlagsCheck,
+  clientFlagsCheck,
 ];

@@ -2,38 +2,51 @@
 // (sections G, A and S of docs/protocol.md).
 import { rumor, type Status, simple, status, want } from '../../../core/protocol/packet.js';
 import { LONG_TEXT } from '../fixtures.js';
-import { type Check, type Harness, nextIdIn, type ScriptedPeer, SETTLING, SyncedPeers } from '../harness/harness.js';
-import { hiddenBy, InconclusiveError, type Requirement, timingViolation, ViolationError } from '../requirement.js';
+import {
+  type Check,
+  getNextId,
+  type Harness,
+  type ScriptedPeer,
+  SETTLE_TIME_MS,
+  SyncedPeers,
+} from '../harness/harness.js';
+import {
+  createBlockedError,
+  InconclusiveError,
+  type Requirement,
+  timingViolation,
+  ViolationError,
+} from '../requirement.js';
 
 /** Number of rumors in the coin check. A fair coin comes up tails for all of them with probability 2^-24. */
-const THROWS = 24;
+const COIN_RUMOR_COUNT = 24;
 /**
  * Maximum plausible number of transmissions in the coin check. With a fair coin, each rumor is sent twice on average,
  * so this limit is about ten standard deviations above the expected total.
  */
-const TOO_MANY = THROWS * 5;
+const MAX_TRANSMISSIONS = COIN_RUMOR_COUNT * 5;
 
-const coin: Check = {
+const coinFlipCheck: Check = {
   requirements: {
     G12: 'A node must flip a fair coin when a rumor is acknowledged, and forward the rumor to another peer only on heads.',
   },
   async run(harness) {
     const syncedPeers = new SyncedPeers(harness);
     const first: ScriptedPeer[] = [];
-    for (let id = 1; id <= THROWS; id++) first.push(await syncedPeers.spread(rumor('Ann', id, `text ${id}`)));
-    const tooMany = () => syncedPeers.deliveries.length > TOO_MANY;
-    await syncedPeers.waitUntilQuiet(quietTime(harness), 2 * harness.deadlines.reply, tooMany);
+    for (let id = 1; id <= COIN_RUMOR_COUNT; id++) first.push(await syncedPeers.spread(rumor('Ann', id, `text ${id}`)));
+    const tooMany = () => syncedPeers.deliveries.length > MAX_TRANSMISSIONS;
+    await syncedPeers.waitUntilQuiet(getQuietPeriod(harness), 2 * harness.deadlines.reply, tooMany);
     if (tooMany())
       throw new ViolationError(
         'G12',
         'some coin flips to come up tails, so that mongering stops',
-        `${THROWS} rumors were sent a total of ${syncedPeers.deliveries.length} times`,
+        `${COIN_RUMOR_COUNT} rumors were sent a total of ${syncedPeers.deliveries.length} times`,
       );
-    const wentOn = syncedPeers.deliveries.some(({ peer, rumor: { id } }) => peer !== first[id - 1]);
-    if (!wentOn)
+    const wasForwarded = syncedPeers.deliveries.some(({ peer, rumor: { id } }) => peer !== first[id - 1]);
+    if (!wasForwarded)
       throw timingViolation(
         'G12',
-        `some coin flips to come up heads, so that at least one of ${THROWS} acknowledged rumors is sent to another peer`,
+        `some coin flips to come up heads, so that at least one of ${COIN_RUMOR_COUNT} acknowledged rumors is sent to another peer`,
         harness.deadlines.reply,
       );
   },
@@ -43,16 +56,16 @@ const coin: Check = {
  * Number of acknowledged rumors in the G13 check. A node that flips the coin again on timeout forwards about half of
  * them.
  */
-const ACKNOWLEDGED = 14;
+const ACKED_RUMOR_COUNT = 14;
 
-const once: Check = {
+const singleFlipCheck: Check = {
   requirements: {
     G13: 'A node must not flip the coin again for an acknowledged rumor when the acknowledgment timeout expires.',
   },
   async run(harness) {
     const syncedPeers = new SyncedPeers(harness);
-    for (let id = 1; id <= ACKNOWLEDGED; id++) await syncedPeers.spread(rumor('Ann', id, `text ${id}`));
-    await syncedPeers.expectQuiet(quietTime(harness));
+    for (let id = 1; id <= ACKED_RUMOR_COUNT; id++) await syncedPeers.spread(rumor('Ann', id, `text ${id}`));
+    await syncedPeers.expectQuiet(getQuietPeriod(harness));
     await expectNoMoreRumors(harness, syncedPeers, 'G13');
   },
 };
@@ -63,9 +76,9 @@ const once: Check = {
  */
 async function expectNoMoreRumors(harness: Harness, syncedPeers: SyncedPeers, requirement: Requirement): Promise<void> {
   const before = syncedPeers.deliveries.length;
-  await harness.wait(harness.deadlines.profile.ack * 1.5 + SETTLING);
+  await harness.wait(harness.deadlines.profile.ack * 1.5 + SETTLE_TIME_MS);
   const late = syncedPeers.deliveries.length - before;
-  if (late >= SEVERAL)
+  if (late >= MIN_LATE_RUMORS)
     throw timingViolation(
       requirement,
       'no acknowledged rumor to be forwarded when the acknowledgment timeout expires',
@@ -78,38 +91,38 @@ async function expectNoMoreRumors(harness: Harness, syncedPeers: SyncedPeers, re
  * Returns the period of silence after which all coin flips are assumed to be done, in milliseconds. The period is well
  * below the acknowledgment timeout.
  */
-function quietTime({ deadlines }: Harness): number {
+function getQuietPeriod({ deadlines }: Harness): number {
   return Math.min(300, deadlines.profile.ack / 4);
 }
 /**
  * Minimum number of late rumors that counts as a violation. A single late rumor may be due to a delayed acknowledgment.
  */
-const SEVERAL = 2;
+const MIN_LATE_RUMORS = 2;
 
 /** Number of rumors in the G6 check. A node forwards about half of the rumors that it considers unacknowledged. */
-const TOGETHER = 24;
+const BATCH_RUMOR_COUNT = 24;
 /**
  * Indexes of the receiving peers. With four receivers, the rumors in flight to each peer usually stay within the limit
  * (L2).
  */
 const RECEIVERS = [1, 2, 3, 4];
 
-const together: Check = {
+const cumulativeAckCheck: Check = {
   requirements: { G6: 'A node must treat a Status as an acknowledgment of all rumors that it covers.' },
   setup: { configuredPeers: 1 + RECEIVERS.length },
   async run(harness) {
     const sender = harness.peer(0);
     const receivers = RECEIVERS.map((number) => harness.peer(number));
-    for (let id = 1; id <= TOGETHER; id++) sender.send(rumor('Ann', id, `text ${id}`));
-    const holdsAll = (told: Status) => nextIdIn(told, 'Ann') > TOGETHER;
-    if ((await harness.waitFor(() => sender.statuses().find(holdsAll))) === undefined)
-      throw harness.unacknowledged(sender, 0);
+    for (let id = 1; id <= BATCH_RUMOR_COUNT; id++) sender.send(rumor('Ann', id, `text ${id}`));
+    const coversAll = (reply: Status) => getNextId(reply, 'Ann') > BATCH_RUMOR_COUNT;
+    if ((await harness.waitFor(() => sender.statuses().find(coversAll))) === undefined)
+      throw harness.createMissingAckError(sender, 0);
     const arrived = () => receivers.reduce((sum, peer) => sum + peer.rumors().length, 0);
-    await harness.waitFor(() => arrived() >= TOGETHER, harness.deadlines.profile.ack / 2);
-    if (arrived() < TOGETHER / 2) throw hiddenBy('G3');
-    const syncedPeers = new SyncedPeers(harness, status([want('Ann', TOGETHER + 1)]));
+    await harness.waitFor(() => arrived() >= BATCH_RUMOR_COUNT, harness.deadlines.profile.ack / 2);
+    if (arrived() < BATCH_RUMOR_COUNT / 2) throw createBlockedError('G3');
+    const syncedPeers = new SyncedPeers(harness, status([want('Ann', BATCH_RUMOR_COUNT + 1)]));
     for (const peer of receivers) peer.send(syncedPeers.vector());
-    await syncedPeers.expectQuiet(quietTime(harness));
+    await syncedPeers.expectQuiet(getQuietPeriod(harness));
     await expectNoMoreRumors(harness, syncedPeers, 'G6');
   },
 };
@@ -118,27 +131,27 @@ const together: Check = {
  * Number of unacknowledged rumors in the G7 check. A fair coin comes up tails for all of them with probability 2^-12,
  * and a violation must also recur in several attempts.
  */
-const UNANSWERED = 12;
+const UNACKED_RUMOR_COUNT = 12;
 
-const timeout: Check = {
+const ackTimeoutCheck: Check = {
   requirements: { G7: 'A node must flip the coin when the acknowledgment of a rumor times out.' },
   async run(harness) {
     const [a, ...silent] = [0, 1, 2].map((number) => harness.peer(number));
-    for (let id = 1; id <= UNANSWERED; id++) a?.send(rumor('Ann', id, `text ${id}`));
+    for (let id = 1; id <= UNACKED_RUMOR_COUNT; id++) a?.send(rumor('Ann', id, `text ${id}`));
     const sent = () => [a, ...silent].flatMap((peer) => [...new Set(peer?.rumors().map(({ id }) => id))]);
-    const wentOn = () => new Set(sent()).size < sent().length;
+    const wasForwarded = () => new Set(sent()).size < sent().length;
     // A node may send rumors one at a time, each after the previous rumor times out. Keep waiting while it makes
     // progress.
-    for (let count = -1; !wentOn() && count < sent().length; ) {
+    for (let count = -1; !wasForwarded() && count < sent().length; ) {
       count = sent().length;
       await harness.waitFor(() => sent().length > count, harness.deadlines.afterAckTimeout);
     }
-    const expected = `at least one of ${UNANSWERED} unacknowledged rumors to be sent to another peer`;
-    if (!wentOn()) throw timingViolation('G7', expected, harness.deadlines.afterAckTimeout);
+    const expected = `at least one of ${UNACKED_RUMOR_COUNT} unacknowledged rumors to be sent to another peer`;
+    if (!wasForwarded()) throw timingViolation('G7', expected, harness.deadlines.afterAckTimeout);
   },
 };
 
-const periods: Check = {
+const antiEntropyIntervalCheck: Check = {
   requirements: {
     A1: 'A node must send its Status to a random peer once per anti-entropy interval.',
     A2: 'A node must continue anti-entropy while it handles other traffic.',
@@ -153,8 +166,8 @@ const periods: Check = {
       () => only.statuses().length > 0,
       deadlines.afterPeriods(1),
     );
-    harness.markKept('A1');
-    await harness.sendUntilHeld(only, rumor('Ann', 1, 'something else'));
+    harness.markPassed('A1');
+    await harness.sendAndAwaitAck(only, rumor('Ann', 1, 'something else'));
     await harness.wait(deadlines.profile.ack / 4);
     const mark = only.received.length;
     await harness.expect(
@@ -166,12 +179,12 @@ const periods: Check = {
   },
 };
 
-const answered: Check = {
+const antiEntropyReplyCheck: Check = {
   requirements: { A3: 'A node must handle a reply to its anti-entropy Status like any other Status.' },
   setup: { configuredPeers: 1 },
   async run(harness) {
     const only = harness.peer(0);
-    await harness.sendUntilHeld(only, rumor('Ann', 1, 'hello'));
+    await harness.sendAndAwaitAck(only, rumor('Ann', 1, 'hello'));
     const mark = only.received.length;
     const { deadlines } = harness;
     if ((await harness.waitFor(() => only.statuses(mark)[0], deadlines.afterPeriods(1))) === undefined)
@@ -186,102 +199,106 @@ const answered: Check = {
   },
 };
 
-const own: Check = {
+const simpleBroadcastCheck: Check = {
   requirements: {
     S1: 'In simple mode, a node must send each client message to all peers, with its own name and address.',
   },
   setup: { simple: true },
   async run(harness) {
     await harness.runClient({ text: 'hello' });
-    for (const peer of firstThree(harness)) {
+    for (const peer of getConfiguredPeers(harness)) {
       const expected = ['a SimpleMessage sent to every peer', simple(harness.name, harness.address, 'hello')] as const;
-      const came = await harness.expect('S1', expected, () => peer.packetsOf('simple')[0]);
-      const isRight =
-        came.originalName === harness.name && came.relayPeerAddr === harness.address && came.contents === 'hello';
-      if (!isRight) throw new ViolationError('S1', expected);
+      const received = await harness.expect('S1', expected, () => peer.packetsOf('simple')[0]);
+      const isCorrect =
+        received.originalName === harness.name &&
+        received.relayPeerAddr === harness.address &&
+        received.contents === 'hello';
+      if (!isCorrect) throw new ViolationError('S1', expected);
     }
   },
 };
 
-const forwarding: Check = {
+const simpleForwardingCheck: Check = {
   requirements: {
     S2: 'A node must forward a SimpleMessage to all peers except the sender, with relay_peer_addr set to its own address.',
     S3: 'A node must not forward a SimpleMessage that it originated.',
   },
   setup: { simple: true },
   async run(harness) {
-    const [a, b, c] = firstThree(harness);
+    const [a, b, c] = getConfiguredPeers(harness);
     a.send(simple(harness.name, a.address, 'looped back'));
     a.send(simple('Ann', a.address, LONG_TEXT));
     for (const peer of [b, c]) {
       const forwarded = () => peer.packetsOf('simple').find(({ contents }) => contents === LONG_TEXT);
       const message = simple('Ann', harness.address, LONG_TEXT);
-      const came = await harness.expect(
+      const received = await harness.expect(
         'S2',
         ['the message forwarded to every peer except the sender', message],
         forwarded,
       );
-      if (came.relayPeerAddr !== harness.address)
-        throw new ViolationError('S2', ["the node's own address as relay_peer_addr", message], came.relayPeerAddr);
-      if (came.originalName !== 'Ann')
-        throw new ViolationError('S2', ['an unchanged original_name', message], came.originalName);
+      if (received.relayPeerAddr !== harness.address)
+        throw new ViolationError('S2', ["the node's own address as relay_peer_addr", message], received.relayPeerAddr);
+      if (received.originalName !== 'Ann')
+        throw new ViolationError('S2', ['an unchanged original_name', message], received.originalName);
     }
-    await harness.wait(SETTLING);
+    await harness.wait(SETTLE_TIME_MS);
     if (a.packetsOf('simple').some(({ contents }) => contents === LONG_TEXT))
       throw new ViolationError('S2', 'the message not to be sent back to its sender');
-    harness.markKept('S2');
-    const goesRound = [a, b, c].some((peer) =>
+    harness.markPassed('S2');
+    const isLooping = [a, b, c].some((peer) =>
       peer.packetsOf('simple').some(({ contents }) => contents === 'looped back'),
     );
-    if (goesRound) throw new ViolationError('S3', 'the node not to forward its own message');
+    if (isLooping) throw new ViolationError('S3', 'the node not to forward its own message');
   },
 };
 
-const silence: Check = {
+const simpleNoGossipCheck: Check = {
   requirements: {
     S4: 'In simple mode, a node must not send Status packets or route rumors, regardless of its other flags.',
   },
   setup: { simple: true, rtimer: 1 },
   async run(harness) {
     await harness.wait(harness.deadlines.profile.antiEntropy * 2 + 1_000);
-    const others = firstThree(harness).flatMap((peer) => peer.packets().filter(({ kind }) => kind !== 'simple'));
+    const others = getConfiguredPeers(harness).flatMap((peer) =>
+      peer.packets().filter(({ kind }) => kind !== 'simple'),
+    );
     if (others.length > 0) throw new ViolationError('S4', 'only SimpleMessage packets');
   },
 };
 
-const otherMode: Check = {
+const simpleDropsRumorsCheck: Check = {
   requirements: { S5: 'In simple mode, a node must drop all packets except SimpleMessages.' },
   setup: { simple: true },
   async run(harness) {
-    const [a, b] = firstThree(harness);
+    const [a, b] = getConfiguredPeers(harness);
     a.send(rumor('Ann', 1, 'a rumor'));
     a.send(simple('Ann', a.address, 'hello'));
     const forwarded = await harness.waitFor(() => b.packetsOf('simple')[0]);
     if (forwarded === undefined) throw new InconclusiveError('the node does not forward simple messages');
-    await harness.wait(SETTLING);
-    if (firstThree(harness).some((peer) => peer.packets().some(({ kind }) => kind !== 'simple')))
+    await harness.wait(SETTLE_TIME_MS);
+    if (getConfiguredPeers(harness).some((peer) => peer.packets().some(({ kind }) => kind !== 'simple')))
       throw new ViolationError('S5', 'the node to drop the rumor');
   },
 };
 
-const gossipMode: Check = {
+const gossipDropsSimpleCheck: Check = {
   requirements: { S5: 'Outside simple mode, a node must drop SimpleMessages.' },
   async run(harness) {
-    const [a] = firstThree(harness);
+    const [a] = getConfiguredPeers(harness);
     a.send(simple('Ann', a.address, 'hello'));
-    await harness.sendUntilHeld(a, rumor('Ann', 1, 'x'));
-    await harness.wait(SETTLING);
-    if (firstThree(harness).some((peer) => peer.packetsOf('simple').length > 0))
+    await harness.sendAndAwaitAck(a, rumor('Ann', 1, 'x'));
+    await harness.wait(SETTLE_TIME_MS);
+    if (getConfiguredPeers(harness).some((peer) => peer.packetsOf('simple').length > 0))
       throw new ViolationError('S5', 'the node to drop the SimpleMessage');
   },
 };
 
-function firstThree(harness: Harness): readonly [ScriptedPeer, ScriptedPeer, ScriptedPeer] {
+function getConfiguredPeers(harness: Harness): readonly [ScriptedPeer, ScriptedPeer, ScriptedPeer] {
   return [harness.peer(0), harness.peer(1), harness.peer(2)];
 }
 
-export const SPREADING_CHECKS: readonly Check[] = [
-  ...[periods, answered],
-  ...[coin, once, together, timeout],
-  ...[own, forwarding, silence, otherMode, gossipMode],
+export const DISSEMINATION_CHECKS: readonly Check[] = [
+  ...[antiEntropyIntervalCheck, antiEntropyReplyCheck],
+  ...[coinFlipCheck, singleFlipCheck, cumulativeAckCheck, ackTimeoutCheck],
+  ...[simpleBroadcastCheck, simpleForwardingCheck, simpleNoGossipCheck, simpleDropsRumorsCheck, gossipDropsSimpleCheck],
 ];

@@ -1,13 +1,13 @@
 // Conformance checks for route rumors, the routing table and private messages (sections R and M of docs/protocol.md).
 
 import { type PrivateMessage, privateMessage, rumor } from '../../../core/protocol/packet.js';
-import { type Check, type Harness, type ScriptedPeer, SETTLING, SyncedPeers } from '../harness/harness.js';
+import { type Check, type Harness, type ScriptedPeer, SETTLE_TIME_MS, SyncedPeers } from '../harness/harness.js';
 import { InconclusiveError, timingViolation, ViolationError } from '../requirement.js';
 
 /** Interval between route rumors with `-rtimer=1`, in milliseconds. */
-const PERIOD = 1_000;
+const ROUTE_RUMOR_INTERVAL_MS = 1_000;
 
-const routeRumors: Check = {
+const routeRumorCheck: Check = {
   requirements: {
     R1: 'A node must assign a new ID to each route rumor.',
     R2: 'A node must send a route rumor at startup and then every -rtimer seconds.',
@@ -18,25 +18,40 @@ const routeRumors: Check = {
     const syncedPeers = new SyncedPeers(harness);
     const own = () => syncedPeers.deliveries.filter(({ rumor }) => rumor.origin === harness.name && rumor.text === '');
     const ids = () => [...new Set(own().map(({ rumor }) => rumor.id))].sort((one, other) => one - other);
-    await harness.expect('R2', 'a route rumor after startup', () => ids().length > 0, PERIOD + harness.deadlines.reply);
-    const began = harness.now;
+    await harness.expect(
+      'R2',
+      'a route rumor after startup',
+      () => ids().length > 0,
+      ROUTE_RUMOR_INTERVAL_MS + harness.deadlines.reply,
+    );
+    const startedAt = harness.now;
     const more = await harness.waitFor(() => ids().length > 2, 3 * harness.deadlines.reply);
     if (more === undefined && ids().length === 1 && own().length > 2)
       throw new ViolationError('R1', 'a new ID in every route rumor', `ID ${ids()[0]} every time`);
     if (more === undefined)
-      throw timingViolation('R2', 'two more route rumors, one per second', PERIOD, `${ids().length} in total`);
-    harness.markKept('R2');
+      throw timingViolation(
+        'R2',
+        'two more route rumors, one per second',
+        ROUTE_RUMOR_INTERVAL_MS,
+        `${ids().length} in total`,
+      );
+    harness.markPassed('R2');
     if (ids()[0] !== 1 || ids().some((id, i) => id !== i + 1))
       throw new ViolationError('R1', 'IDs 1, 2, 3', `IDs ${ids().join(', ')}`);
-    harness.markKept('R1');
-    await harness.wait(PERIOD);
-    const most = 3 + (harness.now - began) / PERIOD;
-    if (ids().length > most)
-      throw timingViolation('B7', `at most ${Math.floor(most)} route rumors by now`, PERIOD, `${ids().length}`);
+    harness.markPassed('R1');
+    await harness.wait(ROUTE_RUMOR_INTERVAL_MS);
+    const maxCount = 3 + (harness.now - startedAt) / ROUTE_RUMOR_INTERVAL_MS;
+    if (ids().length > maxCount)
+      throw timingViolation(
+        'B7',
+        `at most ${Math.floor(maxCount)} route rumors by now`,
+        ROUTE_RUMOR_INTERVAL_MS,
+        `${ids().length}`,
+      );
   },
 };
 
-const table: Check = {
+const routingTableCheck: Check = {
   requirements: {
     R3: "A node must route to an origin through the neighbor that delivered the origin's newest rumor, ignoring older rumors.",
     M1: 'A node must forward a private message to the next hop in its routing table.',
@@ -44,18 +59,18 @@ const table: Check = {
   },
   async run(harness) {
     const [a, b, c] = [harness.peer(0), harness.peer(1), harness.peer(2)];
-    await sendRumorOfAnn(harness, a, 1);
+    await sendAnnRumor(harness, a, 1);
     await expectForwarded(harness, 'M1', a, 'via the only route');
-    await sendRumorOfAnn(harness, b, 2);
+    await sendAnnRumor(harness, b, 2);
     await expectForwarded(harness, 'R3', b, 'via the newer route');
     c.send(rumor('Ann', 1, 'text 1'));
-    await harness.sendUntilHeld(c, rumor('Bob', 1, 'x'));
+    await harness.sendAndAwaitAck(c, rumor('Bob', 1, 'x'));
     await expectForwarded(harness, 'R3', b, 'not via the older route');
   },
 };
 
-async function sendRumorOfAnn(harness: Harness, from: ScriptedPeer, id: number): Promise<void> {
-  await harness.sendUntilHeld(from, rumor('Ann', id, `text ${id}`));
+async function sendAnnRumor(harness: Harness, from: ScriptedPeer, id: number): Promise<void> {
+  await harness.sendAndAwaitAck(from, rumor('Ann', id, `text ${id}`));
 }
 
 /**
@@ -74,9 +89,9 @@ async function expectForwarded(
     `the private message forwarded to ${nextHop.address} (the peer that delivered Ann's newest rumor)`,
     onward,
   ] as const;
-  const came = await harness.expect(requirement, expected, () => findPrivateMessage(nextHop, text));
-  if (came.hopLimit !== 6)
-    throw new ViolationError('M2', ['the hop limit decremented from 7 to 6', onward], `hop limit ${came.hopLimit}`);
+  const received = await harness.expect(requirement, expected, () => findPrivateMessage(nextHop, text));
+  if (received.hopLimit !== 6)
+    throw new ViolationError('M2', ['the hop limit decremented from 7 to 6', onward], `hop limit ${received.hopLimit}`);
 }
 
 function findPrivateMessage(peer: ScriptedPeer, text: string): PrivateMessage | undefined {
@@ -95,7 +110,7 @@ export const HOP_LIMIT_CHECK: Check = {
   },
   async run(harness) {
     const [a, b] = [harness.peer(0), harness.peer(1)];
-    await sendRumorOfAnn(harness, a, 1);
+    await sendAnnRumor(harness, a, 1);
     a.send(rumor(harness.name, 5, 'from before the restart'));
     b.send(privateMessage('Zoe', 0, 'no hops left', 'Ann', 0));
     b.send(privateMessage('Zoe', 0, 'for the node', harness.name, 0));
@@ -104,7 +119,7 @@ export const HOP_LIMIT_CHECK: Check = {
     b.send(privateMessage('Zoe', 0, 'two hops left', 'Ann', 2));
     const last = await harness.waitFor(() => findPrivateMessage(a, 'two hops left'));
     if (last === undefined) throw new InconclusiveError('the node does not forward private messages');
-    await harness.wait(SETTLING);
+    await harness.wait(SETTLE_TIME_MS);
     const everywhere = [0, 1, 2, 3, 4, 5].map((number) => harness.peer(number));
     const isSent = (text: string) => everywhere.some((peer) => findPrivateMessage(peer, text) !== undefined);
     if (isSent('no hops left'))
@@ -115,7 +130,7 @@ export const HOP_LIMIT_CHECK: Check = {
         ['the hop limit decremented from 2 to 1', privateMessage('Zoe', 0, 'two hops left', 'Ann', 1)],
         `hop limit ${last.hopLimit}`,
       );
-    harness.markKept('M3');
+    harness.markPassed('M3');
     if (isSent('for the node') || isSent('with hops left'))
       throw new ViolationError('M6', 'the node not to forward messages that are addressed to it');
     const printed = () =>
@@ -124,7 +139,7 @@ export const HOP_LIMIT_CHECK: Check = {
   },
 };
 
-const source: Check = {
+const privateSendCheck: Check = {
   requirements: {
     M1: "A node must send a client's private message to the neighbor that delivered a rumor from the destination.",
     M2: 'A node must send its own private messages with a hop limit of 9 (or 10 in 2018).',
@@ -134,20 +149,20 @@ const source: Check = {
   async run(harness) {
     const [a, b, c] = [harness.peer(0), harness.peer(1), harness.peer(2)];
     await harness.tryClient({ text: 'to nobody', dest: 'Nobody' });
-    await sendRumorOfAnn(harness, a, 1);
+    await sendAnnRumor(harness, a, 1);
     await harness.runClient({ text: 'to Ann', dest: 'Ann' });
-    const came = await harness.waitFor(() => findPrivateMessage(a, 'to Ann'));
-    const right = privateMessage(harness.name, 0, 'to Ann', 'Ann', 9);
-    const way = "the client's private message sent to the neighbor that delivered Ann's rumor";
-    if (came === undefined) throw timingViolation('M1', [way, right], harness.deadlines.reply);
-    if (!harness.deadlines.isSourceHopLimit(came.hopLimit))
-      throw new ViolationError('M2', ['hop limit 9', right], `hop limit ${came.hopLimit}`);
-    harness.markKept('M1', 'M2');
-    if (came.id !== 0) throw new ViolationError('M8', ['ID 0', right], `ID ${came.id}`);
-    harness.markKept('M8');
+    const received = await harness.waitFor(() => findPrivateMessage(a, 'to Ann'));
+    const expectedPacket = privateMessage(harness.name, 0, 'to Ann', 'Ann', 9);
+    const description = "the client's private message sent to the neighbor that delivered Ann's rumor";
+    if (received === undefined) throw timingViolation('M1', [description, expectedPacket], harness.deadlines.reply);
+    if (!harness.deadlines.isSourceHopLimit(received.hopLimit))
+      throw new ViolationError('M2', ['hop limit 9', expectedPacket], `hop limit ${received.hopLimit}`);
+    harness.markPassed('M1', 'M2');
+    if (received.id !== 0) throw new ViolationError('M8', ['ID 0', expectedPacket], `ID ${received.id}`);
+    harness.markPassed('M8');
     if ([a, b, c].some((peer) => findPrivateMessage(peer, 'to nobody') !== undefined))
       throw new ViolationError('M4', 'no message to be sent to a destination without a route');
   },
 };
 
-export const ROUTING_CHECKS: readonly Check[] = [routeRumors, table, HOP_LIMIT_CHECK, source];
+export const ROUTING_CHECKS: readonly Check[] = [routeRumorCheck, routingTableCheck, HOP_LIMIT_CHECK, privateSendCheck];

@@ -4,31 +4,31 @@ import { dataRequest, rumor, status, want } from '../../../core/protocol/packet.
 import { Random } from '../../../core/protocol/random.js';
 import { encode } from '../../../wire/codec.js';
 import { concatFields, messageField, stringField, varintField } from '../fixtures.js';
-import { type Check, type Harness, nextIdIn } from '../harness/harness.js';
+import { type Check, getNextId, type Harness } from '../harness/harness.js';
 import { timingViolation, ViolationError } from '../requirement.js';
 
-const LONG = 'x'.repeat(3_000);
+const LARGE_PAYLOAD = 'x'.repeat(3_000);
 
 /** Detects nodes that decode stale bytes that an earlier, longer datagram left in their receive buffer. */
-const exactLength: Check = {
+const staleBufferCheck: Check = {
   requirements: { W8: 'A node must decode only the bytes that it received, not leftovers from an earlier datagram.' },
   async run(harness) {
     const [a, newcomer] = [harness.peer(0), harness.peer(3)];
-    await harness.sendUntilHeld(a, rumor('Ann', 1, LONG));
+    await harness.sendAndAwaitAck(a, rumor('Ann', 1, LARGE_PAYLOAD));
     const mark = a.received.length;
     a.send(rumor('Bob', 1, 'short'));
-    const isHeld = () => a.statuses(mark).some((told) => nextIdIn(told, 'Bob') === 2);
-    await harness.expect('W8', 'a Status that acknowledges the short rumor', isHeld);
+    const isAcknowledged = () => a.statuses(mark).some((reply) => getNextId(reply, 'Bob') === 2);
+    await harness.expect('W8', 'a Status that acknowledges the short rumor', isAcknowledged);
     newcomer.send(status([want('Ann', 2)]));
-    const asked = () => newcomer.rumors().find(({ origin }) => origin === 'Bob');
-    const forwarded = await harness.waitFor(asked);
+    const findForwarded = () => newcomer.rumors().find(({ origin }) => origin === 'Bob');
+    const forwarded = await harness.waitFor(findForwarded);
     if (forwarded !== undefined && forwarded.text !== 'short')
       throw new ViolationError('W8', ['the short rumor with its text unchanged', rumor('Bob', 1, 'short')]);
   },
   needsSockets: true,
 };
 
-const reading: Check = {
+const lenientDecodingCheck: Check = {
   requirements: {
     W9: 'A node must treat missing fields as empty and skip unknown fields.',
     W14: 'A node must accept varints that are longer than necessary.',
@@ -46,14 +46,14 @@ const reading: Check = {
     for (const [requirement, origin, bytes] of cases) {
       const mark = a.received.length;
       a.sendBytes(new Uint8Array(bytes));
-      const took = () => a.statuses(mark).find((told) => nextIdIn(told, origin) === 2);
-      await harness.expect(requirement, `a Status that acknowledges the rumor from ${origin}`, took);
-      harness.markKept(requirement);
+      const findAck = () => a.statuses(mark).find((reply) => getNextId(reply, origin) === 2);
+      await harness.expect(requirement, `a Status that acknowledges the rumor from ${origin}`, findAck);
+      harness.markPassed(requirement);
     }
   },
 };
 
-const severalMessages: Check = {
+const multipleMessagesCheck: Check = {
   requirements: { W3: 'A node must drop a packet that contains more than one message.' },
   setup: { hasUnusualInput: true },
   async run(harness) {
@@ -62,8 +62,8 @@ const severalMessages: Check = {
     a.sendBytes(new Uint8Array(two.flatMap((bytes) => [...bytes])));
     const again = encode(rumor('Two', 1, 'y'), 'course');
     a.sendBytes(new Uint8Array([...again, ...again]));
-    const told = await harness.sendUntilHeld(a, rumor('Ann', 1, 'x'));
-    if (nextIdIn(told, 'Two') !== 1)
+    const reply = await harness.sendAndAwaitAck(a, rumor('Ann', 1, 'x'));
+    if (getNextId(reply, 'Two') !== 1)
       throw new ViolationError('W3', [
         'the node to discard a packet that contains two messages',
         status([want('Ann', 2)]),
@@ -71,7 +71,7 @@ const severalMessages: Check = {
   },
 };
 
-const MALFORMED: readonly (readonly [what: string, bytes: readonly number[]])[] = [
+const MALFORMED_DATAGRAMS: readonly (readonly [what: string, bytes: readonly number[]])[] = [
   ['an empty datagram', []],
   ['one byte', [0x12]],
   ['one byte', [0xff]],
@@ -88,9 +88,9 @@ const MALFORMED: readonly (readonly [what: string, bytes: readonly number[]])[] 
   ['a search request without fields', messageField(7)],
   ['a search reply without fields', messageField(8)],
 ];
-const RANDOM_DATAGRAMS = 200;
+const RANDOM_DATAGRAM_COUNT = 200;
 
-const survival: Check = {
+const malformedInputCheck: Check = {
   requirements: {
     B1: 'A node must keep running after any datagram, and must not store malformed data.',
     W12: 'A node must ignore malformed datagrams.',
@@ -98,20 +98,20 @@ const survival: Check = {
     B6: 'A node must not let IDs near 2³² wrap around.',
   },
   setup: { hasUnusualInput: true },
-  brokenByCrash: 'B1',
+  violatedByCrash: 'B1',
   async run(harness) {
     const a = harness.peer(0);
-    for (const [, bytes] of MALFORMED) a.sendBytes(new Uint8Array(bytes));
+    for (const [, bytes] of MALFORMED_DATAGRAMS) a.sendBytes(new Uint8Array(bytes));
     // Every proper prefix of an encoded rumor is malformed.
     const whole = encode(rumor('Cut', 1, 'a message to be truncated'), 'course');
     for (let length = 1; length < whole.length; length++) a.sendBytes(whole.subarray(0, length));
     for (const bytes of randomDatagrams()) a.sendBytes(bytes);
     a.send(rumor('Ann', 4_294_967_294, 'near the maximum ID'));
-    const answer = await waitForSignOfLife(harness);
+    const answer = await waitUntilResponsive(harness);
     if (answer.want.some(({ identifier }) => identifier === 'Bad' || identifier === 'Cut')) {
       throw new ViolationError('W12', 'a Status without the origin of a malformed rumor');
     }
-    harness.markKept('B1', 'W12');
+    harness.markPassed('B1', 'W12');
     const empty = [0, 1, 2].some((number) =>
       harness
         .peer(number)
@@ -119,12 +119,12 @@ const survival: Check = {
         .some(({ text }) => text === ''),
     );
     if (empty) throw new ViolationError('B3', 'no empty message to be sent');
-    harness.markKept('B3');
-    if (nextIdIn(answer, 'Ann') !== 2)
+    harness.markPassed('B3');
+    if (getNextId(answer, 'Ann') !== 2)
       throw new ViolationError(
         'B6',
         ['next ID 2 for Ann', status([want('Ann', 2)])],
-        `next ID ${nextIdIn(answer, 'Ann')}`,
+        `next ID ${getNextId(answer, 'Ann')}`,
       );
   },
 };
@@ -132,7 +132,7 @@ const survival: Check = {
 /** Returns malformed datagrams with pseudorandom contents. The seed is fixed, so every attempt sends the same bytes. */
 function randomDatagrams(): readonly Uint8Array[] {
   const random = new Random(7);
-  return Array.from({ length: RANDOM_DATAGRAMS }, () => {
+  return Array.from({ length: RANDOM_DATAGRAM_COUNT }, () => {
     const bytes = Uint8Array.from({ length: 2 + random.below(40) }, () => random.below(256));
     bytes[0] = 0x12; // Tag of the rumor field.
     bytes[1] = bytes.length; // A length that exceeds the remaining data by two bytes.
@@ -140,19 +140,20 @@ function randomDatagrams(): readonly Uint8Array[] {
   });
 }
 
-async function waitForSignOfLife(harness: Harness) {
+async function waitUntilResponsive(harness: Harness) {
   const a = harness.peer(0);
   const mark = a.received.length;
   // Retry because the preceding flood may have overflowed the node's receive buffer.
   for (let attempt = 0; attempt < 5; attempt++) {
     a.send(rumor('Ann', 1, 'still there?'));
     const answer = await harness.waitFor(
-      () => a.statuses(mark).find((each) => nextIdIn(each, 'Ann') >= 2),
+      () => a.statuses(mark).find((each) => getNextId(each, 'Ann') >= 2),
       harness.deadlines.reply / 2,
     );
     if (answer !== undefined) return answer;
   }
-  if (a.statuses(mark).length > 0 || hasTaken(harness, 'still there?')) throw harness.unacknowledged(a, mark);
+  if (a.statuses(mark).length > 0 || hasProcessed(harness, 'still there?'))
+    throw harness.createMissingAckError(a, mark);
   throw timingViolation(
     'B1',
     'the node to keep responding after malformed datagrams',
@@ -165,20 +166,26 @@ async function waitForSignOfLife(harness: Harness) {
  * Returns whether the node has printed or forwarded `text`, which proves that the node is alive even if it sent no
  * acknowledgment.
  */
-function hasTaken(harness: Harness, text: string): boolean {
+function hasProcessed(harness: Harness, text: string): boolean {
   const isForwarded = harness.peers.some((peer) => peer.rumors().some((rumor) => rumor.text === text));
   return isForwarded || harness.lines().some((line) => line.includes(text));
 }
 
-const requests: Check = {
+const unknownHashCheck: Check = {
   requirements: { B4: 'A node must keep running after a request for data that it does not have.' },
-  brokenByCrash: 'B4',
+  violatedByCrash: 'B4',
   async run(harness) {
     const a = harness.peer(0);
     for (const bytes of [0, 31, 32, 64]) a.send(dataRequest('Ann', harness.name, 9, new Uint8Array(bytes)));
     a.send(status([]));
-    await harness.sendUntilHeld(a, rumor('Ann', 1, 'still there?'));
+    await harness.sendAndAwaitAck(a, rumor('Ann', 1, 'still there?'));
   },
 };
 
-export const WIRE_CHECKS: readonly Check[] = [exactLength, reading, severalMessages, survival, requests];
+export const WIRE_CHECKS: readonly Check[] = [
+  staleBufferCheck,
+  lenientDecodingCheck,
+  multipleMessagesCheck,
+  malformedInputCheck,
+  unknownHashCheck,
+];

@@ -21,7 +21,13 @@ import { findBuiltProgram } from '../../../testbed/supervisor/built-program.js';
 import { programFailed } from '../../../testbed/supervisor/process-handle.js';
 import type { ProcessExit } from '../../../testbed/supervisor/protocol.js';
 import { type Bundle, decode, encode } from '../../../wire/codec.js';
-import { type Expectation, hiddenBy, InconclusiveError, type Requirement, timingViolation } from '../requirement.js';
+import {
+  createBlockedError,
+  type Expectation,
+  InconclusiveError,
+  type Requirement,
+  timingViolation,
+} from '../requirement.js';
 
 /** Options for starting the node under test in one check. */
 export interface CheckSetup {
@@ -35,7 +41,7 @@ export interface CheckSetup {
   /** Interval between the node's route rumors, in seconds. */
   readonly rtimer?: number;
   /** Whether to include the node's own address in its configured peers. */
-  readonly ownAddress?: boolean;
+  readonly includesOwnAddress?: boolean;
   /** Whether to create `SHARED_FILES` in the node's working directory. */
   readonly sharesFiles?: true;
   /**
@@ -53,7 +59,7 @@ export interface Check {
   /** Whether the check needs features that a stdio node lacks: sockets, flags, a client program or files. */
   readonly needsSockets?: true;
   /** Requirement that counts as violated if the node exits during this check. */
-  readonly brokenByCrash?: Requirement;
+  readonly violatedByCrash?: Requirement;
   /**
    * Runs the check. Resolves if the node meets all of the check's requirements.
    *
@@ -64,9 +70,9 @@ export interface Check {
 }
 
 /** Name that the harness assigns to the node under test. */
-export const NAME = 'Tested';
+export const TESTED_NODE_NAME = 'Tested';
 /** Number of scripted peers in each harness. */
-export const PEERS = 7;
+export const SCRIPTED_PEER_COUNT = 7;
 
 /** The program under test, with the commands and deadlines that the harness uses for it. */
 export interface HarnessOptions {
@@ -85,7 +91,11 @@ export interface HarnessOptions {
  *
  * @throws PeersterError with code INVALID_SETTING if the node or client command is invalid.
  */
-export function harnessOptionsFor(program: ExternalProgram, profile: Profile, signal?: AbortSignal): HarnessOptions {
+export function createHarnessOptions(
+  program: ExternalProgram,
+  profile: CourseProfile,
+  signal?: AbortSignal,
+): HarnessOptions {
   return {
     program,
     node: parseNodeTemplate(program.node),
@@ -99,30 +109,30 @@ export function harnessOptionsFor(program: ExternalProgram, profile: Profile, si
  * Returns the peers to pass to the node at startup. The list includes the node's own address (`own`) if the setup
  * requests it.
  */
-export function configuredPeers<T>(
-  { configuredPeers = 3, ownAddress = false }: CheckSetup,
+export function selectConfiguredPeers<T>(
+  { configuredPeers = 3, includesOwnAddress = false }: CheckSetup,
   own: T,
   peers: readonly T[],
 ): readonly T[] {
   const configured = peers.slice(0, configuredPeers);
-  return ownAddress ? configured.toSpliced(1, 0, own) : configured;
+  return includesOwnAddress ? configured.toSpliced(1, 0, own) : configured;
 }
 
 /** An event in a check: a datagram between a scripted peer and the node, an output line, or a client command. */
-type Happening =
+type TranscriptEvent =
   /** A datagram that `peer` sent or received. For a received datagram, `source` is the sender's address. */
   | { readonly kind: 'sent' | 'received'; readonly peer: string; readonly bytes: Uint8Array; readonly source?: string }
   | { readonly kind: 'line' | 'client'; readonly text: string };
 
 /** A transcript event with its time (`at`), in milliseconds since the start of the attempt. */
-export type TranscriptEntry = Happening & { readonly at: number };
+export type TranscriptEntry = TranscriptEvent & { readonly at: number };
 
 /**
  * Controls the node under test, its scripted peers and its client during one attempt of a check. Subclasses provide the
  * transport and the clock.
  */
 export abstract class Harness {
-  readonly name = NAME;
+  readonly name = TESTED_NODE_NAME;
   readonly deadlines: Deadlines;
   /** All scripted peers. The node's configured peers come first, in the order in which they were passed to the node. */
   readonly peers: readonly ScriptedPeer[];
@@ -131,9 +141,9 @@ export abstract class Harness {
   /**
    * Requirements that have already passed. They still count as passed if the check fails later on another requirement.
    */
-  readonly kept = new Set<Requirement>();
+  readonly passed = new Set<Requirement>();
   /** Description of how the node exited, or undefined while the node is running. */
-  endReason: string | undefined;
+  exitReason: string | undefined;
   /**
    * Error messages, including the last output lines, for a node that exited or a client that failed to publish a
    * message.
@@ -159,7 +169,7 @@ export abstract class Harness {
         this.record({ kind: 'sent', peer: each, bytes });
         this.send(bytes, number);
       };
-      return new ScriptedPeer(each, send, (ms, act) => this.after(ms, act));
+      return new ScriptedPeer(each, send, (ms, callback) => this.after(ms, callback));
     });
   }
 
@@ -174,16 +184,16 @@ export abstract class Harness {
   /** Sends a datagram to the node from the scripted peer with index `from`. */
   protected abstract send(bytes: Uint8Array, from: number): void;
   /** Waits, or advances virtual time, until the next event or for at most `ms` milliseconds. */
-  protected abstract pass(ms: number): Promise<void>;
+  protected abstract waitForEvent(ms: number): Promise<void>;
   /** Schedules a callback to run after `ms` milliseconds. Returns a function that cancels the callback. */
-  protected abstract after(ms: number, act: () => void): () => void;
+  protected abstract after(ms: number, callback: () => void): () => void;
   /** Runs a client command and returns its exit status and output, even if the command fails. */
   abstract tryClient(call: ClientCall): Promise<ProcessExit>;
   /**
    * Name, for error messages, of the program that handles client commands. Undefined if Peerster's own client handles
    * them, because that client is not under test.
    */
-  protected abstract readonly checkedClient: 'the client' | 'the node' | undefined;
+  protected abstract readonly clientUnderTest: 'the client' | 'the node' | undefined;
   abstract close(): Promise<void>;
 
   /** Longest event-loop stall of the checker process during this attempt, in milliseconds. */
@@ -192,7 +202,7 @@ export abstract class Harness {
   }
 
   /** Returns whether another process occupies one of the node's ports. Call this method only after `close`. */
-  async wasHindered(): Promise<boolean> {
+  async hasPortConflict(): Promise<boolean> {
     return false;
   }
 
@@ -216,8 +226,8 @@ export abstract class Harness {
     return this.printed.slice(from);
   }
 
-  markKept(...requirements: readonly Requirement[]): void {
-    for (const requirement of requirements) this.kept.add(requirement);
+  markPassed(...requirements: readonly Requirement[]): void {
+    for (const requirement of requirements) this.passed.add(requirement);
   }
 
   /**
@@ -234,7 +244,7 @@ export abstract class Harness {
       const left = end - this.now;
       if (left <= 0) return undefined;
       this.checkRunning();
-      await this.pass(Math.min(left, LONGEST_WAIT));
+      await this.waitForEvent(Math.min(left, ABORT_POLL_INTERVAL_MS));
     }
   }
 
@@ -247,8 +257,8 @@ export abstract class Harness {
   ): Promise<T> {
     const found = await this.waitFor(probe, ms);
     if (found !== undefined) return found;
-    const [words, packet] = typeof expected === 'string' ? [expected] : expected;
-    const inTime = `${words} within ${ms} ms`;
+    const [description, packet] = typeof expected === 'string' ? [expected] : expected;
+    const inTime = `${description} within ${ms} ms`;
     throw timingViolation(requirement, packet === undefined ? inTime : [inTime, packet], ms);
   }
 
@@ -259,9 +269,9 @@ export abstract class Harness {
   /** Throws InconclusiveError if the node has exited or the run has been aborted. */
   checkRunning(): void {
     if (this.options.signal?.aborted === true) throw new InconclusiveError('the run was interrupted');
-    if (this.endReason !== undefined)
+    if (this.exitReason !== undefined)
       throw new InconclusiveError(
-        `the node is no longer running: ${[this.endReason, ...this.lines().slice(-3)].join(': ')}`,
+        `the node is no longer running: ${[this.exitReason, ...this.lines().slice(-3)].join(': ')}`,
       );
   }
 
@@ -269,8 +279,8 @@ export abstract class Harness {
    * Returns the error for a rumor that the node did not acknowledge. The cause is G5 if `peer` has received no Status
    * since datagram index `from`, or G2 if the Status packets did not cover the rumor.
    */
-  unacknowledged(peer: ScriptedPeer, from: number): InconclusiveError {
-    return hiddenBy(peer.statuses(from).length > 0 ? 'G2' : 'G5');
+  createMissingAckError(peer: ScriptedPeer, from: number): InconclusiveError {
+    return createBlockedError(peer.statuses(from).length > 0 ? 'G2' : 'G5');
   }
 
   /**
@@ -278,13 +288,13 @@ export abstract class Harness {
    *
    * @throws InconclusiveError if no acknowledgment arrives in time.
    */
-  async sendUntilHeld(peer: ScriptedPeer, rumor: Rumor): Promise<Status> {
+  async sendAndAwaitAck(peer: ScriptedPeer, rumor: Rumor): Promise<Status> {
     const from = peer.received.length;
     peer.send(rumor);
     const status = await this.waitFor(() =>
-      peer.statuses(from).find((each) => nextIdIn(each, rumor.origin) === rumor.id + 1),
+      peer.statuses(from).find((each) => getNextId(each, rumor.origin) === rumor.id + 1),
     );
-    if (status === undefined) throw this.unacknowledged(peer, from);
+    if (status === undefined) throw this.createMissingAckError(peer, from);
     return status;
   }
 
@@ -297,12 +307,12 @@ export abstract class Harness {
   async runClient(call: ClientCall): Promise<void> {
     const exit = await this.tryClient(call);
     if (exit.status === 0) return;
-    const { checkedClient } = this;
-    if (checkedClient !== undefined && Object.keys(call).join() === 'text')
-      this.failures.push(programFailed(checkedClient, exit).message);
+    const { clientUnderTest } = this;
+    if (clientUnderTest !== undefined && Object.keys(call).join() === 'text')
+      this.failures.push(programFailed(clientUnderTest, exit).message);
     const reason = exit.lines.at(-1)?.text ?? exit.why;
     throw new InconclusiveError(
-      checkedClient === 'the node'
+      clientUnderTest === 'the node'
         ? `the node rejected the message: ${reason}`
         : `the client failed: ${reason}; use --client to specify the client command`,
     );
@@ -329,13 +339,13 @@ export abstract class Harness {
    * @param why Short description of the exit.
    * @param failure Full error message, including the node's last output lines.
    */
-  protected onEnd(why: string, failure: string): void {
-    this.endReason = why;
+  protected onExit(why: string, failure: string): void {
+    this.exitReason = why;
     this.failures.push(failure);
   }
 
-  protected record(happening: Happening): void {
-    this.transcript.push({ ...happening, at: this.now });
+  protected record(event: TranscriptEvent): void {
+    this.transcript.push({ ...event, at: this.now });
   }
 }
 
@@ -350,7 +360,7 @@ interface ReceivedDatagram {
  * Delay before a scripted peer responds to a Status, in milliseconds. The delay gives the node time to process the rest
  * of a burst of rumors, which avoids needless retransmissions.
  */
-const ANSWER_DELAY = 20;
+const RETRANSMIT_DELAY_MS = 20;
 
 /**
  * A simulated neighbor of the node under test, controlled by a check.
@@ -366,7 +376,7 @@ export class ScriptedPeer {
   onPacket: ((packet: Packet | Bundle) => void) | undefined;
   /** Rumors that this peer has sent to the node, retained for retransmission. */
   private readonly sentRumors: Rumor[] = [];
-  private cancelAnswer = (): void => {};
+  private cancelRetransmit = (): void => {};
 
   constructor(
     /** Address of this peer, as `ip:port`. */
@@ -374,7 +384,7 @@ export class ScriptedPeer {
     /** Sends a raw datagram to the node. */
     readonly sendBytes: (bytes: Uint8Array) => void,
     /** Schedules a callback to run after `ms` milliseconds. Returns a function that cancels the callback. */
-    private readonly after: (ms: number, act: () => void) => () => void,
+    private readonly after: (ms: number, callback: () => void) => () => void,
   ) {}
 
   send(packet: Packet): void {
@@ -405,24 +415,24 @@ export class ScriptedPeer {
     const decoded = typeof packet === 'string' ? undefined : packet;
     this.received.push({ bytes, packet: decoded });
     if (decoded === undefined) return;
-    if (decoded.kind === 'status') this.answerSoon(decoded);
+    if (decoded.kind === 'status') this.scheduleRetransmit(decoded);
     this.onPacket?.(decoded);
   }
 
   /**
    * Schedules the retransmission of a rumor that `status` requests. A newer Status cancels the pending retransmission.
    */
-  private answerSoon(status: Status): void {
-    this.cancelAnswer();
-    this.cancelAnswer = this.after(ANSWER_DELAY, () => {
-      const missing = this.sentRumors.find(({ origin, id }) => id === nextIdIn(status, origin));
+  private scheduleRetransmit(status: Status): void {
+    this.cancelRetransmit();
+    this.cancelRetransmit = this.after(RETRANSMIT_DELAY_MS, () => {
+      const missing = this.sentRumors.find(({ origin, id }) => id === getNextId(status, origin));
       if (missing !== undefined) this.send(missing);
     });
   }
 }
 
 /** Returns the next ID that a Status requests for `origin`, or 1 if the Status omits that origin. */
-export function nextIdIn(status: Status, origin: string): number {
+export function getNextId(status: Status, origin: string): number {
   return status.want.find(({ identifier }) => identifier === origin)?.nextId ?? 1;
 }
 
@@ -430,16 +440,16 @@ export function nextIdIn(status: Status, origin: string): number {
  * Time to wait before concluding that a packet or output line will not appear, in milliseconds. This is long enough for
  * the node to process its pending input and for packets that were sent together to arrive.
  */
-export const SETTLING = 200;
+export const SETTLE_TIME_MS = 200;
 
 /** Maximum interval between checks for an aborted run while waiting, in milliseconds. */
-const LONGEST_WAIT = 200;
+const ABORT_POLL_INTERVAL_MS = 200;
 
 /**
  * Timing and protocol variant that the node under test is expected to follow. Both depend on the year of the EPFL
  * course.
  */
-export interface Profile {
+export interface CourseProfile {
   /** The node's acknowledgment timeout, in milliseconds. */
   readonly ack: number;
   /** The node's anti-entropy interval, in milliseconds. */
@@ -448,7 +458,7 @@ export interface Profile {
   readonly year?: CourseYear;
 }
 
-export function profileOf(year: CourseYear): Profile {
+export function getCourseProfile(year: CourseYear): CourseProfile {
   const { ackTimeout, antiEntropy } = COURSES_BY_YEAR[year].times;
   return { ack: ackTimeout, antiEntropy, year };
 }
@@ -457,7 +467,7 @@ export function profileOf(year: CourseYear): Profile {
  * Default deadline for a response that does not depend on a protocol timeout, in milliseconds. The deadline is generous
  * because a program may load much of its code on the first packet. A Java node took 1.8 s on a busy machine.
  */
-const REPLY_TIME = 5_000;
+const DEFAULT_REPLY_TIMEOUT_MS = 5_000;
 
 /**
  * Deadlines for conformance checks, in milliseconds. They are derived from the node's own timeouts, with enough margin
@@ -466,8 +476,8 @@ const REPLY_TIME = 5_000;
 export class Deadlines {
   /** @param reply Deadline for a response that does not depend on a protocol timeout, in milliseconds. */
   constructor(
-    readonly profile: Profile,
-    readonly reply = REPLY_TIME,
+    readonly profile: CourseProfile,
+    readonly reply = DEFAULT_REPLY_TIMEOUT_MS,
   ) {}
 
   get course(): Course {
@@ -502,13 +512,13 @@ export class Deadlines {
 }
 
 /** Period without rumors after which no rumor is assumed to be in flight, in milliseconds. */
-const QUIET_TIME = 150;
+const QUIET_PERIOD_MS = 150;
 
 /**
  * Maximum number of rumors that `SyncedPeers` acknowledges. The limit is far above what a fair coin produces, and it
  * ends the exchange with a node that always forwards.
  */
-const MOST_ANSWERED = 500;
+const MAX_ACKNOWLEDGMENTS = 500;
 
 /**
  * Makes all scripted peers share one version vector and acknowledge every rumor, so that the node is always in sync
@@ -525,11 +535,11 @@ export class SyncedPeers {
    */
   constructor(
     private readonly harness: Harness,
-    held?: Status,
+    initialVector?: Status,
   ) {
-    for (const { identifier, nextId } of held?.want ?? []) this.nextIds.set(identifier, nextId);
+    for (const { identifier, nextId } of initialVector?.want ?? []) this.nextIds.set(identifier, nextId);
     for (const peer of this.harness.peers) {
-      for (const rumor of held === undefined ? peer.rumors() : []) this.acknowledge(rumor, peer);
+      for (const rumor of initialVector === undefined ? peer.rumors() : []) this.acknowledge(rumor, peer);
       peer.onPacket = (packet) => packet.kind === 'rumor' && this.acknowledge(packet, peer);
     }
   }
@@ -538,11 +548,11 @@ export class SyncedPeers {
   async spread(rumor: Rumor): Promise<ScriptedPeer> {
     const from = this.deliveries.length;
     this.recordNextId(rumor);
-    await this.harness.sendUntilHeld(this.harness.peer(0), rumor);
+    await this.harness.sendAndAwaitAck(this.harness.peer(0), rumor);
     const arrived = () =>
       this.deliveries.slice(from).find((each) => each.rumor.id === rumor.id && each.rumor.origin === rumor.origin);
     const first = await this.harness.waitFor(arrived);
-    if (first === undefined) throw hiddenBy('G3');
+    if (first === undefined) throw createBlockedError('G3');
     return first.peer;
   }
 
@@ -550,9 +560,9 @@ export class SyncedPeers {
    * Sends rumors to the node and waits until the node has stored them and has stopped mongering. Afterward, the peers
    * no longer acknowledge rumors.
    */
-  async giveRumors(...rumors: readonly Rumor[]): Promise<void> {
+  async preloadRumors(...rumors: readonly Rumor[]): Promise<void> {
     for (const rumor of rumors) await this.spread(rumor);
-    await this.expectQuiet(QUIET_TIME);
+    await this.expectQuiet(QUIET_PERIOD_MS);
     for (const peer of this.harness.peers) peer.onPacket = undefined;
   }
 
@@ -569,7 +579,7 @@ export class SyncedPeers {
       count = this.deliveries.length;
       await this.harness.waitFor(() => this.deliveries.length > count + 20 || enough(), quiet);
     }
-    return count === this.deliveries.length && count <= MOST_ANSWERED;
+    return count === this.deliveries.length && count <= MAX_ACKNOWLEDGMENTS;
   }
 
   /**
@@ -579,7 +589,7 @@ export class SyncedPeers {
    *   a request.
    */
   async expectQuiet(quiet: number): Promise<void> {
-    if (!(await this.waitUntilQuiet(quiet, this.harness.deadlines.reply))) throw hiddenBy('G12');
+    if (!(await this.waitUntilQuiet(quiet, this.harness.deadlines.reply))) throw createBlockedError('G12');
   }
 
   vector(): Status {
@@ -589,7 +599,7 @@ export class SyncedPeers {
   private acknowledge(rumor: Rumor, peer: ScriptedPeer): void {
     this.deliveries.push({ peer, rumor });
     this.recordNextId(rumor);
-    if (this.deliveries.length <= MOST_ANSWERED) peer.send(this.vector());
+    if (this.deliveries.length <= MAX_ACKNOWLEDGMENTS) peer.send(this.vector());
   }
 
   private recordNextId({ origin, id }: Rumor): void {
@@ -606,7 +616,7 @@ export class SyncedPeers {
 export async function expectLine(harness: Harness, requirement: `O${number}`, line: string): Promise<void> {
   const found = await harness.waitFor(() => harness.lines().some((each) => each.includes(line)));
   if (found === undefined) throw timingViolation(requirement, `the line "${line}"`, harness.deadlines.reply);
-  harness.markKept(requirement);
+  harness.markPassed(requirement);
 }
 
 /** Like `expectLine`, but also waits for a later PEERS line. Other output may appear between the two lines. */

@@ -16,13 +16,20 @@ import { nodeEnded, type ProcessHandle } from '../../../testbed/supervisor/proce
 import type { ProcessExit } from '../../../testbed/supervisor/protocol.js';
 import { SHARED_FILES } from '../fixtures.js';
 import { InconclusiveError } from '../requirement.js';
-import { type CheckSetup, configuredPeers, Harness, type HarnessOptions, NAME, PEERS } from './harness.js';
+import {
+  type CheckSetup,
+  Harness,
+  type HarnessOptions,
+  SCRIPTED_PEER_COUNT,
+  selectConfiguredPeers,
+  TESTED_NODE_NAME,
+} from './harness.js';
 
 /**
  * Creates harnesses that run the node and its client as processes. A supervisor ensures that none of these processes
  * outlives the checker, even if the checker crashes.
  */
-export class SocketNodes {
+export class SocketHarnessFactory {
   readonly programs = new ExternalPrograms();
   readonly program: ExternalProgram;
 
@@ -39,7 +46,7 @@ export class SocketNodes {
   async open(setup: CheckSetup, seed: number): Promise<Harness> {
     const { freePorts } = this.programs;
     const ports = [await freePorts.take(), await freePorts.take()] as const;
-    const sockets = await Promise.all(Array.from({ length: PEERS }, openSocket));
+    const sockets = await Promise.all(Array.from({ length: SCRIPTED_PEER_COUNT }, openSocket));
     const directory = await this.programs.createDirectory({
       ...this.program,
       files: setup.sharesFiles === true ? SHARED_FILES : {},
@@ -61,7 +68,7 @@ async function openSocket(): Promise<Socket> {
 }
 
 /** Settings and resources for one run of the node. */
-interface SocketNodePlace {
+interface SocketNodeResources {
   readonly setup: CheckSetup;
   readonly seed: number;
   /** The node's gossip port and UIPort, which were free when they were allocated. */
@@ -72,36 +79,36 @@ interface SocketNodePlace {
 }
 
 /** Interval for polling whether the node has opened its ports, in milliseconds. */
-const POLL_INTERVAL = 10;
+const POLL_INTERVAL_MS = 10;
 /** Time to wait for the node to start if the operating system does not report open ports, in milliseconds. */
-const BLIND_WAIT = 2_000;
+const FALLBACK_STARTUP_WAIT_MS = 2_000;
 /** Sampling interval for event-loop lag, in milliseconds. */
-const LAG_INTERVAL = 20;
+const LAG_SAMPLE_INTERVAL_MS = 20;
 
 class SocketHarness extends Harness {
-  protected readonly checkedClient: 'the client' | undefined;
-  private readonly began = performance.now();
-  private readonly eventLoop = new EventLoopLag(LAG_INTERVAL);
+  protected readonly clientUnderTest: 'the client' | undefined;
+  private readonly startedAt = performance.now();
+  private readonly eventLoop = new EventLoopLag(LAG_SAMPLE_INTERVAL_MS);
   private process: ProcessHandle | undefined;
   /** Resolves the pending `waitForEvent` call early. */
   private wake = (): void => {};
 
   constructor(
-    private readonly nodes: SocketNodes,
-    private readonly place: SocketNodePlace,
+    private readonly factory: SocketHarnessFactory,
+    private readonly resources: SocketNodeResources,
   ) {
-    const { ports, sockets, directory } = place;
+    const { ports, sockets, directory } = resources;
     super(
-      nodes.options,
+      factory.options,
       `127.0.0.1:${ports[0]}`,
       sockets.map((socket) => `127.0.0.1:${socket.address().port}`),
       directory,
     );
-    this.checkedClient = nodes.program.client ? 'the client' : undefined;
+    this.clientUnderTest = factory.program.client ? 'the client' : undefined;
   }
 
   get now(): number {
-    return performance.now() - this.began;
+    return performance.now() - this.startedAt;
   }
 
   override get lag(): number {
@@ -115,15 +122,15 @@ class SocketHarness extends Harness {
    * @throws InconclusiveError if the client command has no placeholder for one of the call's arguments.
    */
   async tryClient(call: ClientCall): Promise<ProcessExit> {
-    const { program, programs } = this.nodes;
+    const { program, programs } = this.factory;
     const { directory } = this;
     const { client } = this.options;
     const missing = Object.keys(call).find((placeholder) => !client.has(placeholder));
     if (missing !== undefined)
       throw new InconclusiveError(`the client command has no {${missing}} placeholder`, { kind: 'no-placeholder' });
-    const argv = client.expand({ ui: String(this.place.ports[1]), name: NAME, ...call });
+    const argv = client.expand({ ui: String(this.resources.ports[1]), name: TESTED_NODE_NAME, ...call });
     this.record({ kind: 'client', text: argv.slice(1).join(' ') });
-    if (this.checkedClient === undefined)
+    if (this.clientUnderTest === undefined)
       return programs.supervisor.launch({ argv, directory }).exitWithin(program.limits.client);
     return programs.supervisor.runClient({ argv, ...surroundingsOf(program, directory) }, program.limits.client);
   }
@@ -131,17 +138,17 @@ class SocketHarness extends Harness {
   async close(): Promise<void> {
     this.eventLoop.stop();
     await this.process?.kill();
-    for (const socket of this.place.sockets) socket.close();
-    await this.nodes.programs.removeDirectory(this.directory);
+    for (const socket of this.resources.sockets) socket.close();
+    await this.factory.programs.removeDirectory(this.directory);
   }
 
-  override async wasHindered(): Promise<boolean> {
-    return !(await areFree(this.place.ports));
+  override async hasPortConflict(): Promise<boolean> {
+    return !(await areFree(this.resources.ports));
   }
 
   protected async startNode(): Promise<void> {
-    const { program, programs } = this.nodes;
-    for (const [number, socket] of this.place.sockets.entries())
+    const { program, programs } = this.factory;
+    for (const [number, socket] of this.resources.sockets.entries())
       socket.on('message', (bytes, { address, port }) => {
         this.onDatagram(number, new Uint8Array(bytes), `${address}:${port}`);
         this.wake();
@@ -156,7 +163,7 @@ class SocketHarness extends Harness {
     );
     this.process = process;
     void process.exited.then((exit) => {
-      this.onEnd(
+      this.onExit(
         process.hasStarted ? exit.why : `cannot start the node: ${exit.why}`,
         nodeEnded('the node', exit).message,
       );
@@ -166,10 +173,10 @@ class SocketHarness extends Harness {
   }
 
   protected send(bytes: Uint8Array, from: number): void {
-    this.place.sockets[from]?.send(bytes, this.place.ports[0], '127.0.0.1');
+    this.resources.sockets[from]?.send(bytes, this.resources.ports[0], '127.0.0.1');
   }
 
-  protected pass(ms: number): Promise<void> {
+  protected waitForEvent(ms: number): Promise<void> {
     return new Promise((resolve) => {
       const timer = setTimeout(resolve, ms);
       this.wake = () => {
@@ -179,8 +186,8 @@ class SocketHarness extends Harness {
     });
   }
 
-  protected after(ms: number, act: () => void): () => void {
-    const timer = setTimeout(() => this.endReason ?? act(), ms);
+  protected after(ms: number, callback: () => void): () => void {
+    const timer = setTimeout(() => this.exitReason ?? callback(), ms);
     return () => clearTimeout(timer);
   }
 
@@ -190,37 +197,37 @@ class SocketHarness extends Harness {
    */
   private argv(): readonly string[] {
     const { node } = this.options;
-    const { setup, ports, seed } = this.place;
+    const { setup, ports, seed } = this.resources;
     const { simple = false, rtimer } = setup;
     const flags = [
       ...(simple && !node.has('simple') ? ['-simple'] : []),
       ...(rtimer === undefined || node.has('rtimer') ? [] : [`-rtimer=${rtimer}`]),
     ];
-    const peers = configuredPeers(
+    const peers = selectConfiguredPeers(
       setup,
       this.address,
       this.peers.map(({ address }) => address),
     );
-    const facts = { name: NAME, gossip: this.address, ui: ports[1], peers, seed, isSimple: simple };
+    const nodeConfig = { name: TESTED_NODE_NAME, gossip: this.address, ui: ports[1], peers, seed, isSimple: simple };
     const { antiEntropy } = this.deadlines.profile;
-    return node.append(...flags).forNode({ ...facts, routeRumorInterval: (rtimer ?? 0) * 1_000, antiEntropy });
+    return node.append(...flags).forNode({ ...nodeConfig, routeRumorInterval: (rtimer ?? 0) * 1_000, antiEntropy });
   }
 
   private async waitUntilStarted(): Promise<void> {
-    const { ports } = this.place;
-    const { start } = this.nodes.program.limits;
-    while (this.endReason === undefined) {
+    const { ports } = this.resources;
+    const { start } = this.factory.program.limits;
+    while (this.exitReason === undefined) {
       const isUp = await isPortOpen(ports[0], 'udp');
-      if (isUp === undefined) return sleep(BLIND_WAIT);
+      if (isUp === undefined) return sleep(FALLBACK_STARTUP_WAIT_MS);
       // Proceed after the timeout even if the UIPort is still closed. Only the checks that use the client will be
       // inconclusive.
-      const isWhole = isUp && (!this.options.node.has('ui') || (await isPortOpen(ports[1], 'any')) !== false);
-      if (isWhole || (isUp && this.now > start)) return;
+      const isReady = isUp && (!this.options.node.has('ui') || (await isPortOpen(ports[1], 'any')) !== false);
+      if (isReady || (isUp && this.now > start)) return;
       if (this.now > start)
         throw new InconclusiveError(
           `timed out after ${start} ms waiting for the node to listen on its gossip address ${this.address}`,
         );
-      await this.pass(POLL_INTERVAL);
+      await this.waitForEvent(POLL_INTERVAL_MS);
     }
   }
 }

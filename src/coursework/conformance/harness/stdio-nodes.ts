@@ -11,17 +11,24 @@ import type { ClientCall } from '../../../testbed/scenario/programs/commands.js'
 import { courseOf } from '../../../testbed/scenario/programs/external-program.js';
 import { splitFailure } from '../../../testbed/supervisor/process-handle.js';
 import type { ProcessExit } from '../../../testbed/supervisor/protocol.js';
-import { type CheckSetup, configuredPeers, Harness, type HarnessOptions, NAME, PEERS } from './harness.js';
+import {
+  type CheckSetup,
+  Harness,
+  type HarnessOptions,
+  SCRIPTED_PEER_COUNT,
+  selectConfiguredPeers,
+  TESTED_NODE_NAME,
+} from './harness.js';
 
 const addresses = new NodeAddresses();
 /** Address indexes of the scripted peers. The node under test has index 0. */
-const NUMBERS = Array.from({ length: PEERS }, (_, peer) => peer + 1);
+const PEER_INDEXES = Array.from({ length: SCRIPTED_PEER_COUNT }, (_, peer) => peer + 1);
 
 /** Simulated latency from a scripted peer to the node, in milliseconds. */
-const DELAY = 5;
+const LATENCY_MS = 5;
 
 /** Creates harnesses for a stdio node, one at a time. If the program is reusable, all harnesses share one process. */
-export class StdioNodes {
+export class StdioHarnessFactory {
   private readonly pool = new ProgramPool();
 
   constructor(private readonly options: HarnessOptions) {
@@ -46,7 +53,7 @@ export class StdioNodes {
 
 class StdioHarness extends Harness {
   now = 0;
-  protected readonly checkedClient = 'the node';
+  protected readonly clientUnderTest = 'the node';
   private readonly actions = new ActionQueue();
   private readonly node: StdioNodeDriver;
 
@@ -55,7 +62,7 @@ class StdioHarness extends Harness {
     super(
       options,
       address,
-      NUMBERS.map((number) => addresses.format(number)),
+      PEER_INDEXES.map((number) => addresses.format(number)),
     );
     const { ack: ackTimeout, antiEntropy } = options.deadlines.profile;
     const { simple = false, rtimer = 0 } = setup;
@@ -64,30 +71,30 @@ class StdioHarness extends Harness {
       format: courseOf(options.program).datagrams,
       send: (data: Uint8Array, to: number) => {
         // Drop datagrams that are addressed to the node itself or to an unknown address.
-        if (NUMBERS.includes(to)) this.onDatagram(to - 1, data, address);
+        if (PEER_INDEXES.includes(to)) this.onDatagram(to - 1, data, address);
       },
       onPrinted: (text: string) => this.onLine(text),
       onFailure: ({ message }: Error) => {
-        const failure = message.replace(NAME, 'the node');
-        this.onEnd(splitFailure(failure).title, failure);
+        const failure = message.replace(TESTED_NODE_NAME, 'the node');
+        this.onExit(splitFailure(failure).title, failure);
       },
     };
-    const facts = {
-      name: NAME,
+    const nodeConfig = {
+      name: TESTED_NODE_NAME,
       address,
       seed,
       simple,
       settings: settings({ ackTimeout, antiEntropy, routeRumorInterval: 1_000 * rtimer }),
     };
-    const peers = configuredPeers(setup, 0, NUMBERS).map((number) => new VirtualPeer(number));
-    this.node = new StdioNodeDriver(pool.start(options.program), host, facts, peers);
+    const peers = selectConfiguredPeers(setup, 0, PEER_INDEXES).map((number) => new VirtualPeer(number));
+    this.node = new StdioNodeDriver(pool.start(options.program), host, nodeConfig, peers);
   }
 
   async tryClient({ text = '', dest }: ClientCall): Promise<ProcessExit> {
     this.record({ kind: 'client', text: dest === undefined ? text : `${text} (to ${dest})` });
-    const refusal = this.node.advanceTo(this.now).send(text, dest);
-    if (refusal === undefined) return { status: 0, why: '', lines: [] };
-    return { status: 1, why: 'the message was rejected', lines: [{ wall: 0, text: refusal }] };
+    const rejection = this.node.advanceTo(this.now).send(text, dest);
+    if (rejection === undefined) return { status: 0, why: '', lines: [] };
+    return { status: 1, why: 'the message was rejected', lines: [{ wall: 0, text: rejection }] };
   }
 
   async close(): Promise<void> {
@@ -102,18 +109,18 @@ class StdioHarness extends Harness {
   }
 
   protected send(bytes: Uint8Array, from: number): void {
-    this.after(DELAY, () => this.node.advanceTo(this.now).receive(bytes, new VirtualPeer(from + 1)));
+    this.after(LATENCY_MS, () => this.node.advanceTo(this.now).receive(bytes, new VirtualPeer(from + 1)));
   }
 
   /** Advances virtual time to the next event. The time is rounded up because stdio nodes use whole milliseconds. */
-  protected async pass(ms: number): Promise<void> {
+  protected async waitForEvent(ms: number): Promise<void> {
     this.now = Math.min(Math.ceil(this.now + ms), this.actions.next, this.node.nextDeadline);
     this.actions.run(this.now);
     this.node.advanceTo(this.now).fireTimers();
     await setImmediate(); // Yield to the event loop so that a signal can abort the run.
   }
 
-  protected after(ms: number, act: () => void): () => void {
-    return this.actions.add(this.now + ms, act);
+  protected after(ms: number, callback: () => void): () => void {
+    return this.actions.add(this.now + ms, callback);
   }
 }
