@@ -1,8 +1,10 @@
+// Ed25519 signatures (RFC 8032), implemented with node:crypto.
+
 import { createPublicKey, generateKeyPairSync, type KeyObject, sign, verify } from 'node:crypto';
 import type { SignatureHost } from '../wire/rumor-signatures.js';
 import { sha256 } from './storage/blobs/sha256.js';
 
-/** Ed25519 (RFC 8032) by this machine's library, with the private key of one node. */
+/** Signs with one node's private key and verifies the signatures of other nodes. */
 export class Ed25519 implements SignatureHost {
   readonly key: Uint8Array;
   readonly sha256 = sha256;
@@ -17,13 +19,13 @@ export class Ed25519 implements SignatureHost {
   }
 }
 
-/** Public keys as the library has them: making one takes a third as long as verifying a signature. Only a cache. */
+/** Cache of imported public keys. Importing a key takes about a third as long as verifying a signature. */
 const publicKeys = new Map<string, KeyObject>();
 
-/** Anybody can invent keys. */
+/** Maximum size of the key cache. The limit is needed because an attacker can send any number of keys. */
 const MOST_KEYS = 4_096;
 
-/** Whether the signature of these bytes was made with the private key that belongs to `key`. */
+/** Returns whether `signature` is a valid signature of `bytes` under the public key `key`. */
 export function verifyEd25519(bytes: Uint8Array, signature: Uint8Array, key: Uint8Array): boolean {
   return verify(null, bytes, importKey(key), signature);
 }
@@ -38,12 +40,12 @@ function importKey(key: Uint8Array): KeyObject {
   return known;
 }
 
-/** A new private key. */
+/** Generates a new Ed25519 private key. */
 export function generateKey(): KeyObject {
   return generateKeyPairSync('ed25519').privateKey;
 }
 
-/** The 32 bytes of the public key that belongs to a private one. */
+/** Returns the raw 32-byte public key that corresponds to a private key. */
 export function publicKeyOf(privateKey: KeyObject): Uint8Array {
   const { x } = createPublicKey(privateKey).export({ format: 'jwk' });
   return new Uint8Array(Buffer.from(x as string, 'base64url'));

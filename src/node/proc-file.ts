@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 
-/** The text of a file in /proc; '' where the system has no such file. */
+/** Reads a file in /proc. Returns an empty string if the file does not exist or cannot be read. */
 export function readProcFile(path: string): string {
   try {
     return readFileSync(path, 'latin1');

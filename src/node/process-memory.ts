@@ -1,6 +1,9 @@
 import { getHeapStatistics } from 'node:v8';
 
-/** Bytes that this process may take: V8's limit, or that of its container where it is lower. */
+/**
+ * Returns the memory available to this process, in bytes. This is the V8 heap limit or the container's limit, whichever
+ * is lower.
+ */
 export function processMemory(): number {
   const constrained = process.constrainedMemory();
   const heap = getHeapStatistics().heap_size_limit;

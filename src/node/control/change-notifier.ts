@@ -1,13 +1,24 @@
+// Lets RPC handlers wait until a condition on a node holds, for example until the node has a set of rumors.
+//
+// Each waiting call registers a `Waiter` with the node's `ChangeNotifier` and checks its condition again after every
+// wake-up. A wake-up does not imply that the condition holds, and no wake-up is lost.
+
 import { PeersterError } from '../../core/protocol/errors.js';
 import { textSize } from '../../wire/protobuf.js';
 import type { NodeControl, ReadonlyNodeControl } from './node-control.js';
 
-/** A caller that waits for a change of the node, the end of its call or the end of the server, and then checks its condition again. */
+/**
+ * Suspends a call until the node changes, the call is canceled or the server shuts down. The caller must check its
+ * condition again after each wake-up.
+ */
 export class Waiter {
   private resume: (() => void) | undefined;
   private hasPendingWake = false;
 
-  /** If it is not waiting, its next wait ends at once: no wake-up is lost. */
+  /**
+   * Ends the current wait. If no wait is in progress, the next call to `wait` resolves immediately, so no wake-up is
+   * lost.
+   */
   wake(): void {
     const resume = this.resume;
     this.hasPendingWake = resume === undefined;
@@ -26,9 +37,12 @@ export class Waiter {
   }
 }
 
-/** Wakes the callers that wait for a change of a node's log or vector. They share one listener, which exists only while there are any. */
+/**
+ * Wakes the calls that are waiting for a change to a node's log or version vector. All waiters share one `onChange`
+ * listener, which is registered only while at least one waiter exists.
+ */
 export class ChangeNotifier {
-  /** Each with the way to take its listener off its signal. */
+  /** Maps each registered waiter to a function that removes the waiter's abort listener. */
   private readonly waiters = new Map<Waiter, () => void>();
   private stopListening: (() => void) | undefined;
 
@@ -39,12 +53,15 @@ export class ChangeNotifier {
     ending.addEventListener('abort', () => this.wakeAll(), { once: true });
   }
 
-  /** Throws CLOSED once the node or its server is closing. */
+  /** Throws CLOSED if the node or its server is closing. */
   checkOpen(): void {
     this.ending.throwIfAborted();
   }
 
-  /** `signal`: the call's. To be undone with `unregister`. */
+  /**
+   * Returns a new waiter, which also wakes when `signal` is aborted. The caller must release the waiter with
+   * `unregister`.
+   */
   register(signal?: AbortSignal): Waiter {
     const waiter = new Waiter();
     const wake = (): void => waiter.wake();
@@ -68,26 +85,37 @@ export class ChangeNotifier {
   }
 }
 
-/** Ids of an origin that a node does not hold yet, both ends included. */
+/** An inclusive range of one origin's rumor IDs that a node is missing. */
 interface MissingRange {
   readonly origin: string;
   readonly firstId: number;
   readonly lastId: number;
 }
 
-/** UTF-8 bytes for the words and for the list: both travel in trailers, twice, of which clients accept about 8 KiB. */
+/**
+ * Size limits for the message and the metadata of a timeout error, in UTF-8 bytes. Both are sent twice in the gRPC
+ * trailers, which clients limit to about 8 KiB.
+ */
 const LIMITS = { words: 400, list: 1_000 };
 
-/** How long to wait. */
+/** The conditions that end a wait early. */
 export interface Wait {
-  /** Ms of the node's time; Infinity: no limit. */
+  /** Maximum time to wait, in milliseconds on the node's clock. Infinity disables the timeout. */
   readonly timeout: number;
   readonly signal: AbortSignal | undefined;
-  /** Arms another end of the wait, which calls `expire`. Returns the way to disarm it. */
+  /**
+   * Sets up an additional deadline that ends the wait by calling `expire`. Returns a function that cancels the
+   * deadline.
+   */
   readonly armDeadline?: (expire: () => void) => () => void;
 }
 
-/** Resolves once the node holds `vector`: pairs of an origin and its next id. Throws TIMED_OUT, CLOSED, or the signal's reason. */
+/**
+ * Waits until the node has every rumor that a version vector covers.
+ *
+ * @param vector Pairs of an origin and the first rumor ID that is not required.
+ * @throws TIMED_OUT, CLOSED, WRITE_FAILED, or the abort reason of the signal.
+ */
 export async function awaitVector(
   control: ReadonlyNodeControl,
   notifier: ChangeNotifier,
@@ -108,7 +136,12 @@ export async function awaitVector(
   await savedForReaders(control);
 }
 
-/** Resolves once readers can see all that the node has accepted: on a full disk at once, for what is saved can be read. Throws WRITE_FAILED. */
+/**
+ * Waits until every message that the node has accepted is saved and therefore visible to readers. If the disk is full,
+ * this function resolves immediately so that clients can still read the messages that are already saved.
+ *
+ * @throws WRITE_FAILED if the disk has failed.
+ */
 export async function savedForReaders({ storage }: Pick<ReadonlyNodeControl, 'storage'>): Promise<void> {
   await storage?.saved().catch((error: unknown) => {
     if (storage.full === undefined) throw error;
@@ -116,8 +149,11 @@ export async function savedForReaders({ storage }: Pick<ReadonlyNodeControl, 'st
 }
 
 /**
- * Resolves to true once `holds`, which is asked now and after each change of the node's log or vector; to false at the end of the wait. Virtual time
- * passes meanwhile. Throws CLOSED, or the signal's reason.
+ * Waits until `condition` returns true. The condition is checked immediately and after each change to the node's log or
+ * version vector. In an emulated network, virtual time advances during the wait.
+ *
+ * @returns True if the condition holds, or false if the wait timed out.
+ * @throws CLOSED, or the abort reason of the signal.
  */
 export async function awaitChange(
   control: ReadonlyNodeControl,
@@ -145,7 +181,10 @@ export async function awaitChange(
   }
 }
 
-/** TIMED_OUT, naming what is missing: in words and, as metadata, `missing` (JSON: origin, firstId, lastId) and `missingOriginCount`. */
+/**
+ * Builds a TIMED_OUT error that lists the missing rumors. The error metadata contains `missing` (a JSON array of
+ * objects with `origin`, `firstId` and `lastId`) and `missingOriginCount`.
+ */
 function missingError(missing: readonly MissingRange[]): PeersterError {
   const words = joinWithin(missing.map(formatRange), ', ', LIMITS.words);
   const ranges = missing.map((range) => JSON.stringify(range));
@@ -165,7 +204,10 @@ function formatRange({ origin, firstId, lastId }: MissingRange): string {
   return `${firstId === lastId ? `ID ${firstId}` : `IDs ${firstId} to ${lastId}`} from ${origin}`;
 }
 
-/** The first one always fits: a name has at most 255 bytes. */
+/**
+ * Joins as many leading parts as fit in `limit` bytes. The first part always fits because a node name has at most 255
+ * bytes.
+ */
 function joinWithin(parts: readonly string[], separator: string, limit: number): { text: string; count: number } {
   let used = 0;
   const fitting = parts.filter((part) => (used += textSize(part) + separator.length) <= limit);

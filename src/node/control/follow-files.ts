@@ -1,3 +1,6 @@
+// Exposes running file searches and downloads as async generators, which the streaming RPCs and the library API
+// consume.
+
 import type { Download } from '../../core/files/download.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 import type { EventKind, Match } from '../../core/protocol/events.js';
@@ -7,7 +10,7 @@ import type { NodeClock, NodeControl } from './node-control.js';
 
 const SEARCH_EVENTS: ReadonlySet<EventKind> = new Set<EventKind>(['found', 'search-ended']);
 
-/** The matches of a search, until it is over or `signal` is aborted. Throws CLOSED. */
+/** Yields the matches of a search until the search ends or `signal` is aborted. Throws CLOSED if the node closes. */
 export async function* followSearch(
   control: Pick<NodeControl, 'onEvent' | 'clock'>,
   notifier: ChangeNotifier,
@@ -30,23 +33,29 @@ export async function* followSearch(
   }
 }
 
-/** The progress of a download. */
+/** A snapshot of a download's progress. */
 export interface TransferProgress {
   readonly storedChunkCount: number;
-  /** 0 until it is known. */
+  /** Total number of chunks in the file, or 0 if the number is not known yet. */
   readonly chunkCount: number;
   readonly receivedBytes: number;
-  /** Bytes a second, since the progress before. */
+  /** Download rate since the previous snapshot, in bytes per second. */
   readonly rate: number;
-  /** The nodes that are asked, with the blocks that came from each. Silent: its last answers are missing. */
+  /**
+   * The nodes that the file is downloaded from, with the number of blocks received from each node. A source is
+   * unresponsive if it has not replied to its most recent requests.
+   */
   readonly sources: readonly { readonly name: string; readonly blocks: number; readonly unresponsive: boolean }[];
 }
 
-/** Ms between two. */
+/** Interval between progress reports for a download. */
 const PROGRESS_INTERVAL = 250;
 const END_EVENTS: ReadonlySet<EventKind> = new Set<EventKind>(['reconstructed', 'download-failed']);
 
-/** The progress of a download until it is over or `signal` is aborted, the last one after its end. Throws CLOSED. */
+/**
+ * Yields the progress of a download periodically until the download ends or `signal` is aborted. The last snapshot is
+ * taken after the download has ended. Throws CLOSED if the node closes.
+ */
 export async function* followDownload(
   control: Pick<NodeControl, 'onEvent' | 'clock'>,
   notifier: ChangeNotifier,
@@ -78,13 +87,16 @@ export async function* followDownload(
   }
 }
 
-/** Ends a download; its chunks are kept. Throws UNKNOWN_FILE where none of this metahash is running. */
+/**
+ * Cancels a download and keeps the chunks received so far. Throws UNKNOWN_FILE if no download is running for the
+ * metahash.
+ */
 export function cancelDownload(control: Pick<NodeControl, 'command'>, metahash: string): void {
   if (control.command(({ files }) => files.cancel(metahash))) return;
   throw new PeersterError('UNKNOWN_FILE', 'no download is in progress for this metahash');
 }
 
-/** Measures a download's progress and rate between two readings. */
+/** Measures a download's progress, and the transfer rate between consecutive readings. */
 class ProgressMeter {
   private at: number;
   private bytes: number;
@@ -97,7 +109,9 @@ class ProgressMeter {
     this.bytes = download.receivedBytes;
   }
 
-  /** Undefined shortly after the last reading, unless the download is over. */
+  /**
+   * Returns the current progress, or undefined if the download is still running and the previous reading is too recent.
+   */
   read(): TransferProgress | undefined {
     const { download } = this;
     const elapsed = this.clock.now() - this.at;

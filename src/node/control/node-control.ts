@@ -1,3 +1,8 @@
+// The interfaces through which the API and the testbed control a running node.
+//
+// `NodeControl` hides how the node is hosted. Both the UDP node and the nodes of the emulator implement it, so the same
+// RPC handlers serve real and emulated nodes.
+
 import type { LocalFile } from '../../core/files/catalog.js';
 import type { Node, PeerInfo } from '../../core/node.js';
 import type { Peer } from '../../core/protocol/context.js';
@@ -9,20 +14,20 @@ import type { Route } from '../../core/unicast/routing-table.js';
 import type { PacketCounters } from '../../wire/packet-counters.js';
 import type { SyncMode } from '../storage/log/log-disk.js';
 
-/** The facts of a node that do not change while it runs. */
+/** The identity and addresses of a running node. */
 export interface NodeInfo {
   readonly name: string;
-  /** Another one where the log in memory does not continue the one of the last run. */
+  /** Identifier of the node's log. The identifier changes if the log does not continue the log of the previous run. */
   readonly incarnation: string;
-  /** ip:port as others should write it. */
+  /** The `ip:port` at which other nodes can reach this node. */
   readonly gossipAddress: string;
-  /** ip:port of the UIPort; empty where there is none. */
+  /** The `ip:port` of the UIPort, or an empty string if the node does not serve the API. */
   readonly uiAddress: string;
-  /** Wall clock, ms since 1970. */
+  /** Time at which the node started, in milliseconds since the Unix epoch. */
   readonly startTime: number;
 }
 
-/** The state of a node that can be read. */
+/** A read-only view of a node's log, version vector, peers and routes. */
 export interface NodeView {
   readonly log: MessageLog;
   vector(): readonly Want[];
@@ -31,112 +36,140 @@ export interface NodeView {
   readonly routes: { list(): readonly Route[] };
 }
 
-/** Read access to a node: all that there is of an external node. */
+/** Read-only access to a node. External nodes support only this subset of `NodeControl`. */
 export interface ReadonlyNodeControl
   extends Pick<NodeControl, 'info' | 'clock' | 'storage' | 'onChange' | 'onEvent' | 'wallTime' | 'closing'> {
   query<T>(read: (node: NodeView) => T): T;
 }
 
-/** The clock of a node: the machine's, or the virtual time of an emulated network. */
+/** A node's clock, which is either the system clock or the virtual clock of an emulated network. */
 export interface NodeClock {
-  /** Time passes only during waits. */
+  /** Whether the clock runs on virtual time, which advances only while a caller is waiting (see `beginWait`). */
   readonly isVirtual: boolean;
-  /** Monotonic ms, as `wallTime` takes them. */
+  /** Returns the monotonic time in milliseconds. `NodeControl.wallTime` converts the result to wall-clock time. */
   now(): number;
-  /** Calls `act` after so many ms of this time. Returns the way to call it off. */
+  /** Schedules a callback to run after `ms` milliseconds on this clock. Returns a function that cancels the timer. */
   after(ms: number, act: () => void): () => void;
   /**
-   * Announces a wait for something at this node: virtual time passes only during waits. Returns the function that ends
-   * the wait.
+   * Marks the start of a wait at this node, which allows virtual time to advance. Returns a function that marks the end
+   * of the wait.
    */
   beginWait(): () => void;
 }
 
-/** The disk of a log, as far as its operators watch it. */
+/** The monitoring hook of the disk that stores a node's log. */
 export interface ObservedDisk {
-  /** Called after each sync, with the ms that it took. */
+  /** Called after each sync with the duration of the sync, in milliseconds. */
   onSync: (ms: number) => void;
 }
 
-/** The asynchronous operations on a node's files. */
+/** Asynchronous operations that share and read a node's files. */
 export interface FileControl {
   /**
-   * Shares a file under the node's shared directory, by its path there. Rejects with INVALID_FILE, UNKNOWN_FILE, UNREADABLE_FILE, FILE_CHANGED,
-   * TOO_MANY_FILES, DISK_FAILED, UNSUPPORTED (the node has no directory).
+   * Shares a file from the node's shared directory.
+   *
+   * @param path Path of the file, relative to the shared directory.
+   * @throws INVALID_FILE, UNKNOWN_FILE, UNREADABLE_FILE, FILE_CHANGED, TOO_MANY_FILES, DISK_FAILED, or UNSUPPORTED if
+   *   the node has no shared directory.
    */
   share(path: string): Promise<LocalFile>;
-  /** Shares these bytes under a name. Rejects with INVALID_FILE, TOO_MANY_FILES, DISK_FAILED. */
+  /** Shares a byte stream as a file with the given name. Rejects with INVALID_FILE, TOO_MANY_FILES or DISK_FAILED. */
   shareBytes(name: string, pieces: AsyncIterable<Uint8Array>): Promise<LocalFile>;
-  /** The bytes of a file that the node has, in pieces of up to 64 KiB. Throws UNKNOWN_FILE, INVALID_STATE; rejects with DISK_FAILED. */
+  /**
+   * Streams the content of a stored file in pieces of up to 64 KiB.
+   *
+   * @throws UNKNOWN_FILE, or INVALID_STATE if the file is incomplete. Iterating rejects with DISK_FAILED if a read
+   *   fails.
+   */
   content(metahash: string): AsyncIterable<Uint8Array>;
 }
 
 /**
- * A running node, as the gRPC service and everything else outside the core use it. Synchronous: a command runs as one step of
- * the node, its packets leave at the end of the step, and its value is the answer.
+ * A running node, as seen by the gRPC service and all other code outside the core.
+ *
+ * Commands are synchronous. Each command runs as one step of the node's state machine and returns its result directly.
+ * The host sends the resulting packets after the step.
  */
 export interface NodeControl {
   readonly info: NodeInfo;
   readonly clock: NodeClock;
   readonly counters: PacketCounters;
   readonly files: FileControl;
-  /** Undefined for a node whose log is only in memory, or on an emulated disk. */
+  /** The disk that stores the log. Undefined if the log is kept only in memory or on an emulated disk. */
   readonly logDisk?: ObservedDisk | undefined;
-  /** Undefined where nothing outlives the node. Whoever publishes or changes peers awaits `saved` before it reports success. */
+  /**
+   * The node's persistent storage, or undefined if the node persists nothing. After publishing a message or changing
+   * the peers, callers must await `saved` before they report success.
+   */
   readonly storage?: StorageControl | undefined;
-  /** Datagrams that the socket refused to send. */
+  /** Number of datagrams that the socket failed to send. */
   readonly sendErrorCount: number;
-  /** Datagrams lost in UDP receive buffers of this machine since the node started; undefined where the system does not count them. */
+  /**
+   * Returns the number of datagrams that this machine has dropped since the node started because a UDP receive buffer
+   * was full. Returns undefined if the operating system does not provide the counter.
+   */
   receiveBufferErrorCount(): number | undefined;
-  /** Runs `act` as one step of the node at the present time. Throws CLOSED once the node is closing. */
+  /** Runs `act` as one step of the node at the current time. Throws CLOSED if the node is closing. */
   command<T>(act: (node: Node) => T): T;
-  /** The same without a step: `read` must change nothing. */
+  /** Reads the node's state without running a step. The `read` callback must not modify the node. */
   query<T>(read: (node: Node) => T): T;
-  /** Resolves once the node may issue its first own id (core `node.isSettled`). */
+  /** Resolves when the node has determined its next rumor ID and can therefore publish. */
   ready(signal: AbortSignal): Promise<void>;
-  /** Calls `listener` at most once a turn, after the log or the vector may have changed. Returns the way to stop it. */
+  /**
+   * Registers a listener for possible changes to the log or the version vector. Changes in the same event-loop
+   * iteration are coalesced. Returns a function that unregisters the listener.
+   */
   onChange(listener: () => void): () => void;
-  /** Calls `listener` with every event of these kinds as it happens; `listener` must only note it. Returns the way to stop it. */
+  /**
+   * Registers a listener for events of the given kinds. The listener runs in the middle of a step, so it must not call
+   * back into the node. Returns a function that unregisters the listener.
+   */
   onEvent(kinds: ReadonlySet<EventKind>, listener: (event: NodeEvent) => void): () => void;
-  /** The interned peer of `host:port` or `[ipv6]:port`; resolves host names. Throws INVALID_ADDRESS. */
+  /**
+   * Returns the interned peer for `host:port` or `[ipv6]:port`, resolving the host name if necessary. Throws
+   * INVALID_ADDRESS.
+   */
   resolve(address: string): Promise<Peer>;
-  /** Wall clock (ms since 1970) of a time of the node's monotonic clock. */
+  /** Converts a time on the node's monotonic clock to milliseconds since the Unix epoch. */
   wallTime(at: number): number;
-  /** Aborted when the node begins to close: open streams end with UNAVAILABLE. */
+  /** Signal that is aborted when the node starts to close. Open streams then end with UNAVAILABLE. */
   readonly closing: AbortSignal;
-  /** Begins to close; returns at once. */
+  /** Starts closing the node and returns immediately. */
   close(): void;
 }
 
-/** A request to publish a message. */
+/** Identifies a request to publish a message, so that retries can be deduplicated. */
 export interface MessageRequest {
   readonly requestId: string;
-  /** Of what was asked: a repeated id with another text is refused. */
+  /** Hash of the request's content. A request that reuses a request ID with different content is rejected. */
   readonly fingerprint: number;
 }
 
-/** What a request was answered. */
+/** The stored result of a publish request, which is returned again if the client retries the request. */
 export interface StoredAnswer extends MessageRequest {
-  /** 0 for a message without an id. */
+  /** ID of the published message, or 0 if the message has no ID. */
   readonly id: number;
   readonly position: number;
 }
 
-/** What outlives a node, as its callers use it. */
+/** A node's persistent storage, as seen by the RPC handlers. */
 export interface StorageControl {
   readonly directory: string;
-  /** Whether saved messages are synced, or only written. */
+  /** Whether a message counts as saved after it is synced or as soon as it is written. */
   readonly sync: SyncMode;
-  /** That the log takes on disk. */
+  /** Size of the log on disk, in bytes. */
   readonly bytes: number;
-  /** DISK_FAILED while the disk is full. */
+  /** A DISK_FAILED error while the disk is full, and undefined otherwise. */
   readonly full: PeersterError | undefined;
-  /** Resolves once all that the node has accepted is saved. Rejects with WRITE_FAILED, also where a full disk saves it later. */
+  /**
+   * Resolves when everything that the node has accepted is saved. Rejects with WRITE_FAILED if the disk has failed or
+   * is full. If the disk is full, the data may still be saved later.
+   */
   saved(): Promise<void>;
-  /** Of this run and earlier ones, the oldest first. */
+  /** Returns the results of publish requests from this run and earlier runs, oldest first. */
   answers(): Iterable<StoredAnswer>;
-  /** Saves the answer to a request together with the message that `publish` publishes, in this step: both or neither. */
+  /** Runs `publish` and saves the result of the request atomically with the published message. */
   withRequest<T>(request: MessageRequest, publish: () => T): T;
-  /** Notes the peers as they are now. */
+  /** Records the current peers in the log. */
   notePeers(): void;
 }

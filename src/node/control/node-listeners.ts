@@ -1,28 +1,33 @@
+// The listener and shutdown handling that the UDP node and the emulator's nodes have in common.
+
 import type { Node } from '../../core/node.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 import type { EventKind, NodeEvent } from '../../core/protocol/events.js';
 
 /**
- * A `NodeControl` in what it holds beside its node: the callers that listen to the node or wait for it, until it closes. Events are passed on as they happen,
- * and are built only if they have a listener; a change of the log or the vector is reported once, at the end of the turn.
+ * Base class for implementations of `NodeControl`. Manages event listeners, change listeners, callers that are waiting
+ * for the node to become ready, and the `closing` signal.
+ *
+ * Events are delivered synchronously and are constructed only if they have a listener. Changes to the log or the
+ * version vector are coalesced and reported when the host calls `notifyListeners`.
  */
 export abstract class ListenedNode {
-  /** Only the kinds that have listeners. */
+  /** Event listeners by event kind. Kinds without listeners have no entry. */
   private readonly byKind = new Map<EventKind, Set<(event: NodeEvent) => void>>();
   private readonly changeListeners = new Set<() => void>();
-  /** End the waits of callers until the node may issue its first own id, with an error or without. */
+  /** Callbacks that settle the pending `ready` calls. Passing an error rejects the call. */
   private readonly waiting = new Set<(reason?: Error) => void>();
   private readonly closeController = new AbortController();
   private lastVersion = -1;
 
   protected abstract readonly node: Node;
 
-  /** Aborted with CLOSED when the node closes. */
+  /** Signal that is aborted with a CLOSED error when the node closes. */
   get closing(): AbortSignal {
     return this.closeController.signal;
   }
 
-  /** Resolves once the node may issue its first own id. Rejects with CLOSED, or the signal's reason. */
+  /** Resolves when the node has determined its next rumor ID. Rejects with CLOSED or the abort reason of `signal`. */
   async ready(signal?: AbortSignal): Promise<void> {
     this.closing.throwIfAborted();
     if (this.node.isSettled) return;
@@ -40,14 +45,17 @@ export abstract class ListenedNode {
     });
   }
 
-  /** Calls `listener` after each turn in which the log, the vector or the copies at neighbors have changed. Returns the way to stop it. */
+  /**
+   * Registers a listener for changes to the log, the version vector or the replication state of neighbors. Returns a
+   * function that unregisters the listener.
+   */
   onChange(listener: () => void): () => void {
-    const registered = (): void => listener(); // the same function may be added twice
+    const registered = (): void => listener(); // Wrap the listener so that the same function can be registered twice.
     this.changeListeners.add(registered);
     return () => void this.changeListeners.delete(registered);
   }
 
-  /** Calls `listener` with every event of these kinds. Returns the way to stop it. */
+  /** Registers a listener for events of the given kinds. Returns a function that unregisters the listener. */
   onEvent(kinds: ReadonlySet<EventKind>, listener: (event: NodeEvent) => void): () => void {
     const registered = (event: NodeEvent): void => listener(event);
     for (const kind of kinds) this.byKind.set(kind, (this.byKind.get(kind) ?? new Set()).add(registered));
@@ -65,10 +73,16 @@ export abstract class ListenedNode {
     for (const listener of this.byKind.get(event.kind) ?? []) listener(event);
   }
 
-  /** To be called after each turn of the node. Returns whether a caller of `ready` need not wait any longer. */
+  /**
+   * Calls the change listeners if the node has changed, and resolves pending `ready` calls if the node is ready. The
+   * host must call this method after each batch of steps.
+   *
+   * @returns Whether any `ready` call was resolved.
+   */
   onTurnEnd(): boolean {
     const { log, vectorVersion, replicationVersion } = this.node;
-    const version = log.end + vectorVersion + replicationVersion; // all only grow
+    // All three counters only increase, so the sum changes whenever one of them does.
+    const version = log.end + vectorVersion + replicationVersion;
     if (version !== this.lastVersion) {
       this.lastVersion = version;
       for (const listener of this.changeListeners) listener();
@@ -79,7 +93,7 @@ export abstract class ListenedNode {
     return true;
   }
 
-  /** Ends all waits: the node closes, or has crashed. */
+  /** Aborts the `closing` signal and rejects pending `ready` calls. Called when the node closes or crashes. */
   end(): void {
     this.closeController.abort(new PeersterError('CLOSED', 'the node is closing'));
     for (const end of this.waiting) end(this.closing.reason as Error);

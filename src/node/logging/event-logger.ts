@@ -1,17 +1,23 @@
+// Turns node events into diagnostic log entries. Warnings about dropped or colliding rumors are rate-limited, because a
+// remote node could otherwise use them to flood the log.
+
 import { formatAddress } from '../../core/protocol/address.js';
 import type { EventKind, NodeEvent } from '../../core/protocol/events.js';
 import { escapeName } from '../../core/protocol/names.js';
 import type { LogFacts } from './log-options.js';
 import type { Logger } from './logger.js';
 
-/** The kinds of events that are logged at the logger's level. Of the packet path only what is dropped: a forged rumor is worth a warning. */
+/**
+ * Returns the event kinds to subscribe to at the logger's level. Dropped packets are included at every level because a
+ * forged rumor causes a warning.
+ */
 export function loggedKinds(logger: Logger): ReadonlySet<EventKind> {
   const kinds: EventKind[] = ['collision', 'name-conflict', 'forked', 'download-failed', 'dropped'];
   if (logger.isEnabled('info')) kinds.push('peer-discovered', 'peer-removed');
   return new Set(kinds);
 }
 
-/** Returns the listener that logs these events. */
+/** Returns an event listener that logs the event kinds from `loggedKinds`. */
 export function createEventLogger(logger: Logger, now = (): number => performance.now()): (event: NodeEvent) => void {
   const counts = { collision: 0, 'name-conflict': 0 };
   const refusals = new RefusalWarnings(logger, now);
@@ -23,13 +29,16 @@ export function createEventLogger(logger: Logger, now = (): number => performanc
       if (logger.isEnabled('debug')) logger.log('debug', 'dropped a datagram', dropFacts(event));
     } else if (event.kind === 'forked') logger.log('warn', forkWarning(event), { peer: formatAddress(event.from) });
     else if (event.kind === 'download-failed') logger.log('warn', event.message, { metahash: event.metahash });
-    // The 1st, 2nd, 4th, 8th, …: their sender must not be able to fill the log.
+    // Log only the 1st, 2nd, 4th, 8th, … occurrence so that the sender cannot flood the log.
     else if ((event.kind === 'collision' || event.kind === 'name-conflict') && isPowerOfTwo(++counts[event.kind]))
       logger.log('warn', WARNINGS[event.kind], rumorFacts(event, counts[event.kind]));
   };
 }
 
-/** Warns of rumors that came without a valid signature: once a minute for each origin, because whoever forges them must not be able to fill the log. */
+/**
+ * Warns about rumors that lack a valid signature. Logs at most one warning per origin per minute, so that a forger
+ * cannot flood the log.
+ */
 class RefusalWarnings {
   private readonly warnedAt = new Map<string, number>();
 
@@ -39,8 +48,9 @@ class RefusalWarnings {
   ) {}
 
   add({ rumor, reason, from }: NodeEvent & { kind: 'dropped' }): void {
-    if (rumor === undefined || reason === 'forked') return; // that has a warning of its own
-    if (reason === 'unsigned' && rumor.text === '') return; // honest nodes send these (K10 in docs/protocol.md)
+    if (rumor === undefined || reason === 'forked') return; // Forks have a separate warning.
+    // Honest nodes send unsigned route rumors (K10 in docs/protocol.md).
+    if (reason === 'unsigned' && rumor.text === '') return;
     const now = this.now();
     if (now - (this.warnedAt.get(rumor.origin) ?? Number.NEGATIVE_INFINITY) < MINUTE) return;
     if (this.warnedAt.size >= MOST_WARNED) this.warnedAt.clear();
@@ -50,7 +60,7 @@ class RefusalWarnings {
 }
 
 const MINUTE = 60_000;
-/** Anybody can invent names. */
+/** Maximum number of origins to track for rate limiting. An attacker can make up any number of origin names. */
 const MOST_WARNED = 1_024;
 
 function refusalWarning(origin: string): string {

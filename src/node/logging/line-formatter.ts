@@ -1,3 +1,7 @@
+// Formats node events as the output lines that the EPFL course (CS-438) specifies, for example `RUMOR origin …`. Test
+// harnesses match these lines, so the format must not change. The lines are listed in docs/protocol.md, and
+// line-reader.ts parses them.
+
 import { formatAddress } from '../../core/protocol/address.js';
 import type { Peer, PeerList } from '../../core/protocol/context.js';
 import type { EventKind, NodeEvent } from '../../core/protocol/events.js';
@@ -5,26 +9,26 @@ import { escapeCharacter, escapeName } from '../../core/protocol/names.js';
 import type { Status } from '../../core/protocol/packet.js';
 
 /**
- * The lines that a node prints for an event, as course programs do and harnesses grep them (docs/protocol.md has the list). Pure:
- * the same events give the same text on a socket and in an emulated network.
+ * Converts a node's events to output lines. The formatter performs no I/O, so the same events produce the same text on
+ * a real socket and in an emulated network.
  */
 export class LineFormatter {
   private peersLine = 'PEERS\n';
-  /** The peers in `peersLine`. */
+  /** The peers from which `peersLine` was built. */
   private formattedPeers: readonly Peer[] = [];
-  /** `ip:port` of each peer met, made once: peers are interned. */
+  /** Cache of each peer's `ip:port` string. Peers are interned, so object identity works as the key. */
   private readonly addresses = new WeakMap<Peer, string>();
 
-  /** `peers`: the peer list as it stands, configured ones first. */
+  /** @param peers Returns the node's current peers, with the configured peers first. */
   constructor(private readonly peers: () => PeerList) {}
 
-  /** Whole lines, each with its `\n`; empty for an event that has none. */
+  /** Returns the newline-terminated output lines for an event, or an empty string if the event prints nothing. */
   format(event: NodeEvent): string {
     const format = FORMATS[event.kind] as ((event: NodeEvent, lines: LineFormatter) => string) | undefined;
     return format?.(event, this) ?? '';
   }
 
-  /** The line with the list of peers. */
+  /** Returns the `PEERS` line for the current peers. */
   peerList(): string {
     const peers = this.peers();
     if (!isSameList(this.formattedPeers, peers)) {
@@ -34,7 +38,7 @@ export class LineFormatter {
     return this.peersLine;
   }
 
-  /** `ip:port` of a peer. */
+  /** Returns the peer's address in `ip:port` form. */
   address(peer: Peer): string {
     let address = this.addresses.get(peer);
     if (address === undefined) {
@@ -45,8 +49,9 @@ export class LineFormatter {
   }
 }
 
-// A text from the network stays on its line and cannot drive the reader's terminal: control characters other than the tab, and
-// the two Unicode line breaks. A lone surrogate cannot come: texts are decoded from UTF-8.
+// Matches control characters other than tab, and the Unicode line and paragraph separators. Escaping these characters
+// prevents remote input from injecting lines or terminal escape sequences. Lone surrogates cannot occur because all
+// strings are decoded from UTF-8.
 const UNPRINTABLE = /[^\P{Cc}\t]|[\u2028\u2029]/u;
 const EVERY_UNPRINTABLE = new RegExp(UNPRINTABLE, 'gu');
 
@@ -85,7 +90,7 @@ const FORMATS: {
   'search-finished': () => 'SEARCH FINISHED\n',
 };
 
-/** The events that have lines. */
+/** The event kinds that can produce output lines. */
 export const PRINTED_KINDS: ReadonlySet<EventKind> = new Set(Object.keys(FORMATS) as EventKind[]);
 
 function isSameList(a: readonly Peer[], b: PeerList): boolean {
@@ -94,20 +99,22 @@ function isSameList(a: readonly Peer[], b: PeerList): boolean {
   return true;
 }
 
-/** One line whatever the texts hold; no space at its end where `last` is empty. */
+/** Builds exactly one output line by escaping any line breaks. Omits the separating space if `last` is empty. */
 function formatLine(start: string, last = ''): string {
   return `${printable(last === '' ? start : `${start} ${last}`)}\n`;
 }
 
-/** A text as it can stand within a line: see UNPRINTABLE. */
+/** Escapes control characters and line breaks so that the text is safe to print on one line. */
 export function printable(text: string): string {
   return UNPRINTABLE.test(text) ? text.replace(EVERY_UNPRINTABLE, escapeCharacter) : text;
 }
 
-/** Characters that nobody sees: those of control and format, blanks other than the usual one, and blanks at the end. */
+/**
+ * Matches invisible characters: control and format characters, non-ASCII spaces, line separators and trailing spaces.
+ */
 const INVISIBLE = /[^\P{Cc}\t]|\p{Cf}|[^\P{Zs} ]|[\u2028\u2029]| (?= *$)/gu;
 
-/** A text for somebody who looks for its faults: what cannot be seen is escaped. */
+/** Escapes invisible characters so that a user can spot them in an error message. */
 export function visible(text: string): string {
   return text.replace(INVISIBLE, escapeCharacter);
 }

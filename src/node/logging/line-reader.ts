@@ -1,4 +1,6 @@
-// Reads lines that a node of the course has printed, ours or another one's: the counterpart of line-formatter.ts, for what no datagram shows.
+// Parses the output lines that the EPFL course (CS-438) specifies, whether Peerster or another implementation printed
+// them. This file is the inverse of line-formatter.ts, but parses only the lines whose information cannot be observed
+// in the node's datagrams. The parser tolerates the prefixes, colors and quoting that logging libraries add.
 
 interface LinePattern {
   readonly start: string;
@@ -6,10 +8,10 @@ interface LinePattern {
   readonly build: (groups: readonly (string | undefined)[]) => ParsedLine | undefined;
 }
 
-// Every form is read in time that grows with the line and no faster: no two of its parts can take the same run of blanks.
+// Every pattern below matches in linear time, because no two parts of a pattern can match the same run of spaces.
 const ADDRESS = String.raw`(\[[^\s\]]+\]:\d+|[^\s,:]*:\d+)`;
 
-/** How each kind of line begins, and what stands in it. */
+/** The prefix and the field syntax of each kind of line that is parsed. */
 const PATTERNS: readonly LinePattern[] = [
   linePattern('PEERS', String.raw`:?((?:[ ,]+${ADDRESS})*)[ ,]*$`, ([list = '']) => ({
     kind: 'peers',
@@ -35,7 +37,9 @@ const PATTERNS: readonly LinePattern[] = [
   linePattern('SEARCH FINISHED', ' *$', () => ({ kind: 'search-finished' })),
 ];
 
-/** How the other lines begin. Their texts may look like a line. */
+/**
+ * Prefixes of the lines that are recognized but not parsed. The message text in these lines may resemble another line.
+ */
 const OTHERS = [
   'CLIENT MESSAGE',
   'SIMPLE MESSAGE origin',
@@ -47,29 +51,39 @@ const OTHERS = [
 
 const EACH_ADDRESS = new RegExp(ADDRESS, 'g');
 
-/** A form may begin after whatever a logger puts before it, but not within a word. */
+/** Matches a known line prefix at a word boundary. The prefix may follow text that a logging library added. */
 const STARTS = new RegExp(
   `(?<![A-Za-z0-9_])(?:${[...OTHERS, ...PATTERNS.map(({ start }) => start)].join('|')})(?![A-Za-z0-9_])`,
   'g',
 );
 
-/** Beginnings that are tried in one line; more are none of a logger's. */
+/**
+ * Maximum number of prefix matches to try in one line. A logging library does not add more look-alike words than this.
+ */
 const MOST_TRIED = 4;
 
-/** Colors of a terminal. */
+/** Matches ANSI escape sequences, such as color codes. */
 const COLORS = /\u001B\[[0-9;]*[A-Za-z]/g;
 
-/** A line without what a logger puts around it; one of no known form as it is. */
+/**
+ * Strips the prefix, colors and quotes that a logging library added to a line. If the line has no known format, only
+ * the colors and a trailing carriage return are removed.
+ */
 export function bareLine(line: string): string {
   return readLine(line).bare;
 }
 
-/** The meaning of a line, whatever a logger puts around it; undefined for one that says nothing of these. */
+/**
+ * Parses an output line, ignoring text that a logging library added. Returns undefined if the line matches no pattern.
+ */
 export function parseLine(line: string): ParsedLine | undefined {
   return readLine(line).parsed;
 }
 
-/** The line begins where it has a form. Before that a logger may have put words that look like a beginning, as the name of a module. */
+/**
+ * Finds the first position at which the line matches a known format. Earlier words can look like a line prefix, for
+ * example if a logging library prints a module named `DSDV`.
+ */
 function readLine(line: string): { readonly bare: string; readonly parsed?: ParsedLine } {
   const plain = (line.includes('\u001B') ? line.replace(COLORS, '') : line).replace(/\r$/, '');
   let first: string | undefined;
@@ -91,7 +105,7 @@ function parseAs(start: string, rest: string): ParsedLine | undefined {
   return match === null ? undefined : build(match.slice(1));
 }
 
-/** Loggers that write `msg="…"` or JSON put the line into quotes. */
+/** Returns the text from index `from` on, unquoted if a logging library wrapped it in `msg="…"` or a JSON string. */
 function unquote(line: string, from: number): string {
   const rest = line.slice(from);
   if (line[from - 1] !== '"') return rest;
@@ -103,7 +117,10 @@ function downloading(file: string, chunk: number, from: string): ParsedLine {
   return { kind: 'downloading', file: file.trim(), chunk, from: from.trim() };
 }
 
-/** Some years' nodes print the budget behind the name. */
+/**
+ * Parses the fields of a `FOUND match` line. In some years of the course, nodes print the search budget after the node
+ * name.
+ */
 function foundOf(where: string, metahash: string, chunks: string): ParsedLine | undefined {
   const at = where.lastIndexOf(' at ');
   if (at < 0) return undefined;
@@ -121,14 +138,14 @@ function linePattern(start: string, rest: string, build: LinePattern['build']): 
   return { start, rest: new RegExp(`^${rest}`, 's'), build };
 }
 
-/** A parsed printed line. Addresses are as printed. */
+/** The content of an output line. Addresses appear exactly as the node printed them. */
 export type ParsedLine =
   | { readonly kind: 'peers'; readonly peers: readonly string[] }
-  /** Heads: tails are not printed. */
+  /** A coin flip that came up heads. Nodes print nothing for tails. */
   | { readonly kind: 'coin'; readonly to: string }
   | { readonly kind: 'in-sync'; readonly with: string }
   | { readonly kind: 'route'; readonly origin: string; readonly nextHop: string }
-  /** Chunks count from 1; 0 is the metafile. */
+  /** A request for a chunk. Chunks are numbered from 1, and 0 denotes the metafile. */
   | { readonly kind: 'downloading'; readonly file: string; readonly chunk: number; readonly from: string }
   | { readonly kind: 'reconstructed'; readonly file: string }
   | {

@@ -1,32 +1,40 @@
+// Buffered output for standard output and standard error. A slow or absent reader must not stall the node, so output
+// for a full pipe is queued up to a limit and then dropped.
+
 import { fstatSync, writeSync } from 'node:fs';
 
 /**
- * Lines to a file descriptor: one write a turn, in order, and none lost when the process ends by way of `close`. Writing is
- * synchronous, but a full pipe is not waited for: the rest is kept and tried again.
+ * Writes lines to a file descriptor in order, batching the lines of one event-loop iteration. Writes are synchronous
+ * but do not block on a full pipe. Instead, the remaining bytes are queued and retried. Call `close` before the process
+ * exits to drain the queue.
  */
 export class LineWriter {
   private buffer = '';
-  /** Encoded and refused so far by a full pipe. */
+  /** Encoded output that the file descriptor has not accepted yet. */
   private queue: Buffer[] = [];
   private unread = 0;
   private scheduled = false;
   private retrying = false;
   private isBroken = false;
   private hasReportedLoss = false;
-  /** Bytes dropped: the reader did not read, is gone, or the disk is full. */
+  /** Number of bytes dropped because the reader was too slow, the pipe was closed or the disk was full. */
   dropped = 0;
 
-  /** `onLoss` is called once, with the reason, when lines are lost that have a reader. */
+  /**
+   * @param onLoss Called with the reason the first time that output is dropped. Not called if the reader closed the
+   *   pipe.
+   */
   constructor(
     private readonly fd: number,
     private readonly onLoss: (why: string) => void = () => {},
   ) {
-    // Node makes a pipe non-blocking only when it opens it as a stream; a blocked write would stop the whole node, signals included.
+    // Node.js makes a pipe non-blocking only when it opens the pipe as a stream. A blocking write would stall the whole
+    // node, including its signal handlers.
     const stream = fd === 1 ? () => process.stdout : fd === 2 ? () => process.stderr : undefined;
     if (stream !== undefined && isPipe(fd)) stream().on('error', () => {});
   }
 
-  /** Adds whole lines; they are written at the end of this turn of the event loop. */
+  /** Buffers complete lines, which are written by the end of the current event-loop iteration. */
   write(lines: string): void {
     if (this.isBroken || lines === '') return;
     this.buffer += lines;
@@ -34,7 +42,7 @@ export class LineWriter {
     else if (!this.scheduled) this.schedule();
   }
 
-  /** Writes now whatever the descriptor takes without waiting. */
+  /** Writes as much buffered output as the file descriptor accepts without blocking. */
   readonly flush = (): void => {
     this.scheduled = false;
     if (this.buffer !== '') this.enqueue(Buffer.from(this.buffer));
@@ -43,8 +51,10 @@ export class LineWriter {
   };
 
   /**
-   * Writes everything, waiting up to `timeout` ms for a slow reader, but no more than `stallTimeout` ms for one that takes nothing. The
-   * writer can be used after it.
+   * Blocks until all buffered output is written or a timeout expires. The writer remains usable afterward.
+   *
+   * @param timeout Maximum total time to wait for a slow reader, in milliseconds.
+   * @param stallTimeout Maximum time to wait while the reader makes no progress, in milliseconds.
    */
   close(timeout = 100, stallTimeout = timeout): void {
     this.flush();
@@ -82,7 +92,7 @@ export class LineWriter {
     this.unread += bytes.length;
   }
 
-  /** Whether to go on: false when the descriptor takes no more for now. */
+  /** Attempts to write the first queued buffer. Returns false if the file descriptor accepts no more data for now. */
   private writeOne(): boolean {
     const bytes = this.queue[0] as Buffer;
     try {
@@ -101,7 +111,8 @@ export class LineWriter {
       this.retrySoon();
       return false;
     }
-    // EPIPE is final: there is no reader. Anything else (a full disk) may pass, so only what could not be written is dropped.
+    // EPIPE is permanent because the reader is gone. Other errors, such as a full disk, may be temporary, so only the
+    // queued output is dropped.
     this.isBroken = code === 'EPIPE';
     if (!this.isBroken) this.reportLoss(code === 'ENOSPC' ? 'the disk is full' : String(code));
     this.dropped += this.unread;
@@ -117,11 +128,17 @@ export class LineWriter {
   }
 }
 
-/** Text kept before it is written within a turn: past this the pieces cost more than the write. In UTF-16 units. */
+/**
+ * Buffer length that triggers an immediate flush, in UTF-16 code units. Beyond this length, concatenating strings costs
+ * more than writing.
+ */
 const FLUSH_AT = 65_536;
-/** Bytes kept for a reader that does not read; what comes beyond is dropped and counted, so that the node neither stops nor swells. */
+/**
+ * Maximum amount of output to queue for a stalled reader. Further output is dropped and counted, so that the node
+ * neither blocks nor runs out of memory.
+ */
 const UNREAD_LIMIT = 64 * 1_048_576;
-/** Between attempts to write to a full pipe, ms. */
+/** Delay between attempts to write to a full pipe. */
 const RETRY = 5;
 
 function isPipe(fd: number): boolean {

@@ -7,12 +7,12 @@ export type LogFormat = (typeof LOG_FORMATS)[number];
 export type LogFacts = Readonly<Record<string, string | number | boolean | undefined>>;
 
 export interface LoggerOptions {
-  /** The node's name, which is in every line. */
+  /** Name of the node, which appears in every log line. */
   readonly name: string;
   readonly level: LogLevel;
   readonly format: LogFormat;
   readonly to: LineWriter;
 }
 
-/** Writes one line of the log. */
+/** A function that writes one log entry. */
 export type LogSink = (level: LogLevel, message: string, facts: LogFacts) => void;

@@ -1,6 +1,6 @@
 import { LOG_LEVELS, type LogFacts, type LoggerOptions, type LogLevel, type LogSink } from './log-options.js';
 
-/** Reports something to people: one line and its facts. */
+/** A callback that receives a human-readable diagnostic message and its structured fields. */
 export type DiagnosticReporter = (
   level: 'info' | 'warn',
   message: string,
@@ -8,8 +8,11 @@ export type DiagnosticReporter = (
 ) => void;
 
 /**
- * A node's diagnostics for people: never the lines that harnesses grep (`LineFormatter`). winston is loaded when the first line is due,
- * because most nodes never write one; a level that is off costs one comparison.
+ * Logs a node's diagnostic messages. The protocol output that test harnesses match is produced by `LineFormatter`
+ * instead.
+ *
+ * The winston library is loaded on first use because most nodes never log anything. Logging at a disabled level costs
+ * only a level check.
  */
 export class Logger {
   private readonly threshold: number;
@@ -19,7 +22,7 @@ export class Logger {
     this.threshold = LOG_LEVELS.indexOf(options.level);
   }
 
-  /** To be checked before an expensive message is built. */
+  /** Returns whether entries at this level are logged. Check this before building an expensive message. */
   isEnabled(level: LogLevel): boolean {
     return LOG_LEVELS.indexOf(level) <= this.threshold;
   }
@@ -30,7 +33,7 @@ export class Logger {
     void this.sink.then((write) => write(level, message, facts));
   }
 
-  /** Resolves once everything logged so far has been handed to the writer. */
+  /** Resolves when all entries logged so far have been passed to the `LineWriter`. */
   async flush(): Promise<void> {
     await this.sink;
     await Promise.resolve();

@@ -3,7 +3,7 @@ import winston from 'winston';
 import { formatLogLine } from './log-line.js';
 import type { LogFacts, LoggerOptions, LogLevel, LogSink } from './log-options.js';
 
-/** Writes lines of one node's log by winston. */
+/** Creates a sink that writes a node's log entries through winston. */
 export function winstonSink({ name, level, format, to }: LoggerOptions): LogSink {
   const stream = new Writable({
     decodeStrings: false,

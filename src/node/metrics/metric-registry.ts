@@ -1,6 +1,8 @@
+// A thin wrapper around prom-client for defining Prometheus metrics.
+
 import { Counter, Gauge, Histogram, Registry } from 'prom-client';
 
-/** A value with its labels. */
+/** One value of a metric, with its labels. */
 export interface Sample {
   readonly labels?: Readonly<Record<string, string>>;
   readonly value: number;
@@ -14,7 +16,10 @@ interface MetricDescription {
   readonly labelNames?: readonly string[];
 }
 
-/** The metrics of a program, for Prometheus. Most are read from what the program counts anyway, and only when somebody asks. */
+/**
+ * The Prometheus metrics of a process. Most metrics are read at scrape time from counters that the program already
+ * maintains.
+ */
 export class MetricRegistry {
   readonly registry = new Registry();
   private pending: Promise<string> | undefined;
@@ -23,29 +28,35 @@ export class MetricRegistry {
     return this.registry.contentType;
   }
 
-  /** The metrics as text. Callers that come at once share one answer: who asks often costs no more. */
+  /**
+   * Renders all metrics in the Prometheus text format. Concurrent calls share one result, which bounds the cost of
+   * frequent scrapes.
+   */
   format(): Promise<string> {
     this.pending ??= this.registry.metrics().finally(() => (this.pending = undefined));
     return this.pending;
   }
 
-  /** A number that only grows, read by `read`. */
+  /** Registers a counter whose value is obtained from `read` at scrape time. */
   counter(description: MetricDescription, read: Read): void {
     void new Counter({ ...this.configure(description), collect: collectorOf(read) });
   }
 
-  /** A number that goes up and down, read by `read`. */
+  /** Registers a gauge whose value is obtained from `read` at scrape time. */
   gauge(description: MetricDescription, read: Read): void {
     void new Gauge({ ...this.configure(description), collect: collectorOf(read) });
   }
 
-  /** A number that only grows, counted by calls of the function that is returned. */
+  /** Registers a counter and returns a function that increments the counter. */
   events(description: MetricDescription): (labels?: Sample['labels'], by?: number) => void {
     const counter = new Counter(this.configure(description));
     return (labels = {}, by = 1) => counter.inc(labels, by);
   }
 
-  /** A histogram of durations in seconds; the function that is returned adds one. `buckets`: upper bounds. */
+  /**
+   * Registers a histogram of durations and returns a function that records one duration. The durations and the upper
+   * bounds in `buckets` are in seconds.
+   */
   durations(
     description: MetricDescription & { readonly buckets: readonly number[] },
   ): (seconds: number, labels?: Sample['labels']) => void {
@@ -53,13 +64,16 @@ export class MetricRegistry {
     return (seconds, labels = {}) => histogram.observe(labels, seconds);
   }
 
-  /** The library's own registry, which all programs in a process share, is left out. */
+  /**
+   * Builds prom-client options that register a metric only here, and not in prom-client's process-wide default
+   * registry.
+   */
   private configure({ name, help, labelNames = [] }: MetricDescription) {
     return { name, help, labelNames: [...labelNames], registers: [this.registry] };
   }
 }
 
-/** Takes what `read` returns for all that a metric has. */
+/** Returns a prom-client `collect` callback that replaces all samples of a metric with the result of `read`. */
 function collectorOf(read: Read): (this: Counter | Gauge) => void {
   return function () {
     const samples = read();

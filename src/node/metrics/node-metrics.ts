@@ -8,8 +8,8 @@ import type { NodeControl } from '../control/node-control.js';
 import type { MetricRegistry, Sample } from './metric-registry.js';
 
 /**
- * Adds the metrics of a node. None has a label with an origin, a peer or a file: anybody on the network can invent those, and each would be a
- * series of its own for ever.
+ * Registers the metrics of a node. No metric is labeled by origin, peer or file, because remote nodes control those
+ * values and could create an unbounded number of time series.
  */
 export function addNodeMetrics(metrics: MetricRegistry, control: NodeControl): void {
   addIdentity(metrics, control);
@@ -38,7 +38,9 @@ function addIdentity(metrics: MetricRegistry, control: NodeControl): void {
   );
 }
 
-/** Metrics by kind: the name, what it counts, and its column of the counters. */
+/**
+ * Traffic metrics that are labeled by packet kind. Each entry has the metric name, the help text and the counter field.
+ */
 const TRAFFIC = [
   ['datagrams_received_total', 'Total number of datagrams received and decoded, by packet kind.', 'packetsIn'],
   ['datagrams_sent_total', 'Total number of datagrams sent, by packet kind.', 'packetsOut'],
@@ -147,12 +149,14 @@ function countPeers(control: NodeControl): readonly Sample[] {
   });
 }
 
-/** Ms: a machine may be busy for a while. */
+/** Lower bound of the timeout for unresponsive peers, which allows for a temporarily overloaded machine. */
 const MIN_UNRESPONSIVE_TIMEOUT_MS = 30_000;
 
 /**
- * Ms of silence after which a peer counts as silent. A peer with as many neighbors as this node sends it a Status once in so many periods of
- * anti-entropy on average; of 22,000 such peers one is silent for ten times as long.
+ * Returns the time without a datagram after which a peer counts as unresponsive, in milliseconds.
+ *
+ * A peer that has as many neighbors as this node sends this node a Status once every `peers` anti-entropy periods on
+ * average. The probability that a healthy peer stays silent for ten times as long is about e^-10, or 1 in 22,000.
  */
 function unresponsiveTimeout(control: NodeControl, peers: number): number {
   const { antiEntropy } = control.query(({ settings }) => settings);
@@ -194,13 +198,21 @@ function addLog(metrics: MetricRegistry, control: NodeControl): void {
   logDisk.onSync = (ms) => noteSync(ms / 1_000);
 }
 
-/** Seconds: a good solid-state disk takes a tenth of a millisecond, a busy rotating one a second. */
+/**
+ * Histogram buckets for sync latency, in seconds. A fast SSD takes about 0.1 ms, and a busy hard disk can take a
+ * second.
+ */
 const SYNC_BUCKETS = [0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5, 5];
 
-/** Gauges of the library whose names end as those of counters do; nobody who runs a node needs them. */
+/**
+ * Default prom-client gauges that are removed because they misuse the `_total` suffix and are of no use to operators.
+ */
 const MISNAMED = ['nodejs_active_handles_total', 'nodejs_active_requests_total', 'nodejs_active_resources_total'];
 
-/** Adds the program's version and what its process takes: processor, memory, open files, the delay of the event loop, garbage collection. */
+/**
+ * Registers the build version and the standard process metrics: CPU, memory, open files, event-loop delay and garbage
+ * collection.
+ */
 export function addProcessMetrics(metrics: MetricRegistry): void {
   collectDefaultMetrics({ register: metrics.registry });
   for (const name of MISNAMED) metrics.registry.removeSingleMetric(name);

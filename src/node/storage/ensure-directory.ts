@@ -2,19 +2,22 @@ import { existsSync, mkdirSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
 
 /**
- * Makes a directory where there is none, and those around it. Throws the error of the system. The option `recursive` of Node.js does the same, but never
- * returns where a directory exists and none can be made in it, as in /proc.
+ * Creates a directory and any missing parents. File system errors propagate to the caller.
+ *
+ * This function replaces the `recursive` option of `mkdirSync`, which loops forever if the parent exists but does not
+ * allow new directories, as in /proc.
  */
 export function ensureDirectory(path: string, mode = 0o777): void {
   const error = makeDirectory(path, mode);
   if (error === undefined) return;
   if (error.code !== 'ENOENT') throw error;
   if (!existsSync(dirname(path))) ensureDirectory(dirname(path), mode);
-  const still = makeDirectory(path, mode); // another process may have made the one around it meanwhile
+  // Retry even if the parent exists, because another process may have just created it.
+  const still = makeDirectory(path, mode);
   if (still !== undefined) throw still;
 }
 
-/** Returns what kept it from being there afterward. */
+/** Creates one directory. Returns the error if the directory still does not exist afterward. */
 function makeDirectory(path: string, mode: number): NodeJS.ErrnoException | undefined {
   try {
     mkdirSync(path, { mode });

@@ -1,3 +1,6 @@
+// Persists a node's peers and its per-origin state (next ID, next hop and public key) as metadata records in the log,
+// so that a restarted node can reach the network immediately.
+
 import { fromHex, toHex } from '../../core/hashing/hash.js';
 import type { Node } from '../../core/node.js';
 import { formatAddress } from '../../core/protocol/address.js';
@@ -7,10 +10,13 @@ import type { LogStore } from './log/log-store.js';
 
 const PEER = 'peer/';
 const ORIGIN = 'origin/';
-/** `RestoredState.losses`. */
+/** Metadata key that stores `RestoredState.losses`. */
 export const LOSSES = 'losses';
 
-/** Route rumors of an origin that need not be noted: a restarted node gets so many again from its peers. */
+/**
+ * Minimum advance of an origin's next ID that is worth a new record. After a restart, the node fetches a smaller number
+ * of route rumors from its peers again.
+ */
 const MANY_ROUTE_RUMORS = 256;
 
 /** These values are part of the on-disk log format, which is why `learnt` keeps its British spelling. */
@@ -18,22 +24,27 @@ type PeerKind = 'configured' | 'learnt';
 
 interface NotedOrigin {
   readonly nextId: number;
-  /** An address; empty where there is none. */
+  /** Address of the next hop toward the origin, or an empty string if there is no route. */
   readonly nextHop: string;
-  /** In hex; empty where none is known. */
+  /** The origin's hex-encoded public key, or an empty string if the key is unknown. */
   readonly key: string;
-  /** `RestoredOrigin.nextHash`, in the same way. */
+  /** The hex-encoded `RestoredOrigin.nextHash`, or an empty string if the hash is unknown. */
   readonly nextHash: string;
 }
 
-/** The peers and routes of a node, as facts of its log. The routes that its messages show are not among them. */
+/**
+ * Stores a node's peers and routes in the log's metadata. Routes that can be derived from the stored messages are
+ * omitted.
+ */
 export class Neighborhood {
   private peers: ReadonlyMap<string, PeerKind>;
   private readonly origins = new Map<string, NotedOrigin>();
 
   /**
-   * `given`: the peers that the user names at each start, as written. The log does not configure them: the user may leave one out next time. `forgetPeers`: those
-   * of earlier runs are gone, or other nodes have their addresses now.
+   * @param given The peers that the user passed at startup, exactly as written. They are not stored as configured
+   *   peers, because the user may omit them at the next start.
+   * @param forgetPeers Whether to discard the peers and next hops of earlier runs, because their addresses may now
+   *   belong to other nodes.
    */
   constructor(
     private readonly store: Pick<LogStore, 'facts' | 'setFact'>,
@@ -49,7 +60,10 @@ export class Neighborhood {
     if (forgetPeers) this.notePeers(new Map());
   }
 
-  /** Addresses, or the host names that a user has given. */
+  /**
+   * Returns the addresses of the stored peers of one kind. A configured peer may have a host name instead of an IP
+   * address.
+   */
   peersOf(kind: PeerKind): string[] {
     return [...this.peers].flatMap(([address, of]) => (of === kind ? [address] : []));
   }
@@ -64,7 +78,13 @@ export class Neighborhood {
     }));
   }
 
-  /** Notes what has changed. `nameOf`: how the user has written a configured peer. `isLast`: the node ends. */
+  /**
+   * Records the peers and origins that have changed since the last call.
+   *
+   * @param nameOf Returns the address of a configured peer as the user wrote it.
+   * @param isLast Whether the node is shutting down, in which case even small advances of an origin's next ID are
+   *   recorded.
+   */
   note(node: Node, nameOf: (peer: Peer) => string, isLast: boolean): void {
     this.notePeers(this.listKnownPeers(node, nameOf));
     this.store.setFact(LOSSES, node.losses);
@@ -72,7 +92,10 @@ export class Neighborhood {
     for (const origin of node.listOriginsBeyondLog(isKeyNoted)) this.noteOrigin(origin, isLast ? 1 : MANY_ROUTE_RUMORS);
   }
 
-  /** The peers that a restarted node needs: those that a user has added, and learned ones that have shown that they are at their addresses. */
+  /**
+   * Returns the peers to restore after a restart: peers that the user added at run time, and discovered peers with a
+   * validated address.
+   */
   private listKnownPeers(node: Node, nameOf: (peer: Peer) => string): ReadonlyMap<string, PeerKind> {
     const known = new Map<string, PeerKind>();
     for (const { peer, configured, heardAt } of node.listPeers()) {
@@ -91,7 +114,10 @@ export class Neighborhood {
     this.peers = peers;
   }
 
-  /** A key stays, also while the node runs without signatures. */
+  /**
+   * Records the state of an origin if it has changed. A stored public key is retained even while the node runs without
+   * signatures.
+   */
   private noteOrigin({ name, nextId, nextHop, key, nextHash }: RestoredOrigin, enough: number): void {
     const noted = this.origins.get(name);
     const known = {

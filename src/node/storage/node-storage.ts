@@ -1,3 +1,12 @@
+// Connects a node to its on-disk log.
+//
+// `NodeStorage` buffers what the core appends during an event-loop iteration, passes it to the `LogStore`, and notifies
+// the node when the data is saved. It also runs the periodic work: syncing, retrying writes to a full disk, and
+// recording the peers and the progress marker. The same code runs on real and emulated disks.
+//
+// The incarnation identifies the log's sequence of positions. Whenever messages may have been lost, a new incarnation
+// starts, so that a client cannot mistake an old position for a new one.
+
 import { toHex } from '../../core/hashing/hash.js';
 import { formatAddress } from '../../core/protocol/address.js';
 import { PeersterError } from '../../core/protocol/errors.js';
@@ -11,51 +20,57 @@ import type { Fact } from './log/records.js';
 import type { Neighborhood } from './neighborhood.js';
 import type { NodeStorageOptions, StorageClock, StoredNode } from './storage-host.js';
 
-/** Ms between two syncs with `interval`: what a crash of the machine may take. */
+/** Interval between syncs in the sync mode `interval`. A power failure can lose the writes of this period. */
 const SYNC_INTERVAL = 100;
-/** Ms until a disk that was full is tried again. */
+/** Delay before retrying a write to a full disk. */
 const RETRY_AFTER = 1_000;
-/** Ms between two notes of the peers and routes. */
+/** Interval between recordings of the peers and routes. */
 const PEERS_INTERVAL = 10_000;
-/** Ms between two notes of how far a log has come: what they lack, only a backup that is older by less can hide. */
+/**
+ * Minimum interval between updates of the progress marker. A backup that is outdated by less than this may go
+ * undetected.
+ */
 const PROGRESS_INTERVAL = 100;
 
-/** Of messages that wait in memory for room on the disk. */
+/** Maximum amount of data to buffer while the disk is full. Beyond this limit, the node stops accepting messages. */
 const MOST_WAITING_BYTES = 1_048_576;
 
-/** With the name of an origin behind it: its `vouched` ids. */
+/** Prefix of the metadata keys that store each origin's `vouched` ID range. The origin's name follows the prefix. */
 export const VOUCHED = 'vouched/';
-/** The fact that has the public key of this node's signatures, in hex. */
+/** Metadata key that stores this node's hex-encoded public signing key. */
 const SIGNING_KEY = 'signing-key';
-/** The fact that has the id of the positions of the log. */
+/** Metadata key that stores the incarnation of the log. */
 const INCARNATION = 'incarnation';
 
 /**
- * What outlives a node: its log, its incarnation, its peers and routes, and the answers to requests. It joins a node with a `LogStore`, on a
- * real disk as on an emulated one. Made by `openNodeStorage`.
- *
- * The incarnation is the id of the positions of its log. Once messages may be missing a new one begins, so that no position of before is taken for one of now.
+ * A node's persistent state: the log, the incarnation, the peers and routes, and the results of publish requests.
+ * Create instances with `openNodeStorage`.
  */
 export class NodeStorage implements DurableLog, StorageControl {
-  /** Whether positions begin anew with this run: it is the first, or messages may be missing. */
+  /** Whether this run started a new incarnation, because it is the first run or because messages may have been lost. */
   readonly isNewIncarnation: boolean;
-  /** DISK_FAILED while the disk is full. */
+  /** A DISK_FAILED error while the disk is full. */
   full: PeersterError | undefined;
   private node: StoredNode | undefined;
   private readonly storedAnswers: StoredAnswers;
-  /** Whose answer is to be saved with the next message. */
+  /** The publish request whose result is saved with the node's next own message. */
   private request: MessageRequest | undefined;
-  /** What waits for the end of the node's turn, in order: before that, its signed messages are not complete. And the positions that it will take. */
+  /**
+   * Store operations that are deferred until `flush`, in order. The node's own signed messages are not complete until
+   * the end of the event-loop iteration.
+   */
   private turn: (() => void)[] = [];
+  /** Number of log positions that the deferred operations will use. */
   private turnPositions = 0;
-  /** What the node does once this turn is saved. */
+  /** Callbacks from the core that run when the data of the current event-loop iteration is saved. */
   private readonly acts: (() => void)[] = [];
-  /** The end of the log of which `onSaved` was or will be called. */
+  /** The log position up to which an `onSaved` notification has been sent or scheduled. */
   private announcedEnd: number;
-  /** The first own id that was never given out. */
+  /** The first rumor ID that this node has never used. */
   private nextOwnId: number;
-  /** How far the saved part of the log has come, and what of that was noted last beside it. */
+  /** The high-water mark of the saved part of the log. */
   private savedProgress: Progress;
+  /** The high-water mark that was last written to the progress marker. */
   private notedProgress: Progress | undefined;
   private hasRenewed: boolean;
   private hasFailed = false;
@@ -95,17 +110,20 @@ export class NodeStorage implements DurableLog, StorageControl {
     return this.options.sync;
   }
 
-  /** Positions are of this one. */
+  /** The identifier of the log that positions refer to. */
   get incarnation(): string {
     return this.store.facts.get(INCARNATION) as string;
   }
 
-  /** That the log takes on disk. */
+  /** Size of the log on disk, in bytes. */
   get bytes(): number {
     return this.store.bytes;
   }
 
-  /** The public key that this node has signed with, in hex, by which others know its name; undefined where it has signed nothing. */
+  /**
+   * The hex-encoded public key that this node has signed with, which other nodes associate with its name. Undefined if
+   * the node has never signed a message.
+   */
   get signingKey(): string | undefined {
     return this.store.facts.get(SIGNING_KEY);
   }
@@ -118,12 +136,15 @@ export class NodeStorage implements DurableLog, StorageControl {
     return this.store.savedEnd;
   }
 
-  /** The peers that a user has added in an earlier run, as written. */
+  /** The peers that the user added in earlier runs, with their addresses as the user wrote them. */
   get configuredPeers(): readonly string[] {
     return this.neighborhood.peersOf('configured');
   }
 
-  /** For the node that is made now, and only once: what is held longer than the log needs it takes memory. */
+  /**
+   * Hands the restored state to a new node. This method can be called only once, because the storage drops its
+   * reference so that the restored messages can be garbage collected.
+   */
   openLog(): OpenedLog {
     const { restored } = this;
     if (restored === undefined) throw new Error('this storage is already in use by a node');
@@ -131,7 +152,7 @@ export class NodeStorage implements DurableLog, StorageControl {
     return { log: this, restored };
   }
 
-  /** To be called once the node is made, before its first step. */
+  /** Connects the storage to its host. Call this method after creating the node and before the node's first step. */
   attach(node: StoredNode): void {
     this.node = node;
     this.peersTimer.start();
@@ -165,14 +186,18 @@ export class NodeStorage implements DurableLog, StorageControl {
     this.store.setFact(VOUCHED + origin, JSON.stringify(range));
   }
 
-  /** Begins to write what was accepted in a turn of the node; to be called at its end. */
+  /**
+   * Starts writing the data that the node has accepted. The host must call this method at the end of each event-loop
+   * iteration.
+   */
   flush(): void {
     const { store } = this;
     const turn = this.turn.splice(0);
     this.turnPositions = 0;
     for (const act of turn) act();
     store.flush();
-    if (store.failure !== undefined) return this.fail(store.failure); // nobody may have waited for what failed
+    // Check here too, because the failed write may have had no waiter to report the error.
+    if (store.failure !== undefined) return this.fail(store.failure);
     if (this.acts.length > 0) this.actOnceSaved(this.acts.splice(0));
     if (this.announcedEnd === store.end) return;
     this.announcedEnd = store.end;
@@ -180,7 +205,10 @@ export class NodeStorage implements DurableLog, StorageControl {
     if (this.sync === 'interval') this.syncTimer.start();
   }
 
-  /** Resolves once the incarnation is saved: on a full disk a node that goes on with its log can still be read. Rejects with DISK_FAILED. */
+  /**
+   * Resolves when the incarnation is saved. A full disk is tolerated if the incarnation is unchanged, so that the node
+   * can still serve reads. Rejects with DISK_FAILED.
+   */
   async opened(): Promise<void> {
     await new Promise<void>((resolve, reject) =>
       this.store.whenSaved((error) => {
@@ -214,13 +242,16 @@ export class NodeStorage implements DurableLog, StorageControl {
     }
   }
 
-  /** `isLast`: the node ends. */
+  /** Records the node's current peers and routes. Set `isLast` when the node is shutting down. */
   notePeers(isLast = false): void {
     const { node } = this;
     node?.step((core) => this.neighborhood.note(core, (peer) => node.nameOf(peer), isLast));
   }
 
-  /** To be called once, while the node can still make a step. Resolves when all is saved, as far as the disk does it, and the files are closed. */
+  /**
+   * Saves as much pending data as the disk allows and closes the files. Call this method once, while the node can still
+   * run a step.
+   */
   async close(): Promise<void> {
     this.progressTimer.end();
     this.notePeers(true);
@@ -242,7 +273,7 @@ export class NodeStorage implements DurableLog, StorageControl {
     this.peersTimer.start();
   }
 
-  /** Notes beside the log how far it has come: at once, and after a while again if it has come further by then. */
+  /** Updates the progress marker if it is out of date, and schedules another check. */
   private noteNewProgress(): void {
     if (this.notedProgress === this.savedProgress || this.disk.noteProgress === undefined) return;
     void this.noteProgress();
@@ -269,8 +300,11 @@ export class NodeStorage implements DurableLog, StorageControl {
   }
 
   /**
-   * A message came from others, and the log lacks it. If it is of this node's own name the log is an older copy, because no id leaves before it is saved:
-   * positions after its end belong to other messages than those that readers have seen. Returns the facts that are to be saved then.
+   * Starts a new incarnation if a peer delivers a message that this node published but that the log lacks. A node never
+   * sends a message before saving it, so the log must have been rolled back, and readers may have seen other messages
+   * at the next positions.
+   *
+   * @returns The metadata records to save, or undefined if the incarnation does not change.
    */
   private renewFor(origin: string): readonly Fact[] | undefined {
     if (origin !== this.name || this.hasRenewed) return undefined;
@@ -293,7 +327,7 @@ export class NodeStorage implements DurableLog, StorageControl {
     });
   }
 
-  /** Tries again until there is room. */
+  /** Reports a full disk once, and schedules a retry of the write. */
   private awaitRoom(): void {
     if (this.full === undefined) {
       this.full = new PeersterError(
@@ -324,7 +358,7 @@ export class NodeStorage implements DurableLog, StorageControl {
   }
 }
 
-/** Acts once a while after `start`; nothing more happens after `end`. */
+/** A restartable one-shot timer. After `dispose`, the timer never fires again. */
 class Timer {
   private stop: (() => void) | undefined;
 
@@ -353,7 +387,10 @@ class Timer {
 
 const PREFIX = 'request/';
 
-/** The requests that a node has answered, as facts of its log. The oldest go, as in memory. */
+/**
+ * Stores the results of publish requests as log metadata, so that retries are deduplicated across restarts. The oldest
+ * results are evicted at the same limit as in memory.
+ */
 export class StoredAnswers {
   private readonly answers: Map<string, StoredAnswer>;
 
@@ -362,12 +399,15 @@ export class StoredAnswers {
     this.answers = new Map(found.sort((a, b) => a.position - b.position).map((answer) => [answer.requestId, answer]));
   }
 
-  /** The oldest first. */
+  /** Returns the stored results, oldest first. */
   list(): Iterable<StoredAnswer> {
     return this.answers.values();
   }
 
-  /** Notes an answer. Returns the facts that are to be saved together with its message. */
+  /**
+   * Adds the result of a request. Returns the metadata records that must be saved atomically with the published
+   * message.
+   */
   add(answer: StoredAnswer): readonly Fact[] {
     const { requestId, fingerprint, id, position } = answer;
     const facts: Fact[] = [{ key: PREFIX + requestId, value: JSON.stringify([fingerprint, id, position]) }];

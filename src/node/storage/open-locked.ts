@@ -1,16 +1,20 @@
+// Opens a file with an exclusive lock. The operating system holds the lock, so the lock is released even if the process
+// is killed. See docs/decisions/disk.md for the rationale.
+
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { closeSync, constants, openSync } from 'node:fs';
 import { text } from 'node:stream/consumers';
 
-/** Flags with which a system locks a file as it opens it, where it can: macOS's O_EXLOCK and O_NONBLOCK, and libuv's UV_FS_O_EXLOCK. */
+/** Flags that lock a file while opening it: O_EXLOCK and O_NONBLOCK on macOS, and libuv's UV_FS_O_EXLOCK on Windows. */
 const LOCKING_FLAGS: Partial<Record<NodeJS.Platform, number>> = { darwin: 0x24, win32: 0x1000_0000 };
-/** What these systems answer where the file is locked already. */
+/** Error codes with which macOS and Windows report that the file is already locked. */
 const LOCKED_CODES = ['EAGAIN', 'EBUSY'];
 
 /**
- * Opens a file, made if need be, and locks it for as long as it is open. Undefined where it is locked already. Throws what the system throws.
- * docs/decisions/disk.md says why the lock is the system's own.
+ * Opens or creates a file and locks it until the file is closed. Other file system errors propagate to the caller.
+ *
+ * @returns The file descriptor, or undefined if the file is already locked.
  */
 export async function openLocked(path: string): Promise<number | undefined> {
   const flags = LOCKING_FLAGS[process.platform];
@@ -28,7 +32,10 @@ export async function openLocked(path: string): Promise<number | undefined> {
   return undefined;
 }
 
-/** Locks an open file by the program flock: the lock belongs to the open file, not to who asked for it. Returns false where another has it. */
+/**
+ * Locks an open file by running the `flock` program. The lock belongs to the open file description, so it outlives that
+ * program. Returns false if the file is already locked.
+ */
 async function lock(fd: number): Promise<boolean> {
   const program = spawn('flock', ['-n', '3'], { stdio: ['ignore', 'ignore', 'pipe', fd] });
   const [[status], complaint] = await Promise.all([

@@ -1,3 +1,6 @@
+// Restores a node's state from its on-disk log at startup. Segments stay in memory in their encoded form, and a message
+// is decoded only when a peer or a client requests it. This saves startup time and memory.
+
 import type { Peer } from '../../core/protocol/context.js';
 import { PeersterError } from '../../core/protocol/errors.js';
 import {
@@ -18,8 +21,10 @@ import type { NodeStorageOptions, StorageClock } from './storage-host.js';
 const NAME = 'name';
 
 /**
- * Reads what a node's last run has left on a disk. `opened` is to be awaited before anybody hears of its incarnation. Throws DISK_FAILED, and
- * INVALID_NAME where the log is of another node.
+ * Opens a node's storage and restores the state of the previous run. Await `opened` on the result before exposing the
+ * incarnation to clients.
+ *
+ * @throws DISK_FAILED, or INVALID_NAME if the log belongs to another node.
  */
 export function openNodeStorage(disk: LogDisk, options: NodeStorageOptions): NodeStorage {
   const { clock, peerOf } = options;
@@ -31,7 +36,8 @@ export function openNodeStorage(disk: LogDisk, options: NodeStorageOptions): Nod
   const { progress } = disk;
   const lacksOwn = progress !== undefined && progress.nextOwnId > (store.nextIds.get(name) ?? 1);
   const losses = doubt === LEFT_OUT ? 'all' : (store.facts.get(LOSSES) ?? (lacksOwn ? 'own' : undefined));
-  store.setFact(LOSSES, losses); // until neighbors have sent what is lost, over restarts
+  // Persist the loss, so that the node keeps requesting the lost messages across restarts.
+  store.setFact(LOSSES, losses);
   const neighborhood = new Neighborhood(store, options.givenPeers, options.forgetPeers);
   const { nextIds, entries } = restorer;
   const origins: RestoredOrigin[] = neighborhood.listOrigins(peerOf);
@@ -57,7 +63,10 @@ export function openNodeStorage(disk: LogDisk, options: NodeStorageOptions): Nod
   return storage;
 }
 
-/** Says in which directory a damaged log is: a network has one for each node. */
+/**
+ * Opens the log store and adds the directory to any error message, because each node in a network has its own
+ * directory.
+ */
 function openStore(disk: LogDisk, options: NodeStorageOptions, reader: LogReader): LogStore {
   const { clock, directory, messages } = options;
   try {
@@ -69,7 +78,10 @@ function openStore(disk: LogDisk, options: NodeStorageOptions, reader: LogReader
   }
 }
 
-/** The log's name, which a new log gets now. Closes the log where it is another node's. */
+/**
+ * Returns the node name that is stored in the log, and stores the name first if the log is new. Closes the log and
+ * throws INVALID_NAME if the log belongs to another node.
+ */
 function takeName(store: LogStore, { name, defaultName, directory }: NodeStorageOptions): string {
   const stored = store.facts.get(NAME);
   if (stored !== undefined && name !== undefined && stored !== name) {
@@ -84,21 +96,23 @@ function takeName(store: LogStore, { name, defaultName, directory }: NodeStorage
   return name ?? defaultName;
 }
 
-/** The bytes of a segment, and the position of its first message. */
+/** The contents of a segment, and the position of its first message. */
 interface SegmentBytes {
   readonly position: number;
   readonly bytes: Uint8Array;
 }
 
-/** Keeps the segments of a log on disk in memory, as they are, and makes entries of their messages when these are asked for. */
+/** Keeps the segments of a log in memory in encoded form, and decodes their messages on demand. */
 export class LogRestorer implements LogReader {
   entries = new RestoredEntries(0, this);
   nextIds: ReadonlyMap<string, number> = new Map();
-  /** The id after the last route rumor, by origin: it is no entry. */
+  /**
+   * The ID after each origin's last route rumor. Route rumors are tracked separately because they are not log entries.
+   */
   readonly routeIds = new Map<string, number>();
-  /** Those that are needed, oldest first. */
+  /** The segments that are still referenced, oldest first. */
   private segments: SegmentBytes[] = [];
-  /** Where in its segment each message is, from the first position on. */
+  /** The byte offset of each message within its segment, indexed by position relative to `entries.start`. */
   private readonly offsets: number[] = [];
   private readonly record = new MessageRecord();
 

@@ -1,4 +1,8 @@
-// Files that appear whole or not at all: written beside their place, and renamed. What a killed node left behind is removed by the next one.
+// Atomic file creation and cleanup of temporary files.
+//
+// A file is written under a temporary name in the same file system and then renamed or linked into place, so readers
+// never see partial content. Temporary names identify the host and the process, so that a later process can remove the
+// files that a killed process left behind.
 import { createHash, randomUUID } from 'node:crypto';
 import {
   existsSync,
@@ -17,28 +21,35 @@ import { fingerprint } from '../../core/hashing/fingerprint.js';
 import { ensureDirectory } from './ensure-directory.js';
 
 let hostId: string | undefined;
-/** Identifies this process: in a container, the one before it had the same number. */
+/**
+ * Random identifier of this process. The process ID is not enough, because a restarted container reuses the same ID.
+ */
 const RUN_ID = randomUUID();
 const PARTIAL_NAME = /^\.peerster-([0-9a-f]{8})-(\d+)-/;
-/** Ms without a change after which a file of another machine is abandoned: a download without progress fails long before. */
+/**
+ * Idle time after which a partial file from another host is considered abandoned. A stalled download fails much
+ * earlier.
+ */
 const ABANDONED_AFTER = 86_400_000;
 
-/** Identifies the machine and the container in which process ids are valid. */
+/** Returns an identifier for this machine and PID namespace, which together form the scope of a process ID. */
 function identifyHost(): string {
   return (hostId ??= createHash('sha256').update(`${hostname()} ${pidNamespace()}`).digest('hex').slice(0, 8));
 }
 
-/** A path in `directory` for an incomplete file. Its name contains the process that writes it. */
+/**
+ * Returns a unique path for a partial file in `directory`. The file name identifies the process that writes the file.
+ */
 export function makePartialPath(directory: string): string {
   return join(directory, `.peerster-${identifyHost()}-${process.pid}-${RUN_ID}-${randomUUID()}`);
 }
 
-/** Removes the incomplete files that killed nodes have left in `directory`, as far as the system allows it. */
+/** Removes the partial files that killed nodes left in `directory`. Errors are ignored. */
 export function removeAbandoned(directory: string): void {
   try {
     for (const name of readdirSync(directory)) if (isAbandoned(directory, name)) rmSync(join(directory, name));
   } catch {
-    // Another node was quicker, or the directory is not this user's.
+    // Another node removed the file first, or the directory belongs to another user.
   }
 }
 
@@ -53,7 +64,10 @@ function isAbandoned(directory: string, name: string): boolean {
 const TEMPORARY_NAME = /^peerster-[a-z]+-([0-9a-f]{8})_(\d+)_/;
 let hasTidied = false;
 
-/** A new directory in the system's place for temporary files. One that a killed process has left there is removed by the next process that makes one. */
+/**
+ * Creates a directory in the system's temporary directory. The first call also removes such directories that killed
+ * processes left behind.
+ */
 export function makeTemporaryDirectory(kind: string): string {
   if (!hasTidied) removeOrphans(tmpdir());
   hasTidied = true;
@@ -67,19 +81,22 @@ function removeOrphans(directory: string): void {
     try {
       rmSync(join(directory, name), { recursive: true, force: true });
     } catch {
-      // It is another user's.
+      // The directory belongs to another user.
     }
   }
 }
 
-/** A name as that of a directory: as it is, or with a checksum where it has characters that a path cannot have everywhere. */
+/**
+ * Converts a name to a portable directory name. If the name is too long or has unsafe characters, it is sanitized and a
+ * hash is appended.
+ */
 export function toDirectoryName(name: string): string {
   return /^\w[\w.-]{0,99}$/.test(name)
     ? name
     : `${name.replaceAll(/\W/g, '_').slice(0, 50)}-${fingerprint(name).toString(36)}`;
 }
 
-/** Whether a process of this host is running. */
+/** Returns whether a process with this ID is running on this host. */
 function isAlive(pid: number): boolean {
   try {
     process.kill(pid, 0);
@@ -93,18 +110,21 @@ function pidNamespace(): string {
   try {
     return readlinkSync('/proc/self/ns/pid');
   } catch {
-    return ''; // the system has no such thing
+    return ''; // This platform has no PID namespaces.
   }
 }
 
-/** Only its owner may read it. */
+/** File mode that allows only the owner to read the file. */
 const SECRET = 0o600;
-/** Everybody may. */
+/** File mode that allows every user to read the file. */
 export const PUBLIC = 0o644;
 
-/** Makes a file, and the directory that it is in, unless there is one. Nobody sees a part of it, and of several processes that make it at once one does. Throws what the system throws. */
+/**
+ * Atomically creates a file and its parent directories, unless the file already exists. If several processes create the
+ * file concurrently, exactly one of them wins. File system errors propagate to the caller.
+ */
 export function createFile(path: string, contents: Contents): void {
-  if (existsSync(path)) return; // the directory may be read-only
+  if (existsSync(path)) return; // Return before writing anything, because the directory may be read-only.
   ensureDirectory(dirname(path));
   withPartial(path, contents, SECRET, (partial) => {
     try {
@@ -115,7 +135,7 @@ export function createFile(path: string, contents: Contents): void {
   });
 }
 
-/** Replaces a file as a whole. Throws what the system throws. */
+/** Atomically replaces the contents of a file. File system errors propagate to the caller. */
 export function replaceFile(path: string, contents: Contents, mode = SECRET): void {
   withPartial(path, contents, mode, (partial) => renameSync(partial, path));
 }
@@ -125,7 +145,8 @@ type Contents = string | Uint8Array;
 function withPartial(path: string, contents: Contents, mode: number, finish: (partial: string) => void): void {
   const partial = makePartialPath(dirname(path));
   try {
-    writeFileSync(partial, contents, { mode, flush: true }); // after a crash a key must not be an empty file
+    // Sync the file so that a crash cannot leave an empty key file.
+    writeFileSync(partial, contents, { mode, flush: true });
     finish(partial);
   } finally {
     rmSync(partial, { force: true });

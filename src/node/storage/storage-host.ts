@@ -1,49 +1,54 @@
+// The interfaces that `NodeStorage` requires from its host, which is either the UDP node or the emulator.
+
 import type { Node } from '../../core/node.js';
 import type { Peer } from '../../core/protocol/context.js';
 import type { PeersterError } from '../../core/protocol/errors.js';
 import type { LogStoreOptions } from './log/log-store.js';
 
-/** The node whose storage it is. */
+/** The operations that `NodeStorage` calls on the host of its node. */
 export interface StoredNode {
-  /** Runs `act` as a step of the node: at once, or when it resumes; never once it is closing. */
+  /**
+   * Runs `act` as a step of the node. The step is deferred while the node is paused, and dropped if the node is
+   * closing.
+   */
   step(act: (node: Node) => void): void;
-  /** How the user has written a configured peer: `ip:port` or `host:port`. */
+  /** Returns the address of a configured peer as the user wrote it, either `ip:port` or `host:port`. */
   nameOf(peer: Peer): string;
-  /** The turn is to end soon, also if nothing happens in it: what was accepted is written then. */
+  /** Asks the host to call `NodeStorage.flush` soon, even if the node is otherwise idle. */
   requestFlush(): void;
-  /** More of the log can be read. */
+  /** Called when more messages are saved and therefore visible to readers. */
   onSaved(): void;
-  /** The disk has failed: the node must end, because nothing that it accepts from now on can be kept. */
+  /** Called when the disk has failed. The node must stop because it can no longer persist messages. */
   onFailure(error: PeersterError): void;
 }
 
 export interface StorageClock {
-  /** Ms since 1970 at a time of the node's clock, and the other way round. */
+  /** Converts a time on the node's clock to milliseconds since the Unix epoch. `fromWall` is the inverse. */
   toWall(at: number): number;
   fromWall(wall: number): number;
   now(): number;
-  /** Calls `act` after so many ms. Returns the way to call it off. */
+  /** Schedules a callback to run after `ms` milliseconds. Returns a function that cancels the timer. */
   after(ms: number, act: () => void): () => void;
 }
 
 export interface NodeStorageOptions extends Pick<LogStoreOptions, 'sync' | 'retention' | 'random'> {
-  /** Unset: the name in the log, and for a new log `defaultName`. */
+  /** Name of the node. If undefined, the name stored in the log is used, or `defaultName` if the log is new. */
   readonly name: string | undefined;
   readonly defaultName: string;
-  /** How many messages the node wants in memory, counted from the end; older ones stay on the disk. */
+  /** Number of recent messages to load into memory. Older messages stay on disk. */
   readonly messages: number;
-  /** The directory, for people. */
+  /** Path of the data directory, used only for display. */
   readonly directory: string;
   readonly clock: StorageClock;
-  /** The one object of a peer's address. */
+  /** Returns the interned peer for an address. */
   readonly peerOf: (address: string) => Peer;
-  /** The peers that the user names at each start, as written. */
+  /** The peers that the user passed at startup, exactly as written. */
   readonly givenPeers: ReadonlySet<string>;
-  /** See `Neighborhood`. */
+  /** Whether to discard the peers and next hops that earlier runs stored. */
   readonly forgetPeers?: boolean;
   readonly newIncarnation: () => string;
-  /** Called where messages may be missing, with the reason as a sentence. */
+  /** Called at startup with a human-readable reason if saved messages may have been lost. */
   readonly onDoubt: (doubt: string) => void;
-  /** Called where the disk is full, and with undefined once there is room again. */
+  /** Called with an error when the disk becomes full, and with undefined when space is available again. */
   readonly onFull: (error: PeersterError | undefined) => void;
 }

@@ -1,3 +1,6 @@
+// Starts a `UdpNode`: validates the options, binds the socket, opens the data directory, resolves the peers and loads
+// the signing keys. If any step fails, the resources acquired so far are released.
+
 import { randomInt, randomUUID } from 'node:crypto';
 import { closeSync } from 'node:fs';
 import {
@@ -38,53 +41,72 @@ import { UdpNode } from './udp-node.js';
 import { type DatagramPath, UdpSocket } from './udp-socket.js';
 
 export interface UdpNodeOptions {
-  /** 1 to 255 bytes; see `checkName`. Unset: that of the log in `directories.data`, or `defaultName` where there is none. */
+  /**
+   * Name of the node, 1 to 255 bytes long. Defaults to the name stored in the data directory, or to `defaultName` if
+   * there is none.
+   */
   readonly name?: string | undefined;
   readonly defaultName?: string | undefined;
-  /** Its name is its address for other nodes, in place of `name`. */
+  /** Whether to use the node's advertised address as its name, instead of `name`. */
   readonly isNamedByAddress?: boolean | undefined;
-  /** Where to gossip, `host:port`; port 0 for any free one. */
+  /** UDP address to listen on, as `host:port`. Port 0 selects any free port. */
   readonly gossipAddress: string;
-  /** The address for other nodes, if it is not the bound one; port 0 means the bound port. */
+  /** Address to advertise to other nodes, if it differs from the bound address. Port 0 stands for the bound port. */
   readonly advertise?: string | undefined;
-  /** `host:port` each; names that cannot be resolved yet are tried again. */
+  /**
+   * Addresses of the initial peers, as `host:port`. Host names that do not resolve yet are retried in the background.
+   */
   readonly peers?: readonly string[] | undefined;
-  /** Begins without the peers of earlier runs, which `directories.data` has kept: for a network in which addresses change. */
+  /**
+   * Whether to discard the peers that earlier runs stored in the data directory. Useful if addresses change between
+   * runs.
+   */
   readonly forgetPeers?: boolean | undefined;
-  /** Protocol constants that are to differ from their defaults. */
+  /** Protocol settings that override the defaults. */
   readonly settings?: Partial<Settings> | undefined;
-  /** How rumors spread: the name of a strategy, or a function that creates one of your own; `tree` unless told otherwise, by which they arrive soonest. */
+  /**
+   * The dissemination strategy: either the name of a built-in strategy or a factory for a custom strategy. Defaults to
+   * `tree`, which has the lowest latency.
+   */
   readonly strategy?: keyof typeof BUILT_IN_STRATEGIES | StrategyFactory | DisseminationFactory | undefined;
   /**
-   * The directories of shared files and of downloads, by default `_SharedFiles` and `_Downloads` in the working directory, and
-   * the directory in which the node's log and the chunks of files are kept for its next run, if there is one.
+   * Directories for shared files, downloads and persistent data. The first two default to `_SharedFiles` and
+   * `_Downloads` in the working directory. Without a data directory, the log and the file chunks are lost when the node
+   * stops.
    */
   readonly directories?: Partial<Directories> | undefined;
-  /** The files with keys, where `settings` has `signatures: 1`. */
+  /** Key files for signing and verifying rumors. Used only if the `signatures` setting is 1. */
   readonly signing?: SigningFiles | undefined;
   /**
-   * When a message counts as saved in `directories.data`. `always`, the default: once it is synced, so that it survives a crash of the machine.
-   * `interval`: once it is written; a crash of the machine may take the last 100 ms.
+   * Determines when a message counts as saved in the data directory. With `always` (the default), the message must be
+   * synced, so it survives a power failure. With `interval`, the message must only be written, so a power failure can
+   * lose the last 100 ms.
    */
   readonly sync?: SyncMode | undefined;
-  /** What the log in `directories.data` keeps; unset: everything. */
+  /** Size and age limits for the log in the data directory. By default, all messages are kept. */
   readonly retention?: Retention | undefined;
-  /** How the node names others and reaches them, where that is not by the addresses of their sockets. */
+  /** Overrides how the node names and connects to other nodes. By default, the node uses their socket addresses. */
   readonly connections?: Connections | undefined;
-  /** The seed of the node's random choices; a random one if unset. */
+  /** Seed for the node's random choices. Defaults to a random seed. */
   readonly seed?: number | undefined;
-  /** Bytes of memory that the node may take; by default all that the process has. With less it keeps fewer old messages. */
+  /**
+   * Memory budget of the node, in bytes. Defaults to the memory available to the process. A smaller budget retains
+   * fewer old messages.
+   */
   readonly memoryLimitBytes?: number | undefined;
-  /** Called with diagnostics for people. */
+  /** Called with human-readable warnings and informational messages. */
   readonly onDiagnostic?: DiagnosticReporter | undefined;
-  /** Makes what stands between the node and each of its sockets. */
+  /** Wraps each of the node's sockets, for example to inject faults into the traffic. */
   readonly wrapSocket?: ((socket: UdpSocket) => DatagramPath) | undefined;
 }
 
-/** The same, read and with all defaults. */
+/** The node options after validation, with all defaults applied. */
 type CheckedOptions = ReturnType<typeof checkOptions>;
 
-/** Throws INVALID_NAME, INVALID_ADDRESS, INVALID_SETTING or INVALID_REQUEST. */
+/**
+ * Validates the options and applies the defaults. Throws INVALID_NAME, INVALID_ADDRESS, INVALID_SETTING or
+ * INVALID_REQUEST.
+ */
 function checkOptions(options: UdpNodeOptions) {
   const {
     name,
@@ -123,7 +145,10 @@ function checkOptions(options: UdpNodeOptions) {
   };
 }
 
-/** Throws INVALID_REQUEST. */
+/**
+ * Returns the factory for a built-in strategy name or a custom strategy function. Throws INVALID_REQUEST for any other
+ * string.
+ */
 function strategyOf(strategy: string | StrategyFactory): DisseminationFactory {
   if (typeof strategy === 'function') return factoryFromFunction(strategy);
   if (isStrategyName(strategy)) return BUILT_IN_STRATEGIES[strategy];
@@ -132,7 +157,11 @@ function strategyOf(strategy: string | StrategyFactory): DisseminationFactory {
   );
 }
 
-/** Starts a node. Throws INVALID_NAME, INVALID_ADDRESS (also for a port in use), INVALID_SETTING, INVALID_REQUEST or DISK_FAILED; nothing is left open then. */
+/**
+ * Starts a node on a UDP socket. If startup fails, no socket or file is left open.
+ *
+ * @throws INVALID_NAME, INVALID_ADDRESS (also if the port is in use), INVALID_SETTING, INVALID_REQUEST or DISK_FAILED.
+ */
 export async function openUdpNode(options: UdpNodeOptions): Promise<UdpNode> {
   const checked = checkOptions(options);
   const socket = UdpSocket.open(await resolveBound(options.gossipAddress), checked.report);
@@ -186,7 +215,10 @@ async function startNode(options: CheckedOptions, socket: UdpSocket): Promise<Ud
   }
 }
 
-/** Only a node that signs loads what is needed for it. */
+/**
+ * Loads the signing keys if signatures are enabled. The signing code is imported lazily so that other nodes do not load
+ * it.
+ */
 async function loadSigning(
   name: string,
   { signing, settings, report }: CheckedOptions,
@@ -205,14 +237,18 @@ async function loadSigning(
 }
 
 /**
- * The chunks and the log in a data directory, which is this node's alone. `peers` gets the peers that the log speaks of, of which `book` must have the same
- * objects until the node knows its neighbors. Throws DISK_FAILED, INVALID_NAME.
+ * Locks a data directory and opens its block volume and its log.
+ *
+ * @param peers Receives the peers that the log refers to. The caller must pin them in `book` until the node has been
+ *   created.
+ * @throws DISK_FAILED or INVALID_NAME.
  */
 async function openData(directory: string, options: CheckedOptions, book: AddressBook, peers: Map<string, UdpPeer>) {
   const { memory, configured, report } = options;
   const volume = await openDataDirectory(directory);
   try {
-    const { openLogDirectory } = await import('../storage/log/directory-disk.js'); // most nodes have no log on disk
+    // Import lazily because most nodes have no data directory.
+    const { openLogDirectory } = await import('../storage/log/directory-disk.js');
     const { openNodeStorage } = await import('../storage/open-node-storage.js');
     const logDisk = openLogDirectory(directory);
     const storage = openNodeStorage(logDisk, {
@@ -254,10 +290,10 @@ async function openData(directory: string, options: CheckedOptions, book: Addres
   }
 }
 
-/** Frees a data directory that no node has got. */
+/** Closes a volume that was never handed to a node. */
 function closeVolume({ journal, fd }: Volume): void {
   journal?.close();
-  closeSync(fd); // and with it the lock
+  closeSync(fd); // Closing the file also releases the lock on the data directory.
 }
 
 function makeAddressBook(bound: Address, advertised: Address, pinned: () => Iterable<UdpPeer>): AddressBook {

@@ -1,11 +1,15 @@
+// The real-time clock of UDP nodes, and workarounds for the limits of Node.js timers.
+
 import type { NodeClock } from '../control/node-control.js';
 
-/** Ms that one timer of Node.js can wait: about 24 days. */
+/** Maximum delay that a Node.js timer supports, which is about 24 days. */
 export const LONGEST_TIMER = 2 ** 31 - 1;
 
 /**
- * Aborted after some ms. That of `AbortSignal` takes only whole ones, and no more than a timer can wait; and in Node.js 20 it may be collected, and never
- * abort, where only `AbortSignal.any` has it.
+ * Returns a signal that is aborted after `ms` milliseconds.
+ *
+ * `AbortSignal.timeout` is not used because it rejects fractional and very long delays. In Node.js 20, its signal can
+ * also be garbage collected and never fire if only `AbortSignal.any` refers to it.
  */
 export function timeoutSignal(ms: number): AbortSignal {
   const controller = new AbortController();
@@ -14,22 +18,30 @@ export function timeoutSignal(ms: number): AbortSignal {
   return controller.signal;
 }
 
-/** Ms by which the two clocks may drift apart before it is noted: more than it takes to read both. */
+/**
+ * Drift between the wall clock and the monotonic clock that is ignored. The value exceeds the time needed to read both
+ * clocks.
+ */
 const TOLERANCE = 100;
-/** Differences that are remembered; a clock is set a few times a year, and a laptop sleeps a few times a day. */
+/**
+ * Maximum number of clock offsets to remember. A clock is typically adjusted a few times a year, and a laptop sleeps a
+ * few times a day.
+ */
 const MOST_OFFSETS = 1_024;
 
-/** The difference of the two clocks from a moment on. */
+/** The offset between the monotonic clock and the wall clock, starting at a given time. */
 interface ClockOffset {
-  /** Monotonic ms. */
+  /** Monotonic time from which the offset applies, in milliseconds. */
   readonly since: number;
-  /** Ms from the monotonic clock to the wall clock. */
+  /** Wall-clock time minus monotonic time, in milliseconds. */
   readonly ms: number;
 }
 
 /**
- * The clocks of a machine. Intervals follow the monotonic one. The wall clock, for people, is set now and then, and goes on while the machine
- * sleeps: each difference of the two is remembered, so that every moment keeps the date that it had.
+ * A clock that measures intervals in monotonic time and converts between monotonic and wall-clock time.
+ *
+ * The wall clock can be adjusted, and it keeps running while the machine sleeps. This class records each change of the
+ * offset between the two clocks, so that past events keep their original timestamps.
  */
 export class SystemClock implements NodeClock {
   private readonly offsets: ClockOffset[] = [];
@@ -51,13 +63,16 @@ export class SystemClock implements NodeClock {
     return now;
   }
 
-  /** Ms since 1970 at a monotonic time. */
+  /** Converts a monotonic time to milliseconds since the Unix epoch. */
   toWall(at: number): number {
     const last = this.offsets.at(-1) as ClockOffset;
     return at + (at >= last.since ? last : this.find(({ since }) => since <= at)).ms;
   }
 
-  /** The monotonic time at a ms since 1970; the later one where the clock was set back. */
+  /**
+   * Converts a wall-clock time to monotonic time. If the clock was set back and the time is ambiguous, returns the
+   * later time.
+   */
   fromWall(wall: number): number {
     return wall - this.find(({ since, ms }) => since + ms <= wall).ms;
   }
@@ -85,5 +100,5 @@ export class SystemClock implements NodeClock {
   }
 }
 
-/** The clocks of this machine. */
+/** The clock that all UDP nodes in this process share. */
 export const SYSTEM_CLOCK = new SystemClock();

@@ -1,3 +1,17 @@
+// Hosts the protocol core on a UDP socket, in real time.
+//
+// Each datagram and each command runs immediately as one step of the core. At the end of the event-loop iteration, one
+// flush sends the resulting packets, starts the disk writes and notifies listeners.
+//
+// A node is in one of three states:
+// - Running: datagrams and commands are processed.
+// - Paused: commands throw INVALID_STATE, and datagrams are queued as they would be in a socket buffer. The testbed
+//   simulates a crash by pausing the node and closing its socket.
+// - Closed: `close` was called or the disk failed. This state is permanent.
+//
+// Invariant: all code that changes the node requests a flush. Otherwise, outgoing packets would wait for the next
+// datagram.
+
 import type { DisseminationFactory } from '../../core/dissemination/built-in-strategies.js';
 import type { Node } from '../../core/node.js';
 import { formatAddress } from '../../core/protocol/address.js';
@@ -27,22 +41,14 @@ import {
   type UdpSocket,
 } from './udp-socket.js';
 
-/**
- * A node on a UDP socket: the endpoint, its socket and its timer. Made by `openUdpNode`.
- *
- * It works in turns of the event loop. Datagrams and commands of a turn are steps of the node, each at once; at the turn's end one `flush` answers them all,
- * and readers of the log are called. A node runs, or it is paused: commands are refused then, and datagrams wait as in a socket's buffer. A crash is
- * played as a pause without a socket. `close` ends it for good, and so does a disk that fails.
- *
- * Must hold: whoever changes the node asks for a flush, or what is to leave waits for the next datagram.
- */
+/** A node that gossips over a UDP socket. Create instances with `openUdpNode`. */
 export class UdpNode extends ListenedNode implements NodeControl {
   readonly clock = SYSTEM_CLOCK;
   readonly counters = new PacketCounters();
   readonly info: NodeInfo & { incarnation: string; gossipAddress: string; uiAddress: string };
-  /** Why the node has ended by itself. */
+  /** The error that made the node shut itself down, if any. */
   failure: PeersterError | undefined;
-  /** After `close`: resolves when its data directory is free for another node. */
+  /** Set by `close`. Resolves when the data directory has been released for use by another node. */
   closed: Promise<void> = Promise.resolve();
   readonly storage: NodeStorage | undefined;
   private readonly book: AddressBook;
@@ -56,9 +62,9 @@ export class UdpNode extends ListenedNode implements NodeControl {
   private readonly dropsAtStart = receiveBufferErrorCount();
   private socket: UdpSocket;
   private path: DatagramPath;
-  /** The datagrams that have arrived while the node is paused. */
+  /** Datagrams that arrived while the node was paused. Undefined while the node is running. */
   private backlog: Backlog | undefined;
-  /** Steps that wait while the node is paused. */
+  /** Steps to run when the paused node resumes. */
   private readonly deferredSteps: ((node: Node) => void)[] = [];
   private hasReportedFullLog = false;
   private hasReportedWithheld = false;
@@ -77,12 +83,13 @@ export class UdpNode extends ListenedNode implements NodeControl {
       (act) => this.runOrDefer(({ files }) => act(files)),
     );
     this.endpoint = this.makeEndpoint();
-    if (parts.volume !== undefined) void this.node.files; // makes them: others may ask at once for the chunks of its last run
+    // Initialize file sharing eagerly, because peers may immediately request chunks from the previous run.
+    if (parts.volume !== undefined) void this.node.files;
     this.oldestAtStart = this.endpoint.node.log.oldest;
     this.hostnames = this.makeHostnameResolver();
     parts.storage?.attach(this.storedNode());
     this.path = this.listen();
-    this.flushScheduler.requestFlush(); // arms the first timers
+    this.flushScheduler.requestFlush(); // The first flush starts the node's timers.
   }
 
   get logDisk(): ObservedDisk | undefined {
@@ -124,7 +131,7 @@ export class UdpNode extends ListenedNode implements NodeControl {
     return peer;
   }
 
-  /** Keeps resolving the host name of a configured peer. */
+  /** Starts tracking the host name of a configured peer, so that the name is resolved again if the peer goes silent. */
   watchHostname(address: Address, peer: UdpPeer | undefined): void {
     this.hostnames.add(address, peer);
   }
@@ -135,15 +142,18 @@ export class UdpNode extends ListenedNode implements NodeControl {
 
   close(): void {
     if (this.closing.aborted) return;
-    if (this.backlog === undefined) this.endpoint.flush(); // what has been accepted gets its one chance to leave
+    if (this.backlog === undefined) this.endpoint.flush(); // Send any pending packets once before closing the socket.
     this.flushScheduler.stop();
     this.socket.close();
     this.closed = Promise.all([this.disk.close(), this.storage?.close()]).then(() => {});
-    this.hostnames.stop(); // after the log has noted the peers by their names
+    this.hostnames.stop(); // Stop the resolver only after the storage has recorded the peers under their host names.
     this.end();
   }
 
-  /** Ends the turn and stops the node until `resume`: commands throw INVALID_STATE, and datagrams wait as in a socket's buffer. */
+  /**
+   * Flushes pending work and pauses the node until `resume`. While the node is paused, commands throw INVALID_STATE and
+   * incoming datagrams are queued.
+   */
   pause(): void {
     if (this.backlog === undefined) this.flush();
     this.backlog = new Backlog();
@@ -156,13 +166,15 @@ export class UdpNode extends ListenedNode implements NodeControl {
     for (const { bytes, host, port } of datagrams) this.onDatagram(bytes, host, port);
   }
 
-  /** Closes the socket at once, as a crash does. The node's memory stays, until `attachSocket` or `close`. */
+  /**
+   * Simulates a crash by pausing the node and closing its socket. The in-memory state is preserved for `attachSocket`.
+   */
   detachSocket(): void {
     this.pause();
     this.socket.close();
   }
 
-  /** Goes on after `detachSocket`, on another socket. */
+  /** Resumes the node on a new socket after `detachSocket`. */
   attachSocket(socket: UdpSocket): void {
     this.socket = socket;
     this.info.gossipAddress = formatAddress(socket.address);
@@ -176,7 +188,9 @@ export class UdpNode extends ListenedNode implements NodeControl {
     for (const step of this.deferredSteps.splice(0)) this.command(step);
   }
 
-  /** Runs a command whose result is not needed: now, or when the node resumes. */
+  /**
+   * Runs a command whose result is not needed. If the node is paused, the command is deferred until the node resumes.
+   */
   private runOrDefer(act: (node: Node) => void): void {
     if (this.backlog === undefined) this.command(act);
     else this.deferredSteps.push(act);
@@ -192,7 +206,7 @@ export class UdpNode extends ListenedNode implements NodeControl {
 
   private onDatagram(bytes: Uint8Array, host: string, port: number): void {
     if (this.backlog !== undefined) return this.backlog.put({ bytes, host, port });
-    if (port === 0) return this.counters.countDrop('malformed'); // forged: nothing can be answered
+    if (port === 0) return this.counters.countDrop('malformed'); // Source port 0 is spoofed and cannot receive a reply.
     this.endpoint.onDatagram(bytes, this.book.intern(host, port), this.clock.now());
     this.flushScheduler.requestFlush();
   }
@@ -205,7 +219,7 @@ export class UdpNode extends ListenedNode implements NodeControl {
     if (!this.hasReportedWithheld) this.reportWithheld();
   }
 
-  /** Says once that from now on the oldest messages are forgotten. */
+  /** Warns once when the log starts to evict its oldest messages. */
   private reportFullLog(): void {
     const { log } = this.endpoint.node;
     if (log.oldest === this.oldestAtStart) return;
@@ -220,7 +234,7 @@ export class UdpNode extends ListenedNode implements NodeControl {
     );
   }
 
-  /** Says once that a peer does not get all origins. */
+  /** Warns once when the node withholds an origin's rumors from a peer. */
   private reportWithheld(): void {
     const { withheld } = this.endpoint.node;
     if (withheld === undefined) return;
@@ -258,7 +272,8 @@ export class UdpNode extends ListenedNode implements NodeControl {
       },
       onFailure: (failure) => {
         this.failure = failure;
-        queueMicrotask(() => this.close()); // it may be closing just now
+        // Close asynchronously because the failure may have occurred inside `close`.
+        queueMicrotask(() => this.close());
       },
     };
   }
@@ -307,7 +322,7 @@ export class UdpNode extends ListenedNode implements NodeControl {
     return info?.configured ? info.heardAt : 'gone';
   }
 
-  /** The peers that the address book must keep. */
+  /** Yields the peers that must not be evicted from the address book. */
   *pinnedPeers(): Iterable<UdpPeer> {
     yield* this.endpoint.node.neighbors as readonly UdpPeer[];
     yield* this.hostnames.peers();
@@ -327,19 +342,19 @@ interface UdpNodeParts {
   readonly connections: Connections;
   readonly report: DiagnosticReporter;
   readonly directories: Directories;
-  /** The blocks of the data directory, if there is one; owned by the node from now on. */
+  /** The block volume of the data directory, if any. The node takes ownership of the volume. */
   readonly volume: Volume | undefined;
-  /** Undefined for a node that does not sign. */
+  /** Signing configuration, or undefined if the node does not sign its rumors. */
   readonly signing: SigningOptions | undefined;
-  /** Its log on disk, if there is one; owned by the node from now on. */
+  /** The persistent storage, if any. The node takes ownership of the storage. */
   readonly storage: NodeStorage | undefined;
-  /** The disk that it is on. */
+  /** The disk that stores the log, if any. */
   readonly logDisk: ObservedDisk | undefined;
 }
 
 /**
- * Schedules the steps of one node: one flush per event-loop turn however many datagrams came in it, and one timer for the
- * node's next deadline.
+ * Schedules a node's flushes and wake-ups. Runs at most one flush per event-loop iteration, regardless of how many
+ * datagrams arrived, and keeps a single timer for the node's next deadline.
  */
 export class FlushScheduler {
   private scheduledFlush: NodeJS.Immediate | undefined;
@@ -353,12 +368,15 @@ export class FlushScheduler {
     private readonly wake: () => void,
   ) {}
 
-  /** Flushes at the end of this event-loop turn. */
+  /** Schedules a flush for the end of the current event-loop iteration. */
   requestFlush(): void {
     if (this.scheduledFlush === undefined && !this.stopped) this.scheduledFlush = setImmediate(this.onTurnEnd);
   }
 
-  /** Wakes at `deadline` (monotonic ms) at the latest. An earlier timer stays: it wakes for nothing and asks again. */
+  /**
+   * Schedules a wake-up no later than `deadline`, in monotonic milliseconds. An earlier timer is kept, because the node
+   * requests its deadline again after a spurious wake-up.
+   */
   wakeAt(deadline: number): void {
     if (deadline >= this.armedFor || this.stopped) return;
     clearTimeout(this.timer);
@@ -367,7 +385,7 @@ export class FlushScheduler {
     this.timer = setTimeout(this.onTimer, Math.min(Math.max(wait, 1), LONGEST_TIMER));
   }
 
-  /** Nothing is flushed or woken until `start`. */
+  /** Cancels the pending flush and wake-up, and ignores new requests until `start` is called. */
   stop(): void {
     this.stopped = true;
     clearTimeout(this.timer);
@@ -377,7 +395,7 @@ export class FlushScheduler {
     this.isWakeDue = false;
   }
 
-  /** Goes on after `stop`, with a flush, which also asks for the next wake-up. */
+  /** Resumes scheduling after `stop` and requests a flush, which also schedules the next wake-up. */
   start(): void {
     this.stopped = false;
     this.requestFlush();
@@ -391,8 +409,8 @@ export class FlushScheduler {
   };
 
   /**
-   * Timers come before the sockets in a turn of the event loop. A process that was suspended would take for lost the datagrams that wait in its
-   * socket. So the node is woken at the turn's end.
+   * Defers the wake-up to the end of the event-loop iteration. Node.js runs timers before it polls sockets, so a
+   * process that was suspended would otherwise treat the datagrams that are waiting in its socket as lost.
    */
   private readonly onTimer = (): void => {
     this.armedFor = Number.POSITIVE_INFINITY;
@@ -401,10 +419,16 @@ export class FlushScheduler {
   };
 }
 
-/** Bytes that a datagram takes beside its own, here as in the system: there may be any number of empty ones. */
+/**
+ * Bookkeeping cost that is charged for each queued datagram, as in the kernel. This cost limits the number of empty
+ * datagrams.
+ */
 const DATAGRAM_OVERHEAD = 512;
 
-/** The datagrams for a paused node: as many as its socket's buffer would hold. More are lost. */
+/**
+ * Queues the datagrams for a paused node, up to the capacity of a socket's receive buffer. Further datagrams are
+ * dropped.
+ */
 export class Backlog {
   private datagrams: ReceivedDatagram[] = [];
   private size = 0;
@@ -418,7 +442,7 @@ export class Backlog {
     this.datagrams.push(datagram);
   }
 
-  /** Removes and returns the datagrams, in the order in which they came. */
+  /** Removes and returns all queued datagrams in arrival order. */
   take(): readonly ReceivedDatagram[] {
     const { datagrams } = this;
     this.datagrams = [];

@@ -1,3 +1,6 @@
+// A wrapper around node:dgram with synchronous binding, a bounded send queue and rate-limited error reporting. This
+// file also reads the kernel's counters of dropped datagrams.
+
 import { createSocket, type Socket } from 'node:dgram';
 import { formatAddress } from '../../core/protocol/address.js';
 import { PeersterError } from '../../core/protocol/errors.js';
@@ -7,19 +10,19 @@ import { type Address, canonicalHost, isLoopback } from './addresses/address.js'
 import type { UdpPeer } from './addresses/address-book.js';
 
 /**
- * One UDP socket: datagrams in by callback, out at once; what cannot be sent is counted, never thrown. The system holds some datagrams for a while, and so
- * their bytes must not change after `send`. Where too many wait, further ones are dropped, as a full link would do.
+ * A bound UDP socket. Send errors are counted and reported but never thrown. If too many sends are pending, further
+ * datagrams are dropped, as they would be on a congested link.
  */
 export class UdpSocket {
-  /** Datagrams that could not be sent. */
+  /** Number of datagrams that could not be sent. */
   sendErrorCount = 0;
-  /** Called with the target of each send that failed. */
+  /** Called with the destination of each send that the operating system rejects. */
   onSendError: ((host: string, port: number) => void) | undefined;
   private closed = false;
   private pendingSends = 0;
   private pendingBytes = 0;
   private reportedAt = Number.NEGATIVE_INFINITY;
-  /** One function for all sends: none is made per datagram. */
+  /** Completion callback that all sends share, which avoids allocating a closure per datagram. */
   private readonly onSent = (error: Error | null, bytes = 0): void => {
     this.pendingBytes = --this.pendingSends === 0 ? 0 : this.pendingBytes - bytes;
     if (error !== null) this.onError(error);
@@ -31,12 +34,17 @@ export class UdpSocket {
     private readonly report: DiagnosticReporter,
   ) {}
 
-  /** Binds to a numeric address. Throws INVALID_ADDRESS, with the system's code as the metadata key `system`, if that cannot be. */
+  /**
+   * Binds a socket to a numeric address.
+   *
+   * @throws INVALID_ADDRESS, with the operating system's error code in the metadata key `system`.
+   */
   static open(at: Address, report: DiagnosticReporter): UdpSocket {
     const family = at.family === 6 ? 6 : 4;
     const socket = createSocket({
       type: family === 6 ? 'udp6' : 'udp4',
-      // The default lookup is asynchronous: it would defer the binding and every send. All addresses here are numeric.
+      // The default lookup is asynchronous and would delay the bind and every send. No lookup is needed because all
+      // addresses are numeric.
       lookup: (host, _options, done) => done(null, host, family),
     });
     bind(socket, at);
@@ -47,12 +55,12 @@ export class UdpSocket {
     return udp;
   }
 
-  /** Calls `onDatagram` with every datagram from now on; those before are lost, as datagrams may be. */
+  /** Registers the handler for incoming datagrams. Datagrams that are read before this call are dropped. */
   receive(onDatagram: OnDatagram): void {
     this.socket.on('message', (bytes, source) => onDatagram(bytes, source.address, source.port));
   }
 
-  /** Hands a datagram to the system. `bytes` must not change afterward: the system may still be holding them. */
+  /** Sends a datagram. The caller must not modify `bytes` afterward, because the send may be queued. */
   send(bytes: Uint8Array, to: UdpPeer): void {
     if (this.closed) return;
     if (this.pendingSends >= MAX_PENDING_SENDS || this.pendingBytes >= MAX_PENDING_BYTES) {
@@ -83,7 +91,10 @@ export class UdpSocket {
     this.report('warn', `cannot send${to}: ${reason} (failed sends so far: ${this.sendErrorCount})`);
   }
 
-  /** The usual mistake of a first node on a network. Systems only say that an argument or an address is wrong. */
+  /**
+   * Explains a common mistake: sending to a remote host from a socket that is bound to loopback. The operating system
+   * reports only a generic error in this case.
+   */
   private explainUnreachable(host: string): string | undefined {
     const { address } = this;
     if (!isLoopback(address.host) || isLoopback(host)) return undefined;
@@ -95,9 +106,9 @@ export class UdpSocket {
     try {
       this.socket.setRecvBufferSize(RECEIVE_BUFFER);
     } catch {
-      // Some systems refuse instead of granting less; what there is will do.
+      // Some systems reject a large size instead of capping it. The default size is good enough.
     }
-    // Linux reports twice what it grants: it counts its own bookkeeping.
+    // Linux reports twice the granted size to account for its bookkeeping overhead.
     const granted = this.socket.getRecvBufferSize() / (process.platform === 'linux' ? 2 : 1);
     if (granted >= RECEIVE_BUFFER) return;
     this.report(
@@ -110,15 +121,18 @@ export class UdpSocket {
   }
 }
 
-/** Bytes: thousands of datagrams may wait while the process does something else. The kernel may grant less. */
+/**
+ * Requested size of the receive buffer, which holds thousands of datagrams while the process is busy. The kernel may
+ * grant less.
+ */
 export const RECEIVE_BUFFER = 4 * 1024 * 1024;
-/** Datagrams handed to the system and not yet reported back; beyond, they are dropped instead of filling memory. */
+/** Maximum number of sends that can await completion. Further datagrams are dropped to bound memory use. */
 const MAX_PENDING_SENDS = 16_384;
 const MAX_PENDING_BYTES = 32 * 1024 * 1024;
-/** At most one line about send errors in this time. */
+/** Minimum interval between warnings about failed sends. */
 const REPORT_EVERY_MS = 10_000;
 
-/** A datagram with the address that it came from. */
+/** A received datagram and its source address. */
 export interface ReceivedDatagram {
   readonly bytes: Uint8Array;
   readonly host: string;
@@ -127,26 +141,33 @@ export interface ReceivedDatagram {
 
 export type OnDatagram = (bytes: Uint8Array, host: string, port: number) => void;
 
-/** An error of dgram's `send`, with the target. */
+/** An error from a failed `dgram` send, which includes the destination address. */
 interface SendError extends Error {
   readonly code?: string;
   readonly address?: string;
   readonly port?: number;
 }
 
-/** Without a lookup that takes time the socket is bound, or has failed, when `bind` returns. */
+/**
+ * Binds the socket synchronously. With a synchronous `lookup`, binding has succeeded or failed by the time
+ * `socket.bind` returns.
+ */
 function bind(socket: Socket, { port, host }: Address): void {
   let failure: Error | undefined;
   const note = (error: Error): void => void (failure = error);
   socket.once('error', note);
-  socket.bind({ port, address: host, exclusive: true }); // a worker of a cluster would ask its parent, which takes time
+  // Without `exclusive`, a cluster worker would bind asynchronously through the primary process.
+  socket.bind({ port, address: host, exclusive: true });
   socket.off('error', note);
   if (failure === undefined) return;
   socket.close();
   throw bindError(failure, { port, host });
 }
 
-/** The way of datagrams between a node and others: its socket, or what stands before it and changes them. */
+/**
+ * The interface through which a node sends and receives datagrams: either its socket or a wrapper that intercepts the
+ * traffic.
+ */
 export type DatagramPath = Pick<UdpSocket, 'send' | 'receive'>;
 
 const REASONS: Readonly<Record<string, string>> = {
@@ -156,7 +177,7 @@ const REASONS: Readonly<Record<string, string>> = {
   EAFNOSUPPORT: 'this machine does not support the address family',
 };
 
-/** Why a socket cannot listen at an address: INVALID_ADDRESS with the system's code as the metadata key `system`. */
+/** Converts a bind error to INVALID_ADDRESS, with the operating system's error code in the metadata key `system`. */
 function bindError(
   error: Error & { readonly code?: string },
   at: { readonly host: string; readonly port: number },
@@ -173,15 +194,16 @@ function bindError(
 }
 
 /**
- * Datagrams that the kernel lost because a receive buffer was full, over all sockets of this machine since boot: RcvbufErrors
- * of /proc/net/snmp and /proc/net/snmp6. Undefined where the system has no such files.
+ * Returns the number of datagrams that the kernel has dropped since boot because a receive buffer was full, across all
+ * sockets. The value is the sum of `RcvbufErrors` in /proc/net/snmp and /proc/net/snmp6. Returns undefined on systems
+ * without /proc/net/snmp.
  */
 export function receiveBufferErrorCount(): number | undefined {
   const v4 = readProcFile('/proc/net/snmp');
   return v4 === '' ? undefined : parseSnmp(v4) + parseSnmp6(readProcFile('/proc/net/snmp6'));
 }
 
-/** A line of names and a line of values, both beginning with `Udp:`. */
+/** Extracts `RcvbufErrors` from /proc/net/snmp, which has one `Udp:` line with column names and one with values. */
 export function parseSnmp(text: string): number {
   const lines = text.split('\n').filter((line) => line.startsWith('Udp:'));
   const [names, values] = lines.map((line) => line.trim().split(/\s+/));
@@ -189,7 +211,7 @@ export function parseSnmp(text: string): number {
   return column < 0 ? 0 : Number(values?.[column] ?? 0);
 }
 
-/** One name and value a line. */
+/** Extracts `Udp6RcvbufErrors` from /proc/net/snmp6, which has one name and one value per line. */
 export function parseSnmp6(text: string): number {
   return Number(/^Udp6RcvbufErrors\s+(\d+)/m.exec(text)?.[1] ?? 0);
 }

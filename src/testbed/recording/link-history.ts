@@ -1,28 +1,34 @@
-// When each link was up, and what passed on it: datagrams and bytes, by their kind.
+// Records when each link was up (`LinkHistory`) and how much traffic the nodes sent (`TrafficLoad`). Reports use the
+// link history to compute lower bounds on the hops and the time that any dissemination strategy needs.
 import { IP_UDP_HEADER_BYTES } from '../../core/protocol/limits.js';
 import type { CounterLabel } from '../../wire/packet-counters.js';
 import type { NetworkObserver } from '../engines/network-observer.js';
 import { DROP } from '../scenario/links/link-rule.js';
 import { CompleteGraph, type Links } from '../scenario/topology/links.js';
 
-/** ms at which a link went up or down, in turn. */
+/** The times at which a link alternately went up or down, in milliseconds. */
 type Changes = readonly number[];
 
 const NO_CHANGES: Changes = [];
-/** Changes that are kept: 8 bytes each. After them a link that is up counts as up for ever, which only lowers a lower bound. */
+/**
+ * Maximum number of link changes to record, at 8 bytes each. Beyond this limit, a link that is up is assumed to stay
+ * up, which can only loosen the lower bounds.
+ */
 const MOST_CHANGES = 1_000_000;
 
-/** Takes a cost to the other end of a link. */
+/** Given the cost of reaching one end of a link, returns the cost of reaching the other end. */
 type Crossing = (cost: number, changes: Changes, isUpAtFirst: boolean) => number;
 
-/** The links of a network as they came and went since its beginning: what any rumor needs at the least from one node to the others. */
+/**
+ * Records how a network's links changed during a run, and finds the shortest paths in the resulting time-varying graph.
+ */
 export class LinkHistory implements NetworkObserver {
-  /** By node and other end. */
+  /** The changes of each link, indexed by one endpoint and then by the other endpoint. */
   private readonly changes = new Map<number, Map<number, number[]>>();
   private count = 0;
   private nodes: number;
 
-  /** `links`: of the beginning. */
+  /** @param links The topology at the start of the run. */
   constructor(private readonly links: Links) {
     this.nodes = links.nodes;
   }
@@ -38,7 +44,7 @@ export class LinkHistory implements NetworkObserver {
     this.changesOf(b).set(a, known);
   }
 
-  /** Nodes and ends of links: the steps of a search. */
+  /** Approximate number of steps in one search: the number of nodes plus the number of link endpoints. */
   get size(): number {
     if (this.isComplete) return this.nodes;
     let size = this.nodes;
@@ -46,12 +52,18 @@ export class LinkHistory implements NetworkObserver {
     return size;
   }
 
-  /** For each node the fewest hops from `source`, over links that were ever there; Infinity: there is no way. */
+  /**
+   * Returns the minimum number of hops from `source` to each node, over all links that ever existed. Unreachable nodes
+   * get Infinity.
+   */
   hopsFrom(source: number): Float64Array {
     return this.search(source, 0, (hops) => hops + 1);
   }
 
-  /** For each node the earliest ms at which it can hold what `source` publishes at `at`, if each link takes `delay` ms; Infinity: never. */
+  /**
+   * Returns the earliest time at which each node can receive a rumor that `source` publishes at time `at`, if every
+   * link takes `delay`. Times are in milliseconds, and unreachable nodes get Infinity.
+   */
   arrivalsFrom(source: number, at: number, delay: number): Float64Array {
     return this.search(source, at, (since, changes, isUpAtFirst) => nextUp(since, changes, isUpAtFirst) + delay);
   }
@@ -70,7 +82,7 @@ export class LinkHistory implements NetworkObserver {
       isQueued[other] = 1;
     };
     for (const node of queue) {
-      isQueued[node] = 0; // it comes again if a lower cost is found
+      isQueued[node] = 0; // The node is queued again if a cheaper path is found.
       const changed = this.changes.size === 0 ? undefined : this.changes.get(node);
       for (let at = 0, degree = node < links.nodes ? links.degree(node) : 0; at < degree; at++) {
         const other = links.neighbor(node, at);
@@ -82,7 +94,7 @@ export class LinkHistory implements NetworkObserver {
     return costs;
   }
 
-  /** Every node is one hop from every other. */
+  /** Whether the topology is a complete graph that has never changed. */
   private get isComplete(): boolean {
     return this.links instanceof CompleteGraph && this.count === 0;
   }
@@ -98,14 +110,16 @@ export class LinkHistory implements NetworkObserver {
   }
 }
 
-/** The first ms from `since` on at which a link is up; Infinity: it is not up again. */
+/**
+ * Returns the earliest time at or after `since` at which a link is up, or Infinity if the link never comes up again.
+ */
 function nextUp(since: number, changes: Changes, isUpAtFirst: boolean): number {
   let past = 0;
   while (past < changes.length && (changes[past] as number) <= since) past++;
   return isUpAtFirst === (past % 2 === 0) ? since : (changes[past] ?? Number.POSITIVE_INFINITY);
 }
 
-/** Datagrams of one kind, and their bytes without headers. */
+/** The number and total size of the datagrams of one kind. The size excludes IP and UDP headers. */
 export interface Traffic {
   readonly kind: string;
   readonly packets: number;
@@ -121,22 +135,28 @@ const OF_THE_NODE: ReadonlySet<string> = new Set<CounterLabel>([
   'search_reply',
 ]);
 
-/** Whether dissemination strategies send this kind. All others the node sends by itself: it greets, acknowledges, compares, and carries what is for one node. */
+/**
+ * Returns whether this kind of traffic is attributed to the dissemination strategy. Status packets, private messages,
+ * and file and search packets are not, because the node sends them under every strategy.
+ */
 export function isOfStrategy({ kind }: Traffic): boolean {
   return !OF_THE_NODE.has(kind);
 }
 
-/** Counts of sent datagrams by kind and by node. */
+/** Counts sent datagrams by packet kind and by sender. */
 export class TrafficLoad {
-  /** Rumors sent, each as often as it was. */
+  /** Number of rumors sent, counting every transmission. */
   rumors = 0;
-  /** Datagrams with rumors that were not lost. */
+  /** Number of datagrams that contained rumors and were not lost. */
   payloadsArrived = 0;
-  /** Datagrams that links lost. */
+  /** Number of datagrams lost on links. */
   lost = 0;
-  /** A handful, the frequent ones early: looking through them is quicker than a Map. */
+  /**
+   * Totals by packet kind. There are only a few kinds and the common ones come first, so a linear search is faster than
+   * a `Map`.
+   */
   private readonly kinds: { readonly kind: string; packets: number; bytes: number }[] = [];
-  /** By node. */
+  /** Number of datagrams sent, by node index. */
   private readonly packets: number[];
   private readonly bytes: number[];
 
@@ -145,7 +165,13 @@ export class TrafficLoad {
     this.bytes = new Array<number>(nodes).fill(0);
   }
 
-  /** Counts a datagram. `bytes`: without headers. `delay`: ms, or DROP. `rumors`: how many it holds. */
+  /**
+   * Counts one sent datagram.
+   *
+   * @param bytes Size of the datagram, excluding headers.
+   * @param delay Link delay in milliseconds, or DROP if the datagram was lost.
+   * @param rumors Number of rumors in the datagram.
+   */
   add(from: number, kind: string, bytes: number, delay: number, rumors: number): void {
     let tally = this.kinds.find((each) => each.kind === kind);
     if (tally === undefined) this.kinds.push((tally = { kind, packets: 0, bytes: 0 }));
@@ -158,12 +184,12 @@ export class TrafficLoad {
     if (rumors > 0 && delay !== DROP) this.payloadsArrived++;
   }
 
-  /** Most packets first. */
+  /** Returns the totals for each packet kind, sorted by descending packet count. */
   traffic(): Traffic[] {
     return this.kinds.map((tally) => ({ ...tally })).sort((a, b) => b.packets - a.packets);
   }
 
-  /** Datagrams of a node, and their bytes with headers. */
+  /** Returns the number of datagrams that a node sent and their total size, including headers. */
   of(node: number): { readonly packets: number; readonly bytes: number } {
     return { packets: this.packets[node] ?? 0, bytes: this.bytes[node] ?? 0 };
   }

@@ -1,43 +1,56 @@
-// What dissemination strategies record by `node.record`. The latest values of each node are kept, and what these were at equal steps since the end of the warm-up: so
-// memory is bounded however often a strategy records. Each step divides the next longer one, so that runs of any length have times in common.
+// Collects the custom metrics that dissemination strategies report with `node.record`.
+//
+// The collector keeps each node's latest values, and samples them at a fixed interval starting at the end of the
+// warm-up. When there are too many samples, the interval grows, so memory stays bounded however often a strategy
+// records. Each interval divides the next, so runs of different lengths have sample times in common.
 import type { NodeStateChange } from '../engines/network-observer.js';
 import type { Time } from '../engines/time.js';
 import { type Distribution, distribution } from './statistics.js';
 
-/** What all nodes had recorded at a time in ms: by node, the value of each measure. */
+/** A snapshot of all custom metrics at time `ms`. The values are indexed by node name and then by metric name. */
 export interface MeasureSample {
   readonly ms: number;
   readonly values: ReadonlyMap<string, Readonly<Record<string, number>>>;
 }
 
-/** A measure in a run: its values at the end, of each node that is up and has one, and how these were distributed over time. */
+/**
+ * The results for one custom metric: the final value at each running node, and the distribution of the values over
+ * time.
+ */
 export interface MeasureReport {
   readonly values: readonly number[];
   readonly curve: readonly (Pick<MeasureSample, 'ms'> & Partial<Distribution>)[];
 }
 
-/** Samples of a run, of which 40 are left when the step grows; nodes in all of them together; names, which a strategy might make up as it goes. */
-const [MOST_SAMPLES, MOST_ENTRIES, MOST_MEASURES] = [200, 500_000, 32];
+/** Target number of samples per run. At least a fifth of the samples remain when the interval grows. */
+const MOST_SAMPLES = 200;
+/** Maximum number of node entries across all samples of a run. */
+const MOST_ENTRIES = 500_000;
+/** Maximum number of metric names, in case a strategy generates names dynamically. */
+const MOST_MEASURES = 32;
 
-/** Columns of the table of samples, before those of the measures. */
+/** The fixed columns of the sample table, which precede one column per metric. */
 export const SAMPLE_COLUMNS = ['seed', 'engine', 'strategy', 'time_ms', 'node'];
 
 export class RecordedMeasures {
   private readonly names = new Set<string>();
   private readonly latest = new Map<string, Readonly<Record<string, number>>>();
-  /** Those of nodes that are down, and may come back with what they held. */
+  /** The last values of crashed nodes, which are restored if a node restarts with its state. */
   private readonly resting = new Map<string, Readonly<Record<string, number>>>();
   private taken: MeasureSample[] = [];
   private step = 1;
   private clock: { readonly time: Time; readonly began: number } | undefined;
 
-  /** Begins new samples. The latest values stay. */
+  /** Discards the samples and starts sampling from the current time. The latest values are kept. */
   restart(time: Time): void {
     this.clock = { time, began: time.now };
     [this.taken, this.step] = [[], 1];
   }
 
-  /** Throws TypeError for what is no number, and for a name that can be no column. */
+  /**
+   * Sets a node's value for a metric. Throws a TypeError if the value is not finite, the name is invalid, or there are
+   * too many metrics.
+   */
   readonly record = (node: string, name: string, value: number): void => {
     if (!Number.isFinite(value))
       throw new TypeError(`node.record: invalid value ${value} for metric "${name}": must be a finite number`);
@@ -51,7 +64,7 @@ export class RecordedMeasures {
     this.latest.set(node, { ...this.latest.get(node), [name]: value });
   };
 
-  /** A node that is down has no values. One that comes back with its memory has those of before. */
+  /** Removes a node's values when the node goes down, and restores them if the node restarts with its state. */
   onNodeChange(node: string, change: NodeStateChange): void {
     const values = this.latest.get(node) ?? this.resting.get(node);
     if (values === undefined || !/^(?:crashed|removed|restarted|restarted-without-state)$/.test(change)) return;
@@ -71,7 +84,12 @@ export class RecordedMeasures {
     );
   }
 
-  /** Takes those that are due: the values have held until now. `ms`: so long after now counts as passed. */
+  /**
+   * Takes any samples that are due and returns all samples.
+   *
+   * @param ms Samples are taken for all times before the current time plus this many milliseconds. Pass 0 to exclude
+   *   the current time.
+   */
   samples(ms = 1): readonly MeasureSample[] {
     const passed = this.clock === undefined ? 0 : this.clock.time.now - this.clock.began + ms;
     const most = Math.min(MOST_SAMPLES, MOST_ENTRIES / this.latest.size);
@@ -80,7 +98,7 @@ export class RecordedMeasures {
       if (this.taken.length <= most)
         this.taken.push({ ms: this.taken.length * this.step, values: (values ??= new Map(this.latest)) });
       else {
-        this.step *= String(this.step).startsWith('1') ? 2 : 5; // 1, 2, 10, 20, 100
+        this.step *= String(this.step).startsWith('1') ? 2 : 5; // The interval grows as 1, 2, 10, 20, 100 and so on.
         this.taken = this.taken.filter((sample) => sample.ms % this.step === 0);
       }
     return this.taken;

@@ -1,3 +1,7 @@
+// Computes the statistics of a run from a `Recorder`: coverage, latency, residue, traffic cost and theoretical lower
+// bounds. Residue, traffic and delay are the criteria of Demers et al. 1987, "Epidemic algorithms for replicated
+// database maintenance".
+
 import { IP_UDP_HEADER_BYTES } from '../../core/protocol/limits.js';
 import { roundToMicroseconds } from '../scenario/links/link-rule.js';
 import type { EngineKind } from '../scenario/scenario-node.js';
@@ -7,75 +11,95 @@ import type { MeasureReport } from './measures.js';
 import { NO_NODE, type RecordedAction, type Recorder, type RumorRecord } from './recorder.js';
 import { type Distribution, distribution, percentile } from './statistics.js';
 
-/** The numbers of a run. Times are ms, shares 0 to 1; what was never reached is undefined, and what is divided by no deliveries Infinity. */
+/**
+ * The statistics of one run. Times are in milliseconds, and fractions range from 0 to 1. A time is undefined if its
+ * goal was never reached. Per-delivery costs are Infinity if nothing was delivered.
+ */
 export interface NetworkReport {
   readonly engine: EngineKind;
   readonly seed: number;
-  /** The ms by which times of different nodes may be wrong; undefined where all nodes have the same clock. */
+  /** Maximum error between the clocks of different nodes, in milliseconds. Undefined if all nodes share one clock. */
   readonly clockError: number | undefined;
-  /** Nodes that are up at the end. */
+  /** Number of nodes that are running at the end of the run. */
   readonly nodes: number;
-  /** From the end of the warm-up to the end. */
+  /** Time from the end of the warm-up to the end of the run. */
   readonly durationMs: number;
   readonly rumors: number;
-  /** `any`: a dissemination strategy takes rumors in any order, and all figures count them as they arrive. Otherwise they count in the order of their ids. */
+  /**
+   * Set to `any` if the strategy delivers rumors in any order, in which case a rumor counts as delivered on arrival.
+   * Otherwise, rumors count as delivered in ID order.
+   */
   readonly order: 'any' | undefined;
-  /** Acceptances of rumors from other nodes. */
+  /** Number of times that a node accepted a rumor from another node. */
   readonly deliveries: number;
-  /** The time from publication after which a share of all pairs of a rumor and a node that is up was delivered. */
+  /**
+   * For each fraction, the time after publication by which that fraction of all (rumor, running node) pairs was
+   * delivered.
+   */
   readonly coverage: readonly { readonly fraction: number; readonly ms: number | undefined }[];
-  /** The time from publication after which a share of the rumors was at all nodes that are up. */
+  /**
+   * For each fraction, the time after publication by which that fraction of the rumors had reached every running node.
+   */
   readonly propagation: readonly { readonly fraction: number; readonly ms: number | undefined }[];
-  /** From the first publication to the last delivery; undefined while a pair is missing. */
+  /** Time from the first publication to the last delivery. Undefined if any running node is missing a rumor. */
   readonly completion: number | undefined;
-  /** The same, also where pairs are missing; undefined: nothing was delivered. */
+  /**
+   * Time from the first publication to the last delivery, even if some rumors are undelivered. Undefined if nothing was
+   * delivered.
+   */
   readonly lastDelivery: number | undefined;
-  /** The mean time from publication to a delivery at a node that is up. */
+  /** Mean time from publication to delivery at a running node. */
   readonly meanDelay: number | undefined;
-  /** The shares at equal steps up to the last delivery. */
+  /** Coverage over time, sampled every `step` milliseconds up to the slowest delivery. */
   readonly curve: { readonly step: number; readonly fractions: readonly number[] };
-  /** The share of these pairs that is missing at the end. */
+  /** Fraction of (rumor, running node) pairs that are undelivered at the end of the run. */
   readonly residue: number;
-  /** Datagrams sent since the end of the warm-up; bytes without headers. */
+  /** Datagrams sent since the end of the warm-up, by packet kind. Byte counts exclude headers. */
   readonly traffic: readonly Traffic[];
-  /** Datagrams that links lost. */
+  /** Number of datagrams lost on links. */
   readonly packetsLost: number;
-  /** Rumors sent, datagrams of all kinds, and those of the dissemination strategy, divided by the deliveries. */
+  /**
+   * Cost per delivery: all traffic, the number of rumor transmissions, and the traffic of the dissemination strategy
+   * alone.
+   */
   readonly perDelivery: Cost & { readonly rumors: number; readonly strategy: Cost };
-  /** Arrived datagrams with rumors but without a new one, divided by the deliveries. */
+  /** Number of received datagrams that contained only duplicate rumors, divided by the number of deliveries. */
   readonly redundancy: number;
-  /** Links on the longest path of a rumor; NaN: not known. */
+  /** Length of the longest path that a rumor took, in hops. NaN if the length is unknown. */
   readonly maxHops: number;
-  /** Sent per node: datagrams, and bytes with headers. */
+  /** Distribution of the traffic that each node sent, in datagrams and in bytes including headers. */
   readonly load: { readonly packets: Distribution | undefined; readonly bytes: Distribution | undefined };
   readonly lowerBounds: LowerBounds;
-  /** Of the beginning: degree, diameter, components. */
+  /** Properties of the initial topology: degree, diameter and connected components. */
   readonly graph: GraphMeasures;
-  /** Rumors accepted out of order or twice. */
+  /** Rumors that a node accepted out of order or more than once. */
   readonly outOfOrder: ReturnType<Recorder['order']['report']>;
   readonly actions: readonly RecordedAction[];
-  /** What the dissemination strategy has recorded, by name. */
+  /** The metrics that the dissemination strategy recorded, by name. */
   readonly customMetrics: Readonly<Record<string, MeasureReport>>;
 }
 
-/** Datagrams and bytes sent for one delivery, with and without UDP and IP headers. */
+/** The average traffic per delivery, in datagrams and in bytes with and without UDP and IP headers. */
 export interface Cost {
   readonly packets: number;
   readonly bytes: number;
   readonly bytesWithHeaders: number;
 }
 
-/** Theoretical lower bounds: no dissemination strategy needs less. */
+/** Theoretical lower bounds that no dissemination strategy can beat. */
 interface LowerBounds {
-  /** n−1 for each rumor. */
+  /** Minimum number of rumor transmissions, which is n - 1 per rumor for n running nodes. */
   readonly payloads: number;
-  /** From the sources to the farthest nodes, over all links that were ever there. */
+  /** Distance from a source to its farthest node, in hops over all links that ever existed. */
   readonly hops: number;
-  /** From publication, or from a node's later start, to the last node, over the links as they came and went and at the least delay. */
+  /**
+   * Minimum time for a rumor to reach the last node, given the link changes and the minimum link delay. For a node that
+   * started after the publication, the time is measured from the node's start.
+   */
   readonly ms: number;
 }
 
-/** Facts for a report that its recorder does not have. */
+/** The inputs to a report that the `Recorder` does not provide. */
 export interface ReportContext {
   readonly engine: EngineKind;
   readonly clockError?: number | undefined;
@@ -83,16 +107,19 @@ export interface ReportContext {
   readonly ms: number;
   readonly upNodes: readonly number[];
   readonly linkHistory: LinkHistory;
-  /** Of a link, ms. */
+  /** Minimum delay of a link, in milliseconds. */
   readonly leastDelay: number;
   readonly graph: GraphMeasures;
 }
 
 const SHARES = [0.1, 0.5, 0.9, 0.95, 0.99, 1];
-/** Of rumors; those that Maelstrom reports. */
+/** The quantiles of propagation time to report. They match the quantiles that Maelstrom reports. */
 const SPREAD_SHARES = [0, 0.5, 0.95, 0.99, 1];
 const CURVE_STEPS = 60;
-/** Limits of the search for the farthest nodes: the sources, and the steps from all of them. Fewer sources only lower the bounds. */
+/**
+ * Limits on the number of sources and the total number of search steps for computing the lower bounds. Using fewer
+ * sources can only loosen the bounds.
+ */
 const MOST_SOURCES = 64;
 const MOST_STEPS = 4_000_000;
 
@@ -137,7 +164,10 @@ export function reportOf(recorder: Recorder, context: ReportContext): NetworkRep
 
 type DeliveryTimes = Pick<NetworkReport, 'propagation' | 'completion' | 'lastDelivery' | 'meanDelay'>;
 
-/** What is known of all rumors at these nodes. `ages`: the ms from publication, or from a node's later start, to each acceptance, ascending. */
+/**
+ * Computes the latency statistics of all published rumors at the given nodes. The result includes `ages`, the latency
+ * of each acceptance in ascending order (see `Recorder.ageOf`).
+ */
 export function deliveryTimes(
   recorder: Recorder,
   upNodes: readonly number[],
@@ -154,7 +184,7 @@ export function deliveryTimes(
       if (age === Number.POSITIVE_INFINITY) continue;
       ages.push(age);
       if (rumor.deliveredBy(node) === NO_NODE)
-        own++; // it was there at once, which is no delivery
+        own++; // The publisher has its own rumor immediately, which does not count as a delivery.
       else last = Math.max(last, rumor.acceptedAt(node));
     }
     spread.push(longest);
@@ -169,7 +199,11 @@ export function deliveryTimes(
   };
 }
 
-/** `times`: from the publication of each rumor until all nodes held it; Infinity: one lacks it. */
+/**
+ * Computes the quantiles of propagation time.
+ *
+ * @param times Time for each rumor to reach all nodes, or Infinity if a node is missing the rumor.
+ */
 function spreadOf(times: readonly number[]): NetworkReport['propagation'] {
   const ascending = Float64Array.from(times).sort();
   return SPREAD_SHARES.map((share) => {
@@ -178,15 +212,25 @@ function spreadOf(times: readonly number[]): NetworkReport['propagation'] {
   });
 }
 
-/** The ms after which a share of the expected deliveries was made; undefined: never. `ages`: those of all that were, ascending. */
+/**
+ * Returns the time by which a fraction of the expected deliveries had happened, or undefined if that fraction was never
+ * reached.
+ *
+ * @param ages Latencies of the actual deliveries in ascending order, in milliseconds.
+ */
 export function timeToShare(ages: ArrayLike<number>, share: number, expected: number): number | undefined {
   return expected === 0 ? undefined : ages[Math.max(1, Math.ceil(share * expected)) - 1];
 }
 
-/** The shares of the expected deliveries that were made, at equal steps up to the last one. `ages`: as above. */
+/**
+ * Returns the fraction of the expected deliveries that had happened at evenly spaced times up to the slowest delivery.
+ *
+ * @param ages Latencies of the actual deliveries in ascending order, in milliseconds.
+ */
 export function coverageOver(ages: ArrayLike<number>, expected: number): NetworkReport['curve'] {
   const step = percentile(ages, 1) / CURVE_STEPS;
-  if (!(step > 0)) return { step: 0, fractions: ages.length === 0 ? [] : [ages.length / expected] }; // in the moment of publication
+  // There were no deliveries, or all of them happened at the time of publication.
+  if (!(step > 0)) return { step: 0, fractions: ages.length === 0 ? [] : [ages.length / expected] };
   const shares: number[] = [];
   let reached = 0;
   for (let at = 1; at <= CURVE_STEPS; at++) {
@@ -209,14 +253,17 @@ function perDelivery(load: TrafficLoad, deliveries: number): NetworkReport['perD
   };
 }
 
-/** Of some datagrams, divided by the deliveries. */
+/** Returns the total of the given traffic, divided by the number of deliveries. */
 export function costOf(traffic: readonly Traffic[], deliveries: number): Cost {
   const sum = (quantity: 'packets' | 'bytes') => traffic.reduce((all, kind) => all + kind[quantity], 0);
   const [packets, bytes] = [overDeliveries(sum('packets'), deliveries), overDeliveries(sum('bytes'), deliveries)];
   return { packets, bytes, bytesWithHeaders: bytes + packets * IP_UDP_HEADER_BYTES };
 }
 
-/** Also where nothing was sent, a run that delivers nothing is not a cheap one. */
+/**
+ * Divides a cost by the number of deliveries. Returns Infinity if there were none, so that a run that delivers nothing
+ * never looks cheap.
+ */
 function overDeliveries(amount: number, deliveries: number): number {
   return deliveries === 0 ? Number.POSITIVE_INFINITY : amount / deliveries;
 }
@@ -225,7 +272,7 @@ function maxHops(rumor: RumorRecord): number {
   return rumor.hops().reduce((most, hops) => Math.max(most, hops), 0);
 }
 
-/** The lower bounds of hops and time: of one rumor of each source. */
+/** Computes the lower bounds on hops and time, using one rumor from each source. */
 function farthest(
   recorder: Recorder,
   { upNodes, linkHistory, leastDelay }: ReportContext,

@@ -1,5 +1,6 @@
-// What happened in a run, for reports and assertions: actions, texts out of order, and the way of each rumor: who brought it to each node, when, and
-// after how many hops.
+// Records a run for reports and assertions: the actions on the network, the traffic, violations of delivery order, and
+// the path of each rumor. A path consists of the time at which each node accepted the rumor, the neighbor that
+// delivered it, and the hop count.
 import type { Peer } from '../../core/protocol/context.js';
 import { invalidRequest } from '../../core/protocol/errors.js';
 import type { EventKind, NodeEvent } from '../../core/protocol/events.js';
@@ -8,31 +9,40 @@ import { roundToMicroseconds } from '../scenario/links/link-rule.js';
 import { TrafficLoad } from './link-history.js';
 import { RecordedMeasures } from './measures.js';
 
-/** An action on the network, in words. */
+/** A timestamped, human-readable description of an action on the network. */
 export interface RecordedAction {
   readonly at: number;
   readonly description: string;
 }
 
-/** Limit of recorded actions: churn of a large network makes more than anybody reads. */
+/** Maximum number of actions to record. Churn in a large network produces more actions than anyone would read. */
 const MOST_ACTIONS = 10_000;
 
-/** An observer that records the data of reports, assertions and charts in bounded memory. Times are ms of the network's time. */
+/**
+ * A network observer that collects the data for reports, assertions and charts in bounded memory. Times are in
+ * milliseconds on the network's clock.
+ */
 export class Recorder implements NetworkObserver {
   readonly deliveryTable: DeliveryTable;
   readonly load: TrafficLoad;
   readonly measures: RecordedMeasures;
   readonly order = new OrderChecker();
-  /** Acceptances of rumors from other nodes. */
+  /** Number of times that a node accepted a rumor from another node. */
   deliveries = 0;
-  /** Datagrams with at least one new rumor. */
+  /** Number of datagrams that delivered at least one new rumor. */
   usefulDatagrams = 0;
   readonly actions: RecordedAction[] = [];
-  /** When each node was added or started again: it cannot have accepted anything before. */
+  /**
+   * Time at which each node was added or last restarted. Delivery latency is measured from this time at the earliest.
+   */
   private readonly startTimes: number[] = [];
   private last = { at: -1, node: NO_NODE, from: NO_NODE };
 
-  /** `arrivals`: given where a dissemination strategy takes rumors in any order. They count as they arrive then, and not in their turn. */
+  /**
+   * @param arrivals Set if the strategy delivers rumors in any order. Rumors then count as delivered on arrival instead
+   *   of in ID order.
+   * @param tracksFormerReplicas Whether to remember which rumors a node had before it lost its state.
+   */
   constructor(
     nodes: number,
     measures = new RecordedMeasures(),
@@ -71,7 +81,7 @@ export class Recorder implements NetworkObserver {
     if (this.deliveryTable.accept(at, node, origin, id, from)) this.countDelivery(at, node, from);
   }
 
-  /** Whether the node has got the rumor, as far as that is recorded. */
+  /** Returns whether the node is recorded as having the rumor. */
   holds(node: number, origin: string, id: number): boolean {
     return this.deliveryTable.find(origin, id)?.holds(node) === true;
   }
@@ -92,12 +102,15 @@ export class Recorder implements NetworkObserver {
     this.order.forget(node);
   }
 
-  /** When the node was added or last started, in ms; 0: at the beginning. */
+  /** Returns the time at which the node was added or last restarted, or 0 if the node has run since the start. */
   startedAt(node: number): number {
     return this.startTimes[node] ?? 0;
   }
 
-  /** The ms from the publication of a rumor, or from a node's later start, until the node held it; Infinity: it does not. */
+  /**
+   * Returns the delivery latency of a rumor at a node, or Infinity if the node is missing the rumor. The latency is
+   * measured from the publication or from the node's start, whichever is later.
+   */
   ageOf(rumor: RumorRecord, node: number): number {
     const began = Math.max(rumor.publishedAt, this.startedAt(node));
     return rumor.holds(node)
@@ -110,21 +123,21 @@ export class Recorder implements NetworkObserver {
   }
 }
 
-/** Pairs of a rumor and a node that are kept at most: 24 bytes each. */
+/** Maximum number of (rumor, node) pairs to record. Each pair uses 24 bytes. */
 const MOST_PAIRS = 16_000_000;
 
 /**
- * A table of rumors and nodes: when each node accepted each rumor, and from which neighbor. Coverage, hops and spreading trees are read
- * from it. It keeps `MOST_PAIRS` pairs; what goes beyond is only counted.
+ * Records when each node accepted each rumor, and from which neighbor. Coverage, hop counts and dissemination trees are
+ * derived from this table. Rumors beyond the limit of `MAX_PAIRS` are not recorded.
  */
 class DeliveryTable {
   readonly rumors: RumorRecord[] = [];
   private readonly byOrigin = new Map<string, Map<number, RumorRecord>>();
 
-  /** `nodes`: of the beginning. It counts those that join. */
+  /** @param nodes Initial number of nodes. The number grows as nodes join. */
   constructor(private nodes: number) {}
 
-  /** Returns false where there is no room for the rumor. */
+  /** Records that a node accepted a rumor. Returns false if the table has no capacity left for the rumor. */
   accept(at: number, node: number, origin: string, id: number, from: number): boolean {
     this.nodes = Math.max(this.nodes, node + 1);
     const rumor = this.find(origin, id) ?? this.add(origin, id);
@@ -136,24 +149,27 @@ class DeliveryTable {
     return this.byOrigin.get(origin)?.get(id);
   }
 
-  /** Throws INVALID_REQUEST for an unknown rumor. */
+  /** Returns the record of a rumor. Throws INVALID_REQUEST if the rumor is unknown. */
   get(origin: string, id: number): RumorRecord {
     const rumor = this.find(origin, id);
     if (rumor === undefined) throw invalidRequest(`rumor ${id} from "${origin}" was not seen in this network`);
     return rumor;
   }
 
-  /** Whether all of some nodes hold the same rumors. */
+  /** Returns whether all of the given nodes have the same set of rumors. */
   isEqualAt(nodes: readonly number[]): boolean {
     return this.rumors.every((rumor) => nodes.every((node) => rumor.holds(node) === rumor.holds(nodes[0] as number)));
   }
 
-  /** Rumors whose publication was recorded. */
+  /** The rumors whose publication was recorded. */
   get published(): RumorRecord[] {
     return this.rumors.filter(({ source }) => source !== NO_NODE);
   }
 
-  /** For a node that has lost its memory. `at`: given where it is to be remembered as a former holder. */
+  /**
+   * Clears the rumors of a node that lost its state. If `at` is set, the node is remembered as a former replica until
+   * that time.
+   */
   forget(node: number, at: number | undefined): void {
     for (const rumor of this.rumors) rumor.forget(node, at);
   }
@@ -169,7 +185,7 @@ class DeliveryTable {
   }
 }
 
-/** A rumor that a node accepted before an earlier one of its origin, or twice. */
+/** Describes a rumor that a node accepted twice, or before an earlier rumor from the same origin. */
 export interface Disorder {
   readonly at: number;
   readonly node: number;
@@ -181,14 +197,22 @@ export interface Disorder {
 const MOST_KEPT = 20;
 
 /**
- * A checker of the order of acceptance: each node accepts each text of an origin once, and none before an earlier one. Route rumors have
- * ids too, but are not reported here. So a skipped id counts only if it is that of a text, which may be seen later and at another node:
- * reports of processes do not come in the order in which things happened.
+ * Checks that each node accepts each origin's rumors exactly once and in order.
+ *
+ * Route rumors use IDs but are not reported to this checker, so a skipped ID is a violation only if the ID belongs to a
+ * rumor with a payload. That is decided at the end of the run, because reports from different processes can arrive out
+ * of order.
  */
 class OrderChecker {
-  /** By origin and ids: where another id was accepted than the expected one, the first time and how often. */
+  /**
+   * Acceptances of an unexpected ID, keyed by expected ID, actual ID and origin. Each entry has the first occurrence
+   * and a count.
+   */
   private readonly surprises = new Map<string, { readonly first: Disorder; count: number }>();
-  /** By origin, the ids of all accepted texts, and by node the one that it expects next: a map for each node would take 200 bytes of it. */
+  /**
+   * For each origin, the IDs of all accepted rumors and the next ID that each node expects. Origins are the outer key
+   * because a separate map for each node would cost 200 bytes per node.
+   */
   private readonly origins = new Map<string, { readonly texts: Set<number>; readonly nextIds: Map<number, number> }>();
 
   accept(at: number, node: number, origin: string, id: number): void {
@@ -204,12 +228,12 @@ class OrderChecker {
     else surprise.count++;
   }
 
-  /** For a node that has lost its memory. */
+  /** Resets the expected IDs of a node that lost its state. */
   forget(node: number): void {
     for (const { nextIds } of this.origins.values()) nextIds.delete(node);
   }
 
-  /** How often it was broken, and the first examples. */
+  /** Returns the number of order violations and the earliest examples. */
   report(): { readonly count: number; readonly examples: readonly Disorder[] } {
     const broken = [...this.surprises.values()].filter(
       ({ first }) => first.id < first.expected || this.skipsText(first),
@@ -224,21 +248,27 @@ class OrderChecker {
   }
 }
 
-/** The deliverer of a rumor at its source, and at nodes that do not hold it. */
+/** Sentinel for a missing deliverer, used at the rumor's source and at nodes that never received the rumor. */
 export const NO_NODE = -1;
 const NEVER = -1;
 
-/** A record of one rumor at all nodes. Times are ms. */
+/** The delivery record of one rumor at all nodes. Times are in milliseconds. */
 export class RumorRecord {
-  /** Node and time of the publication; NO_NODE and −1 until that is reported. */
+  /** Index of the node that published the rumor, or NO_NODE until the publication is reported. */
   source = NO_NODE;
   publishedAt = NEVER;
-  /** By node; −1: it does not hold the rumor. */
+  /** Time at which each node accepted the rumor, or -1 if the node is missing the rumor. */
   private readonly acceptedTimes: number[];
   private readonly deliverers: number[];
-  /** Also of nodes that have lost their memory since. NaN: a deliverer on the way has not reported the rumor yet. */
+  /**
+   * Hop count at each node, which is kept even if the node loses its state. NaN if a node on the path has not reported
+   * the rumor yet.
+   */
   private readonly hopCounts: number[];
-  /** Who held it until they lost their memory, where the recorder keeps them: they grow with every restart. */
+  /**
+   * Nodes that had the rumor until they lost their state. Recorded only on request, because the list grows with every
+   * restart.
+   */
   private readonly formerHolders: { readonly node: number; readonly since: number; readonly until: number }[] = [];
 
   constructor(
@@ -251,13 +281,14 @@ export class RumorRecord {
     this.hopCounts = new Array<number>(nodes).fill(Number.NaN);
   }
 
-  /** Without effect where the node holds the rumor already. */
+  /** Records that a node accepted the rumor. Does nothing if the node already has the rumor. */
   accept(node: number, at: number, from: number): void {
     if (this.holds(node)) return;
     this.acceptedTimes[node] = at;
     this.deliverers[node] = from;
-    // A deliverer that has lost its memory keeps its count: it may have sent this before, and may get it again from here, a circle without a beginning. On real
-    // sockets a report can overtake that of its new way; then the old one counts, which may be shorter.
+    // Use the deliverer's hop count even if the deliverer has lost its state. It may have sent the rumor earlier and
+    // may get the rumor back from this node, so following the deliverers could loop. On real sockets, this report can
+    // overtake the deliverer's report of a new path. The old count is then used and may be too low.
     this.hopCounts[node] = from === NO_NODE ? 0 : (this.hopCounts[from] ?? Number.NaN) + 1;
     if (from !== NO_NODE) return;
     this.source = node;
@@ -274,7 +305,10 @@ export class RumorRecord {
     return (this.acceptedTimes[node] ?? NEVER) !== NEVER;
   }
 
-  /** Since when a node had held it just before a time; Infinity: it did not. Of a former holder only where they are kept. */
+  /**
+   * Returns the time since which a node had the rumor just before the time `before`, or Infinity if the node did not
+   * have it. Periods before a loss of state are considered only if former replicas are tracked.
+   */
   heldSince(node: number, before: number): number {
     if (this.holds(node) && this.acceptedAt(node) < before) return this.acceptedAt(node);
     return (
@@ -283,24 +317,31 @@ export class RumorRecord {
     );
   }
 
-  /** −1: the node does not hold the rumor. */
+  /** Returns the time at which the node accepted the rumor, or -1 if the node is missing the rumor. */
   acceptedAt(node: number): number {
     return this.acceptedTimes[node] ?? NEVER;
   }
 
-  /** NO_NODE at its source. */
+  /** Returns the node that delivered the rumor to `node`, or NO_NODE if `node` is the source. */
   deliveredBy(node: number): number {
     return this.deliverers[node] ?? NO_NODE;
   }
 
-  /** By node, the links on the path from the source at the time of delivery; 0 where the rumor is not held, NaN: not known. */
+  /**
+   * Returns the length of the delivery path to each node. The length is 0 if the node is missing the rumor, and NaN if
+   * the path is unknown.
+   */
   hops(): readonly number[] {
     return this.hopCounts.map((_, node) => (this.holds(node) ? this.countHops(node) : 0));
   }
 
-  /** For acceptances reported before that of their deliverer: on real sockets reports overtake one another. */
+  /**
+   * Computes a hop count by following the deliverers. This is needed on real sockets, where a node's report can arrive
+   * before its deliverer's report.
+   */
   private countHops(node: number): number {
-    // A node that lost its memory may have the rumor from its own descendant, which makes a circle: a path has no more links than nodes.
+    // Limit the path length to the number of nodes. A node that lost its state can receive the rumor from its own
+    // descendant, which forms a cycle.
     for (let at = node, hops = 0; hops < this.acceptedTimes.length; at = this.deliveredBy(at), hops++) {
       const known = this.hopCounts[at] ?? Number.NaN;
       if (!Number.isNaN(known)) return hops + known;

@@ -1,9 +1,14 @@
-/** NaN for an empty list. */
+/** Returns the arithmetic mean, or NaN for an empty list. */
 export function mean(values: readonly number[]): number {
   return values.reduce((sum, value) => sum + value, 0) / values.length;
 }
 
-/** The smallest value that a share of all values, 0 to 1, does not exceed; NaN for an empty list. `ascending`: sorted values. */
+/**
+ * Returns a percentile using the nearest-rank method, or NaN for an empty list.
+ *
+ * @param ascending The values, sorted in ascending order.
+ * @param fraction The percentile as a fraction from 0 to 1.
+ */
 export function percentile(ascending: ArrayLike<number>, share: number): number {
   const at = Math.ceil(share * ascending.length) - 1;
   return ascending[Math.min(ascending.length - 1, Math.max(0, at))] ?? Number.NaN;
@@ -20,7 +25,10 @@ export interface Distribution {
   readonly max: number;
 }
 
-/** Undefined for an empty list. The variance is that of a sample: divided by n − 1. */
+/**
+ * Returns summary statistics, or undefined if there are no values. The variance is the sample variance, with n - 1 as
+ * the divisor.
+ */
 export function distribution(values: Iterable<number>): Distribution | undefined {
   const ascending = Float64Array.from(values).sort();
   if (ascending.length === 0) return undefined;

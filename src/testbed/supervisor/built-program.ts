@@ -1,17 +1,24 @@
-// The built program, which starts other processes of itself: where it is, and which settings it is told.
+// Helpers for starting Peerster as a child process: locating the bundled executable, and passing settings to it.
 import { existsSync, realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { PeersterError } from '../../core/protocol/errors.js';
 import { type Settings, settings } from '../../core/protocol/settings.js';
 
-/** The running program, if it is the built one: in tests it is not. */
+/**
+ * Returns the path of the running script if it is the bundled executable. Returns undefined otherwise, for example in
+ * tests.
+ */
 export function findRunningProgram(script: string | undefined = process.argv[1]): string | undefined {
-  const running = script === undefined || !existsSync(script) ? '' : realpathSync(script); // an installed one is a link
+  // Resolve links because an installed executable is a symbolic link.
+  const running = script === undefined || !existsSync(script) ? '' : realpathSync(script);
   return running.endsWith('.cjs') ? running : undefined;
 }
 
 /**
- * The built program: the running one, or what a source tree around the running script has built. Throws UNSUPPORTED where there is none.
+ * Returns the path of the bundled executable. This is either the running script or `dist/peerster.cjs` in an enclosing
+ * directory.
+ *
+ * @throws UNSUPPORTED if the executable has not been built.
  */
 export function findBuiltProgram(script: string | undefined = process.argv[1]): string {
   const running = findRunningProgram(script);
@@ -31,7 +38,10 @@ export function findBuiltProgram(script: string | undefined = process.argv[1]): 
   );
 }
 
-/** The value of -set for these settings: those that differ from the defaults, and those for which the program has flags of its own. */
+/**
+ * Formats settings as the value of the `-set` flag. The result includes the settings that differ from the defaults, and
+ * the settings that have dedicated flags.
+ */
 export function formatChangedSettings(requested: Settings): string {
   const defaults = settings({});
   const names = Object.keys(requested) as (keyof Settings)[];

@@ -1,4 +1,5 @@
-// Runs a whole command apart: namespaces of its own for network, processes and IPC. And finds out what is missing on a machine that cannot do that.
+// Runs a whole Peerster command in its own Linux network, PID and IPC namespaces, using bubblewrap. This file also
+// diagnoses why the sandbox is unavailable on a machine.
 import { type SpawnSyncReturns, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -12,8 +13,11 @@ import { commandInSandbox, environmentInSandbox, findBubblewrap, handOverCommand
 import { removeDirectory } from './supervisor.js';
 
 /**
- * Gives a network namespace an interface with an address, as programs look for their own one, and makes every other address this machine: what is sent
- * anywhere is refused at once. Where `ip` is missing there is only loopback. Then it becomes the command, without the right to change that.
+ * Shell script that configures a new network namespace, drops its capabilities and executes the command.
+ *
+ * The script adds a non-loopback interface because some programs look up their own address. It also routes all
+ * addresses to the local machine, so that outgoing connections fail immediately. If the `ip` tool is missing, only
+ * loopback is available.
  */
 const WITH_ADDRESS = `(
   PATH="$PATH:/usr/sbin:/sbin"
@@ -22,8 +26,8 @@ const WITH_ADDRESS = `(
 ) 2>/dev/null; exec setpriv --inh-caps=-all --ambient-caps=-all "$@"`;
 
 /**
- * The same command in network, process and IPC namespaces of its own. It reaches nothing outside, and all files are as there. Nothing that it starts
- * outlives it, nor the process that has started it.
+ * Wraps a command so that it runs in new network, PID and IPC namespaces. The command has no outside network access but
+ * sees the same file system. Its descendants are killed when the command or its parent exits.
  */
 export function isolatedCommand(argv: readonly string[]): readonly string[] {
   const namespaces = [
@@ -53,25 +57,28 @@ export function isolatedCommand(argv: readonly string[]): readonly string[] {
 
 interface IsolatedRunOptions {
   readonly env: NodeJS.ProcessEnv;
-  /** What it reads from standard input; undefined: what this process would read. */
+  /** Data for the command's standard input. If undefined, the command inherits the standard input of this process. */
   readonly input: Uint8Array | undefined;
-  /** Asks it to end: the channel to it closes. */
+  /** Aborting this signal closes the IPC channel, which asks the command to exit. */
   readonly signal: AbortSignal;
 }
 
-/** Runs a command of this program as `isolatedCommand`, with the output of this process. Returns its exit status. Its temporary files are removed. */
+/**
+ * Runs a Peerster command in isolation (see `isolatedCommand`) and returns its exit status. The command inherits this
+ * process's output streams, and its temporary files are removed afterward.
+ */
 export async function runIsolated(
   argv: readonly string[],
   { env, input, signal }: IsolatedRunOptions,
 ): Promise<number> {
   const supervisor = SupervisorClient.open(findBuiltProgram());
   const directory = await mkdtemp(join(tmpdir(), 'peerster-isolated-'));
-  supervisor.removeAtExit(directory); // also after a SIGKILL of this process
+  supervisor.removeAtExit(directory); // The supervisor removes the directory even if this process is killed.
   const [command = '', ...args] = isolatedCommand(argv);
   const stdio = [input === undefined ? 'inherit' : 'pipe', 'inherit', 'inherit', 'ipc'] as const;
-  // In a group of its own, Ctrl-C does not end the sandbox before the command has cleaned up.
+  // Use a separate process group so that Ctrl-C does not kill the sandbox before the command has cleaned up.
   const child = spawn(command, args, { detached: true, env: { ...env, TMPDIR: directory }, stdio: [...stdio] });
-  child.stdin?.on('error', () => {}).end(input); // it may end before it has read all
+  child.stdin?.on('error', () => {}).end(input); // The command may exit before it has read all of its input.
   const stop = (): void => void (child.connected && child.disconnect());
   signal.addEventListener('abort', stop, { once: true });
   const [status, killer] = (await once(child, 'exit')) as [number | null, NodeJS.Signals | null];
@@ -83,7 +90,10 @@ export async function runIsolated(
 
 const INSTALL = 'install bubblewrap, for example with "apt-get install bubblewrap"';
 
-/** Why this system cannot sandbox programs, and what to do about it; undefined where it can. Tries it: a moment. */
+/**
+ * Tests the sandbox by running a trivial command. Returns undefined if the sandbox works. Otherwise, returns the reason
+ * and a suggested fix.
+ */
 export function whySandboxUnavailable(): string | undefined {
   if (process.platform !== 'linux') return `the sandbox requires Linux, but this system is ${process.platform}`;
   const directory = mkdtempSync(join(tmpdir(), 'peerster-sandbox-'));

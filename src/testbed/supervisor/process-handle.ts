@@ -1,4 +1,6 @@
-// Processes as the network has them. They belong to a supervisor, a process of its own, so that none outlives the network however that ends.
+// The client side of the supervisor. `SupervisorClient` starts the supervisor process and asks it to launch programs,
+// and a `ProcessHandle` controls each program. The supervisor ensures that no program outlives the network, even after
+// a crash. This file also builds the errors for programs that fail.
 import { type ChildProcess, execFile, execFileSync, fork, type StdioOptions } from 'node:child_process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
@@ -7,16 +9,16 @@ import { visible } from '../../node/logging/line-formatter.js';
 import type { LaunchOptions, OutputLine, ProcessExit, SupervisorCommand, SupervisorMessage } from './protocol.js';
 import { killGroup } from './supervised-process.js';
 
-/** Is called with the lines that the LaunchOptions of a process ask for. */
+/** Receives the output lines that `LaunchOptions.reportsLines` selects. */
 type LineListener = (lines: readonly string[]) => void;
 
 type Reply = (lines: readonly OutputLine[]) => void;
 
-/** A process of a supervisor, with its process group. */
+/** A handle to a supervised process and its process group. */
 export class ProcessHandle {
-  /** The first line that matches the ready pattern. Rejects where the process ends before. */
+  /** Resolves with the first output line that matches the ready pattern. Rejects if the process exits first. */
   readonly ready: Promise<string>;
-  /** Resolves once it is gone. */
+  /** Resolves when the process has exited. */
   readonly exited: Promise<ProcessExit>;
   private pid: number | undefined;
   private exit: ProcessExit | undefined;
@@ -36,16 +38,16 @@ export class ProcessHandle {
       this.resolveReady = resolve;
       this.rejectReady = reject;
     });
-    this.ready.catch(() => {}); // it may have no caller
+    this.ready.catch(() => {}); // Avoid an unhandled rejection if no caller awaits `ready`.
     this.exited = new Promise((resolve) => (this.resolveExited = resolve));
   }
 
-  /** False where the program could not be started. */
+  /** Whether the supervisor has reported that the process was spawned. */
   get hasStarted(): boolean {
     return this.pid !== undefined;
   }
 
-  /** Waits for the process to end, and kills it after `timeout` ms. */
+  /** Waits for the process to exit, and kills the process if it is still running after `timeout` milliseconds. */
   async exitWithin(timeout: number): Promise<ProcessExit> {
     let isLate = false;
     const timer = setTimeout(() => {
@@ -57,30 +59,33 @@ export class ProcessHandle {
     return isLate ? { ...exit, isLate, why: `timed out after ${timeout / 1_000} s` } : exit;
   }
 
-  /** Sends a signal to the whole group; resolves once it is sent. */
+  /** Sends a signal to the process group. Resolves when the supervisor has sent the signal. */
   async signal(signal: NodeJS.Signals): Promise<void> {
     if (signal === 'SIGTERM' || signal === 'SIGKILL') this.isEndExpected = true;
     await this.request({ kind: 'signal', id: this.id, signal });
   }
 
-  /** Kills the whole group; resolves once the process is gone. */
+  /** Kills the process group. Resolves when the process has exited. */
   async kill(): Promise<void> {
     await this.signal('SIGKILL');
     await this.exited;
   }
 
-  /** Kills the whole group because of a line that the process wrote: its exit has the reason and the line. */
+  /**
+   * Kills the process group because the process wrote an invalid line. The exit information includes the reason and the
+   * line.
+   */
   async killBecause(why: string, line: string): Promise<void> {
     this.wrongLine ??= { why, line: { wall: Date.now(), text: line } };
     await this.kill();
   }
 
-  /** The last lines of its output, oldest first. */
+  /** Returns the most recent output lines of the process, oldest first. */
   output(): Promise<readonly OutputLine[]> {
     return this.request({ kind: 'output', id: this.id });
   }
 
-  /** Handles a message of the supervisor about this process. */
+  /** Handles a message from the supervisor about this process. */
   receive(message: SupervisorMessage): void {
     switch (message.kind) {
       case 'started':
@@ -100,7 +105,7 @@ export class ProcessHandle {
     }
   }
 
-  /** Ends the process after its supervisor has ended. */
+  /** Kills the process directly and marks it as exited. Called when the supervisor has died. */
   abandon(): void {
     if (this.exit !== undefined) return;
     killGroup(this.pid, 'SIGKILL');
@@ -130,7 +135,7 @@ export class ProcessHandle {
   }
 }
 
-/** Limits how many tasks run at a time. The others wait in their order. */
+/** Limits the number of tasks that run concurrently. Waiting tasks start in FIFO order. */
 export class Semaphore {
   private readonly waiting: (() => void)[] = [];
 
@@ -149,13 +154,13 @@ export class Semaphore {
   }
 }
 
-/** Calls of a client whose port another program has, and ms between them. */
+/** Maximum number of attempts to run a client program whose port is in use. */
 const MOST_TRIES = 5;
 const PORT_WAIT = 500;
 
 /**
- * Starts processes that do not outlive this one. A separate process, the supervisor, starts them and kills them when this process is gone,
- * even by SIGKILL. If the supervisor itself is killed, they are killed from here.
+ * Starts child processes that cannot outlive this process. A separate supervisor process spawns the children, and kills
+ * them when this process exits, even by SIGKILL. If the supervisor dies first, this class kills the children.
  */
 export class SupervisorClient {
   private readonly processes = new Map<number, ProcessHandle>();
@@ -168,14 +173,18 @@ export class SupervisorClient {
     child.on('error', () => this.onExit());
   }
 
-  /** `program`: the built program, which can run as a supervisor. */
+  /**
+   * Starts a supervisor process.
+   *
+   * @param program Path of the bundled Peerster executable.
+   */
   static open(program: string): SupervisorClient {
     const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('PEERSTER_')));
     const stdio: StdioOptions = ['ignore', 'ignore', 'inherit', 'ipc'];
     return new SupervisorClient(fork(program, ['network', 'supervisor'], { detached: true, execArgv: [], env, stdio }));
   }
 
-  /** Starts a program. Whether it came up is known from the handle. */
+  /** Launches a program. Use the returned handle to find out whether the program started. */
   launch(options: LaunchOptions, onLines?: LineListener): ProcessHandle {
     const id = this.started++;
     const handle = new ProcessHandle(id, (command) => this.send(command), onLines);
@@ -185,13 +194,20 @@ export class SupervisorClient {
     return handle;
   }
 
-  /** Starts a program. Resolves with it and the first line of its output that matches `readyPattern`; rejects where it ends before. */
+  /**
+   * Launches a program and waits for an output line that matches `readyPattern`. Rejects if the program exits first.
+   */
   async start(argv: readonly string[], readyPattern: RegExp): Promise<{ process: ProcessHandle; line: string }> {
     const handle = this.launch({ argv, readyPattern: readyPattern.source });
     return { process: handle, line: await handle.ready };
   }
 
-  /** Runs a client to its end, when those before it are done: two with the same port of their own cannot run together. `timeout`: ms of each try. */
+  /**
+   * Runs a client program to completion. Clients run one at a time because they may bind the same fixed port, and a
+   * client is retried if its port is in use.
+   *
+   * @param timeout Timeout for each attempt, in milliseconds.
+   */
   runClient(options: LaunchOptions, timeout: number): Promise<ProcessExit> {
     return this.clientTurns.run(async () => {
       for (let tries = 1; ; tries++) {
@@ -204,17 +220,19 @@ export class SupervisorClient {
     });
   }
 
-  /** Removes a directory once every process is gone, also after a crash of this process. */
+  /** Asks the supervisor to remove a directory after all processes have exited, even if this process crashes. */
   removeAtExit(directory: string): void {
     this.send({ kind: 'sweep', directory });
   }
 
-  /** Kills every process that is left, and resolves once they and the supervisor are gone. */
+  /** Kills all remaining processes. Resolves when those processes and the supervisor have exited. */
   async close(): Promise<void> {
     if (this.child.exitCode !== null || this.child.signalCode !== null) return;
-    const gone = new Promise<void>((resolve) => this.child.once('exit', () => resolve())); // an error of the channel is no end
+    // Wait only for `exit`, because an error on the IPC channel does not mean that the supervisor has exited.
+    const gone = new Promise<void>((resolve) => this.child.once('exit', () => resolve()));
     if (this.child.connected) this.child.disconnect();
-    this.child.kill('SIGTERM'); // Node.js never closes a channel on which half a message has come
+    // Also send SIGTERM, because Node.js never closes an IPC channel that has received a partial message.
+    this.child.kill('SIGTERM');
     await gone;
   }
 
@@ -228,12 +246,15 @@ export class SupervisorClient {
   }
 }
 
-/** Makes named pipes, which only this user can open. Throws UNSUPPORTED where the system has none. */
+/**
+ * Creates named pipes that only the current user can open. Throws UNSUPPORTED if the system does not support named
+ * pipes.
+ */
 export async function makePipes(paths: readonly string[]): Promise<void> {
   await promisify(execFile)('mkfifo', ['-m', '600', ...paths]).catch(refusePipes);
 }
 
-/** The same in one call, for virtual time: nothing else may happen meanwhile. */
+/** Synchronous version of `makePipes`, for emulated runs in which nothing else may happen in the meantime. */
 export function makePipesAtOnce(paths: readonly string[]): void {
   try {
     execFileSync('mkfifo', ['-m', '600', ...paths]);
@@ -246,27 +267,33 @@ function refusePipes({ message }: Error): never {
   throw new PeersterError('UNSUPPORTED', `cannot create the named pipes that stdio nodes require: ${message}`);
 }
 
-/** Last lines of a program's output in an error message, and characters of each. */
+/** Limits on the program output in an error message: the number of lines, and the number of characters per line. */
 const SHOWN = { lines: 10, characters: 300 };
 
 type ExitSummary = Pick<ProcessExit, 'why' | 'lines' | 'isLate' | 'isKilled'>;
 
-/** The error for an external program that failed, with the reason and its last lines. Its metadata key `timedOut`: a busy machine may be the reason. */
+/**
+ * Builds the PROGRAM_FAILED error for an external program, including the reason and the last output lines. The metadata
+ * key `timedOut` is set if an overloaded machine may have caused the failure.
+ */
 export function programFailed(who: string, exit: ExitSummary, metadata: PeersterError['metadata'] = {}): PeersterError {
   const isLate = exit.isLate === true || exit.isKilled === true;
   return new PeersterError('PROGRAM_FAILED', inWords(who, exit), isLate ? { ...metadata, timedOut: 'yes' } : metadata);
 }
 
-/** The error for a node that has ended. */
+/** Builds the CLOSED error for a node whose process has exited. */
 export function nodeEnded(name: string, exit: ExitSummary): PeersterError {
   return new PeersterError('CLOSED', inWords(`${name} exited`, exit));
 }
 
-/** The first line of what the run-time of a language prints when a program crashes; its own traces follow, often many. */
+/**
+ * Matches the first line of a crash report from Go, Python, Rust, Java or C++. A long stack trace often follows that
+ * line.
+ */
 const CRASH =
   /^(panic: |.*http: panic serving |fatal error: |Traceback |thread '.*' panicked|Exception in thread |terminate called )/;
 
-/** The last lines, and of a long crash its beginning, too. */
+/** Selects the output lines for an error message: the last lines, plus the first lines of a long crash report. */
 function lastLines(lines: ExitSummary['lines']): ExitSummary['lines'] {
   const crash = lines.findLastIndex(({ text }) => CRASH.test(text));
   const half = SHOWN.lines / 2;
@@ -276,7 +303,10 @@ function lastLines(lines: ExitSummary['lines']): ExitSummary['lines'] {
 
 const LAST_LINES = '; last output:';
 
-/** What happened, and the last lines of the program, of the message of such an error. Only for showing: nothing may depend on what is found here. */
+/**
+ * Splits a message from `programFailed` or `nodeEnded` into its summary and its output lines. Use the result only for
+ * display.
+ */
 export function splitFailure(message: string): { readonly title: string; readonly lines: readonly string[] } {
   const [title = '', ...lines] = message.split('\n');
   return { title: title.replace(LAST_LINES, ''), lines };

@@ -1,75 +1,88 @@
+// The messages that `SupervisorClient` and the supervisor process exchange over their IPC channel.
+
 import type { ProgramLimits } from '../scenario/programs/external-program.js';
 import type { Sandbox } from './sandbox.js';
 
-/** Named pipes that are there already. */
+/** Paths of existing named pipes to use as the standard input and output of a process. */
 export interface ProcessPipePaths {
   readonly input: string;
   readonly output: string;
-  /** The last line of the output says how the process has ended, for a reader that waits for nothing else. */
+  /** Whether to write a final line with the exit reason to the output pipe, for a reader that blocks on the pipe. */
   readonly reportsEnd?: boolean;
-  /** A file to which the id of the process is written. */
+  /** Path of a file to which the supervisor writes the process ID. */
   readonly pidFile?: string;
 }
 
-/** A program to start in a process group of its own. */
+/** Options for launching a program in its own process group. */
 export interface LaunchOptions {
-  /** The program and its arguments. */
+  /** The executable followed by its arguments. */
   readonly argv: readonly string[];
-  /** The source of a regular expression: the first line of its output that matches is reported. */
+  /** Source of a regular expression. The first output line that matches is reported in a `ready` message. */
   readonly readyPattern?: string | undefined;
-  /** Its working directory; default: the supervisor's. */
+  /** Working directory of the program. Defaults to the supervisor's working directory. */
   readonly directory?: string;
-  /** A directory in its own whose programs it finds before others of their names. */
+  /** A directory to prepend to the program's PATH, relative to the working directory. */
   readonly bin?: string | undefined;
-  /** Its environment; default: the supervisor's. */
+  /** Environment variables of the program. Defaults to the supervisor's environment. */
   readonly env?: NodeJS.ProcessEnv;
-  /** One that exceeds them is killed with its group, and its exit has the reason. Those of memory, processes and disk count for all that it has started. */
+  /**
+   * Resource limits. A program that exceeds a limit is killed with its process group, and the exit reason names the
+   * limit. The memory, process and disk limits include all descendants.
+   */
   readonly limits?: Partial<ProgramLimits>;
-  /** Standard input and output of the process; by default it has no input, and its output is read here. */
+  /**
+   * Named pipes for standard input and output. By default, the program has no input and the supervisor reads its
+   * output.
+   */
   readonly pipes?: ProcessPipePaths;
-  /** What it has in a sandbox, through which it sees nothing else. Then it needs a directory, and has no environment but the sandbox's. */
+  /** If set, the program runs in this sandbox. `directory` is then required, and `env` is ignored. */
   readonly sandbox?: Sandbox | undefined;
-  /** Which lines are reported: all that have ended, or those that say something of a node of the course. */
+  /**
+   * Selects the output lines to forward: `all` complete lines, or only the `known` lines that `parseLine` recognizes.
+   */
   readonly reportsLines?: 'all' | 'known';
 }
 
 /** A line of a process's output. */
 export interface OutputLine {
-  /** When its end came, ms since 1970. */
+  /** Time at which the end of the line was read, in milliseconds since the Unix epoch. */
   readonly wall: number;
   readonly text: string;
 }
 
-/** How a process ended: in words, and the last lines of its output. */
+/** Describes how a process exited, with a human-readable reason and the last lines of output. */
 export interface ProcessExit {
   readonly why: string;
-  /** Undefined where it did not end by itself. */
+  /** Exit status, or undefined if the process did not exit on its own. */
   readonly status: number | undefined;
   readonly lines: readonly OutputLine[];
-  /** It was ended because it took too long, which may be the machine's fault. */
+  /** Whether the process was killed after a timeout, which an overloaded machine can cause. */
   readonly isLate?: boolean;
-  /** SIGKILL has ended it, and this program did not send that: the system does so when memory is short. */
+  /**
+   * Whether the process received a SIGKILL that Peerster did not send, typically from the kernel's out-of-memory
+   * killer.
+   */
   readonly isKilled?: boolean;
-  /** It was asked to end, or killed, and not for anything that it did. */
+  /** Whether the process was stopped on request, and not because it misbehaved. */
   readonly isExpected?: boolean;
 }
 
-/** A message to the supervisor. `id`: of a process, chosen by the sender. */
+/** A command from the client to the supervisor. The client chooses the `id` that identifies each process. */
 export type SupervisorCommand =
   | { readonly kind: 'start'; readonly id: number; readonly launch: LaunchOptions }
-  /** Sends a signal to the whole group. */
+  /** Sends a signal to the process group. */
   | { readonly kind: 'signal'; readonly id: number; readonly signal: NodeJS.Signals }
   /** Requests the last lines of a process's output. */
   | { readonly kind: 'output'; readonly id: number }
-  /** Removes a directory once every process is gone. */
+  /** Removes a directory after all processes have exited. */
   | { readonly kind: 'sweep'; readonly directory: string };
 
-/** A message from the supervisor. Commands about the same process are answered in their order. */
+/** A message from the supervisor to the client. Replies about one process arrive in the order of the commands. */
 export type SupervisorMessage =
   | { readonly kind: 'started'; readonly id: number; readonly pid: number }
   | { readonly kind: 'ready'; readonly id: number; readonly line: string }
   | { readonly kind: 'lines'; readonly id: number; readonly lines: readonly string[] }
-  /** To a signal, and to the request for the output, which it has. */
+  /** The reply to a `signal` or `output` command. `lines` is empty in the reply to `signal`. */
   | { readonly kind: 'answer'; readonly id: number; readonly lines: readonly OutputLine[] }
-  /** The process is gone, or could not be started; what is left of its group has been killed. */
+  /** Reports that the process exited or failed to start. The rest of its process group has been killed. */
   | ({ readonly kind: 'ended'; readonly id: number } & ProcessExit);

@@ -1,4 +1,8 @@
-// What a program that is not trusted may see and use: its own directory, the system's programs and its language's tools, and no network but loopback.
+// Builds the bubblewrap command that confines an untrusted program, such as a student's submission.
+//
+// The program can write only to its working directory and its home directory. It has read-only access to the system's
+// programs and the language toolchains. It either shares the network namespace of its parent, which isolated-run.ts can
+// cut off from the outside, or has only a loopback interface.
 import { execFile, execFileSync } from 'node:child_process';
 import { randomInt } from 'node:crypto';
 import { existsSync, readdirSync, realpathSync, statSync } from 'node:fs';
@@ -9,48 +13,60 @@ import { readProcFile } from '../../node/proc-file.js';
 import { ensureDirectory } from '../../node/storage/ensure-directory.js';
 import type { ProgramLimits } from '../scenario/programs/external-program.js';
 
-/** What a program in a sandbox has, besides its working directory and the programs of the system. */
+/**
+ * The resources that a sandboxed program can access, in addition to its working directory and the system's programs.
+ */
 export interface Sandbox {
-  /** `shared`: the network of the process that starts it. `none`: only a loopback of its own. */
+  /**
+   * Network access: `shared` uses the parent's network namespace, and `none` provides only a private loopback
+   * interface.
+   */
   readonly network: 'shared' | 'none';
-  /** A directory that is its HOME and its /tmp. */
+  /** Host directory that serves as the program's home directory and as /tmp. */
   readonly home: string;
-  /** Directories with more programs, which it may read. */
+  /** Additional directories that the program can read, such as toolchains. */
   readonly readable: readonly string[];
-  /** Variables of its environment, over the few that each program has. */
+  /** Environment variables that extend or override the sandbox's minimal environment. */
   readonly env?: Readonly<Record<string, string>>;
 }
 
-/** Where a program in a sandbox finds its working directory and its home. They are always the same: absolute paths in a directory stay right in its copies. */
+/**
+ * The paths of the working directory and the home directory inside the sandbox. The paths are fixed so that absolute
+ * paths in build output remain valid when a directory is copied.
+ */
 export const INSIDE = { directory: '/submission', home: '/tmp' } as const;
 
-/** The programs of the system and their libraries. */
+/** Directories that contain the system's programs and libraries. */
 const SYSTEM_DIRECTORIES = ['/usr', '/bin', '/sbin', '/lib', '/lib32', '/lib64', '/libx32', '/nix/store'];
 
-/** Files in /etc by which programs find libraries, addresses, certificates and the time zone. */
+/** Matches the files in /etc that programs need to find libraries, host names, certificates and the time zone. */
 const SYSTEM_FILES =
   /^(alternatives|ca-certificates|crypto-policies|host\.conf|hosts|java.*|ld\.so\..*|localtime|mime\.types|nsswitch\.conf|pki|protocols|resolv\.conf|services|ssl)$/;
 
-/** Open files of a program without a limit of its own. */
+/** Default limit on the number of files that a sandboxed program can have open. */
 const DEFAULT_FILES = 4_096;
 
-/** Linux 5.14 counts the processes of a user in each user namespace apart; before, those outside the sandbox count too. */
+/**
+ * The first Linux version that counts processes per user namespace. Earlier versions also count the user's processes
+ * outside the sandbox.
+ */
 const COUNTS_BY_NAMESPACE = [5, 14] as const;
 
 /**
- * Names the user in its home, which alone can be written, sets the limits that the system enforces, then becomes the program. If memory runs out,
- * the system ends such a program before any other. The shells do not agree on the letter for processes.
+ * Shell script that prepares the sandbox and executes the program. The script writes a passwd entry to the writable
+ * home directory, makes the program the preferred victim of the out-of-memory killer, and sets the resource limits. It
+ * tries both `ulimit -u` and `ulimit -p` because shells use different flags for the process limit.
  */
 const WITH_LIMITS = `{ echo "submission:x:$(id -u):$(id -g)::${INSIDE.home}:/bin/sh" >${INSIDE.home}/.passwd; echo 1000 >/proc/self/oom_score_adj
   ulimit -c 0; ulimit -n "$1"; ulimit -f "$2"; ulimit -u "$3" || ulimit -p "$3"; } 2>/dev/null; shift 3; exec "$@"`;
 
-/** The environment of a program in a sandbox. */
+/** Returns the environment variables for a sandboxed program. */
 export function environmentInSandbox({ env }: Sandbox): NodeJS.ProcessEnv {
   const path = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
   return { PATH: path, HOME: INSIDE.home, TMPDIR: INSIDE.home, USER: 'submission', LANG: 'C.UTF-8', ...env };
 }
 
-/** The command that runs a program in a sandbox. Once the program ends, all that it has started is killed. */
+/** Returns the command that runs a program in a sandbox. When the program exits, all of its descendants are killed. */
 export function commandInSandbox(
   argv: readonly string[],
   directory: string,
@@ -84,7 +100,10 @@ export function commandInSandbox(
   ];
 }
 
-/** The directories on the way to others, outermost first. Unless they are made for everybody, only root gets through them. */
+/**
+ * Returns the ancestor directories of the given paths, outermost first. The sandbox must create them with mode 0755, or
+ * only root could traverse them.
+ */
 function directoriesAround(paths: readonly string[]): readonly string[] {
   const around = paths.flatMap((path) => {
     const names = path.split('/').slice(1, -1);
@@ -95,18 +114,25 @@ function directoriesAround(paths: readonly string[]): readonly string[] {
   );
 }
 
-/** Whether this process is the system's root, and not only that of a user namespace. */
+/** Returns whether this process runs as the real root user, as opposed to root within a user namespace. */
 export function isSystemRoot(): boolean {
   return process.getuid?.() === 0 && readProcFile('/proc/self/uid_map').trim().endsWith(' 4294967295');
 }
 
-/** Root needs no user namespace for the sandbox, but the system sets no limit to the number of its processes. */
+/**
+ * Returns a command prefix that switches to an unprivileged user. Root does not need a user namespace for the sandbox,
+ * but the kernel does not enforce the process limit for root.
+ */
 function withoutPrivileges(uid: number): readonly string[] {
   if (uid === 0) throw new Error('cannot run a sandboxed program as root; change the owner of its directory first');
   return ['setpriv', `--reuid=${uid}`, `--regid=${uid}`, '--clear-groups', '--inh-caps=-all', '--bounding-set=-all'];
 }
 
-/** The limit of processes is the one at which a program is killed: the two processes that hold the sandbox are counted, too, so that it is exceeded. */
+/**
+ * Wraps a command to apply resource limits. The kernel gets the same process limit as the usage monitor. The monitor
+ * also counts the two bubblewrap processes, so a program that reaches the kernel's limit exceeds the monitor's limit
+ * and is killed.
+ */
 function withLimits(
   argv: readonly string[],
   { openFiles = DEFAULT_FILES, disk, processes }: Partial<ProgramLimits>,
@@ -116,20 +142,22 @@ function withLimits(
   return ['/bin/sh', '-c', WITH_LIMITS, 'sh', `${openFiles}`, `${blocks}`, `${most}`, ...argv];
 }
 
-/** Whether the system counts only the processes inside the sandbox for their limit. */
+/** Returns whether the kernel's process limit counts only the processes inside the sandbox. */
 function isCountedHere(): boolean {
   const [major = 0, minor = 0] = release().split('.').map(Number);
   const [neededMajor, neededMinor] = COUNTS_BY_NAMESPACE;
   return isSystemRoot() || major > neededMajor || (major === neededMajor && minor >= neededMinor);
 }
 
-/** User ids that no system gives to anybody. */
+/** Start of a range of user IDs that systems do not assign to real users. */
 const FIRST_ID = 2_000_000_000;
 const END_ID = 2_100_000_000;
 
 /**
- * Makes a directory ready for a program in a sandbox, with a home beside it. Where this process is root, both are handed over to a user that exists
- * nowhere else: the program runs as the owner of its directory. Other users start such programs as themselves.
+ * Prepares a directory for a sandboxed program and creates a home directory next to it.
+ *
+ * If this process is root, both directories are given to a random unused user ID, and the program later runs as that
+ * user. Otherwise, the program runs as the current user.
  */
 export async function prepareSandbox(directory: string): Promise<void> {
   const { home } = sandboxOf(directory);
@@ -138,27 +166,30 @@ export async function prepareSandbox(directory: string): Promise<void> {
   if (isSystemRoot()) await promisify(execFile)(command, args);
 }
 
-/** The sandbox around a program in a directory that `prepareSandbox` has made ready. */
+/** Returns the sandbox configuration for a directory that `prepareSandbox` has prepared. */
 export function sandboxOf(directory: string, network: Sandbox['network'] = 'shared'): Sandbox {
   toolchains ??= findToolchains();
   const path = [...toolchains.map((each) => join(each, 'bin')), '/usr/bin', '/bin'];
   return { network, home: `${directory}-home`, readable: toolchains, env: { PATH: path.join(delimiter) } };
 }
 
-/** The command that gives directories to a new user. */
+/** Returns a `chown` command that gives the directories to a random unused user ID. */
 export function handOverCommand(...directories: readonly string[]): readonly [string, ...string[]] {
   const id = randomInt(FIRST_ID, END_ID);
   return ['chown', '-R', '-h', `${id}:${id}`, ...directories];
 }
 
-/** The toolchains of the languages, each with the question that returns its directory. Version managers put other programs before the real ones. */
+/**
+ * Commands that print the root directory of each toolchain. Searching PATH is not enough because version managers
+ * install shims.
+ */
 const QUESTIONS: readonly (readonly [program: string, ...args: string[]])[] = [
   ['go', 'env', 'GOROOT'],
   ['python3', '-I', '-c', 'import sys; print(sys.base_prefix)'],
   ['rustc', '--print', 'sysroot'],
 ];
 
-/** The directories of the compilers and interpreters of this machine, for programs that see only part of it. They are looked for once. */
+/** Cached root directories of this machine's compilers and interpreters, which are mounted into each sandbox. */
 let toolchains: readonly string[] | undefined;
 
 function findToolchains(): readonly string[] {
@@ -172,11 +203,11 @@ function ask([program, ...args]: readonly [string, ...string[]]): string[] {
   try {
     return [execFileSync(program, args, { encoding: 'utf8', stdio: ['ignore', 'pipe', 'ignore'] }).trim()];
   } catch {
-    return []; // it is not installed
+    return []; // The toolchain is not installed.
   }
 }
 
-/** The program that makes the sandbox. Those inside have another PATH, by which it may not be found. */
+/** Returns the full path of `bwrap`. The sandbox has a different PATH, which may not contain the executable. */
 export function findBubblewrap(): string {
   return join(directoryOnPath('bwrap') ?? '', 'bwrap');
 }
@@ -185,7 +216,10 @@ function directoryOnPath(program: string): string | undefined {
   return (process.env['PATH'] ?? '').split(delimiter).find((each) => each !== '' && existsSync(join(each, program)));
 }
 
-/** The directory around the `bin` of a program, behind all links. */
+/**
+ * Returns the installation prefix of a program on PATH (the parent of its `bin` directory), after resolving symbolic
+ * links.
+ */
 function follow(program: string): string[] {
   const directory = directoryOnPath(program);
   return directory === undefined ? [] : [dirname(dirname(realpathSync(join(directory, program))))];

@@ -1,5 +1,5 @@
-// One process of a network as its supervisor has it: started in a group of its own, with its output as lines and its limits, and ended with all that
-// it started.
+// The supervisor's side of one child process. `SupervisedProcess` spawns the program in its own process group, captures
+// its output, enforces its resource limits, and kills the rest of the group when the program exits.
 import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, constants, existsSync, openSync, readFileSync, statSync, writeFileSync, writeSync } from 'node:fs';
 import { getPriority, constants as osConstants, setPriority } from 'node:os';
@@ -10,27 +10,31 @@ import type { LaunchOptions, OutputLine, ProcessPipePaths, SupervisorMessage } f
 import { commandInSandbox, environmentInSandbox } from './sandbox.js';
 import { readProcessTree, watchUsage } from './usage-watch.js';
 
-/** Lines that are reported when a process ends, and on request. */
+/** Maximum number of output lines to report when a process exits. */
 const LAST_LINES = 200;
+/** Maximum number of output lines to return for an `output` command. */
 const ALL_LINES = 1_000;
 
-/** How long the output of a process is read after its end, ms. It ends by itself, unless something holds it that has left the group. */
+/**
+ * Maximum time to keep reading output after a process exits. The pipes normally close at once, but a descendant that
+ * left the process group can hold them open.
+ */
 const LAST_OUTPUT = 1_000;
 
-/** ms between two measurements of what a process uses. */
+/** Interval between checks of a process's resource usage. */
 const USAGE_CHECK_INTERVAL = 200;
 
-/** Sends a message; `onSent` is called once it is on its way. */
+/** Sends a message to the supervisor's client, and calls `onSent` when the message has been written to the channel. */
 type Send = (message: SupervisorMessage, onSent?: () => void) => void;
 
-/** A program in a process group of its own, and the last part of its output. */
+/** A program that runs in its own process group, together with its most recent output. */
 export class SupervisedProcess {
   private readonly child: ChildProcess;
   private readonly pipes: ProcessPipes | undefined;
   private readonly output = new OutputTail();
   private writtenLength = 0;
   private isReady: boolean;
-  /** Why it is being killed. */
+  /** The reason why the supervisor is killing the process, if the process exceeded a limit. */
   private killReason: string | undefined;
   private isKilledHere = false;
   private hasEnded = false;
@@ -60,19 +64,20 @@ export class SupervisedProcess {
       const why = isKilled
         ? 'killed by SIGKILL, possibly because the system ran out of memory'
         : describeEnd(code, killer);
-      const notStarted = code === 126 || code === 127 ? explainStart(launch) : undefined; // of a shell
+      // Shells exit with status 126 or 127 if they cannot execute a command.
+      const notStarted = code === 126 || code === 127 ? explainStart(launch) : undefined;
       this.end(notStarted === undefined ? why : `${why}: ${notStarted}`, code ?? undefined, isKilled);
     });
     if (this.child.pid !== undefined) send({ kind: 'started', id, pid: this.child.pid });
   }
 
-  /** Resolves once the process is gone. */
+  /** Resolves when the process has exited. */
   get gone(): Promise<void> {
     return this.hasEnded ? Promise.resolve() : new Promise((resolve) => this.child.once('exit', () => resolve()));
   }
 
   signal(signal: NodeJS.Signals): void {
-    if (this.hasEnded) return; // another process may have its id
+    if (this.hasEnded) return; // The process ID may have been reused.
     this.isKilledHere ||= signal === 'SIGKILL';
     if (this.launch.sandbox === undefined || signal === 'SIGKILL') killGroup(this.child.pid, signal);
     else for (const { pid } of this.processesInSandbox()) sendSignal(pid, signal);
@@ -82,7 +87,10 @@ export class SupervisedProcess {
     return this.output.lines(ALL_LINES);
   }
 
-  /** Without the two that hold the sandbox: these end, and all others with them, at the first signal. */
+  /**
+   * Lists the processes in the sandbox, excluding the two bubblewrap processes. Signaling those two would kill the
+   * whole sandbox.
+   */
   private processesInSandbox(): ReturnType<typeof readProcessTree> {
     return this.child.pid === undefined ? [] : readProcessTree(this.child.pid).slice(2);
   }
@@ -97,7 +105,8 @@ export class SupervisedProcess {
       if (!this.isReady) this.findReadyLine(lines);
       const wanted = lines.filter(isWanted);
       if (wanted.length === 0) return;
-      stream.pause(); // a process that writes faster than its output is read has to wait, as with a slow terminal
+      // Apply backpressure, so that a process that writes too fast blocks as it would on a slow terminal.
+      stream.pause();
       this.send({ kind: 'lines', id: this.id, lines: wanted }, () => stream.resume());
     });
   }
@@ -137,7 +146,7 @@ export class SupervisedProcess {
 
   private end(reason: string, status: number | undefined, isKilled = false): void {
     if (this.hasEnded) return;
-    this.signal('SIGKILL'); // whatever it has started and left behind
+    this.signal('SIGKILL'); // Kill any descendants that are still running.
     this.hasEnded = true;
     const report = (): void => {
       clearTimeout(late);
@@ -147,27 +156,30 @@ export class SupervisedProcess {
       this.send({ kind: 'ended', id: this.id, why, status, lines, isKilled });
     };
     const late = setTimeout(report, LAST_OUTPUT);
-    this.child.once('close', report); // what it wrote last is read by then
+    this.child.once('close', report); // The `close` event fires after the remaining output has been read.
   }
 }
 
-/** Steps of `nice` by which the supervisor goes before what it starts: hundreds of busy processes must not keep it from killing them. */
+/**
+ * Amount by which the supervisor lowers its own nice value, so that hundreds of busy children cannot prevent it from
+ * killing them.
+ */
 const ADVANTAGE = 15;
 const HIGHEST = -20;
 
-/** The priority of all that is started. */
+/** The supervisor's original nice value, at which all child processes run. */
 const ordinary = getPriority();
 
-/** Puts this process before all that it starts. Only root may do so. */
+/** Raises the scheduling priority of this process above that of its children. Does nothing without root privileges. */
 export function raisePriority(): void {
   try {
     setPriority(Math.max(HIGHEST, ordinary - ADVANTAGE));
   } catch {
-    // It competes with the others.
+    // Without the required privilege, the supervisor runs at the same priority as its children.
   }
 }
 
-/** Starts a process, which inherits the priority of this one, at the ordinary one. */
+/** Calls `start` at the original priority, because a child process inherits the priority of its parent. */
 function startAtOrdinaryPriority<T>(start: () => T): T {
   const own = getPriority();
   if (own === ordinary) return start();
@@ -179,7 +191,7 @@ function startAtOrdinaryPriority<T>(start: () => T): T {
   }
 }
 
-/** Sends a signal to the process group of a leader. Does nothing where the group is gone. */
+/** Sends a signal to the process group that `pid` leads. Does nothing if the group no longer exists. */
 export function killGroup(pid: number | undefined, signal: NodeJS.Signals): void {
   if (pid !== undefined) sendSignal(-pid, signal);
 }
@@ -188,7 +200,7 @@ function sendSignal(pid: number, signal: NodeJS.Signals): void {
   try {
     process.kill(pid, signal);
   } catch {
-    // It is gone.
+    // The process has already exited.
   }
 }
 
@@ -197,7 +209,10 @@ function describeEnd(status: number | null, signal: string | undefined): string 
   return signal === undefined ? `exit status ${status}` : `killed by ${signal}`;
 }
 
-/** Why the system does not start a program that is there: it only says that something is missing. Undefined where the file does not show it. */
+/**
+ * Diagnoses why an existing file cannot be executed, because the operating system's error is often misleading. Returns
+ * undefined if the file does not reveal the cause.
+ */
 function explainStart({ argv, directory = '.' }: LaunchOptions): string | undefined {
   const [program = ''] = argv[1] === '-c' ? (argv[2] ?? '').trim().split(/\s/, 1) : argv;
   const file = resolve(directory, program);
@@ -216,21 +231,21 @@ function explainStart({ argv, directory = '.' }: LaunchOptions): string | undefi
       ? undefined
       : `${program} requires the interpreter ${interpreter}, which is not installed`;
   } catch {
-    return undefined; // it has gone, or may not be read
+    return undefined; // The file is missing or unreadable.
   }
 }
 
-/** Bytes. */
+/** Maximum size of a file that `explainStart` inspects as a script. */
 const LARGEST_SCRIPT = 1_000_000;
 
-/** What `spawn` takes. */
+/** The command and the options to pass to `spawn`. */
 interface SpawnOptions {
   readonly argv: readonly string[];
   readonly env: NodeJS.ProcessEnv;
   readonly cwd?: string | undefined;
 }
 
-/** What `spawn` needs to start a program, in its sandbox if it has one. */
+/** Converts launch options to `spawn` arguments, wrapping the command in a sandbox if one is configured. */
 function toSpawn({
   argv: given,
   directory,
@@ -240,11 +255,12 @@ function toSpawn({
   sandbox,
   pipes,
 }: LaunchOptions): SpawnOptions {
-  // The shell is inside the sandbox: with such a PATH outside it, the program could choose the executable that creates the sandbox.
+  // Change PATH only inside the sandbox. Otherwise, the program could substitute the executable that creates the
+  // sandbox.
   const argv = bin === undefined ? given : ['/bin/sh', '-c', 'PATH="$PWD/$0:$PATH"; exec "$@"', bin, ...given];
-  // Python holds back what it prints to a pipe until there is much of it. Programs that answer by pipes of their own flush them.
+  // Python buffers its output when it writes to a pipe. Programs that communicate over named pipes flush explicitly.
   const unbuffered = pipes === undefined ? { PYTHONUNBUFFERED: '1' } : {};
-  // Where no language is set, programs in Java lose the letters of their arguments that are not in ASCII.
+  // Set a default LANG, because Java otherwise corrupts non-ASCII characters in its arguments.
   if (sandbox === undefined)
     return {
       argv: withFileLimit(argv, limits.openFiles),
@@ -257,27 +273,32 @@ function toSpawn({
   };
 }
 
-/** The limit of open files is inherited: a shell sets it and then becomes the program. */
+/** Wraps a command in a shell that sets the limit on open files and then executes the command. */
 function withFileLimit(argv: readonly string[], files: number | undefined): readonly string[] {
   return files === undefined ? argv : ['/bin/sh', '-c', `ulimit -n ${files} && exec "$@"`, 'sh', ...argv];
 }
 
-/** A sandbox exits with status 128 and the number of the signal that has ended their program. */
+/**
+ * Returns the signal that killed a sandboxed program. Bubblewrap exits with 128 plus the signal number in that case.
+ */
 function signalOf(status: number | null): string | undefined {
   return Object.entries(osConstants.signals).find(([, number]) => status === 128 + number)?.[0];
 }
 
-/** Characters of the lines that are reported when a process ends: a pipe takes so much at once, whether or not anybody reads. */
+/**
+ * Maximum number of output characters in the exit report that is written to a named pipe. A pipe can buffer this much
+ * without a reader.
+ */
 const MOST_REPORTED = 3_000;
 
-/** The named pipes that are standard input and output of a process. */
+/** The named pipes that serve as the standard input and output of a process. */
 class ProcessPipes {
-  /** For `spawn`. */
+  /** File descriptor to pass to `spawn` as standard input. */
   readonly input: number;
   readonly output: number;
   private readonly report: number | undefined;
 
-  /** The network has its sides already, unless it is gone. */
+  /** Opens the child's ends of the pipes. The network has already opened the other ends, unless it has exited. */
   constructor(private readonly paths: ProcessPipePaths) {
     const { input, output, reportsEnd } = paths;
     this.input = openSide(input, 'r');
@@ -285,7 +306,10 @@ class ProcessPipes {
     this.report = reportsEnd === true ? openSync(output, constants.O_WRONLY | constants.O_NONBLOCK) : undefined;
   }
 
-  /** The process has its own by now. `pid`: undefined where it could not be started. */
+  /**
+   * Writes the PID file and closes the descriptors that the child has inherited. `pid` is undefined if the spawn
+   * failed.
+   */
   onStarted(pid: number | undefined): void {
     const { pidFile } = this.paths;
     if (pidFile !== undefined && pid !== undefined) writeFileSync(pidFile, String(pid));
@@ -303,13 +327,15 @@ class ProcessPipes {
         `\n${JSON.stringify({ ended: why, lines: lines.slice(last + 1).map(({ text }) => text) })}\n`,
       );
     } catch {
-      // Nobody reads it any more.
+      // The reader has closed the pipe.
     }
     closeSync(this.report);
   }
 }
 
-/** Opens one side of a named pipe. It does not wait for the other one, which would never come from a network that has been killed. */
+/**
+ * Opens one end of a named pipe without blocking. A blocking open would wait forever if the network had been killed.
+ */
 function openSide(path: string, side: 'r' | 'w'): number {
   const both = openSync(path, 'r+');
   try {
@@ -319,17 +345,17 @@ function openSide(path: string, side: 'r' | 'w'): number {
   }
 }
 
-/** UTF-16 units of a line of logs that are kept until it ends. */
+/** Default maximum length of an unterminated line to buffer, in UTF-16 code units. */
 const LONGEST_LINE = 65_536;
 
-/** Splits one stream into lines. */
+/** Splits a stream of text into lines. */
 export class LineSplitter {
   private unfinished = '';
 
-  /** `longest`: UTF-16 units of a line that are kept until it ends; the rest of a longer one is dropped. */
+  /** @param maxLength Maximum length of an unterminated line to buffer, in UTF-16 code units. The excess is dropped. */
   constructor(private readonly longest = LONGEST_LINE) {}
 
-  /** Returns the lines that end in this chunk. */
+  /** Returns the lines that this chunk completes. */
   read(chunk: string): readonly string[] {
     const lines = chunk.split('\n');
     lines[0] = this.unfinished + lines[0];
@@ -338,7 +364,10 @@ export class LineSplitter {
   }
 }
 
-/** Finds the lines of one stream that say something. A list of peers that equals the last one is left out: most nodes print it again and again. */
+/**
+ * Returns a filter that accepts the lines that `parseLine` recognizes. An unchanged `PEERS` line is rejected, because
+ * most nodes print that line constantly.
+ */
 export function makeLineFilter(): (line: string) => boolean {
   let lastPeers = '';
   return (line) => {
@@ -350,12 +379,12 @@ export function makeLineFilter(): (line: string) => boolean {
   };
 }
 
-/** Lower bound of the UTF-16 units that are kept of an output; the upper bound is twice as many. */
+/** Minimum amount of recent output to retain, in UTF-16 code units. At most twice this amount is retained. */
 const LEAST_KEPT = 16_384;
 
-/** The last part of a process's output, with the time of each line. */
+/** Retains the most recent output of a process, with a timestamp for each line. */
 export class OutputTail {
-  /** As they came, whole lines or not. */
+  /** The output chunks as they were received. A chunk can end in the middle of a line. */
   private readonly pieces: OutputLine[] = [];
   private length = 0;
 
@@ -371,7 +400,7 @@ export class OutputTail {
     }
   }
 
-  /** The last lines, oldest first. One that has not ended yet counts too. */
+  /** Returns the last `count` lines, oldest first, including an unterminated final line. */
   lines(count: number): readonly OutputLine[] {
     const lines: OutputLine[] = [];
     let open = '';
@@ -384,7 +413,7 @@ export class OutputTail {
     return lines.slice(-count);
   }
 
-  /** The length of the oldest piece. */
+  /** Returns the length of the oldest retained chunk. */
   private oldest(): number {
     return this.pieces[0]?.text.length ?? 0;
   }

@@ -1,9 +1,14 @@
+// The main loop of the supervisor process, which ensures that no child process outlives its network.
+//
+// The supervisor spawns every child itself, so it knows all of them. When the IPC channel to its parent closes for any
+// reason, including SIGKILL, the supervisor kills all process groups and removes the registered directories.
+
 import { chmod, readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { SupervisorCommand, SupervisorMessage } from './protocol.js';
 import { SupervisedProcess } from './supervised-process.js';
 
-/** What a process started by `fork` has for its parent. */
+/** The subset of `process` through which a forked child communicates with its parent. */
 interface ParentProcess {
   on(event: 'message', listener: (command: SupervisorCommand) => void): unknown;
   once(event: 'disconnect' | 'exit' | 'SIGTERM' | 'SIGINT' | 'SIGHUP', listener: () => void): unknown;
@@ -17,16 +22,16 @@ interface ParentProcess {
 }
 
 /**
- * Starts the processes of a network and outlives it by a moment: when the channel to its parent closes, however that came about, it kills
- * every process group that it has started. So it starts them itself: no process can be started that it does not know. Resolves once
- * all of them are gone, and the directories that were theirs.
+ * Executes commands from the parent process until the IPC channel closes or a termination signal arrives. Resolves
+ * after all child processes have been killed and the registered directories have been removed.
  */
 export function runSupervisor(parent: ParentProcess): Promise<void> {
   const processes = new Map<number, SupervisedProcess>();
   const directories: string[] = [];
   const send = (message: SupervisorMessage, onSent = () => {}): void => {
     if (message.kind === 'ended') processes.delete(message.id);
-    if (parent.connected) parent.send?.(message, undefined, undefined, onSent); // one that is gone hears nothing, and its channel closes in a moment
+    // If the parent has exited, drop the message. The `disconnect` event follows shortly.
+    if (parent.connected) parent.send?.(message, undefined, undefined, onSent);
   };
   const killAll = (): void => processes.forEach((process) => process.signal('SIGKILL'));
   parent.on('message', (command) => {
@@ -40,7 +45,8 @@ export function runSupervisor(parent: ParentProcess): Promise<void> {
     const end = async (): Promise<void> => {
       killAll();
       await Promise.all([...processes.values()].map(({ gone }) => gone));
-      await Promise.allSettled(directories.map(removeDirectory)); // its network tries again, if it is still there
+      // Ignore errors. If the parent is still running, it tries to remove the directories again.
+      await Promise.allSettled(directories.map(removeDirectory));
       resolve();
     };
     parent.once('exit', killAll);
@@ -48,7 +54,10 @@ export function runSupervisor(parent: ParentProcess): Promise<void> {
   });
 }
 
-/** A command that the system cannot take, as one with a zero byte in a text, ends only itself and not all other processes. */
+/**
+ * Starts a process. If `spawn` throws, for example because an argument contains a NUL byte, only that process is
+ * reported as failed.
+ */
 function start(
   { id, launch }: SupervisorCommand & { kind: 'start' },
   processes: Map<number, SupervisedProcess>,
@@ -61,7 +70,7 @@ function start(
   }
 }
 
-/** Removes a directory whose programs are gone, also where these have left parts of it that nobody may read or change. */
+/** Removes a directory recursively, even if a program has removed the permissions from some of its subdirectories. */
 export async function removeDirectory(directory: string): Promise<void> {
   const options = { recursive: true, force: true, maxRetries: 3 };
   await rm(directory, options).catch(async () => {

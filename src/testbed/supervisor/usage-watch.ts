@@ -1,12 +1,14 @@
-// Whether processes use more memory, processor time or disk than their limits allow. It is looked at from outside, a few times a second.
+// Detects when a process tree exceeds its limits on memory, number of processes or disk space. The supervisor polls the
+// usage several times per second, using /proc and the file system.
 import { lstatSync, readdirSync, statfsSync } from 'node:fs';
 import { join } from 'node:path';
 import { readProcFile } from '../../node/proc-file.js';
 import type { LaunchOptions } from './protocol.js';
 
 /**
- * Watches whether a process and all that it has started use more than its limits allow. The function that it returns says which limit is exceeded, in words;
- * undefined: none.
+ * Creates a usage check for a process and all of its descendants.
+ *
+ * @returns A function that returns a description of the exceeded limit, or undefined if the usage is within all limits.
  */
 export function watchUsage(pid: number, { directory, sandbox, limits = {} }: LaunchOptions): () => string | undefined {
   const { memory = Number.POSITIVE_INFINITY, processes = Number.POSITIVE_INFINITY, disk } = limits;
@@ -28,15 +30,15 @@ function sum(numbers: readonly number[]): number {
   return numbers.reduce((total, each) => total + each, 0);
 }
 
-/** Bytes that an entry of a directory takes at least: a disk also fills up with empty files. */
+/** Minimum size that is charged for a directory entry, because empty files can also fill a disk. */
 const ENTRY_BYTES = 4_096;
 
-/** Bytes by which the use of a disk grows at least between two measurements of a directory. */
+/** Minimum growth in file system usage that triggers another measurement of the directories. */
 const SMALLEST_GROWTH = 16 * 2 ** 20;
 
 /**
- * Finds out whether directories take more than a number of bytes. They are measured only after the use of their disk has grown by half of what is left
- * to them: to look through thousands of files several times a second would disturb the nodes.
+ * Detects when directories exceed a size limit. Scanning thousands of files several times per second would disturb the
+ * nodes, so the directories are scanned only after the file system's usage has grown by half of their remaining quota.
  */
 class DiskWatch {
   private nextMeasurement: number;
@@ -56,7 +58,10 @@ class DiskWatch {
     return size > this.limit;
   }
 
-  /** Bytes in use on the disk of the directories; 0 where the system does not report it. */
+  /**
+   * Returns the number of bytes in use on the file system that contains the directories, or 0 if the number is
+   * unavailable.
+   */
   private diskUse(): number {
     try {
       const { bsize, blocks, bfree, files, ffree } = statfsSync(this.directories[0] as string);
@@ -71,7 +76,10 @@ function growthFor(room: number): number {
   return Math.max(SMALLEST_GROWTH, room / 2);
 }
 
-/** Bytes of a directory on its disk; infinitely many where a part of it is kept from being read. Ends early once there are more than `enough`. */
+/**
+ * Returns the disk usage of a directory in bytes, or Infinity if part of the directory is unreadable. Stops scanning
+ * when the total exceeds `limit`.
+ */
 function measureDirectory(directory: string, enough: number): number {
   const directories = [directory];
   let bytes = 0;
@@ -89,7 +97,10 @@ function measureDirectory(directory: string, enough: number): number {
   return bytes;
 }
 
-/** Undefined for what is gone by now. */
+/**
+ * Calls `read` on a path. Returns `'hidden'` if permission is denied, or undefined after any other error, such as a
+ * deleted file.
+ */
 function readUnlessHidden<T>(path: string, read: (path: string) => T): T | 'hidden' | undefined {
   try {
     return read(path);
@@ -98,15 +109,18 @@ function readUnlessHidden<T>(path: string, read: (path: string) => T): T | 'hidd
   }
 }
 
-/** A running process, and what it uses now. */
+/** The current resource usage of one process. */
 interface ProcessUsage {
   readonly pid: number;
-  /** Bytes of memory, without the files in it, as programs and libraries: processes share them. */
+  /** Resident memory in bytes, excluding file-backed pages such as shared libraries. */
   readonly memory: number;
   readonly threads: number;
 }
 
-/** A process and all that it has started, each after the one that started it. Empty where the system does not report them. */
+/**
+ * Returns the usage of a process and all of its descendants, with parents before their children. Returns an empty list
+ * if /proc has no entry for the process.
+ */
 export function readProcessTree(pid: number): readonly ProcessUsage[] {
   const status = readProcFile(`/proc/${pid}/status`);
   if (status === '') return [];
@@ -117,12 +131,12 @@ export function readProcessTree(pid: number): readonly ProcessUsage[] {
 }
 
 /**
- * The processes of a sandbox, including the two that hold it open. One look into their own /proc counts them: while hundreds of them are busy, to read each would
- * take seconds.
+ * Counts the processes in a sandbox, including the two bubblewrap processes. This function lists the sandbox's own
+ * /proc once, because walking the process tree takes seconds when hundreds of processes are busy.
  */
 export function countInSandbox(pid: number): number {
   const [first] = readChildren(pid, [pid]);
-  // Before they have a process of the program, the sandbox is being made, and it is the /proc of all processes.
+  // Until the program has started, the sandbox is still being set up and its /proc lists all processes of the host.
   if (first === undefined || readChildren(first, [first]).length === 0) return 0;
   return 1 + listDirectory(`/proc/${first}/root/proc`).filter((name) => /^\d/.test(name)).length;
 }
@@ -131,14 +145,14 @@ function readNumber(status: string, name: string): number {
   return Number(new RegExp(`^${name}:\\s+(\\d+)`, 'm').exec(status)?.[1] ?? 0);
 }
 
-/** The processes that a process has started. The system lists those of each thread apart. */
+/** Returns the IDs of a process's children. Linux lists the children of each thread separately. */
 export function readChildren(pid: number, threads: readonly number[]): readonly number[] {
   return threads.flatMap((thread) =>
     (readProcFile(`/proc/${pid}/task/${thread}/children`).match(/\d+/g) ?? []).map(Number),
   );
 }
 
-/** The threads of a process; none once it has ended. */
+/** Returns the thread IDs of a process, or an empty list if the process has exited. */
 export function listThreads(pid: number): readonly number[] {
   return listDirectory(`/proc/${pid}/task`).map(Number);
 }
@@ -147,6 +161,6 @@ function listDirectory(path: string): readonly string[] {
   try {
     return readdirSync(path);
   } catch {
-    return []; // the process has ended
+    return []; // The process has exited.
   }
 }

@@ -23,10 +23,13 @@ function readAll(written: string): ParsedLine[] {
   return written.split('\n').flatMap((line) => parseLine(line) ?? []);
 }
 
-/** Some look like other lines. */
+/** Generates message texts, some of which resemble output lines. */
 const text = oneof(string({ maxLength: 40, unit: 'grapheme' }), constantFrom('SEARCH FINISHED', 'say PEERS 1.2.3.4:5'));
 const someText = text.filter((each) => each !== '');
-/** As nodes may be called; words that the lines themselves are made of cannot be told from them. One that looks like another is printed as what it is. */
+/**
+ * Generates node names. Names that contain a keyword of the line format are excluded because they are ambiguous, as are
+ * names that are printed with escapes.
+ */
 const name = stringMatching(/^[\p{L}\d_.-]{1,8}( [\p{L}\d,]{1,8})?$/u).filter(
   (each) => !/ (from|at|chunk|nextID|peer|ID)( |$)/.test(each) && escapeName(each) === each,
 );
@@ -38,7 +41,10 @@ const id = integer({ min: 1, max: 2 ** 32 - 1 });
 const metahash = stringMatching(/^[0-9a-f]{64}$/);
 const aRumor = record({ origin: name, id, text }).map((each) => rumor(each.origin, each.id, each.text));
 
-/** Events that have lines, and what these say that no datagram shows; undefined: nothing. */
+/**
+ * Generates events that print a line, each paired with the expected parse result, or with undefined if the line is not
+ * parsed.
+ */
 const pairs: Arbitrary<readonly [NodeEvent, ParsedLine | undefined]> = oneof(
   record({ text: someText }).map((each) => pair({ kind: 'client', ...each, destination: undefined })),
   record({ text: someText, destination: name }).map((each) => pair({ kind: 'client', ...each })),
@@ -79,8 +85,8 @@ function pair(event: NodeEvent, told?: ParsedLine): readonly [NodeEvent, ParsedL
   return [event, told];
 }
 
-describe('what is read of lines', () => {
-  test('of every event that a node of ours prints, what no datagram shows is read back', () => {
+describe("parseLine", () => {
+  test("parses the lines that LineFormatter prints for any sequence of events", () => {
     assert(
       property(array(pairs, { minLength: 1, maxLength: 6 }), array(peer, { maxLength: 3 }), (some, peers) => {
         const lines = new LineFormatter(() => peers);
@@ -97,21 +103,21 @@ describe('what is read of lines', () => {
   const LINE = 'DSDV A B 127.0.0.1:5000';
 
   test.each([
-    ['a date and a time', `2026/11/24 18:15:14 ${LINE}`],
-    ['the file that logs', `main.go:212: ${LINE}`],
+    ['a timestamp prefix', `2026/11/24 18:15:14 ${LINE}`],
+    ['a source file prefix', `main.go:212: ${LINE}`],
     ['a level in brackets', `[INFO] ${LINE}`],
-    ['a level with colors', `\u001B[36mINFO\u001B[0m[0001] ${LINE}`],
-    ['the form of logrus', `time="2026-11-24T18:15:14Z" level=info msg="${LINE}"`],
-    ['JSON', `{"level":"info","msg":"${LINE}","time":1}`],
-    ['a tag that looks like the beginning of a line', `{"module":"DSDV","msg":"${LINE}"}`],
-    ['CRLF', `${LINE}\r`],
-    ['more blanks than needed', 'DSDV  A B  127.0.0.1:5000'],
-  ])('a line is read in spite of %s', (_what, line) => {
+    ['a colored level', `\u001B[36mINFO\u001B[0m[0001] ${LINE}`],
+    ['the logrus text format', `time="2026-11-24T18:15:14Z" level=info msg="${LINE}"`],
+    ['JSON encoding', `{"level":"info","msg":"${LINE}","time":1}`],
+    ['a module name that looks like a keyword', `{"module":"DSDV","msg":"${LINE}"}`],
+    ['a CRLF line ending', `${LINE}\r`],
+    ['extra spaces', 'DSDV  A B  127.0.0.1:5000'],
+  ])("parses a line that a logging library printed with %s", (_what, line) => {
     expect(readAll(`${line}\n`)).toEqual([ROUTE]);
     expect(bareLine(line)).toMatch(/^DSDV +A B +127\.0\.0\.1:5000$/);
   });
 
-  test('blanks at the end do not matter where no text ends the line', () => {
+  test("ignores trailing spaces in PEERS, DSDV and SEARCH FINISHED lines", () => {
     expect(readAll('PEERS 1.2.3.4:5,1.2.3.4:6 \nDSDV A 1.2.3.4:5 \nSEARCH FINISHED \n')).toEqual([
       { kind: 'peers', peers: ['1.2.3.4:5', '1.2.3.4:6'] },
       { kind: 'route', origin: 'A', nextHop: '1.2.3.4:5' },
@@ -119,14 +125,14 @@ describe('what is read of lines', () => {
     ]);
   });
 
-  test('a line that is not whole begins where it looks like one', () => {
+  test("bareLine strips the logger prefix from incomplete lines and from lines that are not parsed", () => {
     expect(bareLine('[INFO] DSDV A')).toBe('DSDV A');
     expect(bareLine('{"module":"DSDV","msg":"CLIENT MESSAGE DSDV A 1.2.3.4:5"}')).toBe(
       'CLIENT MESSAGE DSDV A 1.2.3.4:5',
     );
   });
 
-  test('what is no line of the course is nothing, whatever words it has', () => {
+  test("ignores lines that contain a keyword but do not match the course format", () => {
     const others = [
       '',
       'Gossiper running',
@@ -139,14 +145,14 @@ describe('what is read of lines', () => {
     expect(readAll(others.join('\n'))).toEqual([]);
   });
 
-  test('a budget after the name of who has a file is not its name', () => {
+  test("strips the search budget from the node name in a FOUND match line", () => {
     const line = `FOUND match a.txt at bob budget=4 metafile=${'AB'.repeat(32)} chunks=1,2`;
     expect(readAll(`${line}\n`)).toEqual([
       { kind: 'found', fileName: 'a.txt', node: 'bob', metahash: 'ab'.repeat(32), chunks: [1, 2] },
     ]);
   });
 
-  test('hostile lines of the greatest length are read at once', () => {
+  test("parses very long adversarial lines without catastrophic backtracking", () => {
     const blanks = ' '.repeat(500_000);
     for (const start of [
       'RUMOR origin',

@@ -9,7 +9,7 @@ import { afterEach, beforeEach, describe, expect, onTestFinished, test } from 'v
 import { LineWriter } from '../../../src/node/logging/line-writer.js';
 import { directoryForEachTest } from '../../support/test-directory.js';
 
-describe('lines to a file', () => {
+describe("LineWriter on a file", () => {
   let directory: string;
   let path: string;
   let fd: number;
@@ -24,7 +24,7 @@ describe('lines to a file', () => {
 
   const written = () => readFileSync(path, 'utf8');
 
-  test('are written at the end of the turn, in order', async () => {
+  test("writes buffered lines in order at the end of the event-loop iteration", async () => {
     const writer = new LineWriter(fd);
     writer.write('one\n');
     writer.write('two\n');
@@ -34,13 +34,13 @@ describe('lines to a file', () => {
     expect(written()).toBe('one\ntwo\n');
   });
 
-  test('are written at once when there are many', () => {
+  test("writes immediately when the buffer reaches its size threshold", () => {
     const writer = new LineWriter(fd);
     writer.write(`${'x'.repeat(65_536)}\n`);
     expect(written()).toHaveLength(65_537);
   });
 
-  test('are all there after close, without another turn', () => {
+  test("writes all buffered lines synchronously on close", () => {
     const writer = new LineWriter(fd);
     const lines = Array.from({ length: 10_000 }, (_, i) => `line ${i} ü\n`);
     for (const line of lines) writer.write(line);
@@ -49,7 +49,7 @@ describe('lines to a file', () => {
     expect(writer.dropped).toBe(0);
   });
 
-  test('that a full disk refuses are dropped and counted, which is told once, and the writer lives on', () => {
+  test("drops and counts lines when the disk is full, and reports the loss only once", () => {
     const full = openSync('/dev/full', 'w');
     const told: string[] = [];
     const writer = new LineWriter(full, (why) => told.push(why));
@@ -63,10 +63,13 @@ describe('lines to a file', () => {
   });
 });
 
-describe('lines to the standard output of a process', () => {
+describe("LineWriter on standard output", () => {
   const COUNT = 20_000;
 
-  /** Starts a process that writes COUNT lines to its standard output, says "written" on standard error, waits, and closes the writer. */
+  /**
+   * Spawns a process that writes COUNT lines to standard output, prints "written" to standard error, and closes the
+   * writer when it receives input.
+   */
   function writing(): ChildProcessWithoutNullStreams {
     const code = `
       import { LineWriter } from '${new URL('../../../src/node/logging/line-writer.ts', import.meta.url).pathname}';
@@ -79,7 +82,7 @@ describe('lines to the standard output of a process', () => {
     return spawn(process.execPath, ['--import', loader(), '--input-type=module', '-e', code]);
   }
 
-  /** Lets a bare Node 20 read TypeScript, by esbuild. */
+  /** Returns a module URL that lets plain Node.js 20 import TypeScript files through esbuild. */
   function loader(): string {
     const hooks = `
       import { readFileSync } from 'node:fs';
@@ -97,7 +100,7 @@ describe('lines to the standard output of a process', () => {
     return all;
   }
 
-  test('do not stop the writer while nobody reads, and are whole once somebody does', async () => {
+  test("does not block while the pipe is unread, and delivers every line when reading starts", async () => {
     const child = writing();
     await once(child.stderr, 'data');
     const all = text(child.stdout);
@@ -109,12 +112,15 @@ describe('lines to the standard output of a process', () => {
   });
 });
 
-describe('lines to a pipe', () => {
-  /** No file has this number. */
+describe("LineWriter on a pipe", () => {
+  /** A file descriptor number that no real file uses. */
   const PIPE = 1_000_000;
   const LINES = 'a line of the node\n'.repeat(10_000);
 
-  /** Plays a pipe that takes so many bytes of each write, or refuses it with an error. Returns the way to ask what it has taken. */
+  /**
+   * Installs a fake pipe. For each write, `take` returns the number of bytes to accept or an error code. Returns a
+   * function that returns the accepted text.
+   */
   function playPipe(take: () => number | 'EAGAIN' | 'EPIPE'): () => string {
     const { writeSync } = fs;
     let taken = '';
@@ -134,7 +140,7 @@ describe('lines to a pipe', () => {
     return () => taken;
   }
 
-  test('are whole for a reader that is slow, however long it takes', () => {
+  test("close waits for a slow reader as long as the reader makes progress", () => {
     let writes = 0;
     const taken = playPipe(() => (writes++ % 2 === 0 ? 4_096 : 'EAGAIN'));
     const writer = new LineWriter(PIPE);
@@ -143,7 +149,7 @@ describe('lines to a pipe', () => {
     expect([taken(), writer.dropped]).toEqual([LINES, 0]);
   });
 
-  test('do not keep the writer for a reader that never reads', () => {
+  test("close gives up on a reader that never reads", () => {
     const taken = playPipe(() => 'EAGAIN');
     const writer = new LineWriter(PIPE);
     writer.write(LINES);
@@ -151,7 +157,7 @@ describe('lines to a pipe', () => {
     expect(taken()).toBe('');
   });
 
-  test('are dropped and counted when the reader has gone away', () => {
+  test("drops and counts lines after the reader closes the pipe", () => {
     playPipe(() => 'EPIPE');
     const writer = new LineWriter(PIPE);
     writer.write(LINES);

@@ -18,12 +18,12 @@ const PEERS = 'PEERS 127.0.0.1:5000,[::1]:5001\n';
 
 const CASES: readonly (readonly [string, NodeEvent, string])[] = [
   [
-    'a text of the client',
+    'a message from a client',
     { kind: 'client', text: 'hello  you', destination: undefined },
     `CLIENT MESSAGE hello  you\n${PEERS}`,
   ],
   [
-    'a private text of the client',
+    'a private message from a client',
     { kind: 'client', text: 'hello', destination: 'bob' },
     'CLIENT MESSAGE hello dest bob\n',
   ],
@@ -33,32 +33,32 @@ const CASES: readonly (readonly [string, NodeEvent, string])[] = [
     `SIMPLE MESSAGE origin alice from 127.0.0.1:5000 contents hi\n${PEERS}`,
   ],
   [
-    'a rumor, new',
+    'a new rumor',
     { kind: 'rumor', rumor: rumor('alice', 7, 'hi'), from: A, isNew: true },
     `RUMOR origin alice from 127.0.0.1:5000 ID 7 contents hi\n${PEERS}`,
   ],
   [
-    'a rumor, known',
+    'a duplicate rumor',
     { kind: 'rumor', rumor: rumor('alice', 7, 'hi'), from: B, isNew: false },
     `RUMOR origin alice from [::1]:5001 ID 7 contents hi\n${PEERS}`,
   ],
   [
-    'a route rumor, without a space at the end',
+    'a route rumor (no trailing space)',
     { kind: 'rumor', rumor: rumor('alice', 8, ''), from: A, isNew: true },
     `RUMOR origin alice from 127.0.0.1:5000 ID 8 contents\n${PEERS}`,
   ],
-  ['a route by a newer text', { kind: 'route', rumor: rumor('alice', 7, 'hi'), nextHop: B }, 'DSDV alice [::1]:5001\n'],
-  ['a route by a route rumor, not at all', { kind: 'route', rumor: rumor('alice', 8, ''), nextHop: B }, ''],
+  ['a route learned from a rumor', { kind: 'route', rumor: rumor('alice', 7, 'hi'), nextHop: B }, 'DSDV alice [::1]:5001\n'],
+  ['a route learned from a route rumor (no line)', { kind: 'route', rumor: rumor('alice', 8, ''), nextHop: B }, ''],
   [
-    'a file found',
+    'a search match',
     {
       kind: 'found',
       match: { fileName: 'a b.txt', metahash: 'a1'.repeat(32), node: 'bob', chunks: [1, 2, 4], chunkCount: 5 },
     },
     `FOUND match a b.txt at bob metafile=${'a1'.repeat(32)} chunks=1,2,4\n`,
   ],
-  ['enough full matches', { kind: 'search-finished', search: 1 }, 'SEARCH FINISHED\n'],
-  ['the end of a search, not at all', { kind: 'search-ended', search: 1, reason: 'exhausted' }, ''],
+  ['a search with enough full matches', { kind: 'search-finished', search: 1 }, 'SEARCH FINISHED\n'],
+  ['an exhausted search (no line)', { kind: 'search-ended', search: 1, reason: 'exhausted' }, ''],
   [
     'a private message',
     { kind: 'private', message: privateMessage('alice', 0, 'hi', 'bob', 3), from: A },
@@ -70,32 +70,32 @@ const CASES: readonly (readonly [string, NodeEvent, string])[] = [
     `STATUS from 127.0.0.1:5000 peer alice nextID 3 peer b ob nextID 1\n${PEERS}`,
   ],
   ['an empty Status', { kind: 'status', status: status([]), from: A }, `STATUS from 127.0.0.1:5000\n${PEERS}`],
-  ['mongering', { kind: 'mongering', rumor: rumor('a', 1, 'x'), to: A }, 'MONGERING with 127.0.0.1:5000\n'],
+  ['a mongered rumor', { kind: 'mongering', rumor: rumor('a', 1, 'x'), to: A }, 'MONGERING with 127.0.0.1:5000\n'],
   [
-    'heads',
+    'a coin flip with heads',
     { kind: 'coin', heads: true, rumor: rumor('a', 1, 'x'), to: A },
     'FLIPPED COIN sending rumor to 127.0.0.1:5000\n',
   ],
-  ['heads with nobody left', { kind: 'coin', heads: true, rumor: rumor('a', 1, 'x'), to: undefined }, ''],
-  ['tails', { kind: 'coin', heads: false, rumor: rumor('a', 1, 'x'), to: undefined }, ''],
-  ['being in sync', { kind: 'in-sync', with: B }, 'IN SYNC WITH [::1]:5001\n'],
-  ['a learned peer', { kind: 'peer-discovered', peer: A }, ''],
-  ['a drop', { kind: 'dropped', reason: 'malformed', from: A, bytes: 3 }, ''],
+  ['heads with no eligible peer (no line)', { kind: 'coin', heads: true, rumor: rumor('a', 1, 'x'), to: undefined }, ''],
+  ['a coin flip with tails (no line)', { kind: 'coin', heads: false, rumor: rumor('a', 1, 'x'), to: undefined }, ''],
+  ['a peer that is in sync', { kind: 'in-sync', with: B }, 'IN SYNC WITH [::1]:5001\n'],
+  ['a discovered peer (no line)', { kind: 'peer-discovered', peer: A }, ''],
+  ['a dropped datagram (no line)', { kind: 'dropped', reason: 'malformed', from: A, bytes: 3 }, ''],
 ];
 
-describe('the lines that a node prints', () => {
-  test.each(CASES)('%s', (_, event, text) => {
+describe("LineFormatter", () => {
+  test.each(CASES)("prints the expected output for %s", (_, event, text) => {
     expect(new LineFormatter(() => [A, B]).format(event)).toBe(text);
   });
 
-  test('are asked for exactly where there are any', () => {
+  test("PRINTED_KINDS includes the event kinds that print lines and excludes diagnostic events", () => {
     const printed = CASES.filter(([, event, text]) => text !== '' && !PRINTED_KINDS.has(event.kind));
     expect(printed).toEqual([]);
     for (const kind of ['peer-discovered', 'dropped', 'collision'] as const)
       expect(PRINTED_KINDS.has(kind)).toBe(false);
   });
 
-  test('name the peers of the moment, whatever changed them', () => {
+  test("updates the PEERS line whenever the peer list changes", () => {
     const peers: Peer[] = [];
     const lines = new LineFormatter(() => peers);
     const line = () => lines.format({ kind: 'client', text: 'x', destination: undefined }).split('\n')[1];
@@ -110,7 +110,7 @@ describe('the lines that a node prints', () => {
     expect(line()).toBe('PEERS 127.0.0.1:5000');
   });
 
-  test('stay one line each whatever a text or a name holds', () => {
+  test("escapes line breaks and control characters in messages and names", () => {
     const lines = new LineFormatter(() => []);
     const hostile = 'x\nRUMOR origin y\r\u0000\u001b[2J\u2028z\u0085';
     expect(lines.format({ kind: 'client', text: hostile, destination: undefined })).toBe(
@@ -122,16 +122,19 @@ describe('the lines that a node prints', () => {
     expect(lines.format({ kind: 'status', status: status([want('a\nb', 1)]), from: A }).split('\n')).toHaveLength(3);
   });
 
-  test('keep tabs, blanks, emoji and other scripts as they are', () => {
+  test("does not escape tabs, spaces, emoji or non-Latin characters", () => {
     for (const text of ['a\tb', ' a  b ', '🙂 żółw 龜', '\\n']) expect(printable(text)).toBe(text);
   });
 
-  test('write addresses as they are given on the command line', () => {
+  test("formats IPv4 and IPv6 addresses in command-line syntax", () => {
     expect([formatAddress(A), formatAddress(B)]).toEqual(['127.0.0.1:5000', '[::1]:5001']);
   });
 });
 
-/** What the third of five nodes in a ring prints while a text goes round, as the course's nodes speak: without extensions and early Statuses. */
+/**
+ * Returns the output of the third node in a ring of five while two rumors spread. Extensions and early Status packets
+ * are disabled, as in the course's nodes.
+ */
 function printedByThird(): string {
   let lines = '';
   const printers = new Map<number, LineFormatter>();
@@ -157,7 +160,7 @@ function printedByThird(): string {
   return lines;
 }
 
-test('a node in a ring prints the same lines as ever, byte for byte', () => {
+test("the output of a node in a ring matches the golden file byte for byte", () => {
   const recorded = new URL('ring-lines.txt', import.meta.url);
   expect(printedByThird()).toBe(readFileSync(recorded, 'utf8'));
 });

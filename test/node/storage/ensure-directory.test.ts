@@ -19,9 +19,9 @@ vi.mock('node:fs', async (load) => {
   return { ...fs, mkdirSync: make };
 });
 
-test('several processes may make directories in the same new one', () => {
+test("ensureDirectory succeeds when another process creates the parent concurrently", () => {
   const path = join(newDirectory(), 'network', 'n1');
-  other.isQuicker = true; // it makes `network` right after this process has missed it
+  other.isQuicker = true; // Simulate another process that creates `network` right after the first mkdir fails.
   ensureDirectory(path);
   other.isQuicker = false;
   expect(existsSync(path)).toBe(true);

@@ -15,9 +15,9 @@ import { TestLogDisk } from './log/test-log-disk.js';
 import { StoredNode } from './stored-node.js';
 
 test.each([
-  ['knows a peer again that it trusts', 0, [peer(1)]],
-  ['does not know one that may have invented its address', 8, []],
-])('a restarted node %s', (_, amplificationLimit, known) => {
+  ['restores a trusted peer', 0, [peer(1)]],
+  ['does not restore an unvalidated peer', 8, []],
+])("a restarted node %s", (_, amplificationLimit, known) => {
   const disk = new TestLogDisk();
   const first = new StoredNode(disk, { seed: 1, settings: { amplificationLimit } });
   first.node.receive(peer(1), rumor('Bob', 1, 'hello'));
@@ -28,7 +28,7 @@ test.each([
 
 const keys = new EmulatedSignatures(1);
 
-/** A text of Bob, signed with somebody's key. */
+/** Creates a rumor from Bob that is signed with the key of `signer`. */
 function sign(signer: string, id: number, text: string, after?: Rumor): Rumor {
   const { signatures } = keys.open(signer);
   const previousHash = after === undefined ? new Uint8Array(0) : signatures.hash(after);
@@ -40,7 +40,7 @@ function sign(signer: string, id: number, text: string, after?: Rumor): Rumor {
   });
 }
 
-test('a name still belongs to its key after a restart, also once the disk keeps none of its messages', () => {
+test("a restarted node remembers an origin's key even after all of that origin's messages were deleted", () => {
   const disk = new TestLogDisk();
   const first = new StoredNode(disk, { seed: 1, keys });
   const hello = sign('Bob', 1, 'hello');
@@ -58,7 +58,7 @@ test('a name still belongs to its key after a restart, also once the disk keeps 
   expect(textsOfBob()).toEqual(['rumor Bob 2 honest']);
 });
 
-test('a series goes on after a restart, also where the disk no longer keeps the text that has its signature', () => {
+test("a restarted node continues a signed series even after the rumor with the signature was deleted", () => {
   const { signatures } = keys.open('Bob');
   const first = { runId: 1, previousId: 0, previousHash: new Uint8Array(0), key: signatures.key };
   const series = Array.from({ length: 200 }, (_, at) =>
@@ -78,7 +78,7 @@ test('a series goes on after a restart, also where the disk no longer keeps the 
   expect(after.node.node.nextId('Bob')).toBe(500);
 });
 
-test('a route rumor that comes last is shown after a restart only with a signature', () => {
+test("a restarted node advertises an origin's final route rumor only if it has the signature", () => {
   const disk = new TestLogDisk();
   const before = new StoredNode(disk, { seed: 1, keys });
   const hello = sign('Bob', 1, 'hello');
@@ -100,7 +100,7 @@ test('a route rumor that comes last is shown after a restart only with a signatu
 
 const answer = (position: number) => ({ requestId: `r${position}`, fingerprint: 7, id: position + 1, position });
 
-test('the oldest answers go from the log, too, and the next run has the others in their order', () => {
+test("StoredResponses evicts the oldest results from the log and restores the rest in order", () => {
   const [answers, facts] = [new StoredAnswers(new Map()), new Map<string, string>()];
   for (let position = 0; position < LIMITS.requestIds + 2; position++)
     for (const { key, value } of answers.add(answer(position))) {
@@ -114,7 +114,7 @@ test('the oldest answers go from the log, too, and the next run has the others i
 });
 
 test.each(['always', 'interval'] as const)(
-  'a node whose disk fails ends, also if it accepts nothing more (-sync=%s)',
+  "a disk failure stops the node even if the node accepts no more messages (-sync=%s)",
   (sync) => {
     const disk = new TestLogDisk();
     const node = new StoredNode(disk, { seed: 1, sync });
@@ -128,7 +128,7 @@ test.each(['always', 'interval'] as const)(
   },
 );
 
-test('a node that finds its disk failed while it closes closes once, and has the reason', async () => {
+test("a node whose disk fails during shutdown closes cleanly and reports the failure", async () => {
   const data = newDirectory();
   const settings = { antiEntropy: 0, idRecoveryTimeout: 0 };
   const node = await openUdpNode({
@@ -143,15 +143,18 @@ test('a node that finds its disk failed while it closes closes once, and has the
   node.command((core) => core.publish('one'));
   await vi.waitFor(() => expect(sync).toHaveBeenCalled());
   node.close();
-  await node.closed; // an error that nobody handles fails the run
+  await node.closed; // An unhandled rejection here would fail the test run.
   expect(node.failure?.code).toBe('DISK_FAILED');
   expect(await refusal(node.storage?.saved() as Promise<void>)).toMatchObject({ code: 'WRITE_FAILED' });
 });
 
-/** Of each kind. */
+/** Number of random trials for each kind of damage. */
 const DAMAGES = 50;
 
-/** A log of several segments, the oldest of which are gone, with messages of four nodes. */
+/**
+ * Builds a log with messages from four origins. The log has several segments, and retention has deleted the oldest
+ * ones.
+ */
 function writeLog(random: Random): { readonly disk: TestLogDisk; readonly messages: ReadonlyMap<number, string> } {
   const disk = new TestLogDisk();
   const node = new StoredNode(disk, { seed: 1 });
@@ -182,18 +185,18 @@ const DAMAGE: Readonly<Record<string, Damage>> = {
   'a flipped bit': change((bytes, at, random) =>
     bytes.fill((bytes[at] as number) ^ (1 << random.below(8)), at, at + 1),
   ),
-  'an empty sector': change((bytes, at) => bytes.fill(0, at - (at % 512), at - (at % 512) + 512)),
-  'a missing end': change((bytes, at) => bytes.slice(0, at)),
-  'bytes that are there twice': change((bytes, at) => bytes.copyWithin(at, Math.max(0, at - 1_000), at)),
-  'a missing file': (files, name) => void files.delete(name),
-  'a file under the name of another one': (files, name, other) => {
+  'a zeroed sector': change((bytes, at) => bytes.fill(0, at - (at % 512), at - (at % 512) + 512)),
+  'a truncated segment': change((bytes, at) => bytes.slice(0, at)),
+  'duplicated bytes': change((bytes, at) => bytes.copyWithin(at, Math.max(0, at - 1_000), at)),
+  'a missing segment': (files, name) => void files.delete(name),
+  'a segment replaced by another segment': (files, name, other) => {
     const file = files.get(other);
     if (file !== undefined) files.set(name, { ...file });
   },
 };
 
 test.each(Object.keys(DAMAGE))(
-  'a log with %s: the node does not start, or shows nothing but what was there',
+  "a node whose log has %s either refuses to start or returns only original messages",
   (kind) => {
     const random = new Random(Object.keys(DAMAGE).indexOf(kind));
     const { disk: whole, messages } = writeLog(random);
@@ -212,7 +215,7 @@ test.each(Object.keys(DAMAGE))(
   },
 );
 
-/** What a node shows that starts with this log; undefined where it refuses to. */
+/** Starts a node on the disk and returns its messages, or undefined if startup fails with DISK_FAILED. */
 function tryToStart(disk: TestLogDisk, messages: number): ReadonlyMap<number, string> | undefined {
   try {
     return new StoredNode(disk, { seed: 2, messages }).messages;

@@ -28,7 +28,7 @@ async function publish(node: UdpNode, ...texts: readonly string[]): Promise<void
   await node.storage?.saved();
 }
 
-/** `position origin id text` each. */
+/** Returns the node's messages, each formatted as `position origin id text`. */
 function messagesOf(node: UdpNode): string[] {
   const log = node.query((core) => core.log);
   return Array.from({ length: log.end - log.oldest }, (_, index) => {
@@ -37,7 +37,7 @@ function messagesOf(node: UdpNode): string[] {
   });
 }
 
-test('a restarted node goes on with its log', async () => {
+test("a restarted node keeps its incarnation and continues its log", async () => {
   const first = await start();
   await publish(first, 'one', 'two');
   await close(first);
@@ -47,7 +47,7 @@ test('a restarted node goes on with its log', async () => {
   expect(messagesOf(second)).toEqual(['0 Ann 1 one', '1 Ann 2 two', '2 Ann 3 three']);
 });
 
-test('a watch goes on where it was', async () => {
+test("WatchRumors resumes from a token that was issued before a restart", async () => {
   const first = await start();
   await publish(first, 'one', 'two');
   const { client } = await startTestServer(first);
@@ -63,7 +63,7 @@ test('a watch goes on where it was', async () => {
   ]);
 });
 
-test('a repeated request gets the answer of the run before, and publishes nothing', async () => {
+test("a request that is retried after a restart returns the original response and publishes nothing", async () => {
   const request = { text: 'once', requestId: 'r1' };
   const first = await start();
   const answer = await (await startTestServer(first)).client.sendMessage(request);
@@ -77,7 +77,7 @@ test('a repeated request gets the answer of the run before, and publishes nothin
   expect(messagesOf(second)).toHaveLength(1);
 });
 
-test('GetNode shows where the log is, and when a message counts as saved', async () => {
+test("GetNode reports the data directory and the sync mode", async () => {
   const { client } = await startTestServer(await start({ sync: 'interval' }));
   expect((await client.getNode({})).node?.storage).toEqual({
     dataDirectory: join(directory, 'data'),
@@ -86,7 +86,7 @@ test('GetNode shows where the log is, and when a message counts as saved', async
   expect((await (await startTestServer(await startBob())).client.getNode({})).node?.storage).toBeUndefined();
 });
 
-test('it knows its peers and routes before it has heard of anybody', async () => {
+test("a restarted node restores its peers and routes unless forgetPeers is set", async () => {
   const bob = await startBob();
   const first = await start({ peers: [bob.info.gossipAddress] });
   await publish(bob, 'I am here');
@@ -98,11 +98,11 @@ test('it knows its peers and routes before it has heard of anybody', async () =>
   expect(messagesOf(bob)).toContain('1 Ann 0 hello');
   expect(second.query((core) => core.listPeers())).toMatchObject([{ configured: false }]);
   await close(second);
-  const third = await start({ forgetPeers: true }); // others may have their addresses by now
+  const third = await start({ forgetPeers: true }); // The old addresses may now belong to other nodes.
   expect(third.query((core) => [core.listPeers(), core.routes.list()])).toEqual([[], []]);
 });
 
-test('a peer that was added is configured again; one that is given at each start is so only while it is given', async () => {
+test("peers added with AddPeer stay configured after a restart, but peers passed at startup do not", async () => {
   const first = await start({ peers: ['127.0.0.1:4001'] });
   const { client } = await startTestServer(first);
   await client.addPeer({ address: '127.0.0.1:4002' });
@@ -116,7 +116,7 @@ test('a peer that was added is configured again; one that is given at each start
   expect(configured(await start())).toEqual([]);
 });
 
-test('a directory with the log of another name is refused, and none is its name', async () => {
+test("a node rejects a data directory that belongs to another name, and adopts the stored name by default", async () => {
   await close(await start());
   const { code, message } = await refusal(start({ name: 'Eve' }));
   expect(code).toBe('INVALID_NAME');
@@ -126,7 +126,7 @@ test('a directory with the log of another name is refused, and none is its name'
   expect((await start({ name: undefined, defaultName: 'node-5000' })).info.name).toBe('Ann');
 });
 
-test('a copy begins another incarnation, and goes on above the ids that its peers hold', async () => {
+test("a node that starts from a copied data directory begins a new incarnation and skips the IDs that its peers have", async () => {
   const bob = await startBob();
   const options = { peers: [bob.info.gossipAddress] };
   const first = await start(options);
@@ -143,10 +143,10 @@ test('a copy begins another incarnation, and goes on above the ids that its peer
   expect(messagesOf(restored)).toEqual(['0 Ann 1 one', '1 Ann 2 two', '2 Ann 3 three']);
 });
 
-test('a backup that is copied over the directory is recognized by the directory: no id and no position comes twice, and a watch misses nothing', async () => {
+test("a node detects a backup that was copied over its data directory, reuses no rumor ID, and resets watches", async () => {
   const first = await start();
   await publish(first, 'one');
-  const backup = snapshot(join(directory, 'data')); // of a running node
+  const backup = snapshot(join(directory, 'data')); // Take the backup while the node is running.
   await publish(first, 'two', 'three');
   const { resumeToken } = await (await startTestServer(first)).client.listMessages({});
   await close(first);
@@ -169,12 +169,13 @@ test('a backup that is copied over the directory is recognized by the directory:
   await close(second);
   const third = await start();
   expect(third.info.incarnation).toBe(second.info.incarnation);
-  expect(third.query((core) => core.losses)).toBe('own'); // "two" and "three" may still come
+  // Peers may still deliver the lost messages "two" and "three".
+  expect(third.query((core) => core.losses)).toBe('own');
   await publish(third, 'six');
   expect(messagesOf(third).at(-1)).toBe('3 Ann 6 six');
 });
 
-test('a disk that was set back is recognized by what peers hold', async () => {
+test("a node detects a disk rollback when a peer has newer messages from it", async () => {
   const bob = await startBob();
   const options = { peers: [bob.info.gossipAddress] };
   const first = await start(options);
@@ -194,14 +195,17 @@ test('a disk that was set back is recognized by what peers hold', async () => {
   expect((await start(options)).info.incarnation).toBe(third.info.incarnation);
 });
 
-/** The files of a directory as they are now. Both ways to give them these contents again leave them their identity. */
+/**
+ * Captures the files in a directory. Both restore functions overwrite the files in place, which preserves their
+ * identity.
+ */
 function snapshot(path: string): { copyBack(): void; setBack(): void } {
   const list = (): string[] =>
     readdirSync(path, { encoding: 'utf8', recursive: true }).filter((name) => statSync(join(path, name)).isFile());
   const files = new Map(list().map((name) => [name, readFileSync(join(path, name))]));
-  /** As `cp` does. */
+  /** Copies the captured files over the directory and keeps newer files, as `cp` does. */
   const copyBack = (): void => files.forEach((bytes, name) => writeFileSync(join(path, name), bytes));
-  /** As a rollback of the whole disk does. */
+  /** Restores the captured files and deletes newer files, as a disk rollback does. */
   const setBack = (): void => {
     for (const name of list()) if (!files.has(name)) rmSync(join(path, name));
     copyBack();
@@ -209,11 +213,11 @@ function snapshot(path: string): { copyBack(): void; setBack(): void } {
   return { copyBack, setBack };
 }
 
-test('a node that signs and ends while it is paused goes on with texts that others take', async () => {
+test("a signing node that is closed while paused stores messages that peers accept after a restart", async () => {
   const settings = { antiEntropy: 100, idRecoveryTimeout: 100, signatures: 1 };
   const first = await start({ settings });
   for (const text of ['one', 'two']) first.command((core) => core.publish(text));
-  first.pause(); // in the same turn
+  first.pause(); // Pause in the same event-loop iteration as the publication.
   await close(first);
   const second = await start({ settings });
   const bob = await startBob({ settings, peers: [second.info.gossipAddress] });
@@ -221,7 +225,7 @@ test('a node that signs and ends while it is paused goes on with texts that othe
   expect(messagesOf(bob)).toEqual(['0 Ann 1 one', '1 Ann 2 two']);
 });
 
-test('a paused node shows its messages, and what it holds', async () => {
+test("a paused node still serves ListMessages and AwaitRumors", async () => {
   const node = await start();
   await publish(node, 'one');
   const { client } = await startTestServer(node);
@@ -231,7 +235,7 @@ test('a paused node shows its messages, and what it holds', async () => {
 });
 
 test.each([0, 1])(
-  'what damage has taken out of a log comes back from neighbors, own texts included: signatures %i',
+  "a node recovers messages lost to log damage from its neighbors, including its own messages (signatures: %i)",
   async (signatures) => {
     const settings = { antiEntropy: 100, idRecoveryTimeout: 100, signatures };
     const bob = await startBob({ settings });

@@ -12,14 +12,14 @@ interface StoredNodeOptions {
   readonly seed: number;
   readonly keys?: EmulatedSignatures;
   readonly settings?: Partial<Settings>;
-  /** As `NodeStorageOptions.messages`. */
+  /** Number of recent messages to load into memory. */
   readonly messages?: number;
   readonly sync?: SyncMode;
 }
 
-/** The node "Ann", which keeps its log on a disk in memory, 60 kB of it. */
+/** A test node named "Ann" whose log is stored on an in-memory disk, with a retention limit of 60 kB. */
 export class StoredNode {
-  /** Codes of the errors that the node is to end with. */
+  /** Codes of the errors that the storage has reported through `onFailure`. */
   readonly failures: string[] = [];
   readonly node: NodeHarness;
   private readonly storage: NodeStorage;
@@ -66,13 +66,13 @@ export class StoredNode {
     this.save();
   }
 
-  /** Ends a turn, and waits for the disk. */
+  /** Flushes the storage and runs all pending disk operations. */
   save(): void {
     this.storage.flush();
     this.disk.run();
   }
 
-  /** Lets the time pass that the storage waits for. */
+  /** Fires all pending storage timers, then saves. */
   runTimers(): void {
     for (const act of this.timers.splice(0)) act();
     this.save();
@@ -83,7 +83,7 @@ export class StoredNode {
     this.disk.run();
   }
 
-  /** What readers see, by position. */
+  /** The messages that are visible to readers, by position. */
   get messages(): ReadonlyMap<number, string> {
     const { log } = this.node.node;
     const messages = new Map<number, string>();

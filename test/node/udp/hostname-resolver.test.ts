@@ -9,11 +9,11 @@ const NAME = parseAddress('node-a.example:5000', 'peer');
 const HERE = new UdpPeer('10.0.0.1', 5000, '10.0.0.1', false);
 const THERE = new UdpPeer('10.0.0.2', 5000, '10.0.0.2', false);
 
-/** Longer than any period of the names. */
+/** A duration that exceeds the resolver's check interval and silence timeout. */
 const LONG = 30_000;
 
-describe('a peer given by host name', () => {
-  /** What the name server says; undefined: nothing. */
+describe("HostnameResolver", () => {
+  /** The result of the fake DNS lookup. If undefined, the lookup fails. */
   let answer: UdpPeer | undefined;
   let heardAt: number | undefined | 'gone';
   let asked = 0;
@@ -41,7 +41,7 @@ describe('a peer given by host name', () => {
     vi.useRealTimers();
   });
 
-  test('that could not be resolved is tried until it can be', async () => {
+  test("retries an unresolved host name until the lookup succeeds", async () => {
     answer = undefined;
     names.add(NAME, undefined);
     await vi.advanceTimersByTimeAsync(LONG);
@@ -53,7 +53,7 @@ describe('a peer given by host name', () => {
   });
 
   test.each(['never', 'once'])(
-    'that was heard %s is resolved again while it is silent, and replaced when it has moved',
+    "follows the address change of a silent peer (heard from: %s)",
     async (heard) => {
       heardAt = heard === 'once' ? performance.now() : undefined;
       answer = HERE;
@@ -67,7 +67,7 @@ describe('a peer given by host name', () => {
     },
   );
 
-  test('is left alone while it is heard', async () => {
+  test("does not resolve the host name again while the peer is responsive", async () => {
     answer = THERE;
     names.add(NAME, HERE);
     heardAt = performance.now() + LONG;
@@ -75,7 +75,7 @@ describe('a peer given by host name', () => {
     expect(asked).toBe(0);
   });
 
-  test('is resolved again when it cannot be sent to, though it was just heard', async () => {
+  test("resolves the host name again after a failed send, even if the peer is responsive", async () => {
     answer = THERE;
     names.add(NAME, HERE);
     heardAt = performance.now() + LONG;
@@ -84,7 +84,7 @@ describe('a peer given by host name', () => {
     expect(moved.mock.calls).toEqual([[HERE, THERE]]);
   });
 
-  test('keeps its address while its name cannot be resolved', async () => {
+  test("keeps the last known address while the DNS lookup fails", async () => {
     answer = undefined;
     names.add(NAME, HERE);
     await vi.advanceTimersByTimeAsync(LONG);
@@ -92,7 +92,7 @@ describe('a peer given by host name', () => {
     expect([...names.peers()]).toEqual([HERE]);
   });
 
-  test('is forgotten once it is no configured peer any more', async () => {
+  test("stops tracking a host name when its peer is no longer configured", async () => {
     answer = THERE;
     names.add(NAME, HERE);
     heardAt = 'gone';

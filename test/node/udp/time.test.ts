@@ -5,7 +5,7 @@ import { EmbeddedNode } from '../../../src/api/embedded-node.js';
 import { SystemClock } from '../../../src/node/udp/system-clock.js';
 import { FlushScheduler } from '../../../src/node/udp/udp-node.js';
 
-describe('the turns of a node', () => {
+describe("FlushScheduler", () => {
   const flush = vi.fn<() => void>();
   const wake = vi.fn<() => void>();
   let turns: FlushScheduler;
@@ -19,7 +19,7 @@ describe('the turns of a node', () => {
     vi.useRealTimers();
   });
 
-  test('flush once however often it was asked for', async () => {
+  test("coalesces flush requests within one event-loop iteration", async () => {
     for (let i = 0; i < 10; i++) turns.requestFlush();
     expect(flush).not.toHaveBeenCalled();
     await nextTurn();
@@ -29,7 +29,7 @@ describe('the turns of a node', () => {
     expect(flush).toHaveBeenCalledTimes(2);
   });
 
-  test('do not flush after they were stopped', async () => {
+  test("does not flush after stop is called", async () => {
     turns.requestFlush();
     turns.stop();
     turns.requestFlush();
@@ -37,10 +37,10 @@ describe('the turns of a node', () => {
     expect(flush).not.toHaveBeenCalled();
   });
 
-  describe('with a clock of their own', () => {
+  describe("with fake timers", () => {
     beforeEach(() => void vi.useFakeTimers());
 
-    test('wake at the deadline and flush', () => {
+    test("wakes the node and flushes at the deadline", () => {
       turns.wakeAt(performance.now() + 50);
       vi.advanceTimersByTime(49);
       expect(wake).not.toHaveBeenCalled();
@@ -49,16 +49,17 @@ describe('the turns of a node', () => {
       expect(flush).toHaveBeenCalledTimes(1);
     });
 
-    test('wake only after what has arrived by then was read', () => {
+    test("wakes the node only after pending datagrams have been read", () => {
       const order: string[] = [];
       wake.mockImplementation(() => void order.push('woken'));
       turns.wakeAt(performance.now() + 50);
-      setTimeout(() => order.push('a datagram'), 50); // as from the socket, later in the same turn
+      // Simulate a datagram that is read later in the same event-loop iteration.
+      setTimeout(() => order.push('a datagram'), 50);
       vi.advanceTimersByTime(51);
       expect(order).toEqual(['a datagram', 'woken']);
     });
 
-    test('wake earlier when told so, and keep an earlier timer when told a later deadline', () => {
+    test("keeps a single timer for the earliest requested deadline", () => {
       turns.wakeAt(performance.now() + 50);
       turns.wakeAt(performance.now() + 10);
       turns.wakeAt(performance.now() + 100);
@@ -67,18 +68,18 @@ describe('the turns of a node', () => {
       expect(wake).toHaveBeenCalledTimes(1);
     });
 
-    test('wait for nothing when there is no deadline', () => {
+    test("sets no timer for an infinite deadline", () => {
       turns.wakeAt(Number.POSITIVE_INFINITY);
       expect(vi.getTimerCount()).toBe(0);
     });
 
-    test('wake at once for a deadline that has passed', () => {
+    test("wakes the node promptly if the deadline has already passed", () => {
       turns.wakeAt(performance.now() - 1_000);
       vi.advanceTimersByTime(2);
       expect(wake).toHaveBeenCalledTimes(1);
     });
 
-    test('survive a deadline further away than one timer reaches', () => {
+    test("does not wake the node early for a deadline beyond the maximum timer delay", () => {
       turns.wakeAt(performance.now() + 2 ** 40);
       vi.advanceTimersByTime(1_000);
       expect(wake).not.toHaveBeenCalled();
@@ -90,7 +91,7 @@ const HOUR = 3_600_000;
 
 afterEach(() => void vi.restoreAllMocks());
 
-test('a time keeps the date that it had when the clock is set, forwards or back', () => {
+test("SystemClock keeps the timestamps of past events when the wall clock is set forward or back", () => {
   let [monotonic, shift] = [0, 1_000_000_000];
   const clock = new SystemClock(
     () => monotonic,
@@ -105,7 +106,7 @@ test('a time keeps the date that it had when the clock is set, forwards or back'
   expect(clock.fromWall(clock.toWall(3_500))).toBe(3_500);
 });
 
-test('a message that comes after the machine has slept has the time of the wall clock', async () => {
+test("a message that is sent after the machine wakes from sleep has the current wall-clock time", async () => {
   await using node = await EmbeddedNode.open({ name: 'alice' });
   const before = await node.send('before');
   const wallClock = Date.now.bind(Date);
@@ -115,7 +116,7 @@ test('a message that comes after the machine has slept has the time of the wall 
   expect(node.messages().map(({ time }) => time)).toEqual([before.time, after.time]);
 });
 
-test('a wait may be longer than a timer of Node.js', () => {
+test("SystemClock.after supports delays beyond the maximum of a Node.js timer", () => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
   const act = vi.fn<() => void>();

@@ -27,8 +27,8 @@ const textsOf = (node: UdpNode): string[] =>
 const peersOf = (node: UdpNode): string[] =>
   node.query((core) => core.listPeers().map(({ peer }) => `${peer.host}:${peer.port}`));
 
-describe('a node on UDP', () => {
-  test.each(['[::1]:0', '[::]:0'])('gossips over IPv6 at %s', async (gossipAddress) => {
+describe("UdpNode", () => {
+  test.each(['[::1]:0', '[::]:0'])("gossips over IPv6 when bound to %s", async (gossipAddress) => {
     const a = await startUdpNode('A', { gossipAddress, advertise: '[::1]:0' });
     const b = await startUdpNode('B', { gossipAddress, advertise: '[::1]:0', peers: [a.info.gossipAddress] });
     await publish(b, 'hello');
@@ -36,7 +36,7 @@ describe('a node on UDP', () => {
     expect(textsOf(a)).toEqual(['hello']);
   });
 
-  test('on all IPv6 interfaces gossips with IPv4 peers and writes their addresses as IPv4', async () => {
+  test("gossips with IPv4 peers from a dual-stack socket and lists their addresses as IPv4", async () => {
     const a = await startUdpNode('A');
     const b = await startUdpNode('B', { gossipAddress: '[::]:0', peers: [a.info.gossipAddress] });
     await publish(a, 'hello');
@@ -44,7 +44,7 @@ describe('a node on UDP', () => {
     expect(peersOf(b)).toEqual([a.info.gossipAddress]);
   });
 
-  test('reaches those of which its dissemination strategy was told, and no name of which others would have it ask', async () => {
+  test("lets a strategy connect to numeric addresses from other nodes, but not to host names or wildcards", async () => {
     const met = new Map<string, string[]>();
     const strategy: StrategyFactory = (node) => {
       node.every(20, () => {
@@ -87,7 +87,7 @@ describe('a node on UDP', () => {
     expect(await b.resolve(`localhost:${port}`)).toBe(await b.resolve(a.info.gossipAddress));
   });
 
-  test('leaves its peers to each start, also those that were given by host name', async () => {
+  test("does not persist a startup peer that was specified by host name", async () => {
     const data = newDirectory();
     const first = await startUdpNode('A', { directories: { data }, peers: ['localhost:9'] });
     expect(peersOf(first)).toEqual(['127.0.0.1:9']);
@@ -96,13 +96,13 @@ describe('a node on UDP', () => {
     expect(peersOf(second)).toEqual([]);
   });
 
-  test('counts as saved only what is synced, unless told otherwise', async () => {
+  test("uses the sync mode \"always\" by default", async () => {
     const data = newDirectory();
     const node = await startUdpNode('A', { directories: { data } });
     expect(node.storage?.sync).toBe('always');
   });
 
-  test('starts without a peer whose name cannot be resolved, and says so', async () => {
+  test("starts with a warning if a peer's host name cannot be resolved", async () => {
     const told: string[] = [];
     const node = await startUdpNode('A', {
       peers: ['no-such-host.invalid:5000', '127.0.0.1:9'],
@@ -112,7 +112,7 @@ describe('a node on UDP', () => {
     expect(told.join()).toContain('no-such-host.invalid');
   });
 
-  test('takes no address of its own for a peer', async () => {
+  test("ignores configured peers that are the node's own address", async () => {
     const probe = await startUdpNode('probe');
     const address = probe.info.gossipAddress;
     probe.close();
@@ -125,14 +125,14 @@ describe('a node on UDP', () => {
     expect(node.command((core) => core.listPeers())).toEqual([]);
   });
 
-  test('advertises another address when told to', async () => {
+  test("advertises the configured address instead of the bound address", async () => {
     const node = await startUdpNode('A', { gossipAddress: '0.0.0.0:0', advertise: '203.0.113.9:7000' });
     expect(node.info.gossipAddress).toBe('203.0.113.9:7000');
     const other = await startUdpNode('B', { gossipAddress: '0.0.0.0:0', advertise: '203.0.113.9:0' });
     expect(other.info.gossipAddress).toMatch(/^203\.0\.113\.9:[1-9]\d*$/);
   });
 
-  test('counts datagrams that are no packets, and goes on', async () => {
+  test("drops and counts malformed datagrams", async () => {
     const node = await startUdpNode('A');
     const dropped = new Promise<NodeEvent>((resolve) => node.onEvent(new Set(['dropped']), resolve));
     const socket = createSocket('udp4');
@@ -142,7 +142,7 @@ describe('a node on UDP', () => {
     socket.close();
   });
 
-  test('tells its listeners once a turn, and only of changes', async () => {
+  test("does not call change listeners after a step that changes nothing", async () => {
     const node = await startUdpNode('A');
     let calls = 0;
     const told = new Promise<void>((resolve) =>
@@ -158,7 +158,7 @@ describe('a node on UDP', () => {
     expect(calls).toBe(before);
   });
 
-  test('refuses what cannot be, each with its code', async () => {
+  test("rejects an invalid name, address or setting with the matching error code", async () => {
     expect((await refusal(startUdpNode(''))).code).toBe('INVALID_NAME');
     expect((await refusal(startUdpNode('A', { gossipAddress: '5000' }))).code).toBe('INVALID_ADDRESS');
     expect((await refusal(startUdpNode('A', { peers: ['127.0.0.1:0'] }))).code).toBe('INVALID_ADDRESS');
@@ -169,7 +169,7 @@ describe('a node on UDP', () => {
     expect((await refusal(startUdpNode('A', { settings: { coin: 2 } }))).code).toBe('INVALID_SETTING');
   });
 
-  test('leaves no socket open and no directory locked when it cannot start', async () => {
+  test("releases the socket and the data directory when startup fails", async () => {
     const probe = await startUdpNode('probe');
     const { gossipAddress } = probe.info;
     probe.close();
@@ -179,7 +179,7 @@ describe('a node on UDP', () => {
     expect(node.info.gossipAddress).toBe(gossipAddress);
   });
 
-  test('sends what it has just accepted before it closes', async () => {
+  test("sends a newly published message before closing", async () => {
     const a = await startUdpNode('A');
     const b = await startUdpNode('B', { settings: { idRecoveryTimeout: 0 }, peers: [a.info.gossipAddress] });
     b.command((core) => core.publish('my last word'));
@@ -188,7 +188,7 @@ describe('a node on UDP', () => {
     expect(textsOf(a)).toEqual(['my last word']);
   });
 
-  test('closes at once: its port is free, commands are refused, waiting ends', async () => {
+  test("close releases the port, rejects commands and ends pending waits", async () => {
     const node = await startUdpNode('A', { settings: { idRecoveryTimeout: 60_000 }, peers: ['127.0.0.1:9'] });
     const waiting = refusal(node.ready(new AbortController().signal));
     const aborted = once(node.closing, 'abort');
@@ -200,7 +200,7 @@ describe('a node on UDP', () => {
     await startUdpNode('B', { gossipAddress: node.info.gossipAddress });
   });
 
-  test('lets go of a caller that no longer waits for it to settle', async () => {
+  test("ready rejects when the caller's signal is aborted", async () => {
     const node = await startUdpNode('A', { settings: { idRecoveryTimeout: 60_000 }, peers: ['127.0.0.1:9'] });
     const caller = new AbortController();
     const waiting = node.ready(caller.signal);
@@ -209,7 +209,7 @@ describe('a node on UDP', () => {
   });
 });
 
-/** A step in which nothing is published, and its turn. */
+/** Runs a step that publishes nothing, and waits for the following flush. */
 async function nothingPublished(node: UdpNode): Promise<void> {
   node.command(() => undefined);
   await setImmediate();
@@ -220,8 +220,8 @@ const SIZE = 3_000_000;
 
 const nextId = (node: UdpNode, origin: string): number => node.query((core) => core.nextId(origin));
 
-describe('a node that stands still', () => {
-  test('refuses commands, and hears what came meanwhile once it goes on', async () => {
+describe("a paused UdpNode", () => {
+  test("rejects commands while paused and processes queued datagrams on resume", async () => {
     let deliver: OnDatagram = () => {};
     const ann = await startUdpNode('ann', {
       wrapSocket: () => ({ send: () => {}, receive: (onDatagram) => (deliver = onDatagram) }),
@@ -234,7 +234,7 @@ describe('a node that stands still', () => {
     expect(textsOf(ann)).toEqual(['hello']);
   });
 
-  test('goes on after a crash at another address with all that it held', async () => {
+  test("keeps its messages when it resumes on a new socket after a simulated crash", async () => {
     const ann = await startUdpNode('ann');
     ann.command((core) => core.publish('before'));
     const before = ann.info.gossipAddress;
@@ -246,7 +246,7 @@ describe('a node that stands still', () => {
     await expect.poll(() => nextId(bob, 'ann')).toBe(2);
   });
 
-  test('gets the answers of its disk when it goes on', async () => {
+  test("completes a download whose file was written while the node was paused", async () => {
     const directory = newDirectory();
     const directories = { shared: directory, downloads: directory };
     const settings = { routeRumorInterval: 60_000, idRecoveryTimeout: 20 };
@@ -256,7 +256,7 @@ describe('a node that stands still', () => {
     const { metahash } = await ann.files.shareBytes('data', pieces(seededBytes(SIZE)));
     const download = bob.command(({ files }) => files.download(metahash, 'copy', ['ann']));
     while (download.receivedBytes < SIZE) await setImmediate();
-    bob.pause(); // while it puts the file together
+    bob.pause(); // Pause while the downloaded file is being assembled.
     await expect.poll(() => existsSync(join(directory, 'copy'))).toBe(true);
     await setImmediate();
     bob.resume();
@@ -265,21 +265,21 @@ describe('a node that stands still', () => {
   });
 });
 
-test('a backlog holds as many bytes as a buffer would, in their order', () => {
+test("Backlog queues datagrams in arrival order up to its byte capacity", () => {
   const backlog = new Backlog(250 + 3 * 512);
   for (const port of [1, 2, 3]) backlog.put({ bytes: new Uint8Array(100), host: 'h', port });
   backlog.put({ bytes: new Uint8Array(50), host: 'h', port: 4 });
   expect(backlog.take().map(({ port }) => port)).toEqual([1, 2, 4]);
   expect(backlog.take()).toEqual([]);
   for (let port = 1; port < 10; port++) backlog.put({ bytes: new Uint8Array(0), host: 'h', port });
-  expect(backlog.take()).toHaveLength(3); // of empty ones there could else be any number
+  expect(backlog.take()).toHaveLength(3); // The per-datagram overhead limits the number of empty datagrams.
 });
 
 async function* pieces(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
   for (let at = 0; at < bytes.length; at += 65_536) yield bytes.subarray(at, at + 65_536);
 }
 
-test('a stranger’s datagram of five bytes draws one, at once, and none for as long as a hundred periods of anti-entropy', async () => {
+test("a 5-byte datagram from an unvalidated peer triggers only one small reply in 100 anti-entropy periods", async () => {
   const node = await startUdpNode('target', { settings: { antiEntropy: 10, ackTimeout: 50 } });
   for (let at = 0; at < 250; at++) node.command((core) => core.publish('x'.repeat(1_000)));
   const socket = createSocket('udp4');

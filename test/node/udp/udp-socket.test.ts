@@ -14,9 +14,9 @@ function socketAt(address: string, report: (message: string) => void = () => {})
 const peerOf = (socket: UdpSocket): UdpPeer =>
   new UdpPeer(socket.address.host, socket.address.port, socket.address.host, false);
 
-describe('the UDP socket', () => {
+describe("UdpSocket", () => {
   test.each(['127.0.0.1:0', '[::1]:0'])(
-    'at %s reports the real port and delivers what is sent to it',
+    "reports the assigned port and receives datagrams when bound to %s",
     async (address) => {
       const [from, to] = [socketAt(address), socketAt(address)];
       expect(to.address.port).toBeGreaterThan(0);
@@ -27,7 +27,7 @@ describe('the UDP socket', () => {
     },
   );
 
-  test('sends at once: bytes changed after send arrive as they were', async () => {
+  test("sends a datagram synchronously when the send queue is empty", async () => {
     const [from, to] = [socketAt('127.0.0.1:0'), socketAt('127.0.0.1:0')];
     const arrived = new Promise<Uint8Array>((resolve) => to.receive(resolve));
     const bytes = new Uint8Array([1]);
@@ -36,7 +36,7 @@ describe('the UDP socket', () => {
     expect((await arrived)[0]).toBe(1);
   });
 
-  test('refuses a port in use in one clear line', () => {
+  test("reports a port that is in use with a clear error message", () => {
     const { address } = socketAt('127.0.0.1:0');
     const error = refusalOf(() => socketAt(`127.0.0.1:${address.port}`));
     expect(error.code).toBe('INVALID_ADDRESS');
@@ -44,13 +44,13 @@ describe('the UDP socket', () => {
     expect(error.message).toBe(`cannot listen on 127.0.0.1:${address.port}: the port is in use by another program`);
   });
 
-  test('refuses an address that is not of this machine', () => {
+  test("rejects a bind address that is not assigned to this machine", () => {
     const error = refusalOf(() => socketAt('192.0.2.77:0'));
     expect(error.metadata['system']).toBe('EADDRNOTAVAIL');
     expect(error.message).toContain('the address is not assigned to this machine');
   });
 
-  test('counts and tells what it cannot send, and says for whom', async () => {
+  test("counts a failed send and reports its destination", async () => {
     let told: (message: string) => void = () => {};
     const message = new Promise<string>((resolve) => (told = resolve));
     const socket = socketAt('127.0.0.1:0', (text) => told(text));
@@ -62,7 +62,7 @@ describe('the UDP socket', () => {
     expect(failed).toEqual([`127.0.0.1:${socket.address.port}`]);
   });
 
-  test('says which address to take where only its own machine reaches it', async () => {
+  test("suggests -gossipAddr when a loopback socket sends to a remote host", async () => {
     let told: (message: string) => void = () => {};
     const message = new Promise<string>((resolve) => (told = resolve));
     const socket = socketAt('127.0.0.1:0', (text) => told(text));
@@ -72,13 +72,13 @@ describe('the UDP socket', () => {
     );
   });
 
-  test('drops and counts instead of queueing without end', async () => {
+  test("drops and counts datagrams when too many sends are pending", async () => {
     const socket = socketAt('127.0.0.1:0');
     for (let i = 0; i < 20_000; i++) socket.send(new Uint8Array(1), peerOf(socket));
     expect(socket.sendErrorCount).toBe(20_000 - 16_384);
   });
 
-  test('can be closed twice and sends nothing afterward', async () => {
+  test("ignores a second close and any sends after closing", async () => {
     const socket = socketAt('127.0.0.1:0');
     socket.close();
     socket.close();
@@ -87,21 +87,21 @@ describe('the UDP socket', () => {
   });
 });
 
-describe('datagrams lost in receive buffers', () => {
-  test('are read from the column that the kernel names', () => {
+describe("receive buffer error counters", () => {
+  test("reads the UDP RcvbufErrors counter from the snmp and snmp6 formats", () => {
     const text =
       'Ip: Forwarding RcvbufErrors\nIp: 1 99\nUdp: InDatagrams NoPorts RcvbufErrors SndbufErrors\nUdp: 10 2 37 4\nUdpLite: RcvbufErrors\nUdpLite: 5\n';
     expect(parseSnmp(text)).toBe(37);
     expect(parseSnmp6('Udp6InErrors   \t1\nUdp6RcvbufErrors                \t12\n')).toBe(12);
   });
 
-  test('are none where the kernel does not name them', () => {
+  test("returns 0 if the kernel does not list the RcvbufErrors counter", () => {
     expect(parseSnmp('Udp: InDatagrams\nUdp: 10\n')).toBe(0);
     expect(parseSnmp('')).toBe(0);
     expect(parseSnmp6('')).toBe(0);
   });
 
-  test('are told where there is /proc/net/snmp, and only there', () => {
+  test("receiveBufferErrorCount returns a value only if /proc/net/snmp exists", () => {
     expect(receiveBufferErrorCount() !== undefined).toBe(existsSync('/proc/net/snmp'));
   });
 });

@@ -2,14 +2,14 @@ import { expect, test } from 'vitest';
 import type { Time } from '../../../src/testbed/engines/time.js';
 import { RecordedMeasures } from '../../../src/testbed/recording/measures.js';
 
-/** Measures with a clock that a test sets. */
+/** Creates a custom metrics collector with a clock that the test controls. */
 function begin(): { readonly measures: RecordedMeasures; readonly clock: { now: number } } {
   const [measures, clock] = [new RecordedMeasures(), { now: 0 }];
   measures.restart(clock as Time);
   return { measures, clock };
 }
 
-test('a value holds until the next one, and counts from the time on at which it was recorded', () => {
+test("a recorded metric value applies from its recording time until the next value", () => {
   const { measures, clock } = begin();
   measures.record('n1', 'size', 4);
   clock.now = 10;
@@ -22,7 +22,7 @@ test('a value holds until the next one, and counts from the time on at which it 
   expect(curve.at(-1)).toMatchObject({ ms: 12, variance: 2 });
 });
 
-test('however often a strategy records, and however long, between 40 and 201 samples are kept, at round steps', () => {
+test("the number of metric samples stays between 41 and 201, at round intervals", () => {
   const { measures, clock } = begin();
   const counts = new Set<number>();
   for (; clock.now < 5_000; clock.now++) {
@@ -34,7 +34,7 @@ test('however often a strategy records, and however long, between 40 and 201 sam
   expect(measures.samples()[3]?.values.get('n1')).toEqual({ size: 300 });
 });
 
-test('after the warm-up samples begin anew, with the values that nodes have', () => {
+test("restarting after the warm-up discards the samples and keeps the latest metric values", () => {
   const { measures, clock } = begin();
   measures.record('n1', 'size', 4);
   clock.now = 1_000;
@@ -43,7 +43,7 @@ test('after the warm-up samples begin anew, with the values that nodes have', ()
   expect(measures.report()['size']?.curve).toEqual([0, 1].map((ms) => expect.objectContaining({ ms, mean: 4 })));
 });
 
-test('a node that is down has no value, and that of before where it comes back with its memory', () => {
+test("a crashed node has no metric values until it restarts with its state", () => {
   const { measures, clock } = begin();
   measures.record('n1', 'size', 4);
   measures.record('n2', 'size', 6);
@@ -60,7 +60,7 @@ test('a node that is down has no value, and that of before where it comes back w
   expect(measures.report()['size']?.values).toEqual([6]);
 });
 
-test('names without end are refused', () => {
+test("recording more than 32 distinct metric names throws an error", () => {
   const { measures } = begin();
   for (let at = 0; at < 32; at++) measures.record('n1', `x${at}`, 0);
   measures.record('n2', 'x31', 1);

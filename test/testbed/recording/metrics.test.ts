@@ -30,7 +30,10 @@ function setting(living: readonly number[], more: Partial<ReportContext> = {}): 
   };
 }
 
-/** a publishes at 100, b has it from a at 120, c from b at 150; d never. */
+/**
+ * Records one rumor on a line of four nodes. Node 0 publishes at 100 ms, node 1 accepts at 120 ms, node 2 accepts at
+ * 150 ms, and node 3 never does.
+ */
 function line(): Recorder {
   const recorder = new Recorder(4);
   recorder.onAccepted(100, 0, 'a', 1, NO_NODE);
@@ -39,21 +42,21 @@ function line(): Recorder {
   return recorder;
 }
 
-describe('what a recorder tells of a run', () => {
-  test('coverage counts from publication, and a share that was never reached has no time', () => {
+describe("buildReport", () => {
+  test("measures coverage from publication and gives no time for a fraction that was never reached", () => {
     const { coverage, residue, deliveries, rumors } = reportOf(line(), setting([0, 1, 2, 3]));
     expect(coverage).toContainEqual({ fraction: 0.5, ms: 20 });
     expect(coverage).toContainEqual({ fraction: 1, ms: undefined });
     expect({ residue, deliveries, rumors }).toEqual({ residue: 0.25, deliveries: 2, rumors: 1 });
   });
 
-  test('a node that does not live at the end counts for nothing', () => {
+  test("excludes nodes that are down at the end from coverage and residue", () => {
     const { coverage, residue } = reportOf(line(), setting([0, 1, 2]));
     expect(coverage.at(-1)).toEqual({ fraction: 1, ms: 50 });
     expect(residue).toBe(0);
   });
 
-  test('completion is the time from the first publication to the last delivery, where nothing is missing; that and the mean delay are known also where something is', () => {
+  test("reports completion only if every rumor was delivered, but always reports the last delivery and the mean delay", () => {
     const recorder = line();
     recorder.onAccepted(400, 0, 'a', 2, NO_NODE);
     for (const node of [1, 2]) recorder.onAccepted(480, node, 'a', 2, 0);
@@ -62,23 +65,23 @@ describe('what a recorder tells of a run', () => {
     expect([completion, lastDelivery, meanDelay]).toEqual([undefined, 380, (20 + 50 + 80 + 80) / 4]);
   });
 
-  test('the last delivery hop is the length of the longest way', () => {
+  test("reports the length of the longest delivery path as maxHops", () => {
     expect(reportOf(line(), setting([0, 1, 2, 3])).maxHops).toBe(2);
   });
 
-  test('the curve begins low and ends at what was reached', () => {
+  test("ends the coverage curve at the final coverage and the slowest delivery", () => {
     const { curve } = reportOf(line(), setting([0, 1, 2, 3]));
     expect(curve.fractions.at(-1)).toBe(0.75);
     expect(curve.step * curve.fractions.length).toBeCloseTo(50);
   });
 
-  test('beside it stand the lower bounds: n−1 payloads of each rumor, and the hops to the farthest node at the least delay', () => {
+  test("reports lower bounds on payloads, hops and time for the running nodes", () => {
     const recorder = line();
     expect(reportOf(recorder, setting([0, 1, 2, 3])).lowerBounds).toEqual({ payloads: 3, hops: 3, ms: 60 });
     expect(reportOf(recorder, setting([0, 1, 2])).lowerBounds).toMatchObject({ payloads: 2, hops: 2, ms: 40 });
   });
 
-  test('packets and bytes count by kind, per delivery and with 28 bytes of headers', () => {
+  test("reports traffic by packet kind and per delivery, with and without 28-byte headers", () => {
     const recorder = line();
     for (const bytes of [60, 80]) recorder.onPacket(100, 0, 1, 'rumor', bytes, 20, 1);
     recorder.onPacket(110, 1, 0, 'status', 20, 20, 0);
@@ -91,14 +94,14 @@ describe('what a recorder tells of a run', () => {
     expect(perDelivery).toEqual({ rumors: 1, packets: 1.5, bytes: 80, bytesWithHeaders: 80 + 1.5 * 28, strategy });
   });
 
-  test('redundant is what arrived with rumors and brought nothing new; what was lost is not', () => {
+  test("counts datagrams with only duplicate rumors as redundant, but not lost datagrams", () => {
     const recorder = line();
     for (const delay of [20, 20, 20, DROP]) recorder.onPacket(100, 0, 1, 'rumor', 60, delay, 1);
     const { redundancy, packetsLost } = reportOf(recorder, setting([0, 1, 2, 3]));
     expect({ redundancy, lost: packetsLost }).toEqual({ redundancy: 0.5, lost: 1 });
   });
 
-  test('rumors that came in one datagram are one useful datagram, and the same once more is none', () => {
+  test("counts a bundle of new rumors as one useful datagram and its repetition as redundant", () => {
     const recorder = new Recorder(2);
     for (const id of [1, 2]) recorder.onAccepted(0, 0, 'a', id, NO_NODE);
     recorder.onPacket(0, 0, 1, 'bundle', 100, 20, 2);
@@ -110,7 +113,7 @@ describe('what a recorder tells of a run', () => {
     });
   });
 
-  test('the load is told per node, with headers', () => {
+  test("reports the distribution of traffic per node, including headers", () => {
     const recorder = line();
     for (let at = 0; at < 3; at++) recorder.onPacket(at, 0, 1, 'rumor', 72, 20, 1);
     const { load } = reportOf(recorder, setting([0, 1, 2, 3]));
@@ -118,14 +121,14 @@ describe('what a recorder tells of a run', () => {
     expect(load.bytes).toMatchObject({ max: 300 });
   });
 
-  test('a rumor that is seen before its publication is still counted from it', () => {
+  test("measures latency from publication even if a delivery is reported first", () => {
     const recorder = new Recorder(2);
     recorder.onAccepted(130, 1, 'a', 1, 0);
     recorder.onAccepted(100, 0, 'a', 1, NO_NODE);
     expect([...deliveryTimes(recorder, [0, 1]).ages]).toEqual([0, 30]);
   });
 
-  test('a node that comes back without its memory has to get everything again, counted from its return', () => {
+  test("measures latency from the restart for a node that lost its state", () => {
     const recorder = line();
     recorder.onNodeChange(500, 2, 'crashed');
     recorder.onNodeChange(700, 2, 'restarted-without-state');
@@ -135,27 +138,27 @@ describe('what a recorder tells of a run', () => {
     expect(reportOf(recorder, setting([2])).propagation.at(-1)).toEqual({ fraction: 1, ms: 60 });
   });
 
-  test('what a publisher gets back from others, after it has lost its memory, is a delivery', () => {
+  test("counts a rumor that its publisher recovers after losing its state as a delivery", () => {
     const recorder = line();
     recorder.onNodeChange(700, 0, 'restarted-without-state');
     recorder.onAccepted(760, 0, 'a', 1, 1);
     expect(deliveryTimes(recorder, [0, 1, 2]).meanDelay).toBeCloseTo((60 + 20 + 50) / 3);
   });
 
-  test('a node that comes back with its memory is not given everything anew', () => {
+  test("keeps the deliveries of a node that restarts with its state", () => {
     const recorder = line();
     recorder.onNodeChange(700, 2, 'restarted');
     expect(reportOf(recorder, setting([0, 1, 2])).residue).toBe(0);
   });
 
-  test('a node that joins later is counted from when it joined', () => {
+  test("measures latency from the join time for a node that joins after the publication", () => {
     const recorder = line();
     recorder.onNodeChange(1_000, 9, 'added');
     recorder.onAccepted(1_040, 9, 'a', 1, 1);
     expect([...deliveryTimes(recorder, [9]).ages]).toEqual([40]);
   });
 
-  test('what comes out of order or twice is told, with an example', () => {
+  test("reports out-of-order and duplicate deliveries with an example", () => {
     const recorder = new Recorder(2);
     recorder.onAccepted(0, 0, 'a', 1, NO_NODE);
     recorder.onAccepted(5, 0, 'a', 2, NO_NODE);
@@ -166,7 +169,7 @@ describe('what a recorder tells of a run', () => {
     expect(outOfOrder.examples[0]).toEqual({ at: 10, node: 1, origin: 'a', id: 2, expected: 1 });
   });
 
-  test('an id that was left out is no disorder where it is a route rumor’s, and is one once it turns out to be a text’s', () => {
+  test("counts a skipped ID as an order violation only if the ID belongs to a rumor with a payload", () => {
     const recorder = new Recorder(2);
     recorder.onAccepted(0, 0, 'a', 2, NO_NODE);
     recorder.onAccepted(9, 1, 'a', 2, 0);
@@ -180,11 +183,11 @@ describe('what a recorder tells of a run', () => {
     });
   });
 
-  test('of a network without rumors nothing is missing', () => {
+  test("reports zero residue for a run without rumors", () => {
     expect(reportOf(new Recorder(3), setting([0, 1, 2]))).toMatchObject({ rumors: 0, residue: 0 });
   });
 
-  test('a run that delivers nothing is not a cheap one: what it costs per delivery is infinite', () => {
+  test("reports infinite per-delivery costs for a run without deliveries", () => {
     const recorder = new Recorder(2);
     recorder.onAccepted(0, 0, 'a', 1, NO_NODE);
     for (const delay of [20, DROP]) recorder.onPacket(0, 0, 1, 'rumor', 60, delay, 1);
@@ -197,15 +200,15 @@ describe('what a recorder tells of a run', () => {
   });
 });
 
-describe('the table of who holds what', () => {
-  test('a node that came back from its own descendant is one hop farther, and its descendants stay where they were', () => {
+describe("DeliveryTable", () => {
+  test("keeps the hop counts of descendants when a restarted source gets its rumor back from a descendant", () => {
     const recorder = line();
     recorder.onNodeChange(500, 0, 'restarted-without-state');
     recorder.onAccepted(600, 0, 'a', 1, 2);
     expect([...recorder.deliveryTable.get('a', 1).hops()]).toEqual([3, 1, 2, 0]);
   });
 
-  test('what is told before the acceptance of its deliverer gets its hops once that is told', () => {
+  test("computes hop counts when acceptances are reported in reverse order", () => {
     const recorder = new Recorder(3);
     recorder.onAccepted(150, 2, 'a', 1, 1);
     recorder.onAccepted(120, 1, 'a', 1, 0);
@@ -213,7 +216,7 @@ describe('the table of who holds what', () => {
     expect([...recorder.deliveryTable.get('a', 1).hops()]).toEqual([0, 1, 2]);
   });
 
-  test('hops are not known where the deliverer never reports the rumor, and go on from one that has lost its memory', () => {
+  test("reports NaN hops for an unreported deliverer, and keeps counting from a deliverer that lost its state", () => {
     const recorder = line();
     recorder.onAccepted(150, 3, 'a', 1, 4);
     expect(recorder.deliveryTable.get('a', 1).hops()[3]).toBeNaN();
@@ -225,21 +228,21 @@ describe('the table of who holds what', () => {
     expect([...restarted.deliveryTable.get('a', 1).hops()]).toEqual([0, 1, 4, 3]);
   });
 
-  test('nodes are equal where each holds what any of them holds', () => {
+  test("isEqualAt returns true only if the given nodes have the same rumors", () => {
     const { deliveryTable } = line();
     expect([deliveryTable.isEqualAt([0, 1, 2]), deliveryTable.isEqualAt([3]), deliveryTable.isEqualAt([2, 3])]).toEqual(
       [true, true, false],
     );
   });
 
-  test('it grows with the nodes', () => {
+  test("records deliveries to nodes that join later", () => {
     const recorder = new Recorder(1);
     recorder.onAccepted(0, 0, 'a', 1, NO_NODE);
     recorder.onAccepted(10, 4_000, 'a', 1, 0);
     expect(recorder.deliveryTable.get('a', 1).acceptedAt(4_000)).toBe(10);
   });
 
-  test('who held a rumor before losing its memory is kept only where that is asked for', () => {
+  test("remembers which rumors a node had before losing its state only if requested", () => {
     const heldSince = (keepsFormerHolders?: boolean): number | undefined => {
       const recorder = new Recorder(1, undefined, undefined, keepsFormerHolders);
       recorder.onAccepted(10, 0, 'a', 1, NO_NODE);
@@ -249,14 +252,14 @@ describe('the table of who holds what', () => {
     expect([heldSince(true), heldSince()]).toEqual([10, Number.POSITIVE_INFINITY]);
   });
 
-  test('what does not fit is not kept', () => {
+  test("does not record rumors beyond the table's capacity", () => {
     const recorder = new Recorder(10_000_000);
     recorder.onAccepted(0, 0, 'a', 1, NO_NODE);
     recorder.onAccepted(0, 0, 'a', 2, NO_NODE);
     expect(recorder.deliveryTable.published).toHaveLength(1);
   });
 
-  test('nor what does not fit since nodes have joined', () => {
+  test("includes nodes that joined later in the capacity check", () => {
     const recorder = new Recorder(1);
     recorder.onAccepted(0, 0, 'a', 1, NO_NODE);
     recorder.onAccepted(0, 9_999_999, 'a', 1, 0);
@@ -265,13 +268,13 @@ describe('the table of who holds what', () => {
   });
 });
 
-test('over links that stay, hops and times are those of the shortest path', () => {
+test("LinkHistory returns shortest-path hops and arrival times for a static topology", () => {
   const history = new LinkHistory(linksBetween(5, [0, 1, 1, 2, 2, 3]));
   expect([...history.hopsFrom(0)]).toEqual([0, 1, 2, 3, Number.POSITIVE_INFINITY]);
   expect([...history.arrivalsFrom(0, 100, 20)]).toEqual([100, 120, 140, 160, Number.POSITIVE_INFINITY]);
 });
 
-test('a rumor waits for a link that comes later, and takes none that has gone', () => {
+test("LinkHistory waits for links that come up later and avoids links that are down", () => {
   const history = new LinkHistory(linksBetween(3, [0, 1]));
   history.onLinkChange(500, 1, 2, true);
   history.onLinkChange(600, 1, 2, false);
@@ -283,7 +286,7 @@ test('a rumor waits for a link that comes later, and takes none that has gone', 
   expect([...history.hopsFrom(0)]).toEqual([0, 1, 2]);
 });
 
-test('a longer path that is there earlier counts, and so does a node that joined', () => {
+test("LinkHistory prefers a longer path that arrives earlier, and includes nodes that join later", () => {
   const history = new LinkHistory(linksBetween(3, [0, 1, 1, 2]));
   history.onLinkChange(300, 0, 2, true);
   history.onLinkChange(400, 2, 3, true);
@@ -291,27 +294,27 @@ test('a longer path that is there earlier counts, and so does a node that joined
   expect([...history.hopsFrom(0)]).toEqual([0, 1, 1, 2]);
 });
 
-test('in a complete graph every node is one hop away, however many there are', () => {
+test("LinkHistory finds one-hop paths in a complete graph of 100,000 nodes without visiting every link", () => {
   const history = new LinkHistory(new CompleteGraph(100_000));
   expect(history.size).toBe(100_000);
   expect(Math.max(...history.hopsFrom(7).slice(0, 1_000))).toBe(1);
 });
 
-test('a percentile is a value that was measured', () => {
+test("percentile returns one of the input values without interpolating", () => {
   expect([0, 0.5, 0.9, 1].map((share) => percentile([1, 2, 3, 4], share))).toEqual([1, 2, 4, 4]);
 });
 
-test('of nothing there is no mean, no percentile and no distribution', () => {
+test("mean and percentile return NaN and distribution returns undefined for an empty list", () => {
   expect([mean([]), percentile([], 0.5)]).toEqual([Number.NaN, Number.NaN]);
   expect(distribution([])).toBeUndefined();
 });
 
-test('a distribution does not depend on the order of the values', () => {
+test("distribution does not depend on the order of the values", () => {
   expect(distribution([3, 1, 2])).toEqual(distribution([1, 2, 3]));
   expect(distribution([3, 1, 2])).toMatchObject({ mean: 2, min: 1, median: 2, max: 3 });
 });
 
-test('coverage tells when a share was there, and how it grew', () => {
+test("timeToFraction and coverageCurve compute coverage over time from delivery latencies", () => {
   const ages = [0, 30, 30, 30, 30];
   expect([0.1, 0.5, 0.51].map((share) => timeToShare(ages, share, 10))).toEqual([0, 30, undefined]);
   expect(coverageOver([...ages, 60, 60, 60, 60, 60], 10).fractions).toEqual([

@@ -1,21 +1,32 @@
+// Content-addressed storage for the blocks of shared files: chunks, metafiles and hash tree blocks.
+//
+// All blocks are stored in one append-only file of fixed-size slots (see volume.ts). Slots are grouped into pages,
+// which are the unit of caching. A new block goes into a page in memory and is written to the file shortly afterward.
+//
+// Invariant: the slots below `savedSlots` are in the file, and the page of every other used slot is in memory.
+
 import { CHUNK_BYTES } from '../../../core/files/blocks.js';
 import { isDiskFullError, PeersterError } from '../../../core/protocol/errors.js';
 import { OpenFile, writeFullySync } from './open-file.js';
 import { type Extent, PAGE_BYTES, PAGE_SLOTS, type Volume } from './volume.js';
 
-/** Ms that a block of a data directory may be in memory only. */
+/** Maximum delay before a new block is written to the data directory. */
 const SAVE_AFTER = 250;
-/** Ms until what could not be written is tried again: there may be room on the disk by then. */
+/** Delay before a failed write is retried, in case disk space has been freed. */
 const RETRY_AFTER = 1_000;
-/** Pages kept in memory for readers, and pages that may wait to be written. */
+/** Number of clean pages that are cached for readers. */
 const CACHED_PAGES = 4;
+/** Number of dirty pages at which the store applies backpressure. */
 const MAX_UNSAVED_PAGES = 12;
 
-/** What a store reports to its node, by `queueMicrotask`: what fails there ends the process, and is no error of who waits for a write. */
+/**
+ * Callbacks from the store to its node. They run in a microtask, so an exception in a callback crashes the process
+ * instead of rejecting an unrelated write.
+ */
 interface StoreCallbacks {
-  /** There is space again. */
+  /** Called when the store can accept blocks again after applying backpressure. */
   onRoom(): void;
-  /** The file cannot be written or read. */
+  /** Called when reading or writing the store's file fails. */
   onFailure(error: Error): void;
 }
 
@@ -23,27 +34,30 @@ const CLOSED = new Error('the node is closing');
 
 interface Page {
   readonly bytes: Buffer;
-  /** Resolves when `bytes` hold what the file holds; undefined where they do, or where the file is to hold what they do. */
+  /** Pending read of this page. Undefined if the page is already loaded or is dirty. */
   loading?: Promise<void> | undefined;
 }
 
 /**
- * The blocks of one node, by their hashes: chunks, metafiles and tree blocks. Its file has a slot for each, written from its beginning on; each is in memory
- * first, is written soon after, and is read back from its slot.
+ * Stores one node's blocks by hash, with a small page cache in front of the file.
  *
- * Memory is a few pages of slots, whatever the size of the file, and they are used again and again: what is read must be used in the same turn of the event
- * loop. What cannot be written stays in memory, and is written when somebody asks for it again.
+ * Page buffers are reused, so the bytes that `read` returns are valid only during the current event-loop iteration.
+ * Blocks that cannot be written stay in memory until a retry succeeds.
  */
 export class BlockStore {
-  /** Those in memory, the one that was used last at the end. All that are not saved are among them. */
+  /** Pages in memory by page number, ordered from least to most recently used. Includes all dirty pages. */
   private readonly pages = new Map<number, Page>();
-  /** Memory of evicted pages. */
+  /** Buffers of evicted pages, which are available for reuse. */
   private readonly freeBuffers: Buffer[] = [];
   private readonly file: OpenFile;
-  /** Slots that are taken, and how many of them the file has, from the first on. Both begin with a number of whole pages. */
+  /** Number of slots in use. At startup, the number is a multiple of the page size. */
   private slots: number;
+  /** Number of slots that have been written to the file, counted from the first slot. */
   private savedSlots: number;
-  /** One write at a time, as the system lets only one writer into a file anyway. */
+  /**
+   * The write in progress. Writes are serialized because the operating system allows only one writer per file at a time
+   * anyway.
+   */
   private writing: Promise<void> | undefined;
   private lastReadPage = -1;
   private saveTimer: NodeJS.Timeout | undefined;
@@ -58,19 +72,21 @@ export class BlockStore {
     this.savedSlots = volume.slots;
   }
 
-  /** False while too much waits to be written. */
+  /** Whether the store can accept more blocks. False while too many pages are waiting to be written. */
   get hasRoom(): boolean {
     return this.unsavedPages < MAX_UNSAVED_PAGES;
   }
 
-  /** Resolves once there is space. Rejects with DISK_FAILED. */
+  /** Resolves when the store can accept more blocks. Rejects with DISK_FAILED. */
   async waitForRoom(): Promise<void> {
     while (!this.hasRoom) await this.saveSlots((this.firstUnsavedPage + 1) * PAGE_SLOTS);
   }
 
   /**
-   * Resolves once all that was kept so far is in the files, so that a data directory has it whatever ends the node. Rejects with DISK_FAILED; it
-   * is kept in memory then, and tried again.
+   * Writes all blocks that have been added so far, so that they survive a process crash if the node has a data
+   * directory.
+   *
+   * @throws DISK_FAILED. The blocks stay in memory, and the write is retried later.
    */
   async save(): Promise<void> {
     clearTimeout(this.saveTimer);
@@ -84,14 +100,19 @@ export class BlockStore {
     }
   }
 
-  /** The same for a machine that loses its power. Nothing of a nameless store outlives its node. */
+  /**
+   * Writes all blocks and syncs them to disk, so that they survive a power failure. A temporary store is not synced.
+   */
   async sync(): Promise<void> {
     await this.save();
     const { journal } = this.volume;
     if (journal !== undefined) await Promise.all([this.file.sync(), journal.sync()]).catch(throwUnwritable);
   }
 
-  /** In which slots of the store these blocks are; undefined where one is not there. Without losses on the way nearly every part is one extent. */
+  /**
+   * Returns the locations of the given blocks, merging blocks in adjacent slots into one extent. Returns undefined if a
+   * block is missing. Without packet loss, blocks arrive in order and usually form a single extent.
+   */
   findExtents(hashes: Iterable<string>): readonly Extent[] | undefined {
     const extents: { slot: number; bytes: number }[] = [];
     for (const hash of hashes) {
@@ -104,11 +125,12 @@ export class BlockStore {
     return extents;
   }
 
-  /** -1 where the block is not there. */
+  /** Returns the size of a block in bytes, or -1 if the block is not stored. */
   lengthOf(hash: string): number {
     return this.volume.blocks.get(hash)?.bytes ?? -1;
   }
 
+  /** Adds a block to the store, unless a block with the same hash is already stored. */
   keep(hash: string, bytes: Uint8Array): void {
     const { blocks, journal } = this.volume;
     if (blocks.get(hash) !== undefined) return;
@@ -116,13 +138,17 @@ export class BlockStore {
     blocks.set(hash, { slot, bytes: bytes.length });
     const page = this.pages.get(pageOf(slot)) ?? this.addPage(pageOf(slot));
     page.bytes.set(bytes, (slot % PAGE_SLOTS) * CHUNK_BYTES);
-    if (this.slots % PAGE_SLOTS === 0) this.saveSlots(this.slots).catch(() => {}); // it was reported
+    // Write errors are reported through `onFailure`.
+    if (this.slots % PAGE_SLOTS === 0) this.saveSlots(this.slots).catch(() => {});
     if (journal === undefined) return;
     journal.append(slot, bytes.length, hash);
     this.saveAfter(SAVE_AFTER);
   }
 
-  /** The block if it is in memory; else it is given to `onRead`, undefined if it is not there or cannot be read. */
+  /**
+   * Returns the block if it is in memory. Otherwise, returns undefined and later calls `onRead` with the block, or with
+   * undefined if the block is missing or unreadable.
+   */
   read(hash: string, onRead: (bytes: Uint8Array | undefined) => void): Uint8Array | undefined {
     const block = this.volume.blocks.get(hash);
     const bytes = block && this.peek(block);
@@ -133,8 +159,10 @@ export class BlockStore {
   }
 
   /**
-   * Copies what stands from byte `from` of a slot on into `target`: the block, and those in the slots after it. For long reads: no page is kept in memory for
-   * them. Throws DISK_FAILED.
+   * Fills `target` with the data that starts at byte `from` of a slot and continues through the following slots. This
+   * method is meant for bulk reads and does not add pages to the cache.
+   *
+   * @throws DISK_FAILED
    */
   async copy(slot: number, from: number, target: Buffer): Promise<void> {
     for (let done = 0; done < target.length; ) {
@@ -148,7 +176,10 @@ export class BlockStore {
     }
   }
 
-  /** Writes at once what must outlive the node. Resolves when its files are closed, and no read or write is pending. */
+  /**
+   * Synchronously writes any unsaved blocks of a persistent store, then closes the file. Resolves when all pending I/O
+   * has finished.
+   */
   close(): Promise<void> {
     const { journal, fd } = this.volume;
     this.isClosed = true;
@@ -158,7 +189,7 @@ export class BlockStore {
         writeFullySync(fd, this.unsavedBytes(from), from * CHUNK_BYTES);
       journal?.save();
     } catch {
-      // Too late to report it: missing blocks are downloaded again.
+      // It is too late to report the error. Missing blocks will be downloaded again.
     }
     journal?.close();
     return this.file.close();
@@ -172,7 +203,7 @@ export class BlockStore {
     return Math.ceil(this.slots / PAGE_SLOTS) - this.firstUnsavedPage;
   }
 
-  /** What fails is reported to the node. */
+  /** Schedules a save unless one is already scheduled. Errors are reported through `onFailure`. */
   private saveAfter(ms: number): void {
     if (!this.isClosed) this.saveTimer ??= setTimeout(() => void this.save().catch(() => {}), ms).unref();
   }
@@ -183,14 +214,14 @@ export class BlockStore {
     queueMicrotask(() => this.callbacks.onFailure(error));
   }
 
-  /** Resolves once the file has all slots before this one. Rejects with DISK_FAILED. */
+  /** Writes all slots below `end` to the file. Rejects with DISK_FAILED. */
   private async saveSlots(end: number): Promise<void> {
     while (this.savedSlots < end && !this.isClosed)
       await (this.writing ??= this.writePage().finally(() => (this.writing = undefined)));
     if (this.isClosed) throwUnwritable(CLOSED);
   }
 
-  /** Writes the first page that is not saved, or what there is of it. Rejects with DISK_FAILED. */
+  /** Writes the unsaved slots of the first dirty page. Rejects with DISK_FAILED. */
   private async writePage(): Promise<void> {
     const from = this.savedSlots;
     const end = this.endOfWrite(from);
@@ -204,7 +235,7 @@ export class BlockStore {
     if (!hasRoom && this.hasRoom) queueMicrotask(() => this.callbacks.onRoom());
   }
 
-  /** The slot after those that are written together with this one. */
+  /** Returns the exclusive end of a write that starts at `slot`. A write never crosses a page boundary. */
   private endOfWrite(slot: number): number {
     return Math.min(this.slots, (pageOf(slot) + 1) * PAGE_SLOTS);
   }
@@ -217,7 +248,10 @@ export class BlockStore {
     );
   }
 
-  /** The block if it is in memory. Files are mostly read in order, and the disk takes longer than its reader: the next page is read ahead. */
+  /**
+   * Returns the block if its page is in memory. Also prefetches the next page, because files are usually read
+   * sequentially and the disk is slower than the reader.
+   */
   private peek({ slot, bytes }: Extent): Uint8Array | undefined {
     const number = pageOf(slot);
     const page = this.pages.get(number);
@@ -233,7 +267,7 @@ export class BlockStore {
     return page.bytes.subarray(from, from + bytes);
   }
 
-  /** Resolves once a page is in memory, or cannot be read. */
+  /** Loads a page into memory. The promise also resolves if the read fails, in which case the page is not cached. */
   private async load(number: number): Promise<void> {
     const known = this.pages.get(number);
     if (known !== undefined) return known.loading;
@@ -252,7 +286,10 @@ export class BlockStore {
     return page;
   }
 
-  /** Gives up the pages that were used least of late, if there are too many. Their memory is reused only after this turn: its readers may still use it. */
+  /**
+   * Evicts the least recently used clean pages if the cache is over its limit. Their buffers are not reused until the
+   * end of the event-loop iteration, because readers may still refer to them.
+   */
   private evictPages(): void {
     for (const [number, { bytes, loading }] of this.pages) {
       if (this.pages.size <= CACHED_PAGES + this.unsavedPages) return;
@@ -263,7 +300,7 @@ export class BlockStore {
   }
 }
 
-/** The page that a slot is in. */
+/** Returns the number of the page that contains a slot. */
 function pageOf(slot: number): number {
   return Math.floor(slot / PAGE_SLOTS);
 }

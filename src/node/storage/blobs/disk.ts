@@ -1,3 +1,6 @@
+// The file system side of file sharing. The core decides which blocks to fetch and serve. This file stores the blocks,
+// reads shared files from the shared directory, and writes completed downloads to the downloads directory.
+
 import { openSync, rmSync } from 'node:fs';
 import { readdir, realpath, rename } from 'node:fs/promises';
 import { basename, dirname, isAbsolute, join, relative, resolve, sep } from 'node:path';
@@ -15,21 +18,28 @@ import { sha256 } from './sha256.js';
 import { indexBytes, indexFile, readStoredFile } from './stored-file.js';
 import { type Extent, openTemporaryVolume, type Volume } from './volume.js';
 
-/** Runs an input of a node's files as one step of the node; nothing happens once the node is closing. */
+/** Runs a callback on the node's file-sharing state as one step of the node. */
 type FilesCommand = <T>(act: (files: FileSharing) => T) => T;
 
-/** The disk of a node: the store of its blocks, and the directories of its user. A nameless store is opened when it is first needed. */
+/**
+ * Gives a node access to its block store and to the user's shared and downloads directories. If the node has no data
+ * directory, a temporary block store is opened on first use.
+ */
 export class Disk implements FileHost, FileControl {
   readonly sha256 = sha256;
   private openedStore: BlockStore | undefined;
-  /** Files that downloads are making, by the downloads' ids. */
+  /** Output files of the running downloads, by download ID. */
   private readonly writers = new Map<number, DownloadWriter>();
   private isClosed = false;
 
-  /** `command` throws CLOSED once the node is closing, and INVALID_STATE while it is paused; `commandOrDefer` waits until it resumes. */
+  /**
+   * @param command Runs a step immediately. Throws CLOSED if the node is closing and INVALID_STATE if the node is
+   *   paused.
+   * @param commandOrDefer Runs a step immediately, or defers the step until a paused node resumes.
+   */
   constructor(
     private readonly directories: Directories,
-    /** Of what the data directory holds, where there is one. */
+    /** The blocks in the data directory, or undefined if the node has no data directory. */
     volume: Volume | undefined,
     private readonly command: FilesCommand,
     private readonly commandOrDefer: (act: (files: FileSharing) => void) => void,
@@ -93,7 +103,7 @@ export class Disk implements FileHost, FileControl {
     return readStoredFile(this.store, metahash);
   }
 
-  /** Resolves when the store is closed, and a data directory free for another node. */
+  /** Discards unfinished downloads and closes the block store, which releases the lock on the data directory. */
   async close(): Promise<void> {
     this.isClosed = true;
     for (const id of this.writers.keys()) this.abandon(id);
@@ -126,19 +136,19 @@ export class Disk implements FileHost, FileControl {
   }
 }
 
-/** Bytes written at a time. */
+/** Size of each write to a download's output file. */
 const WRITE_BYTES = 524_288;
 
 /**
- * The file that a download makes. It grows while chunks still come, beside the directory and under a name of its own; in the directory it appears at
- * once and whole.
+ * Writes the output file of a download. Chunks are written to a temporary file next to the downloads directory as they
+ * arrive. The finished file is then renamed into the directory, so users never see a partial file there.
  */
 export class DownloadWriter {
   private readonly path: string;
   private file: OpenFile | undefined;
   private size = 0;
   private isDiscarded = false;
-  /** Everything that was to be written so far; rejects once something of it could not be. */
+  /** Promise for all writes queued so far. Rejects if any of the writes fails. */
   private copied = Promise.resolve();
   private buffer: Buffer | undefined;
 
@@ -149,13 +159,18 @@ export class DownloadWriter {
     this.path = makePartialPath(dirname(directory));
   }
 
-  /** Writes chunks that are in the store to where they belong, `at` bytes from the beginning. Errors are thrown by `finish`. */
+  /** Queues a copy of stored chunks to byte offset `at` of the output file. Errors are reported by `finish`. */
   write(at: number, keys: readonly string[]): void {
     this.copied = this.copied.then(() => this.copy(at, keys));
-    this.copied.catch(() => {}); // `finish` throws it
+    this.copied.catch(() => {}); // Avoid an unhandled rejection. `finish` reports the error.
   }
 
-  /** Puts the file into the directory, in the place of one of the same name. Returns its bytes. Throws DISK_FAILED; nothing is left then. */
+  /**
+   * Moves the completed file into the downloads directory, replacing any file with the same name.
+   *
+   * @returns The size of the file, in bytes.
+   * @throws DISK_FAILED, after removing the temporary file.
+   */
   async finish(name: string): Promise<number> {
     try {
       await this.copied;
@@ -168,7 +183,7 @@ export class DownloadWriter {
     }
   }
 
-  /** Gives the file up and removes it. */
+  /** Aborts the download and deletes the temporary file. */
   discard(): void {
     this.isDiscarded = true;
     rmSync(this.path, { force: true });
@@ -213,7 +228,7 @@ function throwMissing(): never {
   throw new Error('a chunk is missing from the chunk store');
 }
 
-/** Another program may have removed the directory meanwhile. */
+/** Moves a file into a directory, recreating the directory if another program has removed it. */
 async function renameInto(file: string, directory: string, name: string): Promise<void> {
   try {
     await rename(file, join(directory, name));
@@ -224,13 +239,16 @@ async function renameInto(file: string, directory: string, name: string): Promis
   }
 }
 
-/** The directories of a node. */
+/** The directories that a node reads and writes. */
 export interface Directories {
-  /** The files that may be shared; by default `_SharedFiles` under the working directory. */
+  /** Directory that contains the files that can be shared. Defaults to `_SharedFiles` in the working directory. */
   readonly shared: string;
-  /** Where downloads are saved; `_Downloads` likewise. */
+  /** Directory in which downloads are saved. Defaults to `_Downloads` in the working directory. */
   readonly downloads: string;
-  /** Where chunks are kept from one run to the next, by one node at a time; by default they are deleted with the node. */
+  /**
+   * Directory in which the log and the file chunks persist across restarts. Only one node can use the directory at a
+   * time. By default, nothing is persisted.
+   */
   readonly data?: string | undefined;
 }
 
@@ -243,14 +261,19 @@ export function resolveDirectories(directories: Partial<Directories>): Directori
   };
 }
 
-/** The file of this path under the directory, also where its name is spelled otherwise there (`findEquivalentName`). Throws INVALID_FILE for one that leads out of it, also by a link. */
+/**
+ * Resolves a relative path inside `directory`, also matching alternative spellings of the file name (see
+ * `findEquivalentName`).
+ *
+ * @throws INVALID_FILE if the path leads outside the directory, including through a symbolic link.
+ */
 export async function resolveUnder(directory: string, path: string): Promise<string> {
   const file = resolve(directory, path);
   if (path !== '' && !path.includes('\0') && !isAbsolute(path) && isUnder(directory, file)) {
     const [realDirectory, realFile] = await Promise.all([
       realpath(directory),
       realpath(file).catch(() => findFile(file)),
-    ]).catch(() => [directory, file] as const); // nothing to be read
+    ]).catch(() => [directory, file] as const); // The file does not exist. Opening it reports the error later.
     if (isUnder(realDirectory, realFile)) return realFile;
   }
   throw new PeersterError(
@@ -259,7 +282,7 @@ export async function resolveUnder(directory: string, path: string): Promise<str
   );
 }
 
-/** Rejects where there is none, or several. */
+/** Resolves a path whose names may be spelled differently on disk. Rejects if no file or several files match. */
 async function findFile(file: string): Promise<string> {
   const directory = await realpath(dirname(file)).catch(() => findFile(dirname(file)));
   return realpath(join(directory, findEquivalentName(basename(file), await readdir(directory)) ?? basename(file)));

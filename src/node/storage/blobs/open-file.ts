@@ -1,15 +1,16 @@
 import { close, fdatasync, read, write, writeSync } from 'node:fs';
 
 /**
- * A file that is closed only after its last pending read or write. Reads and writes wait in threads, and the number of a file that was closed
- * meanwhile may be that of the next one opened: what still waits would go there.
+ * Wraps a file descriptor and delays closing it until all pending I/O has finished. Reads and writes are queued in a
+ * thread pool. If the descriptor were closed early, its number could be reused and the queued operations would affect
+ * another file.
  */
 export class OpenFile {
   private readonly pending = new Set<Promise<void>>();
 
   constructor(private readonly fd: number) {}
 
-  /** Fills `target` from byte `at` on. Rejects where the file ends before. */
+  /** Fills `target` with the bytes at offset `at`. Rejects if the file is too short. */
   read(target: Buffer, at: number): Promise<void> {
     return this.track(async () => {
       const count = await call((done) => read(this.fd, target, 0, target.length, at, done));
@@ -17,7 +18,10 @@ export class OpenFile {
     });
   }
 
-  /** Writes all `bytes`, which must not change before: a disk that is nearly full takes a part of them, and only the next write says why. */
+  /**
+   * Writes all of `bytes` at offset `at`. The caller must not modify `bytes` until the write completes. Short writes
+   * are continued because a nearly full disk accepts part of the data and reports the error only on the next write.
+   */
   write(bytes: Buffer, at: number): Promise<void> {
     return this.track(async () => {
       for (let from = 0; from < bytes.length; )
@@ -25,14 +29,17 @@ export class OpenFile {
     });
   }
 
-  /** Resolves once what was written before is on the disk, whatever happens to the machine. */
+  /** Flushes completed writes to disk with fdatasync, so that they survive a power failure. */
   sync(): Promise<void> {
     return this.track(async () => void (await call((done) => fdatasync(this.fd, done))));
   }
 
-  /** Resolves when it is closed and nothing more comes. To be called once, and nothing after it. */
+  /**
+   * Closes the file after all pending I/O has finished. Call this method only once, and do not use the file afterward.
+   */
   async close(): Promise<void> {
-    while (this.pending.size > 0) await Promise.allSettled(this.pending); // who waited for a write may sync it now
+    // Loop because a caller may start a sync when its write completes.
+    while (this.pending.size > 0) await Promise.allSettled(this.pending);
     await call((done) => close(this.fd, () => done(null)));
   }
 
@@ -51,7 +58,7 @@ function call(start: (done: (error: Error | null, count?: number) => void) => vo
   );
 }
 
-/** Writes at once. Throws what the system throws. */
+/** Synchronously writes all of `bytes` at offset `at`. File system errors propagate to the caller. */
 export function writeFullySync(fd: number, bytes: Buffer, at: number): void {
   for (let done = 0; done < bytes.length; ) done += writeSync(fd, bytes, done, bytes.length - done, at + done);
 }

@@ -3,6 +3,6 @@ import { createHash } from 'node:crypto';
 
 /** SHA-256 from node:crypto, which is faster than the portable implementation in src/core/hashing. */
 export function sha256(bytes: Uint8Array): Uint8Array {
-  if ('hash' in crypto) return crypto.hash('sha256', bytes, 'buffer'); // since Node 20.12
+  if ('hash' in crypto) return crypto.hash('sha256', bytes, 'buffer'); // crypto.hash requires Node.js 20.12 or later.
   return createHash('sha256').update(bytes).digest();
 }

@@ -1,4 +1,5 @@
-// Files in the store: a shared file is copied into it, block by block with its metafile, and read back from there.
+// Copies files into and out of the block store. Sharing a file stores its chunks and its metafile, so the node can keep
+// serving the file after the original is changed or deleted.
 import { constants, statSync } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import { sanitizeFileName } from '../../../core/files/base-name.js';
@@ -11,10 +12,10 @@ import { LIMITS } from '../../../core/protocol/limits.js';
 import type { BlockStore } from './block-store.js';
 import { sha256 } from './sha256.js';
 
-/** Bytes of a piece for a reader. */
+/** Size of the pieces in which a stored file is streamed to a reader. */
 const PIECE_BYTES = 65_536;
 
-/** A file whose blocks are in the store, in pieces of 64 KiB, but for the last one. Throws DISK_FAILED, CORRUPT_FILE. */
+/** Streams a stored file in 64 KiB pieces. The last piece may be shorter. Throws DISK_FAILED or CORRUPT_FILE. */
 export function readStoredFile(store: BlockStore, metahash: string): AsyncGenerator<Buffer> {
   return resizePieces(readExtents(store, metahash), PIECE_BYTES);
 }
@@ -34,7 +35,7 @@ async function* readExtents(store: BlockStore, metahash: string): AsyncGenerator
   }
 }
 
-/** The same bytes in pieces of `pieceBytes`, but for the last one. */
+/** Regroups a byte stream into pieces of `pieceBytes` bytes. The last piece may be shorter. */
 export async function* resizePieces(chunks: AsyncIterable<Uint8Array>, pieceBytes: number): AsyncGenerator<Buffer> {
   let piece = Buffer.allocUnsafe(pieceBytes);
   let used = 0;
@@ -64,18 +65,24 @@ function throwMissing(): never {
   throw new PeersterError('DISK_FAILED', 'cannot read a chunk from the chunk store');
 }
 
-/** Another text after each change of a file. Throws what the system throws. */
+/**
+ * Returns a string that changes whenever the file is modified or replaced. File system errors propagate to the caller.
+ */
 export function fileVersion(path: string): string {
   const { mtimeMs, size, ino } = statSync(path);
   return `${mtimeMs} ${size} ${ino}`;
 }
 
-/** Bytes read at a time. */
+/** Size of each read from a file that is being shared. */
 const READ_BYTES = 128 * CHUNK_BYTES;
 
 /**
- * Copies a file into the store, with its metafile. `file`: its full path. Throws UNKNOWN_FILE, INVALID_FILE (empty, too large, no file),
- * UNREADABLE_FILE, FILE_CHANGED, DISK_FAILED.
+ * Copies a file into the store and builds its metafile.
+ *
+ * @param file Absolute path of the file.
+ * @param path Path that the user specified, which determines the shared name and appears in error messages.
+ * @throws UNKNOWN_FILE, UNREADABLE_FILE, FILE_CHANGED, DISK_FAILED, or INVALID_FILE if the file is empty, too large or
+ *   not a regular file.
  */
 export async function indexFile(store: BlockStore, file: string, path: string): Promise<SharedFile> {
   const handle = await openFile(file, path);
@@ -95,7 +102,12 @@ export async function indexFile(store: BlockStore, file: string, path: string): 
   }
 }
 
-/** Copies bytes into the store, with their metafile. A data directory has them then, whatever ends the node or the machine. Throws INVALID_FILE, DISK_FAILED. */
+/**
+ * Copies a byte stream into the store and builds its metafile. If the node has a data directory, the blocks are synced
+ * to disk before the promise resolves.
+ *
+ * @throws INVALID_FILE or DISK_FAILED.
+ */
 export async function indexBytes(
   store: BlockStore,
   name: string,
@@ -128,8 +140,11 @@ function checkSize(name: string, size: number): void {
 }
 
 /**
- * Opens a file to be read. `path`: what its user calls it. Throws UNKNOWN_FILE, UNREADABLE_FILE, and INVALID_FILE for what is none. Does not wait
- * for somebody to write into a FIFO: that could be for ever, and a node does not end before.
+ * Opens a regular file for reading. The file is opened in non-blocking mode, because opening a FIFO could otherwise
+ * block forever and prevent the node from exiting.
+ *
+ * @param path Path that the user specified, for error messages.
+ * @throws UNKNOWN_FILE, UNREADABLE_FILE, or INVALID_FILE if the file is not a regular file.
  */
 export async function openFile(file: string, path: string): Promise<FileHandle> {
   const handle = await openAtOnce(file, path);

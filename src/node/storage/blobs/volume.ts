@@ -1,4 +1,8 @@
-// The file in which a store keeps its blocks, and the journal that says where each one is: that of a data directory is there again after a restart.
+// The on-disk layout of a block store.
+//
+// A volume is a file of fixed-size slots, each of which holds one block, and an in-memory index from hash to slot. A
+// persistent volume also has a journal, from which the index is rebuilt after a restart. A temporary volume has no
+// journal and disappears with its process.
 import { closeSync, constants, fstatSync, ftruncateSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -10,37 +14,47 @@ import { openLocked } from '../open-locked.js';
 import { OpenFile, writeFullySync } from './open-file.js';
 import { sha256 } from './sha256.js';
 
-/** The file in which a store keeps its blocks. */
+/** The open file and the index that back a block store. */
 export interface Volume {
-  /** Of the file of slots. While it is open, a data directory is this node's alone. */
+  /**
+   * Descriptor of the slot file. For a persistent volume, this descriptor also holds the exclusive lock on the data
+   * directory.
+   */
   readonly fd: number;
   readonly blocks: BlockIndex;
-  /** How many slots are taken: a number of whole pages, since each run begins with a page of its own. */
+  /**
+   * Number of slots that earlier runs have used. The number is rounded up to whole pages because each run starts a new
+   * page.
+   */
   readonly slots: number;
-  /** Where the slots of this run are noted; undefined where nothing outlives the node. */
+  /** Journal that records the blocks added in this run. Undefined for a temporary volume. */
   readonly journal: Journal | undefined;
 }
 
-/** A block, or blocks that follow one another in the store as they do in their file: these are read as one. */
+/** A block, or a run of consecutive blocks that can be read in one operation. */
 export interface Extent {
-  /** The slot of the first. */
+  /** Slot of the first block. */
   readonly slot: number;
   readonly bytes: number;
 }
 
-/** 32-bit words of a hash, and of an entry of the index: the hash, the slot of its block plus one, and the bytes. */
+/** Size of a hash, in 32-bit words. */
 const HASH_WORDS = HASH_BYTES / 4;
+/**
+ * Size of an index entry, in 32-bit words. An entry contains the hash, the slot number plus one, and the block size.
+ */
 const ENTRY_WORDS = HASH_WORDS + 2;
 
 /**
- * Where the blocks in a file are, by their hashes (64 hex digits): a hash table in an array of numbers, 50 to 110 bytes a block. A Map ends at 2^24 entries,
- * which are 128 GiB of chunks, and the memory for its keys long before.
+ * Maps block hashes (64 hex digits) to their locations, using 50 to 110 bytes per block. The index is a hash table in a
+ * typed array because a `Map` is limited to 2^24 entries (128 GiB of chunks), and its string keys would exhaust the
+ * heap much earlier.
  */
 class BlockIndex {
-  /** Each entry stands in the first free place from the one that its hash names; 0 in the place of its slot: free. */
+  /** Open-addressing table with linear probing. An entry whose slot field is 0 is empty. */
   private entries = new Uint32Array(1_024 * ENTRY_WORDS);
   private count = 0;
-  /** The entry that is looked for, or comes next. */
+  /** Scratch space for the entry that is being looked up or inserted. */
   private readonly wanted = new Uint32Array(ENTRY_WORDS);
   private readonly wantedHash = Buffer.from(this.wanted.buffer, 0, HASH_BYTES);
 
@@ -60,7 +74,9 @@ class BlockIndex {
     if (this.count * ENTRY_WORDS > 0.75 * this.entries.length) this.grow();
   }
 
-  /** Where the entry with the same hash begins, or would begin. */
+  /**
+   * Returns the array offset of the entry with the given hash, or of the empty entry where the hash would be inserted.
+   */
   private find(wanted: Uint32Array): number {
     const { entries } = this;
     let at = ((wanted[0] as number) * ENTRY_WORDS) % entries.length;
@@ -78,13 +94,16 @@ class BlockIndex {
   }
 }
 
-/** Compared word by word, which takes a tenth of a call of `Buffer.compare`. */
+/** Compares the hash of an entry word by word, which is ten times faster than calling `Buffer.compare`. */
 function hasHash(entries: Uint32Array, at: number, wanted: Uint32Array): boolean {
   for (let word = 0; word < HASH_WORDS; word++) if (entries[at + word] !== wanted[word]) return false;
   return true;
 }
 
-/** A file without a name where the system has such: whatever ends the node, nothing of it stays behind. Throws DISK_FAILED. */
+/**
+ * Creates a volume in a temporary file. If the platform allows it, the file is unlinked immediately, so nothing is left
+ * behind even after a crash. Throws DISK_FAILED.
+ */
 export function openTemporaryVolume(): Volume {
   try {
     const directory = mkdtempSync(join(tmpdir(), 'peerster-'));
@@ -96,7 +115,9 @@ export function openTemporaryVolume(): Volume {
   }
 }
 
-/** Where an open file cannot be removed, it goes when the process ends. */
+/**
+ * Removes a directory. On platforms that cannot delete an open file, the directory is removed when the process exits.
+ */
 function removeDirectory(directory: string): void {
   try {
     rmSync(directory, { recursive: true });
@@ -105,22 +126,33 @@ function removeDirectory(directory: string): void {
   }
 }
 
-/** Slots that are read and written together: 512 KiB. Each costs two visits to another thread, which smaller ones would spend their time with. */
+/**
+ * Number of slots in a page (512 KiB), the unit of reads and writes. Each operation costs a round trip to the thread
+ * pool, which would dominate with smaller pages.
+ */
 export const PAGE_SLOTS = 64;
 export const PAGE_BYTES = PAGE_SLOTS * CHUNK_BYTES;
 
-/** A slot's number (4 bytes), the bytes of the block in it (2), both big-endian, and its hash. */
+/**
+ * Size of a journal record: the slot number (4 bytes, big-endian), the block size (2 bytes, big-endian) and the hash.
+ */
 const RECORD_BYTES = 4 + 2 + HASH_BYTES;
 
-/** The list of the blocks of a data directory, to which those of this run are added. Only a block's hash shows whether its record is true. */
+/**
+ * An append-only list of the blocks in a data directory. A record can be written before its block, so the record is
+ * trusted only if the block matches the recorded hash.
+ */
 class Journal {
   private readonly fd: number;
   private readonly file: OpenFile;
   private unsaved: Buffer[] = [];
-  /** Bytes of the records that the file has for certain. A torn one may follow, left by a full disk or a crash: it is written over. */
+  /**
+   * Total size of the complete records in the file. A torn record from a crash or a full disk may follow, and the next
+   * save overwrites it.
+   */
   private savedBytes: number;
 
-  /** Throws what the system throws. */
+  /** Opens or creates the journal file. File system errors propagate to the caller. */
   constructor(path: string) {
     this.fd = openSync(path, constants.O_RDWR | constants.O_CREAT, 0o600);
     this.file = new OpenFile(this.fd);
@@ -128,7 +160,7 @@ class Journal {
     this.savedBytes = size - (size % RECORD_BYTES);
   }
 
-  /** To be written by the next `save`. */
+  /** Buffers a record until the next call to `save`. */
   append(slot: number, length: number, hash: string): void {
     const record = Buffer.allocUnsafe(RECORD_BYTES);
     record.writeUInt32BE(slot);
@@ -137,7 +169,10 @@ class Journal {
     this.unsaved.push(record);
   }
 
-  /** At once: a second of a quick download is some 500 KB of it. Throws what the system throws; the next call tries again. */
+  /**
+   * Writes the buffered records. The write is synchronous because even a fast download produces only about 500 KB of
+   * records per second. If the write throws, the next call retries it.
+   */
   save(): void {
     const records = Buffer.concat(this.unsaved);
     writeFullySync(this.fd, records, this.savedBytes);
@@ -145,7 +180,7 @@ class Journal {
     this.unsaved = [];
   }
 
-  /** Resolves once what was written is on the disk, whatever happens to the machine. */
+  /** Syncs the written records to disk, so that they survive a power failure. */
   sync(): Promise<void> {
     return this.file.sync();
   }
@@ -156,8 +191,10 @@ class Journal {
 }
 
 /**
- * The blocks in a directory that outlives its node: `chunks`, a file of slots, and `chunks.index`, the list of their contents. After a crash
- * the two may disagree: each block is hashed again, and those with another hash are left out. Throws DISK_FAILED.
+ * Locks a data directory and opens its volume, which consists of the slot file `chunks` and the journal `chunks.index`.
+ * The two files can disagree after a crash, so every block is hashed again and mismatched blocks are ignored.
+ *
+ * @throws DISK_FAILED, for example if another node is using the directory.
  */
 export async function openDataDirectory(directory: string): Promise<Volume> {
   try {
@@ -178,14 +215,17 @@ export async function openDataDirectory(directory: string): Promise<Volume> {
   }
 }
 
-/** A directory of the host in a container, or one that root has made, belongs to somebody else than the node runs as. */
+/**
+ * Returns a hint for permission errors, which are common if the directory is mounted into a container or was created by
+ * root.
+ */
 function adviceFor({ code }: NodeJS.ErrnoException): string {
   return code === 'EACCES'
     ? `; the node runs as user ${process.getuid?.()}, which needs write access to the directory`
     : '';
 }
 
-/** `fd`: of the file of slots; closed where this fails. */
+/** Opens the journal and rebuilds the block index. Closes `fd`, the descriptor of the slot file, on failure. */
 async function openVolume(directory: string, fd: number): Promise<Volume> {
   const path = join(directory, 'chunks.index');
   let journal: Journal | undefined;
@@ -193,7 +233,7 @@ async function openVolume(directory: string, fd: number): Promise<Volume> {
     journal = new Journal(path);
     const { size } = fstatSync(fd);
     const pages = Math.ceil(size / PAGE_BYTES);
-    ftruncateSync(fd, pages * PAGE_BYTES); // whole pages, as they are read
+    ftruncateSync(fd, pages * PAGE_BYTES); // Pad the file to whole pages because reads always cover a whole page.
     return { fd, blocks: await verifyBlocks(fd, readFileSync(path), size), slots: pages * PAGE_SLOTS, journal };
   } catch (error) {
     journal?.close();
@@ -202,13 +242,14 @@ async function openVolume(directory: string, fd: number): Promise<Volume> {
   }
 }
 
-/** The blocks whose hashes match their records. `journal`: an incomplete last record is left out. */
+/** Builds an index of the blocks that match the hashes in their journal records. A torn final record is ignored. */
 async function verifyBlocks(fd: number, journal: Buffer, size: number): Promise<BlockIndex> {
   const blocks = new BlockIndex();
   const file = new OpenFile(fd);
   const page = Buffer.alloc(PAGE_BYTES);
   let number = -1;
-  // They are in the order of their slots, unless a machine lost the end of `chunks` with its power: a page is then read twice.
+  // Records are normally in slot order, so each page is read once. A page can be read twice if a power failure
+  // truncated `chunks`.
   for (let record = 0; record + RECORD_BYTES <= journal.length; record += RECORD_BYTES) {
     const [slot, bytes] = [journal.readUInt32BE(record), journal.readUInt16BE(record + 4)];
     const hash = journal.toString('hex', record + 6, record + RECORD_BYTES);

@@ -1,6 +1,9 @@
-// A backup of a data directory: what its node cannot get again from its peers, in the same places, and the checksums of these files as sha256sum writes them.
-// The node may be running: the files of a log only grow, so a copy is the log of a moment, as a crash would have left it. Whoever starts from one sees
-// that it is a copy (`LogFile.identity`), and begins a new incarnation.
+// Backs up and restores a data directory.
+//
+// A backup contains the files that the node cannot recover from its peers, in the same layout, and a checksum file in
+// `sha256sum` format. The node can keep running during a backup. Log segments are append-only, so a copy is equivalent
+// to the log after a crash. A node that starts from a backup detects the copy through `LogFile.identity` and starts a
+// new incarnation.
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { toHex } from '../../../core/hashing/hash.js';
@@ -11,19 +14,22 @@ import { createFile, replaceFile } from '../partial-files.js';
 import { DirectoryDisk, logDirectory, openLogDirectory, replaceLog } from './directory-disk.js';
 import { listSegments, segmentName } from './segment.js';
 
-/** Is written last: without it a backup is not whole. */
+/** Name of the checksum file. The file is written last, so a backup without this file is incomplete. */
 const SUMS = 'SHA256SUMS';
-/** The log, the key that signs, and the certificates of a node that has them in its data directory, as in a container. */
+/** Matches the files to back up: the log segments, the signing key and any TLS files in the data directory. */
 const PARTS = /^(log\/\d{8,}\.segment|sign-key\.pem|tls\/\w[\w.-]*)$/;
 
-/** Copies a data directory to `backup`, which must not exist. Throws what the system throws, and leaves nothing of the copy then. */
+/**
+ * Copies a data directory to the new directory `backup`. If the copy fails, removes the partial backup and throws the
+ * error.
+ */
 export function writeBackup(dataDirectory: string, backup: string): void {
   ensureDirectory(dirname(backup));
   mkdirSync(backup, { mode: 0o700 });
   try {
     const sums: string[] = [];
     for (const name of listParts(dataDirectory)) {
-      if (!existsSync(join(dataDirectory, name))) break; // a running node removes the oldest messages
+      if (!existsSync(join(dataDirectory, name))) break; // A running node may have just deleted its oldest segments.
       const bytes = readFileSync(join(dataDirectory, name));
       writeNew(join(backup, name), bytes);
       sums.push(`${toHex(sha256(bytes))}  ${name}\n`);
@@ -35,7 +41,7 @@ export function writeBackup(dataDirectory: string, backup: string): void {
   }
 }
 
-/** The log comes last, its newest file first. */
+/** Lists the files to back up. The log segments come last, ordered from newest to oldest. */
 function listParts(dataDirectory: string): string[] {
   const certificates = existsSync(join(dataDirectory, 'tls'))
     ? readdirSync(join(dataDirectory, 'tls'), { withFileTypes: true })
@@ -58,12 +64,15 @@ function writeNew(path: string, contents: Uint8Array | string): void {
   }
 }
 
-/** Whether a directory is a backup that no node has been started with. */
+/** Returns whether a directory is a backup that no node has used as its data directory yet. */
 export function isBackup(directory: string): boolean {
   return existsSync(join(directory, SUMS)) && !existsSync(join(directory, 'chunks'));
 }
 
-/** Compares each file of a backup with its checksum. Returns their names. Throws an Error for one that is not as it was written. */
+/**
+ * Verifies the checksums of a backup and returns the names of its files. Throws if a file is missing, modified or
+ * unlisted.
+ */
 export function verifyBackup(backup: string): string[] {
   const lines = readFileSync(join(backup, SUMS), 'utf8').trimEnd().split('\n');
   const names = lines.map((line) => {
@@ -80,13 +89,16 @@ export function verifyBackup(backup: string): string[] {
 }
 
 /**
- * Makes a log of a backup that of a data directory, which must be this process's own, in the place of the one that is there. Keys that are there stay, unless
- * `isReplacing`. Throws as `verifyBackup` does, and what the system throws; the directory has its old log then.
+ * Replaces the log in a data directory with the log from a backup. The caller must hold the lock on the data directory.
+ *
+ * @param isReplacing Whether to overwrite existing keys and certificates.
+ * @throws An error if the backup fails verification or a write fails. The existing log is then left in place.
  */
 export async function restoreBackup(backup: string, dataDirectory: string, isReplacing: boolean): Promise<void> {
   const names = verifyBackup(backup);
-  openLogDirectory(dataDirectory); // one that was being replaced may have its log elsewhere
-  ensureDirectory(logDirectory(dataDirectory)); // while there is one, a start takes what is written now for incomplete
+  // Recover from an interrupted replacement, which may have left the log under another name.
+  openLogDirectory(dataDirectory);
+  ensureDirectory(logDirectory(dataDirectory)); // As long as `log` exists, a restart discards `log.new` as incomplete.
   await replaceLog(dataDirectory, () => {
     for (const name of names) {
       const bytes = readFileSync(join(backup, name));

@@ -1,3 +1,6 @@
+// Offline compaction of the log, which `peerster log compact` runs. Compaction copies the live records to a new log and
+// then replaces the old log.
+
 import { openLogDirectory, replaceLog } from './directory-disk.js';
 import type { LogDisk } from './log-disk.js';
 import { LogStore, type Retention } from './log-store.js';
@@ -6,15 +9,17 @@ import type { MessageRecord } from './records.js';
 
 interface CompactionOptions {
   readonly retention: Retention;
-  /** Called for each damaged part, which is left out. Without it, a damaged log throws. */
+  /** Called for each damaged range, which is then skipped. If this callback is omitted, damage causes an error. */
   readonly onDamage?: ((description: string) => void) | undefined;
   now(): number;
   random(): number;
 }
 
 /**
- * Writes the log of a data directory anew: without what newer records have replaced, and without what is not to be kept. The old one stays until the
- * new one is complete. The directory must be this process's own. Throws DISK_FAILED.
+ * Rewrites the log in a data directory without superseded records and without messages that exceed the retention
+ * limits. The old log is kept until the new log is complete. The caller must hold the lock on the data directory.
+ *
+ * @throws DISK_FAILED
  */
 export async function compactLog(dataDirectory: string, options: CompactionOptions): Promise<void> {
   const old = openLogDirectory(dataDirectory);
@@ -27,13 +32,16 @@ export async function compactLog(dataDirectory: string, options: CompactionOptio
   });
 }
 
-/** A log as it is written anew, from its first message on that is to be kept. */
+/** Copies the messages that it reads to a new log, starting with the first message within the retention period. */
 class LogCopy implements LogReader {
   private store: LogStore | undefined;
-  /** What is left out so far. */
+  /** The position and the next rumor IDs after the expired messages that have been skipped so far. */
   private before = new LogState();
   private readonly oldestTime: number;
-  /** The time of the last message: so segments have the age of what is in them. */
+  /**
+   * Timestamp of the last message read. The new store uses this as its clock, so that segments keep the age of their
+   * messages.
+   */
   private time = 0;
 
   constructor(
@@ -47,7 +55,9 @@ class LogCopy implements LogReader {
     this.before = new LogState(position, nextIds);
   }
 
-  /** Without route rumors: that their ids are taken is noted in the end. */
+  /**
+   * Copies a message unless it has expired. Route rumors are skipped, and `finish` records that their IDs are in use.
+   */
   onMessage(record: MessageRecord): void {
     const message = record.read();
     this.time = message.at;
@@ -55,7 +65,7 @@ class LogCopy implements LogReader {
     else if (message.text !== '') this.openStore().append(message);
   }
 
-  /** Rejects with DISK_FAILED. */
+  /** Waits until the messages copied so far are synced. Rejects with DISK_FAILED. */
   async save(): Promise<void> {
     const { store } = this;
     if (store === undefined) return;
@@ -65,7 +75,11 @@ class LogCopy implements LogReader {
     });
   }
 
-  /** `state`: of the old log at its end; `doubt`: why messages of it may be missing. */
+  /**
+   * Writes the final next IDs and the metadata of the old log, then closes the new log.
+   *
+   * @param dataLossReason The reason why the old log may be missing messages, if any.
+   */
   async finish({ nextIds, facts }: LogState, doubt: string | undefined): Promise<void> {
     const store = this.openStore();
     const written = store.nextIds;

@@ -1,3 +1,9 @@
+// Implements `LogDisk` on the real file system, and replaces a whole log atomically for compaction and restore.
+//
+// The log is in the `log` subdirectory of the data directory. A replacement is written to `log.new`. Then `log` is
+// renamed to `log.old`, and `log.new` is renamed to `log`. After a crash, `log.new` is therefore complete if `log` does
+// not exist.
+
 import {
   closeSync,
   constants,
@@ -17,17 +23,23 @@ import { OpenFile } from '../blobs/open-file.js';
 import { ensureDirectory } from '../ensure-directory.js';
 import type { LogDisk, LogFile, OnDone, Progress } from './log-disk.js';
 
-/** Where the log is in a node's data directory; where a compaction writes it anew; and where the old one is until the new one is in its place. */
+/**
+ * Subdirectories of the data directory for the current log, for a replacement that is being written, and for the
+ * replaced log.
+ */
 const DIRECTORIES = { log: 'log', written: 'log.new', old: 'log.old' } as const;
 
 export function logDirectory(dataDirectory: string, which: keyof typeof DIRECTORIES = 'log'): string {
   return join(dataDirectory, DIRECTORIES[which]);
 }
 
-/** Of a file that is not kept yet: nothing in it was ever reported as saved. */
+/** Suffix of a segment file that is not committed yet. No data in such a file has been reported as saved. */
 const NEW = '.new';
 
-/** The disk of the log in a data directory that is this process's own. A compaction that was interrupted is finished, or removed, as a new file is. */
+/**
+ * Opens the log directory for writing. Completes or rolls back an interrupted replacement, and deletes uncommitted
+ * segment files. The caller must hold the lock on the data directory.
+ */
 export function openLogDirectory(dataDirectory: string): DirectoryDisk {
   if (!existsSync(logDirectory(dataDirectory)) && existsSync(logDirectory(dataDirectory, 'written')))
     finishReplacing(dataDirectory);
@@ -39,8 +51,11 @@ export function openLogDirectory(dataDirectory: string): DirectoryDisk {
 }
 
 /**
- * Has a log written anew, and puts it in the place of the old one. Where `write` throws, nothing of the new one stays: its disk may be full. A file system
- * may do after a power cut what came later and not what came before: so nothing of the old log is removed until the new one has its name for good.
+ * Calls `write` to create a new log, then replaces the current log with the new log. If `write` throws, the partial log
+ * is deleted because it may have filled the disk.
+ *
+ * A file system can reorder operations across a power failure, so the old log is deleted only after the renames are
+ * synced.
  */
 export async function replaceLog(
   dataDirectory: string,
@@ -63,17 +78,17 @@ function finishReplacing(dataDirectory: string): void {
   renameSync(logDirectory(dataDirectory, 'written'), logDirectory(dataDirectory));
 }
 
-/** The directory of a log on this machine. It is made with its first file. */
+/** A `LogDisk` that is backed by a local directory. The directory is created together with its first file. */
 export class DirectoryDisk implements LogDisk {
-  /** Containers share it with their machine: it is of the kernel. */
+  /** The Linux kernel's boot ID, which containers share with their host. */
   readonly bootId = readProcFile('/proc/sys/kernel/random/boot_id').trim();
-  /** Called after each sync of a file, with its duration in ms. */
+  /** Called after each file sync with the duration of the sync, in milliseconds. */
   onSync: (ms: number) => void = () => {};
-  /** Read before the log is, which a running node may continue meanwhile. */
+  /** The progress marker. It is read before the log because a running node may extend both in the meantime. */
   readonly progress: Progress | undefined;
   private noting = Promise.resolve();
 
-  /** `isReadOnly`: for who only looks at the log of a running node. */
+  /** Opens a log directory. Set `isReadOnly` to inspect the log of a running node. */
   constructor(
     private readonly directory: string,
     private readonly options: { readonly isReadOnly: boolean } = { isReadOnly: false },
@@ -113,9 +128,13 @@ export class DirectoryDisk implements LogDisk {
       .then(onDone);
   }
 
-  /** Syncs the directory, and the one that it is in: it may be new, too. */
+  /**
+   * Renames a new file to its final name. Then syncs the log directory and its parent, because the log directory may
+   * also be new.
+   */
   private async giveName(path: string): Promise<void> {
-    if (existsSync(`${path}${NEW}`)) await rename(`${path}${NEW}`, path); // a node that was killed may have done it, and not synced it
+    // A node that was killed may have renamed the file without syncing the directory.
+    if (existsSync(`${path}${NEW}`)) await rename(`${path}${NEW}`, path);
     await syncDirectory(this.directory);
     await syncDirectory(join(this.directory, '..'));
   }
@@ -135,8 +154,9 @@ function listDirectory(path: string): readonly string[] {
 }
 
 /**
- * A directory in the data directory with one empty file, whose name says how far the log has come. Whoever copies a backup over a data directory writes over all
- * contents, and leaves the names: there are two then, and the higher one counts.
+ * Directory that contains the progress marker, an empty file whose name records how far the log has advanced. Copying a
+ * backup over the data directory overwrites file contents but keeps existing names. The directory then has two markers,
+ * and the higher values apply.
  */
 const PROGRESS = 'log.progress';
 
@@ -151,7 +171,7 @@ function readProgress(names: readonly string[]): Progress | undefined {
   };
 }
 
-/** Gives the file its new name, and removes what else is there. */
+/** Renames the progress marker to `name`, or creates the marker if there is none. Removes any other markers. */
 async function writeProgress(directory: string, name: string): Promise<void> {
   ensureDirectory(directory);
   const [first, ...others] = (await readdir(directory)).filter((each) => each !== name);
@@ -170,7 +190,8 @@ class DirectoryFile implements LogFile {
     private readonly onSync: (ms: number) => void,
   ) {
     const { ino, birthtimeNs, size } = fstatSync(fd, { bigint: true });
-    this.identity = `${ino}-${birthtimeNs}`; // the number alone may come again after the original was removed
+    // Include the birth time because the inode number can be reused after the original file is deleted.
+    this.identity = `${ino}-${birthtimeNs}`;
     this.size = Number(size);
     this.file = new OpenFile(fd);
   }
@@ -214,7 +235,7 @@ function syncDirectoryNow(directory: string): void {
   }
 }
 
-/** Windows cannot sync a directory, and need not. */
+/** Syncs the entries of a directory. Does nothing on Windows, which neither supports nor requires this. */
 async function syncDirectory(directory: string): Promise<void> {
   if (process.platform === 'win32') return;
   const handle = await open(directory);

@@ -1,64 +1,82 @@
-// What a log needs of a disk, so that tests can give it one that fails, and when its writes are safe from a power cut.
+// The disk interface that the log is written against, and the sync modes. The interface uses callbacks instead of
+// promises so that the emulator and the tests can substitute a deterministic disk that injects failures.
 import { invalidRequest } from '../../../core/protocol/errors.js';
 
-/** Called when a disk has done something: with the error where it failed. */
+/** Completion callback for a disk operation. Receives the error, or null on success. */
 export type OnDone = (error: Error | null) => void;
 
 /**
- * The directory of a log: on a real disk, or in the emulator what plays one. It is read at once, when a node starts, and written while the node
- * goes on. Calls without a callback throw what fails.
+ * The directory that contains a log's segment files, on a real or an emulated disk. Reads are synchronous and happen at
+ * startup. Writes are asynchronous. Methods without a callback report errors by throwing.
  */
 export interface LogDisk {
-  /** Another one after each start of the machine: what was written and not synced may be lost then. Empty where that is not known. */
+  /** Identifier that changes at each boot of the machine, when unsynced writes may have been lost. Empty if unknown. */
   readonly bootId: string;
-  /** The names of the files, of new ones only once they are kept. */
+  /** Returns the names of the files. A new file is listed under its name only after it is committed. */
   list(): readonly string[];
   open(name: string): LogFile;
-  /** Makes an empty file, which is gone at the next start unless it was kept. */
+  /** Creates an empty file. The file is deleted at the next start unless it is committed. */
   create(name: string): LogFile;
-  /** Gives a new file its name, for good; one that has it already keeps it. What was written before must be synced: so a file whose beginning cannot be read is always a damaged one. */
+  /**
+   * Durably gives a new file its final name. Committing a file twice is harmless. The caller must sync the file first,
+   * so that an unreadable header in a committed file always indicates corruption.
+   */
   keep(name: string, onDone: OnDone): void;
-  /** Removes a file for good: after `onDone` no crash brings it back. One that is not there any more is no error. */
+  /**
+   * Durably deletes a file, so that no crash after `onDone` can bring the file back. Deleting a missing file is not an
+   * error.
+   */
   remove(name: string, onDone: OnDone): void;
-  /** How far the log has come at least, as was noted beside its files: a backup that is copied over these does not take it away. */
+  /**
+   * A lower bound on how far the log has advanced. The value is stored outside the segments, so it survives copying a
+   * backup over them.
+   */
   readonly progress?: Progress | undefined;
-  /** Notes how far the saved log has come, for the next start. Where that fails, only an old backup is harder to recognize. */
+  /**
+   * Records how far the saved log has advanced. Errors are ignored because they only make an outdated backup harder to
+   * detect.
+   */
   noteProgress?(progress: Progress, onDone: () => void): void;
 }
 
-/** How far a log has come. */
+/** A high-water mark of a log. */
 export interface Progress {
-  /** The position after its last message. */
+  /** Position after the last message in the log. */
   readonly end: number;
-  /** The first id of its node that is free. */
+  /** The first rumor ID that the node has not used yet. */
   readonly nextOwnId: number;
 }
 
-/** A file that only grows. What was written is never written over, but with the same bytes. */
+/** An append-only file. Written bytes are only ever overwritten with identical bytes. */
 export interface LogFile {
-  /** Another one for a copy: so a log that was restored from a backup is recognized. */
+  /** Identifier that differs between a file and its copies, which reveals that a log was restored from a backup. */
   readonly identity: string;
-  /** In bytes, when it was opened. */
+  /** Size of the file when it was opened, in bytes. */
   readonly size: number;
-  /** Fills `target` from byte `at` on. */
+  /** Fills `target` with the bytes at offset `at`. */
   read(at: number, target: Uint8Array): void;
-  /** `bytes` stay as they are until `onDone`. After an error any part of them may be in the file. */
+  /**
+   * Writes `bytes` at offset `at`. The caller must not modify `bytes` before `onDone` is called. After an error, any
+   * part of the data may be in the file.
+   */
   write(at: number, bytes: Uint8Array, onDone: OnDone): void;
-  /** Everything written before the call is on the disk after it, whatever happens to the machine. */
+  /** Makes all completed writes durable, so that they survive a power failure. */
   sync(onDone: OnDone): void;
-  /** Once what was begun has ended. */
+  /** Closes the file after all pending operations have finished. */
   close(): void;
 }
 
 export const SYNC_MODES = ['always', 'interval'] as const;
 
 /**
- * When a message counts as saved. `always`: once it is synced, and survives a crash of the machine. `interval`: once it is written, and survives the end of
- * the process; the host calls `sync` every 100 ms.
+ * Determines when a message counts as saved.
+ *
+ * - `always`: after the message is synced, so that it survives a power failure.
+ * - `interval`: after the message is written, so that it survives a process crash. The host syncs every 100 ms.
  */
 export type SyncMode = (typeof SYNC_MODES)[number];
 
-/** Throws INVALID_REQUEST. */
+/** Parses the name of a sync mode. Throws INVALID_REQUEST if the name is unknown. */
 export function checkSyncMode(text: string): SyncMode {
   const mode = SYNC_MODES.find((each) => each === text);
   if (mode === undefined) throw invalidRequest(`invalid sync mode "${text}": must be ${SYNC_MODES.join(' or ')}`);

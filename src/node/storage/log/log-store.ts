@@ -1,3 +1,18 @@
+// The writer of a node's on-disk log, an append-only sequence of segment files with group commit.
+//
+// The log stores messages and metadata records (key-value pairs). Each segment starts with a snapshot of the metadata
+// and of each origin's next rumor ID, so retention can delete old segments without rewriting anything. Records that
+// arrive while the disk is busy form a group, which is written with one write and at most one sync. records.ts and
+// segment.ts define the format, and read-log.ts reads the log at startup.
+//
+// A record is "saved" when it is synced (sync mode `always`) or written (sync mode `interval`).
+//
+// The store is in one of three states:
+// - Healthy: groups are written in order, one at a time.
+// - Full (`full` is set): the disk has no space. Groups wait in memory until a retry succeeds.
+// - Failed (`failure` is set): any other disk error occurred. This state is permanent, because the contents of the disk
+//   are unknown after a failed sync.
+
 import { isDiskFullError, PeersterError } from '../../../core/protocol/errors.js';
 import type { LogDisk, LogFile, SyncMode } from './log-disk.js';
 import {
@@ -30,47 +45,60 @@ import { FILE_HEADER_BYTES, segmentName, writeFileHeader } from './segment.js';
 export interface LogStoreOptions {
   readonly sync: SyncMode;
   readonly retention: Retention;
-  /** Ms since 1970. */
+  /** Returns the wall-clock time, in milliseconds since the Unix epoch. */
   readonly now: () => number;
-  /** An integer, 0 to 2³²−1: so that nobody can send a text that looks like a record. */
+  /**
+   * Returns a random 32-bit unsigned integer. The value salts the checksums so that a message cannot be crafted to look
+   * like a record.
+   */
   random(): number;
 }
 
 const NO_FACTS: readonly Fact[] = [];
 
 /**
- * The log of a node on a disk. `append` and `setFact` only take note; `flush` writes. After the first error of the disk nothing more is
- * written, and nothing is reported as saved: what a failed sync has left on the disk cannot be known.
+ * Appends messages and metadata to a node's log on disk. `append` and `setMetadata` only buffer records, and `flush`
+ * starts writing them.
  *
- * Only a full disk is no such error: what was not written waits in memory, and the host tries again now and then (`flush`).
+ * After a disk error, the store writes nothing more and reports nothing more as saved. A full disk is the exception,
+ * because the host can retry the buffered writes with `flush(true)`.
  */
 export class LogStore {
   /**
-   * Why messages that were reported as saved may be missing, as a sentence for people; undefined where the log is certainly whole. The node
-   * then begins a new incarnation, and asks its peers which ids it has used. What it sets before the first message, `flush` or `close` is
-   * saved together with the first write; without that, the next start has the same doubt.
+   * Human-readable reason why messages that were reported as saved may be missing. Undefined if the log is known to be
+   * complete.
+   *
+   * If the reason is set, the node starts a new incarnation and asks its peers which rumor IDs it has used. Metadata
+   * that the node sets before the first `append` or `flush` is saved atomically with the first write. Until that write
+   * is saved, every start reports the same reason.
    */
   readonly doubt: string | undefined;
-  /** DISK_FAILED, once the disk has failed. */
+  /** A DISK_FAILED error if the disk has failed permanently. */
   failure: PeersterError | undefined;
-  /** DISK_FAILED, while the disk is full. */
+  /** A DISK_FAILED error while the disk is full. */
   full: PeersterError | undefined;
-  /** Called each time the disk was found to be full. */
+  /** Called each time that a write fails because the disk is full. */
   onFull: () => void = () => {};
-  /** Messages below this position are saved: they have it after every crash. Readers see no others. */
+  /**
+   * Position below which all messages are saved and keep their positions after a crash. Readers see only these
+   * messages.
+   */
   savedEnd = 0;
   private readonly state: LogState;
   private readonly segments: SegmentList;
-  /** What is to be written, in order. The first may be on its way. */
+  /** Groups that are waiting to be written, in order. The first group may be in flight. */
   private readonly groups: Group[] = [];
-  /** The last of them, to which records are added. Undefined where the log goes on in a new file, until the first message or `flush`. */
+  /**
+   * The last group, which receives new records. If the log must continue in a new segment, this is undefined until the
+   * first `append` or `flush`.
+   */
   private openGroup: Group | undefined;
-  /** Waiters for the first group of that file. */
+  /** Waiters that were registered before the first group of a new segment existed. */
   private readonly earlyWaiters: Waiter[] = [];
-  /** Of the newest segment. */
+  /** Size of the snapshot at the start of the newest segment. */
   private snapshotBytes = 0;
   private isWriting = false;
-  /** Whether all that was written is synced. */
+  /** Whether all written data has been synced. */
   private isSynced = true;
   private isSyncWanted = true;
   private isClosing = false;
@@ -87,12 +115,12 @@ export class LogStore {
     this.setFact(RUN_KEY, `${options.sync} ${disk.bootId}`);
   }
 
-  /** All that was set and not removed, by key; those found on disk at first. */
+  /** The current metadata by key, including the values that were read from disk at startup. */
   get facts(): ReadonlyMap<string, string> {
     return this.state.facts;
   }
 
-  /** For each origin the id after its last rumor. */
+  /** The ID that follows each origin's last rumor in the log. */
   get nextIds(): ReadonlyMap<string, number> {
     return this.state.nextIds;
   }
@@ -102,33 +130,41 @@ export class LogStore {
     return this.state.position;
   }
 
-  /** That the log takes on disk, or soon will. */
+  /** Size of the log on disk in bytes, including buffered records. */
   get bytes(): number {
     return this.segments.finishedBytes + (this.groups.at(-1)?.end ?? 0);
   }
 
-  /** Returns its position; undefined for a route rumor. `facts` are saved with it, or not at all. */
+  /**
+   * Buffers a message, together with metadata records that are saved atomically with the message.
+   *
+   * @returns The position of the message, or undefined for a route rumor.
+   */
   append(message: StoredMessage, facts: readonly Fact[] = NO_FACTS): number | undefined {
     this.nextGroup()?.add(RecordKind.message, messageBody(message, facts));
     for (const fact of facts) this.state.setFact(fact);
     return this.state.add(message, message.text !== '');
   }
 
-  /** `value`: undefined removes it. */
+  /** Sets the value of a metadata key, or deletes the key if `value` is undefined. */
   setFact(key: string, value: string | undefined): void {
     if (this.state.facts.get(key) === value) return;
     const fact = { key, value };
-    // Before the first group it becomes a part of the snapshot.
+    // If no group is open yet, the value is written as part of the next segment's snapshot.
     if (this.openGroup !== undefined) this.nextGroup()?.add(RecordKind.fact, factBody(fact));
     this.state.setFact(fact);
   }
 
-  /** Bytes that wait for room on the disk. */
+  /** Number of bytes that are buffered because the disk is full. */
   get waitingBytes(): number {
     return this.full === undefined ? 0 : this.groups.reduce((sum, { size }) => sum + size, 0);
   }
 
-  /** Begins to write what was noted; to be called at the end of each turn. `isRetry`: also to a disk that was full. */
+  /**
+   * Starts writing the buffered records. The host must call this method at the end of each event-loop iteration.
+   *
+   * @param isRetry Whether to attempt the write even if the disk was full.
+   */
   flush(isRetry = false): void {
     if (this.full !== undefined && !isRetry) return;
     if (this.openGroup === undefined) this.beginSegment();
@@ -146,8 +182,11 @@ export class LogStore {
   }
 
   /**
-   * Calls back once all that was noted so far is saved, in the order of the calls; with DISK_FAILED where it may not be. `isPatient`: also where that takes
-   * until a full disk has room again; others are called with DISK_FAILED then, too.
+   * Calls `onSaved` when all records buffered so far are saved, or with DISK_FAILED if they may not be. Callbacks run
+   * in registration order.
+   *
+   * @param waitsIfFull Whether to keep waiting while the disk is full. If false, a full disk is reported as
+   *   DISK_FAILED.
    */
   whenSaved(onSaved: OnSaved, isPatient = true): void {
     const error = this.failure ?? (isPatient ? undefined : this.full);
@@ -158,15 +197,17 @@ export class LogStore {
     else waiters?.push({ onSaved, isPatient });
   }
 
-  /** Syncs what was written. Only needed with `interval`. */
+  /** Syncs all written data. Needed only in the sync mode `interval`. */
   sync(): void {
     this.isSyncWanted = true;
     this.flush();
   }
 
   /**
-   * Saves what was noted, notes that the log ends here, and closes its files. A log that was only read stays as it is. `doubt`: of the next
-   * start, where messages are missing.
+   * Saves the buffered records, marks the log as cleanly closed and closes its files. If the store has not opened a
+   * segment for writing, the log is left unchanged.
+   *
+   * @param dataLossReason If set, the next start reports possible data loss with this reason.
    */
   close(onClosed: OnSaved, doubt?: string): void {
     const finish: OnSaved = (error) => {
@@ -180,12 +221,13 @@ export class LogStore {
     this.flush(true);
   }
 
-  /** Goes on where a log ends. */
+  /** Prepares to append at the end of an existing log. */
   private resume({ state, last, syncedPosition, cutBytes, doubt }: LogContents): void {
     if (last === undefined) return;
     const { number, salt, bytes, at, syncedEnd } = last;
     const wasClosed = cutBytes === 0 && state.facts.get(RUN_KEY) === CLOSED;
-    // Written again: after a failed sync the system may show what the disk does not have, and would never write it by itself.
+    // Rewrite the unsynced tail. After a failed sync, the page cache can contain data that is not on the disk and that
+    // the kernel will never write back.
     const unsynced = wasClosed ? at : syncedEnd;
     const group = new Group(
       { number, file: this.disk.open(segmentName(number)), salt },
@@ -198,7 +240,10 @@ export class LogStore {
     this.savedEnd = wasClosed ? state.position : syncedPosition;
   }
 
-  /** The group that takes the next record, in a new file where that is due; undefined once the disk has failed. */
+  /**
+   * Returns the group for the next record, starting a new segment if necessary. Returns undefined if the disk has
+   * failed.
+   */
   private nextGroup(): Group | undefined {
     const { openGroup, segments } = this;
     if (openGroup === undefined || segments.isFull(openGroup.end, this.snapshotBytes, this.options.now))
@@ -212,7 +257,7 @@ export class LogStore {
     this.openGroup = group;
   }
 
-  /** Begins a file, with all that is known before it. */
+  /** Starts a new segment with a snapshot of the current state. */
   private beginSegment(): void {
     if (this.failure !== undefined) return;
     const last = this.groups.at(-1);
@@ -234,11 +279,15 @@ export class LogStore {
       this.snapshotBytes = group.size;
       this.open(group);
     } catch (error) {
-      if (this.openGroup === undefined || !isDiskFullError(error)) this.fail(error as Error); // else the log goes on in the old file
+      // If there is no space for a new segment, keep appending to the current segment.
+      if (this.openGroup === undefined || !isDiskFullError(error)) this.fail(error as Error);
     }
   }
 
-  /** A new file is synced, and before it the one that it continues: a start takes what is missing there for damage. */
+  /**
+   * Returns whether to sync after writing a group. The first and last groups of a segment are synced in every mode,
+   * because recovery treats missing data in those places as corruption.
+   */
   private needsSync(group: Group): boolean {
     const isLast = (this.groups[1] ?? group).segment !== group.segment;
     return this.options.sync === 'always' || this.isSyncWanted || this.isClosing || group.at === 0 || isLast;
@@ -271,7 +320,12 @@ export class LogStore {
     if (segment !== this.groups[0]?.segment) segment?.file.close();
   }
 
-  /** `canRepeat`: whether writing the group again gives the disk all that it lacks. After a failed sync it may lack groups before that, too. */
+  /**
+   * Handles a failed write or sync by entering the full or the failed state.
+   *
+   * @param canRepeat Whether rewriting the current group would restore all missing data. A failed sync can also lose
+   *   earlier groups.
+   */
   private onRefused(error: Error, canRepeat: boolean): void {
     if (!isDiskFullError(error) || !canRepeat || this.isClosing) return this.fail(error);
     this.isWriting = false;
@@ -301,8 +355,10 @@ export class LogStore {
 }
 
 /**
- * Opens the log of a directory, or begins one. `messages`: how many are wanted, as for `readLog`. Throws DISK_FAILED where the disk does, or has lost
- * what was saved.
+ * Opens the log on a disk, or starts a new log if there is none.
+ *
+ * @param messages Minimum number of recent messages to pass to `reader`. Defaults to all messages.
+ * @throws DISK_FAILED if saved data is damaged or missing.
  */
 export function openLogStore(disk: LogDisk, options: LogStoreOptions, reader: LogReader, messages?: number): LogStore {
   return new LogStore(disk, options, readLog(disk, reader, messages));
@@ -315,7 +371,7 @@ interface Waiter {
   readonly isPatient: boolean;
 }
 
-/** A file of the log that is written to. */
+/** A segment file that is open for writing. */
 interface OpenSegment {
   readonly number: number;
   readonly file: LogFile;
@@ -324,16 +380,19 @@ interface OpenSegment {
 
 const INITIAL_BYTES = 65_536;
 
-/** Records that are written together, and synced by one call. */
+/** A batch of records that are written together and share one sync (group commit). */
 class Group {
-  /** Called when the group is saved. */
+  /** Callbacks to run when the group is saved. */
   readonly waiters: Waiter[] = [];
-  /** Of the message after its last one, once no more are added. */
+  /** Position after the last message in the group. Set when the group stops accepting records. */
   endPosition = 0;
   private bytes: Uint8Array;
   private used: number;
 
-  /** `before`: bytes that are written in front of the group, from byte `at` of the file on. */
+  /**
+   * @param at File offset at which the write starts.
+   * @param prefix Bytes to write before the group: a file header, or an unsynced tail that must be rewritten.
+   */
   constructor(
     readonly segment: OpenSegment,
     readonly at: number,
@@ -344,12 +403,12 @@ class Group {
     this.used = before.length + GROUP_BYTES;
   }
 
-  /** Bytes that are to be written. */
+  /** Number of bytes to write. A group without records writes only its prefix. */
   get size(): number {
     return this.used > this.before.length + GROUP_BYTES ? this.used : this.before.length;
   }
 
-  /** The byte of the file where the next group begins. */
+  /** File offset at which the next group starts. */
   get end(): number {
     return this.at + this.size;
   }
@@ -369,7 +428,11 @@ class Group {
     this.bytes.set(old);
   }
 
-  /** The bytes to write, with the record that the group begins with. `isSynced`: whether all that stands before them in the log is. */
+  /**
+   * Fills in the group's header record and returns the bytes to write.
+   *
+   * @param isSynced Whether all earlier data in the log is synced.
+   */
   complete(isSynced: boolean): Uint8Array {
     const at = this.before.length;
     writeUint32(this.bytes, at + FRAME_BYTES, this.used - at);
@@ -384,7 +447,7 @@ class Group {
 
 const NOTHING = new Uint8Array(0);
 
-/** Begins a segment: with its place in the log, and all that the segments before it say beside messages. */
+/** Adds the records that start a segment: the segment's place in the log, each origin's next ID and all metadata. */
 function writeSnapshot(
   group: Group,
   { position, nextIds, facts }: LogState,
@@ -395,27 +458,34 @@ function writeSnapshot(
   for (const [key, value] of facts) group.add(RecordKind.fact, factBody({ key, value }));
 }
 
-/** What the log keeps on disk. Whole segments go, the oldest first; without a limit nothing does. */
+/**
+ * Limits on how much of the log is kept on disk. Whole segments are deleted, oldest first. By default, nothing is
+ * deleted.
+ */
 export interface Retention {
-  /** Bytes that the log may take. */
+  /** Maximum size of the log, in bytes. */
   readonly bytes?: number | undefined;
-  /** Ms that a message is kept at least; it goes soon after. */
+  /** Minimum time to keep a message, in milliseconds. The message is deleted with its segment some time after that. */
   readonly age?: number | undefined;
 }
 
-/** Bytes at which a segment ends, and how many times its snapshot it holds at least. */
+/** Default size at which a new segment is started. */
 const SEGMENT_BYTES = 33_554_432;
+/** Minimum size of a full segment as a multiple of its snapshot size, which bounds the overhead of snapshots. */
 const SNAPSHOTS = 8;
-/** Into how many segments a log with a limit is divided at least: they go one by one. */
+/** Number of segments into which a retention limit is divided, so that data is deleted in small increments. */
 const RETAINED_SEGMENTS = 8;
 
-/** The files of a log, oldest first, and which of them may go. */
+/** Tracks the segments of a log, oldest first, and deletes the segments that exceed the retention limits. */
 class SegmentList {
   private readonly segments: SegmentFacts[];
-  /** In the order in which they go: a gap among those that stay would be taken for damage. */
+  /**
+   * Segment files to delete, oldest first. The order matters because recovery treats a gap between segments as
+   * corruption.
+   */
   private readonly removable: string[] = [];
   private isRemoving = false;
-  /** Whether the directory was synced since this run has begun. */
+  /** Whether the directory has been synced in this run, which makes the deletions of earlier runs durable. */
   private areGoneForGood = false;
   private onClosed: (() => void) | undefined;
   private lastNumber: number;
@@ -429,7 +499,7 @@ class SegmentList {
     this.lastNumber = segments.at(-1)?.number ?? 0;
   }
 
-  /** Of all but the newest. */
+  /** Total size of all segments except the newest. */
   get finishedBytes(): number {
     return this.segments.slice(0, -1).reduce((sum, { bytes }) => sum + bytes, 0);
   }
@@ -438,14 +508,14 @@ class SegmentList {
     return ++this.lastNumber;
   }
 
-  /** `previousBytes`: of the segment that ends with it. */
+  /** Registers a new segment, and records `previousBytes` as the final size of the preceding segment. */
   add(segment: Omit<SegmentFacts, 'bytes'>, previousBytes: number): void {
     const previous = this.segments.pop();
     if (previous !== undefined) this.segments.push({ ...previous, bytes: previousBytes });
     this.segments.push({ ...segment, bytes: 0 });
   }
 
-  /** Whether the newest segment has come to its end. */
+  /** Returns whether the newest segment has reached its size or age limit. */
   isFull(bytes: number, snapshotBytes: number, now: () => number): boolean {
     const { bytes: maxBytes = Number.POSITIVE_INFINITY, age } = this.retention;
     const limit = Math.max(SNAPSHOTS * snapshotBytes, Math.min(SEGMENT_BYTES, maxBytes / RETAINED_SEGMENTS));
@@ -453,7 +523,12 @@ class SegmentList {
     return bytes >= limit || (age !== undefined && now() - begunAt >= age / RETAINED_SEGMENTS);
   }
 
-  /** Removes what is not to be kept. `saved`: the number of the newest segment that is on the disk; `newestBytes`: the size of the newest one. */
+  /**
+   * Deletes the segments that exceed the retention limits.
+   *
+   * @param saved Number of the newest segment that is on disk.
+   * @param newestBytes Size of the newest segment.
+   */
   removeOld(saved: number, newestBytes: number, now: number): void {
     const { bytes = Number.POSITIVE_INFINITY, age = Number.POSITIVE_INFINITY } = this.retention;
     for (let next = this.segments[1]; next !== undefined && next.number <= saved; next = this.segments[1]) {
@@ -463,15 +538,17 @@ class SegmentList {
     if (saved === this.lastNumber) this.removeNext();
   }
 
-  /** Calls back when all that is to go has gone, or cannot: another process may open the log then. */
+  /** Calls `onClosed` when pending deletions have finished or failed. Another process can then open the log safely. */
   close(onClosed: () => void): void {
     this.onClosed = onClosed;
     if (!this.isRemoving) onClosed();
   }
 
   /**
-   * A file that cannot be removed is tried again later. A run that was killed may have removed others just before: these must be gone for good first, as one of
-   * them that comes back after a power cut would show a gap.
+   * Deletes the next expired segment. A failed deletion is retried later.
+   *
+   * The directory is synced before the first deletion. A killed run may have left unsynced deletions, and an older
+   * segment that reappeared after a power failure would look like a gap in the log.
    */
   private removeNext(): void {
     const [name] = this.removable;

@@ -1,5 +1,9 @@
-// Reads a log as a node starts: which messages it had, which ids it has used, and how its last run ended. Where it is damaged, all that is intact can
-// be saved.
+// Reads the on-disk log at startup (crash recovery), and salvages the intact records of a damaged log.
+//
+// Recovery restores the messages, the metadata and the used rumor IDs without modifying the log. It has three outcomes:
+// - The log is complete, apart from an interrupted final write that was never reported as saved.
+// - Saved messages may be missing, for example because the log is a restored backup. `dataLossReason` is then set.
+// - Synced data is damaged or missing. Reading then throws DISK_FAILED.
 import { PeersterError } from '../../../core/protocol/errors.js';
 import type { LogDisk } from './log-disk.js';
 import {
@@ -13,65 +17,72 @@ import {
 } from './records.js';
 import { listSegments, Segment, segmentName, WAYS_OUT } from './segment.js';
 
-/** What reads a log as it is opened. */
+/** Receives the contents of a log while the log is being read. */
 export interface LogReader extends MessageReader {
   /**
-   * Comes first, once. `position`: of the first message that follows. `nextIds`: for each origin the id from which on its rumors follow;
-   * what is below was accepted and is held no longer.
+   * Called once, before the first message.
+   *
+   * @param position Position of the first message that follows.
+   * @param nextIds The first ID of each origin's rumors that follow. Earlier rumors were accepted but are not read.
    */
   onStart(position: number, nextIds: ReadonlyMap<string, number>): void;
 }
 
-/** A file of the log. */
+/** Summary of one segment file of the log. */
 export interface SegmentFacts {
   readonly number: number;
-  /** Of its first message. */
+  /** Position of the first message in the segment. */
   readonly position: number;
-  /** When it was begun: ms since 1970. */
+  /** Time at which the segment was created, in milliseconds since the Unix epoch. */
   readonly at: number;
   readonly bytes: number;
 }
 
-/** A log as it was found. */
+/** The result of reading a log from disk. */
 export interface LogContents {
   readonly state: LogState;
-  /** Oldest first. */
+  /** The segments of the log, oldest first. */
   readonly segments: readonly SegmentFacts[];
-  /** The newest segment, read to its end; undefined where there is no log yet. */
+  /** The newest segment, positioned after its last valid record. Undefined if no log exists yet. */
   readonly last: Segment | undefined;
-  /** The position up to which messages certainly are on the disk and not only in the memory of the system. */
+  /** Position below which messages are known to be on disk, and not only in the page cache. */
   readonly syncedPosition: number;
-  /** Bytes at the end that are no records. */
+  /** Number of bytes at the end of the log that do not form valid records. */
   readonly cutBytes: number;
-  /** Why saved messages may be missing; undefined where the log is certainly whole. */
+  /** Reason why saved messages may be missing. Undefined if the log is known to be complete. */
   readonly doubt: string | undefined;
 }
 
 /**
- * The fact that says how the last run of the node went: `closed`; `always` or `interval`, followed by the start of the machine, where it did not
- * end as it should; `doubt` with its reason, where messages are known to be missing.
+ * Metadata key that records how the last run ended. The value has one of these forms:
+ *
+ * - `closed` after a clean shutdown.
+ * - The sync mode and the boot ID, if the run is still in progress or crashed.
+ * - `doubt` and a reason, if messages are known to be missing.
  */
 export const RUN_KEY = 'log/run';
 export const CLOSED = 'closed';
 export const DOUBT = 'doubt ';
 
 /**
- * Reads a log and changes nothing. `messages`: how many are wanted, counted from the end; older segments stay unread. Throws DISK_FAILED where
- * something is damaged or missing that was saved.
+ * Reads a log without modifying it.
+ *
+ * @param messages Minimum number of recent messages to read. Older segments are skipped.
+ * @throws DISK_FAILED if saved data is damaged or missing.
  */
 export function readLog(disk: LogDisk, reader: LogReader, messages = Number.POSITIVE_INFINITY): LogContents {
   const steps = readLogInSteps(disk, reader, messages);
   for (let step = steps.next(); ; step = steps.next()) if (step.done === true) return step.value;
 }
 
-/** The same, with a pause after each segment. */
+/** Reads a log like `readLog`, but yields after each segment. */
 function readLogInSteps(disk: LogDisk, reader: LogReader, messages: number): Generator<void, LogContents> {
   return new LogReading(disk, reader).read(messages);
 }
 
-/** A segment in the chain of those that count. */
+/** A segment in the chain that leads from the newest segment back to the oldest. */
 interface Link extends SegmentStart, SegmentFacts {
-  /** Up to which byte it counts. */
+  /** File offset at which the valid data of the segment ends. */
   readonly end: number;
 }
 
@@ -110,14 +121,15 @@ class LogReading {
     return segment.readStart() === undefined ? throwDamaged(segment) : segment;
   }
 
-  /** The segments that the newest one continues, oldest first. */
+  /** Follows the `previous` links from the newest segment and returns the resulting chain, oldest first. */
   private findChain(last: Segment, numbers: readonly number[]): Link[] {
     let { number } = last;
     let start = last.readStart() as SegmentStart;
     const chain: Link[] = [{ ...start, number, bytes: last.bytes.length, end: last.bytes.length }];
     while (start.previous !== 0 && (numbers[0] as number) <= start.previous) {
       const end = start.previousEnd;
-      if (start.previous >= number) throw wrongOrder(number); // a file under the name of another one: the chain could have no end
+      // A renamed segment file could otherwise make the chain loop forever.
+      if (start.previous >= number) throw wrongOrder(number);
       number = start.previous;
       if (!numbers.includes(number)) throw diskFailed(`${segmentName(number)} is missing`);
       const head = Segment.loadHead(this.disk, number);
@@ -134,7 +146,10 @@ class LogReading {
     else if (segment.at !== link.end) throw segment.damageError();
   }
 
-  /** Its facts count: those that were set before the segment was begun are nowhere else. */
+  /**
+   * Reads the snapshot at the start of a segment. The snapshot replaces the metadata read so far, because values that
+   * were set just before the segment was created are stored nowhere else.
+   */
   private readSnapshot(segment: Segment, { position, snapshotRecords }: Link, isFirst: boolean): void {
     const { state } = this;
     if (!isFirst && position !== state.position) throw wrongOrder(segment.number);
@@ -155,8 +170,11 @@ class LogReading {
   }
 
   /**
-   * What stands behind the last record of the newest segment was never saved, unless something follows that was written after a sync. Where sectors are
-   * empty, only a crash of the machine explains that: without one the disk has lost them, and after one nobody knows.
+   * Classifies invalid bytes at the end of the newest segment as an interrupted write, possible data loss or
+   * corruption.
+   *
+   * The bytes are corrupt if a later group was written after a sync. Zeroed sectors are also corrupt unless the machine
+   * has rebooted, in which case it is unknown whether the sectors were ever written.
    */
   private cutEnd(segment: Segment): void {
     if (segment.at >= segment.bytes.length) return;
@@ -172,13 +190,17 @@ class LogReading {
     const run = this.state.facts.get(RUN_KEY) ?? '';
     const [state, bootId] = run.split(' ');
     if (run.startsWith(DOUBT)) this.doubt ??= run.slice(DOUBT.length);
-    this.checkProgress(); // says more than that the log is a copy
+    // Check the progress marker first because it gives a more specific reason than the identity check.
+    this.checkProgress();
     if (identity !== last.identity) this.doubt ??= 'the log is a copy and may be out of date';
     if (state === 'interval' && (bootId === '' || bootId !== this.disk.bootId))
       this.doubt ??= 'the machine shut down unexpectedly, so unsynced writes may have been lost';
   }
 
-  /** A backup that is copied over the files of a log leaves them their identity. */
+  /**
+   * Detects an old backup that was copied over the log's files. Overwriting a file in place does not change its
+   * identity.
+   */
   private checkProgress(): void {
     const [end, known] = [this.state.position, this.disk.progress?.end ?? 0];
     if (end < known)
@@ -186,7 +208,9 @@ class LogReading {
   }
 }
 
-/** The last segment from which on there are at least so many messages. */
+/**
+ * Returns the index of the newest segment from which at least `messages` messages can be read, or -1 if there is none.
+ */
 function findFirst(chain: readonly Link[], messages: number): number {
   const newest = chain.at(-1)?.position ?? 0;
   return chain.findLastIndex(({ position }) => newest - position >= messages);
@@ -206,33 +230,42 @@ function diskFailed(message: string): PeersterError {
   return new PeersterError('DISK_FAILED', `${message}; ${WAYS_OUT}`);
 }
 
-/** What takes the messages of a log as it is read. */
+/** Receives the messages of a log while the log is being read. */
 interface MessageReader {
-  /** `record` is another message after the call, but its bytes stay. `position`: undefined for a route rumor. */
+  /**
+   * Called for each message. The `record` object is reused after the call, but its underlying bytes remain valid.
+   * `position` is undefined for a route rumor.
+   */
   onMessage(record: MessageRecord, position: number | undefined): void;
 }
 
-/** What a log says of everything before a place in it. Each segment begins with it, so that older ones can go. */
+/**
+ * The accumulated state of a log at some point: the position, the metadata and each origin's next ID. Each segment
+ * starts with a snapshot of this state, so that older segments can be deleted.
+ */
 export class LogState {
   readonly facts = new Map<string, string>();
-  /** For each origin the id after its last rumor, in an object of its own: writing into a Map for each message takes a tenth of a start. */
+  /**
+   * The ID after each origin's last rumor. The values are mutable objects because calling `Map.set` for every message
+   * would account for 10% of the startup time.
+   */
   private readonly ends = new Map<string, { nextId: number }>();
   private readonly record = new MessageRecord();
 
   constructor(
-    /** That the next message has. */
+    /** The position that the next message will have. */
     public position = 0,
     nextIds: ReadonlyMap<string, number> = new Map(),
   ) {
     for (const [origin, nextId] of nextIds) this.setNextId(origin, nextId);
   }
 
-  /** For each origin the id after its last rumor. */
+  /** The ID that follows each origin's last rumor. */
   get nextIds(): ReadonlyMap<string, number> {
     return new Map(Array.from(this.ends, ([origin, { nextId }]) => [origin, nextId]));
   }
 
-  /** Returns the message's position; undefined for a route rumor, which has none. */
+  /** Updates the state for a message. Returns the position of the message, or undefined for a route rumor. */
   add({ kind, origin, id }: Pick<StoredMessage, 'kind' | 'origin' | 'id'>, hasText: boolean): number | undefined {
     if (kind === 'rumor') this.setNextId(origin, id + 1);
     return hasText ? this.position++ : undefined;
@@ -243,7 +276,7 @@ export class LogState {
     else this.facts.set(key, value);
   };
 
-  /** Takes in the record that a segment was read to. */
+  /** Applies the current record of a segment to the state, and passes message records to `reader`. */
   read({ kind, body }: Segment, reader: MessageReader): void {
     if (kind === RecordKind.message) {
       const { record } = this;
@@ -261,8 +294,10 @@ export class LogState {
 }
 
 /**
- * Reads what is readable of a damaged log, also where segments are missing, with a pause after each segment. `onDamage` is called for each part
- * that is left out. Returns what the log says beside its messages.
+ * Reads every intact record of a damaged log, even if segments are missing. Yields after each segment.
+ *
+ * @param onDamage Called for each damaged range that is skipped.
+ * @returns The state at the end of the log.
  */
 export function* salvageLog(
   disk: LogDisk,
@@ -283,10 +318,16 @@ export function* salvageLog(
   return state;
 }
 
-/** The doubt where texts are missing in the middle. Logs have these very words: they cannot be changed. */
+/**
+ * The data loss reason for a log from which damaged ranges were removed. Existing logs contain this exact string, so it
+ * must not change.
+ */
 export const LEFT_OUT = 'parts of the log were damaged and left out';
 
-/** Reads a whole log, with a pause after each segment: what is readable of it with `onDamage`; without, a damaged one throws DISK_FAILED. */
+/**
+ * Reads a whole log, yielding after each segment. If `onDamage` is set, damaged ranges are skipped. Otherwise, damage
+ * throws DISK_FAILED.
+ */
 export function* readOrSalvage(
   disk: LogDisk,
   reader: LogReader,
@@ -296,7 +337,10 @@ export function* readOrSalvage(
   return { state: yield* salvageLog(disk, reader, onDamage), doubt: LEFT_OUT };
 }
 
-/** Up to which byte segments count, as those say that continue them: what stands behind was cut off earlier. */
+/**
+ * Returns the valid length of each segment, as recorded by the following segment. An earlier recovery discarded any
+ * bytes beyond that length.
+ */
 function findEnds(disk: LogDisk, numbers: readonly number[]): ReadonlyMap<number, number> {
   const starts = numbers
     .map((number) => Segment.loadHead(disk, number).readStart())
@@ -304,7 +348,7 @@ function findEnds(disk: LogDisk, numbers: readonly number[]): ReadonlyMap<number
   return new Map(starts.map(({ previous, previousEnd }) => [previous, previousEnd]));
 }
 
-/** The records that are whole. */
+/** Yields the segment once for each intact record, and reports the damaged ranges between records. */
 function* readWhole(segment: Segment, end: number, onDamage: (description: string) => void): Generator<Segment> {
   while (segment.at < end) {
     if (segment.next()) yield segment;

@@ -1,4 +1,5 @@
-// The records of a log on disk: messages and facts, each with its length and its checksum, so that an end that was cut off is found.
+// Encodes and decodes the records of the on-disk log. Each record consists of an 8-byte frame and a body. The frame
+// contains the length and a CRC-32 checksum, so that torn writes and corruption can be detected.
 import type { LogEntry, LogEntryKind } from '../../../core/rumors/log.js';
 import {
   closeField,
@@ -11,48 +12,53 @@ import {
 } from '../../../wire/protobuf.js';
 
 /**
- * An accepted message as it is in the log on disk. One without a text is a route rumor: it has no position, and is recorded only where its id must not be
- * used again.
+ * A message as stored in the on-disk log. A message with empty text is a route rumor. Route rumors have no position and
+ * are stored only to prevent their IDs from being reused.
  */
 export interface StoredMessage extends Omit<LogEntry, 'receivedFrom' | 'at'> {
-  /** `ip:port` of the peer that delivered it first; undefined when it was published here. */
+  /** The `ip:port` of the peer that first delivered the message. Undefined if this node published the message. */
   readonly receivedFrom: string | undefined;
-  /** When it was accepted: ms since 1970. */
+  /** Time at which the node accepted the message, in milliseconds since the Unix epoch. */
   readonly at: number;
-  /** `Rumor.raw`: the bytes as they came, where encoding the fields again would not give them back. */
+  /** The original encoding of the rumor (`Rumor.raw`), if re-encoding the fields would produce different bytes. */
   readonly raw: Uint8Array | undefined;
 }
 
 /**
- * Something that a node remembers beside its messages, under a key: a peer, a route, the answer to a request. Keys begin with their kind, as
- * `peer/127.0.0.1:5000`. The newest value counts; undefined removes it.
+ * A key-value pair that the log stores in addition to messages, for example a peer, a route or the result of a request.
+ * Keys can have a type prefix, as in `peer/127.0.0.1:5000`. The latest value wins, and an undefined value deletes the
+ * key.
  */
 export interface Fact {
   readonly key: string;
   readonly value: string | undefined;
 }
 
-// Bodies are protobuf messages, written and read as the packets are: docs/decisions/log-on-disk.md has their definition.
+// Record bodies are protobuf messages and use the same reader and writer as packets. The schema is in
+// docs/decisions/log-on-disk.md.
 
-/** Where in the log a segment begins. */
+/** The record that starts a segment and links it to the previous segment. */
 export interface SegmentStart {
-  /** Of its first message. */
+  /** Position of the first message in the segment. */
   readonly position: number;
-  /** The number of the segment that it continues; 0 where there is none. */
+  /** Number of the previous segment, or 0 if this is the first segment. */
   readonly previous: number;
-  /** Up to which byte that one counts. */
+  /** File offset at which the valid data of the previous segment ends. */
   readonly previousEnd: number;
-  /** When it was begun: ms since 1970. */
+  /** Time at which the segment was created, in milliseconds since the Unix epoch. */
   readonly at: number;
-  /** `LogFile.identity`. */
+  /** The `LogFile.identity` of the segment file when the file was created. */
   readonly identity: string;
-  /** How many records follow that belong to its snapshot. */
+  /** Number of snapshot records that follow this record. */
   readonly snapshotRecords: number;
 }
 
 const KINDS: readonly LogEntryKind[] = ['rumor', 'simple', 'private'];
 
-/** Where bodies are written, each until the next one. There is room for one that is too long: it is seen then. */
+/**
+ * Shared buffer for encoding record bodies. Each body is valid only until the next body is encoded. The buffer is
+ * slightly larger than the size limit so that oversized bodies can be detected.
+ */
 let scratch: Uint8Array | undefined;
 
 function bodyOf(write: (target: Uint8Array) => number): Uint8Array {
@@ -106,10 +112,10 @@ function entryKindOf(number: number): LogEntryKind {
   return KINDS[number] ?? 'rumor';
 }
 
-/** A field of the bodies that have only numbers and texts. */
+/** A field value in a record body that contains only numbers and strings. */
 type FieldValue = number | string | undefined;
 
-/** Writes fields 1, 2 and so on; those that are undefined are left out. */
+/** Encodes the values as consecutive protobuf fields, starting with field 1. Undefined values are omitted. */
 function writeFields(target: Uint8Array, at: number, values: readonly FieldValue[]): number {
   let end = at;
   for (const [index, value] of values.entries()) {
@@ -166,7 +172,7 @@ export function readStart(reader: ProtobufReader): SegmentStart {
   return { position, previous, previousEnd, at, identity, snapshotRecords };
 }
 
-/** Reads a message inside another one. */
+/** Decodes an embedded protobuf message with `read`. */
 function readNested<T>(reader: ProtobufReader, read: (reader: ProtobufReader) => T): T {
   const outer = reader.enter();
   const value = read(reader);
@@ -174,7 +180,7 @@ function readNested<T>(reader: ProtobufReader, read: (reader: ProtobufReader) =>
   return value;
 }
 
-/** Passes over a length-delimited value. Returns its bytes. */
+/** Skips a length-delimited field value and returns its length in bytes. */
 function skipValue(reader: ProtobufReader): number {
   const outer = reader.enter();
   const bytes = reader.end - reader.offset;
@@ -183,22 +189,25 @@ function skipValue(reader: ProtobufReader): number {
 }
 
 /**
- * A message in the bytes of a segment. Of the many in a log, a start needs to know only whose they are; the rest is decoded when it is asked for. One
- * object serves for all messages that are read, each until the next one.
+ * A lazily decoded message record. Startup needs only a few fields of each message, so the remaining fields are decoded
+ * on demand. One instance is reused for all the messages that are read.
  */
 export class MessageRecord {
   kind: LogEntryKind = 'rumor';
   origin = '';
   id = 0;
-  /** Bytes of the text; 0: a route rumor. */
+  /** Size of the message text, in bytes. A size of 0 indicates a route rumor. */
   textBytes = 0;
-  /** Bytes of `raw`. */
+  /** Size of the message's `raw` field, in bytes. */
   rawBytes = 0;
-  /** Its body is in these bytes, from `at` on. */
+  /** The segment buffer that contains the record body at offset `at`. */
   bytes: Uint8Array = new Uint8Array(0);
   at = 0;
 
-  /** Takes the body that `reader` is at. `onFact` is called for each fact that was saved with the message. */
+  /**
+   * Points this object to the record body at the reader's position. Calls `onMetadata` for each metadata record that is
+   * embedded in the message.
+   */
   open(reader: ProtobufReader, onFact: (fact: Fact) => void): void {
     this.bytes = reader.bytes;
     this.at = reader.offset;
@@ -218,14 +227,14 @@ export class MessageRecord {
     this.kind = entryKindOf(kind);
   }
 
-  /** Takes the body at `at` of a segment's bytes that were checked when they were read. */
+  /** Points this object to the record body at offset `at`. The record's checksum must already have been verified. */
   seek(bytes: Uint8Array, at: number): this {
     reader.open(bytes, at, bodyEnd(bytes, at));
     this.open(reader, ignoreFact);
     return this;
   }
 
-  /** Decodes all of it. */
+  /** Decodes the complete message. */
   read(): StoredMessage {
     reader.open(this.bytes, this.at, bodyEnd(this.bytes, this.at));
     return readMessage(reader);
@@ -236,54 +245,71 @@ const reader = new ProtobufReader();
 const ignoreFact = (): void => {};
 
 /**
- * What frames a record: its checksum (4 bytes), the bytes of its body (3) and its kind (1), little-endian. The checksum covers all but itself, and
- * begins with the segment's salt and the record's place: bytes that were left from elsewhere are no record, nor is a text that looks like one.
+ * Size of a record's frame: the checksum (4 bytes), the body length (3 bytes) and the kind (1 byte), all little-endian.
+ *
+ * The checksum covers the rest of the record and is seeded with the segment's salt plus the record's file offset. Stale
+ * data from another file and messages that imitate a record therefore fail the check.
  */
 export const FRAME_BYTES = 8;
-/** Of a body: more is read as damage, and the search behind a damaged place is quick. */
+/**
+ * Maximum size of a record body. Larger lengths are treated as corruption, which keeps the search for the next valid
+ * record fast.
+ */
 export const MAX_BODY_BYTES = 262_144;
 
 export const RecordKind = {
-  /** The first of a segment: where in the log that is. */
+  /** Starts a segment and records the segment's place in the log. */
   start: 1,
-  /** Of a snapshot: the next id of an origin. */
+  /** Stores an origin's next rumor ID in a snapshot. */
   nextId: 2,
   fact: 3,
   message: 4,
-  /** Begins a group of records that were written together; its body is the group's length. Everything before it was synced by then. */
+  /**
+   * Starts a group of records that was written after all earlier data had been synced. The body is the length of the
+   * group.
+   */
   groupAfterSync: 5,
-  /** The same, where what stands before it was not synced yet. */
+  /**
+   * Starts a group of records that was written while earlier data was still unsynced. The body is the length of the
+   * group.
+   */
   group: 6,
 } as const;
 
 const LAST_KIND = RecordKind.group;
 
-/** Of the record that begins a group. */
+/** Size of the header record that starts a group. */
 export const GROUP_BYTES = FRAME_BYTES + 4;
 
-/** Frames the body that ends at `end` and begins `FRAME_BYTES` after `at`. `seed`: the segment's salt plus the record's place in the file. */
+/**
+ * Writes the frame at offset `at` for the body that follows the frame and ends at `end`.
+ *
+ * @param seed The segment's salt plus the record's file offset.
+ */
 export function writeFrame(bytes: Uint8Array, at: number, end: number, kind: number, seed: number): void {
   writeUint32(bytes, at + 4, (end - at - FRAME_BYTES) | (kind << 24));
   writeUint32(bytes, at, crc32(bytes, at + 4, end, seed));
 }
 
-/** The end of the record at `at`; −1 where there is none, or not as it was written. */
+/** Returns the end offset of the record at `at`, or -1 if no valid record starts there. */
 export function findRecordEnd(bytes: Uint8Array, at: number, seed: number): number {
   if (at + FRAME_BYTES > bytes.length) return -1;
   const kind = bytes[at + 7] as number;
   const length = bodyBytes(bytes, at);
   const end = at + FRAME_BYTES + length;
   if (kind === 0 || kind > LAST_KIND || length > MAX_BODY_BYTES || end > bytes.length) return -1;
-  if (kind >= RecordKind.groupAfterSync && end !== at + GROUP_BYTES) return -1; // the search for one passes over texts that look like frames
+  // Reject bogus group headers without computing a checksum, so that crafted messages cannot slow down the search for a
+  // header.
+  if (kind >= RecordKind.groupAfterSync && end !== at + GROUP_BYTES) return -1;
   return readUint32(bytes, at) === crc32(bytes, at + 4, end, seed) ? end : -1;
 }
 
-/** The end of the body that begins at `at`. */
+/** Returns the end offset of the record body that starts at `at`. */
 function bodyEnd(bytes: Uint8Array, at: number): number {
   return at + bodyBytes(bytes, at - FRAME_BYTES);
 }
 
-/** Of the record at `at`. */
+/** Returns the body length of the record that starts at `at`. */
 function bodyBytes(bytes: Uint8Array, at: number): number {
   return readUint32(bytes, at + 4) & 0xff_ffff;
 }
@@ -300,12 +326,17 @@ export function readUint32(bytes: Uint8Array, at: number): number {
   return (low | ((bytes[at + 3] as number) << 24)) >>> 0;
 }
 
-/** For each byte, and for each of the eight places that it may have in a group: what it changes in the checksum. */
+/** CRC-32 lookup tables for the slicing-by-8 algorithm: eight tables of 256 entries each. */
 const TABLES = makeTables();
 
 /**
- * The CRC-32 of bytes `at` to `end`, as zlib has it, which finds every burst of up to 32 flipped bits. `seed`: the checksum so far. Eight bytes at
- * a time; Node has a function for it only from 20.15 on, and a call of it costs more than a short record does here.
+ * Computes the zlib-compatible CRC-32 of the bytes from `at` to `end`. CRC-32 detects every burst error of up to 32
+ * bits.
+ *
+ * `zlib.crc32` is not used because it requires Node.js 20.15, and its call overhead exceeds the cost of checksumming a
+ * short record here.
+ *
+ * @param seed Initial checksum value.
  */
 export function crc32(bytes: Uint8Array, at: number, end: number, seed = 0): number {
   let crc = ~seed;
@@ -330,11 +361,12 @@ export function crc32(bytes: Uint8Array, at: number, end: number, seed = 0): num
   return ~crc >>> 0;
 }
 
-/** The seed with which the record at `at` was framed, if it is one that begins a group: its checksum is calculated backward. */
+/** Recovers the checksum seed of the group header at `at` by running the CRC computation backward. */
 export function seedOf(bytes: Uint8Array, at: number): number {
   let crc = ~readUint32(bytes, at);
   for (let i = at + GROUP_BYTES - 1; i >= at + 4; i--) {
-    const index = TABLES.findIndex((entry) => entry >>> 24 === crc >>> 24); // the first 256 all differ in their highest byte
+    // The 256 entries of the first table all have different high bytes.
+    const index = TABLES.findIndex((entry) => entry >>> 24 === crc >>> 24);
     crc = ((crc ^ (TABLES[index] as number)) << 8) | (index ^ (bytes[i] as number));
   }
   return ~crc >>> 0;

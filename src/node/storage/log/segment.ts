@@ -1,3 +1,8 @@
+// Reads one segment file of the on-disk log.
+//
+// A segment file starts with a header that contains a magic string and a random salt. Groups of records follow (see
+// records.ts). The first group contains the start record and the snapshot.
+
 import { PeersterError } from '../../../core/protocol/errors.js';
 import { ProtobufReader } from '../../../wire/protobuf.js';
 import type { LogDisk } from './log-disk.js';
@@ -13,23 +18,26 @@ import {
   writeUint32,
 } from './records.js';
 
-/** The first line of each file, with the version of the format. */
+/** The first line of every segment file, which includes the format version. */
 const MAGIC = 'peerster log 01\n';
-/** The magic line, and the salt three times: one flipped bit in it must not make all that follows unreadable. */
+/**
+ * Size of the file header: the magic string and three copies of the salt. The copies prevent one flipped bit from
+ * invalidating every checksum in the file.
+ */
 export const FILE_HEADER_BYTES = MAGIC.length + 3 * 4;
-/** In which a segment's start certainly is. */
+/** Number of bytes at the start of a segment file that are guaranteed to contain the start record. */
 const HEAD_BYTES = 4_096;
-/** What to do with a log that cannot be used as it is. */
+/** Recovery instructions that are appended to errors about a damaged log. */
 export const WAYS_OUT =
   'restore a backup with "peerster log restore --replace", or salvage the readable records with "peerster log compact --skip-damaged"';
-/** What a disk keeps or loses as a whole. */
+/** Size of a disk sector, the unit that a disk writes or loses atomically. */
 const SECTOR_BYTES = 512;
 
 export function segmentName(number: number): string {
   return `${String(number).padStart(8, '0')}.segment`;
 }
 
-/** The numbers of a log's segments, ascending. */
+/** Returns the numbers of the log's segments in ascending order. */
 export function listSegments(disk: LogDisk): number[] {
   const names = disk.list().filter((name) => /^\d{8,}\.segment$/.test(name));
   return names.map((name) => Number.parseInt(name, 10)).sort((a, b) => a - b);
@@ -40,29 +48,32 @@ export function writeFileHeader(target: Uint8Array, salt: number): void {
   for (let at = MAGIC.length; at < FILE_HEADER_BYTES; at += 4) writeUint32(target, at, salt);
 }
 
-/** A file of the log in memory, read record by record: `kind` and `body` are of the last one. */
+/**
+ * A cursor over the records of a segment file that has been loaded into memory. `kind` and `body` describe the record
+ * that was read last.
+ */
 export class Segment {
   at = FILE_HEADER_BYTES;
   kind = 0;
-  /** All before this byte was synced when more was written. */
+  /** File offset below which all data is known to have been synced. */
   syncedEnd = 0;
-  /** Where the last group ends if it was written whole. */
+  /** File offset at which the current group ends, according to its header. */
   private groupEnd = FILE_HEADER_BYTES;
   readonly body = new ProtobufReader();
   readonly salt: number;
 
   private constructor(
     readonly number: number,
-    /** `LogFile.identity`. */
+    /** The current `LogFile.identity` of the segment file. */
     readonly identity: string,
-    /** Of the file; `bytes` may be its beginning only. */
+    /** Size of the file, in bytes. `bytes` may contain only a prefix of the file. */
     readonly size: number,
     readonly bytes: Uint8Array,
   ) {
     this.salt = hasMagic(bytes) ? readSalt(bytes) : findSalt(bytes);
   }
 
-  /** Throws what the disk throws. */
+  /** Loads up to `maxBytes` of a segment file into memory. Disk errors propagate to the caller. */
   static load(disk: LogDisk, number: number, maxBytes = Number.POSITIVE_INFINITY): Segment {
     const file = disk.open(segmentName(number));
     try {
@@ -74,19 +85,24 @@ export class Segment {
     }
   }
 
-  /** The beginning of one, for `readStart`. */
+  /** Loads just enough of a segment file to call `readStart`. */
   static loadHead(disk: LogDisk, number: number): Segment {
     return Segment.load(disk, number, HEAD_BYTES);
   }
 
-  /** The first record behind the one that begins its group; undefined where it is not there. */
+  /**
+   * Reads the start record, which follows the first group header. Returns undefined if the record is missing or
+   * damaged.
+   */
   readStart(): SegmentStart | undefined {
     this.at = FILE_HEADER_BYTES;
     const isThere = hasMagic(this.bytes) && this.next() && this.next() && this.kind === RecordKind.start;
     return isThere ? readStart(this.body) : undefined;
   }
 
-  /** Reads the next record. False at the end, and where the file is damaged: `at` stays there. */
+  /**
+   * Advances to the next record. Returns false and leaves `at` unchanged at the end of the file or at a damaged record.
+   */
   next(): boolean {
     const { at, bytes } = this;
     const end = findRecordEnd(bytes, at, this.salt + at);
@@ -99,7 +115,10 @@ export class Segment {
     return true;
   }
 
-  /** The first place behind `at` where a whole record is, of one kind if that is given; −1 where there is none. */
+  /**
+   * Returns the offset of the first valid record after `at`, optionally restricted to one kind. Returns -1 if there is
+   * none.
+   */
   findBehind(kind?: number): number {
     const { bytes, salt } = this;
     for (let at = this.at + 1; at < bytes.length; at++)
@@ -107,17 +126,17 @@ export class Segment {
     return -1;
   }
 
-  /** Whether all records of the last group were read. */
+  /** Whether all records of the current group have been read. */
   get isGroupWhole(): boolean {
     return this.at >= this.groupEnd;
   }
 
-  /** Whether the file ends within a group: a write that was interrupted explains that no record is at `at`. */
+  /** Whether the file ends in the middle of a group, which indicates an interrupted write. */
   get isCutShort(): boolean {
     return this.bytes.length < Math.max(this.groupEnd, this.at + GROUP_BYTES);
   }
 
-  /** Whether a sector behind `at` is empty: it was never written, or is lost. */
+  /** Whether a sector after `at` contains only zeros, which means that the sector was lost or never written. */
   get hasEmptySector(): boolean {
     const { at, bytes } = this;
     for (let sector = Math.ceil(at / SECTOR_BYTES) * SECTOR_BYTES; sector < bytes.length; sector += SECTOR_BYTES)
@@ -138,8 +157,8 @@ function hasMagic(bytes: Uint8Array): boolean {
 }
 
 /**
- * The salt of a file that has lost its beginning, as most of its bytes have it: the records that begin groups show it. A message may have bytes that look
- * like some, but those are within a group.
+ * Recovers the salt of a file whose header is damaged. Each group header reveals a salt, and the salt that covers the
+ * most bytes wins. Group contents are skipped because a message can imitate a group header.
  */
 function findSalt(bytes: Uint8Array): number {
   const bytesOf = new Map<number, number>();
@@ -153,7 +172,7 @@ function findSalt(bytes: Uint8Array): number {
   return [...bytesOf].reduce((most, each) => (each[1] > most[1] ? each : most), [0, 0])[0];
 }
 
-/** The salt with which a group begins at `at`; undefined where none does. */
+/** Returns the salt under which a valid group starts at `at`, or undefined if no group starts there. */
 function saltOfGroup(bytes: Uint8Array, at: number): number | undefined {
   const kind = bytes[at + 7];
   if (kind !== RecordKind.group && kind !== RecordKind.groupAfterSync) return undefined;
@@ -162,7 +181,7 @@ function saltOfGroup(bytes: Uint8Array, at: number): number | undefined {
   return first >= 0 && findRecordEnd(bytes, first, salt + first) >= 0 ? salt : undefined;
 }
 
-/** Each bit as at least two of the three copies have it. */
+/** Reads the salt from the file header by taking a bitwise majority vote of its three copies. */
 function readSalt(bytes: Uint8Array): number {
   const [a, b, c] = [0, 4, 8].map((offset) => readUint32(bytes, MAGIC.length + offset)) as [number, number, number];
   return ((a & b) | (b & c) | (a & c)) >>> 0;

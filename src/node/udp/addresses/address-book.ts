@@ -1,11 +1,13 @@
+// Interns peer addresses, so that the core can compare peers by identity and use them as map keys.
+
 import type { Peer } from '../../../core/protocol/context.js';
 import { canonicalHost } from './address.js';
 
 /**
- * One `UdpPeer` per address, so that peers are compared with `===`.
+ * Maps each address to a single `UdpPeer` object, so that peers can be compared with `===`.
  *
- * Source addresses can be invented, so the book is bounded: it has two generations, a lookup moves a peer into the young one,
- * and a full young one makes the old one go, except for the peers that are held.
+ * Source addresses can be spoofed, so the cache is bounded by using two generations. A lookup moves a peer into the
+ * young generation. When the young generation is full, the old generation is discarded, except for the pinned peers.
  */
 export class AddressBook {
   private young = new Map<number, Map<string, UdpPeer>>();
@@ -14,12 +16,15 @@ export class AddressBook {
 
   constructor(private readonly options: AddressBookOptions) {}
 
-  /** The peer of a numeric address as a socket reports it. Builds no string when the address is known. */
+  /**
+   * Returns the peer for a numeric address that a socket reported. Looking up a recently used address allocates no
+   * memory.
+   */
   intern(host: string, port: number): UdpPeer {
     return this.young.get(port)?.get(host) ?? this.find(host, port);
   }
 
-  /** Addresses in the book. */
+  /** Number of entries in both generations. */
   get size(): number {
     return this.count + countAddresses(this.old);
   }
@@ -31,7 +36,8 @@ export class AddressBook {
     const peer = known ?? peerAt(canonical, port, family, isSelf(canonical, port));
     if (this.count >= GENERATION_SIZE) this.startGeneration();
     this.keep(canonical, peer);
-    if (canonical !== host) this.keep(host, peer); // the next lookup of this spelling is one step too
+    // Also cache the non-canonical spelling so that the next lookup takes the fast path.
+    if (canonical !== host) this.keep(host, peer);
     return peer;
   }
 
@@ -50,14 +56,14 @@ export class AddressBook {
   }
 }
 
-/** Addresses kept in one generation before the oldest are dropped: some 200 bytes each. */
+/** Maximum number of addresses in one generation. Each address uses about 200 bytes. */
 const GENERATION_SIZE = 4_096;
 
 interface AddressBookOptions {
-  /** Family of the socket that sends. */
+  /** Address family of the node's socket. */
   readonly family: 4 | 6;
   readonly isSelf: (host: string, port: number) => boolean;
-  /** The peers in use, which must stay the same objects. Called once in thousands of new addresses. */
+  /** Returns the peers that are in use and must keep their identity. Called once per generation. */
   readonly pinned: () => Iterable<UdpPeer>;
 }
 
@@ -67,19 +73,21 @@ function countAddresses(generation: ReadonlyMap<number, ReadonlyMap<string, UdpP
   return sum;
 }
 
-/** A peer of a node on UDP. `host` is a numeric address in canonical form. */
+/** A peer of a UDP node. `host` is a numeric address in canonical form. */
 export class UdpPeer implements Peer {
   constructor(
     readonly host: string,
     readonly port: number,
-    /** The host as the node's socket wants it: IPv4 is written as ::ffff:a.b.c.d for an IPv6 socket. */
+    /**
+     * The host in the form that the node's socket requires. An IPv6 socket addresses IPv4 hosts as `::ffff:a.b.c.d`.
+     */
     readonly target: string,
-    /** Whether this is the node itself. */
+    /** Whether the address belongs to this node. */
     readonly isSelf: boolean,
   ) {}
 }
 
-/** The peer at a numeric host in canonical form, for a socket of this family. */
+/** Creates a peer for a canonical numeric host, to be reached through a socket of the given address family. */
 export function peerAt(host: string, port: number, family: 4 | 6, isSelf = false): UdpPeer {
   return new UdpPeer(host, port, family === 6 && !host.includes(':') ? `::ffff:${host}` : host, isSelf);
 }

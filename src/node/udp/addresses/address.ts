@@ -1,17 +1,24 @@
+// Parses and normalizes `host:port` addresses. This file performs no DNS lookups; see hosts.ts for those.
+
 import { isIP, isIPv4, isIPv6, SocketAddress } from 'node:net';
 import { PeersterError } from '../../../core/protocol/errors.js';
 
-/** `host` without brackets; IPv6 in its shortest form, so that equal addresses are equal strings. Family 0: a host name. */
+/**
+ * A parsed address. `host` has no brackets, and IPv6 hosts are compressed so that equal addresses have equal strings. A
+ * `family` of 0 means that `host` is a host name.
+ */
 export interface Address {
   readonly host: string;
   readonly port: number;
   readonly family: 4 | 6 | 0;
 }
 
-/** The use of an address: port 0 means any free port for `bind`, and is refused for a `peer`. */
+/** The purpose of an address. Port 0 selects any free port in a `bind` address and is invalid in a `peer` address. */
 type AddressUse = 'bind' | 'peer';
 
-/** `host:port` or `[ipv6]:port`. Throws INVALID_ADDRESS, with what to write instead. */
+/**
+ * Parses `host:port` or `[ipv6]:port`. Throws INVALID_ADDRESS with a suggested correction if the address is malformed.
+ */
 export function parseAddress(text: string, use: AddressUse): Address {
   const [host, portText] = split(text);
   const port = parsePort(portText, text, use);
@@ -20,25 +27,28 @@ export function parseAddress(text: string, use: AddressUse): Address {
   return { host: family === 6 ? compressIpv6(host) : host, port, family };
 }
 
-/** Comma-separated addresses, as `-peers` takes them. Blanks around them and empty items are ignored. */
+/** Parses the comma-separated addresses of the `-peers` flag. Surrounding whitespace and empty items are ignored. */
 export function parsePeerList(text: string): readonly Address[] {
   const items = text.split(',').map((item) => item.trim());
   return items.filter((item) => item !== '').map((item) => parseAddress(item, 'peer'));
 }
 
-/** One spelling per numeric address: IPv6 in its shortest form, and an IPv4 address mapped into IPv6 as IPv4. */
+/**
+ * Returns the canonical spelling of a numeric host. IPv6 addresses are compressed, and IPv4-mapped addresses become
+ * plain IPv4.
+ */
 export function canonicalHost(host: string): string {
   if (!host.includes(':')) return host;
   const short = compressIpv6(host);
   return short.startsWith('::ffff:') && isIPv4(short.slice(7)) ? short.slice(7) : short;
 }
 
-/** 0.0.0.0 or ::, that is every interface. */
+/** Returns whether the host is the wildcard address (`0.0.0.0` or `::`), which stands for all interfaces. */
 export function isUnspecified(host: string): boolean {
   return host === '0.0.0.0' || host === '::';
 }
 
-/** Whether only this machine reaches an address. `host` may be a name. */
+/** Returns whether the host is a numeric loopback address. Returns false for host names. */
 export function isLoopback(host: string): boolean {
   return (isIPv4(host) && host.startsWith('127.')) || host === '::1';
 }
@@ -96,7 +106,7 @@ function familyOf(host: string, text: string): 4 | 6 | 0 {
 }
 
 function isLabel(label: string, index: number, all: readonly string[]): boolean {
-  if (label === '') return index > 0 && index === all.length - 1; // a name may end with the root's dot
+  if (label === '') return index > 0 && index === all.length - 1; // A fully qualified name may end with a dot.
   return label.length <= 63 && /^[\p{L}\p{N}_-]+$/u.test(label) && !label.startsWith('-') && !label.endsWith('-');
 }
 

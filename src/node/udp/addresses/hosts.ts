@@ -1,3 +1,8 @@
+// DNS resolution of peer addresses, and discovery of the node's own addresses.
+//
+// `HostnameResolver` periodically resolves the names of silent peers again, so that a node can follow a peer whose IP
+// address changes, for example after a container restart. `OwnAddresses` prevents a node from adding itself as a peer.
+
 import { lookup } from 'node:dns/promises';
 import { networkInterfaces } from 'node:os';
 import { setTimeout } from 'node:timers/promises';
@@ -6,16 +11,20 @@ import type { DiagnosticReporter } from '../../logging/logger.js';
 import { type Address, canonicalHost, invalidAddress, isUnspecified, parseAddress } from './address.js';
 import type { UdpPeer } from './address-book.js';
 
-/** A name that has no answer after this long is left to be tried again, so that a node starts without its name server. */
+/**
+ * Timeout for a DNS lookup at startup. Slow lookups are retried later, so that a node can start while its DNS server is
+ * down.
+ */
 const RESOLVE_MS = 1_000;
 
 /**
- * The numeric host of an address, of a kind that a socket bound to `bound` can reach. Throws INVALID_ADDRESS if a name has none
- * or if the kinds do not match.
+ * Resolves an address to a numeric host that a socket bound to `bound` can reach.
+ *
+ * @throws INVALID_ADDRESS if the name does not resolve or the address families do not match.
  */
 export async function resolveHost(address: Address, bound: Address): Promise<string> {
   if (address.family !== 0) return checkFamily(address, bound);
-  // A socket bound to :: sends to IPv4 as well, in the mapped form.
+  // A socket that is bound to `::` can also reach IPv4 hosts through IPv4-mapped addresses.
   const family = bound.family === 4 ? 4 : isUnspecified(bound.host) ? 0 : 6;
   try {
     return (await lookup(address.host, { family })).address;
@@ -25,7 +34,10 @@ export async function resolveHost(address: Address, bound: Address): Promise<str
   }
 }
 
-/** The address that a text from another node names. Undefined for one that a socket bound to `bound` cannot reach, and for a name: strangers would make this node ask for it. */
+/**
+ * Parses an address that another node sent. Returns undefined if the address is invalid or unreachable from `bound`.
+ * Host names are also rejected, so that remote nodes cannot trigger DNS lookups.
+ */
 export function parseNumericAddress(text: string, bound: Address): Pick<Address, 'host' | 'port'> | undefined {
   try {
     const address = parseAddress(text, 'peer');
@@ -35,7 +47,10 @@ export function parseNumericAddress(text: string, bound: Address): Pick<Address,
   }
 }
 
-/** A name without an answer, now or in time, is undefined: it is tried again later. Other faults throw. */
+/**
+ * Resolves an address like `resolveHost`, but logs a warning and returns undefined if the DNS lookup fails or times
+ * out. The caller should retry later. An unreachable numeric address still throws.
+ */
 export async function tryResolveHost(
   address: Address,
   bound: Address,
@@ -64,15 +79,19 @@ function checkFamily(address: Address, bound: Address): string {
   throw invalidAddress(formatAddress(address), `this node gossips over ${kind} only (${formatAddress(bound)})`);
 }
 
-/** The interval of checks, and the silence after which a name is resolved again. */
+/** Interval between checks for silent peers. */
 const CHECK_MS = 5_000;
+/** Time without a datagram from a peer after which the peer's host name is resolved again. */
 const SILENCE_MS = 10_000;
 
 interface HostnameResolverOptions {
   readonly resolve: (address: Address) => Promise<UdpPeer>;
-  /** When a configured peer was last heard (monotonic ms, undefined: never); 'gone' if it is configured no longer. */
+  /**
+   * Returns the monotonic time of the last datagram from a peer, undefined if there was none, or `'gone'` if the peer
+   * is no longer configured.
+   */
   readonly heardAt: (peer: UdpPeer) => number | undefined | 'gone';
-  /** Called when a name resolves to another peer, or for the first time. */
+  /** Called when a host name resolves for the first time or resolves to a different address. */
   readonly onMoved: (from: UdpPeer | undefined, to: UdpPeer) => void;
   readonly report: DiagnosticReporter;
 }
@@ -83,14 +102,16 @@ interface TrackedHostname {
   suspect: boolean;
 }
 
-/** The configured peers that were given by host name: each is resolved again while nothing is heard from it. */
+/** Tracks the peers that were configured by host name, and resolves a name again while its peer is silent. */
 export class HostnameResolver {
   private readonly entries = new Map<string, TrackedHostname>();
   private timer: NodeJS.Timeout | undefined;
 
   constructor(private readonly options: HostnameResolverOptions) {}
 
-  /** Adds a name; `peer` is what it resolves to now, undefined if it could not be resolved. */
+  /**
+   * Starts tracking a host name. `peer` is the current result of resolving the name, or undefined if the lookup failed.
+   */
   add(address: Address, peer: UdpPeer | undefined): void {
     this.entries.set(formatAddress(address), { address, peer, suspect: false });
     this.timer ??= setInterval(() => void this.check(), CHECK_MS).unref();
@@ -100,18 +121,20 @@ export class HostnameResolver {
     for (const { peer } of this.entries.values()) if (peer !== undefined) yield peer;
   }
 
-  /** `host:port` as the user has written it; undefined for a peer that was not given by name. */
+  /**
+   * Returns the `host:port` that the user wrote for a peer, or undefined if the peer was not configured by host name.
+   */
   nameOf(peer: UdpPeer): string | undefined {
     for (const [name, entry] of this.entries) if (entry.peer === peer) return name;
     return undefined;
   }
 
-  /** A datagram could not be sent to this peer. */
+  /** Marks a peer after a failed send, so that the next check resolves its host name again. */
   suspect(peer: UdpPeer): void {
     for (const entry of this.entries.values()) if (entry.peer === peer) entry.suspect = true;
   }
 
-  /** Resolves the names of silent peers again. */
+  /** Resolves the host names of silent peers again. */
   async check(): Promise<void> {
     await Promise.all([...this.entries].map(([name, entry]) => this.checkOne(name, entry)));
   }
@@ -137,10 +160,16 @@ export class HostnameResolver {
   }
 }
 
-/** Interfaces come and go; asking for them costs about 0.1 ms. */
+/**
+ * How long to cache the addresses of the network interfaces. Interfaces can change, and listing them takes about 0.1
+ * ms.
+ */
 const REFRESH_MS = 10_000;
 
-/** The addresses of this node: the bound one, the advertised one, and those of all interfaces where it is bound to all. */
+/**
+ * The set of addresses that belong to this node: the bound address, the advertised address and, if the socket is bound
+ * to a wildcard address, the addresses of all interfaces.
+ */
 export class OwnAddresses {
   private interfaces: ReadonlySet<string> = new Set();
   private readAt = Number.NEGATIVE_INFINITY;
@@ -157,7 +186,8 @@ export class OwnAddresses {
   }
 
   private isLocal(host: string): boolean {
-    if (host.startsWith('127.')) return true; // all of 127/8 leads here, though only one address of it is listed
+    // All of 127.0.0.0/8 is loopback, although the interface lists only one address.
+    if (host.startsWith('127.')) return true;
     const now = performance.now();
     if (now - this.readAt > REFRESH_MS) {
       this.interfaces = localHosts();
@@ -167,7 +197,7 @@ export class OwnAddresses {
   }
 }
 
-/** The address to bind to, `host:port`. Throws INVALID_ADDRESS. */
+/** Parses and resolves the `host:port` address to bind to. Throws INVALID_ADDRESS. */
 export async function resolveBound(text: string): Promise<Address> {
   const address = parseAddress(text, 'bind');
   if (address.family !== 0) return address;
@@ -175,7 +205,7 @@ export async function resolveBound(text: string): Promise<Address> {
   return { host, port: address.port, family: host.includes(':') ? 6 : 4 };
 }
 
-/** The address for other nodes: the bound one where none is configured. Throws INVALID_ADDRESS. */
+/** Returns the address to advertise to other nodes, which defaults to the bound address. Throws INVALID_ADDRESS. */
 export async function resolveAdvertised(bound: Address, configured: Address | undefined): Promise<Address> {
   const family = bound.family === 6 ? 6 : 4;
   if (configured === undefined)
@@ -184,7 +214,10 @@ export async function resolveAdvertised(bound: Address, configured: Address | un
   return { host, port: configured.port === 0 ? bound.port : configured.port, family };
 }
 
-/** The address for other nodes of a node that is bound to every interface: the first that is not internal, else loopback. */
+/**
+ * Returns the host to advertise if the socket is bound to all interfaces. This is the first external address of the
+ * given family, or the loopback address if there is none.
+ */
 export function routableHost(family: 4 | 6): string {
   const wanted = family === 4 ? 'IPv4' : 'IPv6';
   for (const list of Object.values(networkInterfaces())) {

@@ -1,4 +1,6 @@
-// The events of a network with vector clocks, as ShiViz reads them: which event could have caused which.
+// Logs the events of a network with vector clocks (Fidge 1988, Mattern 1989), in the format that ShiViz visualizes. The
+// clocks capture the happened-before relation between events. This file also provides the human-readable descriptions
+// of events.
 import type { EventKind, NodeEvent } from '../../../core/protocol/events.js';
 import { printable } from '../../../node/logging/line-formatter.js';
 import { describeDatagram } from '../../../wire/explain-text.js';
@@ -10,24 +12,27 @@ import type {
 } from '../../engines/network-observer.js';
 import { GrowingFile } from './growing-file.js';
 
-/** The regular expressions for events, and for the line before each run. ShiViz takes them from the first two lines of a file. */
+/**
+ * Regular expressions that match an event and the delimiter between runs. ShiViz reads them from the first two lines of
+ * the file.
+ */
 const EXPRESSIONS = ['(?<time>\\S+ s) (?<event>.*)\\n(?<host>\\S*) (?<clock>{.*})', '^=== (?<trace>.*) ===$'];
 
 const encoder = new TextEncoder();
 
 /**
- * A log of runs that ShiViz reads (https://bestchai.bitbucket.io/shiviz/): each event of a node with its vector clock, which says what it follows
- * from. Without the first two lines its default expression reads the log of a single run, too.
+ * Writes one or more runs to a log file for ShiViz (https://bestchai.bitbucket.io/shiviz/). If the first two lines are
+ * removed, the default expression of ShiViz can also parse the log of a single run.
  */
 export class ClockLog {
   private readonly file: GrowingFile;
 
-  /** Throws INVALID_REQUEST where the file cannot be made. */
+  /** Creates the log file. Throws INVALID_REQUEST if the file cannot be created. */
   constructor(path: string) {
     this.file = new GrowingFile(path, encoder.encode(`${EXPRESSIONS.join('\n')}\n`));
   }
 
-  /** Returns what logs the next run. No two runs of a log may have the same title. */
+  /** Returns an observer factory that logs the next run. The title must be unique within the log. */
   observerOf(title: string): RunObserverFactory {
     return (nodes) => {
       this.write(`=== ${printable(title)} ===\n`);
@@ -47,9 +52,9 @@ export class ClockLog {
 /** Logs the events of one run. */
 class LoggedRun implements RunObserver {
   private readonly clocks = new VectorClocks();
-  /** By the datagrams that may still arrive: the events that sent them. */
+  /** Maps each datagram in flight to the vector clock of its send event. */
   private readonly causes = new WeakMap<Uint8Array, VectorClock>();
-  /** As they stand in clocks. */
+  /** Cache of escaped node names, by node index. */
   private readonly names: string[] = [];
 
   constructor(
@@ -90,20 +95,27 @@ class LoggedRun implements RunObserver {
     return `{${entries.join()}}`;
   }
 
-  /** The name of a node without blanks, which end it in the log. */
+  /** Returns the node's name with whitespace percent-encoded, because whitespace ends a host name in the log format. */
   private hostOf(node: number): string {
     return (this.names[node] ??= this.nodes.nameOf(node).replace(/[\s%]/gu, encodeURIComponent));
   }
 }
 
-/** By node, how many of its events an event follows from, itself included. Zeros may be missing at the end. */
+/** For each node, the number of that node's events that precede or equal an event. Trailing zeros may be omitted. */
 type VectorClock = Uint32Array;
 
-/** The vector clocks of a network's nodes: one event happened before another exactly if its clock is nowhere higher, and they differ. */
+/**
+ * Maintains a vector clock for each node. Event A happened before event B if and only if the clocks differ and no entry
+ * of A's clock is greater than B's.
+ */
 class VectorClocks {
   private readonly clocks: VectorClock[] = [];
 
-  /** Counts an event of a node. `cause`: the clock of an event of another node that it follows from. Returns its own, which never changes. */
+  /**
+   * Advances a node's clock for a new event and returns an immutable copy of the clock.
+   *
+   * @param cause For a receive event, the clock of the corresponding send event.
+   */
   count(node: number, cause: VectorClock = NOTHING): VectorClock {
     const before = this.clocks[node] ?? NOTHING;
     const clock = new Uint32Array(Math.max(before.length, cause.length, node + 1));
@@ -120,19 +132,22 @@ class VectorClocks {
 
 const NOTHING: VectorClock = new Uint32Array();
 
-/** A datagram that a node sends, as words that follow its name. */
+/** Describes sending a datagram, as a phrase that follows the sender's name. */
 export function describeSending(bytes: Uint8Array, to: string): string {
   return `sends ${describeDatagram(bytes)} to ${to}`;
 }
 
-/** The same for one that came to it. */
+/** Describes receiving a datagram, as a phrase that follows the receiver's name. */
 export function describeArrival(bytes: Uint8Array, from: string): string {
   return `receives ${describeDatagram(bytes)} from ${from}`;
 }
 
 type Describe<Kind extends EventKind> = (event: Extract<NodeEvent, { kind: Kind }>) => string;
 
-/** In words, the events that no datagram shows. Others say again what the datagrams say that cause them or follow from them. */
+/**
+ * Descriptions of the events that are not visible in datagrams. Other events would only repeat the send and receive
+ * entries.
+ */
 const DESCRIPTIONS: { readonly [Kind in EventKind]?: Describe<Kind> } = {
   client: ({ text, destination }) =>
     destination === undefined
@@ -149,7 +164,9 @@ export function isDescribed(kind: EventKind): boolean {
   return kind in DESCRIPTIONS;
 }
 
-/** The same for an event. Only for kinds that are described. */
+/**
+ * Describes a node event, as a phrase that follows the node's name. `isDescribed` must be true for the event's kind.
+ */
 export function describeEvent(event: NodeEvent): string {
   return (DESCRIPTIONS[event.kind] as (event: NodeEvent) => string)(event);
 }
@@ -164,7 +181,7 @@ const CHANGES: Readonly<Record<NodeStateChange, string>> = {
   removed: 'leaves',
 };
 
-/** The same for a change of a node from outside. */
+/** Describes a lifecycle change, such as a crash, as a phrase that follows the node's name. */
 export function describeChange(change: NodeStateChange): string {
   return CHANGES[change];
 }

@@ -2,18 +2,21 @@ import { closeSync, openSync } from 'node:fs';
 import { invalidRequest } from '../../../core/protocol/errors.js';
 import { writeFullySync } from '../../../node/storage/blobs/open-file.js';
 
-/** Bytes that are gathered before they are written. */
+/** Amount of buffered data that triggers a write. */
 const CHUNK = 65_536;
 
-/** A new file that grows. Of its content, only the last chunk is in memory. */
+/** Writes a new file sequentially, buffering only a small amount of data in memory. */
 export class GrowingFile {
   private readonly file: number;
   private parts: Uint8Array[] = [];
   private size = 0;
-  /** Bytes that the file has. */
+  /** Number of bytes written to the file so far. */
   private written = 0;
 
-  /** Writes `head` at once, so that a full disk is reported here. Throws INVALID_REQUEST where the file cannot be made. */
+  /**
+   * Creates the file and immediately writes `head`, so that a full disk is detected early. Throws INVALID_REQUEST if
+   * the file cannot be created.
+   */
   constructor(
     private readonly path: string,
     head: Uint8Array,
@@ -27,7 +30,7 @@ export class GrowingFile {
     this.flush();
   }
 
-  /** Throws an Error that names the file where the disk takes no more. */
+  /** Appends bytes to the file. If a write fails, throws an error that includes the path. */
   add(bytes: Uint8Array): void {
     this.parts.push(bytes);
     this.size += bytes.length;

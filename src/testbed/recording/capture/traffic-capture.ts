@@ -1,4 +1,5 @@
-// The datagrams of a network as a pcap file, which Wireshark reads: each with an Ethernet, IP and UDP header made for it.
+// Records the datagrams of a network in pcap files, which Wireshark can open. Each datagram gets a synthesized IPv4
+// header and UDP header.
 import { join } from 'node:path';
 import { invalidRequest } from '../../../core/protocol/errors.js';
 import { ensureDirectory } from '../../../node/storage/ensure-directory.js';
@@ -6,20 +7,25 @@ import type { ObservedNodeInfo, RunObserver } from '../../engines/network-observ
 import type { SocketAddress } from '../../scenario/courses/course.js';
 import { GrowingFile } from './growing-file.js';
 
-/** Of a node that has not been up yet. */
+/** Placeholder address for a node that has never been started. */
 const NO_ADDRESS: SocketAddress = { host: '0.0.0.0', port: 0 };
 
 /**
- * Writes what the links of a network carry as two captures: `NAME.sent.pcap` has what nodes put on their links, also what was lost there, and
- * `NAME.received.pcap` what was handed to them. Nodes have their own addresses in it, not those of the proxy ports.
+ * Writes a network's traffic to two capture files. `NAME.sent.pcap` contains every datagram that was sent, including
+ * lost datagrams. `NAME.received.pcap` contains the datagrams that were delivered. The captures show the nodes' own
+ * addresses instead of the proxy ports.
  */
 export class TrafficCapture implements RunObserver {
   private readonly sentFile: GrowingFile;
   private readonly arrivedFile: GrowingFile;
-  /** The last address of each node. */
+  /** The last known address of each node. */
   private readonly addresses: SocketAddress[] = [];
 
-  /** `directory` is made if it is not there. `name`: of the files, without endings. Throws INVALID_REQUEST where the files cannot be made. */
+  /**
+   * @param directory Output directory, which is created if it is missing.
+   * @param name Base name of the two capture files.
+   * @throws INVALID_REQUEST if the files cannot be created.
+   */
   constructor(
     directory: string,
     name: string,
@@ -58,9 +64,11 @@ export class TrafficCapture implements RunObserver {
   }
 }
 
-/** https://www.tcpdump.org/manpages/pcap-savefile.5.html: microseconds, little-endian. */
+/**
+ * Magic number of a pcap file with microsecond timestamps. See https://www.tcpdump.org/manpages/pcap-savefile.5.html.
+ */
 const MAGIC = 0xa1b2_c3d4;
-/** LINKTYPE_RAW: a frame begins with the IP header. */
+/** The pcap link type for frames that start with the IP header. */
 const RAW_IP = 101;
 const FILE_HEADER = 24;
 const FRAME_HEADER = 16;
@@ -68,7 +76,7 @@ const IP_HEADER = 20;
 const UDP_HEADER = 8;
 const UDP = 17;
 
-/** The beginning of a capture of IP packets. */
+/** Encodes the file header of a little-endian pcap file that contains raw IP packets. */
 export function encodePcapHeader(): Uint8Array {
   const view = new DataView(new ArrayBuffer(FILE_HEADER));
   view.setUint32(0, MAGIC, true);
@@ -79,7 +87,11 @@ export function encodePcapHeader(): Uint8Array {
   return new Uint8Array(view.buffer);
 }
 
-/** A datagram as a frame of it. `time`: ms since 1970. The checksum of UDP is left out, as IPv4 allows. */
+/**
+ * Encodes a datagram as a pcap record. The UDP checksum is omitted, which IPv4 allows.
+ *
+ * @param time Capture time, in milliseconds since the Unix epoch.
+ */
 export function encodePcapFrame(time: number, from: SocketAddress, to: SocketAddress, payload: Uint8Array): Uint8Array {
   const length = IP_HEADER + UDP_HEADER + payload.length;
   const frame = new Uint8Array(FRAME_HEADER + length);
@@ -107,7 +119,9 @@ function writeIp(view: DataView, length: number, from: SocketAddress, to: Socket
   view.setUint16(IP_HEADER + 4, length - IP_HEADER);
 }
 
-/** Of the IP header: the complement of the sum of its 16-bit words, carries added. */
+/**
+ * Computes the IPv4 header checksum, the one's complement of the one's complement sum of all 16-bit words (RFC 791).
+ */
 function checksum(view: DataView): number {
   let sum = 0;
   for (let at = 0; at < IP_HEADER; at += 2) sum += at === 10 ? 0 : view.getUint16(at);

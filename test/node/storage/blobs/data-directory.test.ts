@@ -33,7 +33,9 @@ beforeEach(() => {
 
 const open = async (at = directory): Promise<BlockStore> => new BlockStore(OWNER, await openDataDirectory(at));
 
-/** `count` different blocks from number `first` on, one in five of them short. */
+/**
+ * Returns `count` distinct blocks, starting at block number `first`. Every fifth block is shorter than a full chunk.
+ */
 function blocks(count: number, first = 0): { readonly hash: string; readonly bytes: Uint8Array }[] {
   const all = seededBytes((first + count) * CHUNK + CHUNK);
   return Array.from({ length: count }, (_, at) => {
@@ -49,7 +51,7 @@ async function fill(store: BlockStore, what: ReturnType<typeof blocks>): Promise
   }
 }
 
-/** Which of the blocks are there, as they were. */
+/** Returns the indexes of the blocks that the store returns intact. */
 async function held(store: BlockStore, what: ReturnType<typeof blocks>): Promise<number[]> {
   const found: number[] = [];
   for (const [at, { hash, bytes }] of what.entries()) {
@@ -62,8 +64,8 @@ async function held(store: BlockStore, what: ReturnType<typeof blocks>): Promise
   return found;
 }
 
-describe('a data directory', () => {
-  test('gives a later store every block of those before it, whatever was under way when they were closed', async () => {
+describe("BlockStore in a data directory", () => {
+  test("restores every block after a restart, even if writes were pending at close", async () => {
     const [one, two] = [blocks(200), blocks(70, 200)];
     for (const part of [one, two]) {
       const store = await open();
@@ -76,7 +78,7 @@ describe('a data directory', () => {
     expect(readdirSync(directory).sort()).toEqual(['chunks', 'chunks.index']);
   });
 
-  test('keeps what came a moment before its node was killed', async () => {
+  test("keeps blocks that were added shortly before the node was killed", async () => {
     const what = blocks(10);
     const store = await open();
     await fill(store, what);
@@ -89,7 +91,7 @@ describe('a data directory', () => {
     await store.close();
   });
 
-  test('leaves out what is not what was noted of it: changed, cut off, or noted and never written', async () => {
+  test("ignores corrupted, truncated and unwritten blocks when it reopens the directory", async () => {
     const what = blocks(100);
     const store = await open();
     await fill(store, what);
@@ -106,7 +108,7 @@ describe('a data directory', () => {
     await next.close();
   });
 
-  test('is of one node at a time, and free as soon as that one has closed it', async () => {
+  test("locks the data directory against other nodes until the store is closed", async () => {
     const store = await open();
     await fill(store, blocks(70));
     expect(await refusal(open().then(() => undefined))).toMatchObject({
@@ -117,20 +119,20 @@ describe('a data directory', () => {
     await (await open()).close();
   });
 
-  test('cannot be where a file is', async () => {
+  test("fails with DISK_FAILED if the data directory path is a regular file", async () => {
     writeFileSync(directory, 'a file');
     expect(await refusal(open().then(() => undefined))).toMatchObject({ code: 'DISK_FAILED' });
   });
 });
 
-test('a directory is made with those around it, and may be there already', () => {
+test("ensureDirectory creates missing parents and accepts an existing directory", () => {
   const path = join(root, 'a/b/c');
   ensureDirectory(path, 0o700);
   ensureDirectory(path);
   expect([path, join(root, 'a')].map((each) => statSync(each).mode & 0o777)).toEqual([0o700, 0o700]);
 });
 
-test('a link to a directory is one, and a link to nothing or a file is none', () => {
+test("ensureDirectory follows a link to a directory, and rejects dangling links and regular files", () => {
   symlinkSync(root, join(root, 'link'));
   ensureDirectory(join(root, 'link/in-link'));
   expect(existsSync(join(root, 'in-link'))).toBe(true);
@@ -145,7 +147,7 @@ test('a link to a directory is one, and a link to nothing or a file is none', ()
     expect(() => ensureDirectory(join(root, path)), path).toThrow(code);
 });
 
-test('where the system lets nobody make a directory, its error is thrown', requires('linux'), () => {
+test("ensureDirectory throws instead of looping when the parent does not allow new directories", requires('linux'), () => {
   for (const path of ['/proc/grades', '/proc/grades/of/2026'])
     expect(() => ensureDirectory(path)).toThrow(/ENOENT.*'\/proc\/grades'/);
 });

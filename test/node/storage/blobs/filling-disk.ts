@@ -5,7 +5,10 @@ const { write, writeSync } = fs;
 
 type OnWritten = (error: Error | null, bytes: number) => void;
 
-/** Makes the disk full for this process: in the middle of one write, counted from 1, and from then on until `makeRoom`. */
+/**
+ * Simulates a full disk by patching node:fs. Write number `fullAt` (counting from 1) is cut short, and later writes
+ * fail until `freeSpace` is called.
+ */
 export class FillingDisk {
   writes = 0;
 
@@ -37,7 +40,7 @@ export class FillingDisk {
     syncBuiltinESMExports();
   }
 
-  /** Whether it has been full. */
+  /** Whether the disk has become full. */
   get wasFull(): boolean {
     return this.writes >= this.fullAt;
   }

@@ -11,7 +11,7 @@ import { FillingDisk } from './filling-disk.js';
 
 const IGNORED = { onRoom: () => {}, onFailure: () => {} };
 
-/** Two uploads of one and a half pages each, and a small one. */
+/** Test data for two uploads of about one and a half pages each, and one small upload. */
 const ALL = seededBytes(200 * 8_192);
 const UPLOADS = [ALL.subarray(0, 96 * 8_192 + 1), ALL.subarray(96 * 8_192 + 1, 199 * 8_192), ALL.subarray(199 * 8_192)];
 
@@ -20,7 +20,7 @@ let disk: FillingDisk | undefined;
 directoryForEachTest((path) => void (root = path));
 afterEach(() => disk?.makeRoom());
 
-/** The metahash, or undefined where the store refuses the bytes because its disk is full. */
+/** Stores the bytes as a file and returns the metahash, or undefined if the disk is full. */
 async function upload(store: BlockStore, bytes: Uint8Array): Promise<string | undefined> {
   async function* pieces() {
     for (let at = 0; at < bytes.length; at += 100_000) yield bytes.subarray(at, at + 100_000);
@@ -40,7 +40,7 @@ async function read(store: BlockStore, metahash: string): Promise<Buffer> {
   return Buffer.concat(pieces);
 }
 
-/** Expects that a node would find these files if the one that uses the directory were killed at this moment. */
+/** Asserts that the accepted files would survive if the node that uses the directory were killed now. */
 async function expectHeld(directory: string, accepted: ReadonlyMap<string, Uint8Array>): Promise<void> {
   cpSync(directory, `${directory}-after`, { recursive: true });
   const store = new BlockStore(IGNORED, await openDataDirectory(`${directory}-after`));
@@ -48,7 +48,10 @@ async function expectHeld(directory: string, accepted: ReadonlyMap<string, Uint8
   await store.close();
 }
 
-/** Uploads everything to a disk that is full at one write, and again when there is room. Returns whether it came to that write. */
+/**
+ * Uploads all files while the disk fills up at write number `fullAt`, then again after space is freed. Returns whether
+ * that write was reached.
+ */
 async function fillAt(fullAt: number): Promise<boolean> {
   const directory = join(root, String(fullAt));
   const store = new BlockStore(IGNORED, await openDataDirectory(directory));
@@ -72,13 +75,13 @@ async function fillAt(fullAt: number): Promise<boolean> {
   return wasFull;
 }
 
-test('a data directory loses nothing that was accepted, whichever write finds the disk full, and takes more once there is room', async () => {
+test("a block store keeps every accepted file when the disk fills up at any write, and recovers when space is freed", async () => {
   let fullAt = 1;
   while (await fillAt(fullAt)) fullAt++;
   expect(fullAt).toBeGreaterThan(8);
 });
 
-test('what a node could not write before it ended does no harm to what later ones store', async () => {
+test("a partial write from an earlier run does not corrupt files that are stored later", async () => {
   for (let fullAt = 1; fullAt <= 4; fullAt++) {
     const directory = join(root, String(fullAt));
     const first = new BlockStore(IGNORED, await openDataDirectory(directory));
@@ -93,7 +96,7 @@ test('what a node could not write before it ended does no harm to what later one
   }
 });
 
-test('a nameless store refuses what its full disk cannot take, instead of waiting for ever, and takes it later', async () => {
+test("a temporary block store rejects an upload while the disk is full, and accepts it after space is freed", async () => {
   const store = new BlockStore(IGNORED, openTemporaryVolume());
   disk = new FillingDisk(1);
   const large = seededBytes(1_000 * 8_192);

@@ -1,4 +1,4 @@
-/** What a block store reports to. Throws what fails. */
+/** Block store callbacks for tests. Any store failure is rethrown. */
 export const OWNER = {
   onRoom: () => {},
   onFailure: (error: Error) => {

@@ -36,7 +36,10 @@ const read = (hash: string, from = store): Promise<Uint8Array | undefined> =>
     if (atHand !== undefined) resolve(new Uint8Array(atHand));
   });
 
-/** Keeps more blocks than stay in memory, each with the low byte of its number. Returns their hashes. */
+/**
+ * Stores more blocks than fit in the page cache and returns their hashes. Each block contains the low byte of its
+ * index.
+ */
 async function keepBlocks(into = store): Promise<readonly string[]> {
   const hashes = Array.from({ length: (12 * MiB) / CHUNK }, (_, block) => block.toString(16).padStart(64, '0'));
   for (const [block, hash] of hashes.entries()) {
@@ -46,7 +49,7 @@ async function keepBlocks(into = store): Promise<readonly string[]> {
   return hashes;
 }
 
-/** Saves a file part by part, as a download does. */
+/** Writes a stored file to a directory part by part, as a download does. */
 async function saveFile(metahash: string, name: string, into: string): Promise<number> {
   const result = new DownloadWriter(store, into);
   const outline = new HashTree(fromHex(metahash) as Uint8Array);
@@ -57,8 +60,8 @@ async function saveFile(metahash: string, name: string, into: string): Promise<n
   return result.finish(name);
 }
 
-describe('the store of blocks', () => {
-  test('gives back every block, in any order, whether it is still in memory or not', async () => {
+describe("BlockStore", () => {
+  test("returns blocks in random order, whether they are cached or on disk", async () => {
     const bytes = seededBytes(12 * MiB);
     const hashes: string[] = [];
     for (let at = 0; at < bytes.length; at += CHUNK) {
@@ -79,7 +82,7 @@ describe('the store of blocks', () => {
     expect(store.lengthOf('ab'.repeat(32))).toBe(-1);
   });
 
-  test('holds a few pieces of 512 KiB in memory, wherever in a large file is read', async () => {
+  test("allocates a bounded number of pages when reading across a large file", async () => {
     const alloc = vi.spyOn(Buffer, 'alloc');
     const hashes = await keepBlocks();
     for (let block = 0; block < hashes.length; block += 150)
@@ -89,7 +92,7 @@ describe('the store of blocks', () => {
     expect(pieces).toBeLessThanOrEqual(20);
   });
 
-  test('answers those who read while it closes, and reads nothing afterward: its file may be that of another node then', async () => {
+  test("fails pending and later reads once the store is closed", async () => {
     const closing = new BlockStore(OWNER, openTemporaryVolume());
     const [first = ''] = await keepBlocks(closing);
     const waiting = read(first, closing);
@@ -101,22 +104,22 @@ describe('the store of blocks', () => {
     });
   });
 
-  test('lets an error of its node end the process, and not the upload that waits for room', async () => {
+  test("surfaces an exception in a callback as an uncaught exception instead of rejecting a waiting upload", async () => {
     const others = process.listeners('uncaughtException');
     process.removeAllListeners('uncaughtException');
     onTestFinished(() => others.forEach((listener) => process.on('uncaughtException', listener)));
     const ended = new Promise((resolve) => process.once('uncaughtException', resolve));
     const onRoom = (): void => {
-      throw new Error('a fault of the node');
+      throw new Error('callback failed');
     };
     const faulty = new BlockStore({ ...OWNER, onRoom }, openTemporaryVolume());
     for (let block = 0; faulty.hasRoom; block++) faulty.keep(block.toString(16).padStart(64, '0'), Buffer.of(block));
     await faulty.waitForRoom();
-    expect(await ended).toMatchObject({ message: 'a fault of the node' });
+    expect(await ended).toMatchObject({ message: 'callback failed' });
     await faulty.close();
   });
 
-  test('closes a file after the sync that follows its last write', async () => {
+  test("OpenFile.close waits for a sync that starts after the last write", async () => {
     const file = new OpenFile(openSync(join(directory, 'file'), 'w'));
     const done: string[] = [];
     const synced = file.write(Buffer.alloc(MiB), 0).then(() => file.sync().then(() => done.push('synced')));
@@ -124,7 +127,7 @@ describe('the store of blocks', () => {
     expect(done).toEqual(['synced', 'closed']);
   });
 
-  test('has no name that others could see', async () => {
+  test("leaves no visible file in the temporary directory", async () => {
     const before = readdirSync(tmpdir());
     const another = new BlockStore(OWNER, openTemporaryVolume());
     expect(
@@ -134,8 +137,7 @@ describe('the store of blocks', () => {
   });
 });
 
-/** Tests of other files make directories there too. */
-/** Root may read everything, so it becomes nobody for a moment. */
+/** Runs a callback as the user `nobody` if the test runs as root, because root ignores file permissions. */
 async function asNobody<T>(act: () => Promise<T>): Promise<T> {
   const isRoot = process.getuid?.() === 0;
   if (isRoot) process.seteuid?.('nobody');
@@ -146,6 +148,10 @@ async function asNobody<T>(act: () => Promise<T>): Promise<T> {
   }
 }
 
+/**
+ * Returns whether a temporary directory contains a block store. Other tests also create directories with the same
+ * prefix.
+ */
 function isStore(name: string): boolean {
   try {
     return readdirSync(join(tmpdir(), name)).includes('blocks');
@@ -154,14 +160,14 @@ function isStore(name: string): boolean {
   }
 }
 
-describe('a file that is shared', () => {
+describe("indexFile and DownloadWriter", () => {
   const put = (bytes: Uint8Array): string => {
     const file = join(directory, 'film');
     writeFileSync(file, bytes);
     return file;
   };
 
-  test('is saved again as it was, though it is gone by then', async () => {
+  test("reconstructs a shared file after the original is deleted", async () => {
     const bytes = seededBytes(3 * MiB + 5);
     const { metahash, size, chunkCount } = await indexFile(store, put(bytes), 'film');
     rmSync(join(directory, 'film'));
@@ -171,7 +177,7 @@ describe('a file that is shared', () => {
     expect(readdirSync(directory)).toEqual(['got']);
   });
 
-  test('is saved as it was where its chunks are strewn in the store, or are the same', async () => {
+  test("reconstructs a file whose chunks are duplicated or stored out of order", async () => {
     const bytes = seededBytes(5 * MiB + 5);
     bytes.fill(7, MiB, 2 * MiB);
     const chunks: Uint8Array[] = [];
@@ -188,7 +194,7 @@ describe('a file that is shared', () => {
     expect(Buffer.compare(readFileSync(join(directory, 'got', 'copy')), bytes)).toBe(0);
   });
 
-  test('replaces a result of the same name at once', async () => {
+  test("atomically replaces an existing download with the same name", async () => {
     const { metahash } = await indexFile(store, put(seededBytes(5)), 'film');
     await saveFile(metahash, 'copy', join(directory, 'got'));
     const first = statSync(join(directory, 'got', 'copy')).ino;
@@ -196,7 +202,7 @@ describe('a file that is shared', () => {
     expect(statSync(join(directory, 'got', 'copy')).ino).not.toBe(first);
   });
 
-  test('is refused where it changes while it is read', async () => {
+  test("rejects a file that changes while it is being read", async () => {
     const file = put(seededBytes(3 * MiB));
     const room = store.waitForRoom.bind(store);
     store.waitForRoom = () => {
@@ -209,7 +215,7 @@ describe('a file that is shared', () => {
     });
   });
 
-  test('is refused where it cannot be read, with what to do or why', async () => {
+  test("rejects an empty file, a directory, a missing file and an overlong name with specific errors", async () => {
     expect(await refusal(indexFile(store, put(new Uint8Array(0)), 'film'))).toMatchObject({
       code: 'INVALID_FILE',
       message: 'cannot share film: the file is empty',
@@ -225,7 +231,7 @@ describe('a file that is shared', () => {
     expect(await refusal(indexFile(store, join(directory, long), long))).toMatchObject({ code: 'UNREADABLE_FILE' });
   });
 
-  test('is refused where the system does not allow to read it', async () => {
+  test("rejects a file without read permission", async () => {
     const file = put(seededBytes(5));
     chmodSync(file, 0);
     const asked = asNobody(() => refusal(indexFile(store, file, 'film')));
@@ -235,13 +241,14 @@ describe('a file that is shared', () => {
     });
   });
 
-  test('is nowhere to be seen before it is whole, and leaves nothing behind where it is given up', async () => {
+  test("keeps a partial download out of the downloads directory and deletes it when discarded", async () => {
     const { metahash } = await indexFile(store, put(seededBytes(5)), 'film');
     const outline = new HashTree(fromHex(metahash) as Uint8Array);
     outline.addBlock((await read(metahash)) as Uint8Array);
     const result = new DownloadWriter(store, join(directory, 'got'));
     result.write(0, (outline.parts[0] as FilePart).keys);
-    await expect.poll(() => readdirSync(directory)).toHaveLength(3); // the film, the directory, and what will be in it
+    // The three entries are the shared file, the downloads directory and the partial file.
+    await expect.poll(() => readdirSync(directory)).toHaveLength(3);
     expect(readdirSync(join(directory, 'got'))).toEqual([]);
     result.discard();
     expect(readdirSync(directory).sort()).toEqual(['film', 'got']);
@@ -249,16 +256,17 @@ describe('a file that is shared', () => {
     expect(readdirSync(join(directory, 'got'))).toEqual([]);
   });
 
-  test('takes away, when it is saved, what nodes have left that were killed', async () => {
+  test("removes the partial files of killed nodes when it saves a download", async () => {
     const { metahash } = await indexFile(store, put(seededBytes(5)), 'film');
-    const { pid } = spawnSync(process.execPath, ['-e', '']); // it has ended
+    const { pid } = spawnSync(process.execPath, ['-e', '']); // This process ID belongs to a process that has exited.
     const own = basename(makePartialPath(directory));
     const [dead, elsewhere, longGone] = [
       own.replace(`-${process.pid}-`, `-${pid}-`),
       '.peerster-00000000-1-a',
       '.peerster-00000000-1-b',
     ];
-    const sameNumber = `${own.slice(0, own.indexOf(`-${process.pid}-`))}-${process.pid}-${randomUUID()}`; // of the container's former process 1
+    // Simulate an earlier process with the same ID, as after a container restart.
+    const sameNumber = `${own.slice(0, own.indexOf(`-${process.pid}-`))}-${process.pid}-${randomUUID()}`;
     for (const name of [own, dead, sameNumber, elsewhere, longGone, '.peerster-mine'])
       writeFileSync(join(directory, name), 'a part');
     const aDayAgo = Date.now() / 1_000 - 90_000;
@@ -267,7 +275,7 @@ describe('a file that is shared', () => {
     expect(readdirSync(directory).sort()).toEqual([elsewhere, own, '.peerster-mine', 'film', 'got'].sort());
   });
 
-  test('is not saved where the directory cannot be, and leaves nothing behind', async () => {
+  test("fails and leaves no partial file if the downloads directory cannot be created", async () => {
     const { metahash } = await indexFile(store, put(seededBytes(5)), 'film');
     writeFileSync(join(directory, 'got'), 'a file');
     expect(await refusal(saveFile(metahash, 'copy', join(directory, 'got')).then(() => undefined))).toMatchObject({

@@ -1,3 +1,6 @@
+// Crash recovery tests for the on-disk log, using truncation, bit flips, zeroed sectors and torn writes on an in-memory
+// disk.
+
 import { describe, expect, test } from 'vitest';
 import { Random } from '../../../../src/core/protocol/random.js';
 import { salvageLog } from '../../../../src/node/storage/log/read-log.js';
@@ -6,7 +9,10 @@ import { replay, seeds } from '../../../support/seeds.js';
 import { message, NotingReader, openLog, range, saveEach, textsOf } from './test-log.js';
 import { TestLogDisk } from './test-log-disk.js';
 
-/** A log with messages 1 to 9, the last three in one group, of a node that was killed. */
+/**
+ * Returns the log of a killed node with messages 1 to 9. The last three messages form one group, which starts at offset
+ * `lastGroup`.
+ */
 function killedLog(): { disk: TestLogDisk; lastGroup: number } {
   const disk = new TestLogDisk();
   const { store } = openLog(disk);
@@ -18,7 +24,7 @@ function killedLog(): { disk: TestLogDisk; lastGroup: number } {
   return { disk, lastGroup };
 }
 
-/** The same log, in which a new segment was begun. */
+/** Returns the log from `killedLog` with one more message in a second segment. */
 function logWithNewSegment(): TestLogDisk {
   const { disk } = killedLog();
   const { store } = openLog(disk, { retention: { age: 8_000 }, now: () => 3_000 });
@@ -27,15 +33,15 @@ function logWithNewSegment(): TestLogDisk {
   return disk;
 }
 
-/** The log opens and goes on: what is saved now is there after the next crash, behind what was read. */
+/** Asserts that the log accepts new messages, and that they follow `texts` after a power failure. */
 function expectToGoOn(disk: TestLogDisk, texts: readonly string[]): void {
   const { store } = openLog(disk);
   saveEach(disk, store, [100, 101]);
   expect(openLog(disk.afterPowerLoss()).read.texts).toEqual([...texts, ...textsOf([100, 101])]);
 }
 
-describe('a log whose end is damaged', () => {
-  test('cut at any byte of its last group: all whole messages before it are there, and the log goes on without a doubt', () => {
+describe("log recovery with a damaged tail", () => {
+  test("recovers every complete message without reporting data loss when the last group is truncated at any byte", () => {
     const { disk: whole, lastGroup } = killedLog();
     const found = new Set<string>();
     for (let end = lastGroup; end <= whole.newest.bytes.length; end++) {
@@ -43,15 +49,15 @@ describe('a log whose end is damaged', () => {
       disk.newest.bytes = disk.newest.synced = disk.newest.bytes.slice(0, end);
       const { store, read } = openLog(disk);
       saveEach(disk, store, [100]);
-      found.add(`${idsOf(read)}, then ${idsOf(openLog(disk.afterPowerLoss()).read)}, doubt: ${store.doubt}`);
+      found.add(`${idsOf(read)}, then ${idsOf(openLog(disk.afterPowerLoss()).read)}, data loss: ${store.doubt}`);
     }
     const before = '1 2 3 4 5 6';
     expect([...found]).toEqual(
-      ['', ' 7', ' 7 8', ' 7 8 9'].map((more) => `${before}${more}, then ${before}${more} 100, doubt: undefined`),
+      ['', ' 7', ' 7 8', ' 7 8 9'].map((more) => `${before}${more}, then ${before}${more} 100, data loss: undefined`),
     );
   });
 
-  test('empty sectors are damage while the machine runs, and a doubt once it has started anew: nobody knows then what was in them', () => {
+  test("treats zeroed sectors as corruption before a reboot and as possible data loss after a reboot", () => {
     const disk = new TestLogDisk();
     const { store } = openLog(disk);
     saveEach(disk, store, [1, 2]);
@@ -68,19 +74,19 @@ describe('a log whose end is damaged', () => {
     expectToGoOn(disk, read.texts);
   });
 
-  test('a flipped bit in any byte of its last group: nothing is invented, and what is lost is not lost in silence', () => {
+  test("reports possible data loss and returns no corrupt message when any bit of the last group is flipped", () => {
     const { disk: whole, lastGroup } = killedLog();
     const found = new Set<string>();
     for (let at = lastGroup; at < whole.newest.bytes.length; at++)
       for (let bit = 1; bit < 256; bit *= 2) {
         const { store, read } = openLog(flipBit(whole, at, bit));
-        found.add(`${idsOf(read)}, doubt: ${store.doubt?.replace(/\d+/, 'N')}`);
+        found.add(`${idsOf(read)}, data loss: ${store.doubt?.replace(/\d+/, 'N')}`);
       }
-    const doubt = 'doubt: the end of the log was damaged and N bytes were lost';
+    const doubt = 'data loss: the end of the log was damaged and N bytes were lost';
     expect([...found]).toEqual([`1 2 3 4 5 6, ${doubt}`, `1 2 3 4 5 6 7, ${doubt}`, `1 2 3 4 5 6 7 8, ${doubt}`]);
   });
 
-  test('a file that was begun behind it changes nothing: the node has ended before that one was saved', () => {
+  test("ignores an uncommitted segment that follows a damaged tail", () => {
     const { disk, lastGroup } = killedLog();
     disk.newest.bytes[lastGroup + 30] = 0;
     const { doubt } = openLog(disk.afterKill()).store;
@@ -89,7 +95,7 @@ describe('a log whose end is damaged', () => {
     expect(openLog(disk.afterKill()).store.doubt).toBe(doubt);
   });
 
-  test('the search behind it does not stop at each text that looks like the frame of a long group', () => {
+  test("scans past a damaged record quickly even if later messages resemble group headers", () => {
     const disk = new TestLogDisk();
     const { store } = openLog(disk, { sync: 'interval' });
     saveEach(disk, store, [1]);
@@ -104,7 +110,7 @@ describe('a log whose end is damaged', () => {
     expect(again.doubt).toMatch(/^the end of the log was damaged/);
   });
 
-  test('the doubt stays until something was saved with it, and a crash before that does not hide it', () => {
+  test("keeps reporting possible data loss across crashes until the new incarnation is saved", () => {
     const { disk, lastGroup } = killedLog();
     const damaged = flipBit(disk, lastGroup + 20, 1);
     const { store } = openLog(damaged);
@@ -113,18 +119,20 @@ describe('a log whose end is damaged', () => {
     const found: string[] = [];
     do {
       const { store: next } = openLog(damaged.afterPowerLoss());
-      found.push(`${next.facts.get('incarnation') ?? 'old'}, ${next.doubt === undefined ? 'no doubt' : 'doubt'}`);
+      found.push(`${next.facts.get('incarnation') ?? 'old'}, ${next.doubt === undefined ? 'no data loss' : 'data loss'}`);
     } while (damaged.step());
-    expect(new Set(found)).toEqual(new Set(['old, doubt', 'new, no doubt']));
-    expect(found.at(-1)).toBe('new, no doubt');
+    expect(new Set(found)).toEqual(new Set(['old, data loss', 'new, no data loss']));
+    expect(found.at(-1)).toBe('new, no data loss');
   });
 });
 
-/** `make verify CHECK=crash-recovery` flips each; otherwise one of each byte is. */
+/**
+ * Whether to flip every bit, as `make verify CHECK=crash-recovery` does. By default, one bit of each byte is flipped.
+ */
 const ALL_BITS = process.env['PEERSTER_SEEDS'] !== undefined;
 
-describe('a flipped bit or an empty sector at any place', () => {
-  /** Each file of a small log that is not as it was written. */
+describe("log recovery with a flipped bit or a zeroed sector at any offset", () => {
+  /** Yields copies of a log, each with one flipped bit or one zeroed sector. */
   function* damaged(whole: TestLogDisk): Generator<TestLogDisk> {
     for (let at = 0; at < whole.newest.bytes.length; at++)
       for (const bit of ALL_BITS ? [0, 1, 2, 3, 4, 5, 6, 7] : [at % 8]) yield flipBit(whole, at, 1 << bit);
@@ -137,10 +145,10 @@ describe('a flipped bit or an empty sector at any place', () => {
 
   test.each([
     ['was closed', true, 'boot-1'],
-    ['was closed, on a machine that has started anew', true, 'boot-2'],
-    ['was killed', false, 'boot-1'],
-    ['was killed with its machine', false, 'boot-2'],
-  ])('of a log that %s: it is refused, or in doubt, or all of it is there', (_, isClosed, bootId) => {
+    ['was closed before a reboot', true, 'boot-2'],
+    ['was left by a killed process', false, 'boot-1'],
+    ['was left by a machine crash', false, 'boot-2'],
+  ])("never loses messages silently from a damaged log that %s", (_, isClosed, bootId) => {
     const whole = new TestLogDisk();
     const { store } = openLog(whole);
     saveEach(whole, store, range(1, 30));
@@ -158,12 +166,12 @@ describe('a flipped bit or an empty sector at any place', () => {
   });
 });
 
-describe('a log whose newest file has lost its beginning', () => {
+describe("log recovery with a damaged header in the newest segment", () => {
   test.each([
     [16, 1],
     [512, 8],
     [4_096, 69],
-  ])('%i bytes: the log is refused, the file stays, and all from message %i on can be saved', (bytes, first) => {
+  ])("rejects a segment whose first %i bytes are zeroed, but salvages the messages from number %i on", (bytes, first) => {
     const disk = new TestLogDisk();
     saveEach(disk, openLog(disk).store, range(1, 100));
     disk.newest.bytes = disk.newest.bytes.slice().fill(0, 0, bytes);
@@ -174,15 +182,15 @@ describe('a log whose newest file has lost its beginning', () => {
     expect(idsOf(salvage(disk).read)).toBe(range(first, 100).join(' '));
   });
 
-  test('a new one, behind others, is no file that was only begun', () => {
+  test("reports a truncated header in a committed second segment as corruption", () => {
     const disk = logWithNewSegment();
     disk.newest.bytes = disk.newest.bytes.slice(0, 40);
     expect(tryToOpen(disk)).toMatch(/^DISK_FAILED: 00000002\.segment is damaged/);
   });
 });
 
-describe('a log that is damaged before messages that were saved later', () => {
-  test('a flipped bit anywhere: the log is refused, or all of it is there', () => {
+describe("log recovery with damage before synced messages", () => {
+  test("either rejects the log or recovers every message when a bit is flipped at any offset", () => {
     const { disk: whole, lastGroup } = killedLog();
     const found = new Set<string>();
     for (let at = 0; at < lastGroup; at++)
@@ -193,7 +201,7 @@ describe('a log that is damaged before messages that were saved later', () => {
     ]);
   });
 
-  test('all else is readable', () => {
+  test("salvageLog recovers every message except the one with the flipped bit", () => {
     const { disk: whole, lastGroup } = killedLog();
     const found = new Set<string>();
     for (let at = 28; at < lastGroup; at++) {
@@ -205,7 +213,7 @@ describe('a log that is damaged before messages that were saved later', () => {
     expect(found).toEqual(new Set([`1: ${all.join(' ')}`, ...withoutOne]));
   });
 
-  test('bytes of a message that look like records are none, because nobody knows the salt', () => {
+  test("does not mistake a payload for records unless the payload was built with the segment's salt", () => {
     const other = new TestLogDisk();
     saveEach(other, openLog(other, { random: () => 99 }).store, range(1, 40));
     const fake = other.newest.bytes;
@@ -222,7 +230,7 @@ describe('a log that is damaged before messages that were saved later', () => {
       return { disk, at: Buffer.from(disk.newest.bytes).indexOf(payload) };
     };
     const { at } = placeOf(new Uint8Array(1_000).fill(0xab), () => 1);
-    const payload = fake.slice(at, at + 1_000); // each record where it was in its own file
+    const payload = fake.slice(at, at + 1_000); // Keep each forged record at the offset that it had in its own file.
     const tryWith = (salt: number) => tryToOpen(flipBit(placeOf(payload, () => salt).disk, at - 2, 1));
     expect(tryWith(1)).toBe('1');
     expect(tryWith(99)).toMatch(/within data that was already synced/);
@@ -237,7 +245,7 @@ function flipBit(disk: TestLogDisk, at: number, bit: number): TestLogDisk {
   return copy;
 }
 
-/** What is readable of a log, and how many parts are not. */
+/** Salvages a log and returns the readable messages and the number of damaged ranges. */
 function salvage(disk: TestLogDisk): { read: NotingReader; damages: number } {
   const read = new NotingReader();
   let damages = 0;
@@ -246,7 +254,7 @@ function salvage(disk: TestLogDisk): { read: NotingReader; damages: number } {
   return { read, damages };
 }
 
-/** The ids that are there, or why the log is refused. */
+/** Opens a log and returns its message IDs as a string, or the error if opening fails. */
 function tryToOpen(disk: TestLogDisk): string {
   try {
     return idsOf(openLog(disk).read);
@@ -256,7 +264,7 @@ function tryToOpen(disk: TestLogDisk): string {
   }
 }
 
-/** The ids of the messages that are as they were written. */
+/** Formats the IDs of the messages that were read. A message with the wrong text appears as `not ID`. */
 function idsOf({ messages }: NotingReader): string {
   return messages.map((each) => (each.text === message(each.id).text ? each.id : `not ${each.id}`)).join(' ');
 }
@@ -264,11 +272,15 @@ function idsOf({ messages }: NotingReader): string {
 const SEEDS = seeds(25);
 const CRASHES = 12;
 
-/** A node that writes, and crashes at any moment, again and again. Returns what is wrong after a start; undefined: nothing. */
+/**
+ * Repeatedly writes to a log and crashes at a random point. Returns a description of the first recovery error, or
+ * undefined if there is none.
+ */
 function findFault(seed: number): string | undefined {
   const random = new Random(seed);
   const chance = (): number => random.next() / 2 ** 32;
-  const losesSectors = seed % 2 === 0; // nobody can know then that nothing was in them
+  // With lost sectors, recovery cannot rule out data loss, so it is allowed to report some.
+  const losesSectors = seed % 2 === 0;
   const history: string[] = [];
   let [saved, now, disk] = [0, 0, new TestLogDisk()];
   for (let crash = 0; crash < CRASHES; crash++) {
@@ -276,9 +288,9 @@ function findFault(seed: number): string | undefined {
     const expected = history.slice(read.start, read.start + read.texts.length);
     const fact = store.facts.get('last');
     if (read.texts.join() !== expected.join()) return `${crash}: ${read.texts.join()} instead of ${expected.join()}`;
-    if (store.end < saved) return `${crash}: ${saved} messages were saved, and ${store.end} are there`;
+    if (store.end < saved) return `${crash}: ${saved} messages were saved, but only ${store.end} were recovered`;
     if (store.end > 0 && fact !== history[store.end - 1])
-      return `${crash}: the last message is ${history[store.end - 1]}, its fact ${fact}`;
+      return `${crash}: the last message is ${history[store.end - 1]}, but its metadata is ${fact}`;
     if (store.doubt !== undefined && !losesSectors) return `${crash}: ${store.doubt}`;
     history.length = store.end;
     for (let steps = random.below(60); steps > 0; steps--) {
@@ -297,7 +309,7 @@ function findFault(seed: number): string | undefined {
   return undefined;
 }
 
-test(`a log survives ${CRASHES} crashes with torn writes, one after another: all that was saved is there, nothing else, in ${SEEDS.length} histories`, () => {
+test(`the log recovers every saved message and no forged message after ${CRASHES} successive crashes with torn writes, for ${SEEDS.length} seeds`, () => {
   const faults: string[] = [];
   for (const seed of SEEDS) {
     const fault = findFault(seed);

@@ -25,8 +25,8 @@ async function writeLog(ids: readonly number[]): Promise<void> {
   await close(store);
 }
 
-describe('a log in a directory', () => {
-  test('is there for the next process, with positions that go on', async () => {
+describe("LogStore on a real directory", () => {
+  test("restores the messages and continues their positions after the log is reopened", async () => {
     await writeLog(range(1, 100));
     await writeLog(range(101, 200));
     const { store, read } = openLog(openLogDirectory(directory));
@@ -35,7 +35,7 @@ describe('a log in a directory', () => {
     await close(store);
   });
 
-  test('goes on after a node that was killed when it had saved its first texts', async () => {
+  test("keeps appending to the first segment after the node is killed repeatedly", async () => {
     for (const id of [1, 2, 3]) {
       const { store, read } = openLog(openLogDirectory(directory));
       expect(read.texts).toEqual(textsOf(range(1, id - 1)));
@@ -45,7 +45,7 @@ describe('a log in a directory', () => {
     expect(readdirSync(logDirectory(directory))).toEqual(['00000001.segment']);
   });
 
-  test('reports each sync with its duration', async () => {
+  test("reports the duration of each sync", async () => {
     const durations: number[] = [];
     const disk = openLogDirectory(directory);
     disk.onSync = (ms) => durations.push(ms);
@@ -56,7 +56,7 @@ describe('a log in a directory', () => {
     await close(store);
   });
 
-  test('is known as a copy, also where the original is gone', async () => {
+  test("detects that the log is a copy even if the original was deleted", async () => {
     await writeLog([1]);
     const backup = `${logDirectory(directory)}.backup`;
     cpSync(logDirectory(directory), backup, { recursive: true, preserveTimestamps: true });
@@ -66,10 +66,10 @@ describe('a log in a directory', () => {
   });
 });
 
-describe('a compaction', () => {
+describe("compactLog", () => {
   const options = { retention: {}, now: Date.now, random: () => 5 };
 
-  test('keeps positions, messages and facts, and is in no doubt', async () => {
+  test("preserves positions, messages and metadata without reporting data loss", async () => {
     await writeLog(range(1, 50));
     const { store: writer } = openLog(openLogDirectory(directory));
     for (let i = 0; i < 1_000; i++) writer.setFact('peer/a', String(i));
@@ -90,7 +90,7 @@ describe('a compaction', () => {
     await close(store);
   });
 
-  test('removes messages that are too old', async () => {
+  test("removes messages that exceed the age limit", async () => {
     await writeLog(range(1, 20));
     await compactLog(directory, { ...options, retention: { age: 60_000 } });
     const { store, read } = openLog(openLogDirectory(directory));
@@ -98,7 +98,7 @@ describe('a compaction', () => {
     await close(store);
   });
 
-  test('removes the oldest messages until the log is no larger than it may be', async () => {
+  test("removes the oldest messages until the log fits the size limit", async () => {
     const { store } = openLog(openLogDirectory(directory));
     for (const id of range(1, 2_000)) store.append(message(id, 'x'.repeat(1_000)));
     await close(store);
@@ -107,7 +107,7 @@ describe('a compaction', () => {
     expect(sizeOf()).toBeGreaterThan(700_000);
   });
 
-  test('that fails leaves nothing of the new log, which may have filled the disk', async () => {
+  test("deletes the partial new log when compaction fails", async () => {
     await writeLog(range(1, 20));
     const random = () => {
       throw new Error('no room');
@@ -116,7 +116,7 @@ describe('a compaction', () => {
     expect(readdirSync(directory).filter((name) => name.startsWith('log.n'))).toEqual([]);
   });
 
-  test('removes the old log only when the new one has its name for good: a power cut may else leave neither', async () => {
+  test("deletes the old log only after the rename of the new log is synced", async () => {
     await writeLog([1]);
     const calls: string[] = [];
     for (const name of ['fsyncSync', 'renameSync', 'rmSync'] as const) {
@@ -135,7 +135,7 @@ describe('a compaction', () => {
     expect(calls.slice(-5)).toEqual(['fsyncSync', 'renameSync', 'renameSync', 'fsyncSync', 'rmSync']);
   });
 
-  test('that was interrupted between its last steps is finished, and one before them is forgotten', async () => {
+  test("openLogDirectory completes a compaction that was interrupted between renames and discards an earlier one", async () => {
     await writeLog(range(1, 5));
     cpSync(logDirectory(directory), logDirectory(directory, 'written'), { recursive: true });
     renameSync(logDirectory(directory), logDirectory(directory, 'old'));

@@ -16,8 +16,8 @@ const MESSAGES: readonly StoredMessage[] = [
   message(7, 'x'.repeat(8_192), 'Bob'),
 ];
 
-describe('a log on disk', () => {
-  test('gives back every message as it was, at its position', () => {
+describe("LogStore", () => {
+  test("restores every kind of message unchanged and at its original position", () => {
     const disk = new TestLogDisk();
     const { store } = openLog(disk);
     const positions = MESSAGES.map((each) => store.append(each));
@@ -34,7 +34,7 @@ describe('a log on disk', () => {
     ]);
   });
 
-  test('keeps the newest value of each fact, and forgets removed ones', () => {
+  test("restores the latest value of each metadata key and omits deleted keys", () => {
     const disk = new TestLogDisk();
     const { store } = openLog(disk);
     store.setFact('peer/a', 'learned');
@@ -51,7 +51,7 @@ describe('a log on disk', () => {
     ]);
   });
 
-  test('reports no message as saved before the sync that covers it, and 64 writers share their syncs', () => {
+  test("reports a message as saved only after its sync, and shares syncs among 64 concurrent writers", () => {
     const disk = new TestLogDisk();
     const { store } = openLog(disk);
     let [saved, syncsRead, onDisk] = [0, -1, new Set<string>()];
@@ -77,7 +77,7 @@ describe('a log on disk', () => {
     expect(disk.syncs).toBeLessThanOrEqual(21);
   });
 
-  test('counts as saved only what was synced: readers see no position that a crash could give to another message', () => {
+  test("never advances savedEnd past the messages that survive a power failure", () => {
     const disk = new TestLogDisk();
     const { store } = openLog(disk);
     for (const id of range(1, 30)) {
@@ -92,7 +92,7 @@ describe('a log on disk', () => {
     expect(store.savedEnd).toBe(30);
   });
 
-  test('writes with -sync=interval at once, and syncs when told to', () => {
+  test("writes immediately in interval mode and syncs only on request", () => {
     const disk = new TestLogDisk();
     const { store } = openLog(disk, { sync: 'interval' });
     saveEach(disk, store, [1]);
@@ -107,14 +107,15 @@ describe('a log on disk', () => {
     expect(openLog(disk.afterPowerLoss()).read.texts).toEqual(textsOf(range(1, 50)));
   });
 
-  test('writes again after a crash what may be in the memory of the system only', () => {
+  test("rewrites the unsynced tail after a restart that follows a failed sync", () => {
     const disk = new TestLogDisk();
     const { store } = openLog(disk);
     saveEach(disk, store, [1]);
     disk.failsToSync = true;
     saveEach(disk, store, [2]);
     const next = disk.afterKill();
-    expect(openLog(disk.afterPowerLoss()).read.texts).toEqual(textsOf([1])); // the system shows more than the disk has
+    // Message 2 is in the page cache but not on the disk.
+    expect(openLog(disk.afterPowerLoss()).read.texts).toEqual(textsOf([1]));
     const { store: again, read } = openLog(next);
     expect([read.texts, again.savedEnd]).toEqual([textsOf([1, 2]), 1]);
     again.flush();
@@ -123,8 +124,8 @@ describe('a log on disk', () => {
   });
 });
 
-describe('a disk that fails', () => {
-  test('is full: what was saved stays, who waits is told, the next start goes on, and with room this one does', () => {
+describe("LogStore on a failing disk", () => {
+  test("reports a full disk to waiters, keeps the saved messages, and resumes when space is freed", () => {
     const found = new Set<string>();
     for (const room of range(0, 90)) {
       const disk = new TestLogDisk();
@@ -161,7 +162,7 @@ describe('a disk that fails', () => {
     ]);
   });
 
-  test('is still full at each of many starts: no start leaves a file more', () => {
+  test("does not accumulate segment files when the node restarts repeatedly on a full disk", () => {
     let disk = new TestLogDisk();
     saveEach(disk, openLog(disk).store, [1]);
     for (let start = 0; start < 10; start++) {
@@ -173,7 +174,7 @@ describe('a disk that fails', () => {
     expect(openLog(disk).read.texts).toEqual(textsOf([1]));
   });
 
-  test('cannot sync: everything is refused from then on, also when it could again', () => {
+  test("rejects all writes after a failed sync, even if the disk recovers", () => {
     const disk = new TestLogDisk();
     const { store } = openLog(disk);
     saveEach(disk, store, [1, 2]);
@@ -195,7 +196,7 @@ describe('a disk that fails', () => {
   });
 });
 
-test('the checksum of a record is that of zlib, whatever its length, place and seed: logs of earlier versions stay readable', () => {
+test("crc32 matches zlib for any length, offset and seed", () => {
   const bytes = seededBytes(100);
   for (let at = 0; at < 9; at++)
     for (let end = at; end < bytes.length; end++)

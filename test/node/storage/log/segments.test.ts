@@ -5,7 +5,10 @@ import { refusalOf } from '../../../support/refusal.js';
 import { message, type OpenedLog, openLog, range, saveEach, textsOf } from './test-log.js';
 import { TestLogDisk } from './test-log-disk.js';
 
-/** A log of segments of about 20 messages, and one fact of its beginning. */
+/**
+ * Builds a log with about 20 messages per segment. The first segment also contains a metadata record and a rumor from
+ * Bob.
+ */
 function segmentedLog(options: Partial<LogStoreOptions> = {}, count = 200): OpenedLog & { disk: TestLogDisk } {
   const disk = new TestLogDisk();
   const opened = openLog(disk, { retention: { bytes: 100_000 }, ...options });
@@ -19,8 +22,8 @@ function segmentedLog(options: Partial<LogStoreOptions> = {}, count = 200): Open
   return { disk, ...opened };
 }
 
-describe('the segments of a log', () => {
-  test('are removed, the oldest first, beyond the size that is kept; positions and all but their messages stay', () => {
+describe("log segments", () => {
+  test("deletes the oldest segments beyond the size limit and preserves positions, next IDs and metadata", () => {
     const { disk, store } = segmentedLog({}, 1_000);
     const total = [...disk.files.values()].reduce((sum, { bytes }) => sum + bytes.length, 0);
     expect(total).toBeLessThanOrEqual(100_000);
@@ -36,7 +39,7 @@ describe('the segments of a log', () => {
     expect(again.facts.get('name')).toBe('Ann');
   });
 
-  test('are removed once all their messages are too old', () => {
+  test("deletes a segment when all of its messages exceed the age limit", () => {
     const disk = new TestLogDisk();
     let now = 0;
     const { store } = openLog(disk, { retention: { age: 80_000 }, now: () => now });
@@ -49,7 +52,7 @@ describe('the segments of a log', () => {
     expect(kept).toBeLessThanOrEqual((1.2 * 80_000) / 500);
   });
 
-  test('stay unread where only the newest messages are wanted', () => {
+  test("skips old segments when only the newest messages are requested", () => {
     const { disk } = segmentedLog({ retention: { bytes: 1_000_000 } }, 1_000);
     const { store, read } = openLog(disk, {}, 300);
     expect(read.messages.length).toBeGreaterThanOrEqual(300);
@@ -58,7 +61,7 @@ describe('the segments of a log', () => {
     expect([openLog(disk).read.start, store.end]).toEqual([0, 1_001]);
   });
 
-  test('are on the disk before the next one is, also where that is synced now and then only', () => {
+  test("syncs a segment before committing the next segment, even in interval mode", () => {
     const disk = new TestLogDisk();
     const { store } = openLog(disk, { sync: 'interval', retention: { bytes: 100_000 } });
     for (const id of range(1, 60)) {
@@ -71,9 +74,10 @@ describe('the segments of a log', () => {
     expect(disk.files.size).toBe(3);
   });
 
-  test('one that was begun when the node or its machine stopped changes nothing, at whichever moment', () => {
+  test("recovers from a crash at any point while a new segment is being created", () => {
     const { disk } = segmentedLog({ retention: {} }, 3);
-    const { store: last } = openLog(disk, { retention: { age: 8_000 }, now: () => 3_000 }); // it is time for a new segment
+    // The age limit forces a new segment.
+    const { store: last } = openLog(disk, { retention: { age: 8_000 }, now: () => 3_000 });
     last.append(message(4));
     last.flush();
     const found = new Set<string>();
@@ -87,16 +91,16 @@ describe('the segments of a log', () => {
         const { store, read } = openLog(crashed);
         saveEach(crashed, store, [5]);
         const texts = openLog(crashed.afterPowerLoss()).read.texts.slice(4).join();
-        found.add(`${read.texts.length} messages, then ${texts}, doubt: ${store.doubt}`);
+        found.add(`${read.texts.length} messages, then ${texts}, data loss: ${store.doubt}`);
       }
     while (disk.step());
     expect([...found]).toEqual([
-      '4 messages, then text 5, doubt: undefined',
-      '5 messages, then text 4,text 5, doubt: undefined',
+      '4 messages, then text 5, data loss: undefined',
+      '5 messages, then text 4,text 5, data loss: undefined',
     ]);
   });
 
-  test('that were removed show no gap where a power cut brings some back, also after a kill before that was certain', () => {
+  test("leaves no gap when a power failure undoes segment deletions from a killed run", () => {
     const { disk } = segmentedLog({}, 190);
     const [oldest] = [...disk.files.keys()].sort() as [string];
     const removeMany = (on: TestLogDisk): void => {
@@ -110,11 +114,12 @@ describe('the segments of a log', () => {
     removeMany(next);
     do {
       let calls = 0;
-      openLog(next.afterTornWrites(() => (calls++ === 0 ? 0.4 : 0.6))); // the first is back, and no other: throws where one is missing
+      // Only the first deleted segment reappears. Opening the log throws if this leaves a gap.
+      openLog(next.afterTornWrites(() => (calls++ === 0 ? 0.4 : 0.6)));
     } while (next.step());
   });
 
-  test('a missing one is named', () => {
+  test("names the missing segment in the error when the log has a gap", () => {
     const { disk } = segmentedLog();
     const names = [...disk.files.keys()].sort();
     disk.files.delete(names[2] as string);
@@ -124,7 +129,7 @@ describe('the segments of a log', () => {
     });
   });
 
-  test('of different backups are not taken for one log', () => {
+  test("rejects a log that mixes segments from different backups", () => {
     const [old, later] = [segmentedLog({}, 30).disk, segmentedLog({}, 60).disk];
     const first = segmentName(1);
     later.files.set(first, old.files.get(first) as never);
@@ -133,8 +138,8 @@ describe('the segments of a log', () => {
   });
 });
 
-describe('a log in doubt', () => {
-  test('is one that was copied, until it was written to', () => {
+describe("detection of possible data loss", () => {
+  test("reports possible data loss for a copied log until the log is written to", () => {
     const disk = new TestLogDisk();
     const { store } = openLog(disk);
     saveEach(disk, store, [1, 2]);
@@ -152,7 +157,7 @@ describe('a log in doubt', () => {
     expect(openLog(copy).read.texts).toEqual(textsOf([1, 2, 3]));
   });
 
-  test('is one that was synced now and then only, where the machine has stopped and not only the process', () => {
+  test("reports possible data loss in interval mode after a power failure, but not after a process crash", () => {
     const disk = new TestLogDisk();
     const { store } = openLog(disk, { sync: 'interval' });
     saveEach(disk, store, [1, 2, 3]);
@@ -163,7 +168,7 @@ describe('a log in doubt', () => {
     expect(openLog(disk.afterPowerLoss()).store.doubt).toBeUndefined();
   });
 
-  test('is not one that was synced each time', () => {
+  test("reports no data loss after a power failure when every write was synced", () => {
     const disk = new TestLogDisk();
     saveEach(disk, openLog(disk).store, [1, 2, 3]);
     const { store, read } = openLog(disk.afterPowerLoss());

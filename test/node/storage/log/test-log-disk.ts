@@ -1,3 +1,6 @@
+// An in-memory `LogDisk` that models the page cache, so that tests can simulate process crashes, power failures and
+// torn writes.
+
 import type { LogDisk, LogFile, OnDone } from '../../../../src/node/storage/log/log-disk.js';
 
 interface Write {
@@ -7,30 +10,30 @@ interface Write {
 
 interface StoredFile {
   readonly identity: string;
-  /** As processes see it. */
+  /** The file contents that processes see, including unsynced writes. */
   bytes: Uint8Array;
-  /** What is certainly on the disk. */
+  /** The file contents that are guaranteed to survive a power failure. */
   synced: Uint8Array;
-  /** What the system will write at the next sync. A sync that fails forgets it, as Linux does. */
+  /** Writes that the next sync will make durable. A failed sync discards them, as on Linux. */
   unsynced: Write[];
-  /** Whether it has its name: else it is gone at the next start. */
+  /** Whether the file has been committed. Uncommitted files are deleted at the next start. */
   isKept: boolean;
-  /** Whether the directory has been synced since then. */
+  /** Whether the directory has been synced since the file was committed. */
   isListed: boolean;
 }
 
 let copies = 0;
 
-/** A disk in memory, which does what it was asked when `run` is called. */
+/** An in-memory disk that queues operations until the test calls `run` or `step`. */
 export class TestLogDisk implements LogDisk {
   bootId = 'boot-1';
-  /** Syncs of files. */
+  /** Number of file syncs performed so far. */
   syncs = 0;
-  /** Bytes that still fit. */
+  /** Free space on the disk, in bytes. */
   room = Number.POSITIVE_INFINITY;
   failsToSync = false;
   readonly files = new Map<string, StoredFile>();
-  /** Whose removal the directory's next sync makes certain: any of them may come back after a power cut, in whichever order they went. */
+  /** Files that were deleted since the last directory sync. Any subset of them can reappear after a power failure. */
   private readonly removed = new Map<string, StoredFile>();
   private readonly pending: (() => void)[] = [];
 
@@ -81,26 +84,26 @@ export class TestLogDisk implements LogDisk {
     this.pending.push(act);
   }
 
-  /** Does what it was asked, and what it is asked meanwhile. */
+  /** Runs all queued operations, including operations that are queued in the meantime. */
   run(): void {
     while (this.step());
   }
 
-  /** Does one thing. False: there is nothing to do. */
+  /** Runs the next queued operation. Returns false if the queue is empty. */
   step(): boolean {
     const act = this.pending.shift();
     act?.();
     return act !== undefined;
   }
 
-  /** What the next process finds where this one was killed. */
+  /** Returns the disk as the next process would see it if the current process were killed now. */
   afterKill(): TestLogDisk {
     const disk = this.clone((file) => ({ ...file, unsynced: [...file.unsynced] }));
     for (const [name, file] of this.removed) disk.removed.set(name, file);
     return disk;
   }
 
-  /** What is left where the machine has stopped, at worst: nothing that was not synced. */
+  /** Returns the disk after a worst-case power failure, in which all unsynced data is lost. */
   afterPowerLoss(): TestLogDisk {
     const disk = this.clone((file) => (file.isListed ? { ...file, bytes: file.synced, unsynced: [] } : undefined));
     disk.bootId += ', again';
@@ -108,8 +111,12 @@ export class TestLogDisk implements LogDisk {
   }
 
   /**
-   * What is left where the machine has stopped while the system was writing: a part of each write, as long as `share` returns (0 to 1), and of what was
-   * done in the directory any part. `losesSectors`: others of the write may be there without it.
+   * Returns the disk after a power failure that preserves an arbitrary part of the unsynced writes and directory
+   * changes.
+   *
+   * @param random Returns a number from 0 to 1 that decides how much of each write survives and which directory changes
+   *   survive.
+   * @param losesSectors Whether sectors in the middle of a write can also be lost.
    */
   afterTornWrites(share: () => number, losesSectors = false): TestLogDisk {
     const files = [...this.files, ...[...this.removed].filter(() => share() < 0.5)];
@@ -122,13 +129,13 @@ export class TestLogDisk implements LogDisk {
     return disk;
   }
 
-  /** What a backup brings back. */
+  /** Returns the disk after restoring it from a backup, which gives every file a new identity. */
   afterRestoring(): TestLogDisk {
     copies++;
     return this.clone((file) => ({ ...file, synced: file.bytes, unsynced: [], identity: `copy ${copies}` }));
   }
 
-  /** The newest file. */
+  /** The most recently created segment file. */
   get newest(): StoredFile {
     return this.files.get([...this.files.keys()].sort().at(-1) as string) as StoredFile;
   }
@@ -147,7 +154,10 @@ export class TestLogDisk implements LogDisk {
   }
 }
 
-/** What a file has where a write was cut short: `share` of it, and with `losesSectors` some sectors as they were before. */
+/**
+ * Applies a torn write, of which only a prefix survives. If `losesSectors` is true, some sectors of that prefix keep
+ * their old contents.
+ */
 function tear(before: Uint8Array, { at, bytes }: Write, share: () => number, losesSectors: boolean): Uint8Array {
   const end = at + Math.round(bytes.length * share());
   const after = overwrite(before, { at, bytes: bytes.slice(0, end - at) });
@@ -157,7 +167,7 @@ function tear(before: Uint8Array, { at, bytes }: Write, share: () => number, los
   return after;
 }
 
-/** `bytes` with some of them written over, and longer if need be. */
+/** Returns a copy of `bytes` with a write applied, growing the copy if necessary. */
 function overwrite(bytes: Uint8Array, { at, bytes: written }: Write): Uint8Array {
   const result = new Uint8Array(Math.max(bytes.length, at + written.length));
   result.set(bytes);

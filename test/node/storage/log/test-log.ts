@@ -4,7 +4,7 @@ import type { LogReader } from '../../../../src/node/storage/log/read-log.js';
 import type { MessageRecord, StoredMessage } from '../../../../src/node/storage/log/records.js';
 import type { TestLogDisk } from './test-log-disk.js';
 
-/** Notes what it reads. */
+/** A `LogReader` that records everything that it receives. */
 export class NotingReader implements LogReader {
   start = -1;
   nextIds: ReadonlyMap<string, number> = new Map();
@@ -31,7 +31,7 @@ export interface OpenedLog {
   readonly read: NotingReader;
 }
 
-/** `messages`: as for `readLog`. */
+/** Opens a log with test defaults. `messages` is the minimum number of recent messages to read. */
 export function openLog(disk: LogDisk, options: Partial<LogStoreOptions> = {}, messages?: number): OpenedLog {
   const read = new NotingReader();
   const all = { sync: 'always', retention: {}, now: () => 1_000, random: () => 0x1234_5678, ...options } as const;
@@ -51,7 +51,7 @@ export function message(id: number, text = `text ${id}`, origin = 'Ann'): Stored
   };
 }
 
-/** Saves messages of Ann, each in a group of its own. */
+/** Appends and saves one message from Ann for each ID, each in a separate group. */
 export function saveEach(disk: TestLogDisk, store: LogStore, ids: readonly number[]): void {
   for (const id of ids) {
     store.append(message(id));

@@ -16,7 +16,7 @@ const [ANN, BOB] = [
   { host: '10.1.2.255', port: 65_535 },
 ];
 
-/** The sum of the 16-bit words of an IPv4 header with its checksum is all ones. */
+/** Verifies an IPv4 header checksum. The one's complement sum of the 16-bit words of a valid header is 0xffff. */
 function isSound(header: DataView): boolean {
   let sum = 0;
   for (let at = 0; at < 20; at += 2) sum += header.getUint16(at);
@@ -28,7 +28,7 @@ function framesOf(file: Uint8Array) {
   return [...frames].map(({ time, bytes }) => ({ linkType, time, bytes, datagram: extractDatagram(bytes) }));
 }
 
-test('a datagram is a frame of raw IP that a reader of captures takes apart again', () => {
+test("encodePcapFrame produces a raw IP frame that the capture reader decodes to the original datagram", () => {
   const payload = Uint8Array.from({ length: 300 }, (_, at) => at & 255);
   const [frame] = framesOf(
     Buffer.concat([encodePcapHeader(), encodePcapFrame(1_700_000_000_123.456, ANN, BOB, payload)]),
@@ -39,7 +39,7 @@ test('a datagram is a frame of raw IP that a reader of captures takes apart agai
   expect(isSound(frame?.bytes as DataView)).toBe(true);
 });
 
-test('a recording has what left and what arrived, with the last address of each node', () => {
+test("TrafficCapture writes sent and received datagrams to separate files, using each node's last known address", () => {
   const addresses: (typeof ANN | undefined)[] = [ANN, BOB];
   const observedNodes = { wall: (at: number) => 1_000 + at, addressOf: (node: number) => addresses[node] } as never;
   const recording = new TrafficCapture(join(directory, 'new'), 'two', observedNodes);
@@ -59,7 +59,7 @@ test('a recording has what left and what arrived, with the last address of each 
   expect(arrived?.map(({ datagram }) => (datagram as { to: string }).to)).toEqual(['10.1.2.255:65535']);
 });
 
-test('captures that cannot be written are refused in a line', () => {
+test("TrafficCapture reports a clear error if the output directory cannot be created", () => {
   expect(() => new TrafficCapture('/dev/null/x', 'two', {} as never)).toThrow(
     /cannot write packet captures to \/dev\/null\/x/,
   );
